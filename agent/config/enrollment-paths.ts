@@ -15,9 +15,15 @@ export const adminTokenNames: Readonly<Record<Role, string>> = {
 };
 export const recoveryTokenName = 'recovery.token';
 
-/** Returns the folder in which an agent that has set itself up keeps the files named above. */
+/** Returns the folder in which an agent that has set itself up keeps its configuration. */
 export function ownConfigDir(dataDir: string): string {
   return join(dataDir, ownConfigFolder);
+}
+
+/** An agent that has set itself up keeps the operator token at the top of its volume, where people look for it. */
+export function adminTokenPath(configDir: string, dataDir: string, role: Role): string {
+  const isInVolume = role === 'server' && configDir === ownConfigDir(dataDir);
+  return join(isInVolume ? dataDir : configDir, adminTokenNames[role]);
 }
 
 export type EnrollmentFiles = ReturnType<typeof filesIn>;

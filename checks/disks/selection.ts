@@ -66,8 +66,11 @@ export function selectByPattern(table: MountTable, pattern: ItemPattern): Select
   const isAllowed = selectorOf({ ...pattern, include: '*' });
   const required = requiredMounts(table).filter(({ path }) => isSelected(path));
   const isLasting = ({ path }: HostMount) => path === '/' || required.some((entry) => entry.path === path);
+  // The root of a host can fill up even if it is an overlay or in memory, as on some appliances.
+  const isWritableRoot = ({ path, isReadOnly }: HostMount) =>
+    table.isOfHostRoot && path === '/' && !isReadOnly;
   const mounts = table.mounts
-    .filter((mount) => isDisk(mount) && isSelected(mount.path))
+    .filter((mount) => (isDisk(mount) || isWritableRoot(mount)) && isSelected(mount.path))
     .sort(
       (a, b) =>
         Number(isLasting(b)) - Number(isLasting(a)) ||

@@ -88,6 +88,9 @@ async function checkPattern(run: DiskRun, pattern: ItemPattern): Promise<CheckRe
   const { items, unmeasured } = judgeAsItems(run, selection, found);
   if (unmeasured.length > 0) run.notes.add(`The agent cannot reach or measure ${joinNames(unmeasured)}`);
   const result = foundItems('file system', items);
+  const seesNothing = table.isOfHostRoot === true && items.length === 0 && unmeasured.length > 0;
+  if (seesNothing)
+    run.notes.add("Let the agent's user enter the folders above the mounts, as with --group-add");
   // The fullest come first, because the agent keeps the history of only the first values of a check.
   const fullestFirst = items.toSorted(
     (a, b) => (highestShare(b)?.value ?? -1) - (highestShare(a)?.value ?? -1),
@@ -97,6 +100,7 @@ async function checkPattern(run: DiskRun, pattern: ItemPattern): Promise<CheckRe
   );
   return {
     ...result,
+    status: seesNothing ? 'warning' : result.status,
     output: [result.output, ...describeFullest(fullestFirst), ...run.notes].join('. '),
     metrics,
   };

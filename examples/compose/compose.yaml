@@ -1,7 +1,7 @@
 # A server that watches its host. See docs/how-to/run-in-a-container.md.
 #
 #   docker compose up --detach
-#   docker exec rollcall cat /var/lib/rollcall/config/operator.token
+#   docker exec rollcall cat /var/lib/rollcall/operator.token
 #
 # Log in with that token at http://127.0.0.1:8500/ui. On another computer, first run: ssh -L 8500:127.0.0.1:8500 HOST
 name: rollcall

@@ -302,6 +302,8 @@ export interface MountTable {
    * The lines of /etc/fstab that have a mount point, which excludes swap. Lines with `noauto` are included.
    */
   readonly fstab: readonly FstabEntry[];
+  /** True if these are the mounts of the host at `host_root`. */
+  readonly isOfHostRoot?: boolean;
 }
 
 /**

@@ -60,8 +60,8 @@ async function stop(host: EnrolledHost): Promise<void> {
 test('--init creates a cluster in the data directory, and logs where the token is', async () => {
   startServer();
   await expectAlive(server);
-  expect(server.log()).toContain(`cat ${server.home}/data/config/operator.token`);
-  expect(server.log()).not.toContain(server.read('data/config/operator.token'));
+  expect(server.log()).toContain(`cat ${server.home}/data/operator.token`);
+  expect(server.log()).not.toContain(server.read('data/operator.token'));
   expect(readdirSync(`${server.home}/etc`)).toEqual(['agent.json']);
   const create = 'join-token create --role remote --site k8s --replace --ttl never'.split(' ');
   token = /rollcall1-\S+/.exec(await server.runInProcess(...create))![0];

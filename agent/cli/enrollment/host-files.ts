@@ -7,6 +7,7 @@
 import { generateKeyPairSync } from 'node:crypto';
 import { access, chmod, constants, mkdir, readFile, rm, rmdir, stat } from 'node:fs/promises';
 import { dirname, join, relative } from 'node:path';
+import { isInImage } from '../../../checks/host/image.ts';
 import { hashSecret } from '../../../proto/acl/secret.ts';
 import type { Role } from '../../../proto/enrollment/join-token.ts';
 import { ExpectedError } from '../../../proto/errors.ts';
@@ -19,7 +20,7 @@ import { withChecksum } from '../../../proto/runtime/store/json-checksum.ts';
 import type { EnrollingHost } from '../../../proto/schema/rpc/enrollment.ts';
 import { makeSecret } from '../../../proto/text/own-secrets.ts';
 import {
-  adminTokenNames,
+  adminTokenPath,
   type EnrollmentFiles,
   enrollmentFileName,
   enrollmentFiles,
@@ -69,7 +70,7 @@ export class HostFiles {
       throw new ExpectedError('BAD_REQUEST', '--config must be a directory outside of --data-dir');
     }
     const advice = isInside(configDir, dataDir)
-      ? `${dataDir} must be a writable directory or volume of user ${process.geteuid?.()}`
+      ? `${dataDir} must be a writable directory or volume of user ${process.geteuid?.()}${isInImage() ? '. A new volume needs the group 10001, as in --user 65534:10001' : ''}`
       : 'use sudo, or choose directories with --config and --data-dir';
     for (const folder of [configDir, dataDir]) {
       await access(await existingFolder(folder), constants.W_OK).catch(({ code }: NodeJS.ErrnoException) => {
@@ -179,7 +180,7 @@ export class HostFiles {
   }
 
   adminTokenPath(role: Role): string {
-    return join(this.configDir, adminTokenNames[role]);
+    return adminTokenPath(this.configDir, this.dataDir, role);
   }
 
   /**

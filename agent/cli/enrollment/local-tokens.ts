@@ -6,8 +6,13 @@
  */
 import { existsSync, readFileSync, realpathSync } from 'node:fs';
 import { mkdir, rm, symlink } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
-import { adminTokenNames, enrollmentFileName, recoveryTokenName } from '../../config/enrollment-paths.ts';
+import { basename, dirname, join } from 'node:path';
+import {
+  adminTokenNames,
+  adminTokenPath,
+  enrollmentFileName,
+  recoveryTokenName,
+} from '../../config/enrollment-paths.ts';
 import { defaultHttpAddress } from '../http-api.ts';
 import { Exit, exitFailed, type Io } from '../terminal.ts';
 import type { OwnAgent } from './own-agent.ts';
@@ -32,15 +37,17 @@ export function findLocalToken(
   { env }: Pick<Io, 'env'>,
 ): { readonly token: string; readonly ownAgent: OwnAgent } | undefined {
   const names = kind === 'recovery' ? [recoveryTokenName] : Object.values(adminTokenNames);
-  for (const folder of configDirsOf(base, env)) {
-    for (const name of names) {
-      const token = readToken(join(folder, name));
+  for (const folder of configDirsOf(base, env).filter((each) => existsSync(each))) {
+    const configDir = realpathSync(folder);
+    const paths = names.map((name) => join(configDir, name));
+    if (kind === 'admin') paths.push(adminTokenPath(configDir, dirname(configDir), 'server'));
+    for (const path of paths) {
+      const token = readToken(path);
       if (token === '') continue;
-      const configDir = realpathSync(folder);
       const recoveryToken = readToken(join(folder, recoveryTokenName));
       if (recoveryToken !== '')
         return { token, ownAgent: { configDir, recoveryToken, isService: folder === defaultConfigDir } };
-      const text = `cannot read ${join(configDir, recoveryTokenName)}, which is needed to verify the agent before ${name} is sent: use sudo, or set --token-file`;
+      const text = `cannot read ${join(configDir, recoveryTokenName)}, which is needed to verify the agent before ${basename(path)} is sent: use sudo, or set --token-file`;
       throw new Exit(exitFailed, text);
     }
   }

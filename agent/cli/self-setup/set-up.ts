@@ -5,6 +5,7 @@
 import { readFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
+import { isInImage } from '../../../checks/host/image.ts';
 import {
   fingerprintOf,
   type JoinToken,
@@ -27,7 +28,7 @@ import { NotYet } from '../enrollment/attempt.ts';
 import { HostFiles } from '../enrollment/host-files.ts';
 import { httpUrlOf } from '../enrollment/host-options.ts';
 import { profileOf } from '../enrollment/host-profile.ts';
-import { linkLocalTokens } from '../enrollment/local-tokens.ts';
+import { defaultConfigDir, linkLocalTokens } from '../enrollment/local-tokens.ts';
 import { Exit, exitFailed, type Io } from '../terminal.ts';
 import type { Setup } from './in-child.ts';
 
@@ -39,7 +40,9 @@ const retryMsMax = 10_000;
  * Rejects with an `Exit` or an `ExpectedError` if waiting cannot help.
  */
 export async function setUp({ request, enrollTokenFile, isRemoved }: Setup, io: Io): Promise<LoadRequest> {
-  const { tree } = await loadConfig({ ...request, partial: true });
+  // Arguments such as `agent --init` replace the command of the image, and with it the option --config.
+  const paths = request.paths.length === 0 && isInImage() ? [defaultConfigDir] : request.paths;
+  const { tree } = await loadConfig({ ...request, paths, partial: true });
   const setting = (key: string) => plainAt(tree, key.split('.'));
   if (setting('enrollment.directory') !== undefined)
     throw new Exit(
@@ -59,7 +62,7 @@ export async function setUp({ request, enrollTokenFile, isRemoved }: Setup, io: 
     await withFirstHostName(files, async (hostname) => {
       const plan = {
         configDir: files.configDir,
-        agentPaths: request.paths,
+        agentPaths: paths,
         flags,
         host: { ...thisHost(), hostname },
       };
@@ -68,7 +71,7 @@ export async function setUp({ request, enrollTokenFile, isRemoved }: Setup, io: 
       logger.info('created a new cluster: to add a host, run `rollcall join-token create` here');
     });
   } else if (enrollTokenFile !== undefined) await warnOfOtherCluster(enrollTokenFile, files, logger);
-  const complete = { paths: [files.configDir, ...request.paths], flags };
+  const complete = { paths: [files.configDir, ...paths], flags };
   // The agent reports the errors of the configuration.
   const { config } = await loadConfig(complete);
   if (config !== null) await announceToken(config, files, logger, io);

@@ -52,9 +52,10 @@ export async function makeDataDirPrivate(dataDir: string): Promise<string | null
   return warning;
 }
 
-/** Whether another user owns the folder and lets only the agent's group in, as with a container's volume. */
+/** Whether another user owns the folder and lets only a group of the agent in, as with a container's volume. */
 function isGivenToGroup({ uid, gid, mode }: Stats): boolean {
-  return uid !== process.getuid?.() && gid === process.getgid?.() && (mode & 0o777) === 0o770;
+  const isMember = process.getgroups?.().includes(gid) === true;
+  return uid !== process.getuid?.() && isMember && (mode & 0o777) === 0o770;
 }
 
 /**

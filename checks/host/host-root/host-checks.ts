@@ -21,7 +21,9 @@ export function hostCheckAdapter(root: string): HostCheckAdapter {
     const type = await create({ ...ports, facts: host.facts, http: host.withSockets(ports.http) });
     return {
       async run(spec, context) {
-        const missing = await host.missingMount(spec.type === 'disk' || spec.type === 'file_age');
+        const missing =
+          (await host.missingMount(spec.type === 'disk' || spec.type === 'file_age')) ??
+          (['os_service', 'container', 'docker'].includes(spec.type) ? await host.missingSystemd() : null);
         if (missing !== null) return cannotSeeHost(missing);
         const result = await type.run(spec, context);
         const reason =

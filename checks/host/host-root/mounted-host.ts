@@ -28,7 +28,8 @@ export class MountedHost {
       ...facts,
       mounts: async () => {
         const byPath = new Map((await this.#mounts()).map((mount) => [mount.path, toHostMount(mount)]));
-        return { mounts: [...byPath.values()], fstab: parseFstab(await this.read('/etc/fstab')) };
+        const fstab = parseFstab(await this.read('/etc/fstab'));
+        return { mounts: [...byPath.values()], fstab, isOfHostRoot: true };
       },
       disk: async (path, signal) => {
         const space = await facts.disk(path, signal);
@@ -46,6 +47,14 @@ export class MountedHost {
   /** See `findMissingMount`. */
   async missingMount(needsLaterMounts: boolean): Promise<string | null> {
     return findMissingMount(this.root, await ownMounts(), await this.#mounts(), needsLaterMounts);
+  }
+
+  /** Says that the host runs systemd but its /run is hidden, which would look like a host without systemd. */
+  async missingSystemd(): Promise<string | null> {
+    const { root } = this;
+    if (existsSync(`${root}/run/systemd/system`) || (await this.read('/proc/1/comm')) !== 'systemd\n')
+      return null;
+    return `the host runs systemd, but ${root}/run/systemd/system is missing. Start the container with --volume /:${root}:ro,rslave, and mount nothing over ${root}/run`;
   }
 
   /** Returns a client that connects to the Unix sockets of the host. */

@@ -6,7 +6,7 @@
  *   journal/  local/                    on every agent
  *   raft/  events/  snapshots/          on servers
  *   enrollment/                         after `rollcall init` or `rollcall enroll`
- *   config/                             after `rollcall agent --init` or `--enroll-token-file`
+ *   config/  operator.token             after `rollcall agent --init` or `--enroll-token-file`
  *
  * The node id is created with the directory, so an agent with an emptied directory is a new node. When a
  * directory was copied and both agents run, the copy gets a new id (`takeNewId`).
@@ -87,7 +87,7 @@ const boundToNodeId: readonly Subfolder[] = ['raft', 'snapshots'];
  * Files that do not prevent a directory from counting as empty. Dot files such as `.ssh` are allowed, because
  * the directory is also the home of the service's user.
  */
-const ignoredNames = /^(meta\.json\.tmp|address\.json(\.tmp)?|lost\+found|\..+)$/;
+const ignoredNames = /^(meta\.json\.tmp|(address\.json|operator\.token)(\.tmp)?|lost\+found|\..+)$/;
 /**
  * File with the address that the agent advertises. `rollcall init` writes it before the agent first starts.
  */

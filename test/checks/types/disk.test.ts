@@ -59,6 +59,21 @@ test('a pattern finds each real file system once', async () => {
   expect(some.statuses).toEqual({ '/srv/data': 'warning', '/var/bind': 'warning' });
 });
 
+test('a root that is an overlay counts only with host_root', async () => {
+  const table = tableOf(['/ overlay', '/var/lib/docker/overlay2/1/merged overlay']);
+  expect((await run([table])).statuses).toEqual({});
+  const { statuses } = await run([{ ...table, isOfHostRoot: true }], { warning: '40%' });
+  expect(statuses).toEqual({ '/': 'warning' });
+});
+
+test('with host_root, a pattern warns if it reaches none of its mounts', async () => {
+  const table = { ...tableOf(['/ ext4', '/private/a ext4']), isOfHostRoot: true };
+  const faults = { '/private/a': 'EACCES' };
+  const output = expect.stringContaining('cannot reach or measure /private/a');
+  expect(await run([table], { disk: '/private/*' }, faults)).toMatchObject({ status: 'warning', output });
+  expect(await run([table], {}, faults)).toMatchObject({ status: 'passing', output });
+});
+
 test('the output names the fullest file system, and its values come first', async () => {
   const { output, metrics } = await run([tableOf(['/ ext4', '/mail ext4'])]);
   expect(output).toBe('Watching 2 file systems. The fullest is /mail, with 70.0 % of its inodes used');

@@ -95,11 +95,11 @@ step('`check test` names each missing option', async () => {
   for (const [options, id, expected] of cases) expect.soft(await testCheck(options, id)).toMatch(expected);
 });
 
-step('a host without D-Bus is a warning, and a host without systemd is not', async () => {
+step('a host without D-Bus is a warning, and so is a host whose systemd is hidden', async () => {
   await host.run('mv /run/dbus /run/dbus.away');
   expect(await testCheck(documented, 'host-units')).toMatch(/warning.*start D-Bus/s);
-  const withoutSystemd = `${documented} --volume /mnt:/host/run/systemd`;
-  expect(await testCheck(withoutSystemd, 'host-units')).toMatch(/passing.*does not run systemd/s);
+  const hidden = `${documented} --volume /mnt:/host/run/systemd`;
+  expect(await testCheck(hidden, 'host-units')).toMatch(/warning.*the host runs systemd/s);
 });
 
 async function startAgent(options: string): Promise<void> {

@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process';
-import { mkdtempSync, realpathSync, rmSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { afterAll, expect, test } from 'vitest';
 import { loadConfig } from '../../../../agent/config/load.ts';
@@ -30,7 +30,18 @@ test('links stay inside the host, and results and errors have the paths of the h
   expect(await facts.mounts()).toMatchObject({
     mounts: [{ path: '/data', isReadOnly: true }],
     fstab: [{ path: '/backup' }],
+    isOfHostRoot: true,
   });
+});
+
+test('a host whose /run is hidden is not taken for a host without systemd', async () => {
+  const host = new MountedHost(root);
+  writeFileSync(`${root}/proc/1/comm`, 'init\n');
+  expect(await host.missingSystemd()).toBeNull();
+  writeFileSync(`${root}/proc/1/comm`, 'systemd\n');
+  expect(await host.missingSystemd()).toContain(`mount nothing over ${root}/run`);
+  mkdirSync(`${root}/run/systemd/system`, { recursive: true });
+  expect(await host.missingSystemd()).toBeNull();
 });
 
 const container = '10 9 0:50 / / rw - overlay overlay rw';
