@@ -49,14 +49,15 @@ export function readNode(node: ApiNode) {
 /** `workloads` returns the names of the workloads that have pods on the node. */
 export function judgeNode(node: Node, workloads: () => string[], { nowMs, limits }: Timing): Finding {
   const { name, uid, shortages } = node;
-  if (node.isBeingRemoved) return passing(`Node ${name} is being removed`);
+  if (node.isReady && node.isBeingRemoved) return passing(`Node ${name} is being removed`);
   if (node.isReady && shortages.length === 0) return passing(`Node ${name} is ready`);
   if (node.isReady) return warning(`Node ${name} is short of ${shortages.join(' and ')}, and may evict pods`);
-  const output = withMessage(
-    `Node ${name} is ${node.isCordoned ? 'cordoned and ' : ''}not ready`,
-    node.message,
-  );
-  const limitMs = node.isCordoned || node.isJoining ? limits.rebootMs : limits.nodeMs;
+  const cordoned = node.isCordoned ? 'cordoned and ' : '';
+  const removal = node.isBeingRemoved ? ', and its removal has not finished' : '';
+  const output = withMessage(`Node ${name} is ${cordoned}not ready${removal}`, node.message);
+  const returnMs = node.isCordoned || node.isJoining ? limits.rebootMs : limits.nodeMs;
+  // A taint can outlast its autoscaler, and the host of such a node is never reported as failed.
+  const limitMs = node.isBeingRemoved ? 2 * limits.rebootMs : returnMs;
   if (nowMs - node.changedMs < limitMs) return undecided(output);
   const names = joinNames(workloads());
   return { ...critical(output + (names && `\nThe node has pods of ${names}`)), failedNodes: [{ name, uid }] };

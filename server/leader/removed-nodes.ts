@@ -35,7 +35,7 @@ export function forgetRemovedNodes(
 
 /**
  * Returns the hosts that are forgotten if `reporter` finds that their Node was deleted. One host of each site
- * reports. It cannot hide a failure, because these hosts were drained and shut down, or have been notified.
+ * reports. The servers cannot verify that, so the hosts were drained and shut down, or have been a problem.
  */
 export function forgettableHosts(state: Readonly<State>, reporter: string, clusterMs: number): NodeRow[] {
   const site = state.catalog.node(reporter)?.remote?.site;

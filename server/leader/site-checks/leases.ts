@@ -144,8 +144,12 @@ export class SiteLeases {
     const { state, clock, propose } = this.#leader;
     const rows = () => storedRows(state().catalog, site, check);
     const row = rows().find(({ id }) => id === check);
+    const removeRows = () =>
+      propose({ kind: 'site.checks', v: 1, site, put: [], remove: rows().map(({ id }) => id) });
     if (row === undefined) {
-      if (clock.nowMs() - lease.renewedMs > unreportedMsMax) this.#forget(lease);
+      // A stolen host could otherwise leave any number of items without a check.
+      if (rows().length > 0) await removeRows();
+      else if (clock.nowMs() - lease.renewedMs > unreportedMsMax) this.#forget(lease);
       return;
     }
     const mark = (status: string, output: string) =>
@@ -163,8 +167,7 @@ export class SiteLeases {
     const reporter = reporterOf(row) ?? '';
     const isRemoved = await this.#isRemoved(lease, reporter);
     if (lease.unreportedMs === 0) return;
-    if (isRemoved)
-      await propose({ kind: 'site.checks', v: 1, site, put: [], remove: rows().map(({ id }) => id) });
+    if (isRemoved) await removeRows();
     else if (row.status !== 'stale')
       await mark('stale', `No agent of site ${site} runs this check. Its last result came from ${reporter}.`);
   }

@@ -117,8 +117,8 @@ describe('a node that is not ready', () => {
     [
       'being removed',
       (node) => node.spec.taints.push({ key: 'ToBeDeletedByClusterAutoscaler' }),
-      'passing',
-      'passing',
+      'unchanged',
+      'unchanged',
     ],
   ])('and is %s gets more time', async (_, change, after14, after16) => {
     const frame = frameAt(5);

@@ -1,5 +1,6 @@
 /** A dead Kubernetes node is one message, together with its agent and its workloads. */
 import { expect, test } from 'vitest';
+import { webhook } from './cluster.ts';
 import { startedKubernetes } from './kubernetes.ts';
 import { minuteMs } from './scenario.ts';
 
@@ -92,3 +93,61 @@ test.each(['cannot start on another node', 'stays down after the return'])(
     expect(observer.told()).toContain('firing prod/k8s:deployment/shop/web');
   },
 );
+
+test('a receiver of only workloads hears of their dead node, and of a workload that outlasts the Node', async () => {
+  const routes = [{ receiver: 'dev', match: { check: 'k8s:deployment/*' } }];
+  const serverFile = { notify: { routes, receivers: [webhook('dev')] } };
+  const scenario = await startedKubernetes(['a', 'b'], chart, {}, { serverFile });
+  const { cluster, api, observer, run } = scenario;
+  cluster.host('a').end('power');
+  await loseKubelet(scenario);
+  await run(7 * minuteMs);
+  expect(observer.told('dev')).toEqual(['firing a']);
+  api.deleteNode('a');
+  await run(3 * minuteMs);
+  expect(observer.told('dev').sort()).toEqual([
+    'firing a',
+    'firing prod/k8s:deployment/shop/web',
+    'resolved a',
+  ]);
+});
+
+test('an agent that has long been down does not hide the death of its node', async () => {
+  const scenario = await startedKubernetes(['a', 'b'], chart);
+  scenario.cluster.host('a').end('kill');
+  await scenario.run(30 * minuteMs);
+  await loseKubelet(scenario);
+  await scenario.run(7 * minuteMs);
+  expect(scenario.observer.told()).toEqual(['firing a', 'firing prod/k8s:node/a']);
+});
+
+test('a dead node whose removal is stuck is notified', async () => {
+  const { cluster, api, observer, run } = await startedKubernetes(['a', 'b'], chart);
+  api.putNode('a', { taint: 'karpenter.sh/disrupted', ready: 'Unknown' });
+  await run(2_000);
+  cluster.host('a').end('power');
+  await run(29 * minuteMs);
+  expect(observer.told()).toEqual([]);
+  await run(3 * minuteMs);
+  expect(observer.told()).toEqual(['firing prod/k8s:node/a']);
+});
+
+test('an API that dies with a node is a problem of its own', async () => {
+  const { cluster, api, observer, run } = await startedKubernetes(['a', 'b'], chart);
+  cluster.host('a').end('power');
+  api.fault = 'unauthorized';
+  await run(5 * minuteMs);
+  expect(observer.told()).toEqual(['firing a', 'firing prod/k8s']);
+});
+
+test('the reboot of the only node notifies nobody, although the API returns after the agent', async () => {
+  const { cluster, api, observer, run } = await startedKubernetes(['a'], chart);
+  cluster.host('a').shutDown();
+  await run(3 * minuteMs);
+  api.fault = 'unauthorized';
+  cluster.host('a').start();
+  await run(70_000);
+  api.fault = null;
+  await run(2 * minuteMs);
+  expect([(await cluster.catalog())['prod/k8s'], observer.told()]).toEqual(['passing', []]);
+});

@@ -5,7 +5,7 @@ import { ApiError, type KubernetesApi } from '../../../checks/kubernetes/api.ts'
 import { type CheckHost, checkTypes } from '../../../checks/types/index.ts';
 import type { Clock } from '../../../proto/runtime/host.ts';
 import type { LightAbortSignal } from '../../../proto/runtime/tasks/light-abort.ts';
-import type { RemoteHostOptions } from './cluster.ts';
+import type { RemoteClusterOptions, RemoteHostOptions } from './cluster.ts';
 import { minuteMs, started } from './scenario.ts';
 
 // Virtual time does not wait for `import()`.
@@ -127,8 +127,9 @@ export async function startedKubernetes(
   nodes: readonly string[],
   file: object = {},
   others: Record<string, RemoteHostOptions> = {},
+  options: Partial<RemoteClusterOptions> = {},
 ) {
-  const scenario = await started({ servers: 1, isDirect: true });
+  const scenario = await started({ servers: 1, isDirect: true, ...options });
   const { cluster, system, observer, run } = scenario;
   const api = new SimKubernetes(system.clock);
   for (const name of nodes) api.putNode(name);

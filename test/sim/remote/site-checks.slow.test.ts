@@ -216,4 +216,10 @@ test('a host writes only a few ordinary checks, and only of its own site', async
   expect(await ask({ report: { ...report, items: [{ ...row, id: 'serfHealth' }] } })).toBe('BAD_REQUEST');
   for (let n = 2; n <= 9; n++) expect(await ask({ check: `c${n}` })).toBe(n <= 8 || 'BAD_REQUEST');
   expect(await cluster.catalog()).toMatchObject({ 'prod/apps': 'passing', 'shop/apps': 'critical' });
+
+  // The servers store no check of this type, and must not keep its items when they forget its lease.
+  const unstored = { ...row, id: 'c2', type: 'maintenance' };
+  await ask({ check: 'c2', report: { ...report, check: unstored, items: [{ ...row, id: 'c2:web' }] } });
+  await run(3 * minuteMs);
+  expect(await cluster.catalog()).not.toHaveProperty('shop/c2:web');
 });

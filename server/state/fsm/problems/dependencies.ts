@@ -11,7 +11,7 @@ import { nodeDependenciesKey } from '../../catalog/dependents.ts';
 import type { CoreState } from '../core-state.ts';
 import { maintenanceReason } from '../silences/maintenance.ts';
 import type { Inputs } from './change-feed.ts';
-import { runsNode, standsForItems } from './kubernetes-nodes.ts';
+import { hasOutlivedAgent, hostDependencyLevel, runsNode, standsForItems } from './kubernetes-nodes.ts';
 import {
   isNodeDown,
   isOnlyLate,
@@ -213,8 +213,9 @@ function failuresOf(
   const name = node === '' ? ownNode : node;
   inputs?.nodes.add(name);
   if (check === '') return nodeFailures(state, name);
-  if (isHostDependency(dependency)) {
+  if (isHostDependency(dependency) && state.level >= hostDependencyLevel) {
     if (!runsNode(state, dependency)) return [];
+    if (hasOutlivedAgent(state, name) && !isInMaintenance(state, name, '')) return [];
     return standsForItems(state, name) ? [{ node: name, check: '' }] : nodeFailures(state, name);
   }
   const row = catalog.check(name, check);

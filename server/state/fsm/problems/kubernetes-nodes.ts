@@ -17,6 +17,11 @@ import type { ProblemRow, ProblemsState } from './state.ts';
 type State = Readonly<Pick<CoreState, 'catalog'> & Pick<ProblemsState, 'absentNodes' | 'problems'>>;
 type Subject = { readonly node: string; readonly check: string };
 
+/** The command level from which a dependency can name a Node. The uptime history follows dependencies too. */
+export const hostDependencyLevel = 3;
+/** Twice the time that the check gives a cordoned Node by default. */
+const sameFailureMs = 30 * 60_000;
+
 /** Returns how items name this host, or undefined if its agent watches no Node. */
 export function dependencyOnHost({ catalog, absentNodes }: State, name: string): Dependency | undefined {
   const uid = (catalog.node(name) ?? absentNodes.get(name)?.subject)?.meta?.[nodeUidKey];
@@ -43,16 +48,35 @@ export function standsForItems(state: State, host: string): boolean {
   return state.problems.get(host)?.get('')?.ended === null && itemInPlaceOf(state, host) === undefined;
 }
 
+/**
+ * Whether the Node kept working for long after its host had become a problem. Only the agent was down then,
+ * so nobody has been told that the node has failed.
+ */
+export function hasOutlivedAgent(state: State, host: string): boolean {
+  const own = state.problems.get(host)?.get('');
+  if (own?.ended !== null) return false;
+  return criticalItemsOf(state, host).some(
+    (item) => item.criticalSinceWallMs! - own.sinceWallMs > sameFailureMs,
+  );
+}
+
 /** Returns the problem of the item that is notified in place of a missing host. */
 export function itemInPlaceOf(state: State, host: string): ProblemRow | undefined {
   const own = state.problems.get(host)?.get('');
-  const dependency = own?.status === 'missing' && dependencyOnHost(state, host);
-  if (!dependency) return undefined;
-  for (const [node, check] of state.catalog.lookups.dependents.of(dependency)) {
-    const item = isNodeItem(check, host) ? state.problems.get(node)?.get(check) : undefined;
-    if (item?.ended !== null || item.status !== 'critical' || item.paused !== '') continue;
-    const isHeldBack = isStarting({ ...item, countedClusterMs: own.countedClusterMs });
-    if (item.severityOffset < own.severityOffset && !isHeldBack) return item;
-  }
-  return undefined;
+  if (own?.status !== 'missing') return undefined;
+  return criticalItemsOf(state, host).find(
+    (item) =>
+      item.severityOffset < own.severityOffset &&
+      !isStarting({ ...item, countedClusterMs: own.countedClusterMs }),
+  );
+}
+
+/** Returns the critical problems of the items for the Node of this host. Their order differs between servers. */
+function criticalItemsOf(state: State, host: string): ProblemRow[] {
+  const dependency = dependencyOnHost(state, host);
+  if (dependency === undefined) return [];
+  return [...state.catalog.lookups.dependents.of(dependency)]
+    .filter(([, check]) => isNodeItem(check, host))
+    .flatMap(([node, check]) => state.problems.get(node)?.get(check) ?? [])
+    .filter(({ ended, status, paused }) => ended === null && status === 'critical' && paused === '');
 }
