@@ -119,10 +119,20 @@ export class ItemChecks {
 
     for (const id of this.#idsOf.get(parent.id) ?? []) {
       this.#updateFailedNodes(parent, id, found.get(id)!);
-      runner.recordRun(id, { ...report, result: found.get(id)! });
+      runner.recordRun(id, { ...report, result: this.#resultToRecord(id, found.get(id)!) });
       const view = runner.view(id);
       if (view?.status === 'passing' && view.result === 'passing') this.#remove(parent.id, id);
     }
+  }
+
+  /** An inconclusive result would keep the old output, which may blame a node that has returned. */
+  #resultToRecord(id: string, item: ItemResult): ItemResult {
+    const view = this.#ports.runner.view(id);
+    const status = view?.status;
+    const isFailing = status === 'warning' || status === 'critical';
+    return item.replacesOutput && isFailing && view?.result === status
+      ? { ...item, status, isInconclusive: false }
+      : item;
   }
 
   /** The cause of a failure can change while its status stays the same. */

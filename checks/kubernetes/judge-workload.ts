@@ -14,6 +14,8 @@ import type { Workload } from './workload.ts';
 export interface WorkloadRecord {
   /** Since when no pod works. */
   downMs?: number | undefined;
+  /** Set if that became a problem while no node had failed. A node that fails later is not its cause. */
+  hasOwnFault?: true | undefined;
   /** The last progress, while pods are missing and while pods are outdated. */
   lackingMs?: number | undefined;
   updatingMs?: number | undefined;
@@ -58,6 +60,8 @@ export function judgeWorkload(
   };
   const finding =
     loopProblem(state, record, looping) ?? timeProblem(state, record) ?? noProblem(state, crashing);
+  if (record.downMs !== undefined && finding.failedNodes?.length === 0 && state.onFailedNodes.length === 0)
+    record.hasOwnFault = true;
   return [finding, record];
 }
 
@@ -146,8 +150,10 @@ function clocksOf(state: State, earlier: WorkloadRecord): WorkloadRecord {
     workload.refusedMs || (workload.kind === 'StatefulSet' && state.overdue?.deadlineMs) || nowMs;
   // After the first run, the check knows better than the remaining pods: a working pod may just have gone.
   const downMs = earlier.downMs ?? (state.isFirstRun ? latest(live, state.failedMs) || blockedMs : nowMs);
+  const isDown = state.working.length === 0 && state.wanted > 0;
   return {
-    downMs: state.working.length === 0 && state.wanted > 0 ? Math.max(downMs, nodeReturnedMs) : undefined,
+    downMs: isDown ? Math.max(downMs, earlier.hasOwnFault ? 0 : nodeReturnedMs) : undefined,
+    hasOwnFault: isDown ? earlier.hasOwnFault : undefined,
     lackingMs: live.length < state.wanted ? Math.max(earlier.lackingMs ?? blockedMs, progressMs) : undefined,
     updatingMs: state.isUpdating ? Math.max(earlier.updatingMs ?? blockedMs, progressMs) : undefined,
   };
@@ -191,7 +197,10 @@ function loopProblem(
   );
 }
 
-function timeProblem(state: State, { downMs, lackingMs, updatingMs }: WorkloadRecord): Finding | null {
+function timeProblem(
+  state: State,
+  { downMs, hasOwnFault, lackingMs, updatingMs }: WorkloadRecord,
+): Finding | null {
   const { title, workload, nowMs, limits } = state;
   const hasLasted = (sinceMs: number | undefined, limitMs: number) => nowMs - (sinceMs ?? nowMs) >= limitMs;
   const stepMs = limits.podMs + workload.minReadyMs;
@@ -206,7 +215,7 @@ function timeProblem(state: State, { downMs, lackingMs, updatingMs }: WorkloadRe
       status,
       output: `${title} ${summary}. ${text}`,
       eventsOf,
-      failedNodes: failedNodesOf(state, stuck),
+      failedNodes: hasOwnFault ? [] : failedNodesOf(state, stuck),
     };
   };
   const isDegraded = stuck.length > 0 || hasLasted(lackingMs, stepMs);
@@ -223,14 +232,18 @@ function noProblem(state: State, crashing: readonly Crashing[]): Finding {
   if (state.notWorking.length > 0 || working.length < state.wanted || state.isUpdating) {
     const { text, eventsOf } = explain(state);
     // Events are worth a request only for `rollcall check test`, which shows passing items too.
-    return { ...undecided(`${output}. ${text}`), eventsOf: state.isFirstRun ? eventsOf : undefined };
+    return {
+      ...undecided(`${output}. ${text}`),
+      replacesOutput: true,
+      eventsOf: state.isFirstRun ? eventsOf : undefined,
+    };
   }
   // A container has not recovered until it has clearly outlasted its previous run.
   const restarted = crashing.find(
     ({ exit }) => nowMs - exit.restartedMs < 2 * (exit.endedMs - exit.startedMs) + limits.podMs / 20,
   );
   return restarted
-    ? undecided(`${output}. Pod ${restarted.pod.name}: ${restarted.exit.text}`)
+    ? { ...undecided(`${output}. Pod ${restarted.pod.name}: ${restarted.exit.text}`), replacesOutput: true }
     : passing(output);
 }
 

@@ -18,6 +18,8 @@ export interface NodeState {
 export interface NodeListener {
   /** Called at each change, and at least every 30 s while the API answers. Null if there is no such Node. */
   onState(state: NodeState | null): void;
+  /** Called when a watch has ended without an error. A state alone may come from a list. */
+  onWatched(): void;
   onError(message: string): void;
 }
 
@@ -48,6 +50,7 @@ export async function watchNode(
         if (type === 'ERROR') return;
         listener.onState(type === 'DELETED' ? null : stateOf(object));
       }
+      listener.onWatched();
     }).catch((error: unknown) => signal.aborted || listener.onError(messageOf(error)));
     await pause;
   }

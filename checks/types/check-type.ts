@@ -63,6 +63,8 @@ export interface ItemResult extends Omit<CheckResult, 'items'> {
   readonly name: string;
   /** The Nodes of Kubernetes whose failure explains the whole problem, and is notified in its place. */
   readonly failedNodes?: readonly KubernetesNode[];
+  /** With `isInconclusive`: whether the output says what is wrong now, so that a failing item shows it. */
+  readonly replacesOutput?: boolean;
 }
 
 export interface RunContext {

@@ -50,14 +50,19 @@ export function followKubernetesNode(
     const uid = state?.uid ?? known?.uid;
     // A misspelled name must not look like a deleted Node.
     if (uid === undefined) return onError('there is no such Node; check kubernetes_node');
-    lastError = '';
     trustedUntilMs = state === null ? Infinity : host.clock.nowMs() + unconfirmedMsMax;
     update(state ?? { uid, phase: 'removing' });
   };
 
+  const onWatched = () => {
+    if (lastError === '' || known === null) return;
+    logger.info(`can watch the Kubernetes Node ${name} again`);
+    lastError = '';
+  };
+
   const before = saved.read();
   if (before?.name === name) update({ uid: before.uid, phase: 'active' });
-  void watchNode(host.checkHost, name, { onState, onError }, stopping.signal);
+  void watchNode(host.checkHost, name, { onState, onWatched, onError }, stopping.signal);
   void reportDeletedNodes(context, connection, stopping.signal);
 }
 

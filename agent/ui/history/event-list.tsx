@@ -13,7 +13,14 @@ import { When } from '../parts/since.tsx';
 import { Status, toneOf } from '../parts/status.tsx';
 import { checkHref, nodeHref, serviceHref } from '../route.ts';
 import { jobChange, targetChange } from '../text/change-words.ts';
-import { type EventLine, type FoundEvent, isReturn, linesOf, timeOf } from '../text/event-lines.ts';
+import {
+  type EventLine,
+  type FoundEvent,
+  isFailing,
+  isReturn,
+  linesOf,
+  timeOf,
+} from '../text/event-lines.ts';
 import { serviceTitle } from '../text/names.ts';
 import { formatAge } from '../text/time.ts';
 
@@ -72,29 +79,15 @@ function Line({ line }: { line: EventLine }) {
   );
 }
 
-/**
- * Returns the sentence for a line with several events. It names the checks that were failing when they were
- * added.
- */
+/** Returns the sentence for a line with several events. */
 function startSentenceOf({ main, events }: EventLine): ComponentChild[] {
-  const failing = events
-    .filter(({ Event }) => ['bad', 'warn'].includes(toneOf(Event.To)))
-    .map(({ Event, CheckName }) => `${CheckName || Event.Check} was ${Event.To}`);
-  const more = failing.length > 3 ? `, and ${failing.length - 3} more were failing` : '';
-  const failures = failing.length > 0 && [
-    ' ',
-    <b key="failing">
-      {failing.slice(0, 3).join(', ')}
-      {more}.
-    </b>,
-  ];
   const node = nodeLink(main.Event.Node);
-  if (!isReturn(main)) return ['Monitoring began for checks and services of ', node, '.', failures];
+  if (!isReturn(main)) return ['Monitoring began for checks and services of ', node, '.'];
   const left = events.find(({ Event }) => Event.Kind === 'node.left');
-  if (left === undefined) return [sentenceOf(main), failures];
+  if (left === undefined) return sentenceOf(main);
   const { Absence, AbsentMs = timeOf(main) - timeOf(left) } = (main.Event.Evidence ?? {}) as AbsenceEvidence;
   const what = Absence === 'host_rebooted' ? [node, ' rebooted'] : ['The agent on ', node, ' restarted'];
-  return [what, ` and was away for ${formatAge(Math.max(1_000, AbsentMs))}.`, failures];
+  return [what, ` and was away for ${formatAge(Math.max(1_000, AbsentMs))}.`];
 }
 
 function nodeLink(node: string): ComponentChild {
@@ -136,7 +129,7 @@ function sentenceOf({ Event: event, CheckName }: FoundEvent): ComponentChild[] {
       return [node, ': ', check, ` went from ${From} to `, to, '.'];
     }
     case 'check.added':
-      return [node, ': ', check, ' was added.'];
+      return [node, ': ', check, ' was ', isFailing(To) ? to : 'added', '.'];
     case 'check.removed':
       return [node, `: ${Check} was removed.`];
     case 'service.registered':

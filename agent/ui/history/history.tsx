@@ -52,17 +52,24 @@ export function AvailabilityHistory({
   kind,
   name,
   version,
+  isSite = false,
 }: {
   kind: 'service' | 'node';
   name: string;
   version: unknown;
+  isSite?: boolean;
 }) {
   const timezone = localTimezone();
   const calendar = new Calendar(timezone);
   // Load one extra day, so that the bar covers 30 whole days.
   const since = calendar.date(calendar.dayStart(Date.now(), -daysShown));
   const path = withParams(`/v1/events/history/${kind}/${encodeURIComponent(name)}`, { since, timezone });
-  return <History history={usePolled<Availability>(path, everyMs, version)[0]} good="Available" />;
+  return (
+    <History
+      history={usePolled<Availability>(path, everyMs, version)[0]}
+      good={isSite ? 'Reachable' : 'Available'}
+    />
+  );
 }
 
 function History({

@@ -78,7 +78,7 @@ export function NodePage({ name }: { name: string }) {
       {node?.State === 'alive' && node.Kind !== 'job' && (
         <Values checks={checks?.Rows.toSorted((a, b) => resourceRank(a) - resourceRank(b)) ?? []} />
       )}
-      <AvailabilityHistory kind="node" name={name} version={version} />
+      <AvailabilityHistory kind="node" name={name} version={version} isSite={node?.Kind === 'site'} />
       {node?.Kind === 'target' && <TargetAgents target={name} version={version} />}
       {node?.State !== 'failed' && <FailureStorySection node={name} isFailed={false} />}
       <RecordedEvents params={{ node: name }} />

@@ -22,19 +22,22 @@ import { BrokenReceivers } from './notifications.tsx';
  * Event kinds that the overview hides, such as registrations, because they are of no interest during an
  * outage.
  */
-const registrations = /^(problem\.|alert\.|check\.(added|removed)|service\.(?!changed)|node\.evidence)/;
+const registrations = /^(problem\.|alert\.|check\.removed|service\.(?!changed)|node\.evidence)/;
 // A pattern selects `incident.released`, because a server of version 1.1 refuses that name.
 const shownKinds = [
   ...eventKinds.filter((kind) => !registrations.test(kind) && !kind.startsWith('incident.')),
   'incident.*',
 ];
 
+/** A workload, unit or mount that fails is added as a failing check. */
+const shownFilter = 'Kind != "check.added" or To == "critical" or To == "warning"';
+
 const eventLinesMax = 6;
 
 export function Overview() {
   const pager = usePager(problemsPerPage);
   const problems = useAllProblems({ expected: false, grouped: true, ...pager.page });
-  const events = useEvents({ kind: shownKinds }, pageEvents);
+  const events = useEvents({ kind: shownKinds, filter: shownFilter }, pageEvents);
   const [showsExpected, showExpected] = useState(false);
   const map = useFleetMap();
   const counts = problemCounts.value;

@@ -25,7 +25,12 @@ export function NodeTable({
   rows: readonly ListedNode[];
   isDetailed?: boolean;
 }) {
-  const history = historyColumns(rows, ({ Figures }) => Figures?.History);
+  // The history of a site ignores its checks, so it can be green while the site is critical.
+  const history = historyColumns(
+    rows,
+    ({ Figures }) => Figures?.History,
+    kind === 'site' ? 'Reachable' : 'Uptime',
+  );
   const figures: Record<NodeKind, Columns<ListedNode>> = {
     target: { ...history, ...networkColumns },
     host: { ...usageColumns, ...(isDetailed && hostDetails) },
@@ -103,6 +108,7 @@ function noteOf({
   if (Job) return Job.Schedule;
   if (Failing && Kind === 'target')
     return `${CheckCount > 1 ? `${Failing.Name}: ` : ''}${causeOf(Failing.Output)}`;
+  if (Failing && Kind === 'site') return `reachable, but ${Failing.Name} is ${status}`;
   if (Failing) return `${Failing.Name} is ${status}`;
   if (status === 'pending') return 'waiting for a result';
   if (Kind !== 'host') return Address;
@@ -113,10 +119,11 @@ function noteOf({
 function historyColumns<Row>(
   rows: readonly Row[],
   historyOf: (row: Row) => RecentHistory | null | undefined,
+  measure = 'Uptime',
 ): Columns<Row> {
   return {
     [periodTitle(rows.map(historyOf).find(Boolean))]: (row) => <RecentBar history={historyOf(row)} />,
-    'Uptime, 30 days': (row) => uptimeText(historyOf(row)),
+    [`${measure}, 30 days`]: (row) => uptimeText(historyOf(row)),
   };
 }
 

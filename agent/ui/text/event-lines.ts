@@ -25,7 +25,12 @@ const pauseMsMax = 5 * 60_000;
  */
 function isRoutine({ Event: { Kind, From, To } }: FoundEvent): boolean {
   if (Kind === 'check.changed') return To === 'pending' || (From === 'pending' && To === 'passing');
-  return Kind === 'check.added' || Kind === 'service.registered';
+  if (Kind === 'check.added') return !isFailing(To);
+  return Kind === 'service.registered';
+}
+
+export function isFailing(status: string): boolean {
+  return ['warning', 'critical', 'stale'].includes(status);
 }
 
 export function isReturn({ Event: { Kind } }: FoundEvent): boolean {

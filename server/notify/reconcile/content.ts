@@ -21,7 +21,7 @@ import {
 import { type Alert, alertsMax, type NotificationKind } from '../notification.ts';
 import type { Notice } from '../records.ts';
 import { confirmedMembers, spansLoss } from '../suppression/lost-history.ts';
-import { causeLines, commonMeta, problemLines, releaseLines } from '../text/context-text.ts';
+import { causeLines, commonMeta, kubernetesLines, problemLines, releaseLines } from '../text/context-text.ts';
 import { downMsOf, isAboutNode } from '../text/message-text.ts';
 import type { Pass } from './pass.ts';
 import type { NewNotice } from './types.ts';
@@ -165,6 +165,10 @@ export function contentWithCauses(pass: Pass, { scope }: Incident, members: read
       ? ['These details may be out of date, because the servers have lost their latest events']
       : []),
     ...causes,
+    ...kubernetesLines(
+      state,
+      members.map(({ alert }) => alert),
+    ),
     ...(only ? problemLines(state, only, pass.now.wallMs) : []),
   ].join('\n');
   return {

@@ -3,6 +3,7 @@
  * problems, or what is still failing.
  */
 
+import { groupBy } from '../../../proto/runtime/group-by.ts';
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
 import { durationText } from '../../../proto/text/duration.ts';
 import { joinNames } from '../../../proto/text/join-names.ts';
@@ -12,11 +13,13 @@ import { nodeDependenciesKey } from '../../state/catalog/dependents.ts';
 import { metaPair } from '../../state/catalog/lookups.ts';
 import { releaseKey } from '../../state/fsm/problems/acknowledgements.ts';
 import { stoppedParents } from '../../state/fsm/problems/dependencies.ts';
+import { dependencyOnHost } from '../../state/fsm/problems/kubernetes-nodes.ts';
+import { siteOf } from '../../state/fsm/site-members.ts';
 import type { State } from '../../state/fsm/state.ts';
 import { lastChangeWallMs } from '../../state/fsm/tables/clock.ts';
 import { mayStateDurations } from '../../state/fsm/unconfirmed-stop.ts';
 import type { Alert } from '../notification.ts';
-import { subjectOf } from './message-text.ts';
+import { isAboutNode, subjectOf } from './message-text.ts';
 import { nodeFactsOf } from './node-facts.ts';
 
 /** A failure in a notification, and the dependency (from `depends_on`) that may explain it. */
@@ -42,6 +45,8 @@ const oldOutputMs = 30_000;
  */
 const commonNodesMin = 3;
 const commonShare = 0.8;
+/** Number of Kubernetes clusters that one notification names. */
+const clustersMax = 3;
 
 /** Returns the lines that describe the cause of the problems; [] if nothing is known about the cause. */
 export function causeLines({ failures, meta }: Causes): string[] {
@@ -82,6 +87,22 @@ export function releaseLines({ acknowledgements }: Readonly<State>, problems: re
     return release !== undefined && release.offset > severityOffset ? release.by : [];
   });
   return names.length === 0 ? [] : [`Acknowledgement released by ${joinNames([...new Set(names)])}`];
+}
+
+/**
+ * Says that failed hosts are Kubernetes nodes. Their workloads cannot be named, because the check reports
+ * them minutes after the hosts.
+ */
+export function kubernetesLines(state: Readonly<State>, alerts: readonly Alert[]): string[] {
+  const hosts = alerts.filter((alert) => isAboutNode(alert) && dependencyOnHost(state, alert.node));
+  return [...groupBy(hosts, ({ node }) => siteOf(state, node))].slice(0, clustersMax).map(([site, own]) => {
+    const [are, them] = own.length === 1 ? ['is a node', 'it'] : ['are nodes', 'them'];
+    const cluster = site === '' ? 'a Kubernetes cluster' : `the Kubernetes cluster ${site}`;
+    return (
+      `${joinNames(own.map(({ node }) => node))} ${are} of ${cluster}. Workloads that fail with ${them} ` +
+      'are not notified separately. To list them after a few minutes, run: rollcall problems'
+    );
+  });
 }
 
 const pausedLines = {

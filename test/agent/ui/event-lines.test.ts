@@ -35,6 +35,11 @@ test('a restart is one line, and failures during it keep their own lines', () =>
   expect(offsetsOf(eventsOf(restart))).toEqual([[6], [4], [7, 5, 3, 2, 1]]);
 });
 
+test.each(['critical', 'warning'])('a check that is added as %s has its own line', (status) => {
+  const texts = ['prod node.joined', `prod check.added  ${status}`, 'prod check.added  passing'];
+  expect(offsetsOf(eventsOf(texts))).toEqual([[2], [3, 1]]);
+});
+
 test('the failure of a host is not combined with its recovery', () => {
   expect(offsetsOf(eventsOf(['web node.failed', 'web node.recovered', 'web check.added']))).toEqual([
     [3, 2],

@@ -179,6 +179,23 @@ describe('a drain', () => {
 });
 
 describe('a dead node', () => {
+  test('does not explain a workload that was down before, also when it returns', async () => {
+    const frame = later(frameAt(12), 60);
+    const run = newCheck();
+    Object.assign(readyOf(find(frame, 'Pod', 'paused')), {
+      status: 'False',
+      lastTransitionTime: ago(frame, 7),
+    });
+    expect(await judge(frame, 'deployment/paused', run)).toBe('critical');
+    for (const status of ['Unknown', 'True']) {
+      Object.assign(readyOf(find(frame, 'Node', 'node-3')), { status, lastTransitionTime: ago(frame, 1) });
+      expect(itemOf(await run(frame), 'deployment/paused')).toMatchObject({
+        status: 'critical',
+        failedNodes: [],
+      });
+    }
+  });
+
   test('does not explain a later rollout whose pod cannot start', async () => {
     const frame = later(frameAt(9), 10);
     const { metadata } = frame.objects.find(

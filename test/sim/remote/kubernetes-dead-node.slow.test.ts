@@ -44,6 +44,22 @@ test.each([
   expect(observer.told()).toEqual([`firing ${subject}`, `resolved ${subject}`]);
 });
 
+test('a dead node is told as part of its cluster, and is not blamed after its return', async () => {
+  const scenario = await startedKubernetes(['a', 'b'], chart);
+  const { cluster, system, api, observer, run } = scenario;
+  const problems = async () => JSON.stringify(await system.servers[0]!.api!.rpc.call('problems.list', {}));
+  cluster.host('a').end('power');
+  await loseKubelet(scenario);
+  await run(7 * minuteMs);
+  expect(observer.message('firing a').text).toContain('a is a node of the Kubernetes cluster prod');
+  expect(await problems()).toContain('Pod web-abc-a is on the node a, which is not ready');
+  cluster.host('a').start();
+  api.putNode('a');
+  await run(100_000);
+  expect(await problems()).toContain('Pod web-abc-a is not ready');
+  expect(observer.told()).toEqual(['firing a', 'resolved a']);
+});
+
 test('a drained node that stays off is notified once, as a missing host', async () => {
   const scenario = await startedKubernetes(['a', 'b'], {}, { outside });
   const { cluster, observer, run } = scenario;
