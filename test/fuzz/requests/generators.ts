@@ -47,7 +47,6 @@ export const leaderCommands = [
   ...['node.rateWarning', 'problems.expire', 'targets.assign', 'targets.status', 'cron.deadlines'],
   'cursor.waits',
   'site.closed',
-  'site.checks',
   ...['node.silent', 'link.failed', 'link.recovered', 'node.failedAlone', 'site.resolved', 'cron.remotePing'],
   'maintenance.expire',
   'node.forget',
@@ -249,6 +248,40 @@ function targetReport(w: World): Request {
   });
 }
 
+const siteLease = (fields: object) =>
+  request('site.lease', { node: 'till', nodeId: 'id-till', check: 'pods', ...fields });
+
+/** Gives a remote host the lease of a check of its site. Random requests would rarely take all these steps. */
+export const siteSetup: readonly Request[] = [
+  request('joinToken.createRemote', {
+    secretHash: hashSecret('lisbon'),
+    description: '',
+    usesMax: null,
+    ttlMs: 3_600_000,
+    site: 'lisbon',
+  }),
+  request('enrollment.enroll', { ...applicant('till', 'lisbon', 'remote'), clusterId: '' }),
+  request('journal.compare', {
+    identity: identity('till'),
+    journalId: 'j',
+    revision: 0,
+    services: [],
+    checks: [],
+  }),
+  siteLease({ isRunning: false }),
+];
+
+function siteReport(w: World): Request {
+  const row = (id: string) => ({ ...check(w, ''), id });
+  const report = {
+    check: row('pods'),
+    items: ['pods:node/till', 'pods:deployment/shop/web'].filter(() => w.random.chance(0.6)).map(row),
+    outcome: w.random.pick(['worked', 'worked', 'worked', 'undecided', 'failed']),
+    memory: '[]',
+  };
+  return siteLease({ isRunning: w.random.chance(0.8), report });
+}
+
 const acl = (kind: string, fields: object) => request('acl.write', { command: { kind, v: 1, ...fields } });
 const rights = () => ({
   policies: [],
@@ -290,6 +323,7 @@ export const generators: Readonly<Record<string, readonly Generator[]>> = {
     (w) => request('node.retire', { node: anyNode(w), evenIfAlive: w.random.chance(0.5) }),
     (w) => request('node.leaving', identity(agent(w))),
   ],
+  'site.checks': [siteReport, siteReport],
   'service.retire': [(w) => request('service.retire', { name: w.random.pick(['', 'shop']) })],
   'cursor.put': [(w) => request('cursor.acknowledge', { name: checkId(w), offset: w.state.events.last })],
   'cursor.configure': [(w) => request('cursor.configure', { name: checkId(w), warnAfterMs: 1_000 })],

@@ -22,7 +22,7 @@ import { forwarded } from '../../server/api/rpc/forwarded.ts';
 import { TestCluster, type TestServer } from '../../server/cluster.ts';
 import { TestReceivers, webhook } from '../../server/notify/receivers.ts';
 import { SeededRandom } from '../../sim/machine/random.ts';
-import { agents, generators, managementSecret, type Request } from './generators.ts';
+import { agents, generators, managementSecret, type Request, siteSetup } from './generators.ts';
 import { mutate } from './mutate.ts';
 
 export const sequenceLength = 500;
@@ -202,6 +202,7 @@ class Sequence {
     }
     for (const name of agents) this.#setMember(name, 'alive');
     this.#watchCommands();
+    for (const { to, body } of siteSetup) await this.call(to, body);
   }
 
   #setMember(name: string, state: 'alive' | 'failed' | 'left'): void {
