@@ -21,7 +21,7 @@ const values = `
 clusterCheck: {kubernetes_grace: 90s, interval: 5s}
 config: {remote: {failed_after: 30s}}
 checks:
-  host-disks: {interval: 5s}
+  host-disks: {interval: 2s}
   marker: {ttl: 24h, status: passing}
 minReadySeconds: 0
 `;

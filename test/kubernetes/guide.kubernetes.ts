@@ -50,7 +50,7 @@ test('new values replace the pod, and the host stays the same', async () => {
   await deploy('preview-1', { image: 'box:missing' });
   await upgradeChart(
     documentedBlock(guide, 'Change the checks', 'yaml helm'),
-    '--set clusterCheck.kubernetes_grace=20s,clusterCheck.interval=2s,checks.host-disks.interval=2s,checks.kubelet.interval=2s,minReadySeconds=0',
+    '--set clusterCheck.kubernetes_grace=20s,clusterCheck.interval=2s,checks.host-disks.interval=1s,checks.kubelet.interval=2s,minReadySeconds=0',
   );
   await waitForAgents();
   await server.waitForCheck('node-1', 'kubelet', 'passing');
@@ -63,10 +63,13 @@ test('a stuck rollout is told with the missing image while the old pod serves, a
   await server.expectTold('resolved prod kubernetes:deployment/shop/web');
 });
 
-test('a disk is told before the kubelet evicts pods', async () => {
+test('a disk is told when the kubelet cannot free it, but not while unused images may fill it', async () => {
+  // The kubelet would evict these pods, which would be told too.
+  await kubectl('--namespace shop delete deployments --all');
   await cluster('fill-disk node-1 84');
+  expect(await inAgent('rollcall check run host-disks')).not.toMatch(/warning|critical/);
+  await cluster('fill-disk node-1 87');
   await server.expectTold('firing node-1 host-disks:/');
-  expect(await kubectl('get node node-1 -o jsonpath={.spec.taints}')).toBe('');
   await cluster('fill-disk node-1 0');
   await server.expectTold('resolved node-1 host-disks:/');
 });

@@ -27,9 +27,12 @@ checks:
   host-disks:
     name: file systems
     disk: "*"
-    # By default, the kubelet evicts pods when the disk with the images is 85% full.
-    warning: 80%
-    critical: 84%
+    # The kubelet keeps unused images until the disk is 85% full, and looks for them every 5 minutes. So a disk is
+    # critical only if it stays fuller for 12 runs. The kubelet counts reserved blocks as used, so its figure is never lower.
+    warning: 85%
+    critical: 86%
+    failures_before_warning: 1
+    failures_before_critical: 12
     # The mounts of pods and containers come and go, and only root can measure them.
     exclude: ["*/kubelet/*", "*/containerd/*", /var/lib/docker/*, /var/lib/containers/storage/*, /run/*]
     interval: 30s
@@ -48,8 +51,9 @@ resources:
   requests: {cpu: 10m, memory: 96Mi}
   limits: {memory: 512Mi}
 
-# An upgrade replaces this many agents at a time, and goes on when they have run for minReadySeconds. A dead node counts as one of them.
-maxUnavailable: 1
+# An upgrade replaces this share of the agents at a time, rounded up, and goes on when they have run for minReadySeconds.
+# Dead nodes count toward the share.
+maxUnavailable: 25%
 minReadySeconds: 10
 
 nodeSelector:
