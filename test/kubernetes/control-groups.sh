@@ -39,6 +39,8 @@ create_groups() {
     group=/sys/fs/cgroup/$folder${group%/}/rollcall-kubernetes-$$
     echo "$group" >>"$state/groups"
     create_group "$group"
+    # On a busy machine, the whole cluster would get only as much CPU time as one process. Give it that of four.
+    [ ! -f "$group/cpu.shares" ] || echo 4096 >"$group/cpu.shares"
     if has_only_cgroup2; then pass_controllers_on "$group"; fi
   done < <(hierarchies)
 }

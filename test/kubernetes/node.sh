@@ -94,9 +94,10 @@ init_node() {
   unset TMPDIR {http,https}_proxy {HTTP,HTTPS}_PROXY
   containerd &
   soon test -f /run/has-images
+  # Without a configuration file, the kubelet has no limits for eviction. These are the usual ones for disks.
   kubelet --kubeconfig /etc/kubeconfig --node-ip "10.66.0.1${1#node-}" --fail-swap-on=false --oom-score-adj 0 \
     --container-runtime-endpoint unix:///run/containerd/containerd.sock --make-iptables-util-chains=false \
-    --volume-plugin-dir /var/lib/kubelet/volume-plugins &
+    --volume-plugin-dir /var/lib/kubelet/volume-plugins --eviction-hard 'nodefs.available<10%,imagefs.available<15%' &
   wait
 }
 

@@ -42,7 +42,8 @@ export class Server {
     const webhook = createServer(async (request, response) => {
       const { Kind, Title, Text, Alerts } = (await json(request)) as Notification;
       const subjects = Alerts.map(({ Node, Check }) => `${Node} ${Check}`.trim()).join(', ');
-      this.#told.push({ line: `${Kind} ${subjects || Title}`, text: Text });
+      // The server tells of its own absence after `kill`, if that has lasted long enough.
+      if (subjects !== 'server') this.#told.push({ line: `${Kind} ${subjects || Title}`, text: Text });
       console.log(`${Title}\n${Text}`.replace(/^/gm, '    > '));
       response.end();
     });
@@ -93,7 +94,8 @@ export class Server {
       .poll(() => this.#told.length, { message: lines.join() })
       .toBeGreaterThanOrEqual(lines.length);
     const told = this.#told.splice(0);
-    expect(told.map(({ line }) => line).sort()).toEqual(lines.toSorted());
+    // The step goes on, so that it leaves the cluster as the next step needs it.
+    expect.soft(told.map(({ line }) => line).sort()).toEqual(lines.toSorted());
     return told.map(({ text }) => text).join('\n');
   }
 
