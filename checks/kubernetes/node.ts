@@ -1,7 +1,7 @@
 /** Decides whether a node is a problem. */
 import { joinNames } from '../../proto/text/join-names.ts';
 import { critical, passing, warning } from '../types/check-type.ts';
-import { isBeingRemoved, type RemovableNode } from './node-removal.ts';
+import { isBeingRemoved } from './node-removal.ts';
 import {
   type Condition,
   conditionOf,
@@ -12,10 +12,14 @@ import {
   undecided,
   withMessage,
 } from './objects.ts';
+import type { Pod } from './pod.ts';
 
 export interface ApiNode {
   readonly metadata: Metadata;
-  readonly spec: RemovableNode['spec'] & { readonly unschedulable?: boolean };
+  readonly spec: {
+    readonly unschedulable?: boolean;
+    readonly taints?: ReadonlyArray<{ readonly key: string; readonly timeAdded?: string }>;
+  };
   readonly status: { readonly conditions?: readonly Condition[] };
 }
 
@@ -24,6 +28,8 @@ export type Node = ReturnType<typeof readNode>;
 const shortages = { DiskPressure: 'disk space', MemoryPressure: 'memory', PIDPressure: 'process ids' };
 /** A kubelet reports its first status within this time of creating its Node. */
 const firstStatusMs = 10_000;
+/** The taint of a cordoned node can be this much younger than the first pods that its drain replaces. */
+const taintDelayMs = 10_000;
 
 export function readNode(node: ApiNode) {
   const { metadata, spec, status } = node;
@@ -39,6 +45,7 @@ export function readNode(node: ApiNode) {
     message: ready?.message,
     isJoining: changedMs - createdMs < firstStatusMs || ready?.reason === 'NodeStatusNeverUpdated',
     isCordoned: spec.unschedulable === true,
+    cordonedMs: timeOf(spec.taints?.find(({ key }) => key === 'node.kubernetes.io/unschedulable')?.timeAdded),
     isBeingRemoved: isBeingRemoved(node),
     shortages: Object.entries(shortages)
       .filter(([type]) => conditionOf(status, type)?.status === 'True')
@@ -46,17 +53,30 @@ export function readNode(node: ApiNode) {
   };
 }
 
+/**
+ * Returns the cordoned nodes that a pod waits for: its own node during a reboot or, if the pod fits on no node,
+ * those that were being drained when it was created. A pod with a local volume can run nowhere else.
+ */
+export function awaitedNodes(pod: Pod, cordoned: readonly Node[]): Node[] {
+  return cordoned.filter(({ name, isReady, cordonedMs, changedMs }) =>
+    pod.isUnschedulable && pod.nodeName === ''
+      ? pod.createdMs >= cordonedMs - taintDelayMs && (isReady || pod.createdMs <= changedMs)
+      : pod.nodeName === name && !isReady,
+  );
+}
+
 /** `workloads` returns the names of the workloads that have pods on the node. */
 export function judgeNode(node: Node, workloads: () => string[], { nowMs, limits }: Timing): Finding {
   const { name, uid, shortages } = node;
-  if (node.isBeingRemoved) return passing(`Node ${name} is being removed`);
+  if (node.isReady && node.isBeingRemoved) return passing(`Node ${name} is being removed`);
   if (node.isReady && shortages.length === 0) return passing(`Node ${name} is ready`);
   if (node.isReady) return warning(`Node ${name} is short of ${shortages.join(' and ')}, and may evict pods`);
-  const output = withMessage(
-    `Node ${name} is ${node.isCordoned ? 'cordoned and ' : ''}not ready`,
-    node.message,
-  );
-  const limitMs = node.isCordoned || node.isJoining ? limits.rebootMs : limits.nodeMs;
+  const cordoned = node.isCordoned ? 'cordoned and ' : '';
+  const removal = node.isBeingRemoved ? ', and its removal has not finished' : '';
+  const output = withMessage(`Node ${name} is ${cordoned}not ready${removal}`, node.message);
+  const returnMs = node.isCordoned || node.isJoining ? limits.rebootMs : limits.nodeMs;
+  // A taint can outlast its autoscaler, and the host of such a node is never reported as failed.
+  const limitMs = node.isBeingRemoved ? 2 * limits.rebootMs : returnMs;
   if (nowMs - node.changedMs < limitMs) return undecided(output);
   const names = joinNames(workloads());
   return { ...critical(output + (names && `\nThe node has pods of ${names}`)), failedNodes: [{ name, uid }] };
