@@ -141,10 +141,13 @@ export function formatEntries(
     // A service that fails because of many hosts is printed only with the first of them.
     const others = related.filter((each) => !printed.has(each));
     for (const each of others) printed.add(each);
-    const behindLink = problem.Kind === 'service' ? [] : others.filter(({ Kind }) => Kind !== 'service');
+    // The name of a site would not say which of its checks, such as Kubernetes workloads, are affected.
+    const hasOwnBlock = ({ Kind, Node }: ApiProblem) =>
+      Kind === 'service' || (Kind === 'check' && kinds?.get(Node) === 'site');
+    const behindLink = problem.Kind === 'service' ? [] : others.filter((each) => !hasOwnBlock(each));
     const isSummed = behindLink.length > 1;
     const parts = others
-      .filter(({ Kind }) => !isSummed || Kind === 'service')
+      .filter((each) => !isSummed || hasOwnBlock(each))
       .map((each) => formatProblem(each, label, display));
     if (isSummed) parts.unshift(formatBlock(label, behindLinkLines(behindLink, kinds), display));
     return [formatProblem(problem, problem.Status, display), ...parts].join('\n');

@@ -11,3 +11,12 @@ test('each host behind a failed site is listed with its own status', () => {
   expect(text).toContain('1 host (missing): till-1\n');
   expect(text).toContain('2 hosts (failed): till-2, till-3');
 });
+
+test('the workloads of a dead Kubernetes node are listed by name', () => {
+  const host = problem({ ID: 'a', Kind: 'node', Node: 'a', Status: 'failed' });
+  const workloads = ['k8s:deployment/shop/web', 'k8s:deployment/shop/cart'].map((ID) =>
+    problem({ ID, Kind: 'check', Node: 'prod', CheckID: ID, Causes: ['a'] }),
+  );
+  const [text] = formatEntries([host, ...workloads], plainDisplay, new Map([['prod', 'site']]));
+  for (const { CheckID } of workloads) expect(text).toContain(`affects prod/${CheckID}`);
+});
