@@ -4,6 +4,7 @@
  */
 import type { NameQuery } from '../../proto/rpc/rpc.ts';
 import { serfHealth } from '../../proto/schema/constants.ts';
+import { joinNames } from '../../proto/text/join-names.ts';
 import { shownCheckId, storedCheckId } from '../../proto/text/plain-words.ts';
 import { suggestName } from '../../proto/text/suggest.ts';
 import type { ApiCheck, ApiMember, ApiNode } from '../api/http/consul/row-schemas.ts';
@@ -135,6 +136,25 @@ async function missingNodeError(api: Api, name: string): Promise<Exit | undefine
     exitFailed,
     stripControlChars(`unknown node "${name}": did you mean "${check.Node}/${near}"?`),
   );
+}
+
+/**
+ * Finds the check of a Kubernetes object by the end of its id: `shop/web` finds
+ * `kubernetes:deployment/shop/web`. Throws `Exit` if several checks match.
+ */
+export async function findKubernetesItem(
+  api: Api,
+  name: string,
+): Promise<{ node: string; check: string } | undefined> {
+  if (!/^[^/]+\/./.test(name)) return undefined;
+  const filter = `CheckID contains ${JSON.stringify(name)}`;
+  const checks = (await list<CheckNames>(api, '/v1/health/state/any', { stale: '', filter })) ?? [];
+  const found = checks
+    .filter(({ CheckID }) => /:([a-z]+\/(.+))$/.exec(CheckID)?.includes(name))
+    .map(({ Node, CheckID }) => ({ node: Node, check: CheckID }));
+  if (found.length <= 1) return found[0];
+  const paths = joinNames(found.map(({ node, check }) => `${node}/${check}`));
+  throw new Exit(exitFailed, stripControlChars(`"${name}" matches several checks: choose one of ${paths}`));
 }
 
 /** Splits NODE/CHECK at the first slash. Check ids may contain slashes, but node names cannot. */

@@ -7,6 +7,7 @@ import {
   checkNameFields,
   checksNamed,
   checksOfNode,
+  findKubernetesItem,
   isKnownName,
   requireName,
   requireNode,
@@ -55,16 +56,16 @@ export async function requireSelected(api: Api, { node, service, check }: Select
   if (check !== undefined) await requireName(api, 'check', [...checkNameFields, 'Name'], check);
 }
 
-/** Turns an argument of the form NODE/CHECK into options. Returns undefined if its first part is no node. */
+/** Turns NODE/CHECK, or the NAMESPACE/NAME of a workload, into options. Returns undefined for other names. */
 export async function selectionOfPath(
   api: Api,
   name: string | undefined,
   options: Selection,
 ): Promise<Selection | undefined> {
   const [node, check] = splitPath(name ?? '');
-  const isPath =
-    check !== '' && (options.node ?? options.check) === undefined && (await isKnownName(api, ['Node'], node));
-  return isPath ? { node, check: await withoutService(api, node, check) } : undefined;
+  if (check === '' || (options.node ?? options.check) !== undefined) return undefined;
+  if (await isKnownName(api, ['Node'], node)) return { node, check: await withoutService(api, node, check) };
+  return options.site === undefined ? findKubernetesItem(api, `${node}/${check}`) : undefined;
 }
 
 /**

@@ -5,7 +5,7 @@
 
 import { runOnce } from '../../checks/run-once.ts';
 import { applyResult, initialState } from '../../checks/status-machine.ts';
-import type { CheckResult, CheckTypes } from '../../checks/types/check-type.ts';
+import type { CheckResult, CheckTypes, ItemResult } from '../../checks/types/check-type.ts';
 import type { Clock } from '../../proto/runtime/host.ts';
 import { LightAbortController } from '../../proto/runtime/tasks/light-abort.ts';
 import type { CheckDefinition } from '../../proto/schema/definitions.ts';
@@ -59,7 +59,9 @@ export async function* testCheck(
 /** Formats the result of one run and its effect on the status. The text ends with a newline. */
 export function formatTestRun(run: TestRun, definition: CheckDefinition, display = plainDisplay): string {
   const { result, from, to, durationMs } = run;
-  const { status, output, metrics = [], details = {}, items } = result;
+  const { status, output, metrics = [], details = {} } = result;
+  // Other types are also inconclusive about items that are fine, such as a unit that need not run.
+  const items = definition.spec.type === 'kubernetes' ? result.items?.map(explainInconclusive) : result.items;
   const lines = [
     ...checkResultLines(`Run ${run.run}`, { status, output, metrics, details, durationMs, items }, display),
     from === to
@@ -69,6 +71,11 @@ export function formatTestRun(run: TestRun, definition: CheckDefinition, display
   if (items?.some((item) => item.status !== 'passing'))
     lines.push(`  Each failing item becomes a check of its own, with the id ${definition.id}:NAME.`);
   return `${lines.join('\n')}\n`;
+}
+
+function explainInconclusive(item: ItemResult): ItemResult {
+  if (item.status !== 'passing' || !item.isInconclusive) return item;
+  return { ...item, output: `(not yet a problem) ${item.output}` };
 }
 
 /**

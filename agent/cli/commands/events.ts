@@ -196,7 +196,11 @@ async function withName(api: Api, name: string | undefined, options: Options): P
   }
   const [node, check] = splitPath(name);
   const known = options.local ? undefined : await selectionOfPath(api, name, {});
-  return { ...options, ...add('node', node), ...(check !== '' && add('check', known?.check ?? check)) };
+  return {
+    ...options,
+    ...add('node', known?.node ?? node),
+    ...(check !== '' && add('check', known?.check ?? check)),
+  };
 }
 
 /**

@@ -12,6 +12,7 @@ import {
   checkNameFields,
   checksNamed,
   checksOfNode,
+  findKubernetesItem,
   namesOf,
   similarNames,
   splitPath,
@@ -147,7 +148,9 @@ async function find(
   const items = checks.filter(({ CheckID }) => CheckID.startsWith(`${check}:`));
   const onNode = [...new Set([...checksNamed(checks, check), ...items])];
   const subjects = onNode.map(({ CheckID }) => ({ node, check: CheckID }));
-  return { subjects: subjects.length > 0 ? subjects : [{ node, check }], count: subjects.length };
+  if (subjects.length > 0) return { subjects, count: subjects.length };
+  const item = await findKubernetesItem(api, name);
+  return { subjects: [item ?? { node, check }], count: item ? 1 : 0 };
 }
 
 async function findChecks(api: Api, query: Query) {

@@ -33,16 +33,19 @@ export function checkResultLines(title: string, result: ShownResult, { colors } 
 }
 
 /**
- * Returns one line for each item. Failing items come last, where they are still visible after a long list.
+ * Returns the lines of each item. Failing items come last, where they are still visible after a long list.
  */
 function itemLines(items: NonNullable<ShownResult['items']>, colors: boolean): string[] {
+  const indent = ' '.repeat('critical'.length);
   return (['passing', 'warning', 'critical'] as const).flatMap((status) => {
     const label = `${colors ? paintStatus(status) : status}${' '.repeat('critical'.length - status.length)}`;
     return items
       .filter((item) => item.status === status)
-      .map(
-        ({ name, output }) =>
-          `  ${label}  ${stripControlChars(output.includes(name) ? output : `${name}: ${output}`)}`,
+      .flatMap(({ name, output }) =>
+        (output.includes(name) ? output : `${name}: ${output}`)
+          .trimEnd()
+          .split('\n')
+          .map((line, index) => `  ${index === 0 ? label : indent}  ${stripControlChars(line)}`),
       );
   });
 }

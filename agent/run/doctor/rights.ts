@@ -19,7 +19,7 @@ export async function examineRights(config: AgentConfig): Promise<readonly Resul
       problems.push(warning(`The private key ${path} is readable by others.`, `chmod o-r ${path}`));
   }
   for (const path of config.configPaths) {
-    if (await hasMode(path, constants.S_IWOTH))
+    if ((await hasMode(path, constants.S_IWOTH)) && !(await isConfigMap(path)))
       problems.push(warning(`The configuration ${path} is writable by others.`, `chmod o-w ${path}`));
   }
   for (const check of [...checks, ...services.flatMap((service) => service.checks)])
@@ -76,6 +76,15 @@ async function examineScript({ id, spec }: CheckDefinition): Promise<Result[]> {
     () => [],
     () => [critical(`The check ${id} cannot run: ${program} is not executable.`, `chmod +x ${program}`)],
   );
+}
+
+/**
+ * Kubernetes mounts a ConfigMap read-only, but with the mode 0777. Outside a pod, a read-only mount proves
+ * nothing: systemd makes /etc read-only for the agent alone.
+ */
+async function isConfigMap(path: string): Promise<boolean> {
+  if (process.env.KUBERNETES_SERVICE_HOST === undefined) return false;
+  return (await diskOperations.run(() => access(path, constants.W_OK)).catch(codeOf)) === 'EROFS';
 }
 
 function hasMode(path: string, bit: number): Promise<boolean> {

@@ -31,12 +31,12 @@ export const kubernetes = checkTypeSchema({
     { kubernetes: include = '', exclude = [], kubeconfig = '', kubernetes_grace: graceMs = 600_000 },
     refuse,
   ) {
-    const isPattern = (text: string) =>
-      /^[a-z\d*][a-z\d.*-]*(?:\/[a-z\d*][a-z\d.*-]*){0,2}$/.test(text) && /[*/]/.test(text);
-    const rule =
-      'must be NAMESPACE/NAME or a pattern in lower case, such as "shop/web", "shop/*" or "node/*"';
-    if (!isPattern(include)) refuse('kubernetes', rule);
-    for (const text of exclude) if (!isPattern(text)) refuse('exclude', `has "${text}", which ${rule}`);
+    const includeError = patternError(include);
+    if (includeError) refuse('kubernetes', includeError);
+    for (const text of exclude) {
+      const error = patternError(text);
+      if (error) refuse('exclude', `has "${text}", which ${error}`);
+    }
     if (kubeconfig !== '' && !kubeconfig.startsWith('/')) refuse('kubeconfig', 'must be an absolute path');
     if (graceMs < 5_000) refuse('kubernetes_grace', 'must be at least 5s');
     // Even a single name is a pattern, because a Deployment and a CronJob can share it.
@@ -44,3 +44,12 @@ export const kubernetes = checkTypeSchema({
     return { pattern, kubeconfigFile: kubeconfig, graceMs };
   },
 });
+
+/** Says why no object can match a pattern. The Helm chart has the same rules in `configmap.yaml`. */
+function patternError(text: string): string | undefined {
+  if (!/^[a-z\d*][a-z\d.*-]*(?:\/[a-z\d*][a-z\d.*-]*){0,2}$/.test(text) || !/[*/]/.test(text))
+    return 'must be NAMESPACE/NAME or a pattern in lower case, such as "shop/web", "shop/*" or "node/*"';
+  if (text.split('/').length === 3 && !/^(?:deployment|statefulset|daemonset|cronjob)\//.test(text))
+    return 'must be NAMESPACE/NAME, or begin with the kind deployment, statefulset, daemonset or cronjob';
+  return undefined;
+}

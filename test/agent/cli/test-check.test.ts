@@ -66,3 +66,26 @@ test('a test run has the timeout and output limit of the definition', async () =
   for await (const _ of testCheck(define({ timeout: '3s', output_max_size: 100 }), 1, testHost));
   expect(testHost.contexts).toMatchObject([{ checkId: 'web', timeoutMs: 3_000, outputBytesMax: 100 }]);
 });
+
+test('a workload that still has time is marked, and its lines stay apart', () => {
+  const item = {
+    name: 'api',
+    status: 'passing',
+    output: 'No pod works\nSee: logs',
+    isInconclusive: true,
+  } as const;
+  const result = { status: 'passing', output: '', items: [item] } as const;
+  const run = {
+    run: 1,
+    result,
+    durationMs: 1,
+    from: 'passing',
+    to: 'passing',
+    successes: 1,
+    failures: 0,
+  } as const;
+  const ofCluster = define({ tcp: undefined, kubernetes: '*' });
+  expect(formatTestRun(run, ofCluster)).toContain(
+    '  passing   api: (not yet a problem) No pod works\n            See: logs\n',
+  );
+});

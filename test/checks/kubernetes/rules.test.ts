@@ -381,6 +381,8 @@ test.each([
 test.each([
   [{ kubernetes: 'shop' }, 'NAMESPACE/NAME'],
   [{ exclude: ['kube-system'] }, 'NAMESPACE/NAME'],
+  [{ exclude: ['deploy/data/api'] }, 'the kind deployment'],
+  [{ kubernetes: '*/shop/*' }, 'the kind deployment'],
   [{ kubeconfig: '~/.kube/config' }, 'absolute path'],
   [{ kubernetes_grace: 600 }, 'at least 5s'],
 ])('%j is refused', (keys, text) => {

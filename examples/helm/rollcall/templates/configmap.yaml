@@ -8,6 +8,14 @@
 {{- end }}
 {{- end }}
 {{- if .Values.clusterCheck.enabled }}
+{{- /* The agent would refuse these patterns too, but only after Helm has replaced its pod. */}}
+{{- $part := "[a-z0-9*][a-z0-9.*-]*" }}
+{{- $syntax := printf "^(((deployment|statefulset|daemonset|cronjob)/)?%s/)?%s$" $part $part }}
+{{- range append (.Values.clusterCheck.exclude | default list) .Values.clusterCheck.pattern }}
+{{- if not (and (regexMatch $syntax .) (regexMatch "[*/]" .)) }}
+{{- fail (printf "clusterCheck has the pattern %q, which must be NAMESPACE/NAME in lower case, such as \"kube-system/*\". The kind deployment, statefulset, daemonset or cronjob may come first, as in \"cronjob/shop/*\"." .) }}
+{{- end }}
+{{- end }}
 {{- /* The check has waiting times of its own, to which a start period would add. */}}
 {{- $defaults := dict "id" "kubernetes" "kubernetes" .Values.clusterCheck.pattern "once_per_site" true "start_period" "0s" }}
 {{- $checks = append $checks (merge (omit .Values.clusterCheck "enabled" "pattern") $defaults) }}

@@ -150,3 +150,18 @@ test('an output that is not fresh has its age', async () => {
       .map((line) => line.split(/ {2,}/).at(-1)),
   ).toEqual(['Output', '0 % used', '(11m old) 0 % used', '(up to 11m old) 0 % used']);
 });
+
+test('NAMESPACE/NAME finds the check of a workload, unless several have that name', async () => {
+  const rows = [
+    'deployment/shop/cart',
+    'deployment/workshop/cart',
+    'deployment/shop/web',
+    'cronjob/shop/web',
+  ].map((item) => check('prod', `kubernetes:${item}`, 'critical'));
+  const answers = { ...health(rows), 'GET /v1/health/node/prod': { body: rows } };
+  for (const name of ['shop/cart', 'deployment/shop/cart'])
+    expect(JSON.parse((await ask(answers, ['checks', name, '--format', 'json'])).out)).toEqual([rows[0]]);
+  expect((await ask(answers, ['checks', 'shop/web'])).error).toMatch(
+    /several checks.*prod.kubernetes:cronjob/,
+  );
+});

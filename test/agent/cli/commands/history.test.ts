@@ -5,6 +5,7 @@ const rows = [
   ['web-1', 'disk'],
   ['web-1', 'http'],
   ['web-2', 'disk'],
+  ['prod', 'kubernetes:deployment/shop/cart'],
 ].map(([Node, CheckID]) => ({ Node, CheckID }));
 
 function past({ query }: Request, known: (node: string, check: string) => boolean) {
@@ -34,7 +35,7 @@ function agentWithHistory(known: (node: string, check: string) => boolean, hidde
     const Rows = found.map(({ Node, CheckID }) => ({ Node, ID: CheckID }));
     if (request.path === '/v1/lists/nodes') return { body: { Total: Math.min(1, found.length) } };
     if (request.path === '/v1/lists/checks') return { body: { Rows, Matching: found.length + hidden } };
-    if (request.path === '/v1/health/node/web-1') return { body: rows };
+    if (['/v1/health/node/web-1', '/v1/health/state/any'].includes(request.path)) return { body: rows };
     return request.path === '/v1/events/history' ? { body: past(request, known) } : undefined;
   });
 }
@@ -44,6 +45,7 @@ test.each([
   ['web-2', ['web-2 ', 'web-2 disk']],
   ['disk', ['web-1 disk', 'web-2 disk']],
   ['web-1/http', ['web-1 http']],
+  ['shop/cart', ['prod kubernetes:deployment/shop/cart']],
   ['gone/http', ['gone http']],
   ['gone', ['gone ']],
 ])('history %s shows %j', async (name, subjects) => {
