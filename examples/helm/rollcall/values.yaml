@@ -48,8 +48,8 @@ httpPort: 18500
 dataRoot: /var/lib/rollcall-kubernetes
 
 resources:
-  requests: {cpu: 10m, memory: 96Mi}
-  limits: {memory: 512Mi}
+  requests: { cpu: 10m, memory: 96Mi }
+  limits: { memory: 512Mi }
 
 # An upgrade replaces this share of the agents at a time, rounded up, and goes on when they have run for minReadySeconds.
 # Dead nodes count toward the share.
@@ -59,7 +59,7 @@ minReadySeconds: 10
 nodeSelector:
   kubernetes.io/os: linux
 # With these two values, the agent stays on a node that is tainted or has a full disk.
-tolerations: [{operator: Exists}]
+tolerations: [{ operator: Exists }]
 priorityClassName: system-node-critical
 
 # Needed only if the nodes mount /proc with hidepid.
@@ -70,10 +70,10 @@ podSecurityContext:
   runAsGroup: 10001
   fsGroup: 10001
   runAsNonRoot: true
-  seccompProfile: {type: RuntimeDefault}
+  seccompProfile: { type: RuntimeDefault }
   # The default profiles for containers deny access to the node's D-Bus and files.
-  appArmorProfile: {type: Unconfined}
-  seLinuxOptions: {type: spc_t}
+  appArmorProfile: { type: Unconfined }
+  seLinuxOptions: { type: spc_t }
 
 # Additions to the agent's container, such as the secrets and scripts of your checks.
 extraEnv: []
