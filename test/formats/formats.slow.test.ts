@@ -14,36 +14,7 @@ import { ownRelease, pathIn, releasesWith } from './releases.ts';
  * Changes since the previous release that break a rule and are still safe, each as the failing test prints
  * it, without the advice in parentheses. Give the reason in a comment. Empty this list after a release.
  */
-const acceptedChanges: readonly string[] = [
-  // The leader accepts this rule only from command level 3 on (`editorLevel`).
-  'Raft command acl.policy.put: + .policy.parsedRules[].resource: "editor"',
-  // The leader writes these fields only from command level 3 on (`affectsLevel`).
-  'Raft command notify.save: + .announcements[].subject.Evidence.Affects?: array',
-  'Raft command notify.save: + .announcements[].subject.Evidence.Affects?[].Added?: number',
-  'Raft command notify.save: + .announcements[].subject.Evidence.Affects?[].Check: string',
-  'Raft command notify.save: + .announcements[].subject.Evidence.Affects?[].Labels.*: string',
-  'Raft command notify.save: + .announcements[].subject.Evidence.Affects?[].Labels: object',
-  'Raft command notify.save: + .announcements[].subject.Evidence.Affects?[].Node: string',
-  'Raft command notify.save: + .announcements[].subject.Evidence.Affects?[].Service: string',
-  'Raft command notify.save: + .announcements[].subject.Evidence.Affects?[].ServiceName: string',
-  'Raft command notify.save: + .announcements[].subject.Evidence.Affects?[].Site: string',
-  'Raft command notify.save: + .announcements[].subject.Evidence.Affects?[].Tags: array',
-  'Raft command notify.save: + .announcements[].subject.Evidence.Affects?[].Tags[]: string',
-  'Raft command notify.save: + .announcements[].subject.Evidence.Affects?[]: object',
-  'Raft command notify.save: + .announcements[].subject.Evidence.Site?: string',
-  'Raft entry packed notify.save: + .announcements[][1][10]: array',
-  'Raft entry packed notify.save: + .announcements[][1][10][].Added?: number',
-  'Raft entry packed notify.save: + .announcements[][1][10][].Check: string',
-  'Raft entry packed notify.save: + .announcements[][1][10][].Labels.*: string',
-  'Raft entry packed notify.save: + .announcements[][1][10][].Labels: object',
-  'Raft entry packed notify.save: + .announcements[][1][10][].Node: string',
-  'Raft entry packed notify.save: + .announcements[][1][10][].Service: string',
-  'Raft entry packed notify.save: + .announcements[][1][10][].ServiceName: string',
-  'Raft entry packed notify.save: + .announcements[][1][10][].Site: string',
-  'Raft entry packed notify.save: + .announcements[][1][10][].Tags: array',
-  'Raft entry packed notify.save: + .announcements[][1][10][].Tags[]: string',
-  'Raft entry packed notify.save: + .announcements[][1][10][]: object',
-];
+const acceptedChanges: readonly string[] = [];
 
 const releases = releasesWith('formats.txt');
 const descriptionOf = (release: string) =>
