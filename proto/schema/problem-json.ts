@@ -3,10 +3,11 @@
 import { isoTime } from '../text/iso-time.ts';
 import { notificationsJson } from '../text/problem-summary.ts';
 import type { ApiProblem } from './api/problem.ts';
-import type { ListedProblem } from './rpc/problems.ts';
+import type { ListedProblem, Problem } from './rpc/problems.ts';
 
 /** Converts a problem to JSON. `causes` are the ids of the problems that cause it. */
 export function problemJson(problem: ListedProblem, causes: readonly string[]): ApiProblem {
+  const severityWallMs = severitySinceWallMs(problem);
   return {
     ID: problem.id,
     Kind: problem.kind,
@@ -19,6 +20,7 @@ export function problemJson(problem: ListedProblem, causes: readonly string[]): 
     CheckName: problem.checkName,
     Labels: problem.labels,
     Since: isoTime(problem.sinceWallMs),
+    ...(severityWallMs > problem.sinceWallMs && { CriticalSince: isoTime(severityWallMs) }),
     ...(problem.healthyMs ? { HealthySeconds: Math.round(problem.healthyMs / 1_000) } : {}),
     ...(problem.title !== undefined && { Title: problem.title }),
     Output: problem.output,
@@ -29,4 +31,11 @@ export function problemJson(problem: ListedProblem, causes: readonly string[]): 
     Suppressed: problem.suppressed,
     ...notificationsJson(problem),
   };
+}
+
+/** Returns since when, in Unix milliseconds, a problem has had this severity or a worse one. */
+export function severitySinceWallMs(problem: Problem, severity = problem.severity): number {
+  // Only a check can have been a warning before.
+  const isCriticalCheck = severity === 'critical' && problem.kind === 'check';
+  return (isCriticalCheck ? problem.criticalSinceWallMs : null) ?? problem.sinceWallMs;
 }

@@ -7,6 +7,8 @@ const readLengthMax = 16_384;
 // A stored body is usually cut, so each of these may end with the text.
 const invisible = /<!--.*?(?:-->|$)|<(script|style|svg)\b.*?(?:<\/\1\s*>|$)/gis;
 const tag = /<[a-z!?/](?:="[^"<]*"|[^>])*(?:>|$)|<$/gi;
+/** The line with which a web server signs its error pages, such as `nginx/1.22.1`. */
+const signature = /^(?:nginx|openresty|cloudflare|Apache)(?:\/[\d.]+)?(?: \(\w+\))?(?: Server at .*)?$/;
 
 /** The entities that error pages commonly have. Others stay as they are. */
 const entities = new Map(
@@ -41,7 +43,7 @@ export function bodyExcerpt(body: string, known: readonly string[] = []): string
         .replace(/\s+/g, ' ')
         .trim(),
     )
-    .filter((part) => part !== '' && !known.includes(part));
+    .filter((part) => part !== '' && !known.includes(part) && !signature.test(part));
   return withoutEnd([...new Set(parts)].join(' '), excerptLengthMax);
 }
 

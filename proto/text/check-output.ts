@@ -69,7 +69,9 @@ export function readOutput(output: string): ReadableOutput {
   const own = text.slice(intro.length, agents?.index);
   const read = readResponse(own) ?? readNetworkResult(own) ?? readOther(own);
   const [cause = '', ...more] = `${intro}${read.cause}`.split('\n');
-  return { ...read, cause, details: [...more, ...read.details, ...(agents?.slice(1) ?? [])] };
+  // The vote of a single agent only repeats the status.
+  const votes = agents?.slice(1).filter((line) => !line.startsWith('1 of 1 ')) ?? [];
+  return { ...read, cause, details: [...more, ...read.details, ...votes] };
 }
 
 /** Reads the output of an HTTP check: a line for each failed assertion, the status, and the body. */

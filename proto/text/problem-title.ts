@@ -1,12 +1,12 @@
 /**
  * Says in the user's words what has happened, such as `webshop is down: 502 Bad Gateway`. Notifications, the
- * web page and `rollcall problems` share these titles. Hosts and their checks have the sentence of
- * `problem-sentence.ts`.
+ * web page and `rollcall problems` share these titles. Hosts and most of their checks have the sentence
+ * of `problem-sentence.ts`.
  */
 import { isAboutProblem } from '../schema/constants.ts';
 import type { HealthEvent } from '../schema/event.ts';
 import type { NodeKind } from '../schema/node-kind.ts';
-import { causeOf, outputText, readOutput } from './check-output.ts';
+import { causeLength, causeOf, outputText, readOutput } from './check-output.ts';
 import { ownerOf, type ProblemNames, partOf, problemSubject, statusPhrase } from './problem-sentence.ts';
 import { withoutEnd } from './shorten.ts';
 
@@ -23,7 +23,7 @@ export interface Title {
   readonly owner: string;
   /** The name of the check, or '' if the title is about the owner as a whole. */
   readonly part: string;
-  /** The owner with the part: `web-1: disk` or `webshop (checkout)`. */
+  /** The owner with the part: `web-1: disk`, `shop on web-1` or `webshop (checkout)`. */
   readonly subject: string;
   /** The state, which begins with `is`, `has` or `was`. */
   readonly phrase: string;
@@ -41,6 +41,14 @@ export function titleOf(names: ProblemNames & NodeFacts, status: string, output:
   if (names.node === '' && names.checkName === '') {
     return isCritical ? { ...whole, phrase: serviceFailure(output) } : whole;
   }
+  const { cause, meansDown } = readOutput(output);
+  // Advice, which follows in parentheses or after `no response`, is left to the text.
+  const short = withoutEnd(cause.replace(/ \([^()]{25,}\)$|(?<=^no response): .*/, ''), causeLengthMax);
+  const withCause = {
+    ...whole,
+    ...(isCritical && { phrase: meansDown ? 'is down' : 'has a problem' }),
+    cause: isCritical || status === 'warning' ? short : '',
+  };
   switch (names.nodeKind) {
     case 'site':
       return { ...whole, subject: `Site ${owner}`, ...(status === 'failed' && { phrase: 'is unreachable' }) };
@@ -48,18 +56,15 @@ export function titleOf(names: ProblemNames & NodeFacts, status: string, output:
       return isCritical ? { ...whole, ...jobFailure(output) } : whole;
     case 'target': {
       const part = names.isMainCheck ? '' : names.checkName;
-      const { cause, meansDown } = readOutput(output);
-      // Advice, which follows in parentheses or after `no response`, is left to the text.
-      const short = withoutEnd(cause.replace(/ \([^()]{25,}\)$|(?<=^no response): .*/, ''), causeLengthMax);
-      return {
-        ...whole,
-        ...(part !== '' && { part, subject: `${owner} (${part})` }),
-        ...(isCritical && { phrase: meansDown ? 'is down' : 'has a problem' }),
-        cause: isCritical || status === 'warning' ? short : '',
-      };
+      return { ...withCause, ...(part !== '' && { part, subject: `${owner} (${part})` }) };
     }
-    default:
-      return { ...whole, part: partOf(names), subject: problemSubject(names) };
+    default: {
+      const part = partOf(names);
+      // The network check of a service says whether that service answers. A script may measure anything.
+      return names.serviceName !== '' && causeLength(output) > 0
+        ? { ...withCause, part, subject: `${part} on ${owner}` }
+        : { ...whole, part, subject: problemSubject(names) };
+    }
   }
 }
 

@@ -23,6 +23,8 @@ import {
   type NotifySettings,
   notifyConfigOf,
   type ReceiverConfig,
+  warningRouteLevel,
+  withoutWarningRoute,
 } from '../../proto/schema/notify/settings.ts';
 import type { NotifyFindings } from '../../proto/schema/rpc/notify.ts';
 import { joinNames } from '../../proto/text/join-names.ts';
@@ -54,7 +56,7 @@ interface RulesPorts {
   readonly logger: Logger;
   readonly own: NotifyPorts;
   readonly applied: AppliedNotifyPorts;
-  /** Called when the applied rules have changed, possibly while Raft applies an entry. */
+  /** Called when the rules in use have changed, possibly while Raft applies an entry. */
   onChange(): void;
 }
 
@@ -92,6 +94,7 @@ export class NotifyRules implements NotifyPorts {
   #block: NotifySettings | null = null;
   #config: NotifyConfig | null = null;
   #findings: NotifyFindings | null = null;
+  #hasWarningRoute = false;
 
   constructor(ports: RulesPorts) {
     this.#ports = ports;
@@ -117,7 +120,8 @@ export class NotifyRules implements NotifyPorts {
   }
 
   config(): NotifyConfig | null {
-    return this.#config ?? this.configInFiles();
+    const config = this.#config ?? this.configInFiles();
+    return config === null || this.#hasWarningRoute ? config : withoutWarningRoute(config);
   }
 
   configInFiles(): NotifyConfig | null {
@@ -140,7 +144,11 @@ export class NotifyRules implements NotifyPorts {
    */
   update(): void {
     if (this.#state === null) return;
-    const { term, index, appliedNotify: source } = this.#state();
+    const { term, index, level, appliedNotify: source } = this.#state();
+    if (this.#hasWarningRoute !== level >= warningRouteLevel) {
+      this.#hasWarningRoute = !this.#hasWarningRoute;
+      this.#ports.onChange();
+    }
     const current = this.#current;
     if (index < current.index && term <= current.term) return;
     if (source === current.source) {

@@ -45,7 +45,7 @@ export const tabs: readonly Tab[] = [
           problem.Node,
           problem.ServiceName,
           problem.CheckName || problem.CheckID,
-          ago(problem.Since, nowWallMs),
+          ago(problem.CriticalSince ?? problem.Since, nowWallMs),
           firstLine(outputOf(problem)),
         ],
         details: () => `${notifiedText(problem)}\n\n${outputOf(problem)}`,

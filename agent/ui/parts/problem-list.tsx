@@ -65,11 +65,7 @@ function Card({ row, selection }: { row: Row; selection: Params }) {
       <div class="what">
         <Status status={problem.Status} short={group === null && problem.Title !== undefined} />
         <Title row={row} />
-        {group === null || isService ? (
-          <Since ms={Date.parse(problem.Since)} exceptSeconds={problem.HealthySeconds} />
-        ) : (
-          <Since ms={Date.parse(group.Since)} />
-        )}
+        {group === null || isService ? <ProblemSince {...problem} /> : <Since ms={Date.parse(group.Since)} />}
       </div>
       {(group === null || problem.Kind !== 'node') && <Output text={cardOutput(row)} lines={3} />}
       {Related.length > 0 && (
@@ -218,12 +214,16 @@ function GroupNodes({ members }: { members: Params }) {
       <ul class="names">
         {page?.Rows.map(({ Problem }) => (
           <li key={Problem.ID}>
-            <a href={hrefOf(Problem)}>{Problem.Node}</a>{' '}
-            <Since ms={Date.parse(Problem.Since)} exceptSeconds={Problem.HealthySeconds} />
+            <a href={hrefOf(Problem)}>{Problem.Node}</a> <ProblemSince {...Problem} />
           </li>
         ))}
       </ul>
       {pager.buttons(page?.Matching)}
     </>
   );
+}
+
+/** Shows for how long a problem has had its severity. */
+function ProblemSince({ Since: since, CriticalSince, HealthySeconds }: ApiProblem) {
+  return <Since ms={Date.parse(CriticalSince ?? since)} exceptSeconds={CriticalSince ? 0 : HealthySeconds} />;
 }

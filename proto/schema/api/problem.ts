@@ -15,6 +15,7 @@ export const problem = z.object({
   CheckName: text,
   Labels: texts,
   Since: text,
+  CriticalSince: text.optional().describe('Of a critical problem that was a warning before.'),
   HealthySeconds: count.optional().describe('If it has recovered and failed again: the time in between.'),
   Title: text.optional().describe('Of a target, cron job, site or service: what has happened, for people.'),
   Output: text.describe('Of the last change of status.'),

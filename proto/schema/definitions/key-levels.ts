@@ -23,6 +23,7 @@ export const keyLevels: Record<string, number> = {
   'check.select.site': 3,
   'targets.from.site': 3,
   'targets.from.select.site': 3,
+  'notify.warnings_after': 4,
 };
 
 /** Returns the level that a decoded check, target, cron job or `notify` block needs for its own keys. */

@@ -35,6 +35,8 @@ export function reportNotifyMistakes(
     if (complete && receivers.length === 0 && settings[key] !== undefined)
       report('error', [key], 'has no effect without receivers');
   }
+  if (settings.routes !== undefined && settings.warnings_after !== undefined)
+    report('warning', ['warnings_after'], 'has no effect, because `routes` replaces the default routes');
   // Warn about receivers that no route uses. Ignore the default value of `on_quorum_loss` for this: if a
   // receiver is used only through that default, the operator probably forgot it in the routes.
   if (routes.length > 0) checkRoutes(notifyConfigOf({ on_quorum_loss: [], ...settings }), datacenter, report);

@@ -64,13 +64,12 @@ export interface NotifyConfig {
   /** Address of the web page, without a slash at the end; '' if there is none. */
   readonly pageUrl: string;
   readonly receivers: readonly ReceiverConfig[];
-  /**
-   * The routes. If none are configured, default routes send all critical problems, and the warnings of
-   * the built-in checks that mean incomplete monitoring, to all receivers.
-   */
+  /** The configured routes, or else the default routes. */
   readonly routes: readonly RouteConfig[];
   /** Set if no routes are configured. */
   readonly hasDefaultRoutes?: true;
+  /** The setting `warnings_after` in milliseconds, or `never`. Absent for the default. */
+  readonly warningsAfterMs?: number | 'never';
   readonly templates: { readonly title?: string; readonly text?: string };
   /** Time zone of the times in titles and texts. Absent for the default, UTC. */
   readonly timezone?: string;
@@ -212,6 +211,8 @@ const share = z
   .string('must be a share such as 30%')
   .regex(/^([1-9]\d?|100)%$/, 'must be a share such as 30%');
 
+const warningsAfterRule = `${durationRule}, or never`;
+
 export const notifySchema = z
   .strictObject({
     page_url: httpUrl.describe(
@@ -221,7 +222,13 @@ export const notifySchema = z
     routes: z
       .array(route)
       .describe(
-        'The rules that say which receivers are notified of which problems. If several matching routes name the same receiver, the first of them applies. Without routes, every receiver is notified of all critical problems, and of the warnings of built-in checks that mean incomplete monitoring, such as `_agent_sync`.',
+        'The rules that say which receivers are notified of which problems. If several matching routes name the same receiver, the first of them applies. Without routes, every receiver is notified of all critical problems, and of the warnings of built-in checks that mean incomplete monitoring, such as `_agent_sync`. Other warnings are sent after `warnings_after`.',
+      ),
+    warnings_after: z
+      .string(warningsAfterRule)
+      .refine((text) => text === 'never' || (parseDuration(text).ok && ms(text) >= 0), warningsAfterRule)
+      .describe(
+        'Without routes, a warning that has lasted this long is sent to all receivers except those of the type `pagerduty`, and is repeated every week. `never` turns that off. Default: 15m.',
       ),
     timezone: timezone.describe(
       'Time zone of the times in titles and texts. It does not apply to the `hours` of routes. Default: UTC.',
@@ -273,13 +280,15 @@ type Route = z.infer<typeof route>;
 
 /** Converts already validated `notify` settings to a `NotifyConfig`, and fills in the defaults. */
 export function notifyConfigOf(settings: NotifySettings): NotifyConfig {
-  const { receivers = [], outage = {}, heartbeat } = settings;
+  const { receivers = [], outage = {}, heartbeat, warnings_after: after } = settings;
   const all = receivers.map(({ name }) => name);
+  const warningsAfterMs = after === undefined || after === 'never' ? after : ms(after);
   return {
     pageUrl: (settings.page_url ?? '').replace(/\/+$/, ''),
     receivers,
-    routes: settings.routes?.map(routeOf) ?? [...defaultRoutesTo(all), claimedNamesRouteTo(all)],
+    routes: settings.routes?.map(routeOf) ?? defaultRoutesTo(receivers, warningsAfterMs),
     ...(settings.routes === undefined && { hasDefaultRoutes: true }),
+    ...(warningsAfterMs !== undefined && { warningsAfterMs }),
     templates: definedOnly(settings.templates ?? {}),
     ...(settings.timezone !== undefined && { timezone: settings.timezone }),
     outage: {
@@ -293,8 +302,33 @@ export function notifyConfigOf(settings: NotifySettings): NotifyConfig {
   };
 }
 
-/** Returns the routes that apply to these receivers if no routes are configured. */
-export function defaultRoutesTo(all: string[]): RouteConfig[] {
+/** The command level from which the default routes send all warnings. */
+export const warningRouteLevel = 4;
+
+/** Returns the configuration that applies below `warningRouteLevel`, while an upgrade is not finalized. */
+export function withoutWarningRoute(config: NotifyConfig): NotifyConfig {
+  return config.hasDefaultRoutes ? { ...config, routes: defaultRoutesTo(config.receivers, 'never') } : config;
+}
+
+/** Returns the routes that apply if none are configured. docs/reference/notifications.md prints them. */
+function defaultRoutesTo(
+  receivers: readonly ReceiverConfig[],
+  warningsAfterMs: number | 'never' = 15 * 60_000,
+): RouteConfig[] {
+  const all = receivers.map(({ name }) => name);
+  const routes = [...alertRoutesTo(all), claimedNamesRouteTo(all)];
+  if (warningsAfterMs === 'never') return routes;
+  // A warning must not wake anybody up.
+  const receiver = receivers.filter(({ type }) => type !== 'pagerduty').map(({ name }) => name);
+  // Hosts run the same check up to a minute apart. The message waits for them during the last minute of the
+  // 15, so that one fault on many hosts is one message.
+  const groupWaitMs = warningsAfterMs >= 5 * 60_000 ? 60_000 : 5_000;
+  const route = routeOf({ receiver, match: { severity: 'warning' }, group: 'check', repeat: '168h' });
+  return [...routes, { ...route, delayMs: Math.max(0, warningsAfterMs - groupWaitMs), groupWaitMs }];
+}
+
+/** Returns the default routes that send at once. They also decide which problems have `alert.*` events. */
+export function alertRoutesTo(all: string[]): RouteConfig[] {
   // These warnings mean that failures were lost, are not stored, or arrive late.
   const check = [builtInChecks.data.id, builtInChecks.sizeLimit.id, builtInChecks.rateLimit.id];
   return [
@@ -314,7 +348,7 @@ export function comparedRoutesOf(config: NotifyConfig): readonly RouteConfig[] {
   return config.hasDefaultRoutes ? [...originalRoutesTo(all), claimedNamesRouteTo(all)] : config.routes;
 }
 
-/** Returns the default routes of release 1.1. Add new ones to `defaultRoutesTo`. */
+/** Returns the default routes of release 1.1. Add new ones to `alertRoutesTo` or `defaultRoutesTo`. */
 function originalRoutesTo(all: string[]): RouteConfig[] {
   return [
     { receiver: all, match: { severity: 'critical' as const } },

@@ -69,7 +69,10 @@ export interface Problem extends ProblemSubject {
    */
   readonly severityOffset: number;
   readonly sinceWallMs: number;
-  /** When the problem first became critical, or null if it never did. */
+  /**
+   * When the problem became critical, or null if it never did. This time begins again when the problem
+   * becomes critical after more than a minute as a warning.
+   */
   readonly criticalSinceWallMs: number | null;
   /**
    * Total time for which the node, service or check has been failing, summed over all failures that belong to

@@ -1,8 +1,11 @@
 /**
  * Decides from when the duration in a notification counts. Failures that are less than a minute apart are one
  * problem. But if a receiver has heard of the recovery in between, the next notification is about the new
- * failure alone.
+ * failure alone. A critical problem counts from the time when it became critical, because a disk can be a
+ * warning for weeks before that.
  */
+import type { Severity } from '../../../proto/schema/notify/settings.ts';
+import { severitySinceWallMs } from '../../../proto/schema/problem-json.ts';
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
 import type { Member } from '../../state/fsm/tables/notify.ts';
 import type { Pass } from './pass.ts';
@@ -14,11 +17,16 @@ import type { Pass } from './pass.ts';
 export function alertStart(
   { before, now }: Pass,
   receiver: string,
-  { id, key, sinceWallMs, reopenedWallMs, healthyMs = 0 }: Problem,
+  problem: Problem,
+  severity: Severity,
   known: Member | undefined,
 ): { sinceWallMs: number; healthyMs: number; earlierHealthyMs: number } {
+  const { id, key, reopenedWallMs, healthyMs = 0 } = problem;
+  const sinceWallMs = severitySinceWallMs(problem, severity);
+  const from = (wallMs: number) => ({ sinceWallMs: wallMs, healthyMs: 0, earlierHealthyMs: -healthyMs });
   const whole = { sinceWallMs, healthyMs, earlierHealthyMs: 0 };
   if (reopenedWallMs === undefined) return whole;
+  if (reopenedWallMs <= sinceWallMs) return from(sinceWallMs);
   if (known?.problem === id) {
     const { earlierHealthyMs = 0, alert } = known;
     return { sinceWallMs: alert.sinceWallMs, healthyMs: healthyMs + earlierHealthyMs, earlierHealthyMs };
@@ -26,5 +34,5 @@ export function alertStart(
   // Flap detection has the time of the last failure or recovery that concerned this receiver.
   const flap = before.flap.get(`${receiver}/${key}`);
   const wasNotified = flap !== undefined && now.clusterMs - flap.atClusterMs <= now.wallMs - sinceWallMs;
-  return wasNotified ? { sinceWallMs: reopenedWallMs, healthyMs: 0, earlierHealthyMs: -healthyMs } : whole;
+  return wasNotified ? from(reopenedWallMs) : whole;
 }

@@ -131,14 +131,27 @@ function isCausedByParent(pass: Pass, problem: Problem | undefined): boolean {
   return pass.unchangedMs(row.id) + laterMs >= problem!.failingMs;
 }
 
+/**
+ * Lets a message about a critical problem that has become a warning count from that change. The stored
+ * member keeps its start, so that the recovery gives the length of the whole problem.
+ */
+function sinceImprovement(pass: Pass, member: Member): Member {
+  const { current, changedClusterMs, notifiedClusterMs } = member;
+  if (current !== 'warning' || changedClusterMs <= notifiedClusterMs) return member;
+  if (pass.problem(member.problem)?.criticalSinceWallMs == null) return member;
+  const sinceWallMs = pass.now.wallMs - (pass.now.clusterMs - changedClusterMs);
+  return { ...member, alert: { ...member.alert, sinceWallMs, healthyMs: 0 } };
+}
+
 /** Builds the content of a `firing` or `outage` notification, including what is known about the cause. */
 export function failingContent(pass: Pass, incident: Incident, failing: readonly Member[]): Content {
   return contentWithCauses(pass, incident, confirmedMembers(pass.input.state, failing));
 }
 
 /** Like `failingContent`, but also lists the members that no agent has confirmed since a restore. */
-export function contentWithCauses(pass: Pass, { scope }: Incident, members: readonly Member[]): Content {
+export function contentWithCauses(pass: Pass, { scope }: Incident, all: readonly Member[]): Content {
   const { state } = pass.input;
+  const members = all.map((member) => sinceImprovement(pass, member));
   const only = members.length === 1 ? pass.problem(members[0]!.problem) : undefined;
   const causes = causeLines({
     failures: members.map(({ problem, alert }) => {

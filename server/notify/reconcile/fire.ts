@@ -128,7 +128,7 @@ function memberOf(pass: Pass, receiver: ReceiverInput, { kind }: Batch, news: Ne
   const lastedMs = pass.unchangedMs(problem.id);
   const phase = lastedMs >= lastingMs ? 'lasting' : 'yes';
   const flapping = isFlapping && mayFlap ? phase : 'no';
-  const { earlierHealthyMs, ...start } = alertStart(pass, receiver.name, problem, known?.member);
+  const { earlierHealthyMs, ...start } = alertStart(pass, receiver.name, problem, severity, known?.member);
   const alert = {
     ...alertOf(recipient.instance ? { ...problem, ...recipient.instance } : problem, kind),
     ...start,

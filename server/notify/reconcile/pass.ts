@@ -20,7 +20,7 @@ import {
   selectsInstances,
   serviceRecipientsOf,
 } from '../routing.ts';
-import { type Flap, lastingMs, updateFlap } from '../suppression/flapping.ts';
+import { type Flap, lastingMs, withChange } from '../suppression/flapping.ts';
 import { needsConfirmation } from '../suppression/lost-history.ts';
 import {
   acknowledgedBy,
@@ -288,9 +288,7 @@ export class Pass {
    */
   countChange(receiver: string, key: string): boolean {
     const name = `${receiver}/${key}`;
-    // First account for the quiet time since the last change, in which the flapping may have ended.
-    const before = updateFlap(this.before.flap.get(name) ?? null, this.now.clusterMs, false);
-    const flap = updateFlap(before, this.now.clusterMs, true)!;
+    const flap = withChange(this.before.flap.get(name), this.now.clusterMs);
     this.changedFlaps.set(name, flap);
     return flap.flapping;
   }

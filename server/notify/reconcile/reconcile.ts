@@ -27,7 +27,7 @@ import { never } from '../now.ts';
 import { additionTo, alertAnnouncement, eventLogReceiver, standInOf } from '../subscribers/alert-events.ts';
 import { endWithoutProblem } from '../subscribers/event-content.ts';
 import { announceProblem } from '../subscribers/problem-events.ts';
-import { type Flap, updateFlap } from '../suppression/flapping.ts';
+import { type Flap, hasExpired } from '../suppression/flapping.ts';
 import { batchesOf } from './batches.ts';
 import { Deadlines } from './deadlines.ts';
 import { type FoundNews, findNews, progressOf, receiversOf } from './due.ts';
@@ -557,7 +557,7 @@ export class Reconciler {
       this.#updates.flap.set(name, flap);
     }
     for (const [name, flap] of this.#flap) {
-      if (updateFlap(flap, now.clusterMs, false) !== null) break;
+      if (!hasExpired(flap, now.clusterMs)) break;
       this.#flap.delete(name);
       this.#updates.flap.set(name, null);
     }

@@ -1,10 +1,10 @@
 /**
  * Decides when `alert.opened`, `alert.changed` and `alert.resolved` are written. These events have no rules
- * of their own: the event log is one more receiver, with the default routes, and each of its incidents is one
- * alert.
+ * of their own: the event log is one more receiver, with the default routes that send at once, and each of
+ * its incidents is one alert.
  */
 import type { ProblemEvidence } from '../../../proto/schema/event.ts';
-import { defaultRoutesTo } from '../../../proto/schema/notify/settings.ts';
+import { alertRoutesTo } from '../../../proto/schema/notify/settings.ts';
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
 import { type Announcement, canGrow } from '../../state/fsm/tables/announcements.ts';
 import type { Incident } from '../../state/fsm/tables/notify.ts';
@@ -15,7 +15,7 @@ import { announcementOf, endOf, endWithoutProblem } from './event-content.ts';
 
 /** The name of the event log as a receiver. No configured receiver can have this name. */
 export const eventLogReceiver = '(events)';
-export const eventLogRoutes = defaultRoutesTo([eventLogReceiver]);
+export const eventLogRoutes = alertRoutesTo([eventLogReceiver]);
 
 /** Announces an incident of `eventLogReceiver`, or its end. */
 export function alertAnnouncement(

@@ -254,7 +254,7 @@ function outputLine(alert: Alert, clock: ReaderClock): string {
 /** Lists the first alerts of a group, one per line, followed by the number of alerts that were left out. */
 export function memberLines({ alerts, total, timezone }: Content, atWallMs: number): string {
   const lines = alerts.slice(0, namedAlertsMax).map((alert) => {
-    const isInTitle = alert.nodeKind === 'target' && alertTitle(alert).cause !== '';
+    const isInTitle = alert.nodeKind !== 'job' && alertTitle(alert).cause !== '';
     const output = isInTitle ? '' : outputLine(alert, { atWallMs, timezone });
     return `- ${sentenceOf({ kind: 'firing', alerts: [alert], total: 1 })}${output && `. ${output}`}`;
   });

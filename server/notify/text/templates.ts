@@ -23,13 +23,14 @@ export function renderTitle(content: Content, templates: Templates, atWallMs: nu
 export function renderText(content: Content, templates: Templates, atWallMs: number): string {
   if (templates.text !== undefined) return render(templates.text, content, atWallMs);
   const value = (name: NotificationPlaceholder) => render(`\${${name}}`, content, atWallMs);
-  // A locked phone shows only the first lines, so the cause comes first.
+  // A locked phone shows only the first lines, so the cause comes first, unless the title has it.
   const [cause, ...details] = value('output').split('\n');
   const [time, context, members] = [value('time'), value('context'), value('members')];
   const isContextFirst = cause === '' && content.kind !== 'partly_resolved';
+  const isInTitle = renderTitle(content, templates, atWallMs).includes(`: ${cause}`);
   const parts = isContextFirst
     ? [context, members, time]
-    : [cause, members, time, context, details.join('\n')];
+    : [isInTitle ? '' : cause, members, time, context, details.join('\n')];
   return parts.filter((part) => part !== '').join('\n');
 }
 

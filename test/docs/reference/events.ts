@@ -6,7 +6,7 @@ import { keysOf, keyTable, type Schema } from './schema-keys.ts';
 
 const kinds: Readonly<Record<EventKind, string>> = {
   'alert.opened':
-    'A problem has begun of which a receiver without routes is notified. See [Alerts](event-log.md#alerts).',
+    'A critical problem has begun that nothing holds back, or a warning that something is not being monitored. See [Alerts](event-log.md#alerts).',
   'alert.changed':
     'The severity of an alert, or what it stands for, has changed. `Ref` is the offset of its `alert.opened`.',
   'alert.resolved':

@@ -1,6 +1,6 @@
 /**
  * An operator follows the upgrade guide while the cluster is under load: from the previous release to this
- * version, back, up again, and the finalization, which an applied status page needs. The operator then follows
+ * version, back, up again, and the finalization, which `notify.warnings_after` needs. The operator then follows
  * the guide to hosts behind NAT. A client agent and a remote agent stay on the previous release. At the end
  * all servers are lost, and the remote agents return to a restored server.
  */
@@ -69,7 +69,7 @@ step('while a new server leads old ones, the upgrade cannot be finalized', async
   await follow(server1, upgradeGuide, 'Prepare');
   await installOnServer(server1, current, 'Upgrade the servers');
   await lead(server2);
-  expect(await applyStatusPage()).toMatchObject(finalizeFirst);
+  expect(await applyNewKey()).toMatchObject(finalizeFirst);
   expect(await server1.run('rollcall status')).toMatch(/^Hosts /m);
   await lead(server1);
 
@@ -104,10 +104,10 @@ step('a client agent and a server go back, and that server leads', async () => {
 
 step('the server is upgraded again, and the upgrade is finalized', async () => {
   await installOnServer(server1, current, 'Upgrade the servers');
-  expect(await applyStatusPage()).toMatchObject(finalizeFirst);
+  expect(await applyNewKey()).toMatchObject(finalizeFirst);
   expect(await finalize()).toMatchObject({ exitCode: 0, output: expect.stringContaining('is finalized') });
   await waitUntilHealthy(servers, [web]);
-  expect(await applyStatusPage()).toMatchObject({ exitCode: 0 });
+  expect(await applyNewKey()).toMatchObject({ exitCode: 0 });
 });
 
 step('one server after another is restarted, and each has a leader when systemctl returns', async () => {
@@ -195,7 +195,7 @@ step(
         .toMatchObject({ serfHealth: 'passing', new: 'passing' });
     }
     expect(await Promise.all([till1, till2].map(agentPid))).toEqual(pids);
-    expect(await newServer.run('rollcall export')).toContain('Example status');
+    expect(await newServer.run('rollcall export')).toContain('warnings_after: 1h');
     expect(await get(newServer, '/v1/catalog/nodes?node-meta=site:lisbon')).toMatchObject([
       { Node: 'lisbon' },
       { Node: 'till-1' },
@@ -230,7 +230,7 @@ async function installByGuide(host: Host, release: Release, heading: string): Pr
   await expect.poll(() => get(host, '/v1/agent/info')).toMatchObject({ Version: release.version });
 }
 
-/** Installs a release on a server, and checks the list as the guide says. Version 1.1 needs a wait. */
+/** Installs a release on a server, and checks the list as the guide says. */
 async function installOnServer(server: Host, release: Release, heading: string): Promise<void> {
   await installByGuide(server, release, heading);
   const states = async () => {
@@ -245,9 +245,9 @@ function finalize(): Promise<Outcome> {
 }
 
 /** Uses a feature that needs the command level of this version. */
-async function applyStatusPage(): Promise<Outcome> {
-  await server1.write('/root/status-page.yaml', 'status_page: {title: Example status}\n');
-  return server1.attempt('rollcall apply /root/status-page.yaml');
+async function applyNewKey(): Promise<Outcome> {
+  await server1.write('/root/warnings.yaml', 'notify: {warnings_after: 1h}\n');
+  return server1.attempt('rollcall apply /root/warnings.yaml');
 }
 
 async function lead(server: Host): Promise<void> {

@@ -4,6 +4,7 @@
 import type { OwnCheck, OwnService } from '../../../proto/schema/catalog.ts';
 import type { JournalRecord } from '../../../proto/schema/journal.ts';
 import type { NotifySettings } from '../../../proto/schema/notify/settings.ts';
+import { commandLevels } from '../../../proto/version.ts';
 import { checkOf, identityOf, serviceOf } from '../fsm-harness.ts';
 import { CoreHarness } from './core-harness.ts';
 import { webhook } from './receivers.ts';
@@ -22,6 +23,7 @@ export class Scenario extends CoreHarness {
   /** The check `disk` is passing. */
   constructor(...routes: Route[]) {
     super(settingsOf(...routes));
+    this.write({ kind: 'level.raise', v: 1, level: commandLevels.supported });
     this.disk('passing');
   }
 

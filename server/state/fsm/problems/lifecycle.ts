@@ -54,6 +54,8 @@ const keepEndedMs = 10 * 60_000;
  * dropped.
  */
 const earlierMax = 10_000;
+/** The command level from which `criticalSinceWallMs` begins again together with `criticalMs`. */
+const criticalSinceLevel = 4;
 /** Maximum number of characters of a check's output that a problem stores. */
 const outputLengthMax = 2_000;
 
@@ -115,18 +117,21 @@ export function fail(change: ProblemChange, failure: Failure, at: Moment): Probl
   // `criticalMs` adds up separate critical phases only if they are close together. After more than a minute
   // with the status `warning`, `criticalMs` starts again at zero.
   const wasLongWarning = known?.status === 'warning' && at.clusterMs - known.countedClusterMs > reopenMs;
+  const isCriticalAnew = isCritical && wasLongWarning;
+  const criticalSinceWallMs =
+    isCriticalAnew && change.state.level >= criticalSinceLevel ? null : row.criticalSinceWallMs;
   const stored = put(change, {
     ...row,
     ...failure,
     output,
     start: row.start,
     severityOffset: isWorse ? at.offset : row.severityOffset,
-    criticalMs: isCritical && wasLongWarning ? 0 : row.criticalMs,
+    criticalMs: isCriticalAnew ? 0 : row.criticalMs,
     // When the problem of a service or of its check is reopened, remember how long the earlier failures
     // lasted, so that the newest failure can be measured alone. A very short failure may just be Nomad
     // stopping the instance.
     earlierMs: row.ended?.status === 'passing' && row.subject.service !== '' ? row.failingMs : row.earlierMs,
-    criticalSinceWallMs: row.criticalSinceWallMs ?? (isCritical ? at.wallMs : null),
+    criticalSinceWallMs: criticalSinceWallMs ?? (isCritical ? at.wallMs : null),
     countedClusterMs: Math.max(row.countedClusterMs, at.clusterMs),
     isMarked: at.isMarked,
     paused: '',

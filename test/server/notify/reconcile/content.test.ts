@@ -107,7 +107,7 @@ test('a chat gets no message that looks like a recovery when a warning moves to 
   expect(run.titles()).toEqual([
     'ops web: disk has a warning',
     'ops web: disk is critical',
-    'ops web: disk has recovered after 1 min',
+    'ops web: disk has recovered after 40 s',
   ]);
 });
 

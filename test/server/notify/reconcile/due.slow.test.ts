@@ -65,7 +65,7 @@ test('a warning that becomes critical takes the route for critical problems', ()
   run.disk('critical', 3);
   expect(run.titles()).toEqual([critical]);
   run.disk('passing');
-  expect(run.titles()).toEqual(['ops web: disk has recovered after 6 s']);
+  expect(run.titles()).toEqual(['ops web: disk has recovered after 3 s']);
 });
 
 test('a new route gets the open problems but no past ones, and a removed route gets no false recovery', () => {
@@ -98,7 +98,7 @@ test.each([
 ] as const)(
   'a failure that turned %s while there was no leader is notified once (start seen: %s)',
   (status, isSeen, word) => {
-    const run = new Scenario();
+    const run = new Scenario({ receiver: 'ops', match: { severity: 'critical' } });
     run.check('disk', { status: 'critical' });
     if (isSeen) run.settle();
     run.withoutLeader(20);

@@ -59,7 +59,7 @@ test('a warning is an alert only while it is critical', () => {
     'alert.opened web: disk is critical',
     'alert.resolved web: disk has a warning',
   ]);
-  expect(scenario.sent.map(({ kind }) => kind)).toEqual(['firing', 'resolved']);
+  expect(scenario.sent.map(({ kind }) => kind)).toEqual(['firing', 'firing', 'resolved']);
 });
 
 test('a flapping check has as many alerts as the webhook has incidents', () => {

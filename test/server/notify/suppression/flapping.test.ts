@@ -1,49 +1,24 @@
 import { expect, test } from 'vitest';
-import { type Flap, percentOf, updateFlap } from '../../../../server/notify/suppression/flapping.ts';
+import { type Flap, hasExpired, withChange } from '../../../../server/notify/suppression/flapping.ts';
 
-const startMs = Date.parse('2026-12-21T03:00:00Z');
 const minuteMs = 60_000;
 
-/** Changes at these times, in minutes after the start. */
-function after(minutes: readonly number[]): Flap | null {
-  return minutes.reduce<Flap | null>((flap, at) => updateFlap(flap, startMs + at * minuteMs, true), null);
+/** Failures and recoveries in turn, at these minutes. */
+function after(minutes: readonly number[]): Flap {
+  return minutes.reduce<Flap | undefined>((flap, at) => withChange(flap, at * minuteMs), undefined)!;
 }
 
-test('changes have the weights of Nagios', () => {
-  expect(percentOf(0)).toBe(0);
-  expect(percentOf(2 ** 20 - 1)).toBeCloseTo(100);
-  expect(percentOf(1)).toBeCloseTo(6.25);
-  expect(percentOf(2 ** 19)).toBeCloseTo(3.75);
-});
-
-test('the fourth change within a short time is flapping, however fast they come', () => {
-  expect(after([0, 1, 2])?.flapping).toBe(false);
-  expect(after([0, 1, 2, 3])?.flapping).toBe(true);
-  expect(after([0, 0.1, 0.2, 0.3])?.flapping).toBe(true);
-});
-
-test('changes that are far apart are not flapping', () => {
-  expect(after([0, 8, 16, 24, 32, 40])?.flapping).toBe(false);
-});
-
-test('it stays flapping between the two thresholds, and is steady at the lower one', () => {
-  const flap = after([0, 1, 2, 3])!;
-  const steadyMs = startMs + 21 * minuteMs;
-  expect(updateFlap(flap, steadyMs - 1, false)?.flapping).toBe(true);
-  expect(updateFlap(flap, steadyMs, false)?.flapping).toBe(false);
-  // Looking at it more often changes nothing.
-  let often: Flap | null = flap;
-  for (let atMs = flap.atClusterMs; atMs < steadyMs; atMs += 7_000) often = updateFlap(often, atMs, false);
-  expect([often?.flapping, updateFlap(often, steadyMs, false)?.flapping]).toEqual([true, false]);
+test.each([
+  [[0, 1, 2, 3], false],
+  [[0, 0.1, 0.2, 0.3, 0.4], true],
+  [[0, 3, 7, 10, 15], true],
+  [[0, 3, 7, 10, 16], false],
+  [[0, 4, 10, 15, 27], false],
+  [[0, 1, 2, 3, 4, 5, 19], false],
+])('changes at the minutes %j are flapping: %s', (minutes, flapping) => {
+  expect(after(minutes).flapping).toBe(flapping);
 });
 
 test('nothing is remembered after twenty quiet minutes', () => {
-  expect(updateFlap(after([0]), startMs + 20 * minuteMs, false)).toBeNull();
-  expect(updateFlap(after([0, 1, 2, 3]), startMs + 1e10, false)).toBeNull();
-});
-
-test('a clock that is set back does not keep a check flapping', () => {
-  const flap = updateFlap(after([0, 1, 2, 3]), startMs - 1e9, false)!;
-  expect(flap.flapping).toBe(true);
-  expect(updateFlap(flap, startMs - 1e9 + 20 * minuteMs, false)).toBeNull();
+  expect([19, 20].map((minutes) => hasExpired(after([0]), minutes * minuteMs))).toEqual([false, true]);
 });

@@ -88,10 +88,10 @@ test('a site is unreachable', () => {
   );
 });
 
-test('a failure shows the cause, the time, and up to 200 characters of the page', () => {
+test('a failure shows the time, and up to 200 characters of the page', () => {
   const output = response('502 Bad Gateway');
   expect(message({ output })).toMatchObject({
-    text: '502 Bad Gateway\nSince 00:50 UTC\nResponse: Tea & cake\nGET https://shop/',
+    text: 'Since 00:50 UTC\nResponse: Tea & cake\nGET https://shop/',
     alerts: [{ output }],
   });
   expect(message({ output: response('500 Oops', 'x'.repeat(900)) }).text).toMatch(/^Response: x{198} …$/m);
@@ -164,9 +164,28 @@ test('a group links to the overview while one of its problems is open', () => {
 
 test("a failure shows both ends of a script's long output, and its end only the first line", () => {
   const output = `Traceback:\n${'  File "check.py", line 12, in main\n'.repeat(50)}OSError: disk full`;
-  expect(message({ output }).text).toMatch(/^Traceback:\nSince [^\n]*\n.{300,382}OSError: disk full$/s);
+  expect(message({ output }).text).toMatch(/^Since [^\n]*\n.{300,382}OSError: disk full$/s);
   for (const status of ['passing', '']) {
     const ended = { status, output: `${'x'.repeat(900)}\nmore`, resolvedWallMs: sinceWallMs };
     expect(message(ended, { kind: 'resolved' }).text).toMatch(/^.{300}\nBegan .*$/);
   }
+});
+
+test("a message leaves out the vote of a single agent, and the signature of nginx's error page", () => {
+  const nginx = '<html><title>502 Bad Gateway</title><hr><center>nginx/1.22.1</center></html>';
+  const textWith = (votes: string) =>
+    message({ output: `${response('502 Bad Gateway', nginx)}\n${votes}` }).text;
+  expect(textWith('1 of 1 agent: a critical')).toBe('Since 00:50 UTC\nGET https://shop/');
+  expect(textWith('2 of 2 agents: a critical, b critical')).toContain('2 of 2 agents');
+});
+
+test.each([
+  [
+    'Get "http://a/": dial tcp [::1]:80: connect: connection refused',
+    'shop on web-1 is down: connection refused',
+  ],
+  ['QUEUE CRITICAL', 'web-1: shop is critical'],
+])('the title for the check of a service with the output %j', (output, title) => {
+  const check = { node: 'web-1', service: 'shop', name: 'shop', output };
+  expect(message(check, { appliedAs: '' }).title).toBe(title);
 });
