@@ -56,11 +56,13 @@ afterAll(() => load?.stop());
 
 step('the previous release makes a cluster', async () => {
   await Promise.all([...servers, web].map((host) => install(host, 'deb', previous)));
-  await webhook.start(router, servers);
+  await webhook.start(router, []);
   const { tokens } = await init(server1);
   for (const host of [server2, server3]) await enroll(host, tokens.server);
   await enroll(web, tokens.client);
   await waitUntilHealthy(servers, [web]);
+  const receiver = '{name: ops, type: webhook, url: "http://hooks.example.com/"}';
+  await server1.run(`echo 'notify: {receivers: [${receiver}]}' >notify.yaml && rollcall apply notify.yaml`);
   await subscriber.start(server1);
   load = new Load([...servers, web]);
 });

@@ -7,6 +7,7 @@ import { editPermissions, requireEditing } from '../../../../proto/acl/editor.ts
 import { ExpectedError } from '../../../../proto/errors.ts';
 import { lazyImport } from '../../../../proto/runtime/lazy-import.ts';
 import { appliedPageLevel, fleetKinds } from '../../../../proto/schema/constants.ts';
+import { levelOfKeys } from '../../../../proto/schema/definitions/key-levels.ts';
 import type { FleetChange, HostList } from '../../../../proto/schema/rpc/fleet.ts';
 import { notFinalizedText } from '../../../../proto/version.ts';
 import { decodeJsonBody, readBody } from '../body.ts';
@@ -115,7 +116,8 @@ async function apply(request: ApiRequest, { rpc }: RouteContext): Promise<ApiRes
     const text = 'prune without any list would remove everything: if that is intended, write `targets: []`';
     throw new ExpectedError('BAD_REQUEST', text);
   }
-  if (body.status_page !== undefined) await requirePageLevel(rpc);
+  if (body.status_page !== undefined) await requireLevel(rpc, appliedPageLevel, 'applying status_page');
+  await requireLevel(rpc, levelOfKeys('notify', body.notify), 'a key of notify');
   // The status page is pruned together with the targets that it shows.
   const page = body.status_page ?? (prune && !hasNoList ? {} : undefined);
   const params = {
@@ -146,12 +148,16 @@ async function apply(request: ApiRequest, { rpc }: RouteContext): Promise<ApiRes
   });
 }
 
-/** The leader checks the level too, but a server of release 1.1 would ignore the page and report success. */
-async function requirePageLevel(rpc: RouteContext['rpc']): Promise<void> {
+/**
+ * The leader checks the level too. But a leader of the previous release would ignore what is new, or call it a
+ * mistake.
+ */
+async function requireLevel(rpc: RouteContext['rpc'], needed: number, subject: string): Promise<void> {
+  if (needed === 1) return;
   const { level = 1, leaderName } = await rpc.call('status', {});
-  if (level >= appliedPageLevel) return;
+  if (level >= needed) return;
   if (leaderName === '') throw new ExpectedError('NO_LEADER');
-  throw new ExpectedError('BAD_REQUEST', notFinalizedText('applying status_page'));
+  throw new ExpectedError('BAD_REQUEST', notFinalizedText(subject));
 }
 
 async function remove(request: ApiRequest, { rpc }: RouteContext): Promise<ApiResponse<ApiApplyResult>> {
