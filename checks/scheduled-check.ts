@@ -45,6 +45,9 @@ const startingItemPauseMs = 10_000;
  */
 const recheck = { forMs: 25_000, afterFailureMs: 5_000, afterSuccessMs: 250 };
 
+/** Longest time before a check that has begun with a failure runs again. See `#nextRepeatMs`. */
+const repeatPauseMs = 5_000;
+
 /**
  * Number of bytes by which a result may exceed the output limit. Check types truncate the output of the
  * checked program to the limit, and may then add a sentence of their own.
@@ -92,6 +95,9 @@ export class ScheduledCheck {
   #startedAtMs = 0;
   #recheckUntilMs = Number.NEGATIVE_INFINITY;
   #stopped = false;
+  /** How many quick repeats may still follow. Null once the check has been anything but critical after a run. */
+  #repeatsLeft: number | null;
+  #repeatAtMs = Number.POSITIVE_INFINITY;
 
   /**
    * `isExternal` means that the check is never run and its status is set with `setStatus`, as for a TTL
@@ -109,6 +115,7 @@ export class ScheduledCheck {
     this.#schedule = scheduleOf(host.node, definition, firstRunMs);
     this.#state = initialState(this.#now(), definition.initialStatus ?? 'pending');
     this.#ttl = this.#newTtl();
+    this.#repeatsLeft = definition.failuresBeforeCritical - 1;
     this.#loop = isExternal
       ? null
       : new RunLoop({
@@ -118,11 +125,17 @@ export class ScheduledCheck {
           memory: this.#memory,
           outputBytesMax: () => this.#outputBytesMax(),
           onResult: (report) => {
+            const { failures } = this.#state;
             this.recordRun(report);
+            // The repeats must not reach `failures_before_critical` sooner than the interval allows. Otherwise
+            // an agent that restarts during a short outage of a target would confirm that outage.
+            if (this.#now().nowMs >= this.#repeatAtMs && this.#state.failures > failures && failures > 0)
+              this.#state = { ...this.#state, failures };
+            this.#repeatAtMs = this.#nextRepeatMs();
             const items = report.result.items === undefined ? [] : host.itemsOf(definition.id);
             return [this, ...items].map((check) => check.#state);
           },
-          pauseMsMax: () => this.#pauseMsMax(),
+          pauseMsMax: () => Math.min(this.#pauseMsMax(), this.#repeatAtMs - this.#now().nowMs),
           onScheduled: () => this.#scheduleExpiry(),
           onWaiting: (dueMs) => this.#startExpiryTimer(this.#expiresAtMs() - dueMs),
         });
@@ -163,6 +176,26 @@ export class ScheduledCheck {
 
   #recheckFor(durationMs: number): void {
     this.#recheckUntilMs = Math.max(this.#recheckUntilMs, this.#now().nowMs + durationMs);
+  }
+
+  /**
+   * Returns when to repeat a check that has been critical since its first run, or Infinity. A first result
+   * counts at once, so with `interval: 5m` one lost request would outlast the start period and be notified.
+   * With `failures_before_critical: 3`, the check is repeated after 5 s and 10 s, and a last time at 45 s.
+   */
+  #nextRepeatMs(): number {
+    const { failuresBeforeCritical, successBeforePassing, startPeriodMs, cron } = this.definition;
+    const { status, successes } = this.#state;
+    if (status !== 'critical') this.#repeatsLeft = null;
+    const intervalMs = cron === null ? this.#schedule.recoveryIntervalMs : Number.POSITIVE_INFINITY;
+    if (this.#repeatsLeft === null || intervalMs <= 2 * repeatPauseMs) return Number.POSITIVE_INFINITY;
+    const { nowMs } = this.#now();
+    const periodMs = startPeriodMs ?? startPeriodDefaultMs;
+    const pauseMs = Math.min(repeatPauseMs, (periodMs || startPeriodDefaultMs) / 3 / failuresBeforeCritical);
+    if (successes > 0 && nowMs < this.#startedAtMs + periodMs) return nowMs + pauseMs / successBeforePassing;
+    if (this.#repeatsLeft-- > 0) return nowMs + pauseMs;
+    const lastMs = this.#startedAtMs + periodMs * 0.75;
+    return nowMs < lastMs && intervalMs > periodMs / 2 ? lastMs : Number.POSITIVE_INFINITY;
   }
 
   #pauseMsMax(): number {

@@ -87,7 +87,12 @@ export async function accessFileSystem(
   if ('freeBytes' in measured && measured.totalBytes > 0)
     return { path, mount, space: measured, access: noProblem };
   const isExpected = mustBeMeasured(selection, mounts);
-  return { path, mount, space: null, access: observeFailure(path, mounts[0], measured, isExpected) };
+  const access = observeFailure(path, mounts[0], measured, isExpected);
+  // A share in a private home folder, or a mount without a size, is usual on a healthy host. A local disk
+  // that the agent cannot reach could fill up unnoticed, so it stays a warning.
+  const isShare = /^(?:nfs4?|cifs|smb3|fuse(?:\.(?!zfs).*)?)$/.test(mounts[0].type);
+  const isUsual = named === null && ('freeBytes' in measured || (isShare && measured.errorCode === 'EACCES'));
+  return { path, mount, space: null, access: isUsual ? { ...access, isExpected: false } : access };
 }
 
 /**

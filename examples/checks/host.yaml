@@ -12,6 +12,7 @@ checks:
   - id: memory
     name: memory is available
     memory: true
+    warning: 98% # equal to critical, so there is no warning
     critical: 98%
     interval: 30s
 

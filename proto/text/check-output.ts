@@ -28,6 +28,10 @@ const networkResult =
 const agentsLine = /\n(\d+ of \d+ agents?: .*)$/;
 /** Sentences of rollcall after which the output of a check follows. */
 const introduction = /^(?:Before: |Aliased check ".*?" failing: |The agents disagree .*\n)+/;
+/** The first line of the warning about a tie, which ends with the status that each agent reports. */
+const tieLine = /^The agents disagree about the check .*?, so it keeps its status: (.*)\.$/m;
+const tieAdvice =
+  'If only some hosts are meant to check it, name them in "Check from these hosts" on the web page, or in from.select.';
 /** The failed assertions and the results that say that the answer itself was right. */
 const rightAnswer = /^(?:the response took |response after |the certificate .*is valid for )/;
 const logLengthMax = 200;
@@ -69,7 +73,21 @@ export function readOutput(output: string): ReadableOutput {
   const own = text.slice(intro.length, agents?.index);
   const read = readResponse(own) ?? readNetworkResult(own) ?? readOther(own);
   const [cause = '', ...more] = `${intro}${read.cause}`.split('\n');
+  if (tieLine.test(intro)) more.push(tieAdvice);
   return { ...read, cause, details: [...more, ...read.details, ...(agents?.slice(1) ?? [])] };
+}
+
+/**
+ * Reads from the warning about a tie which agents report the worst status, which report a better one, and
+ * which have no result.
+ */
+export function readTie(output: string): Record<'worse' | 'better' | 'silent', string[]> {
+  const votes = (tieLine.exec(output)?.[1]?.split(', ') ?? []).map((vote) => vote.split(' '));
+  const agentsWith = (status: string) => votes.filter((vote) => vote[1] === status).map(([agent]) => agent!);
+  const [critical, warning, passing] = [agentsWith('critical'), agentsWith('warning'), agentsWith('passing')];
+  const [worse, better] = critical.length > 0 ? [critical, [...warning, ...passing]] : [warning, passing];
+  const silent = votes.map(([agent]) => agent!).filter((agent) => ![...worse, ...better].includes(agent));
+  return { worse, better, silent };
 }
 
 /** Reads the output of an HTTP check: a line for each failed assertion, the status, and the body. */

@@ -6,7 +6,8 @@
 import { isAboutProblem } from '../schema/constants.ts';
 import type { HealthEvent } from '../schema/event.ts';
 import type { NodeKind } from '../schema/node-kind.ts';
-import { causeOf, outputText, readOutput } from './check-output.ts';
+import { causeOf, outputText, readOutput, readTie } from './check-output.ts';
+import { joinNames } from './join-names.ts';
 import { ownerOf, type ProblemNames, partOf, problemSubject, statusPhrase } from './problem-sentence.ts';
 import { withoutEnd } from './shorten.ts';
 
@@ -16,6 +17,8 @@ export interface NodeFacts {
   readonly nodeKind?: NodeKind;
   /** Whether this check alone says if its target works, so that the title need not name the check. */
   readonly isMainCheck?: boolean;
+  /** Whether the check is the warning that the agents of a target disagree. */
+  readonly isTie?: boolean;
 }
 
 export interface Title {
@@ -29,6 +32,8 @@ export interface Title {
   readonly phrase: string;
   /** The short cause, or '' if the title has none. */
   readonly cause: string;
+  /** The words before and after the owner, if the title is a sentence that does not begin with the owner. */
+  readonly around?: readonly [before: string, after: string];
 }
 
 const causeLengthMax = 80;
@@ -41,6 +46,7 @@ export function titleOf(names: ProblemNames & NodeFacts, status: string, output:
   if (names.node === '' && names.checkName === '') {
     return isCritical ? { ...whole, phrase: serviceFailure(output) } : whole;
   }
+  if (names.isTie) return { ...whole, ...tieTitle(status, output) };
   switch (names.nodeKind) {
     case 'site':
       return { ...whole, subject: `Site ${owner}`, ...(status === 'failed' && { phrase: 'is unreachable' }) };
@@ -63,8 +69,23 @@ export function titleOf(names: ProblemNames & NodeFacts, status: string, output:
   }
 }
 
-export function titleText({ subject, phrase, cause }: Title): string {
-  return `${subject} ${phrase}${cause && `: ${cause}`}`;
+export function titleText({ subject, phrase, cause, around }: Title): string {
+  return around?.join(subject) ?? `${subject} ${phrase}${cause && `: ${cause}`}`;
+}
+
+/** Words a tie, such as `web-1 cannot reach database, but office-1 can`. */
+function tieTitle(status: string, output: string): Partial<Title> {
+  // A tie also ends when all agents see the failure, so its end must not sound like a recovery.
+  if (status !== 'warning') return { around: ['The agents no longer disagree about ', ''] };
+  const { worse, better, silent } = readTie(output);
+  const phrase = 'is failing for some agents';
+  if (worse.length === 0 || better.length + silent.length === 0) return { phrase };
+  const { meansDown } = readOutput(output);
+  const fault = meansDown ? 'cannot reach' : `${worse.length > 1 ? 'see' : 'sees'} a problem with`;
+  const contrast = meansDown ? 'can' : `${better.length > 1 ? 'do' : 'does'} not`;
+  const rest =
+    better.length > 0 ? `but ${joinNames(better)} ${contrast}` : `with no result from ${joinNames(silent)}`;
+  return { phrase, around: [`${joinNames(worse)} ${fault} `, `, ${rest}`] };
 }
 
 function serviceFailure(output: string): string {

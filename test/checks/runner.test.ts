@@ -569,9 +569,36 @@ test('after an outage, a check that has failed in it does not wait for a run tha
 test('a check that last failed before an outage keeps its schedule', async () => {
   const { clock, checkTypes, runner } = host();
   checkTypes.status = 'critical';
-  runner.put(every10s({ interval: '24h' }));
+  runner.put(every10s({ interval: '24h', start_period: '0s' }));
   await clock.settleFor(60_000);
   runner.afterOutage(30_000);
   await clock.settleFor(60_000);
   expect(checkTypes.starts).toHaveLength(1);
+});
+
+test.each([
+  [{ interval: '5m', failures_before_critical: 2 }, 1],
+  [{ interval: '1h', failures_before_critical: 5 }, 4],
+  [{ interval: '5m' }, 1],
+  [{ interval: '5m', failures_before_critical: 2, success_before_passing: 3 }, 1],
+  [{ interval: '5m', failures_before_critical: 3, start_period: '10s' }, 2],
+])('a new check with %j whose first %i runs fail passes within its start period', async (keys, failures) => {
+  const { clock, checkTypes, runner } = host();
+  const definition = every10s(keys);
+  checkTypes.status = 'critical';
+  runner.put(definition);
+  for (let ms = 0; ms < (definition.startPeriodMs ?? 60_000); ms += 10) {
+    await clock.settleFor(10);
+    if (checkTypes.starts.length - checkTypes.runningNow >= failures) checkTypes.status = 'passing';
+  }
+  expect(runner.view('web')!.status).toBe('passing');
+});
+
+test('the repeats of a failed first run end, and do not count as failures in a row', async () => {
+  const { clock, checkTypes, runner } = host();
+  checkTypes.status = 'critical';
+  runner.put(every10s({ interval: '1h', failures_before_critical: 3 }));
+  await clock.settleFor(20 * 60_000);
+  expect(checkTypes.starts).toHaveLength(4);
+  expect(runner.view('web')).toMatchObject({ status: 'critical', failures: 1 });
 });

@@ -27,9 +27,11 @@ checks:
       - systemd-journald-audit.socket
     interval: 30s
 
+  # A healthy database or virtual machine host can use nearly all memory for months, so equal thresholds leave out the warning.
   - id: host-memory
     name: memory is available
     memory: true
+    warning: 98%
     critical: 98%
     interval: 30s
 

@@ -23,7 +23,7 @@ import {
 import { parsed, parsedOrNull, unreadableText } from '../../state/fsm/fleet/definitions.ts';
 import { type CronRun, cronCheckId, type StartedRun } from '../../state/fsm/fleet/state.ts';
 import { reportingNodeOf } from '../../state/fsm/problems/link-parents.ts';
-import { siteMaintenanceReason } from '../../state/fsm/silences/maintenance.ts';
+import { maintenanceReason } from '../../state/fsm/silences/maintenance.ts';
 import { siteOf } from '../../state/fsm/site-members.ts';
 import type { State } from '../../state/fsm/state.ts';
 import { mayStateDurations, unconfirmedMs } from '../../state/fsm/unconfirmed-stop.ts';
@@ -99,13 +99,15 @@ function byBothClocks(run: CronRun, job: CronJob | null): CronRun {
 
 /**
  * Returns the time by which a cron job must report to avoid being late, in Unix milliseconds. Returns null
- * until the leader has computed the job's next run.
+ * until the leader has computed the job's next run, and during maintenance.
  */
 function deadlineOf(state: Readonly<State>, run: CronRun): number | null {
   if (run.expectedWallMs === null) return null;
-  const graceMs = parsedOrNull('cron_jobs', state.fleet.cron_jobs.get(run.name)!)?.graceMs ?? 0;
+  const job = parsedOrNull('cron_jobs', state.fleet.cron_jobs.get(run.name)!);
   const awaitedWallMs = Math.min(run.expectedWallMs, ...run.started.map(({ atWallMs }) => atWallMs));
-  return Math.min(lastDateMs, awaitedWallMs + graceMs);
+  const excusedWallMs = job === null ? 0 : excusedUntil(state, run, job, awaitedWallMs);
+  if (excusedWallMs === Infinity) return null;
+  return Math.min(lastDateMs, Math.max(excusedWallMs, awaitedWallMs + (job?.graceMs ?? 0)));
 }
 
 /** Returns what the API shows about a cron job. */
@@ -289,20 +291,24 @@ function* deadlines(
 }
 
 /**
- * Returns until when the maintenance of its site keeps a job from being late. A job that runs often has until
- * its first run after the maintenance. Any other job only gets its grace time again, because a nightly job
- * that never runs must be notified.
+ * Returns until when maintenance keeps a job from being late: until its first run after the maintenance has
+ * had its grace time. After the maintenance of a site, a job that runs rarely only gets its grace time again,
+ * because a site may close every night, and a nightly job that never runs must be notified.
  */
 function excusedUntil(state: Readonly<State>, run: CronRun, job: CronJob, dueWallMs: number): number {
-  const site = siteOf(state, run.name);
-  if (siteMaintenanceReason(state, site) !== undefined) return Infinity;
-  const limit = state.maintenanceLimits.get(site)?.get(nodeMaintenance);
-  const endWallMs = limit === undefined ? 0 : limit.startWallMs + limit.durationMs;
-  if (dueWallMs > endWallMs) return 0;
-  const waitMs = expectedAfter(job, run, endWallMs) + job.graceMs - endWallMs;
-  return (
-    endWallMs + (waitMs <= afterMaintenanceMsMax ? waitMs : Math.min(job.graceMs, afterMaintenanceMsMax))
-  );
+  if (maintenanceReason(state, run.name, '') !== undefined) return Infinity;
+  const { schedule, graceMs } = job;
+  const after = (node: string) => {
+    const limit = state.maintenanceLimits.get(node)?.get(nodeMaintenance);
+    const endWallMs = limit === undefined ? 0 : limit.startWallMs + limit.durationMs;
+    if (dueWallMs > endWallMs) return 0;
+    const untilWallMs = expectedAfter(job, run, endWallMs) + graceMs;
+    if (untilWallMs - endWallMs <= afterMaintenanceMsMax) return untilWallMs;
+    if (node !== run.name) return endWallMs + Math.min(graceMs, afterMaintenanceMsMax);
+    // A long interval does not begin anew, or a daily maintenance would excuse a weekly job forever.
+    return untilWallMs - ('everyMs' in schedule ? (endWallMs - dueWallMs) % schedule.everyMs : 0);
+  };
+  return Math.max(after(run.name), after(siteOf(state, run.name)));
 }
 
 function lateText({ started, expectedWallMs, lastEnd }: CronRun, { graceMs }: CronJob): string {

@@ -60,6 +60,8 @@ export class AwaitedAgents {
     // Compute the actual time limit only after the minimum wait has passed. Right after an election no check
     // has results yet, and the new leader would otherwise evaluate thousands of cron expressions.
     if (nowMs - wait.sinceMs < restartMs) return;
+    // By now, the agent has repeated the failed first run of a new check.
+    if (current === 'pending' && result?.status === 'critical') this.#overdue.add(node);
     wait.limitMs ??= waitLimitMs(this.#definition, this.#clock.wallMs());
     if (nowMs - wait.sinceMs >= wait.limitMs) this.#overdue.add(node);
   }

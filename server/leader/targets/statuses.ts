@@ -20,7 +20,7 @@ import type { FleetRow } from '../../state/fsm/fleet/state.ts';
 import { withheldText } from '../../state/fsm/fleet/withheld.ts';
 import type { LeaderContext } from '../context.ts';
 import { AwaitedAgents, restartMs } from './awaited.ts';
-import { isUsable, type Majority, majorityOf, outputOf, reasonIn, summaryOf } from './majority.ts';
+import { isUsable, type Majority, majorityOf, outputOf, reasonIn, summaryOf, Voters } from './majority.ts';
 import { isOutOfReach, type Reports, reportTimeoutMs } from './reports.ts';
 
 /**
@@ -61,6 +61,9 @@ export class TargetStatuses {
    * URL to check) and then by check id. A changed definition is a new key, so it restarts all waits.
    */
   readonly #awaited = new WeakMap<FleetRow, Map<string, AwaitedAgents>>();
+  /** The voters of each failing or pending check, by `targetCheckId`. Each call of `compare` rebuilds the map. */
+  #voters = new Map<string, Voters>();
+  #votersBefore = new Map<string, Voters>();
   /**
    * The targets (hosts or URLs to check) that have lost agents for which there is no replacement. Each entry
    * holds the former number of agents, and the time until which the lost agents still count toward the
@@ -91,6 +94,7 @@ export class TargetStatuses {
     const pauseMs = Math.max(reasonMsMin, reasonMsEach * this.#reasonWrittenMs.size);
     for (const [key, writtenMs] of this.#reasonWrittenMs)
       if (nowMs - writtenMs >= pauseMs) this.#reasonWrittenMs.delete(key);
+    [this.#votersBefore, this.#voters] = [this.#voters, new Map()];
     const before = this.#since;
     const since = new Map<string, number>();
     const lastedMs = (key: string) => nowMs - since.set(key, before.get(key) ?? nowMs).get(key)!;
@@ -150,19 +154,22 @@ export class TargetStatuses {
     // from the output of that warning, so that it survives a change of leader.
     const isWarnedOf = (id: string) => warning?.output.includes(tieHeadline(id)) === true;
     const ties: string[] = [];
-    let hasTieEnded = false;
+    let isOutdated = false;
     for (const check of this.#ownChecks(row)) {
       const { id, status: current } = check;
       const definition = target?.checks.find((each) => each.definition.id === id)?.definition;
       this.#noteAwaited(row, check, definition, nowMs);
-      const { status, isChecked, isWaiting, ...majority } = this.#majority(row, id, current);
+      const prefersBetter = this.#noteVoters(row, check);
+      const { status, isChecked, isWaiting, ...majority } = this.#majority(row, id, current, prefersBetter);
       // If half of the agents see a failure, treat that as a tie, whether the other agents disagree or have
       // no result.
       const isTie = majority.isTie || majority.isHalfWorse;
       const limitMs = intervalsMax * (definition?.intervalMs || cronIntervalMs);
       const isLongTie = isTie && lastedMs(`tie ${name}/${id}`) >= limitMs;
       if (isLongTie || (isWarnedOf(id) && (isTie || isWaiting))) ties.push(id);
-      else hasTieEnded ||= isWarnedOf(id);
+      else isOutdated ||= isWarnedOf(id);
+      // The title of the warning says which agent sees what.
+      if (isLongTie && !isWaiting) isOutdated ||= !warning?.output.includes(summaryOf(this.#views(row, id)));
       if (status !== current) {
         const views = this.#views(row, id);
         update({ check: id, status, output: outputOf(status, views) }, views);
@@ -185,11 +192,22 @@ export class TargetStatuses {
       const output = target === null ? unreadableText(row) : `${uncheckedText(views)}\n${leftOut}`.trim();
       update({ check: id, status: 'stale', output }, views);
     }
-    if (ties.length > 0 && (hasTieEnded || !ties.every(isWarnedOf))) {
+    if (ties.length > 0 && (isOutdated || !ties.every(isWarnedOf))) {
       const output = ties.map((id) => tieText(id, this.#views(row, id))).join('\n');
       update({ check: disagreement.id, status: 'warning', output }, this.#views(row, ties[0]!));
     } else if (warning !== undefined && ties.length === 0)
       update({ check: disagreement.id, status: '', output: '' }, null);
+  }
+
+  /** Returns whether a tie may improve the status of this check; see `Voters`. */
+  #noteVoters(row: FleetRow, { id, status }: CheckRow): boolean {
+    // The agents of a stale check return one by one, so the first two may be no fair sample.
+    if (status === 'passing' || status === 'stale') return false;
+    const key = targetCheckId(row.name, id);
+    const known = this.#votersBefore.get(key);
+    const voters = known?.status === status ? known : new Voters(status);
+    this.#voters.set(key, voters);
+    return voters.note(this.#agents(row), this.#results(row, id));
   }
 
   /**
@@ -318,14 +336,14 @@ export class TargetStatuses {
     return this.#reports.countedResults(this.#agents(row), row.name, check, row.revision);
   }
 
-  #majority(row: FleetRow, check: string, current: string): Majority {
+  #majority(row: FleetRow, check: string, current: string, prefersBetter = false): Majority {
     const awaited = this.#awaited.get(row)?.get(check);
     const results = this.#results(row, check);
     const reported =
       awaited === undefined
         ? results
         : this.#agents(row).map((node, at) => awaited.counted(node, results[at]));
-    const majority = majorityOf(current, reported);
+    const majority = majorityOf(current, reported, prefersBetter);
     const loss = this.#lost.get(row.name);
     const lost = (loss?.agents ?? 0) - reported.length;
     if (lost <= 0 || majority.status === current) return majority;

@@ -68,6 +68,9 @@ function sentenceOf({ kind, alerts, total, note }: Headline): string {
   const [part = '', ...otherParts] = new Set(titles.map((title) => title.part));
   const after = kind === 'steady' ? '' : afterText(alerts, total);
   if (titles[0] === undefined) return `${total} problems`;
+  const { around } = titles[0];
+  if (around && titles.every((title) => `${title.around}` === `${around}`))
+    return around.join(listOf(owners, total));
   if (total === 1) return titleText({ ...titles[0], phrase: `${phrase}${after}` });
   if (otherPhrases.length === 0 && otherParts.length === 0 && owners.length === alerts.length) {
     // Only these alerts are known to be one for each host, unlike those of targets, cron jobs or service

@@ -1,4 +1,5 @@
 /** Looks up what the title of a problem needs to know about its node. */
+import { builtInChecks } from '../../../proto/schema/built-in-checks.ts';
 import { nodeKindOf } from '../../../proto/schema/node-kind.ts';
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
 import { type NodeFacts, titleOf, titleText } from '../../../proto/text/problem-title.ts';
@@ -9,10 +10,11 @@ const measuringTypes = ['snmp', 'script'];
 
 /**
  * Returns no facts for a host, a removed node, a built-in check or the check of a site, which all have the
- * title of a host.
+ * title of a host. The warning about a tie is the only built-in check with a title of its own.
  */
 export function nodeFactsOf(catalog: Catalog, { node, check }: Pick<Problem, 'node' | 'check'>): NodeFacts {
   const nodeKind = nodeKindOf(catalog.node(node));
+  if (check === builtInChecks.disagreement.id) return { nodeKind: 'target', isTie: true };
   if (nodeKind === 'host' || isBuiltIn(check) || (nodeKind === 'site' && check !== '')) return {};
   const own = catalog.check(node, check);
   if (own === undefined || measuringTypes.includes(own.type)) return { nodeKind };

@@ -57,7 +57,12 @@ export const situations: Readonly<Record<string, Situation>> = {
     named,
     steps: [
       { run: 'bindfs --no-allow-other b data', problems: [], named: 'warning', says: /measure \/mnt\/data/ },
-      { run: 'echo /mnt/b /mnt/data fuse.bindfs rw >fstab', ...fails(named, 'warning'), says: /allow_other/ },
+      {
+        run: 'echo /mnt/b /mnt/data fuse.bindfs rw >fstab',
+        problems: [],
+        named: 'warning',
+        says: /allow_other/,
+      },
       {
         run: 'umount data; echo /mnt/data/x /mnt/c none bind >>fstab',
         ...fails(named),
@@ -65,7 +70,8 @@ export const situations: Readonly<Record<string, Situation>> = {
       },
       {
         run: 'bindfs --no-allow-other b data; echo /mnt/b /mnt/data fuse.bindfs rw >fstab',
-        ...fails(named, 'warning'),
+        problems: [],
+        named: 'warning',
       },
     ],
   },
@@ -73,7 +79,7 @@ export const situations: Readonly<Record<string, Situation>> = {
     named: '/mnt/link',
     steps: [
       { run: 'ln -s data link; echo /mnt/b /mnt/link fuse.bindfs rw >fstab; bindfs b data', ...healthy },
-      { run: 'umount data; bindfs --no-allow-other b data', ...fails('/mnt/link', 'warning') },
+      { run: 'umount data; bindfs --no-allow-other b data', problems: [], named: 'warning' },
       { run: 'umount data', ...fails('/mnt/link') },
     ],
   },

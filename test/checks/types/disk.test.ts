@@ -103,6 +103,14 @@ test('a mount that the agent may not enter is a warning only if it is in /etc/fs
   expect(output).toContain('cannot reach or measure /var/lib/docker/v');
 });
 
+test('a share of /etc/fstab in a private folder is no warning, but one that fails is critical', async () => {
+  const mounts = ['/home/pi/nas cifs', '/home/pi/old nfs4'];
+  const faults = { '/home/pi/nas': 'EACCES', '/home/pi/old': 'ESTALE' };
+  const { statuses, output } = await run([tableOf(mounts, mounts)], {}, faults);
+  expect(statuses).toEqual({ '/home/pi/old': 'critical' });
+  expect(output).toContain('cannot reach or measure /home/pi/nas');
+});
+
 test('without a list of mounts, the check fails and returns no items', async () => {
   const { status, items } = await run([tableOf([])]);
   expect([status, items]).toEqual(['warning', undefined]);

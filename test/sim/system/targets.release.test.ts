@@ -131,6 +131,27 @@ test('one bad result of an agent that has just taken over does not get around fa
   expect(statuses()).toEqual(['pending', 'passing', 'critical']);
 });
 
+test.each([
+  ['only its first request fails', 3_000, ['pending', 'passing'], []],
+  ['it is down', 65_000, ['pending', 'critical'], ['firing port']],
+])('a new target with a long interval: %s', async (_, downMs, expected, messages) => {
+  const system = await started({ agents: 1 });
+  const target = targetOf(system, 'printer', onClients(1), { interval: '5m', failures_before_critical: 2 });
+  system.devices.set('printer', false);
+  await apply(system, { targets: [target] });
+  await system.clock.settleFor(downMs);
+  system.devices.set('printer', true);
+  await system.clock.settleFor(70_000 - downMs);
+  const events = withoutProblems(system.referenceLog.events).filter(({ Check }) => Check === 'port');
+  expect(events.map(({ To }) => To)).toEqual(expected);
+  const sent = system.receivers.arrivals.map(({ notification }) => notification);
+  expect(
+    sent
+      .filter(({ receiver }) => receiver === 'steady')
+      .map(({ kind, alerts }) => `${kind} ${alerts[0]!.check}`),
+  ).toEqual(messages);
+});
+
 test('a tie keeps the status, and is a problem from three intervals on until it ends', async () => {
   const { system, checkers, notified, wait } = await withPrinter(onClients(2));
   const told = () => toldOf(withoutProblems(system.referenceLog.events), 'printer', 'port');

@@ -321,6 +321,9 @@ export function applyTargetStatuses(
   return {};
 }
 
+/** The command level from which the end of a cron job's maintenance is stored, also if a person ends it. */
+const jobMaintenanceLevel = 4;
+
 export const maintenanceBody = z.object({
   node: boundedName,
   enable: z.boolean(),
@@ -339,8 +342,11 @@ export function applyMaintenance(
   }
   const { nodeMaintenance } = builtInChecks;
   const row = builtInRow({ ...nodeMaintenance, notes: reason || nodeMaintenance.notes }, 'critical', '');
-  // The cron jobs of a site need to know when its maintenance has ended.
-  const keepsEnd = change.state.level >= wholeSiteLevel && isSite(change.catalog.node(node));
+  // A cron job needs to know when its own maintenance, or that of its site, has ended.
+  const { level, cronRuns } = change.state;
+  const keepsEnd = cronRuns.has(node)
+    ? level >= jobMaintenanceLevel
+    : level >= wholeSiteLevel && isSite(change.catalog.node(node));
   if (enable)
     setTimeLimit(change, node, row.id, durationMs === undefined ? null : { id: limitId, durationMs });
   else if (!keepsEnd) setTimeLimit(change, node, row.id, null);
@@ -348,7 +354,7 @@ export function applyMaintenance(
   if (enable) putCheck(change, checkInput(change, node, row), byOperator, 'newest');
   else removeCheck(change, node, row.id, endMeta);
   // A job must not stay paused after the maintenance that shows the pause.
-  const run = change.state.cronRuns.get(node);
+  const run = cronRuns.get(node);
   if (run?.isPaused && (!enable || durationMs !== undefined))
     setCronRun(change.state, node, resumed(run, change.wallMs));
   return {};

@@ -256,3 +256,25 @@ test.each([
     expect(await at(late)).toMatch(/^critical The job was due/);
   },
 );
+
+test.each([
+  [{ every: '1m', grace: '20s' }, '22 12:10:00', '22 12:11:19', '22 12:11:21'],
+  [{ cron: '*/5 * * * *', grace: '20s' }, '22 12:11:00', '22 12:15:19', '22 12:15:21'],
+  [{ cron: '0 3 * * *' }, '23 05:00:00', '24 03:59:59', '24 04:00:01'],
+  [{ every: '24h' }, '23 18:00:00', '24 12:59:59', '24 13:00:01'],
+])('after its maintenance, a job with %j has until its next run', async (job, end, inTime, late) => {
+  const lengthMs = Date.parse(`2026-11-${end.replace(' ', 'T')}Z`) - Date.parse('2026-11-22T12:00:00Z');
+  // The maintenance ends by itself, has no end, or is ended early.
+  for (const durationMs of [lengthMs, undefined, 2 * lengthMs]) {
+    const { at, commit } = await started(job);
+    commit({ kind: 'level.raise', v: 1, level: 4 });
+    const maintenance = { kind: 'fleet.maintenance', v: 1, node: 'backup', reason: '' } as const;
+    commit({ ...maintenance, enable: true, ...(durationMs && { durationMs }) });
+    expect(await at(end)).toBe('pending');
+    commit(
+      durationMs === lengthMs ? { kind: 'maintenance.expire', v: 1 } : { ...maintenance, enable: false },
+    );
+    expect(await at(inTime)).toBe('pending');
+    expect(await at(late)).toMatch(/^critical The job was due/);
+  }
+});

@@ -36,6 +36,8 @@ test.each([
   ['critical', 'PP.', 'passing'],
   ['pending', 'P..', 'pending'],
   ['pending', 'PC.', 'pending'],
+  ['pending', 'c', 'pending'],
+  ['pending', 'C', 'critical'],
   ['stale', 'cc.', 'critical'],
   ['passing', 'Ccc', 'passing'],
   ['critical', 'pPC', 'critical'],

@@ -123,6 +123,34 @@ test('the only agent cannot start its time again by refusing or by staying away'
   }
 });
 
+test('a tie ends a failure, and its warning follows what the agents see', async () => {
+  const { run, harness } = await started(2);
+  const warning = () => harness.fsm.state.catalog.check('printer', '_agent_disagreement')!.output;
+  expect(await run(5, 'critical', 'critical')).toBe('critical');
+  expect(await run(2, 'passing', 'critical')).toBe('passing');
+  expect(await run(5, 'passing', 'critical')).toBe('passing with a warning');
+  expect(warning()).toContain('probe-1 critical');
+  await run(2, 'critical', 'passing');
+  expect(warning()).toContain('probe-0 critical');
+});
+
+test.each(['away', 'stale', 'refused', 'pending'] as const)(
+  'a tie does not end a failure because an agent that saw it is %s',
+  async (act) => {
+    const { run } = await started(3);
+    expect(await run(5, 'critical', 'critical', 'passing')).toBe('critical');
+    expect(await run(120, act, 'critical', 'passing')).toBe('critical with a warning');
+    expect(await run(5, act, 'passing', 'passing')).toBe('passing');
+  },
+);
+
+test('a repair ends a failure with a tie, although a third agent has gone', async () => {
+  const { run } = await started(3);
+  await run(5, 'critical', 'critical', 'critical');
+  expect(await run(120, 'away', 'critical', 'critical')).toBe('critical');
+  expect(await run(5, 'away', 'critical', 'passing')).toBe('passing with a warning');
+});
+
 test('an agent without a result does not keep a target critical after it has recovered', async () => {
   const { run } = await started(2);
   await run(2, 'critical', 'critical');

@@ -170,3 +170,24 @@ test("a failure shows both ends of a script's long output, and its end only the 
     expect(message(ended, { kind: 'resolved' }).text).toMatch(/^.{300}\nBegan .*$/);
   }
 });
+
+test.each([
+  ['a critical, b passing', 'dial tcp [::1]:22: i/o timeout', 'a cannot reach shop, but b can'],
+  [
+    'a critical, b no result yet',
+    'dial tcp [::1]:22: i/o timeout',
+    'a cannot reach shop, with no result from b',
+  ],
+  [
+    'a passing, b warning',
+    `the response took 900 ms\n${response('200 OK')}`,
+    'b sees a problem with shop, but a does not',
+  ],
+])('the tie "%s" has a title that says who sees what', (votes, seen, title) => {
+  const output = `The agents disagree about the check http, so it keeps its status: ${votes}.\n${seen}`;
+  const tie = { check: '_agent_disagreement', output };
+  const text = expect.stringContaining('"Check from these hosts"');
+  expect(message({ ...tie, status: 'warning' })).toMatchObject({ title, text });
+  const ended = message({ ...tie, status: '', resolvedWallMs: sinceWallMs + 60_000 }, { kind: 'resolved' });
+  expect(ended.title).toBe('The agents no longer disagree about shop');
+});
