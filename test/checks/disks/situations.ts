@@ -61,7 +61,7 @@ export const situations: Readonly<Record<string, Situation>> = {
         run: 'echo /mnt/b /mnt/data fuse.bindfs rw >fstab',
         problems: [],
         named: 'warning',
-        says: /allow_other/,
+        says: /measure \/mnt\/data/,
       },
       {
         run: 'umount data; echo /mnt/data/x /mnt/c none bind >>fstab',
