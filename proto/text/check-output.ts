@@ -74,7 +74,9 @@ export function readOutput(output: string): ReadableOutput {
   const read = readResponse(own) ?? readNetworkResult(own) ?? readOther(own);
   const [cause = '', ...more] = `${intro}${read.cause}`.split('\n');
   if (tieLine.test(intro)) more.push(tieAdvice);
-  return { ...read, cause, details: [...more, ...read.details, ...(agents?.slice(1) ?? [])] };
+  // The vote of a single agent only repeats the status.
+  const votes = agents?.slice(1).filter((line) => !line.startsWith('1 of 1 ')) ?? [];
+  return { ...read, cause, details: [...more, ...read.details, ...votes] };
 }
 
 /**
