@@ -8,7 +8,7 @@ import type { CheckType, CheckTypes } from '../../checks/types/check-type.ts';
 import { withKeys } from '../../proto/runtime/with-keys.ts';
 import type { CheckSpec } from '../../proto/schema/definitions.ts';
 import { type Redact, redactor } from '../../proto/text/redact.ts';
-import { credentialsIn, credentialsInArgs, possibleSecretsIn } from '../../proto/text/secrets.ts';
+import { credentialsIn, credentialsInArgs, hostInPassword, possibleSecretsIn } from '../../proto/text/secrets.ts';
 
 /**
  * Wraps the check types so that secrets are removed from their output. `secrets` is called on every run,
@@ -81,6 +81,7 @@ function credentialsOf(spec: CheckSpec): string[] {
   return [
     ...(spec.applied?.secrets ?? []),
     ...('url' in spec ? credentialsIn([['url', spec.url], ['proxy', spec.proxy], ...spec.headers]) : []),
+    ...('url' in spec ? hostInPassword(spec.url) : []),
     ...('url' in spec && spec.applied ? possibleSecretsIn(spec.url, spec.headers, spec.body) : []),
     ...('credentials' in spec ? credentialsIn(Object.entries(spec.credentials)) : []),
     ...('env' in spec ? credentialsIn(Object.entries(spec.env)) : []),

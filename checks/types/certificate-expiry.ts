@@ -1,6 +1,5 @@
 /**
- * Computes and describes how long a certificate is still valid, for the `tls` check and for
- * `assert.certificate_days` of the `http` check.
+ * Computes and describes how long a certificate is still valid, for the `tls` and `http` checks.
  */
 import type { CertificateFacts } from '../../proto/runtime/check-host.ts';
 
@@ -12,6 +11,18 @@ export const dayMs = 86_400_000;
  */
 export function daysLeft({ validToWallMs }: CertificateFacts, wallMs: number): number {
   return (validToWallMs - wallMs) / dayMs;
+}
+
+export function lifetimeDays({ validFromWallMs, validToWallMs }: CertificateFacts): number {
+  return Math.max(0, validToWallMs - validFromWallMs) / dayMs;
+}
+
+/**
+ * Returns the days left at which a certificate is a warning by default. ACME clients renew a certificate when
+ * a third of its lifetime is left, so this is below that: 21 days of 90, and 1.5 days of 6.
+ */
+export function defaultWarningDays(certificate: CertificateFacts): number {
+  return Math.min(21, lifetimeDays(certificate) / 4);
 }
 
 /**

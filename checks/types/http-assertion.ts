@@ -1,11 +1,11 @@
 /** Compares an HTTP response to the `assert` key of a check. */
 
 import { ownValue } from '../../proto/encoding/type-guards.ts';
-import type { HttpResponse } from '../../proto/runtime/check-host.ts';
+import type { CertificateFacts, HttpResponse } from '../../proto/runtime/check-host.ts';
 import type { HttpAssertion, JsonExpectation } from '../../proto/schema/definitions.ts';
 import { matchesStars } from '../../proto/text/glob.ts';
 import { tryParseJson } from '../../proto/text/try-parse-json.ts';
-import { daysLeft, validityText } from './certificate-expiry.ts';
+import { daysLeft, defaultWarningDays, validityText } from './certificate-expiry.ts';
 import { bodyText, headerText } from './http-text.ts';
 
 /** Maximum number of characters of a header, body or JSON value that are quoted in the check's output. */
@@ -188,12 +188,34 @@ function certificateFailures(
   const { certificateWarningDays, certificateCriticalDays } = assertion;
   if (certificate === null) return [failure('there is no certificate')];
   const days = daysLeft(certificate, wallMs);
-  const owner = certificate.isAuthority ? ` of the authority ${certificate.subject}` : '';
-  const place = certificate.host === undefined ? '' : ` at ${certificate.host}`;
-  const text = `the certificate${owner}${place} ${validityText(days)}`;
+  const text = expiryText(certificate, wallMs);
   if (certificateCriticalDays !== null && days <= certificateCriticalDays) return [failure(text)];
   const isWarning = certificateWarningDays !== null && days <= certificateWarningDays;
   return isWarning ? [{ status: 'warning', text }] : [];
+}
+
+/**
+ * Applies the default warning of `tls` to the certificate of the URL and to that of each redirect. Each has its
+ * own lifetime, so the one that expires first need not be the one whose renewal has failed. `except` is as in
+ * `CheckSpec.watchesCertificates`.
+ */
+export function expiryWarnings(
+  url: string,
+  except: readonly string[],
+  { response, wallMs }: TimedResponse,
+): Failure[] {
+  const { certificate, certificates = certificate === null ? [] : [certificate] } = response;
+  const texts = certificates
+    .filter((each) => daysLeft(each, wallMs) <= defaultWarningDays(each))
+    .filter(({ host = new URL(url).host }) => !except.includes(host))
+    .map((each) => expiryText(each, wallMs));
+  return [...new Set(texts)].map((text) => ({ status: 'warning', text }));
+}
+
+function expiryText(certificate: CertificateFacts, wallMs: number): string {
+  const owner = certificate.isAuthority ? ` of the authority ${certificate.subject}` : '';
+  const place = certificate.host === undefined ? '' : ` at ${certificate.host}`;
+  return `the certificate${owner}${place} ${validityText(daysLeft(certificate, wallMs))}`;
 }
 
 function truncate(text: string): string {

@@ -15,7 +15,7 @@ import type { SpecOf } from '../../proto/schema/definitions.ts';
 import { firstBytes } from '../output-buffer.ts';
 import type { ResultStatus } from '../status-machine.ts';
 import type { CheckResult, CheckType, RunContext } from './check-type.ts';
-import { assertResponse, bodyAssertedBytesMax, needsBody, needsCertificate } from './http-assertion.ts';
+import { assertResponse, bodyAssertedBytesMax, expiryWarnings, needsBody, needsCertificate } from './http-assertion.ts';
 import { bodyText } from './http-text.ts';
 import { networkFailure } from './network-failure.ts';
 
@@ -47,7 +47,7 @@ export function httpCheck(http: HttpClient, clock: Pick<Clock, 'nowMs' | 'wallMs
           tls: spec.tls,
           proxy: spec.proxy,
           nameServer: spec.nameServer,
-          needsCertificate: needsCertificate(spec.assertion),
+          needsCertificate: spec.watchesCertificates !== undefined || needsCertificate(spec.assertion),
           signal,
         });
         return resultOf(spec, response, clock.nowMs() - startedAtMs, clock.wallMs(), context);
@@ -93,14 +93,19 @@ function withDefaults(headers: HttpSpec['headers']): HttpRequest['headers'] {
 }
 
 function resultOf(
-  { method, url, assertion }: HttpSpec,
+  { method, url, assertion, watchesCertificates }: HttpSpec,
   response: HttpResponse,
   latencyMs: number,
   wallMs: number,
   { outputBytesMax, redact = (text) => text }: RunContext,
 ): CheckResult {
   const { status, statusText, bodyError } = response;
-  const failures = assertResponse(assertion, { response, latencyMs, wallMs });
+  const timed = { response, latencyMs, wallMs };
+  const failures = assertResponse(assertion, timed);
+  const ofStatus = assertion?.statuses == null ? toResultStatus(status) : 'passing';
+  const isCritical = ofStatus === 'critical' || failures.some((failure) => failure.status === 'critical');
+  // A certificate that is still valid would distract from the cause of an outage.
+  if (watchesCertificates && !isCritical) failures.push(...expiryWarnings(url, watchesCertificates.except, timed));
   const kept = bodyText(response, firstBytes(response.body, outputBytesMax));
   const body = response.body.length >= outputBytesMax ? redact(kept, /$/g) : kept;
   const lines = [
@@ -108,11 +113,8 @@ function resultOf(
     `HTTP ${method} ${url}: ${status} ${statusText || nodeHttp.STATUS_CODES[status] || ''} Output: ${body}`,
     ...(bodyError ? [`The body is incomplete: ${bodyError.message}`] : []),
   ];
-  const statuses: ResultStatus[] = failures.map((failure) => failure.status);
-  if (assertion?.statuses == null) statuses.push(toResultStatus(status));
-  const worst = (['critical', 'warning'] as const).find((each) => statuses.includes(each)) ?? 'passing';
   return {
-    status: worst,
+    status: isCritical ? 'critical' : failures.length > 0 ? 'warning' : ofStatus,
     output: lines.join('\n'),
     details: { httpStatus: status, latencyMs },
     certificateEndWallMs: response.certificate?.validToWallMs,

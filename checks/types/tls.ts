@@ -3,7 +3,7 @@ import type { CertificateFacts, Dialer } from '../../proto/runtime/check-host.ts
 import type { Clock } from '../../proto/runtime/host.ts';
 import type { SpecOf } from '../../proto/schema/definitions.ts';
 import { formatAddress } from '../../proto/text/address.ts';
-import { dayMs, daysLeft, validityText } from './certificate-expiry.ts';
+import { daysLeft, defaultWarningDays, lifetimeDays, validityText } from './certificate-expiry.ts';
 import { type CheckType, critical, passing, warning } from './check-type.ts';
 import { networkFailure } from './network-failure.ts';
 
@@ -39,17 +39,16 @@ export function tlsCheck(dialer: Dialer, clock: Pick<Clock, 'wallMs'>): CheckTyp
 }
 
 /**
- * Converts the check's limits to days for this certificate, and fills in the defaults. ACME clients renew a
- * certificate when a third of its lifetime is left, so the defaults are below that: 21 and 7 days for a
- * certificate of 90 days, and 1.5 and 0.6 days for one of 6 days. The default of `critical` is at most half
- * of `warning`, so that a low `warning` still comes first.
+ * Converts the check's limits to days for this certificate, and fills in the defaults. The default of
+ * `critical` is 7 days for a certificate of 90 days, and 0.6 days for one of 6 days. It is at most half of
+ * `warning`, so that a low `warning` still comes first.
  */
-function limitsInDays(limits: SpecOf<'tls'>['limits'], { validFromWallMs, validToWallMs }: CertificateFacts) {
-  const lifetimeDays = Math.max(0, validToWallMs - validFromWallMs) / dayMs;
+function limitsInDays(limits: SpecOf<'tls'>['limits'], certificate: CertificateFacts) {
+  const lifetime = lifetimeDays(certificate);
   const inDays = (limit: typeof limits.warning) =>
-    limit && (limit.unit === 'days' ? limit.amount : (lifetimeDays * limit.amount) / 100);
-  const warningDays = inDays(limits.warning) ?? Math.min(21, lifetimeDays / 4);
-  const criticalDays = inDays(limits.critical) ?? Math.min(7, lifetimeDays / 10, warningDays / 2);
+    limit && (limit.unit === 'days' ? limit.amount : (lifetime * limit.amount) / 100);
+  const warningDays = inDays(limits.warning) ?? defaultWarningDays(certificate);
+  const criticalDays = inDays(limits.critical) ?? Math.min(7, lifetime / 10, warningDays / 2);
   const rounded = (days: number) => Number(days.toFixed(5));
   return { warningDays: rounded(Math.max(warningDays, criticalDays)), criticalDays: rounded(criticalDays) };
 }

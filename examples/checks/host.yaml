@@ -36,9 +36,7 @@ checks:
     interval: 10m
 
   - id: certificate
-    name: the certificate is valid for weeks
+    name: the certificate is renewed in time
     tls: www.example.org:443
     affects_discovery: false
-    warning: 21 # days
-    critical: 7
     interval: 1h

@@ -111,6 +111,8 @@ export interface HttpResponse {
    * reached. Null unless one of these connections used TLS.
    */
   readonly certificate: CertificateFacts | null;
+  /** After redirects: for each connection with TLS, the certificate of its chain that expires first. */
+  readonly certificates?: readonly CertificateFacts[];
 }
 
 /** Sends one request. Expected failures reject with a NetworkError. */

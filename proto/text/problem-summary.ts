@@ -27,14 +27,23 @@ export function countProblems({ Problems, Nodes, Services }: CountedList): Probl
     const reason = problem.Withheld?.Reason ?? '';
     ExpectedReasons[reason] = (ExpectedReasons[reason] ?? 0) + 1;
   }
+  const entries = combineProblems(open);
+  const Unrouted = entries.filter(isUnrouted).length;
   return {
-    Open: combineProblems(open).length,
+    Open: entries.length,
+    ...(Unrouted > 0 && { Unrouted }),
     Expected: expected.length,
     ...(expected.length > 0 && { ExpectedReasons }),
     Severity: open[0]?.Severity ?? '',
     UnhealthyInstances: Services.reduce((sum, { Healthy, Expected }) => sum + Expected - Healthy, 0),
     Nodes,
   };
+}
+
+/** A failure is notified if a route matches any of its problems, such as the service but not its check. */
+function isUnrouted({ problem, related }: CombinedProblem<CountedProblem>): boolean {
+  const reasons = [problem, ...related].map(({ Withheld }) => Withheld?.Reason);
+  return reasons.includes('no_route') && reasons.every((reason) => reason === 'no_route' || reason === 'parent');
 }
 
 /**

@@ -14,7 +14,10 @@ import { withoutEnd } from './shorten.ts';
 export interface NodeFacts {
   /** Default: `host`. */
   readonly nodeKind?: NodeKind;
-  /** Whether this check alone says if its target works, so that the title need not name the check. */
+  /**
+   * Whether this check alone says if its target works, so that the title need not name the check. Missing if
+   * the check may measure anything, such as the toner of a printer.
+   */
   readonly isMainCheck?: boolean;
 }
 

@@ -51,10 +51,13 @@ export function hideOwnSecrets(text: string): string {
   return hide(text, find(text, [], encodingsMax));
 }
 
-/** Hides the password in each URL as Go does: `http://user:***@host/`. */
+/**
+ * Hides the password in each URL as Go does: `http://user:***@host/`. All up to the last `@` is hidden, because
+ * a password such as `p@ss/w0rd` that was not percent-encoded reaches into the path.
+ */
 export function hideUrlPasswords(text: string): string {
   if (!text.includes('@')) return text;
-  return text.replaceAll(/(:\/\/[^\s/?#:@]*:)[^\s/?#]*@/g, '$1***@');
+  return text.replaceAll(/(:\/\/[^\s/?#:@]*:)(?!\*\*\*@)[^\s/?#]*@(?:[^\s"]*@)?/g, '$1***@');
 }
 
 function base64(text: string): string {

@@ -78,6 +78,20 @@ function ofUrl({ protocol, username, password, searchParams }: URL): string[] {
   return [...inQuery, basic, percentDecode(password || username)];
 }
 
+/**
+ * Whether a URL has a `:` before its path, and an `@` after its host. Then it probably has a password that was
+ * not percent-encoded: `https://ann:p@ss/w0rd@shop/` has the host `ss`.
+ */
+export function hasUnencodedPassword(url: string): boolean {
+  return /^\w+:\/\/[^/?#:[]*:[^/?#]*[/?#].*@/.test(url);
+}
+
+/** Returns the host of a URL if it is probably a part of the password. Errors such as `no such host` name it. */
+export function hostInPassword(url: string): string[] {
+  const parsed = hasUnencodedPassword(url) ? URL.parse(url) : null;
+  return parsed?.password ? [parsed.hostname] : [];
+}
+
 /** The settings of a receiver or of the heartbeat. */
 export interface Destination {
   readonly url?: string | undefined;

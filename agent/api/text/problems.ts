@@ -92,6 +92,13 @@ export function outputBelowTitle(problem: ApiProblem): string {
   return lines.slice(problem.Title?.endsWith(`: ${lines[0]}`) ? 1 : 0).join('\n');
 }
 
+/** What the commands say if the leader has no receivers, and the next step. */
+export const noReceiver = {
+  text: 'Nobody is notified: there is no receiver.',
+  advice:
+    'Write one into notify.yaml, such as `notify: {receivers: [{name: ops, type: slack, url: "URL"}]}`, and run `rollcall apply notify.yaml`.',
+};
+
 /** Says why a remote agent knows no leader. `Error` is why no server responds, or ''. */
 export function remoteTrouble({ Error: error }: { readonly Error: string }): string {
   return error === ''

@@ -10,7 +10,7 @@ import { findEnrolledConfig } from '../enrollment/local-tokens.ts';
 import { HttpError, parseJson } from '../http-api.ts';
 import { adviceFor } from '../output/advice.ts';
 import { paintStatus } from '../output/colors.ts';
-import { wrap } from '../output/width.ts';
+import { wrapKeepingCommands } from '../output/width.ts';
 import { type Display, Exit, exitFailed, exitUsage, type Io, stripControlChars } from '../terminal.ts';
 import { givenOptions } from '../usage/argument-rules.ts';
 import { becomeOwner, becomeServiceUser, hostOfService, serviceWith } from '../validate/as-service.ts';
@@ -134,6 +134,6 @@ function formatFinding({ Status, Subject, Message, Advice }: Finding, { columns,
   const texts = Advice === '' ? [Message] : [Message, `→ ${Advice}`];
   const lines = texts
     .map(stripControlChars)
-    .flatMap((text) => wrap(text, columns - indent.length, text.match(/(?:`[^`]*`|\S)+/g) ?? []));
+    .flatMap((text) => wrapKeepingCommands(text, columns - indent.length));
   return `${colors ? paintStatus(Status, status) : status}${subject}${lines.join(`\n${indent}`)}\n`;
 }

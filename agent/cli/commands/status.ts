@@ -7,12 +7,12 @@ import { consulServiceName } from '../../../proto/schema/constants.ts';
 import type { ListPage } from '../../../proto/schema/lists.ts';
 import { countProblems } from '../../../proto/text/problem-summary.ts';
 import type { ClusterStatus } from '../../api/http/ui/cluster-status-schemas.ts';
-import { remoteViewNote } from '../../api/text/problems.ts';
+import { noReceiver, remoteViewNote } from '../../api/text/problems.ts';
 import { apiOf, printJson, type SharedOptions, withAgent } from '../common-options.ts';
 import type { Api } from '../http-api.ts';
 import { awaySentences, readKinds } from '../listed-nodes.ts';
 import { unlessFailed, warnIfHidden } from '../names.ts';
-import { wrap } from '../output/width.ts';
+import { wrap, wrapKeepingCommands } from '../output/width.ts';
 import { Exit, exitFailed, type Io, stripControlChars } from '../terminal.ts';
 import { type WatchOptions, watch, withWatch } from '../watch.ts';
 import { formatEntries, summaryOf } from './problems.ts';
@@ -25,7 +25,7 @@ const labelWidth = targetsLabel.length + 2;
 const help = `
 Shows the servers and the leader, the numbers of hosts, sites, websites and devices, cron jobs and services by status,
 the hosts that were shut down and are expected back, and the ${shownMax} worst open problems.
-\`rollcall problems\` lists all problems.
+\`rollcall problems\` lists all problems. A further line says so if there is no receiver for notifications.
 The exit code is 1 if the servers have no leader. Otherwise it is 0, also if there are problems.`;
 
 type Counts = Pick<ListPage<unknown>, 'Total' | 'Statuses'>;
@@ -43,7 +43,7 @@ async function show(options: SharedOptions, io: Io): Promise<void> {
   const { Agent, Datacenter, Leader, Servers } = cluster;
   const ofCluster = { Agent, Datacenter, Leader, Servers };
   const print = (label: string, text: string) => {
-    const lines = wrap(stripControlChars(text), io.display.columns - labelWidth);
+    const lines = wrapKeepingCommands(stripControlChars(text), io.display.columns - labelWidth);
     return io.print(`${label.padEnd(labelWidth)}${lines.join(`\n${' '.repeat(labelWidth)}`)}\n`);
   };
   const isJson = options.format === 'json';
@@ -63,7 +63,11 @@ async function show(options: SharedOptions, io: Io): Promise<void> {
       ),
     );
   }
-  const { open, away, ...counts } = await readOverview(api);
+  const [{ open, away, ...counts }, notify] = await Promise.all([
+    readOverview(api),
+    // A token without `operator:read` cannot know whether there are receivers.
+    isJson ? undefined : unlessFailed(api.json('/v1/notify/status')),
+  ]);
   if (counts.Hosts.Total === 0) await warnIfHidden(api, io);
   if (isJson) return printJson(io, { ...ofCluster, ...counts, ExpectedBack: away.Rows, Problems: open });
   await print('Hosts', countsText(counts.Hosts));
@@ -73,6 +77,7 @@ async function show(options: SharedOptions, io: Io): Promise<void> {
   await print('Cron jobs', countsText(counts.Jobs));
   await print('Services', countsText(counts.Services));
   await print('Problems', summaryOf(counts.ProblemCounts));
+  if (notify?.Configured === false) await print('Notifications', `${noReceiver.text} ${noReceiver.advice}`);
   const kinds = open.length === 0 ? undefined : await readKinds(api);
   const entries = formatEntries(open, io.display, kinds);
   const wrapped = (text: string) => wrap(text, io.display.columns).join('\n');

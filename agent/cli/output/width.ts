@@ -73,3 +73,8 @@ export function splitAtWidth(text: string, widthMax: number): string[] {
   } while (rest !== '');
   return lines;
 }
+
+/** Like `wrap`, but a command in backticks stays on one line, so that it can be copied. */
+export function wrapKeepingCommands(text: string, columns: number): string[] {
+  return wrap(text, columns, text.match(/(?:`[^`]*`|\S)+/g) ?? []);
+}

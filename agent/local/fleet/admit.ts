@@ -3,6 +3,8 @@
  * on the check's definition and this host's own policy, not on anything that the servers claim about the
  * check. The servers can only restrict a check further.
  */
+import { needsCertificate } from '../../../checks/types/http-assertion.ts';
+import { formatAddress } from '../../../proto/text/address.ts';
 import { isKnownType } from '../../../checks/types/index.ts';
 import { loadSafely } from '../../../proto/runtime/open-files.ts';
 import type { FleetCheckDefinition } from '../../../proto/schema/definitions/fleet.ts';
@@ -38,6 +40,27 @@ export async function admit(
   return 'reason' in resolved
     ? refused(definition, resolved.reason)
     : marked(definition, resolved.spec, resolved.secrets);
+}
+
+/**
+ * Admits all checks of one target, and lets its `http` checks warn of expiring certificates. The agent decides
+ * that, because only the agent knows the values of `${env:…}` and `${file:…}`.
+ */
+export async function admitTarget(
+  checks: readonly FleetCheckDefinition[],
+  policy: FleetPolicy,
+): Promise<CheckDefinition[]> {
+  const definitions: CheckDefinition[] = [];
+  for (const check of checks) definitions.push(await admit(check, policy));
+  const except = definitions.flatMap(({ spec }) =>
+    spec.type === 'tls' ? (URL.parse(`https://${formatAddress(spec.target)}`)?.host ?? []) : [],
+  );
+  return definitions.map((definition) => {
+    const { spec } = definition;
+    if (spec.type !== 'http' || spec.tls.skipVerify) return definition;
+    if (spec.assertion?.ignoresExpiry || needsCertificate(spec.assertion)) return definition;
+    return { ...definition, spec: { ...spec, watchesCertificates: { except } } };
+  });
 }
 
 function whyUnable({ spec, cron }: CheckDefinition): string | null {

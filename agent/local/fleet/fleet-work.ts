@@ -21,9 +21,9 @@ import type { AgentIdentity } from '../../../proto/schema/journal.ts';
 import type { TestResult } from '../../../proto/schema/rpc/agents.ts';
 import type { AgentWork } from '../../../proto/schema/rpc/fleet.ts';
 import { makeUuid } from '../../../proto/text/uuid.ts';
-import { admit } from './admit.ts';
+import { admit, admitTarget } from './admit.ts';
 import { type SlowLink, type TargetCheck, TargetChecks } from './target-checks.ts';
-import { testCheck } from './test-runs.ts';
+import { testChecks } from './test-runs.ts';
 
 /**
  * How often the agent fetches its checks from the leader even if its server has announced no change, because
@@ -117,7 +117,7 @@ export class FleetWork {
 
   /** Runs the checks of a target that is not saved yet. */
   test(checks: readonly FleetCheckDefinition[]): Promise<TestResult[]> {
-    return Promise.all(checks.map((check) => testCheck(this.#ports, check)));
+    return testChecks(this.#ports, checks);
   }
 
   start(slowLink?: SlowLink): void {
@@ -235,7 +235,7 @@ async function admitAll(work: AgentWork, policy: FleetPolicy): Promise<Admitted>
   for (const check of work.checks) checks.push(await admit(check, policy));
   const targets: TargetCheck[] = [];
   for (const { name: target, revision, checks: own } of work.targets) {
-    for (const check of own) targets.push({ target, revision, definition: await admit(check, policy) });
+    for (const definition of await admitTarget(own, policy)) targets.push({ target, revision, definition });
   }
   return { checks, targets };
 }

@@ -6,9 +6,10 @@ import type { Clock } from '../../../proto/runtime/host.ts';
 import { LightAbortController } from '../../../proto/runtime/tasks/light-abort.ts';
 import { reportedLengthMax } from '../../../proto/schema/constants.ts';
 import type { FleetCheckDefinition } from '../../../proto/schema/definitions/fleet.ts';
+import type { CheckDefinition } from '../../../proto/schema/definitions.ts';
 import type { FleetPolicy } from '../../../proto/schema/fleet-rights.ts';
 import type { TestResult } from '../../../proto/schema/rpc/agents.ts';
-import { admit } from './admit.ts';
+import { admitTarget } from './admit.ts';
 
 interface Ports {
   readonly clock: Clock;
@@ -18,8 +19,12 @@ interface Ports {
 }
 
 /** The server limits the number of checks and their timeouts. */
-export async function testCheck(ports: Ports, check: FleetCheckDefinition): Promise<TestResult> {
-  const definition = await admit(check, ports.policy);
+export async function testChecks(ports: Ports, checks: readonly FleetCheckDefinition[]): Promise<TestResult[]> {
+  const definitions = await admitTarget(checks, ports.policy);
+  return Promise.all(definitions.map((definition) => testCheck(ports, definition)));
+}
+
+async function testCheck(ports: Ports, definition: CheckDefinition): Promise<TestResult> {
   const { bytesMax, discard } = ports.outputLimits();
   const startMs = ports.clock.nowMs();
   const result = await runOnce(ports, definition, bytesMax, new LightAbortController());

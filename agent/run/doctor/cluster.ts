@@ -17,6 +17,7 @@ import {
 } from '../../../proto/schema/doctor-finding.ts';
 import { joinNames } from '../../../proto/text/join-names.ts';
 import { programVersion } from '../../../proto/version.ts';
+import { noReceiver } from '../../api/text/problems.ts';
 import type { AgentConfig } from '../../config/agent-config.ts';
 import type { GossipMembership } from '../../gossip/runtime/gossip-client.ts';
 import { serverAddressFromTags, versionFromTags } from '../../gossip/runtime/member-tags.ts';
@@ -126,6 +127,16 @@ export async function examineVersions({ rpc, gossip }: GossipingAgent): Promise<
   const members = gossip.members().map((member) => ({ ...member, version: versionFromTags(member.tags) }));
   const hosts = [...members, ...(await remoteVersions(rpc).catch(() => []))];
   return orPassing(versionWarnings(hosts, upgrade), `All hosts run rollcall ${programVersion}.`);
+}
+
+/** Only the leader knows the receivers that are in use, so the files of this host say nothing. */
+export async function examineReceivers({ rpc }: Pick<RunningAgent, 'rpc'>): Promise<Result[]> {
+  const status = await rpc
+    .call('GET /v1/notify/status', { param: '', query: '' }, { timeoutMs })
+    .catch(() => null);
+  if (status === null)
+    return [skipped('This agent could not ask the leader for the receivers. `rollcall notify status` lists them.')];
+  return [status.Configured ? passing('A receiver is configured.') : warning(noReceiver.text, noReceiver.advice)];
 }
 
 export async function examineHeartbeat(

@@ -103,13 +103,6 @@ const website: Form = {
     interval,
     { label: 'Text that the page must contain', keys: ['checks.0.assert.body'] },
     {
-      label: 'Warn before the certificate expires',
-      keys: ['checks.0.assert.certificate_days.warning'],
-      hint: 'A number of days, such as 14.',
-      placeholder: 'no warning',
-      parse: number,
-    },
-    {
       label: 'Accepted status codes',
       keys: ['checks.0.assert.status'],
       hint: 'Such as 200-299, 401.',
@@ -123,6 +116,14 @@ const website: Form = {
       hint: 'Such as Bearer followed by a token. Once it is saved, only operators can read it.',
       isAdvanced: true,
       parse: (text) => [text],
+    },
+    {
+      label: 'Warn before the certificate expires',
+      keys: ['checks.0.assert.certificate_days.warning'],
+      hint: 'A number of days, or 0 for no warning. Automatic is 21 days, or a quarter of the lifetime if that is less.',
+      placeholder: 'automatic',
+      isAdvanced: true,
+      parse: number,
     },
     {
       label: 'Accept an invalid certificate',

@@ -4,6 +4,8 @@
 
 import type { ApiNotification, NotifyStatus } from '../../../proto/schema/api/notify.ts';
 import type { ApiSilence } from '../../api/http/notify/silences-schemas.ts';
+import { countText } from '../../api/text/problems.ts';
+import { CopyBox } from '../edit/copy.tsx';
 import { request } from '../data/api.ts';
 import { usePolled } from '../data/polled.ts';
 import { mayOperate } from '../data/rights.ts';
@@ -18,6 +20,10 @@ import { notificationLines, statusOf } from '../text/notification-lines.ts';
 const everyMs = 5_000;
 const overviewEveryMs = 30_000;
 
+const firstReceiver = `notify:
+  receivers:
+    - {name: ops, type: slack, url: "https://hooks.slack.com/services/T0000/B0000/XXXX"}`;
+
 export function Notifications() {
   const [status, reload] = usePolled<NotifyStatus>('/v1/notify/status', everyMs);
   return (
@@ -31,27 +37,62 @@ export function Notifications() {
   );
 }
 
-/** Shows a banner on the overview for each notification receiver that cannot be reached. */
-export function BrokenReceivers() {
-  const [status] = usePolled<NotifyStatus>('/v1/notify/status', overviewEveryMs);
-  if (typeof status !== 'object') return null;
-  return status.Receivers.filter(({ Reachable }) => !Reachable).map(({ Name, LastError }) => (
-    <p key={Name} class="banner warn">
-      <strong>
-        <a href={href('notifications')}>{Name}</a> receives no notifications:
-      </strong>{' '}
-      {LastError}
-    </p>
-  ));
+/**
+ * Shows banners on the overview if there is no receiver, a receiver cannot be reached, or no route matches
+ * `unrouted` open problems. Without a leader or the right to ask, the page says nothing about the receivers.
+ */
+export function NotificationBanners({ unrouted }: { unrouted: number }) {
+  // The first receiver changes the count, so reading again ends the banner about receivers at the same time.
+  const [status] = usePolled<NotifyStatus>('/v1/notify/status', overviewEveryMs, unrouted);
+  if (status === undefined) return null;
+  const { Configured = true, Receivers = [] } = typeof status === 'object' ? status : {};
+  if (!Configured) {
+    return (
+      <p class="banner warn">
+        <strong>Nobody is notified:</strong> there is no receiver, such as Slack or e-mail.{' '}
+        <a href={href('notifications')}>Add a receiver</a>
+      </p>
+    );
+  }
+  return (
+    <>
+      {Receivers.filter(({ Reachable }) => !Reachable).map(({ Name, LastError }) => (
+        <p key={Name} class="banner warn">
+          <strong>
+            <a href={href('notifications')}>{Name}</a> receives no notifications:
+          </strong>{' '}
+          {LastError}
+        </p>
+      ))}
+      {unrouted > 0 && (
+        <p class="banner warn">
+          <strong>Nobody is notified of {countText(unrouted, 'open problem')}:</strong> no route matches now. Add
+          one to <code>notify.routes</code>.
+        </p>
+      )}
+    </>
+  );
 }
 
 function ReceiverList({ status, reload }: { status: NotifyStatus; reload: () => void }) {
   const { Configured, Receivers } = status;
   if (!Configured) {
     return (
-      <p>
-        No notifications are sent: there are no receivers. Add them with <code>rollcall apply</code>.
-      </p>
+      <>
+        <p class="banner warn">
+          <strong>Nobody is notified:</strong> there is no receiver.
+        </p>
+        <p>
+          On a server, save this as <code>notify.yaml</code>, with the URL of your own Slack webhook:
+        </p>
+        <CopyBox text={firstReceiver} />
+        <p>Then apply the file, and send a test message:</p>
+        <CopyBox text={'sudo rollcall apply notify.yaml\nsudo rollcall notify test ops'} />
+        <p class="quiet">
+          Other types are <code>email</code>, <code>teams</code>, <code>telegram</code>, <code>ntfy</code>,{' '}
+          <code>pagerduty</code> and more.
+        </p>
+      </>
     );
   }
   const failed = Receivers.reduce((sum, { Failed }) => sum + Failed, 0);

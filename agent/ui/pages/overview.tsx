@@ -16,7 +16,7 @@ import { usePager } from '../parts/pager.tsx';
 import { NetworkCheckPanel, NodePanel, Panel, ServicePanel } from '../parts/panels.tsx';
 import { ProblemEntries, ProblemList, problemsPerPage } from '../parts/problem-list.tsx';
 import { toneOf } from '../parts/status.tsx';
-import { BrokenReceivers } from './notifications.tsx';
+import { NotificationBanners } from './notifications.tsx';
 
 /**
  * Event kinds that the overview hides, such as registrations, because they are of no interest during an
@@ -53,7 +53,7 @@ export function Overview() {
       </h1>
       <FleetCounts map={map} />
       {map !== undefined && <MapSummary map={map} />}
-      <BrokenReceivers />
+      <NotificationBanners unrouted={isStale.value ? 0 : (counts?.Unrouted ?? 0)} />
       <div class="failures">
         {problems === undefined && isStale.value && <LastFailures />}
         <ProblemEntries page={problems} selection={{ expected: false }} />

@@ -5,7 +5,7 @@ import { formatAge, formatFull, formatInterval, formatShare } from '../text/time
 import { Relative } from './since.tsx';
 import { toneOf } from './status.tsx';
 
-/** A certificate is highlighted in its last week, because a plain `http` check does not warn about it. */
+/** A certificate is highlighted in its last week, because an `http` check of a host does not warn about it. */
 const expiresSoonMs = 7 * 86_400_000;
 
 export function uptimeText(history: RecentHistory | null | undefined): string | null {

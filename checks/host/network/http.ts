@@ -57,7 +57,7 @@ const redirectStatuses = new Set([301, 302, 303, 307, 308]);
 
 async function followRedirects(first: HttpRequest, context: Context): Promise<HttpResponse> {
   let request = first;
-  let certificate: CertificateFacts | null = null;
+  const certificates: CertificateFacts[] = [];
   for (let redirects = 0; ; redirects++) {
     const response = await send(redirects === 0 ? first : withSettingsForServer(request, first.url), context);
     const isRedirect = redirectStatuses.has(response.status) && first.redirectsMax > 0;
@@ -65,10 +65,8 @@ async function followRedirects(first: HttpRequest, context: Context): Promise<Ht
     if (next === null && redirects === 0) return response;
     // Of all servers in a chain of redirects, report the certificate that expires first, because a visitor
     // needs every one of these servers.
-    if (response.certificate !== null) {
-      certificate = earlierOf(certificate, { ...response.certificate, host: new URL(request.url).host });
-    }
-    if (next === null) return { ...response, certificate };
+    if (response.certificate !== null) certificates.push({ ...response.certificate, host: new URL(request.url).host });
+    if (next === null) return { ...response, certificate: certificates.reduce(earlierOf, null), certificates };
     if (redirects === first.redirectsMax) {
       throw new NetworkError('TOO_MANY_REDIRECTS', `stopped after ${first.redirectsMax} redirects`);
     }
@@ -166,7 +164,7 @@ function connect(
   return connectToUrl(url, { proxy, tls, protocols: ['h2', 'http/1.1'], lookup, signal });
 }
 
-type Exchanged = Required<Omit<HttpResponse, 'certificate'>>;
+type Exchanged = Required<Omit<HttpResponse, 'certificate' | 'certificates'>>;
 
 async function exchangeHttp1(
   socket: Socket,

@@ -53,6 +53,11 @@ export type CheckSpec = (ReturnType<(typeof checkTypeSchemas)[number]['spec']> |
    * variables that the definition refers to. `isRestricted` is as in `FleetCheckDefinition`.
    */
   readonly applied?: { readonly secrets: readonly string[]; readonly isRestricted?: true };
+  /**
+   * Set by the agent if an `http` check of a target warns of expiring certificates without an assertion.
+   * `except` has the servers that a `tls` check covers, as in `URL.host`: `shop.example` or `shop.example:8443`.
+   */
+  readonly watchesCertificates?: { readonly except: readonly string[] };
 };
 export type CheckTypeName = CheckSpec['type'];
 export type SpecOf<Name extends CheckTypeName> = Extract<CheckSpec, { type: Name }>;

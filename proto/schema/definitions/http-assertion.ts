@@ -96,7 +96,7 @@ export const assertion = z
         warning: z
           .number()
           .optional()
-          .describe('The check is a warning when this number of days, or fewer, are left.'),
+          .describe('The check is a warning when this number of days, or fewer, are left. 0 means no warning.'),
         critical: z
           .number()
           .optional()
@@ -104,7 +104,7 @@ export const assertion = z
       })
       .optional()
       .describe(
-        'Thresholds for the days that are left until a certificate expires. They apply to the certificates of the URL and of all its redirects.',
+        'Thresholds for the days that are left until a certificate expires. They apply to the certificates of the URL and of all its redirects. Without them, a check of a target is a warning at 21 days, or at a quarter of the lifetime if that is less.',
       ),
   })
   .describe('Requirements for the response.');
@@ -146,6 +146,8 @@ export interface HttpAssertion {
   readonly criticalMs: number | null;
   readonly certificateWarningDays: number | null;
   readonly certificateCriticalDays: number | null;
+  /** Set for `certificate_days: {warning: 0}`, which turns the automatic warning of a target off. */
+  readonly ignoresExpiry?: true;
 }
 
 export function assertionOf(raw: z.output<typeof assertion>, refuse: Refuse): HttpAssertion {
@@ -167,8 +169,10 @@ export function assertionOf(raw: z.output<typeof assertion>, refuse: Refuse): Ht
     json: Object.entries(raw.json ?? {}).map(([text, wanted]) => jsonExpectation(text, wanted, refuse)),
     warningMs: latency.warning,
     criticalMs: latency.critical,
-    certificateWarningDays: certificateDays.warning,
+    // With a threshold of 0, an agent of release 1.2 would report a URL without TLS as critical.
+    certificateWarningDays: certificateDays.warning || null,
     certificateCriticalDays: certificateDays.critical,
+    ...(certificateDays.warning === 0 && { ignoresExpiry: true }),
   };
 }
 

@@ -1,11 +1,14 @@
 /** Finds settings of a check that are valid, but that hardly do what their author wants. */
 import { isLoopback } from '../../text/address.ts';
+import { hasUnencodedPassword } from '../../text/secrets.ts';
 import type { CheckSpec } from './check-types.ts';
 
 const mysqlPort = 3306;
 const mysqlBlocksHost =
   'MariaDB blocks all clients of a host after 100 connections in a row without a login (max_connect_errors), and ' +
   'this check would still pass: check 127.0.0.1 on the database host, or use a script that logs in';
+const unencodedPassword =
+  'has an @ after the host. In a password, write @ as %40, / as %2F, ? as %3F and # as %23. In a path, write @ as %40';
 
 /**
  * A threshold up to this percentage was probably meant as free space, as with `check_disk -c 10%` of Nagios.
@@ -17,6 +20,7 @@ const shellOperator = /^(\||\|\||&&|2?>>?|2>&1)$/;
 export function likelyMistake(spec: CheckSpec): readonly [key: string, message: string] | null {
   if (spec.type === 'tcp' && spec.target.port === mysqlPort && !isLoopback(spec.target.host))
     return ['tcp', mysqlBlocksHost];
+  if (spec.type === 'http' && hasUnencodedPassword(spec.url)) return ['http', unencodedPassword];
   if (spec.type === 'disk' || spec.type === 'memory') {
     const key = spec.criticalPercent <= freePercentMax ? 'critical' : 'warning';
     const percent = spec[`${key}Percent`];

@@ -8,7 +8,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { checksOfTargetMax } from '../../../proto/schema/definitions/fleet.ts';
 import { type DefinitionProblem, problem } from '../../../proto/schema/definitions/problem.ts';
-import { credentialsIn, isPublicHeader } from '../../../proto/text/secrets.ts';
+import { credentialsIn, hasUnencodedPassword, isPublicHeader } from '../../../proto/text/secrets.ts';
 import { checksOf, classOf, entriesOf, entryOf, folded } from './editor-keys.ts';
 
 const hidden = '(hidden)';
@@ -59,6 +59,8 @@ function hideWhole(value: unknown): unknown {
 function hideInUrl(text: string): string {
   if (!URL.canParse(text)) return hidden;
   const url = new URL(text);
+  if (url.password !== '' && hasUnencodedPassword(text))
+    return hideInUrl(`${url.protocol}//${hidden}${text.slice(text.lastIndexOf('@'))}`);
   const { href } = url;
   if (url.username !== '' || url.password !== '') [url.username, url.password] = [hidden, ''];
   url.search = url.search.replace(/[^&]+/g, (pair) =>

@@ -37,6 +37,8 @@ const steadyMs = 300_000;
  * value that hovers around its threshold would cause a notification at every change.
  */
 const improvedMs = 30_000;
+/** The command level from which a stored notification may have `Alert.hasImproved`. */
+const improvedLevel = 4;
 /**
  * How long to collect recoveries before sending `partly_resolved` for an incident that combines problems from
  * several routes. Other incidents use the `group_interval` of their route.
@@ -386,7 +388,11 @@ function correct(pass: Pass, holder: IndexedIncident): Incident | null {
     if (!outdated.has(member)) return asListed(member);
     return { ...member, severity: member.current!, flapping: member.flapping === 'no' ? 'no' : 'lasting' };
   });
-  const listed = members.filter(({ current }) => current !== null);
+  const hasImproved = (at: number) =>
+    pass.input.state.level >= improvedLevel && members[at]!.severity !== incident.members[at]!.severity;
+  const listed = members
+    .map((member, at) => (hasImproved(at) ? { ...member, alert: { ...member.alert, hasImproved: true } } : member))
+    .filter(({ current }) => current !== null);
   return notify(pass, { ...incident, members }, failingContent(pass, incident, listed));
 }
 

@@ -146,10 +146,17 @@ function phraseOf(alert: ShownAlert, kind: NotificationKind): string {
   if (kind === 'repeat' && phrase === 'has failed')
     return isAboutNode(alert) ? 'is still down' : 'is still failing';
   if (kind === 'repeat') return withAdverb(phrase, 'still');
+  if (isUpAgain(alert)) return 'is up again with a warning';
   // A problem also ends for a receiver when its severity changes and the receiver's route does not match the
   // new severity.
   const isStillBad = hasEnded(alert) && ['warning', 'critical', 'stale'].includes(status);
   return isStillBad ? withAdverb(phrase, 'now') : phrase;
+}
+
+/** Whether the outage of a website or device has ended in a warning, with which the target counts as up. */
+function isUpAgain(alert: ShownAlert): boolean {
+  if (alert.nodeKind !== 'target' || alert.isMainCheck === undefined) return false;
+  return alert.status === 'warning' && (alert.hasImproved === true || hasEnded(alert));
 }
 
 function withAdverb(phrase: string, adverb: string): string {

@@ -80,3 +80,11 @@ test('the credentials of an HTTP check are hidden, also at the end of a truncate
     `HTTP GET http://ann:***@127.0.0.1:${port}/health?full=true&token=(hidden): 200 OK Output: Basic (hidden) shop (hidden)`,
   );
 });
+
+test('the part of a password that is taken for the host is hidden', async () => {
+  const url = 'https://ann:p@ssword/1@shop/';
+  const run = async () => critical(`Get "${url}": lookup ssword: no such host`);
+  expect(await outputOf({ run }, { url, headers: [] })).toBe(
+    'Get "https://ann:***@shop/": lookup (hidden): no such host',
+  );
+});

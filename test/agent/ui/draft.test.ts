@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { type Edits, fieldAt, formOf, withEdits } from '../../../agent/ui/edit/draft.ts';
+import { type Edits, fieldAt, formOf, textOf, withEdits } from '../../../agent/ui/edit/draft.ts';
 import { forms } from '../../../agent/ui/edit/forms.ts';
 import { parseFleetDefinition } from '../../../proto/schema/definitions/fleet.ts';
 
@@ -32,6 +32,15 @@ test.each<[string, Edits, object]>([
   expect(definition).toMatchObject(expected);
   expect(parseFleetDefinition(form.kind, definition)).toMatchObject({ ok: true, warnings: [] });
   expect(formOf(form.kind, definition)).toBe(form);
+});
+
+test.each(['', '0', '14'])('the days of the certificate warning, "%s", are shown again as they were typed', (text) => {
+  const form = forms.get('website')!;
+  const field = form.fields.find(({ label }) => label.includes('certificate expires'))!;
+  const stored = withEdits(form, form.initial, { URL: 'a.test', [field.label]: '7' });
+  const edited = withEdits(form, stored, { [field.label]: text });
+  expect(textOf(field, edited)).toBe(text);
+  expect(parseFleetDefinition('targets', edited).ok).toBe(true);
 });
 
 test('an edit changes only the fields in which the user has typed', () => {

@@ -147,3 +147,14 @@ test.each([
     warnings: Array(count).fill({ path: ['tcp'], message: expect.stringContaining('MariaDB blocks') }),
   });
 });
+
+test.each([
+  ['https://ann:p@ss/w0rd#1@shop.test/', 1],
+  ['https://ann:123#abc@shop.test/', 1],
+  ['https://ann:p%40ss%2Fw0rd%231@shop.test/', 0],
+  ['https://social.test/@ann?mail=ann@shop.test', 0],
+])('http: %s has %i warnings of a password that is not percent-encoded', (http, count) => {
+  expect(parseCheckDefinition({ name: 'shop', http, interval: '10s' })).toMatchObject({
+    warnings: Array(count).fill({ path: ['http'], message: expect.stringContaining('%40') }),
+  });
+});

@@ -9,6 +9,7 @@ import https from 'node:https';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
+import { admitTarget } from '../../../agent/local/fleet/admit.ts';
 import { hostLookup } from '../../../checks/host/dns/lookup.ts';
 import { hostDialer } from '../../../checks/host/network/dialer.ts';
 import { hostHttp } from '../../../checks/host/network/http.ts';
@@ -17,6 +18,8 @@ import { httpCheck } from '../../../checks/types/http.ts';
 import { tcpCheck } from '../../../checks/types/tcp.ts';
 import { tlsCheck } from '../../../checks/types/tls.ts';
 import { hostClock } from '../../../proto/runtime/host-clock.ts';
+import { parseFleetDefinition } from '../../../proto/schema/definitions/fleet.ts';
+import { fleetRights } from '../../../proto/schema/fleet-rights.ts';
 import type { CheckSpec } from '../../../proto/schema/definitions.ts';
 import { define } from '../fakes.ts';
 import { issue, rsaKeys, type TestCertificate } from '../host/certificate-authority.ts';
@@ -235,4 +238,70 @@ test.each([
   );
   const header = { Authorization: 'secret', Cookie: 'a=b' };
   expect(await run({ http: `${from}://localhost:${port}/`, header })).toContain(`Output: ${expected}`);
+});
+
+/** Runs the first check of a target as an agent does, and returns `status: first line of the output`. */
+async function runTarget(...checks: object[]): Promise<string> {
+  const tls_ca_file = join(folder, 'ca.pem');
+  writeFileSync(tls_ca_file, root.cert);
+  const given = checks.map((keys, at) => ({ id: `c${at}`, interval: '1m', tls_ca_file, ...keys }));
+  const parsed = parseFleetDefinition('targets', { name: 'shop', checks: given });
+  if (!parsed.ok) throw new Error(JSON.stringify(parsed.errors));
+  const [first] = await admitTarget(parsed.definition.checks, { enabled: true, allow: fleetRights });
+  const { status, output } = await types.http!.run(first!.spec, context());
+  return `${status}: ${output.split('\n')[0]}`;
+}
+
+const expiring = await own([-87.5, 2.5]);
+const warned = /^warning: the certificate is valid for 2 more days$/;
+
+test.each([
+  [90, 21.5, /^passing/],
+  [90, 20.5, /^warning: the certificate is valid for 20 more days$/],
+  [45, 12, /^passing/],
+  [45, 11, /^warning/],
+  [6, 2, /^passing/],
+  [6, 0.1, /^warning: the certificate is valid for 2 more hours$/],
+])('the website of a target with a certificate for %s days, of which %s are left', async (days, left, expected) => {
+  expect(await runTarget({ http: `https://${await serve([await own([left - days, left])])}` })).toMatch(expected);
+});
+
+test.each([
+  [{}, warned],
+  [{ assert: { status: 200 } }, warned],
+  [{ header: { 'X-Path': `\${env:PATH}` } }, warned],
+  [{ tls_skip_verify: true }, /^passing/],
+  [{ assert: { certificate_days: { warning: 0 } } }, /^passing/],
+  [{ assert: { certificate_days: { warning: 2 } } }, /^passing/],
+  [{ assert: { certificate_days: { critical: 1 } } }, /^passing/],
+])('the automatic warning of a target with %j', async (keys, expected) => {
+  expect(await runTarget({ http: `https://${await serve([expiring])}`, ...keys })).toMatch(expected);
+});
+
+test('only a target has the automatic warning, unless a tls check has the same host and port', async () => {
+  const address = await serve([expiring]);
+  const home = { http: `https://${address}` };
+  expect(await run(home)).toMatch(/^passing/);
+  expect(await runTarget(home, { tls: address.toUpperCase() })).toMatch(/^passing/);
+  expect(await runTarget(home, { tls: 'localhost:443' })).toMatch(warned);
+});
+
+test('a website that is down, or has no TLS, says nothing about a certificate', async () => {
+  const down = await serve([expiring], {}, (_request, response) => response.writeHead(404).end());
+  expect(await runTarget({ http: `https://${down}` })).toMatch(/^critical: HTTP GET/);
+  const plain = `http://localhost:${await listening(http.createServer((_request, response) => response.end()))}`;
+  for (const assert of [{}, { certificate_days: { warning: 0 } }])
+    expect(await runTarget({ http: plain, assert })).toMatch(/^passing/);
+});
+
+test('the automatic warning judges the certificate of each redirect by its own lifetime', async () => {
+  const overdue = await serve([await own([-79.5, 10.5])]);
+  const first = await serve([await own([-2, 4])], {}, (_request, response) =>
+    response.writeHead(302, { Location: `https://${overdue}` }).end(),
+  );
+  const home = { http: `https://${first}` };
+  const expected = `warning: the certificate at ${overdue} is valid for 10 more days`;
+  expect(await runTarget(home)).toBe(expected);
+  expect(await runTarget(home, { tls: first })).toBe(expected);
+  expect(await runTarget(home, { tls: overdue })).toMatch(/^passing/);
 });

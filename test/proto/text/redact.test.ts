@@ -26,6 +26,12 @@ postgres://shop:pw@db/shop http://:pw@shop`;
 postgres://shop:***@db/shop http://:***@shop`);
 });
 
+test('a password that is not percent-encoded is hidden up to the last @', () => {
+  expect(redactText('Get "https://ann:p@ss/w0rd#1@shop/": ask bob@shop', [])).toBe(
+    'Get "https://ann:***@shop/": ask bob@shop',
+  );
+});
+
 test('a URL without a password is not changed', () => {
   const output = 'http://shop:8080/ann:x@y http://ann@shop/ http://[::1]:80/?to=a:b@c mail:ann@shop';
   expect(redactText(output, [])).toBe(output);

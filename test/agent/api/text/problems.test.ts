@@ -58,3 +58,18 @@ test('expected problems are counted by their reason', () => {
   expect(headlineOf(counts)).toBe('No open problems yet');
   expect(expectedText(counts)).toBe('2 silenced, 1 failing during the start period, 1 not counted yet');
 });
+
+test.each([
+  ['no_route', 'no_route', 1],
+  ['parent', 'no_route', 1],
+  ['cause', null, undefined],
+  ['no_route', null, undefined],
+  ['delay', 'no_route', undefined],
+])('a service withheld by %s and its check withheld by %s count as unrouted: %s', (service, check, count) => {
+  const withheld = (Reason: string | null) => (Reason === null ? null : { Reason, Text: '' });
+  const Problems = [
+    problem({ Kind: 'service', ServiceName: 'shop', Withheld: withheld(service) }),
+    problem({ ID: 'a', ServiceName: 'shop', Withheld: withheld(check) }),
+  ];
+  expect(countProblems({ ...noProblems, Problems }).Unrouted).toBe(count);
+});

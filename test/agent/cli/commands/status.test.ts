@@ -23,6 +23,7 @@ test('status counts hosts, targets, jobs and services, and has the summary and t
   expect(out).toMatch(
     /^Servers +1 of 1 alive: web-1 \(leader\)\nHosts +1: 1 critical\nWebsites and devices +none\nCron jobs +2: /m,
   );
+  expect(out).toMatch(/^Notifications +Nobody is notified: .*`rollcall apply notify.yaml`/ms);
   expect(out).toMatch(/^critical +web-1\/backup, began [^,]*\n +too old$/m);
   expect(out).toContain(`Problems              ${(await run('problems')).out.split('\n')[0]}\n`);
   expect(JSON.parse((await run('status', '--format', 'json')).out)).toMatchObject({
@@ -73,6 +74,8 @@ test.each([
   };
   const { out } = await ask(answers, ['status']);
   expect(out).toMatch(/^Hosts +1: 1 shut down$/m);
+  // This agent does not answer the request for the receivers.
+  expect(out).not.toContain('Nobody is notified');
   expect(out).toContain(`web-2 ${text} and is expected back`);
   expect((await ask(answers, ['problems'])).out).toContain(`web-2 ${text} and is expected back`);
 });

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { guardedCheckTypes } from '../../../../agent/local/fleet/address-rules.ts';
 import { runForEditor } from '../../../../agent/local/fleet/editor-checks.ts';
-import { testCheck } from '../../../../agent/local/fleet/test-runs.ts';
+import { testChecks } from '../../../../agent/local/fleet/test-runs.ts';
 import { redactCheckOutput } from '../../../../agent/local/redact-output.ts';
 import { realCheckHost } from '../../../../checks/host/real-check-host.ts';
 import type { CheckResult, RunContext } from '../../../../checks/types/check-type.ts';
@@ -43,7 +43,7 @@ test.each([
   { dns: 'shop.example', dns_server: 'localhost' },
   { snmp: 'localhost', snmp_community: 'public' },
 ])('an agent refuses %j from an editor', async (keys) => {
-  expect(await testCheck(ports, { ...checkOf(keys), isRestricted: true })).toMatchObject({
+  expect((await testChecks(ports, [{ ...checkOf(keys), isRestricted: true }]))[0]).toMatchObject({
     status: 'refused',
     output: expect.stringContaining('the checks of an editor may not'),
   });
@@ -66,5 +66,5 @@ test('a host with a proxy reports a website as down only after it has reached th
 test('the output keeps the URL although a header repeats it', async () => {
   const check = checkOf({ http: 'http://127.0.0.1:1/up', header: { Origin: 'http://127.0.0.1:1' } });
   const checkTypes = redactCheckOutput(ports.checkTypes, () => []);
-  expect((await testCheck({ ...ports, checkTypes }, check)).output).toContain('http://127.0.0.1:1/up');
+  expect((await testChecks({ ...ports, checkTypes }, [check]))[0]!.output).toContain('http://127.0.0.1:1/up');
 });

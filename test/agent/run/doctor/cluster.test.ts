@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { AgentConfig } from '../../../../agent/config/agent-config.ts';
-import { examineHeartbeat } from '../../../../agent/run/doctor/cluster.ts';
+import { examineHeartbeat, examineReceivers } from '../../../../agent/run/doctor/cluster.ts';
 import type { Rpc } from '../../../../proto/rpc/rpc.ts';
 import { notifyConfigOf } from '../../../../proto/schema/notify/settings.ts';
 
@@ -21,4 +21,12 @@ test('doctor warns on a server without a heartbeat, and nowhere else', async () 
   expect(await statusOf(false, null)).toBe('skipped');
   leaderName = '';
   expect(await statusOf(true, null)).toBe('skipped');
+});
+
+test.each([
+  ['warning', async () => ({ Configured: false })],
+  ['passing', async () => ({ Configured: true })],
+  ['skipped', () => Promise.reject(new Error('Permission denied'))],
+])('doctor says that nobody is notified only if the leader says so: %s', async (Status, call) => {
+  expect(await examineReceivers({ rpc: { call } as unknown as Rpc })).toMatchObject([{ Status }]);
 });

@@ -56,6 +56,7 @@ test.each([
 
 test.each([
   { http: 'https://SEKRET@shop.example/' },
+  { http: 'https://u:p@SEKRET/SEKRET#1@shop.example/' },
   { http: 'https://u:SEKRET@shop.example/?page=1&api%5Fkey=SEKRET' },
   { http, Header: { 'X-Code': 'SEKRET', Accept: ['text/html'] } },
   { http, body: '<login>SEKRET</login>' },

@@ -107,6 +107,25 @@ test('a critical problem that stays a warning is notified as one, and again when
   expect(run.titles()).toEqual([critical, 'ops web: disk has a warning', critical]);
 });
 
+test.each([
+  [{ http: 'https://blog/' }, /^(ops|boss) blog is up again with a warning.*: 2 days are left$/],
+  [{ snmp: 'blog', snmp_community: 'public' }, /^(ops|boss) blog \(home\) (now )?has a warning/],
+])('the titles when the critical check %j of a target becomes a warning', (keys, title) => {
+  const run = new Scenario({ receiver: 'ops' }, { receiver: 'boss', match: { severity: 'critical' } });
+  const checks = [{ id: 'home', interval: '30s', ...keys }];
+  const { revision } = run.fsm.define({ targets: [{ name: 'blog', checks }] });
+  const titlesAfter = (status: string) => {
+    const update = { target: 'blog', revision, check: 'home', status, output: '2 days are left', evidence: null };
+    run.write({ kind: 'targets.status', v: 1, updates: [update] });
+    run.seconds(120);
+    return run.titles();
+  };
+  titlesAfter('passing');
+  expect(titlesAfter('warning')).toEqual([expect.stringMatching(/^ops blog (\(home\) )?has a warning/)]);
+  expect(titlesAfter('critical')).toHaveLength(2);
+  expect(titlesAfter('warning')).toEqual(Array(2).fill(expect.stringMatching(title)));
+});
+
 test("the error at the end of a job's log reaches the message about that job, and the one about a group", () => {
   const log = `The job failed with exit code 2.\n${'copying a file\n'.repeat(300)}FATAL: no space left`;
   const run = new Scenario({ receiver: 'ops' });
