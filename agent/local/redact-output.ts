@@ -8,7 +8,12 @@ import type { CheckType, CheckTypes } from '../../checks/types/check-type.ts';
 import { withKeys } from '../../proto/runtime/with-keys.ts';
 import type { CheckSpec } from '../../proto/schema/definitions.ts';
 import { type Redact, redactor } from '../../proto/text/redact.ts';
-import { credentialsIn, credentialsInArgs, hostInPassword, possibleSecretsIn } from '../../proto/text/secrets.ts';
+import {
+  credentialsIn,
+  credentialsInArgs,
+  hostInPassword,
+  possibleSecretsIn,
+} from '../../proto/text/secrets.ts';
 
 /**
  * Wraps the check types so that secrets are removed from their output. `secrets` is called on every run,

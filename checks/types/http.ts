@@ -15,7 +15,13 @@ import type { SpecOf } from '../../proto/schema/definitions.ts';
 import { firstBytes } from '../output-buffer.ts';
 import type { ResultStatus } from '../status-machine.ts';
 import type { CheckResult, CheckType, RunContext } from './check-type.ts';
-import { assertResponse, bodyAssertedBytesMax, expiryWarnings, needsBody, needsCertificate } from './http-assertion.ts';
+import {
+  assertResponse,
+  bodyAssertedBytesMax,
+  expiryWarnings,
+  needsBody,
+  needsCertificate,
+} from './http-assertion.ts';
 import { bodyText } from './http-text.ts';
 import { networkFailure } from './network-failure.ts';
 
@@ -105,7 +111,8 @@ function resultOf(
   const ofStatus = assertion?.statuses == null ? toResultStatus(status) : 'passing';
   const isCritical = ofStatus === 'critical' || failures.some((failure) => failure.status === 'critical');
   // A certificate that is still valid would distract from the cause of an outage.
-  if (watchesCertificates && !isCritical) failures.push(...expiryWarnings(url, watchesCertificates.except, timed));
+  if (watchesCertificates && !isCritical)
+    failures.push(...expiryWarnings(url, watchesCertificates.except, timed));
   const kept = bodyText(response, firstBytes(response.body, outputBytesMax));
   const body = response.body.length >= outputBytesMax ? redact(kept, /$/g) : kept;
   const lines = [

@@ -166,7 +166,9 @@ export const problemCounts = z.object({
   Open: count.describe('Problems that are not expected. A service and its causes count as one.'),
   Expected: count.describe('As `Open`, of the expected problems.'),
   ExpectedReasons: z.record(text, count).optional().describe('`Expected`, counted by `Withheld.Reason`.'),
-  Unrouted: count.optional().describe('Those of `Open` that no route matches now. Missing if there are none.'),
+  Unrouted: count
+    .optional()
+    .describe('Those of `Open` that no route matches now. Missing if there are none.'),
   Severity: text.describe("The worst of the open problems; '' without any."),
   UnhealthyInstances: count,
   Nodes: z.object({ Alive: count, Expected: count }),

@@ -43,7 +43,9 @@ export function countProblems({ Problems, Nodes, Services }: CountedList): Probl
 /** A failure is notified if a route matches any of its problems, such as the service but not its check. */
 function isUnrouted({ problem, related }: CombinedProblem<CountedProblem>): boolean {
   const reasons = [problem, ...related].map(({ Withheld }) => Withheld?.Reason);
-  return reasons.includes('no_route') && reasons.every((reason) => reason === 'no_route' || reason === 'parent');
+  return (
+    reasons.includes('no_route') && reasons.every((reason) => reason === 'no_route' || reason === 'parent')
+  );
 }
 
 /**

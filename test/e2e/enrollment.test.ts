@@ -64,7 +64,8 @@ afterAll(() => hosts.stop());
 test('commands and DNS work without flags, and anonymous requests do not', async () => {
   expect(await client.run('reload')).toBe('0 Reloaded without changes.');
   expect(await client.run('doctor')).toMatch(/^0 passing +servers/);
-  for (const command of ['doctor', 'status']) expect(await server.run(command)).toContain('Nobody is notified');
+  for (const command of ['doctor', 'status'])
+    expect(await server.run(command)).toContain('Nobody is notified');
   // The token of a client host may not read the receivers.
   expect(await client.run('doctor')).toMatch(/^skipped +receivers/m);
   expect(await client.run('join-token', 'create')).toContain("lacks permission 'acl:write'");

@@ -4,13 +4,13 @@
  * check. The servers can only restrict a check further.
  */
 import { needsCertificate } from '../../../checks/types/http-assertion.ts';
-import { formatAddress } from '../../../proto/text/address.ts';
 import { isKnownType } from '../../../checks/types/index.ts';
 import { loadSafely } from '../../../proto/runtime/open-files.ts';
 import type { FleetCheckDefinition } from '../../../proto/schema/definitions/fleet.ts';
 import type { CheckDefinition, CheckSpec } from '../../../proto/schema/definitions.ts';
 import { type FleetPolicy, refusalOf, rightsNeeded, tooOldText } from '../../../proto/schema/fleet-rights.ts';
 import { refused } from '../../../proto/schema/refused-check.ts';
+import { formatAddress } from '../../../proto/text/address.ts';
 import { parseCron } from '../../../proto/text/cron.ts';
 import { commandLevels } from '../../../proto/version.ts';
 

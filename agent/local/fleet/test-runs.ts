@@ -19,7 +19,10 @@ interface Ports {
 }
 
 /** The server limits the number of checks and their timeouts. */
-export async function testChecks(ports: Ports, checks: readonly FleetCheckDefinition[]): Promise<TestResult[]> {
+export async function testChecks(
+  ports: Ports,
+  checks: readonly FleetCheckDefinition[],
+): Promise<TestResult[]> {
   const definitions = await admitTarget(checks, ports.policy);
   return Promise.all(definitions.map((definition) => testCheck(ports, definition)));
 }

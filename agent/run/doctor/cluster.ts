@@ -135,8 +135,12 @@ export async function examineReceivers({ rpc }: Pick<RunningAgent, 'rpc'>): Prom
     .call('GET /v1/notify/status', { param: '', query: '' }, { timeoutMs })
     .catch(() => null);
   if (status === null)
-    return [skipped('This agent could not ask the leader for the receivers. `rollcall notify status` lists them.')];
-  return [status.Configured ? passing('A receiver is configured.') : warning(noReceiver.text, noReceiver.advice)];
+    return [
+      skipped('This agent could not ask the leader for the receivers. `rollcall notify status` lists them.'),
+    ];
+  return [
+    status.Configured ? passing('A receiver is configured.') : warning(noReceiver.text, noReceiver.advice),
+  ];
 }
 
 export async function examineHeartbeat(

@@ -5,11 +5,11 @@
 import type { ApiNotification, NotifyStatus } from '../../../proto/schema/api/notify.ts';
 import type { ApiSilence } from '../../api/http/notify/silences-schemas.ts';
 import { countText } from '../../api/text/problems.ts';
-import { CopyBox } from '../edit/copy.tsx';
 import { request } from '../data/api.ts';
 import { usePolled } from '../data/polled.ts';
 import { mayOperate } from '../data/rights.ts';
 import { silences } from '../data/silences.ts';
+import { CopyBox } from '../edit/copy.tsx';
 import { ChangeButton } from '../parts/actions.tsx';
 import { EndSilence } from '../parts/silence-note.tsx';
 import { When } from '../parts/since.tsx';
@@ -66,8 +66,8 @@ export function NotificationBanners({ unrouted }: { unrouted: number }) {
       ))}
       {unrouted > 0 && (
         <p class="banner warn">
-          <strong>Nobody is notified of {countText(unrouted, 'open problem')}:</strong> no route matches now. Add
-          one to <code>notify.routes</code>.
+          <strong>Nobody is notified of {countText(unrouted, 'open problem')}:</strong> no route matches now.
+          Add one to <code>notify.routes</code>.
         </p>
       )}
     </>

@@ -65,8 +65,10 @@ async function followRedirects(first: HttpRequest, context: Context): Promise<Ht
     if (next === null && redirects === 0) return response;
     // Of all servers in a chain of redirects, report the certificate that expires first, because a visitor
     // needs every one of these servers.
-    if (response.certificate !== null) certificates.push({ ...response.certificate, host: new URL(request.url).host });
-    if (next === null) return { ...response, certificate: certificates.reduce(earlierOf, null), certificates };
+    if (response.certificate !== null)
+      certificates.push({ ...response.certificate, host: new URL(request.url).host });
+    if (next === null)
+      return { ...response, certificate: certificates.reduce(earlierOf, null), certificates };
     if (redirects === first.redirectsMax) {
       throw new NetworkError('TOO_MANY_REDIRECTS', `stopped after ${first.redirectsMax} redirects`);
     }

@@ -96,7 +96,9 @@ export const assertion = z
         warning: z
           .number()
           .optional()
-          .describe('The check is a warning when this number of days, or fewer, are left. 0 means no warning.'),
+          .describe(
+            'The check is a warning when this number of days, or fewer, are left. 0 means no warning.',
+          ),
         critical: z
           .number()
           .optional()

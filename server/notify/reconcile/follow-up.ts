@@ -391,7 +391,9 @@ function correct(pass: Pass, holder: IndexedIncident): Incident | null {
   const hasImproved = (at: number) =>
     pass.input.state.level >= improvedLevel && members[at]!.severity !== incident.members[at]!.severity;
   const listed = members
-    .map((member, at) => (hasImproved(at) ? { ...member, alert: { ...member.alert, hasImproved: true } } : member))
+    .map((member, at) =>
+      hasImproved(at) ? { ...member, alert: { ...member.alert, hasImproved: true } } : member,
+    )
     .filter(({ current }) => current !== null);
   return notify(pass, { ...incident, members }, failingContent(pass, incident, listed));
 }

@@ -34,14 +34,17 @@ test.each<[string, Edits, object]>([
   expect(formOf(form.kind, definition)).toBe(form);
 });
 
-test.each(['', '0', '14'])('the days of the certificate warning, "%s", are shown again as they were typed', (text) => {
-  const form = forms.get('website')!;
-  const field = form.fields.find(({ label }) => label.includes('certificate expires'))!;
-  const stored = withEdits(form, form.initial, { URL: 'a.test', [field.label]: '7' });
-  const edited = withEdits(form, stored, { [field.label]: text });
-  expect(textOf(field, edited)).toBe(text);
-  expect(parseFleetDefinition('targets', edited).ok).toBe(true);
-});
+test.each(['', '0', '14'])(
+  'the days of the certificate warning, "%s", are shown again as they were typed',
+  (text) => {
+    const form = forms.get('website')!;
+    const field = form.fields.find(({ label }) => label.includes('certificate expires'))!;
+    const stored = withEdits(form, form.initial, { URL: 'a.test', [field.label]: '7' });
+    const edited = withEdits(form, stored, { [field.label]: text });
+    expect(textOf(field, edited)).toBe(text);
+    expect(parseFleetDefinition('targets', edited).ok).toBe(true);
+  },
+);
 
 test('an edit changes only the fields in which the user has typed', () => {
   const first = { id: 'a', http: 'https://a.test', method: 'POST', assert: { body: ['x, y', 'z'] } };

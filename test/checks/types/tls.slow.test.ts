@@ -19,8 +19,8 @@ import { tcpCheck } from '../../../checks/types/tcp.ts';
 import { tlsCheck } from '../../../checks/types/tls.ts';
 import { hostClock } from '../../../proto/runtime/host-clock.ts';
 import { parseFleetDefinition } from '../../../proto/schema/definitions/fleet.ts';
-import { fleetRights } from '../../../proto/schema/fleet-rights.ts';
 import type { CheckSpec } from '../../../proto/schema/definitions.ts';
+import { fleetRights } from '../../../proto/schema/fleet-rights.ts';
 import { define } from '../fakes.ts';
 import { issue, rsaKeys, type TestCertificate } from '../host/certificate-authority.ts';
 import { closeServers, listening, tcpServer } from '../host/servers.ts';
@@ -262,9 +262,14 @@ test.each([
   [45, 11, /^warning/],
   [6, 2, /^passing/],
   [6, 0.1, /^warning: the certificate is valid for 2 more hours$/],
-])('the website of a target with a certificate for %s days, of which %s are left', async (days, left, expected) => {
-  expect(await runTarget({ http: `https://${await serve([await own([left - days, left])])}` })).toMatch(expected);
-});
+])(
+  'the website of a target with a certificate for %s days, of which %s are left',
+  async (days, left, expected) => {
+    expect(await runTarget({ http: `https://${await serve([await own([left - days, left])])}` })).toMatch(
+      expected,
+    );
+  },
+);
 
 test.each([
   [{}, warned],

@@ -113,9 +113,18 @@ test.each([
 ])('the titles when the critical check %j of a target becomes a warning', (keys, title) => {
   const run = new Scenario({ receiver: 'ops' }, { receiver: 'boss', match: { severity: 'critical' } });
   const checks = [{ id: 'home', interval: '30s', ...keys }];
-  const { revision } = run.fsm.define({ targets: [{ name: 'blog', checks }] });
+  run.write({ kind: 'level.raise', v: 1, level: 4 });
+  run.fsm.define({ targets: [{ name: 'blog', checks }] });
+  const revision = run.fsm.fsm.state.fleetRevision;
   const titlesAfter = (status: string) => {
-    const update = { target: 'blog', revision, check: 'home', status, output: '2 days are left', evidence: null };
+    const update = {
+      target: 'blog',
+      revision,
+      check: 'home',
+      status,
+      output: '2 days are left',
+      evidence: null,
+    };
     run.write({ kind: 'targets.status', v: 1, updates: [update] });
     run.seconds(120);
     return run.titles();
