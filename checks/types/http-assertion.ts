@@ -197,7 +197,7 @@ function certificateFailures(
 /**
  * Applies the default warning of `tls` to the certificate of the URL and to that of each redirect. Each has its
  * own lifetime, so the one that expires first need not be the one whose renewal has failed. `except` is as in
- * `CheckSpec.watchesCertificates`.
+ * `HttpSpec.watchesCertificates`.
  */
 export function expiryWarnings(
   url: string,

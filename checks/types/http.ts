@@ -33,7 +33,13 @@ const defaultHeaders = [
   ['Accept', 'text/plain, text/*, */*'],
 ] as const;
 
-type HttpSpec = SpecOf<'http'>;
+export type HttpSpec = SpecOf<'http'> & {
+  /**
+   * Set by the agent if an `http` check of a target warns of expiring certificates without an assertion.
+   * `except` has the servers that a `tls` check covers, as in `URL.host`: `shop.example` or `shop.example:8443`.
+   */
+  readonly watchesCertificates?: { readonly except: readonly string[] };
+};
 
 export function httpCheck(http: HttpClient, clock: Pick<Clock, 'nowMs' | 'wallMs'>): CheckType<HttpSpec> {
   return {

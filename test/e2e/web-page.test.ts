@@ -118,7 +118,7 @@ describeWithPeers('the web page', ['chromium'], () => {
     ['hosts', '/ui/hosts', 'Hosts', 'shop answers is critical'],
     ['locks', '/ui/locks', 'Locks', 'jobs/backup/.lock'],
     ['events', '/ui/events?status=critical', 'Events', 'shop answers'],
-    ['notifications', '/ui/notifications', 'Notifications', 'there are no receivers'],
+    ['notifications', '/ui/notifications', 'Notifications', 'there is no receiver'],
     ['cluster', '/ui/cluster', 'Cluster', 'Members, as web sees them'],
   ])('%s: fits on a phone, and people with a screen reader can use it', async (name, path, heading, text) => {
     await open(path, heading);

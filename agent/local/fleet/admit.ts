@@ -3,6 +3,7 @@
  * on the check's definition and this host's own policy, not on anything that the servers claim about the
  * check. The servers can only restrict a check further.
  */
+import type { HttpSpec } from '../../../checks/types/http.ts';
 import { needsCertificate } from '../../../checks/types/http-assertion.ts';
 import { isKnownType } from '../../../checks/types/index.ts';
 import { loadSafely } from '../../../proto/runtime/open-files.ts';
@@ -59,7 +60,7 @@ export async function admitTarget(
     const { spec } = definition;
     if (spec.type !== 'http' || spec.tls.skipVerify) return definition;
     if (spec.assertion?.ignoresExpiry || needsCertificate(spec.assertion)) return definition;
-    return { ...definition, spec: { ...spec, watchesCertificates: { except } } };
+    return { ...definition, spec: { ...spec, watchesCertificates: { except } } satisfies HttpSpec };
   });
 }
 
