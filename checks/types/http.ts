@@ -12,6 +12,7 @@ import {
 import type { Clock } from '../../proto/runtime/host.ts';
 import { nodeHttp } from '../../proto/runtime/network/node-http.ts';
 import type { SpecOf } from '../../proto/schema/definitions.ts';
+import { withoutMiddle } from '../../proto/text/shorten.ts';
 import { firstBytes } from '../output-buffer.ts';
 import type { ResultStatus } from '../status-machine.ts';
 import type { CheckResult, CheckType, RunContext } from './check-type.ts';
@@ -21,6 +22,7 @@ import { networkFailure } from './network-failure.ts';
 
 /** Maximum number of redirects to follow, as in Go. */
 const redirectsMax = 10;
+const redirectLengthMax = 200;
 
 const defaultHeaders = [
   ['User-Agent', 'Consul Health Check'],
@@ -30,10 +32,13 @@ const defaultHeaders = [
 type HttpSpec = SpecOf<'http'>;
 
 export function httpCheck(http: HttpClient, clock: Pick<Clock, 'nowMs' | 'wallMs'>): CheckType<HttpSpec> {
+  /** The checks that have had a response, and so need no advice about their scheme or client certificate. */
+  const answered = new WeakSet<HttpSpec>();
   return {
     async run(spec, context) {
       const { timeoutMs, outputBytesMax, signal } = context;
       const startedAtMs = clock.nowMs();
+      let redirect = '';
       try {
         const response = await http.request({
           method: spec.method,
@@ -44,24 +49,36 @@ export function httpCheck(http: HttpClient, clock: Pick<Clock, 'nowMs' | 'wallMs
           // Read one byte more than the limit, to detect a body that is too long to be checked completely.
           bodyBytesMax: needsBody(spec.assertion) ? bodyAssertedBytesMax + 1 : outputBytesMax,
           redirectsMax: spec.followRedirects ? redirectsMax : 0,
+          onRedirect: (url) => {
+            redirect = shownUrl(url, context);
+          },
           tls: spec.tls,
           proxy: spec.proxy,
           nameServer: spec.nameServer,
           needsCertificate: needsCertificate(spec.assertion),
           signal,
         });
-        return resultOf(spec, response, clock.nowMs() - startedAtMs, clock.wallMs(), context);
+        answered.add(spec);
+        return resultOf(spec, response, clock.nowMs() - startedAtMs, clock.wallMs(), context, redirect);
       } catch (error) {
         if (!(error instanceof NetworkError)) throw error;
         // Go's format: Get "http://…": reason
         const method = spec.method.charAt(0).toUpperCase() + spec.method.slice(1).toLowerCase();
+        const end = redirect && `\nRedirected to ${redirect}`;
+        const needsAdvice = redirect === '' && !answered.has(spec);
         return networkFailure(
           error,
-          (message) => `${method} "${spec.url}": ${explain(spec, error) ?? message}`,
+          (message) => `${method} "${spec.url}": ${explain(spec, error, needsAdvice) ?? message}${end}`,
         );
       }
     },
   };
+}
+
+/** Leaves out the parts of a URL that may hold credentials or a session, such as `?code=…` and `;jsessionid=…`. */
+function shownUrl(url: string, { redact = (text) => text }: RunContext): string {
+  const { origin, pathname } = new URL(url);
+  return withoutMiddle(redact(origin + pathname.split(';')[0]), redirectLengthMax).replace(/\s/g, '');
 }
 
 /** Errors of OpenSSL when the server does not speak TLS. */
@@ -71,7 +88,13 @@ const notTls = ['ERR_SSL_WRONG_VERSION_NUMBER', 'ERR_SSL_PACKET_LENGTH_TOO_LONG'
  * Explains an error that suggests a wrong URL scheme (`https` for a port without TLS, or `http` for a port
  * with TLS) or a missing client certificate. Uses Go's wording, and returns null for other errors.
  */
-function explain({ url, tls }: HttpSpec, { code, message }: NetworkError): string | null {
+function explain(
+  { url, tls }: HttpSpec,
+  { code, message }: NetworkError,
+  needsAdvice: boolean,
+): string | null {
+  if (code === 'EOF' && !needsAdvice)
+    return `${message} (the server closed the connection without a response)`;
   if (/^https:/i.test(url) && notTls.includes(code)) {
     return 'http: server gave HTTP response to HTTPS client (the port has no TLS: use http://)';
   }
@@ -98,14 +121,16 @@ function resultOf(
   latencyMs: number,
   wallMs: number,
   { outputBytesMax, redact = (text) => text }: RunContext,
+  redirect: string,
 ): CheckResult {
   const { status, statusText, bodyError } = response;
+  const end = redirect && ` (redirected to ${redirect})`;
   const failures = assertResponse(assertion, { response, latencyMs, wallMs });
   const kept = bodyText(response, firstBytes(response.body, outputBytesMax));
   const body = response.body.length >= outputBytesMax ? redact(kept, /$/g) : kept;
   const lines = [
     ...failures.map((failure) => redact(failure.text, /….*/g)),
-    `HTTP ${method} ${url}: ${status} ${statusText || nodeHttp.STATUS_CODES[status] || ''} Output: ${body}`,
+    `HTTP ${method} ${url}: ${status} ${statusText || nodeHttp.STATUS_CODES[status] || ''}${end} Output: ${body}`,
     ...(bodyError ? [`The body is incomplete: ${bodyError.message}`] : []),
   ];
   const statuses: ResultStatus[] = failures.map((failure) => failure.status);

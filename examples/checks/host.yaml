@@ -35,10 +35,19 @@ checks:
     critical: 50h
     interval: 10m
 
-  - id: certificate
-    name: the certificate is valid for weeks
-    tls: www.example.org:443
+  - id: home
+    name: the website answers
+    http: https://www.example.org/
+    interval: 30s
+    failures_before_critical: 2
     affects_discovery: false
-    warning: 21 # days
-    critical: 7
-    interval: 1h
+
+  - id: certificate
+    name: the certificate is renewed in time
+    # A warning at 21 days or a quarter of the lifetime, critical at 7 days or a tenth, whichever is less.
+    tls: www.example.org:443
+    interval: 10m
+    recovery_interval: 20s
+    failures_before_critical: 2
+    depends_on: [{ check: home }] # an outage of the website is notified only once
+    affects_discovery: false

@@ -15,4 +15,5 @@ checks:
   - id: backup
     name: last night's backup is there
     args: [/bin/sh, -c, 'find /var/backups -name "*.dump" -mtime -1 | grep -q .']
+    warning_exit_codes: [] # this is no Nagios plugin, so exit code 1 is critical too
     interval: 1h

@@ -7,8 +7,9 @@ services:
     meta:
       team: checkout
     checks:
-      - id: shop-port
-        tcp: 127.0.0.1:8080
+      - id: shop-http
+        # Not `tcp`, which passes behind a published port of Docker although the program is dead.
+        http: http://127.0.0.1:8080/health
         interval: 5s
         # For routes and silences of notifications.
         labels: { team: checkout }
@@ -18,5 +19,5 @@ services:
         ttl: 30s
         # Removes the service after a whole day in critical status.
         deregister_critical_service_after: 24h
-        # While the port does not answer, a missing heartbeat is not notified as well.
-        depends_on: [{ check: shop-port }]
+        # While the shop does not answer, a missing heartbeat is not notified as well.
+        depends_on: [{ check: shop-http }]

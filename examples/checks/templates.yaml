@@ -28,16 +28,16 @@ services:
 
 checks:
   # One check for each value.
-  - for_each: [db-1.example.org, db-2.example.org]
-    id: postgres-${each}
+  - for_each: [printer-1.example.org, printer-2.example.org]
+    id: port-${each}
     name: ${each} takes connections
-    tcp: ${each}:5432
+    tcp: ${each}:9100
 
   # One check for each key and value.
   - for_each:
-      cache: 127.0.0.1:6379
-      queue: 127.0.0.1:5672
+      search: http://127.0.0.1:8083/health
+      images: http://127.0.0.1:8084/health
     id: ${key}
-    name: ${key} takes connections
-    tcp: ${value}
+    name: ${key} answers
+    http: ${value}
     interval: 5s

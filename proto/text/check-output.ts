@@ -19,7 +19,8 @@ export interface ReadableOutput {
   readonly meansDown?: boolean;
 }
 
-const statusLine = /HTTP ([A-Z]+ \S{1,2048}): (\d{3}) (.{0,100}?) ?Output: ?/;
+const statusLine =
+  /HTTP ([A-Z]+ \S{1,2048}): (\d{3}) (.{0,100}?) ?(?:\((redirected to \S{1,300})\) )?Output: ?/;
 /** Go's form of a request without a response: `Get "https://shop/": reason`. */
 const requestError = /^([A-Z][a-z]+) "(https?:[^"]+)": (.+)/;
 const networkResult =
@@ -76,7 +77,8 @@ export function readOutput(output: string): ReadableOutput {
 function readResponse(text: string): ReadableOutput | null {
   const found = statusLine.exec(text);
   if (found === null) return null;
-  const [line, request = '', code = '', reason = ''] = found;
+  const [line, asked = '', code = '', reason = '', redirect] = found;
+  const request = redirect === undefined ? asked : `${asked}, ${redirect}`;
   const status = `${code} ${reason}`.trim();
   const failures = text.slice(0, found.index).split('\n');
   // The line may begin with other text, such as `Last output: `.
@@ -125,6 +127,7 @@ export function plainNetworkResult(result: string): string {
     .replace(/^lookup \S+ on (\S+): /, 'name server $1: ')
     .replace(/^http: server gave HTTP response .*/, 'the port has no TLS: use http://')
     .replace(/^EOF \((.*?): (if .*)\)$/, '$1 ($2)')
+    .replace(/^EOF \((.*)\)$/, '$1')
     .replace(/^Success$/, 'connected');
 }
 

@@ -34,9 +34,9 @@ test('the templates of the example are applied', async () => {
     { name: 'blog', port: 8081, tags: ['static'] },
   ]);
   expect(config!.checks.map(({ id, intervalMs }) => `${id} ${intervalMs}`)).toEqual([
-    'postgres-db-1.example.org 30000',
-    'postgres-db-2.example.org 30000',
-    'cache 5000',
-    'queue 5000',
+    'port-printer-1.example.org 30000',
+    'port-printer-2.example.org 30000',
+    'search 5000',
+    'images 5000',
   ]);
 });

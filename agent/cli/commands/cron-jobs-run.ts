@@ -83,9 +83,10 @@ function signalNote(status: number): string | null {
 
 async function run(name: string, argv: string[], options: Options, io: Io): Promise<never> {
   const output = new JobOutput();
+  const descriptors = await output.open();
   const reports = new JobReports(name, options, io);
   let stopSignal = new Promise<NodeJS.Signals>(() => {});
-  const end = await runJob(argv, io.env, output.descriptors, () => {
+  const end = await runJob(argv, io.env, descriptors, () => {
     stopSignal = new Promise((resolve) => process.on('SIGINT', resolve).on('SIGTERM', resolve));
     reports.start();
   });

@@ -4,13 +4,12 @@
  * The job writes directly to a file or a device, because only the job knows whether a full disk is a failure.
  * It is one for a database dump, and often none for a log. Other outputs go through a pipe.
  */
-import { execFileSync, spawn } from 'node:child_process';
-import { closeSync, constants, fstatSync, mkdtempSync, openSync, readSync, rmSync, statSync } from 'node:fs';
+import { spawn } from 'node:child_process';
+import { closeSync, fstatSync, openSync, readSync, statSync } from 'node:fs';
 import { Socket } from 'node:net';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { setImmediate as nextTurn, setTimeout as pause } from 'node:timers/promises';
 import { isatty } from 'node:tty';
+import { createPipe, type Pipe } from '../../../checks/host/process/real-pipe.ts';
 import { restoreBlockingOutput, writeAll } from '../output/write-all.ts';
 import { helperEnv } from './job-process.ts';
 
@@ -29,14 +28,7 @@ const pipeBytesMax = 1024 * 1024;
  */
 const lateOutputMs = 500;
 
-interface Pipe {
-  readonly reader: number;
-  readonly writer: number;
-}
-
 export class JobOutput {
-  /** The file descriptors for the job's standard output and standard error. */
-  readonly descriptors: readonly [number, number];
   /**
    * The code of the first error that has lost output, such as EIO of a closed terminal. A reader that has
    * closed its pipe is no error.
@@ -46,13 +38,14 @@ export class JobOutput {
   readonly #ends: Array<() => Buffer> = [];
   readonly #finishers: Array<() => Promise<void>> = [];
 
-  constructor() {
+  /** Returns the file descriptors for the job's standard output and standard error. Call it once. */
+  async open(): Promise<readonly [number, number]> {
     restoreBlockingOutput();
     const [out, error] = [fstatSync(1), fstatSync(2)];
-    const first = this.#connect(1);
+    const first = await this.#connect(1);
     // With `2>&1`, and under cron, a single pipe keeps the lines of both outputs in their order.
-    if (out.dev === error.dev && out.ino === error.ino) this.descriptors = [first, first === 1 ? 2 : first];
-    else this.descriptors = [first, this.#connect(2)];
+    if (out.dev === error.dev && out.ino === error.ino) return [first, first === 1 ? 2 : first];
+    return [first, await this.#connect(2)];
   }
 
   /** The last 16 KiB of output. If the two outputs go to different places, standard error comes last. */
@@ -61,8 +54,8 @@ export class JobOutput {
   }
 
   /** Returns the file descriptor that the job gets in place of `target`. */
-  #connect(target: number): number {
-    const pipe = isStorage(target) ? null : createPipe();
+  async #connect(target: number): Promise<number> {
+    const pipe = isStorage(target) ? null : await createPipe();
     if (pipe === null) this.#ends.push(monitorEnd(target));
     else this.#finishers.push(this.#copy(pipe, target));
     return pipe?.writer ?? target;
@@ -160,28 +153,4 @@ function monitorEnd(descriptor: number): () => Buffer {
       if (reader !== undefined) closeSync(reader);
     }
   };
-}
-
-/**
- * Returns a real pipe, or null if it cannot be created. The pipes of `node:child_process` are sockets, with
- * which `echo failed >/dev/stderr` fails on Linux.
- */
-function createPipe(): Pipe | null {
-  for (const parent of ['/dev/shm', tmpdir()]) {
-    let folder = '';
-    try {
-      folder = mkdtempSync(join(parent, 'rollcall-'));
-      const path = join(folder, 'pipe');
-      execFileSync('mkfifo', ['-m', '666', path], { env: helperEnv, stdio: 'ignore' });
-      return {
-        reader: openSync(path, constants.O_RDONLY | constants.O_NONBLOCK),
-        writer: openSync(path, constants.O_WRONLY),
-      };
-    } catch {
-      // The folder is missing, full or read-only.
-    } finally {
-      if (folder !== '') rmSync(folder, { recursive: true, force: true });
-    }
-  }
-  return null;
 }

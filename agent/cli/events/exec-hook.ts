@@ -1,5 +1,7 @@
 /** Runs the command of `--exec` for one event, with the event as JSON on standard input. */
 
+import { closeSync } from 'node:fs';
+import { createInputPipe } from '../../../checks/host/process/real-pipe.ts';
 import { startProcess } from '../../../checks/host/process/start-process.ts';
 import { messageOf } from '../../../proto/errors.ts';
 import { lazyImport } from '../../../proto/runtime/lazy-import.ts';
@@ -35,10 +37,11 @@ export async function runEventCommand(
   const offset = 'Offset' in event ? String(event.Offset) : '';
   const loaded = await Promise.resolve(loadExeca()).catch((error: Error) => error);
   if (loaded instanceof Error) return notStarted(loaded);
+  const pipe = await createInputPipe();
   const { child, error } = await startProcess(() =>
     loaded.execa('/bin/sh', parentShellArgs(['/bin/sh', '-c', command]), {
-      // Escape control characters, because the command may print its input to a terminal.
-      input: `${escapeControlChars(JSON.stringify(event))}\n`,
+      // The types of execa allow only the descriptors up to 9.
+      stdin: (pipe?.descriptor ?? 'pipe') as 'pipe',
       stdout: 'inherit',
       stderr: 'inherit',
       env: { ROLLCALL_OFFSET: offset, ROLLCALL_LOG: log, ROLLCALL_KIND: event.Kind },
@@ -48,11 +51,15 @@ export async function runEventCommand(
       reject: false,
     }),
   );
+  if (pipe !== null) closeSync(pipe.descriptor);
+  // Escape control characters, because the command may print its input to a terminal.
+  (pipe?.stream ?? child?.stdin)?.end(`${escapeControlChars(JSON.stringify(event))}\n`);
   if (child === null) return notStarted(error);
   const kill = () => killGroup(child.pid);
   process.once('exit', kill);
   const { timedOut, exitCode, signal } = await child;
   process.off('exit', kill);
+  pipe?.stream.destroy();
   if (timedOut) {
     // execa has killed only the shell, so kill the rest of its process group.
     kill();

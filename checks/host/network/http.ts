@@ -72,6 +72,7 @@ async function followRedirects(first: HttpRequest, context: Context): Promise<Ht
     if (redirects === first.redirectsMax) {
       throw new NetworkError('TOO_MANY_REDIRECTS', `stopped after ${first.redirectsMax} redirects`);
     }
+    first.onRedirect?.(next.url);
     request = next;
   }
 }

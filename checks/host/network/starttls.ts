@@ -9,6 +9,8 @@ import { chunksOf } from './socket-chunks.ts';
 /** Maximum number of bytes that a server may send before the TLS handshake. */
 const receivedBytesMax = 65_536;
 const shownCharsMax = 200;
+/** The ports on which SMTP, LDAP, FTP, IMAP and POP3 begin with TLS, so that the server sends no greeting. */
+const tlsPorts = [465, 636, 990, 993, 995];
 
 /**
  * Runs the protocol's STARTTLS dialog. On success, the server is waiting for the TLS handshake. On an error,
@@ -19,15 +21,15 @@ export async function requestTls(
   protocol: StarttlsProtocol,
   signal: LightAbortSignal,
 ): Promise<void> {
+  const advice = tlsPorts.includes(socket.remotePort ?? 0)
+    ? ' (a port with TLS from the start needs no starttls)'
+    : '';
   try {
     await dialogs[protocol](new Reader(chunksOf(socket, signal)), socket);
   } catch (error) {
     socket.destroy();
     if (!(error instanceof NetworkError)) throw error;
-    const reason =
-      error.code === 'ETIMEDOUT'
-        ? 'no response (a port with TLS from the start needs no starttls)'
-        : error.message;
+    const reason = error.code === 'ETIMEDOUT' ? `no response before the timeout${advice}` : error.message;
     throw new NetworkError(error.code, `STARTTLS (${protocol}): ${reason}`);
   }
 }

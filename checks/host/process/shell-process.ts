@@ -29,9 +29,17 @@ interface Run {
   onExit(exit: Exit): void;
 }
 
+/** The agent's ends of a program's real pipes. Where one is missing, the child process has a socket. */
+export interface ProgramStreams {
+  readonly input?: Socket | undefined;
+  readonly output?: Socket | undefined;
+}
+
 export class ShellProcess {
   readonly group: ProcessGroup;
   readonly #child: ChildProcess;
+  readonly #output: Socket;
+  readonly #sockets: ReadonlyArray<Socket | null | undefined>;
   readonly #pipe: OutputPipe;
   /** Resolves when the shell has ended, with whether any process was left behind. */
   readonly #ended: Promise<boolean>;
@@ -40,10 +48,16 @@ export class ShellProcess {
   /** The end of what the shell has written since the last mark. */
   #message = '';
 
-  constructor(child: ChildProcess & { readonly pid: number }, input: string | undefined) {
+  constructor(
+    child: ChildProcess & { readonly pid: number },
+    input: string | undefined,
+    streams: ProgramStreams = {},
+  ) {
     this.#child = child;
     this.group = new ProcessGroup(child.pid);
-    this.#pipe = new OutputPipe(child.stdout!, { push: (chunk) => this.#run?.output.push(chunk) });
+    this.#output = streams.output ?? (child.stdout as Socket);
+    this.#sockets = [...(child.stdio as Array<Socket | null>), streams.input, streams.output];
+    this.#pipe = new OutputPipe(this.#output, { push: (chunk) => this.#run?.output.push(chunk) });
     child.stderr!.on('data', (chunk: Buffer) => this.#receive(chunk.toString('latin1')));
     this.#ended = new Promise((resolve) => {
       child.once('exit', (exitCode, signal) => {
@@ -56,8 +70,8 @@ export class ShellProcess {
     });
     // An idle shell must not keep Node.js running. During a run, the timers do that.
     child.unref();
-    for (const socket of child.stdio) (socket as Socket | null)?.on('error', () => {}).unref();
-    if (input !== undefined) (child.stdio[3] as Socket).end(input);
+    for (const socket of this.#sockets) socket?.on('error', () => {}).unref();
+    if (input !== undefined) (streams.input ?? (child.stdio[3] as Socket)).end(input);
     child.stdin!.write(firstCode);
   }
 
@@ -102,7 +116,7 @@ export class ShellProcess {
     if (this.#pipe.isPaused || this.#run!.output.totalBytes >= bytesPerRead) return false;
     // The next script would inherit an output that this one has shut down or made non-blocking.
     const flags = readKernelNumber(`/proc/${this.#child.pid}/fdinfo/4`, /^flags:\s+(\d+)/m, 8);
-    if (flags === null || (flags & constants.O_NONBLOCK) !== 0 || !this.#child.stdout!.readable) return false;
+    if (flags === null || (flags & constants.O_NONBLOCK) !== 0 || !this.#output.readable) return false;
     this.#run = null;
     return true;
   }
@@ -117,7 +131,7 @@ export class ShellProcess {
   /** Kills the process group. It does so only once, because the kernel may reuse the id afterwards. */
   kill(): Promise<boolean> {
     this.#cleanedUp ??= this.group.cleanUp([this.#pipe]).finally(() => {
-      for (const socket of this.#child.stdio) socket?.destroy();
+      for (const socket of this.#sockets) socket?.destroy();
     });
     return this.#cleanedUp;
   }

@@ -5,7 +5,9 @@
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { closeSync } from 'node:fs';
 import { posix } from 'node:path';
+import type { Options } from 'execa';
 import type { Spawner, SpawnLimits, SpawnRequest, SpawnResult } from '../../../proto/runtime/host.ts';
 import { lazyImport } from '../../../proto/runtime/lazy-import.ts';
 import { LightAbortController } from '../../../proto/runtime/tasks/light-abort.ts';
@@ -14,7 +16,9 @@ import { defaultPath, interpreterOf } from '../../script/verify-program.ts';
 import { firstLine, isDirectlyAccessible } from '../path-access.ts';
 import { lastPid, mayHaveOrphansAfter } from './new-orphans.ts';
 import { OutputPipe } from './output-pipe.ts';
+import { PipePool } from './pipe-pool.ts';
 import { type Exit, limitTime, ProcessGroup } from './process-group.ts';
+import { createInputPipe } from './real-pipe.ts';
 import {
   changeFolder,
   ownShellCode,
@@ -24,7 +28,7 @@ import {
   withStartError,
 } from './script-shell.ts';
 import { ShellPool } from './shell-pool.ts';
-import { ShellProcess } from './shell-process.ts';
+import { type ProgramStreams, ShellProcess } from './shell-process.ts';
 import { type Started, startProcess } from './start-process.ts';
 
 /** Loads execa when the first script runs, to save memory in agents without script checks. */
@@ -32,34 +36,37 @@ const loadExeca = lazyImport(() => import('execa'));
 
 /** Only tests pass `pool`. */
 export function hostSpawner(pool = new ShellPool()): Required<Spawner> {
-  return { run: (request) => run(request, pool), stop: () => pool.clear() };
+  const pipes = new PipePool();
+  return { run: (request) => run(request, pool, pipes), stop: () => pool.clear().then(() => pipes.clear()) };
 }
 
-async function run(original: SpawnRequest, pool: ShellPool): Promise<SpawnResult> {
+async function run(original: SpawnRequest, pool: ShellPool, pipes: PipePool): Promise<SpawnResult> {
   const mayHang = original.mayHang ?? (await startMayHang(original).catch(() => true));
   const request = { ...original, mayHang };
   // System tools run on every host and use no real-time signals, so they do without the extra process.
-  if (request.isSystemTool || !shellKeeps(request)) return runWithoutShell(request);
+  if (request.isSystemTool || !shellKeeps(request)) return runWithoutShell(request, pipes);
   const mayShare = request.input === undefined && pool.countRun();
-  const result = mayShare ? await runInSharedShell(request, pool) : null;
-  return withStartError(result ?? (await runInOwnShell(request)));
+  const result = mayShare ? await runInSharedShell(request, pool, pipes) : null;
+  return withStartError(result ?? (await runInOwnShell(request, pipes)));
 }
 
-async function runWithoutShell(request: SpawnRequest): Promise<SpawnResult> {
-  const { input, stopAtOutput } = request;
+async function runWithoutShell(request: SpawnRequest, pipes: PipePool): Promise<SpawnResult> {
+  const { stopAtOutput } = request;
   const steps = setupSteps(request);
   // This shell replaces itself with the program.
   const wrapper = steps.length === 0 ? [] : ['/bin/sh', '-c', `${steps.join(' && ')} && exec "$@"`, 'sh'];
-  const { child, error } = await start([...wrapper, ...request.argv], request, {
-    stdio: [input === undefined ? 'ignore' : 'pipe', 'pipe', 'pipe'],
-  });
+  const { child, error, streams } = await startWithPipes(request, pipes, (input, output) =>
+    start([...wrapper, ...request.argv], request, { stdio: [input, output, output] }),
+  );
   if (child === null) return notStarted(error);
-  child.stdin?.on('error', () => {}).end(input);
+  const stdin = streams.input ?? child.stdin;
+  stdin?.on('error', () => {}).end(request.input);
   const group = new ProcessGroup(child.pid);
   const output = new OutputBuffer(request.outputBytesMax);
-  const pipes = [child.stdout!, child.stderr!].map((stream) => new OutputPipe(stream, output));
+  const sources = streams.output ? [streams.output] : [child.stdout!, child.stderr!];
+  const outputs = sources.map((stream) => new OutputPipe(stream, output));
   if (stopAtOutput !== undefined) {
-    child.stdout!.on('data', () => {
+    sources[0]!.on('data', () => {
       if (stopAtOutput.test(textOf(output.bytes()))) group.signal('SIGKILL');
     });
   }
@@ -67,11 +74,12 @@ async function runWithoutShell(request: SpawnRequest): Promise<SpawnResult> {
     child.once('exit', (exitCode, signal) => resolve({ exitCode, signal }));
   });
   const end = await waitForEnd(request, group, exited, performance.now());
-  return resultOf(end, output, await group.cleanUp(pipes));
+  stdin?.destroy();
+  return resultOf(end, output, await group.cleanUp(outputs));
 }
 
-async function runInOwnShell(request: SpawnRequest): Promise<SpawnResult> {
-  const shell = await startShell(request);
+async function runInOwnShell(request: SpawnRequest, pipes: PipePool): Promise<SpawnResult> {
+  const shell = await startShell(request, pipes);
   if (shell instanceof Error) return notStarted(shell);
   const output = new OutputBuffer(request.outputBytesMax);
   const startedAtMs = performance.now();
@@ -84,12 +92,17 @@ async function runInOwnShell(request: SpawnRequest): Promise<SpawnResult> {
  * Returns null if the script was not started, for example because the shell is dead or hangs, or cannot change
  * to the script's folder.
  */
-async function runInSharedShell(request: SpawnRequest, pool: ShellPool): Promise<SpawnResult | null> {
+async function runInSharedShell(
+  request: SpawnRequest,
+  pool: ShellPool,
+  pipes: PipePool,
+): Promise<SpawnResult | null> {
   const pidBefore = lastPid();
   if (pidBefore === null) return null;
   // A shell cannot change these for its child.
   const kind = `${request.uid}:${request.gid}:${request.nice}`;
-  const shell = pool.take(kind) ?? (await startShell({ ...request, cwd: '/', mayHang: false, env: {} }));
+  const shell =
+    pool.take(kind) ?? (await startShell({ ...request, cwd: '/', mayHang: false, env: {} }, pipes));
   if (shell instanceof Error) return null;
   const output = new OutputBuffer(request.outputBytesMax);
   const startedAtMs = performance.now();
@@ -128,19 +141,46 @@ function resultOf(end: End, output: OutputBuffer, leftProcesses: boolean): Spawn
   return result;
 }
 
-async function startShell(request: SpawnRequest): Promise<ShellProcess | Error> {
-  const { child, error } = await start(['/bin/sh', '-s'], request, {
-    argv0: shellName,
-    stdio: ['pipe', 'pipe', 'pipe', request.input === undefined ? 'ignore' : 'pipe'],
-  });
-  return child === null ? error : new ShellProcess(child, request.input);
+async function startShell(request: SpawnRequest, pipes: PipePool): Promise<ShellProcess | Error> {
+  const { child, error, streams } = await startWithPipes(request, pipes, (input, output) =>
+    start(['/bin/sh', '-s'], request, { argv0: shellName, stdio: ['pipe', output, 'pipe', input] }),
+  );
+  return child === null ? error : new ShellProcess(child, request.input, streams);
+}
+
+/** A file descriptor, or a socket that Node.js creates (`pipe`), or nothing. */
+type Stdio = number | 'pipe' | 'ignore';
+
+/**
+ * Calls `startWith` with the program's ends of real pipes, and adds the agent's ends to its result. A system
+ * tool gets sockets, and so does any program for which no pipe can be created.
+ */
+async function startWithPipes(
+  request: SpawnRequest,
+  pipes: PipePool,
+  startWith: (input: Stdio, output: Stdio) => Promise<Started<ChildProcess>>,
+): Promise<Started<ChildProcess> & { streams: ProgramStreams }> {
+  const hasInput = request.input !== undefined;
+  const input = hasInput ? await createInputPipe() : null;
+  const output = request.isSystemTool ? null : await pipes.take(request.uid);
+  const started = await startWith(
+    input?.descriptor ?? (hasInput ? 'pipe' : 'ignore'),
+    output?.descriptor ?? 'pipe',
+  );
+  for (const pipe of [input, output]) if (pipe !== null) closeSync(pipe.descriptor);
+  if (started.child === null) {
+    input?.stream.destroy();
+    // After its end, the pipe is used again.
+    output?.stream.resume();
+  }
+  return { ...started, streams: { input: input?.stream, output: output?.stream } };
 }
 
 /** Starts a process in a new session. Resolves with the reason if the process could not be started. */
 async function start(
   [program, ...args]: readonly string[],
   request: SpawnRequest,
-  more: { argv0?: string; stdio: ['pipe' | 'ignore', 'pipe', 'pipe', ...('pipe' | 'ignore')[]] },
+  more: { argv0?: string; stdio: Stdio[] },
 ): Promise<Started<ChildProcess>> {
   const options = {
     ...(request.cwd === undefined || request.mayHang ? {} : { cwd: request.cwd }),
@@ -158,7 +198,7 @@ async function start(
       // Loading execa can fail when the agent is out of file descriptors.
       const { execa } = await loadExeca();
       const all = { ...options, extendEnv: false, cleanup: false, buffer: false, reject: false };
-      started = (await startProcess(() => execa(program!, args, all))) as Started<ChildProcess>;
+      started = (await startProcess(() => execa(program!, args, all as Options))) as Started<ChildProcess>;
     }
     if (started.child !== null && request.nice) new ProcessGroup(started.child.pid).setPriority(request.nice);
     return started;

@@ -5,7 +5,7 @@ import type { CheckSpec } from './check-types.ts';
 const mysqlPort = 3306;
 const mysqlBlocksHost =
   'MariaDB blocks all clients of a host after 100 connections in a row without a login (max_connect_errors), and ' +
-  'this check would still pass: check 127.0.0.1 on the database host, or use a script that logs in';
+  'this check would still pass: use a script that logs in and runs a query';
 
 /**
  * A threshold up to this percentage was probably meant as free space, as with `check_disk -c 10%` of Nagios.

@@ -6,6 +6,7 @@ import { hostHttp } from '../../../checks/host/network/http.ts';
 import { httpCheck } from '../../../checks/types/http.ts';
 import { hostClock } from '../../../proto/runtime/host-clock.ts';
 import type { SpecOf } from '../../../proto/schema/definitions.ts';
+import { outputText } from '../../../proto/text/check-output.ts';
 import { define } from '../fakes.ts';
 import { closedPort, closeServers, httpServer, httpsServer, rawServer, tcpServer } from '../host/servers.ts';
 import { context } from '../real-host.ts';
@@ -46,7 +47,6 @@ test.each([
     'critical',
     'HTTP GET http://TARGET/status/500: 500 Internal Server Error Output: body of 500\n',
   ],
-  ['/redir', 'passing', 'HTTP GET http://TARGET/redir: 200 OK Output: body of 200\n'],
 ])('as recorded from Consul: %s is %s', async (path, status, output) => {
   expect(await run(path)).toMatchObject({ status, output });
 });
@@ -54,6 +54,37 @@ test.each([
 test('the output contains the first 4096 bytes of a long body', async () => {
   const { output } = await run('/big');
   expect(output).toBe(`HTTP GET http://TARGET/big: 200 OK Output: ${'x'.repeat(4_096)}`);
+});
+
+test('a redirected check names where it ended, without credentials, session and query', async () => {
+  const redirectTo = async (port: number) => {
+    const Location = `http://ada:secret@127.0.0.1:${port}/status/200;id=secret?code=secret#secret`;
+    return `http://127.0.0.1:${await httpServer((_, response) => response.writeHead(302, { Location }).end())}/`;
+  };
+  const url = await redirectTo(await target);
+  const { output } = await run(url);
+  expect(output).toBe(
+    `HTTP GET ${url}: 200 OK (redirected to http://TARGET/status/200) Output: body of 200\n`,
+  );
+  expect(outputText(output)).toBe(`200 OK\nGET ${url}, redirected to http://TARGET/status/200`);
+
+  const port = await closedPort();
+  const deadEnd = await redirectTo(port);
+  expect(outputText((await run(deadEnd)).output)).toBe(
+    `connection refused\nGET ${deadEnd}\nRedirected to http://127.0.0.1:${port}/status/200`,
+  );
+});
+
+test('only a check that has never had a response is advised to use https', async () => {
+  let isAlive = false;
+  const port = await httpServer((request, response) => (isAlive ? response.end() : request.socket.end()));
+  const spec = define({ http: `http://127.0.0.1:${port}/`, interval: '10s' }).spec as SpecOf<'http'>;
+  const cause = async () => outputText((await checkType.run(spec, context())).output).split('\n')[0];
+  expect(await cause()).toContain('use https://');
+  isAlive = true;
+  expect(await cause()).toBe('200 OK');
+  isAlive = false;
+  expect(await cause()).toBe('the server closed the connection without a response');
 });
 
 test('disable_redirects treats a redirect as the response', async () => {

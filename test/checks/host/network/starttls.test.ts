@@ -43,7 +43,7 @@ test.each<[StarttlsProtocol, string, string]>([
 test('a server that waits for the handshake causes a timeout', async () => {
   await expect(dial(await tcpServer(), 'imap', 1_000)).rejects.toMatchObject({
     code: 'ETIMEDOUT',
-    message: 'STARTTLS (imap): no response (a port with TLS from the start needs no starttls)',
+    message: 'STARTTLS (imap): no response before the timeout',
   });
 });
 

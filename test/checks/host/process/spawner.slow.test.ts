@@ -35,6 +35,36 @@ describe.each([
     expect(result.durationMs).toBeGreaterThan(0);
   });
 
+  describe.each<[string, Partial<SpawnRequest>]>([
+    ['a script', {}],
+    ['a script without a parent shell', { env: { ...env, 'app.mode': '1' } }],
+    ['a script of another user', process.getuid?.() === 0 ? { uid: 65_534, gid: 65_534 } : {}],
+  ])('%s', (_, more) => {
+    test('can open /dev/stdout and /dev/stderr, also in later runs', async () => {
+      const script = 'set -e; echo a >/dev/stdout; echo b >>/dev/stderr; echo c | tee /dev/stderr; exit 2';
+      for (let run = 0; run < 3; run++) {
+        const { exitCode, output } = await sh(script, more);
+        expect([exitCode, textOf(output)]).toEqual([2, 'a\nb\nc\nc\n']);
+      }
+    });
+
+    test('can open /dev/stdin after all input was written', async () => {
+      const { output } = await sh('sleep 0.05; cat /dev/stdin >/dev/stderr', { ...more, input: 'event' });
+      expect(textOf(output)).toBe('event');
+    });
+  });
+
+  test('the next script gets the same pipe, unless a process that was left behind has it', async () => {
+    const pipeOf = async (code: string) =>
+      textOf((await sh(`readlink /proc/self/fd/1; ${code}`)).output).split('\n');
+    const [first] = await pipeOf(':');
+    const [second, pid] = await pipeOf(`${inOwnSession(`sleep ${sleepDuration()}`)}; echo $!`);
+    const [third] = await pipeOf(':');
+    process.kill(Number(pid), 'SIGKILL');
+    expect(second).toBe(first);
+    expect(third).not.toBe(first);
+  });
+
   test('arguments are not interpreted by a shell', async () => {
     const argv = ['/bin/echo', '$HOME', '`id`', 'a  b', '*'];
     const result = await sh('', { argv });

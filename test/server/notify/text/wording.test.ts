@@ -102,6 +102,13 @@ test('an event about a tie says that the agents disagree, and not what one of th
   expect(causeLine(`${tie}\n${response('502 Bad Gateway')}`)).toBe(tie);
 });
 
+test('a message names where a redirect ended', () => {
+  const output = 'HTTP GET https://a.test/: 502 Bad Gateway (redirected to https://b.test/login) Output: ';
+  const { title, text } = message({ output });
+  expect(title).toBe('shop is down: 502 Bad Gateway');
+  expect(text).toContain('GET https://a.test/, redirected to https://b.test/login');
+});
+
 test('a flapping check shows no body of a run that passed', () => {
   expect(message({ output: response('200 OK') }, { kind: 'flapping' }).text).not.toContain('Tea');
 });
