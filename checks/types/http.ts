@@ -12,7 +12,6 @@ import {
 import type { Clock } from '../../proto/runtime/host.ts';
 import { nodeHttp } from '../../proto/runtime/network/node-http.ts';
 import type { SpecOf } from '../../proto/schema/definitions.ts';
-import { withoutMiddle } from '../../proto/text/shorten.ts';
 import { firstBytes } from '../output-buffer.ts';
 import type { ResultStatus } from '../status-machine.ts';
 import type { CheckResult, CheckType, RunContext } from './check-type.ts';
@@ -78,7 +77,8 @@ export function httpCheck(http: HttpClient, clock: Pick<Clock, 'nowMs' | 'wallMs
 /** Leaves out the parts of a URL that may hold credentials or a session, such as `?code=…` and `;jsessionid=…`. */
 function shownUrl(url: string, { redact = (text) => text }: RunContext): string {
   const { origin, pathname } = new URL(url);
-  return withoutMiddle(redact(origin + pathname.split(';')[0]), redirectLengthMax).replace(/\s/g, '');
+  const shown = redact(origin + pathname.split(';')[0]);
+  return shown.length > redirectLengthMax ? `${shown.slice(0, redirectLengthMax)}…` : shown;
 }
 
 /** Errors of OpenSSL when the server does not speak TLS. */

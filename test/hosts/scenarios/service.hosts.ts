@@ -20,6 +20,7 @@ enable_local_script_checks: true
 applied_checks: {allow: [programs]}
 checks:
   - {id: identity, args: [sh, -c, 'echo "user=$(id -un) socket=$NOTIFY_SOCKET."'], interval: 3s}
+  - {id: stderr, args: [sh, -c, 'echo fine >/dev/stderr'], interval: 3s}
   - {id: temporary-file, args: [mktemp], interval: 3s}
   - {id: other-file, args: [touch, /srv/open-to-all/file], interval: 3s}
   - {id: sudo, args: [sudo, -n, id], interval: 3s}
@@ -54,6 +55,10 @@ step('the package has man pages and shell completion', async () => {
 
 step('a script runs as the same user, and cannot send messages to systemd', async () => {
   await expect.poll(() => resultOf('identity')).toContain('passing: user=rollcall socket=.');
+});
+
+step('a script can open /dev/stderr', async () => {
+  await expect.poll(() => resultOf('stderr')).toContain('passing: fine');
 });
 
 step('a script can write temporary files, but no others', async () => {

@@ -1,10 +1,10 @@
-import { execFileSync } from 'node:child_process';
+import { type ChildProcess, execFileSync } from 'node:child_process';
+import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { setImmediate } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
-import { afterEach, beforeEach, expect, test } from 'vitest';
+import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest';
 import { runEventCommand } from '../../../../agent/cli/events/exec-hook.ts';
 import type { HealthEvent } from '../../../../proto/schema/event.ts';
 import { draftEvent } from '../../../../proto/schema/event-draft.ts';
@@ -60,12 +60,23 @@ function isGone(pid: string): boolean {
   }
 }
 
+test('a command can open /dev/stdin', async () => {
+  const command = `grep -q '"Kind"' /dev/stdin`;
+  expect(await runEventCommand(command, event, 60_000)).toEqual({ kind: 'ok' });
+});
+
 test('a command that times out is killed with its child processes', async () => {
   const file = join(folder, 'pid');
-  // The first command loads execa, so the second one starts within one turn of the event loop.
-  await runEventCommand('true', event, 10_000);
-  const result = runEventCommand(`sleep 300 & echo $! > ${file}; wait`, event, 300);
-  await setImmediate();
+  const command = `sleep 300 & echo $! > ${file}; wait`;
+  const result = runEventCommand(command, event, 300);
+  await new Promise<void>((resolve) => {
+    const onProcess = (message: unknown) => {
+      const child = (message as { process: ChildProcess }).process;
+      child.once('spawn', () => child.spawnargs.includes(command) && resolve());
+    };
+    subscribe('child_process', onProcess);
+    onTestFinished(() => void unsubscribe('child_process', onProcess));
+  });
   // While this process is blocked, its timer cannot kill the shell before the child has started.
   execFileSync('sh', ['-c', `until [ -s ${file} ]; do sleep 0.01; done`], { timeout: 60_000 });
   expect(await result).toEqual({ kind: 'failed', message: 'was killed after 300 ms' });
