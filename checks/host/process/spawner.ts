@@ -7,7 +7,6 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { closeSync } from 'node:fs';
 import { posix } from 'node:path';
-import type { Options } from 'execa';
 import type { Spawner, SpawnLimits, SpawnRequest, SpawnResult } from '../../../proto/runtime/host.ts';
 import { lazyImport } from '../../../proto/runtime/lazy-import.ts';
 import { LightAbortController } from '../../../proto/runtime/tasks/light-abort.ts';
@@ -60,7 +59,7 @@ async function runWithoutShell(request: SpawnRequest, pipes: PipePool): Promise<
   );
   if (child === null) return notStarted(error);
   const stdin = streams.input ?? child.stdin;
-  stdin?.on('error', () => {}).end(request.input);
+  stdin?.on('error', () => {}).end(request.input ?? '');
   const group = new ProcessGroup(child.pid);
   const output = new OutputBuffer(request.outputBytesMax);
   const sources = streams.output ? [streams.output] : [child.stdout!, child.stderr!];
@@ -198,7 +197,9 @@ async function start(
       // Loading execa can fail when the agent is out of file descriptors.
       const { execa } = await loadExeca();
       const all = { ...options, extendEnv: false, cleanup: false, buffer: false, reject: false };
-      started = (await startProcess(() => execa(program!, args, all as Options))) as Started<ChildProcess>;
+      // The types of execa allow only the descriptors up to 9.
+      const stdio = more.stdio as ['pipe', 'pipe', 'pipe'];
+      started = (await startProcess(() => execa(program!, args, { ...all, stdio }))) as Started<ChildProcess>;
     }
     if (started.child !== null && request.nice) new ProcessGroup(started.child.pid).setPriority(request.nice);
     return started;
