@@ -6,7 +6,7 @@ import type { CheckSpec } from './check-types.ts';
 const mysqlPort = 3306;
 const mysqlBlocksHost =
   'MariaDB blocks all clients of a host after 100 connections in a row without a login (max_connect_errors), and ' +
-  'this check would still pass: check 127.0.0.1 on the database host, or use a script that logs in';
+  'this check would still pass: use a script that logs in and runs a query';
 const unencodedPassword =
   'has an @ after the host. In a password, write @ as %40, / as %2F, ? as %3F and # as %23. In a path, write @ as %40';
 
