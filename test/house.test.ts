@@ -18,7 +18,8 @@ interface Import {
   readonly to: string;
 }
 
-const imports = [...texts].flatMap(([from, text]) => importsOf(from, text));
+const staticImport = /^(?:import|export)\s+(?:type\s+)?(?:[^'";]*?\sfrom\s+)?'([^']+)';/gm;
+const imports = [...texts].flatMap(([from, text]) => importsOf(from, text, staticImport));
 
 /** The first rule whose `from` matches a file says what it may import. */
 const mayImport: ReadonlyArray<readonly [from: RegExp, to: RegExp]> = [
@@ -131,9 +132,10 @@ test('every route file is in the list of routes', () => {
   expect(defining.filter((path) => !listed.includes(path))).toEqual([]);
 });
 
-test('there are no circular imports', () => {
+test('there are no circular imports, not even through `import()`', () => {
   const next = new Map<string, string[]>();
-  for (const { from, to } of imports) {
+  const lazyImports = [...texts].flatMap(([from, text]) => importsOf(from, text, /\bimport\('([^']+)'\)/g));
+  for (const { from, to } of [...imports, ...lazyImports]) {
     if (texts.has(to)) next.set(from, [...(next.get(from) ?? []), to]);
   }
   const done = new Set<string>();
@@ -180,8 +182,7 @@ test.each([
   expect(found).toEqual([]);
 });
 
-function importsOf(from: string, text: string): Import[] {
-  const pattern = /^(?:import|export)\s+(?:type\s+)?(?:[^'";]*?\sfrom\s+)?'([^']+)';/gm;
+function importsOf(from: string, text: string, pattern: RegExp): Import[] {
   return [...withoutComments(text).matchAll(pattern)].map((match) => {
     const target = match[1] ?? '';
     const to = target.startsWith('.') ? normalize(join(dirname(from), target)) : packageName(target);

@@ -2,6 +2,7 @@
 import { pipeline, type Readable } from 'node:stream';
 import { createGunzip } from 'node:zlib';
 import { Client } from 'undici';
+import type { Clock } from '../../proto/runtime/host.ts';
 import type { LightAbortSignal } from '../../proto/runtime/tasks/light-abort.ts';
 import { tryParseJson } from '../../proto/text/try-parse-json.ts';
 import type { Lookup } from '../host/dns/lookup.ts';
@@ -34,6 +35,12 @@ export interface KubernetesApi {
   list<Item>(path: string, receive: (item: Item) => void): Promise<number>;
   /** Sends a GET request, such as a watch, and resolves with the body as soon as the headers have arrived. */
   stream(path: string): Promise<Readable>;
+}
+
+export interface KubernetesHost {
+  readonly clock: Clock;
+  /** Connects to the API server of a Kubernetes cluster. See `openApi`. */
+  openKubernetes(kubeconfigFile: string, signal: LightAbortSignal): Promise<KubernetesApi>;
 }
 
 /**

@@ -3,11 +3,9 @@ import type { Readable } from 'node:stream';
 import { messageOf } from '../../proto/errors.ts';
 import { sleep } from '../../proto/runtime/tasks/notifier.ts';
 import type { NodePhase } from '../../proto/schema/kubernetes-nodes.ts';
-import type { CheckHost } from '../types/index.ts';
-import type { KubernetesApi } from './api.ts';
+import type { KubernetesApi, KubernetesHost } from './api.ts';
 import { isBeingRemoved, type RemovableNode } from './node-removal.ts';
 
-type Host = Pick<CheckHost, 'clock' | 'openKubernetes'>;
 type Node = RemovableNode & { metadata: { uid: string }; spec?: { unschedulable?: boolean } };
 
 export interface NodeState {
@@ -34,7 +32,7 @@ const eventLengthMax = 4 * 1_048_576;
 
 /** Runs until `signal` aborts, and never rejects. */
 export async function watchNode(
-  host: Host,
+  host: KubernetesHost,
   name: string,
   listener: NodeListener,
   signal: AbortSignal,
@@ -58,7 +56,7 @@ export async function watchNode(
 
 /** Returns those of `names` that no Node has. Rejects if the API cannot be read. */
 export function findDeletedNodes(
-  host: Host,
+  host: KubernetesHost,
   names: readonly string[],
   signal: AbortSignal,
 ): Promise<string[]> {
@@ -70,7 +68,7 @@ export function findDeletedNodes(
 }
 
 async function withApi<Result>(
-  host: Host,
+  host: KubernetesHost,
   signal: AbortSignal,
   use: (api: KubernetesApi) => Promise<Result>,
 ): Promise<Result> {

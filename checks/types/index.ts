@@ -5,7 +5,7 @@ import type { Clock } from '../../proto/runtime/host.ts';
 import { lazyImport } from '../../proto/runtime/lazy-import.ts';
 import type { CheckSpec, CheckTypeName, SpecOf } from '../../proto/schema/definitions.ts';
 import type { RunClass } from '../concurrency-limiter.ts';
-import type { KubernetesApi } from '../kubernetes/api.ts';
+import type { KubernetesHost } from '../kubernetes/api.ts';
 import type { Sandbox } from '../script/sandbox.ts';
 import type { AliasSource } from './alias.ts';
 import type { CheckType, CheckTypes, RunContext } from './check-type.ts';
@@ -13,7 +13,7 @@ import type { LeaderClock } from './clock.ts';
 import type { PingService } from './icmp.ts';
 import { refusedCheck } from './refused.ts';
 
-export interface CheckHost {
+export interface CheckHost extends KubernetesHost {
   readonly clock: Clock;
   readonly sandbox: Sandbox;
   readonly http: HttpClient;
@@ -31,8 +31,6 @@ export interface CheckHost {
   readonly pingService?: PingService;
   /** Resolves a name as the network clients do. Rejects with a NetworkError. */
   addressesOf?(host: string, limits: Pick<RunContext, 'timeoutMs' | 'signal'>): Promise<string[]>;
-  /** Connects to the API server of a Kubernetes cluster. See `openApi`. */
-  openKubernetes(kubeconfigFile: string, signal: RunContext['signal']): Promise<KubernetesApi>;
   /** Whether the environment names a proxy for this URL. */
   hasProxyFor?(url: string): boolean;
   /** Returns network clients that only connect to the addresses that `filter` allows. */

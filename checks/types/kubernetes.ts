@@ -8,7 +8,7 @@ import { LightAbortController } from '../../proto/runtime/tasks/light-abort.ts';
 import { afterRunning } from '../../proto/runtime/tasks/running-time.ts';
 import type { SpecOf } from '../../proto/schema/definitions.ts';
 import { durationText } from '../../proto/text/duration.ts';
-import { ApiError, type KubernetesApi } from '../kubernetes/api.ts';
+import { ApiError, type KubernetesApi, type KubernetesHost } from '../kubernetes/api.ts';
 import { judgeCluster, type Records } from '../kubernetes/judge.ts';
 import { limitsOf, undecided, withMessage } from '../kubernetes/objects.ts';
 import { readCluster, readWarnings } from '../kubernetes/read-cluster.ts';
@@ -20,17 +20,15 @@ import {
   type ItemResult,
   type RunContext,
 } from './check-type.ts';
-import type { CheckHost } from './index.ts';
 import { failingItemsMax, foundItems } from './items.ts';
 
 type Spec = SpecOf<'kubernetes'>;
-type Host = Pick<CheckHost, 'clock' | 'openKubernetes'>;
 
 /** Keys in the memory of the check: the records of the objects, and since when the API cannot be read. */
 const recordsKey = 'kubernetes:records';
 const unreadableKey = 'kubernetes:unreadable';
 
-export function kubernetesCheck(host: Host): CheckType<Spec> {
+export function kubernetesCheck(host: KubernetesHost): CheckType<Spec> {
   return {
     async run(spec, { memory = new Map(), timeoutMs, signal }) {
       const startedWallMs = host.clock.wallMs();
@@ -62,7 +60,7 @@ export function kubernetesCheck(host: Host): CheckType<Spec> {
 }
 
 async function findItems(
-  { clock }: Host,
+  { clock }: KubernetesHost,
   api: KubernetesApi,
   { pattern, graceMs }: Spec,
   memory: NonNullable<RunContext['memory']>,

@@ -10,7 +10,11 @@ import { VirtualClock } from '../../../sim/machine/clock.ts';
 
 const at = { host: '127.0.0.2', port: 8300 };
 
-async function serving(cluster = 'c1', limits: { limit?: ConnectionLimit } = {}) {
+async function serving(
+  cluster = 'c1',
+  limits: { limit?: ConnectionLimit } = {},
+  status = async () => statusOf(1),
+) {
   const clock = new VirtualClock();
   const network = new MemoryNetwork();
   const refused: RejectedConnection[] = [];
@@ -19,7 +23,7 @@ async function serving(cluster = 'c1', limits: { limit?: ConnectionLimit } = {})
       clock,
       network,
       identity: { nodeId: 'server', clusterId: cluster },
-      handlers: { calls: { status: async () => statusOf(1) } },
+      handlers: { calls: { status } },
     }),
     { at, ...limits, onRejected: (note) => refused.push(note) },
   );
@@ -77,14 +81,19 @@ test('an invalid frame after the handshake is reported with the name of the node
 });
 
 test('a stopping server finishes calls and accepts no new connections', async () => {
-  const { clock, listener, caller } = await serving();
+  const { clock, listener, caller } = await serving('c1', {}, async () => {
+    await new Promise<void>((resolve) => clock.after(500, resolve));
+    return statusOf(1);
+  });
   const agent = await connectRpc(at, caller('a1'));
-  const answer = agent.call('status', {});
+  const answer = agent.call('status', {}).catch((error: unknown) => error);
   await clock.settleFor(1);
-  await listener.stop(1_000);
-  expect((await answer).term).toBe(1);
-  expect(await agent.closed).toBeUndefined();
+  const stopped = listener.stop(1_000);
   await expect(connectRpc(at, caller('a2'))).rejects.toMatchObject({ code: 'CONNECTION_LOST' });
+  await clock.settleFor(500);
+  expect(await answer).toMatchObject({ term: 1 });
+  await stopped;
+  expect(await agent.closed).toBeUndefined();
 });
 
 test('all connections receive a new cluster id', async () => {
