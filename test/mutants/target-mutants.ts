@@ -1,7 +1,7 @@
 /** Bugs in checking targets. The scenarios and seeds of one file must find each of them. */
 import type { Mutant } from './mutant.ts';
 
-const test = 'test/sim/system/targets.release.test.ts';
+const test = 'test/sim/system/targets.slow.test.ts';
 
 export const targetMutants: readonly Mutant[] = [
   {

@@ -1,47 +1,9 @@
 /** What people are told about the results from a time in which a remote host had no link, or was suspended. */
-import { expect, onTestFinished, test, vi } from 'vitest';
-import { CheckRunner } from '../../../checks/runner.ts';
+import { expect, test } from 'vitest';
 import { apply, callLeader, targetOf } from '../system/applying.ts';
 import { cloudCheck } from './cluster.ts';
+import { services, startedWithHost } from './lost-link.ts';
 import { between, hourMs, minuteMs, started } from './scenario.ts';
-
-const checks = [
-  cloudCheck('10s'),
-  cloudCheck('30s', { success_before_passing: 3 }),
-  cloudCheck('20s', { failures_before_warning: 1, failures_before_critical: 3 }),
-  cloudCheck('2m', { start_period: '0s' }),
-];
-const services = [
-  { name: 'pay', checks: [cloudCheck('1m')] },
-  { name: 'till', checks: [{ id: 'drawer', tcp: 'drawer:80', interval: '5s' }] },
-];
-
-async function startedWithHost(
-  site: string,
-  file: Record<string, unknown> = { checks, services },
-  serverFile = {},
-) {
-  const scenario = await started({ servers: 1, serverFile });
-  const { cluster, system, observer, run } = scenario;
-  system.devices.add('drawer');
-  const [host] = await cluster.enroll({ r1: { site, file, services: ['*'] } });
-  let suspendedMs = 0;
-  const { hostPorts } = host!;
-  host!.hostPorts = (process) => ({ ...hostPorts(process), suspendedMs: () => suspendedMs });
-  host!.start();
-  await run(70_000);
-  observer.mark();
-  const cut = async (durationMs: number) => {
-    cluster.link('r1').isUp = false;
-    await run(durationMs);
-    cluster.link('r1').isUp = true;
-  };
-  // The monotonic clock of the host leaves this time out.
-  const suspend = (durationMs: number) => {
-    suspendedMs += durationMs;
-  };
-  return { ...scenario, cut, suspend };
-}
 
 test.each(['', 'lisbon'].flatMap((site) => [17, 40, 140].map((seconds) => [seconds, site] as const)))(
   'an outage of %i s pages for no check, service or target that needs the link (site: "%s")',
@@ -59,50 +21,6 @@ test.each(['', 'lisbon'].flatMap((site) => [17, 40, 140].map((seconds) => [secon
       'check.changed r1/cloud-10s critical',
       'check.changed r1/cloud-10s passing',
     ]);
-  },
-);
-
-test('the receiver of a target is told about the only host that checks it', async () => {
-  const notify = { routes: [{ receiver: 'ops', match: { node: 'printer' } }] };
-  const { system, observer, run, cut } = await startedWithHost('', {}, { notify });
-  await apply(system, { targets: [targetOf(system, 'printer', { from: { select: { node: ['r1'] } } })] });
-  await run(10_000);
-  await cut(100_000);
-  expect(observer.logged(/printer/)).toContain('check.changed printer/port stale');
-  system.devices.set('printer', false);
-  await run(minuteMs);
-  expect(observer.told()).toEqual(['firing r1', 'resolved r1', 'firing printer/port']);
-});
-
-test('a VPN may return 20 s later than the link', async () => {
-  const { system, observer, run, cut } = await startedWithHost('');
-  await cut(140_000);
-  system.devices.set('cloud', false);
-  await run(20_000);
-  system.devices.set('cloud', true);
-  await run(minuteMs);
-  expect(observer.told()).toEqual(['firing r1', 'resolved r1']);
-});
-
-test.each([
-  ['', 30, true],
-  ['', 100, false],
-  ['lisbon', 100, true],
-])(
-  'what still fails is told (site: "%s", %i s, the agent repeats checks: %s)',
-  async (site, seconds, repeats) => {
-    if (!repeats) {
-      // As an agent of version 1.1.
-      const spy = vi.spyOn(CheckRunner.prototype, 'afterOutage').mockReturnValue();
-      onTestFinished(() => spy.mockRestore());
-    }
-    const file = { checks: [cloudCheck('10s')], services: services.slice(1) };
-    const { system, observer, run, cut } = await startedWithHost(site, file);
-    system.devices.set('drawer', false);
-    await cut(seconds * 1_000);
-    await run(50_000);
-    expect(observer.told().filter((line) => !/ (r1|lisbon)$/.test(line))).toEqual(['firing r1/drawer']);
-    expect(observer.logged(/^alert.*\//)).toEqual(['alert.opened r1/drawer']);
   },
 );
 
@@ -145,21 +63,6 @@ test('the time asleep counts toward the interval, and the network may need time 
   expect(observer.told()).toEqual([]);
 });
 
-test('a short outage pages for nothing that depends on the site, but a lasting failure does', async () => {
-  const { system, observer, run, cut } = await startedWithHost('lisbon', {});
-  await apply(system, { targets: [targetOf(system, 'vpn', { depends_on: [{ node: 'lisbon' }] })] });
-  await run(10_000);
-  system.devices.set('vpn', false);
-  await cut(35_000);
-  system.devices.set('vpn', true);
-  await run(80_000);
-  expect(observer.told()).toEqual([]);
-  expect(observer.logged(/^problem.*vpn.port/)).toHaveLength(2);
-  system.devices.set('vpn', false);
-  await run(90_000);
-  expect(observer.told()).toEqual(['firing vpn/port']);
-});
-
 test.each([0, 7, 40])(
   'two hosts that fail %i s apart are notified in place of their target',
   async (seconds) => {
@@ -177,32 +80,5 @@ test.each([0, 7, 40])(
     cluster.link('r2').isUp = true;
     await run(70_000);
     expect(observer.told().slice(2)).toEqual(['resolved r2', 'firing printer/port']);
-  },
-);
-
-test('a device behind a healthy site is notified if it keeps failing for less than the wait', async () => {
-  const { system, observer, run } = await startedWithHost('lisbon', {});
-  await apply(system, { targets: [targetOf(system, 'vpn', { depends_on: [{ node: 'lisbon' }] })] });
-  await run(40_000);
-  for (let count = 0; count < 3; count++) {
-    expect(observer.told()).toEqual([]);
-    system.devices.set('vpn', false);
-    await run(50_000);
-    system.devices.set('vpn', true);
-    await run(80_000);
-  }
-  expect(observer.told()).toEqual(['firing vpn/port', 'resolved vpn/port']);
-});
-
-test.each([[['shop']], [['hub', 'shop']]])(
-  'a site behind another site is not judged twice: %j',
-  async (down) => {
-    const hosts = { r1: { site: 'hub' }, r2: { site: 'shop', file: { node_meta: { depends_on: 'hub' } } } };
-    const { cluster, observer, run } = await started({ servers: 1, hosts });
-    observer.mark();
-    for (const site of down) cluster.link(site).isUp = false;
-    await run(150_000);
-    expect(observer.told()).toEqual([`firing ${down[0]}`]);
-    expect(observer.message(`firing ${down[0]}`).seconds).toEqual(between(45, 80));
   },
 );

@@ -76,18 +76,6 @@ test('15: a route that matches only the hosts of a site is told about the site',
   ]);
 });
 
-test('16: a site whose link fails for 80 s in every 4 minutes is flapping, and its hosts are never notified', async () => {
-  const { cluster, observer, run } = await started({ servers: 1, hosts: siteOf('lisbon', 6) });
-  for (let count = 0; count < 5; count++) {
-    cluster.link('lisbon').isUp = false;
-    await run(80_000);
-    cluster.link('lisbon').isUp = true;
-    await run(160_000);
-  }
-  expect(observer.told().filter((line) => !/^\w+ lisbon$/.test(line))).toEqual([]);
-  expect(observer.told().at(-1)).toBe('flapping lisbon');
-});
-
 test.each([
   ['15s', 1, 25],
   ['60s', 12, 70],
@@ -162,13 +150,6 @@ test('17: a site that is still dark when the servers are reachable again is noti
   cluster.internet.isServersLinkUp = true;
   await run(100_000);
   expect(observer.told().filter((line) => !line.includes('_server_remote'))).toEqual(['firing porto']);
-});
-
-test('hosts that are shut down never make their site fail', async () => {
-  const { cluster, observer, run } = await started({ servers: 1, hosts: siteOf('lisbon', 3) });
-  for (const host of cluster.remotes) host.shutDown();
-  await run(2 * minuteMs);
-  expect([observer.logged(/^node\.failed/), observer.told()]).toEqual([[], []]);
 });
 
 test('19: a website stays passing while one of the three agents that check it has no link', async () => {

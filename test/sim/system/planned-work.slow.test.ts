@@ -1,104 +1,8 @@
 /** Maintenance with a time limit, and the silences that a host adds for itself, in an enrolled cluster. */
 import { expect, test } from 'vitest';
-import type { CallMethod, ParamsOf } from '../../../proto/rpc/rpc.ts';
-import type { SilenceDraft, SilenceMatch } from '../../../proto/schema/rpc/silences.ts';
 import { apply, callLeader, targetOf } from './applying.ts';
 import { about, hourMs, minuteMs, yearMs } from './clock-scenario.ts';
-import { WholeSystem } from './cluster.ts';
-import { startEnrolled, tokenOf } from './enrollment.ts';
-
-const checkOf = (id: string, more = {}) => ({
-  id,
-  tcp: `${id}:80`,
-  interval: '5s',
-  start_period: '0s',
-  ...more,
-});
-const notify = {
-  routes: [{ receiver: 'ops', match: { kind: ['node', 'check', 'service'] }, flapping: false }],
-  receivers: [{ type: 'webhook', name: 'ops', url: 'https://example.com' }],
-  outage: { min: 1_000 },
-};
-
-/** One server, `a1` with the service `db`, and `a2` with the check `app` that depends on that service. */
-async function started(files: Record<string, object> = {}) {
-  const system = await WholeSystem.create({ seed: 'planned work', servers: 1, agents: 2 });
-  const { clock, devices } = system;
-  const usual: Record<string, object> = {
-    s1: { notify },
-    a1: { missing_after: '20s', services: [{ name: 'db', checks: [checkOf('db')] }] },
-    a2: { checks: [checkOf('app', { depends_on: [{ service: 'db' }] })] },
-  };
-  const told = new Map<string, number>();
-  for (const name of ['db', 'app']) devices.add(name);
-  for (const host of system.hosts) host.programs = [];
-  system.servers[0]!.serverPorts = () => ({
-    makeReceiver: async ({ name }) => ({
-      name,
-      async send({ kind, alerts }) {
-        for (const { node, check, service } of kind === 'firing' ? alerts : [])
-          told.set(
-            node === '' ? `service ${service}` : `${node} ${check}`.trim(),
-            (clock.nowMs() - startMs) / 1_000,
-          );
-        return { kind: 'delivered', detail: '' };
-      },
-    }),
-  });
-  await startEnrolled(system, { isEncrypted: false, fileOf: ({ name }) => files[name] ?? usual[name]! });
-  await clock.settleFor(10_000);
-  const startMs = clock.nowMs();
-  const host = system.clients[0]!;
-  /** Calls the servers as root on `a1`, and returns the error message or ''. */
-  const asRoot = async <M extends CallMethod>(method: M, params: ParamsOf<M>) => {
-    const answer = host.api!.rpc.call(method, params as never, { token: tokenOf('a1', 'admin') }).then(
-      () => '',
-      (error: Error) => error.message,
-    );
-    await clock.settleFor(200);
-    return answer;
-  };
-  const maintain = (node: string, service: string, durationMs: number) =>
-    callLeader(system, 'agent.maintenance', { node, service, enable: true, reason: 'work', durationMs });
-  const isMaintained = () => host.api!.local.checks().some(({ type }) => type === 'maintenance');
-  const listed = async () => (await callLeader(system, 'maintenance.list', { node: 'a1' })).rows;
-  return {
-    system,
-    clock,
-    devices,
-    host,
-    asRoot,
-    maintain,
-    isMaintained,
-    listed,
-    told: () => Object.fromEntries(told),
-  };
-}
-
-test.each(['loses power', 'is shut down'])(
-  'a host that %s in maintenance is told when the time is over',
-  async (how) => {
-    const { system, clock, host, maintain, isMaintained, listed, told } = await started();
-    host.host.shiftWallClock(-hourMs);
-    await maintain('a1', '', minuteMs);
-    await clock.settleFor(2_000);
-    if (how === 'loses power') host.end('power');
-    else host.shutDown();
-    await clock.settleFor(28_000);
-    expect((await listed())[0]!.untilWallMs! - clock.wallMs()).toBeCloseTo(30_000, -3);
-    system.servers[0]!.host.shiftWallClock(yearMs);
-    await clock.settleFor(40_000);
-    expect(told()).toEqual({ a1: about(minuteMs), 'service db': about(minuteMs) });
-    // By the clock of the host, the time is not over yet.
-    host.host.shiftWallClock(-hourMs);
-    host.start();
-    for (let step = 0; step < 50; step++) {
-      await clock.settleFor(100);
-      expect(await listed()).toEqual([]);
-    }
-    expect(isMaintained()).toBe(false);
-  },
-);
+import { checkOf, silenceOf, started } from './planned-work.ts';
 
 test.each([
   ['', yearMs],
@@ -139,36 +43,6 @@ test('maintenance ends on time although the server boots with a clock that is ah
   expect(told()).toMatchObject({ 'printer port': about(3 * minuteMs), 'a1 db': about(3 * minuteMs) });
 });
 
-function silenceOf(id: string, match: Partial<SilenceMatch> = {}, more: Partial<SilenceDraft> = {}) {
-  const all = { node: 'a1', service: '', check: '', tag: '', labels: {}, ...match };
-  return {
-    silence: {
-      id,
-      by: 'root',
-      reason: 'work',
-      match: all,
-      startWallMs: null,
-      durationMs: hourMs,
-      recurring: null,
-      ...more,
-    },
-  };
-}
-
-test.each(['service', 'host'])(
-  'the silence of a host whose %s fails does not hide what depends on it',
-  async (what) => {
-    const { system, clock, devices, host, asRoot, told } = await started();
-    expect(await asRoot('silence.put', silenceOf('own'))).toBe('');
-    await callLeader(system, 'silence.put', silenceOf('operator', {}, { durationMs: 30_000 }));
-    if (what === 'host') host.end('power');
-    for (const name of ['db', 'app']) devices.set(name, false);
-    await clock.settleFor(70_000);
-    // The silence of the operator does hide it, and a check has 30 s to recover after its parent.
-    expect(told()).toEqual({ 'a2 app': about(minuteMs) });
-  },
-);
-
 test('a host with many silenced checks does not hide the failure of a service that it shares', async () => {
   const checks = Array.from({ length: 100 }, (_, n) => checkOf(`db${n}`, { tcp: 'db:80' }));
   const { clock, devices, asRoot, told } = await started({
@@ -181,32 +55,6 @@ test('a host with many silenced checks does not hide the failure of a service th
   devices.set('app', false);
   await clock.settleFor(15_000);
   expect(Object.keys(told()).sort()).toEqual(['a2 app', 'service db']);
-});
-
-test('the servers limit the silences of a host', async () => {
-  const { system, asRoot } = await started();
-  const put = (...args: Parameters<typeof silenceOf>) => asRoot('silence.put', silenceOf(...args));
-  await apply(system, {
-    targets: [targetOf(system, 'printer')],
-    cron_jobs: [{ name: 'backup', every: '1h' }],
-  });
-  for (const node of ['', '*', 'a1*', 'A1', 'a2', 'printer', 'backup'])
-    expect(await put('x', { node, service: 'db' })).toMatch(/'oncall:write'.*only itself/);
-  expect(await put('x', {}, { durationMs: 24 * hourMs + 1 })).toContain('at most 24h');
-  expect(await put('x', {}, { startWallMs: 1 })).toContain('--start');
-  expect(
-    await put('x', {}, { recurring: { cron: '0 0 * * *', timezone: 'UTC', endWallMs: null } }),
-  ).toContain('--cron');
-  await callLeader(system, 'silence.put', silenceOf('operator'));
-  expect(await put('operator')).toContain('another silence has the id');
-  expect(await asRoot('silence.remove', { id: 'operator' })).toContain('remove only');
-  expect(await asRoot('silence.list', { host: 'a2' })).toContain('node:write');
-  for (let n = 0; n < 10; n++) expect(await put(`${n}`)).toBe('');
-  expect(await put('10')).toContain('already has 10 silences');
-  expect(await asRoot('silence.remove', { id: '0' })).toBe('');
-  expect(await put('10')).toBe('');
-  for (let n = 0; n < 60; n++) await put('10');
-  expect(`${await put('10')}${await put('10')}`).toContain('less often');
 });
 
 test('a revoked host leaves no silence for the next host with its name', async () => {

@@ -101,7 +101,9 @@ test.each([
   const receivers = [{ name: 'ops', type: 'webhook', url: 'https://example.com/' }];
   const { routes } = notifyConfigOf(notifySchema.parse({ receivers, routes: given }));
   const host = { node, datacenter: 'dc1', service: '', serviceName: '', tags: [], meta: {} };
-  expect(recipientsOf(routes, { ...host, check: id, checkName: name, labels }, 'warning')).toHaveLength(1);
+  // The first route that matches decides, so the default route for all warnings does not delay this one.
+  const [first] = recipientsOf(routes, { ...host, check: id, checkName: name, labels }, 'warning');
+  expect(first).toMatchObject({ receiver: 'ops', delayMs: 3_000 });
 });
 
 test('the digest does not depend on a withheld secret', () => {

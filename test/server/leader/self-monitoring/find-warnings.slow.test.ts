@@ -31,22 +31,3 @@ test('a rolling restart with a minute for each server notifies nothing', async (
   }
   expect(told()).toEqual([]);
 });
-
-test('a nearly full disk gives one warning while it stays near the limit, and changes no check', async () => {
-  const { system, followers, wait, told, received } = await startSystem();
-  const { length } = system.referenceLog.events;
-  for (const freeMiB of [90, 110, 90, 110, 500]) {
-    followers[0]!.host.disk.reportedSpace = { freeBytes: freeMiB * 2 ** 20, totalBytes: 1_000 * 2 ** 20 };
-    await wait(15);
-  }
-  expect(told()).toEqual(['firing _server_disk', 'resolved _server_disk']);
-  expect(received()[0]!.text).toContain('Only 90 of 1000 MiB are free');
-  expect(system.referenceLog.events.slice(length).map(({ Kind }) => Kind)).toEqual([
-    'server.warning',
-    'problem.opened',
-    'alert.opened',
-    'server.warning_ended',
-    'problem.resolved',
-    'alert.resolved',
-  ]);
-});

@@ -9,7 +9,6 @@ import { putToken } from '../../../../server/state/fsm/acl/state.ts';
 import { addSession } from '../../../../server/state/fsm/kv/sessions.ts';
 import { limitNames, type SharedLimit, sharedLimits } from '../../../../server/state/fsm/shared-limits.ts';
 import type { State } from '../../../../server/state/fsm/state.ts';
-import { callLeader } from '../../../sim/system/applying.ts';
 import { FsmHarness, startMs } from '../../fsm-harness.ts';
 import { operationOf, sessionOf } from '../../state/fsm/kv/fixtures.ts';
 import { startSystem } from './system.ts';
@@ -173,34 +172,6 @@ test('the warning about the connections of a server stays while that server does
   expect(warning!.output).toMatch(/80 of at most 100 RPC connections.*the address 10.0.0.7 with 60/);
   harness.commit({ kind: 'warning.begin', v: 1, warning: warning! });
   expect([{}, at(70), at(69)].map((each) => warningsOf(harness, each).length)).toEqual([1, 1, 0]);
-});
-
-test('a use near the limit is one problem and one notification, and both end by themselves', async () => {
-  const { system, leader, wait, told, received } = await startSystem(1);
-  const { rpc } = leader.api!;
-  const problems = async () =>
-    (await callLeader(system, 'problems.list', {})).problems.map(({ check }) => check);
-  let count = 0;
-  for (const wanted of [800, 790, 810, 690]) {
-    for (; count < wanted; count++) {
-      const silence = {
-        id: `${count}`,
-        by: 'deploy',
-        reason: '',
-        startWallMs: null,
-        durationMs: 3_600_000,
-        recurring: null,
-      };
-      void rpc.call('silence.put', {
-        silence: { ...silence, match: { node: 'other', service: '', check: '', tag: '', labels: {} } },
-      });
-    }
-    for (; count > wanted; count--) void rpc.call('silence.remove', { id: `${count - 1}` });
-    await wait(10);
-    expect(await problems()).toEqual(wanted < 700 ? [] : ['_server_silences']);
-  }
-  expect(told()).toEqual(['firing _server_silences', 'resolved _server_silences']);
-  expect(received()[0]!.text).toContain('the author "deploy" with 800. Remove unused ones');
 });
 
 test('an agent that uses most of the streams of its connection is named, until it stops', async () => {

@@ -180,3 +180,12 @@ test('remote hosts neither make an outage of the datacenter nor hide one', () =>
   for (const node of names(0, 5)) fleet.disk(node, 'critical');
   expect(fleet.survey().begun).toEqual(['datacenter dc1 5/10']);
 });
+
+test('the critical checks of remote hosts are an outage of their own', () => {
+  const fleet = new Fleet(10);
+  fleet.commit({ kind: 'level.raise', v: 1, level: 2 });
+  for (const node of names(10, 20)) addRemote(fleet, remoteIdentityOf(node));
+  for (const node of names(10, 15)) fleet.journal(node, [put(1, checkOf('disk', { status: 'passing' }))]);
+  for (const node of names(10, 15)) fleet.journal(node, [put(2, checkOf('disk', { status: 'critical' }))]);
+  expect(fleet.survey().begun).toEqual(['remote hosts 5/10']);
+});

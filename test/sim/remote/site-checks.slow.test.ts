@@ -1,65 +1,12 @@
 /** What people are told about a check with `once_per_site` while it moves between the hosts of its site. */
-import { expect, onTestFinished, test, vi } from 'vitest';
-import { LocalRuntime } from '../../../agent/local/local-runtime.ts';
-import { type CheckResult, critical, passing, type RunContext } from '../../../checks/types/check-type.ts';
+import { expect, onTestFinished, test } from 'vitest';
+import { passing } from '../../../checks/types/check-type.ts';
 import type { ParamsOf } from '../../../proto/rpc/rpc.ts';
 import { commandLevels } from '../../../proto/version.ts';
 import { callLeader } from '../system/applying.ts';
 import { tokenOf } from '../system/enrollment.ts';
-import { type RemoteClusterOptions, webhook } from './cluster.ts';
-import { minuteMs, started } from './scenario.ts';
-
-const check = { id: 'apps', os_service: '*', interval: '10s', start_period: '0s', once_per_site: true };
-const member = { site: 'prod', file: { checks: [check] } };
-
-/** Stands for what the check reads. Its only item is `web`. */
-class Apps {
-  web = passing('web works');
-  isReadableFrom = (_node: string) => true;
-  /** The host of each run. */
-  readonly readers: string[] = [];
-  /** The number of runs, as the check has counted them in its memory. */
-  remembered = 0;
-
-  run(node: string, { memory }: RunContext): CheckResult {
-    this.readers.push(node);
-    this.remembered = Number(memory!.get('runs') ?? 0) + 1;
-    memory!.set('runs', this.remembered);
-    if (!this.isReadableFrom(node)) return critical('The API does not answer');
-    return passing('Watching 1 app', { items: [{ name: 'web', ...this.web }] });
-  }
-}
-
-async function startedSite(options: Partial<RemoteClusterOptions> = {}) {
-  const apps = new Apps();
-  const { open } = LocalRuntime;
-  const spy = vi.spyOn(LocalRuntime, 'open').mockImplementation((ports) => {
-    const { load } = ports.checkTypes;
-    ports.checkTypes.load = async (type) =>
-      type === 'os_service'
-        ? { run: async (_, context) => apps.run(ports.config.nodeName, context) }
-        : load(type);
-    return open(ports);
-  });
-  onTestFinished(() => spy.mockRestore());
-  const scenario = await started({ servers: 1, hosts: { k1: member, k2: member, k3: member }, ...options });
-  const { cluster, observer, run } = scenario;
-  const failWeb = async () => {
-    apps.web = critical('exit code 3');
-    await run(minuteMs);
-    expect(observer.told('ops')).toEqual(['firing prod/apps:web']);
-  };
-  const replaceAgents = async (checks: object[]) => {
-    for (const host of cluster.remotes) {
-      host.stop();
-      await run(8_000);
-      await cluster.configure(host, { checks });
-      host.start();
-      await run(8_000);
-    }
-  };
-  return { ...scenario, apps, failWeb, replaceAgents, reader: () => cluster.host(apps.readers.at(-1)!) };
-}
+import { minuteMs } from './scenario.ts';
+import { check, member, startedSite } from './site-check.ts';
 
 test('an item stays one problem through an upgrade, an election and the death of the host that runs it', async () => {
   const { cluster, system, observer, run, apps, failWeb, replaceAgents, reader } = await startedSite({
@@ -101,53 +48,6 @@ test('an item stays one problem through an upgrade, an election and the death of
     'check.changed prod/apps:web passing',
     'check.removed prod/apps:web',
   ]);
-});
-
-test('a failure of the check counts only if other hosts see it too, and ends if one host does not', async () => {
-  const { observer, run, apps, failWeb, reader } = await startedSite();
-  await failWeb();
-  observer.mark();
-  const first = reader().name;
-  apps.isReadableFrom = (node) => node !== first;
-  await run(minuteMs);
-  expect(reader().name).not.toBe(first);
-  expect(observer.everything()).toEqual([]);
-  apps.isReadableFrom = () => false;
-  await run(90_000);
-  expect(observer.told()).toEqual(['firing prod/apps']);
-  const last = reader().name;
-  apps.isReadableFrom = (node) => node !== last;
-  await run(3 * minuteMs);
-  expect(observer.told()).toEqual(['firing prod/apps', expect.stringMatching(/resolved prod\/apps$/)]);
-});
-
-test('the only host with the check reports its failure, and the check is stale after that host dies', async () => {
-  const { cluster, observer, run, apps } = await startedSite({ hosts: { k1: member, k2: { site: 'prod' } } });
-  apps.isReadableFrom = () => false;
-  await run(90_000);
-  expect(observer.told()).toEqual(['firing prod/apps']);
-  apps.isReadableFrom = () => true;
-  await run(2 * minuteMs);
-  observer.mark();
-  cluster.host('k1').end('power');
-  await run(3 * minuteMs);
-  expect(observer.told()).toEqual(['firing k1', 'firing prod/apps']);
-  expect(observer.event('check.changed prod/apps stale').Output).toMatch(/No agent of site prod runs/);
-});
-
-test('a dark site is one problem, also for a receiver of only the check', async () => {
-  const routes = [{ receiver: 'dev', match: { check: 'apps*', site: 'prod' } }, { receiver: 'ops' }];
-  const notify = { routes, receivers: [webhook('ops'), webhook('dev')] };
-  const { cluster, observer, run, failWeb } = await startedSite({ serverFile: { notify } });
-  await failWeb();
-  cluster.link('prod').isUp = false;
-  await run(4 * minuteMs);
-  expect(await cluster.catalog()).toMatchObject({ 'prod/apps': 'pending', 'prod/apps:web': 'critical' });
-  cluster.link('prod').isUp = true;
-  await run(3 * minuteMs);
-  for (const receiver of ['ops', 'dev'])
-    expect(observer.told(receiver)).toEqual(['firing prod/apps:web', 'firing prod', 'resolved prod']);
-  expect(await cluster.catalog()).toMatchObject({ 'prod/apps': 'passing', 'prod/apps:web': 'critical' });
 });
 
 test('a check that no host has any more goes away with its items', async () => {

@@ -3,49 +3,7 @@
  * they are true.
  */
 import { expect, test } from 'vitest';
-import { notifyConfigOf } from '../../../proto/schema/notify/settings.ts';
-import type { Notification } from '../../../server/notify/notification.ts';
-import { WholeSystem } from './cluster.ts';
-import type { SystemHost } from './host.ts';
-
-/** Starts a cluster with three servers and a webhook. */
-async function start(hosts: number) {
-  const system = await WholeSystem.create({ seed: 1, servers: 3, agents: hosts - 3 });
-  const sent: Notification[] = [];
-  system.receivers.make = (name) => ({
-    name,
-    send: async (notification) => {
-      sent.push(notification);
-      return { kind: 'delivered', detail: 'HTTP 200' };
-    },
-  });
-  const notify = notifyConfigOf({
-    receivers: [{ type: 'webhook', name: 'ops', url: 'https://example.com' }],
-  });
-  for (const host of system.hosts) host.programs = [];
-  for (const server of system.servers) server.configure = (config) => ({ ...config, notify });
-  system.start();
-  await system.clock.settleFor(20_000);
-  /**
-   * The host is silent at once: it does not even close its connections. It boots after `forMs`, if that is
-   * given.
-   */
-  const cutPower = (host: SystemHost, forMs?: number) => {
-    const repair = system.split([host]);
-    host.end('power');
-    if (forMs === undefined) return;
-    system.clock.after(forMs, () => {
-      repair();
-      host.start();
-    });
-  };
-  const runFor = async (ms: number) => {
-    await system.clock.settleFor(ms);
-    expect(system.violations.list).toEqual([]);
-    expect(system.referenceLog.events.filter(({ Check }) => Check === '_agent_reachability')).toEqual([]);
-  };
-  return { system, sent, cutPower, runFor };
-}
+import { start } from './power-cuts.ts';
 
 test.each([
   { hosts: 9, seconds: 20, duration: /after (up to )?2\d s/ },
@@ -59,14 +17,6 @@ test.each([
   expect(sent).toMatchObject([{ kind: 'resolved', total: hosts, title: expect.stringMatching(duration) }]);
   await runFor(60_000);
   expect(sent).toHaveLength(1);
-});
-
-test('hosts that boot at different times after a power cut are one message, and one that stays off has its own', async () => {
-  const { system, sent, cutPower, runFor } = await start(9);
-  for (const [n, host] of system.hosts.entries()) cutPower(host, n === 8 ? undefined : 20_000 + n * 5_000);
-  await runFor(150_000);
-  expect(sent.map(({ kind, total }) => `${kind} ${total}`).sort()).toEqual(['firing 1', 'resolved 8']);
-  expect(sent.find(({ kind }) => kind === 'firing')!.alerts).toMatchObject([{ node: 'a6' }]);
 });
 
 test('31 of 39 hosts that go silent are at most six messages, and cause no warning about the network', async () => {

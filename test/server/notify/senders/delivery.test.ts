@@ -1,0 +1,124 @@
+import { expect, test } from 'vitest';
+import { forwarded } from '../../api/rpc/forwarded.ts';
+import { TestCluster, until } from '../../cluster.ts';
+import { startSystem } from '../../leader/self-monitoring/system.ts';
+import { setCheck } from '../commands.ts';
+import { TestReceivers, webhook } from '../receivers.ts';
+
+test('the only server that reaches a receiver delivers for the leader, once and in order', async () => {
+  const { system, leader, followers, wait, told, setShop } = await startSystem();
+  system.receivers.block([leader, followers[0]!]);
+  setShop(false);
+  await wait(15);
+  setShop(true);
+  await wait(105);
+  expect(told()).toEqual(['firing shop', 'resolved shop']);
+  expect(leader.isLeader).toBe(true);
+});
+
+async function startServers(count: number, prepare: (receivers: TestReceivers) => void = () => {}) {
+  const cluster = new TestCluster('delivery');
+  const receivers = new TestReceivers({
+    receivers: [webhook('ops')],
+    heartbeat: { url: 'https://example.com', interval: '10s' },
+  });
+  prepare(receivers);
+  cluster.notify = () => receivers;
+  return { cluster, receivers, leader: await cluster.grow(count) };
+}
+
+test.each([
+  ['rejects everything', () => ({ kind: 'rejected', reason: 'HTTP 400' }) as const],
+  ['never answers', () => new Promise<never>(() => {})],
+])('the heartbeat stays off while the only receiver %s', async (_, answer) => {
+  const { cluster, receivers, leader } = await startServers(1);
+  receivers.answer = answer;
+  await until(
+    cluster,
+    leader.rpc.call('catalog.write', { body: setCheck('web', 'critical'), idempotencyKey: null }),
+  );
+  await cluster.settle(100_000);
+  expect(receivers.pings.splice(0)).not.toEqual([]);
+  await cluster.settle(600_000);
+  expect(receivers.pings).toEqual([]);
+});
+
+test('a task of notifications that hangs is reported and stops the heartbeat', async () => {
+  const { cluster, receivers } = await startServers(1, (made) => {
+    made.makeReceiver = () => {
+      made.makeReceiver = TestReceivers.prototype.makeReceiver;
+      return new Promise(() => {});
+    };
+  });
+  await cluster.settle(60_000);
+  expect(receivers.take()).toEqual(['ops firing 1: s1/_server_notify']);
+  receivers.pings.length = 0;
+  await cluster.settle(60_000);
+  expect(receivers.pings).toEqual([]);
+});
+
+test('a follower sends nothing for a request that is late or not from its leader', async () => {
+  const { cluster, receivers, leader } = await startServers(3);
+  await cluster.settle(1_000);
+  const [follower, other] = cluster.servers.filter((server) => server !== leader);
+  const relay = ({ id, name, server }: typeof leader, inMs: number) =>
+    follower!.handlers!.calls['notify.relay'](
+      { notification: { receiver: 'ops' }, startByMs: follower!.process.nowMs() + inMs },
+      { kind: 'server', nodeId: id, node: name, clusterId: server.clusterId },
+    );
+  await relay(leader, -1);
+  await relay(other!, 1_000);
+  expect(receivers.received).toEqual([]);
+  await relay(leader, 1_000);
+  expect(receivers.received).toHaveLength(1);
+});
+
+const deferred = { kind: 'retry', reason: 'not accepted for b', accepted: ['a'] } as const;
+
+test('a mail is repeated only for its deferred recipients, and is listed as failed in the end', async () => {
+  const { cluster, receivers, leader } = await startServers(1);
+  receivers.answer = () => deferred;
+  for (const status of ['passing', 'critical'] as const) {
+    await until(
+      cluster,
+      leader.rpc.call('catalog.write', { body: setCheck('web', status), idempotencyKey: null }),
+    );
+  }
+  await cluster.settle(1_100_000);
+  const [first, ...later] = receivers.received.filter(({ key }) => key === receivers.received[0]!.key);
+  expect(first!.accepted).toBeUndefined();
+  expect(new Set(later.map(({ accepted }) => accepted?.join()))).toEqual(new Set(['a']));
+  const failed = await until(cluster, leader.rpc.call('GET /v1/notify/failed', forwarded()));
+  expect(failed).toMatchObject([{ Detail: 'after 15 minutes still not accepted for b' }]);
+});
+
+test('recipients that got quorum_lost while another one was deferred also get quorum_back', async () => {
+  const { cluster, receivers, leader } = await startServers(2);
+  await cluster.settle(30_000);
+  receivers.answer = () => deferred;
+  const follower = cluster.servers.find((server) => server !== leader)!;
+  follower.crash();
+  await cluster.settle(120_000);
+  await until(cluster, follower.start());
+  await cluster.settle(60_000);
+  const toAll = receivers.received.filter(({ kind, accepted }) => kind.startsWith('quorum') && !accepted);
+  expect(toAll.map(({ kind }) => kind)).toEqual(['quorum_lost', 'quorum_back']);
+});
+
+test('a new leader keeps the heartbeat off until a receiver that rejects everything accepts again', async () => {
+  const { cluster, receivers, leader } = await startServers(3);
+  const { answer } = receivers;
+  receivers.answer = () => ({ kind: 'rejected', reason: 'HTTP 400' });
+  const body = setCheck('web', 'critical');
+  await until(cluster, leader.rpc.call('catalog.write', { body, idempotencyKey: null }));
+  await cluster.settle(110_000);
+  receivers.pings.length = 0;
+  leader.process.pause();
+  await cluster.settle(4_000);
+  leader.process.resume();
+  await cluster.settle(120_000);
+  expect(receivers.pings).toEqual([]);
+  receivers.answer = answer;
+  await cluster.settle(80_000);
+  expect(receivers.pings).not.toEqual([]);
+});
