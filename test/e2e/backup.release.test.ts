@@ -1,4 +1,4 @@
-/** Variants of the restore in `backup-and-restore.release.test.ts` that need many starts of servers. */
+/** Variants of the restore in `backup-and-restore.test.ts` that need many starts of servers. */
 
 import { once } from 'node:events';
 import { chmodSync, mkdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
