@@ -90,6 +90,7 @@ test('imports between the folders of server/state/fsm/ run in one direction', ()
     'silences',
     'tables',
     'problems',
+    'causes',
     'availability',
     'catalog',
     'sites',

@@ -55,7 +55,7 @@ export interface CombinedProblem<Problem> {
   readonly problem: Problem;
   /**
    * For a service: its critical checks. For a node or a check: the services that fail because of it. For a
-   * link also what is behind it.
+   * root also the failures that it has caused.
    */
   readonly related: readonly Problem[];
 }
@@ -69,8 +69,7 @@ export interface CombinedProblem<Problem> {
  * - A failed host that takes three services down is one entry: the host, with the three services in
  *   `related`. The same applies to a failing check of the host. A service that also has a critical check of
  *   its own keeps its own entry.
- * - A failed site is one entry, with its hosts, its targets and their services in `related`. So is
- *   `_server_remote`.
+ * - A root, such as a failed site or a database, is one entry with all that it has caused in `related`.
  */
 export function combineProblems<Problem extends CountedProblem>(
   problems: readonly Problem[],
@@ -78,23 +77,22 @@ export function combineProblems<Problem extends CountedProblem>(
   const services = new Map(
     problems.filter(({ Kind }) => Kind === 'service').map((service) => [service.ServiceName, service]),
   );
+  const byId = new Map(problems.map((problem) => [problem.ID, problem]));
   const entries = new Map(problems.map((problem) => [problem, { problem, related: [] as Problem[] }]));
+  const rootOf = (problem: Problem) =>
+    (problem.Kind === 'service' ? undefined : byId.get(problem.Causes[0] ?? '')) ?? problem;
+  const entriesById = new Map<string, { related: Problem[] }>();
   for (const problem of problems) {
-    const service = services.get(problem.ServiceName);
-    if (service === undefined || problem.Kind !== 'check' || problem.Severity !== 'critical') continue;
-    entries.get(service)!.related.push(problem);
-    entries.delete(problem);
-  }
-  const entriesById = new Map([...entries.values()].map((entry) => [entry.problem.ID, entry]));
-  // The link of the servers comes first, so that the hosts of a site behind it are passed on to it.
-  for (const isFirstPass of [true, false]) {
-    for (const problem of [...entries.keys()]) {
-      const link = problem.Kind === 'service' ? undefined : entriesById.get(problem.Causes[0] ?? '');
-      if (link === undefined || (isFirstPass && link.problem.Kind !== 'server')) continue;
-      link.related.push(problem);
+    // A server of release 1.2 can name a site as the cause, although the site has a cause too.
+    const root = rootOf(rootOf(problem));
+    const isOfService = root.Kind === 'check' && root.Severity === 'critical';
+    const entry =
+      entries.get((isOfService && services.get(root.ServiceName)) || root) ?? entries.get(problem)!;
+    if (entry.problem !== problem) {
+      entry.related.push(problem);
       entries.delete(problem);
-      entriesById.set(problem.ID, link);
     }
+    entriesById.set(problem.ID, entry);
   }
   for (const service of services.values()) {
     if (entries.get(service)!.related.length > 0) continue;

@@ -1,11 +1,12 @@
 /** Decides when a host leaves the catalog because Kubernetes has removed its Node. */
+
 import { every } from '../../proto/runtime/tasks/tasks.ts';
 import type { NodeRow } from '../../proto/schema/catalog.ts';
 import { isNodeItem, nodeNameKey, nodePhaseKey } from '../../proto/schema/kubernetes-nodes.ts';
 import { metaPair } from '../state/catalog/lookups.ts';
 import { levelOf } from '../state/fsm/command.ts';
 import { counted, rowsOf } from '../state/fsm/problems/state.ts';
-import { hostsOfSite } from '../state/fsm/sites/state.ts';
+import { hostsOfSite } from '../state/fsm/site-members.ts';
 import type { State } from '../state/fsm/state.ts';
 import type { LeaderContext } from './context.ts';
 

@@ -16,25 +16,27 @@ import type { Problem, ProblemNotifications } from '../../proto/schema/rpc/probl
 import { durationText } from '../../proto/text/duration.ts';
 import { joinNames } from '../../proto/text/join-names.ts';
 import { storedCheckId } from '../../proto/text/plain-words.ts';
+import { behind, cutOffWith, waitOf } from '../state/fsm/causes/graph.ts';
+import { isCausedBy } from '../state/fsm/causes/held-back.ts';
 import { missingInstances } from '../state/fsm/problems/missing-instances.ts';
 import { nodesOf } from '../state/fsm/problems/services.ts';
 import { durationsOf, isFailing } from '../state/fsm/problems/state.ts';
 import { serviceSubject, subjectOf } from '../state/fsm/problems/subject.ts';
+import { namedOf } from '../state/fsm/silences/planned-suppression.ts';
 import { withSite } from '../state/fsm/site-members.ts';
 import type { State } from '../state/fsm/state.ts';
 import { recordsOf } from '../state/fsm/tables/notify.ts';
-import { causingLinkOf } from '../state/reads/link-causes.ts';
-import { parentVerdictMs } from '../state/reads/parent-wait.ts';
 import { instanceSubjects } from './instance-subjects.ts';
 import { type Now, never } from './now.ts';
 import { notifiedCause, progressOf, readyClusterMsOf } from './reconcile/due.ts';
 import { IncidentIndex } from './reconcile/incident-index.ts';
+import { withCutOff } from './reconcile/inherited-recipients.ts';
 import { KnownProblems } from './reconcile/known-problems.ts';
 import { Pass } from './reconcile/pass.ts';
 import { notifiedOf } from './reconcile/types.ts';
 import type { FailedNotice, Notice } from './records.ts';
 import type { Subject } from './route-match.ts';
-import { activeRecipient, recipientsOf, serviceRecipientsOf } from './routing.ts';
+import { activeRecipient, type Recipient, recipientsOf, serviceRecipientsOf, waitMsOf } from './routing.ts';
 import { eventLogReceiver } from './subscribers/alert-events.ts';
 import { counts } from './subscribers/problem-events.ts';
 import { outageDefaults } from './suppression/outage-guard.ts';
@@ -112,7 +114,7 @@ export function* notificationsOf(
  */
 function isExpected(pass: Pass, problem: Problem): boolean {
   const suppressedBy = progressOf(pass, problem)?.suppressedBy;
-  if (isPlanned(suppressedBy) || isBehindSilencedSite(pass, problem)) return true;
+  if (isPlanned(suppressedBy) || isCausedBySilencedRoot(pass, problem)) return true;
   return !pass.input.state.announced.has(`problem ${problem.id}`) && !counts(pass, problem);
 }
 
@@ -120,20 +122,16 @@ function isPlanned(suppressedBy: string | null | undefined): boolean {
   return suppressedBy === 'silence' || suppressedBy === 'maintenance';
 }
 
-/**
- * Whether a site that is silenced or in maintenance explains the problem. Lists show such a problem as part
- * of that of the site.
- */
-function isBehindSilencedSite(pass: Pass, problem: Problem): boolean {
-  if (problem.kind !== 'service')
-    return (
-      pass.suppression(problem)?.parent?.isSilenced === true &&
-      causingLinkOf(pass.input.state, problem) !== null
-    );
+/** Lists show such a problem as a part of its root. */
+function isCausedBySilencedRoot(pass: Pass, problem: Problem): boolean {
+  if (problem.kind !== 'service') {
+    const root = pass.suppression(problem)?.parent;
+    return root?.isSilenced === true && isCausedBy(pass.input.state, problem, root);
+  }
   // A service can also have failed instances elsewhere, which nobody has planned.
   if (pass.suppression(problem) === null) return false;
   const unplanned = pass.causes(problem).filter((cause) => !isPlanned(pass.suppression(cause)?.kind));
-  return unplanned.length > 0 && unplanned.every((cause) => isBehindSilencedSite(pass, cause));
+  return unplanned.length > 0 && unplanned.every((cause) => isCausedBySilencedRoot(pass, cause));
 }
 
 function withheldOf(
@@ -205,15 +203,18 @@ export function explain(
   const row = state.catalog.check(node, check);
   const subject = knownSubject(state, node, check);
   const routes = config?.routes ?? [];
-  const parentMs = parentVerdictMs(state, subject);
+  const parentMs = waitOf(state, subject).verdictMs;
   const severities = subject.check === '' ? (['critical'] as const) : (['critical', 'warning'] as const);
   const receivers = severities.flatMap((severity) => {
-    const recipients = recipientsOf(routes, withSite(state, subject), severity);
+    const own = recipientsOf(routes, withSite(state, subject), severity);
+    const recipients = severity === 'critical' ? withBehind(state, routes, subject, own, wallMs) : own;
     // For each receiver, only the first route that is active at the time applies. A route without `hours` is
     // always active, so later routes to the same receiver can never apply and are left out.
     const reachable = recipients.filter(
-      ({ receiver }, n) =>
-        !recipients.slice(0, n).some((each) => each.receiver === receiver && each.route.hours === null),
+      ({ receiver, route }, n) =>
+        !recipients
+          .slice(0, n)
+          .some((each) => each.receiver === receiver && (each.route.hours === null || each.route === route)),
     );
     return reachable.map((recipient) => {
       const { receiver, route, delayMs, escalatesAfterMs } = recipient;
@@ -243,6 +244,28 @@ export function explain(
     Receivers: receivers,
     ServiceReceivers: serviceReceivers(state, routes, subject, wallMs),
   };
+}
+
+/**
+ * Adds the recipients of what would be cut off with the subject, and of the critical problems that it would
+ * hold back. Those that are notified sooner than `own` come first.
+ */
+function withBehind(
+  state: Readonly<State>,
+  routes: NotifyConfig['routes'],
+  subject: Subject,
+  own: readonly Recipient[],
+  wallMs: number,
+): Recipient[] {
+  const all = withCutOff(state, routes, { ...subject, offset: never }, own, wallMs);
+  const inherited = all.slice(own.length).sort((a, b) => waitMsOf(a) - waitMsOf(b));
+  const isSooner = (each: Recipient) => activeRecipient(all, each.receiver, wallMs) === each;
+  const held = behind(state, subject)
+    .flatMap(({ node, check }) => state.problems.get(node)?.get(check) ?? [])
+    .filter((row) => isFailing(row) && row.status !== 'warning')
+    .filter((row) => suppressedBy(state, namedOf(row.subject), wallMs) === null)
+    .flatMap((row) => recipientsOf(routes, withSite(state, row.subject), 'critical'));
+  return [...inherited.filter(isSooner), ...own, ...inherited, ...held];
 }
 
 /**
@@ -290,8 +313,11 @@ function serviceReceivers(
   const { catalog } = state;
   const row = catalog.check(node, check);
   if (row !== undefined && !affectsDiscovery(row)) return [];
-  const services = catalog
-    .servicesOf(node)
+  const services = [
+    { node, check },
+    ...cutOffWith(state, { node, check }).filter((each) => each.check === ''),
+  ]
+    .flatMap((each) => catalog.servicesOf(each.node))
     .filter(({ id }) => !isReservedServiceId(id) && (!row?.serviceId || row.serviceId === id));
   const names = [...new Map(services.map((service) => [service.name, service])).values()].flatMap(
     (service) => {

@@ -4,10 +4,12 @@
  */
 
 import { isDeepStrictEqual } from 'node:util';
-import { isMaintenanceId } from '../../proto/schema/built-in-checks.ts';
+import { isMaintenanceId, isReservedServiceId } from '../../proto/schema/built-in-checks.ts';
 import type { ServiceRow } from '../../proto/schema/catalog.ts';
+import { affectsDiscovery } from '../../proto/schema/check-labels.ts';
 import type { ProblemSubject } from '../../proto/schema/rpc/problems.ts';
 import type { Instance } from '../state/catalog/discovery.ts';
+import type { Failure } from '../state/fsm/causes/parent-kind.ts';
 import { missingInstances } from '../state/fsm/problems/missing-instances.ts';
 import { byPlace } from '../state/fsm/problems/services.ts';
 import { serviceSubject } from '../state/fsm/problems/subject.ts';
@@ -80,4 +82,22 @@ export function* formerSubjects(
   const removed = state.removedInstances.get(serviceName)?.hosts ?? [];
   for (const { subject, node } of [...missingInstances(state, serviceName), ...removed])
     yield { ...subject, nodes, site: siteOf(state, node) };
+}
+
+/** Maximum number of the services of one node that count as failing with that node. */
+const instancesMax = 100;
+
+/** Returns the service instances that leave service discovery with a host, or with a check of that host. */
+export function instancesLostWith(state: Readonly<State>, { node, check }: Failure): ProblemSubject[] {
+  const { catalog, absentNodes } = state;
+  const row = catalog.check(node, check);
+  if (check !== '' && (row?.serviceId !== '' || !affectsDiscovery(row))) return [];
+  const instances =
+    absentNodes.get(node)?.instances.slice(0, instancesMax) ??
+    catalog
+      .servicesOf(node)
+      .filter(({ id }) => !isReservedServiceId(id))
+      .slice(0, instancesMax)
+      .map((service) => ({ id: service.id, subject: serviceSubject(state, service) }));
+  return instances.map(({ id, subject }) => ({ ...subject, node, service: id }));
 }

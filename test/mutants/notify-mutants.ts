@@ -40,8 +40,8 @@ const bugs: readonly Mutant[] = [
   {
     name: 'dependency-ignored',
     bug: 'problems are notified while their parent is down',
-    file: 'server/notify/suppression/suppression.ts',
-    from: 'causeOf(state, subject, inputs, { isIgnored })',
+    file: 'server/state/fsm/causes/held-back.ts',
+    from: 'rootOf(state, subject, { inputs, isIgnored, isPlanned })',
     to: 'null',
   },
   {

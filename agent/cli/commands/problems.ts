@@ -141,9 +141,9 @@ export function formatEntries(
     // A service that fails because of many hosts is printed only with the first of them.
     const others = related.filter((each) => !printed.has(each));
     for (const each of others) printed.add(each);
-    // The name of a site would not say which of its checks, such as Kubernetes workloads, are affected.
+    // The name of a host or site would not say which of its checks, such as Kubernetes workloads, are affected.
     const hasOwnBlock = ({ Kind, Node }: ApiProblem) =>
-      Kind === 'service' || (Kind === 'check' && kinds?.get(Node) === 'site');
+      Kind === 'service' || (Kind === 'check' && ['host', 'site'].includes(kinds?.get(Node) ?? 'host'));
     const behindLink = problem.Kind === 'service' ? [] : others.filter((each) => !hasOwnBlock(each));
     const isSummed = behindLink.length > 1;
     const parts = others

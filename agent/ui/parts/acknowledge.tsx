@@ -39,12 +39,15 @@ export function Acknowledge({
       badge={badge}
       count={count}
       canRelease={canRelease}
-      load={async () => all}
+      load={async () => [problem, ...related.filter(followsCard)]}
     />
   );
 }
 
 const wasNotified = ({ Notified }: ApiProblem) => Notified.length > 0;
+/** What a root holds back is not acknowledged with it, so that it is notified if it outlasts the root. */
+const followsCard = (related: ApiProblem) =>
+  related.Withheld?.Reason !== 'parent' || wasNotified(related) || !isUnacknowledged(related);
 const isUnacknowledged = ({ AcknowledgedBy }: ApiProblem) => AcknowledgedBy === '';
 
 /**
@@ -79,7 +82,7 @@ export function AcknowledgeGroup({
     }
     // Acknowledge only the problems that the page has shown. Newer failures must still be notified.
     const shown = problems.filter(({ Since }) => Since >= group.Since && Since <= newest.Since);
-    return [...shown, ...services];
+    return [...shown, ...services.filter(followsCard)];
   };
   const count = group.Unacknowledged || notified.filter(isUnacknowledged).length;
   const badge = count === 0 ? 'Acknowledged' : '';

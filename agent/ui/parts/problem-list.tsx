@@ -78,7 +78,7 @@ function Card({ row, selection }: { row: Row; selection: Params }) {
               {Related[0]!.Kind === 'service' ? (
                 <a href={href('services')}>{countText(RelatedCount - Related.length, 'more service')}</a>
               ) : (
-                <a href={href('nodes')}>{RelatedCount - Related.length} more</a>
+                <a href={href(Related[0]!.Kind === 'check' ? 'checks' : 'nodes')}>{RelatedCount - Related.length} more</a>
               )}
             </li>
           )}
@@ -168,7 +168,7 @@ function cardOutput({ Problem: problem, Related, Group: group }: Row): string {
 
 /**
  * Shows a check that makes the card's service fail, a failing service that the card's host or check affects,
- * or a node behind the card's link.
+ * or a check or node that the card's problem has made fail.
  */
 function RelatedItem({ problem, isAlone }: { problem: ApiProblem; isAlone: boolean }) {
   const { Kind, Node, ServiceName, CheckName, CheckID, Status: status } = problem;

@@ -22,7 +22,7 @@ export const problem = z.object({
   Causes: z
     .array(text)
     .describe(
-      'Of a service: IDs of up to 100 problems that keep its instances out of discovery. Of a remote host, site or target behind a failed link: the ID of the problem of that link.',
+      'Of a service: IDs of up to 100 problems that keep its instances out of discovery. Of a check or node that has failed because of a parent, such as its site or an entry of `depends_on`: the ID of the problem at the root.',
     ),
   Paused: z.enum(['', 'deregistered', 'left', 'pending']).describe('Why there is no current result.'),
   Expected: z

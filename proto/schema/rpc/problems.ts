@@ -114,7 +114,7 @@ export interface Problem extends ProblemSubject {
   readonly isMarked: boolean;
   /**
    * The keys of the problems that keep a service's instances out of service discovery. Only problems of the
-   * kind `service` have causes, except in the lists for people; see `server/state/reads/link-causes.ts`.
+   * kind `service` have causes, except in the lists for people, in which a problem can have its root.
    */
   readonly causes: readonly string[];
   /**

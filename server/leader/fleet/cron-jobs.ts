@@ -13,6 +13,7 @@ import type { CronJob } from '../../../proto/schema/definitions/fleet.ts';
 import { parseCron } from '../../../proto/text/cron.ts';
 import { formatDuration } from '../../../proto/text/duration.ts';
 import { isoTime, timeText } from '../../../proto/text/iso-time.ts';
+import { reportingNodeOf } from '../../state/fsm/causes/reporter.ts';
 import {
   type CronDeadline,
   type CronPing,
@@ -22,7 +23,6 @@ import {
 } from '../../state/fsm/fleet/cron-commands.ts';
 import { parsed, parsedOrNull, unreadableText } from '../../state/fsm/fleet/definitions.ts';
 import { type CronRun, cronCheckId, type StartedRun } from '../../state/fsm/fleet/state.ts';
-import { reportingNodeOf } from '../../state/fsm/problems/link-parents.ts';
 import { maintenanceReason } from '../../state/fsm/silences/maintenance.ts';
 import { siteOf } from '../../state/fsm/site-members.ts';
 import type { State } from '../../state/fsm/state.ts';

@@ -2,6 +2,7 @@
  * Lets one agent of a site at a time run a check with `once_per_site`, and stores its results on the site.
  * The leases are only in the leader's memory. A new leader gives each lease to the host of the stored result.
  */
+
 import { ExpectedError, isExpected } from '../../../proto/errors.ts';
 import type { ParamsOf, ResultOf, Rpc } from '../../../proto/rpc/rpc.ts';
 import { every } from '../../../proto/runtime/tasks/tasks.ts';
@@ -12,9 +13,9 @@ import { siteCheckLimits } from '../../../proto/schema/limits.ts';
 import type { SiteCheckReport } from '../../../proto/schema/rpc/site-checks.ts';
 import { notFinalizedText } from '../../../proto/version.ts';
 import { dataSize } from '../../state/catalog/data-size.ts';
+import { ownVerdictMs } from '../../state/fsm/causes/link.ts';
 import { type CommandBody, levelOf } from '../../state/fsm/command.ts';
-import { hostsOfSite } from '../../state/fsm/sites/state.ts';
-import { ownVerdictMs } from '../../state/reads/parent-wait.ts';
+import { hostsOfSite } from '../../state/fsm/site-members.ts';
 import type { LeaderContext } from '../context.ts';
 import { changesOf, reporterOf, storedRows } from './rows.ts';
 

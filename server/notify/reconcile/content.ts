@@ -4,12 +4,13 @@
  */
 
 import { groupBy } from '../../../proto/runtime/group-by.ts';
-import type { Problem } from '../../../proto/schema/rpc/problems.ts';
+import type { Problem, ProblemSubject } from '../../../proto/schema/rpc/problems.ts';
 import { causeLength } from '../../../proto/text/check-output.ts';
 import { withoutMiddle } from '../../../proto/text/shorten.ts';
+import { isCausedBy } from '../../state/fsm/causes/held-back.ts';
+import { withSite } from '../../state/fsm/site-members.ts';
 import type { Incident, Member } from '../../state/fsm/tables/notify.ts';
 import { mayStateDurations } from '../../state/fsm/unconfirmed-stop.ts';
-import { beforeParentMs, parentVerdictMs } from '../../state/reads/parent-wait.ts';
 import {
   alertsPerHost,
   hostOfAlert,
@@ -20,9 +21,18 @@ import {
 } from '../alert-list.ts';
 import { type Alert, alertsMax, type NotificationKind } from '../notification.ts';
 import type { Notice } from '../records.ts';
+import { activeRecipient, recipientsOf } from '../routing.ts';
 import { confirmedMembers, spansLoss } from '../suppression/lost-history.ts';
-import { causeLines, commonMeta, kubernetesLines, problemLines, releaseLines } from '../text/context-text.ts';
+import {
+  causeLines,
+  commonMeta,
+  heldBackLines,
+  kubernetesLines,
+  problemLines,
+  releaseLines,
+} from '../text/context-text.ts';
 import { downMsOf, isAboutNode } from '../text/message-text.ts';
+import { cutOffSubjects, problemsHeldBy } from './inherited-recipients.ts';
 import type { Pass } from './pass.ts';
 import type { NewNotice } from './types.ts';
 
@@ -120,15 +130,25 @@ export function contentOf(kind: NotificationKind, members: readonly Member[]): C
 }
 
 /**
- * Whether a dependency of the problem is down, and has been for as long as the problem has lasted. The
- * failure of the dependency may have been detected later.
+ * Returns what the message about `root` stands for, as far as the receiver's routes select it: the problems that
+ * the root holds back. What is cut off with the root counts only if the receiver is told because of that.
  */
-function isCausedByParent(pass: Pass, problem: Problem | undefined): boolean {
-  const parent = problem && pass.suppression(problem)?.parent;
-  const row = parent && pass.input.state.problems.get(parent.node)?.get(parent.check);
-  if (row === undefined) return false;
-  const laterMs = Math.max(beforeParentMs, parentVerdictMs(pass.input.state, problem!));
-  return pass.unchangedMs(row.id) + laterMs >= problem!.failingMs;
+function standsFor(pass: Pass, receiver: string, root: Problem): ProblemSubject[] {
+  const { state, config } = pass.input;
+  const { wallMs } = pass.now;
+  const isSelected = (subject: ProblemSubject) =>
+    activeRecipient(recipientsOf(config.routes, subject, 'critical'), receiver, wallMs) !== undefined;
+  const { subjects, instances } = cutOffSubjects(state, root, wallMs);
+  const cutOff = new Set(subjects.map(({ node, check }) => `${node}/${check}`));
+  const held = problemsHeldBy(pass, root).filter(
+    (each) => !cutOff.has(`${each.node}/${each.check}`) && pass.recipient(each, receiver),
+  );
+  const all = isSelected(withSite(state, root))
+    ? held
+    : [...held, ...[...subjects, ...instances].filter(isSelected)];
+  // The check or instance of a service says more than the whole service.
+  const named = new Set(all.flatMap(({ node, serviceName }) => (node === '' ? [] : serviceName)));
+  return all.filter(({ node, serviceName }) => node !== '' || !named.has(serviceName));
 }
 
 /**
@@ -149,21 +169,20 @@ export function failingContent(pass: Pass, incident: Incident, failing: readonly
 }
 
 /** Like `failingContent`, but also lists the members that no agent has confirmed since a restore. */
-export function contentWithCauses(pass: Pass, { scope }: Incident, all: readonly Member[]): Content {
+export function contentWithCauses(
+  pass: Pass,
+  { scope, receiver }: Incident,
+  all: readonly Member[],
+): Content {
   const { state } = pass.input;
   const members = all.map((member) => sinceImprovement(pass, member));
   const only = members.length === 1 ? pass.problem(members[0]!.problem) : undefined;
   const causes = causeLines({
-    failures: members.map(({ problem, alert }) => {
-      const progress = pass.progress(problem);
-      return {
-        node: alert.node,
-        parent: progress?.parent ?? '',
-        isCause:
-          scope !== '' &&
-          progress?.suppressedBy === 'parent' &&
-          isCausedByParent(pass, pass.problem(problem)),
-      };
+    failures: members.map(({ problem: id, alert }) => {
+      const problem = scope === '' ? undefined : pass.problem(id);
+      const root = problem && pass.suppression(problem)?.parent;
+      const isCause = root !== undefined && isCausedBy(state, problem!, root);
+      return { node: alert.node, parent: pass.progress(id)?.parent ?? '', isCause };
     }),
     meta: commonMeta(state.catalog, new Set(members.map(({ alert }) => alert.node))),
   });
@@ -172,7 +191,17 @@ export function contentWithCauses(pass: Pass, { scope }: Incident, all: readonly
   );
   // No agent renews the explanation of a failed host, which may have returned and failed again in the lost time.
   const isOutdated = members.some(({ alert }) => isAboutNode(alert) && spansLoss(state, alert));
+  const listed = new Set(members.map(({ alert }) => `${alert.node}/${alert.check}`));
+  const held = members
+    .slice(0, alertsMax)
+    .flatMap(({ problem, current }) => (current === 'critical' ? (pass.problem(problem) ?? []) : []))
+    .flatMap((root) => standsFor(pass, receiver, root))
+    .filter(
+      ({ node, check, serviceName }) =>
+        (check === '' && serviceName !== '') || !listed.has(`${node}/${check}`),
+    );
   const context = [
+    ...heldBackLines(state.catalog, held),
     ...releaseLines(state, unacknowledged),
     ...(isOutdated
       ? ['These details may be out of date, because the servers have lost their latest events']
@@ -181,6 +210,7 @@ export function contentWithCauses(pass: Pass, { scope }: Incident, all: readonly
     ...kubernetesLines(
       state,
       members.map(({ alert }) => alert),
+      held.length > 0,
     ),
     ...(only ? problemLines(state, only, pass.now.wallMs) : []),
   ].join('\n');

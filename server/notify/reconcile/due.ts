@@ -3,19 +3,11 @@
  * and that the receiver has not been told about yet. The code calls such a problem "due".
  */
 
-import { afterParentMs } from '../../../proto/schema/constants.ts';
 import type { Severity } from '../../../proto/schema/notify/settings.ts';
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
-import { hasParent } from '../../state/fsm/problems/dependencies.ts';
-import { dependencyOnHost, hostDependenciesOf } from '../../state/fsm/problems/kubernetes-nodes.ts';
+import { waitOf } from '../../state/fsm/causes/graph.ts';
+import { beforeParentMs } from '../../state/fsm/causes/parent-kind.ts';
 import type { Member } from '../../state/fsm/tables/notify.ts';
-import {
-  beforeParentMs,
-  isParentInDoubt,
-  ownVerdictMs,
-  parentVerdictMs,
-  powerCutVerdictMs,
-} from '../../state/reads/parent-wait.ts';
 import { earliest, never } from '../now.ts';
 import { activeRecipients, defaultDelayMs, groupOf, type Recipient, waitMsOf } from '../routing.ts';
 import { isBeforeLoss } from '../suppression/lost-history.ts';
@@ -82,37 +74,21 @@ export function progressOf(pass: Pass, problem: Problem): Progress | null {
   const isAcknowledged = pass.acknowledgedBy(problem) !== null;
   const isReleased =
     suppressedBy === null && (earlier !== null || (before?.isAcknowledged && !isAcknowledged));
-  // Only a link can have been the parent of a failed host without `depends_on`. Such a host has already had
-  // its `remote.failed_after` to return.
-  const hasWaited = problem.status === 'failed' && !hasParent(pass.input.state.catalog, problem);
-  const graceMs = earlier === 'parent' && !hasWaited ? recoveryMs(pass, problem) : 0;
+  const afterRootClusterMs = () => pass.now.clusterMs + waitOf(pass.input.state, problem).recoveryMs;
+  const releasedClusterMs = earlier === 'parent' ? afterRootClusterMs() : pass.now.clusterMs;
   // The wait gets shorter if a workload turns out to have a fault of its own.
   const releasedBefore =
-    before?.releasedClusterMs == null
-      ? null
-      : Math.min(before.releasedClusterMs, pass.now.clusterMs + recoveryMs(pass, problem));
+    before?.releasedClusterMs == null ? null : Math.min(before.releasedClusterMs, afterRootClusterMs());
   return {
     severity: isOpen ? problem.severity : null,
     suppressedBy,
     isAcknowledged,
-    releasedClusterMs: isReleased ? pass.now.clusterMs + graceMs : releasedBefore,
+    releasedClusterMs: isReleased ? releasedClusterMs : releasedBefore,
     parent: suppressedBy === 'unconfirmed' ? '' : (suppression?.parent?.name ?? before?.parent ?? ''),
     due: [],
     announced: before?.announced ?? null,
     ended: isOpen ? null : withRoutedMeta(pass, problem),
   };
-}
-
-/** After a Kubernetes node has returned, its pods need time to start, including that of the agent. */
-const afterKubernetesNodeMs = 5 * 60_000;
-
-/** Returns the time that a problem gets to end after its parent has recovered. */
-function recoveryMs({ input: { state } }: Pass, problem: Problem): number {
-  const needsPods =
-    problem.status === 'missing'
-      ? dependencyOnHost(state, problem.node) !== undefined
-      : hostDependenciesOf(state, problem).length > 0;
-  return needsPods ? afterKubernetesNodeMs : afterParentMs;
 }
 
 /**
@@ -330,30 +306,20 @@ function delayLeftMs(pass: Pass, problem: Problem, recipient: Recipient, severit
   return Math.max(failingLeftMs, criticalMinMs - criticalMs);
 }
 
-/**
- * Returns how long the problem must last before it is clear that nothing in its `depends_on` has failed too.
- */
+/** Returns how long the problem must last before it is clear that none of its parents has failed too. */
 export function parentWaitMs(pass: Pass, problem: Problem): number {
-  const { state } = pass.input;
   if (problem.paused !== '') return 0;
   if (problem.kind === 'service') {
-    if (problem.causes.length === 0) return powerCutVerdictMs(state, problem.nodes ?? []);
-    // A whole service is held back if all its causes are, so it waits with them for a remote parent.
+    // A whole service is held back if all its causes are, so it waits with them for a slow verdict.
     const waitMs = earliest(pass.causes(problem), (cause) => parentWaitMs(pass, cause));
     return waitMs > beforeParentMs && waitMs !== never ? waitMs : 0;
   }
-  const verdictMs = parentVerdictMs(state, problem);
-  if (verdictMs <= beforeParentMs) return problem.ended === null ? verdictMs : 0;
-  // A parent that has cut a remote host or a site off has been silent for as long as they have.
-  const silentMs = problem.status === 'failed' ? ownVerdictMs(state, problem.node) : 0;
-  const waitMs = Math.max(beforeParentMs, verdictMs - silentMs);
-  // A link that returns before its verdict leaves no trace, so a shorter failure may only show that outage.
-  if (problem.ended !== null)
-    return waitMs > beforeParentMs && !keepsFailing(pass, problem, waitMs) ? waitMs : 0;
-  // The extra time has a limit, so that a parent with a bad link cannot hide the problem.
-  return isParentInDoubt(state, problem)
-    ? Math.min(Math.max(waitMs, problem.failingMs + beforeParentMs), 3 * verdictMs)
-    : waitMs;
+  const { verdictMs } = waitOf(pass.input.state, problem);
+  if (problem.ended === null) return verdictMs;
+  // A link that returns before its verdict leaves no trace, so a shorter failure of a check may only show that
+  // outage.
+  const mayBeOutage = problem.kind === 'check' && verdictMs > beforeParentMs;
+  return mayBeOutage && !keepsFailing(pass, problem, verdictMs) ? verdictMs : 0;
 }
 
 /** This many short failures are notified, even if each of them may only show an outage of a link. */

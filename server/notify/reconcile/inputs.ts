@@ -8,7 +8,6 @@ import type { RouteConfig } from '../../../proto/schema/notify/settings.ts';
 import type { Silence } from '../../../proto/schema/rpc/silences.ts';
 import { type Acknowledgement, releaseKey } from '../../state/fsm/problems/acknowledgements.ts';
 import type { Inputs } from '../../state/fsm/problems/change-feed.ts';
-import { hasParent } from '../../state/fsm/problems/dependencies.ts';
 import { covers, statusOf } from '../../state/fsm/silences/match.ts';
 import { namedOf, subjectOf as silenceSubjectOf } from '../../state/fsm/silences/planned-suppression.ts';
 import { type State, tableIndex } from '../../state/fsm/state.ts';
@@ -20,12 +19,12 @@ import { MultiMap } from './multi-map.ts';
 
 /**
  * Returns the name of an input. Besides the kinds of `Inputs`, there are `key` for the problems and members
- * with another key, `failedStarts` for those of a service, `hours` for the route with that number, and
- * `dependents` for all entries of `depends_on`. The readers of `heldBy` are the keys for which the alert of
+ * with another key, `failedStarts` for those of a service, `hours` for the route with that number,
+ * `dependents` for all entries of `depends_on`, and `silences` for all silences. The readers of `heldBy` are the keys for which the alert of
  * another key stands.
  */
 export function inputOf(
-  kind: keyof Inputs | 'key' | 'failedStarts' | 'hours' | 'dependents' | 'heldBy',
+  kind: keyof Inputs | 'key' | 'failedStarts' | 'hours' | 'dependents' | 'silences' | 'heldBy',
   name: string | number,
 ): string {
   return `${kind} ${name}`;
@@ -79,8 +78,8 @@ export class SilenceTracker {
   /** The next time at which a silence begins or ends, in Unix milliseconds. */
   untilWallMs = never;
 
-  /** Returns the keys of the problems that match a silence which has begun or ended since the last call. */
-  changedKeys(state: Readonly<State>, problems: KnownProblems, wallMs: number): string[] {
+  /** Returns the keys of the problems that a silence can affect which has begun or ended since the last call. */
+  changedKeys(state: Readonly<State>, problems: KnownProblems, readers: Readers, wallMs: number): string[] {
     const { silences } = state;
     if (silences === this.#known && wallMs >= this.#fromWallMs && wallMs < this.untilWallMs) return [];
     const all = [...silences.values()];
@@ -95,18 +94,14 @@ export class SilenceTracker {
     this.#fromWallMs = wallMs;
     this.untilWallMs = earliest(statuses, (each) => each.activeUntilWallMs ?? each.nextWallMs ?? never);
     if (isFirstCall || changed.length === 0) return [];
-    const keys: string[] = [];
-    // Whether a failed parent suppresses a problem depends on the silences that the host of the parent has
-    // added.
-    const affectsParents = [...active, ...changed].some(({ host }) => host !== undefined);
+    const keys = [...readers.of(inputOf('silences', ''))];
     for (const stored of problems.values()) {
       const subject = silenceSubjectOf(state, namedOf(subjectOf(stored)));
       // A silence can also affect a whole service through any of its instances, and a site through its hosts.
       if (
         subject.node === '' ||
         isSite(state.catalog.node(subject.node)) ||
-        changed.some((each) => covers(each, subject)) ||
-        (affectsParents && (hasParent(state.catalog, subject) || state.cronRuns.has(subject.node)))
+        changed.some((each) => covers(each, subject))
       )
         keys.push(stored.key);
     }

@@ -1,5 +1,5 @@
 /** Makes one notification of the Kubernetes nodes that fail together. */
-import { dependencyOnHost, hostOfNodeItem } from '../../state/fsm/problems/kubernetes-nodes.ts';
+import { dependencyOnHost, hostOfNodeItem } from '../../state/fsm/causes/kubernetes.ts';
 import { earliest } from '../now.ts';
 import type { IndexedIncident } from './incident-index.ts';
 import { combine } from './mass-failure.ts';

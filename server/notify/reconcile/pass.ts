@@ -4,9 +4,10 @@
  * until when their result holds.
  */
 
-import { isSite } from '../../../proto/schema/catalog.ts';
 import type { Severity } from '../../../proto/schema/notify/settings.ts';
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
+import { behind } from '../../state/fsm/causes/graph.ts';
+import { parentMaintenanceMsMax } from '../../state/fsm/causes/held-back.ts';
 import { type Inputs, inputKinds } from '../../state/fsm/problems/change-feed.ts';
 import { endClusterMsOf } from '../../state/fsm/problems/start-period.ts';
 import { withSite } from '../../state/fsm/site-members.ts';
@@ -25,7 +26,6 @@ import { needsConfirmation } from '../suppression/lost-history.ts';
 import {
   acknowledgedBy,
   hidesOtherHosts,
-  parentMaintenanceMsMax,
   type Suppression,
   suppressionOf,
 } from '../suppression/suppression.ts';
@@ -169,9 +169,7 @@ export class Pass {
     const { state, config } = this.input;
     const own = this.before.problems.recipients(config.routes, withSite(state, problem), severity);
     if (severity === 'warning') return own;
-    const recipients =
-      this.#inherited.get(problem) ??
-      withInherited(this, problem, own, problem.check === '' && isSite(state.catalog.node(problem.node)));
+    const recipients = this.#inherited.get(problem) ?? withInherited(this, problem, own);
     this.#inherited.set(problem, recipients);
     return recipients;
   }
@@ -226,6 +224,8 @@ export class Pass {
     }
     const read = this.#dependencies;
     const found = suppressionOf(this.input.state, problem, this.now.wallMs, read);
+    // The silence of any parent can change the root.
+    if (read.nodes.size > 0) this.inputs.add(inputOf('silences', ''));
     // A failing check updates its problem when its `depends_on` changes, so the other checks of the node do
     // not matter.
     const isFailing = problem.ended === null && problem.paused === '';
@@ -235,12 +235,24 @@ export class Pass {
     // No input changes when the maintenance of a parent stops holding the problem back.
     if (isFailing && found?.kind === 'parent')
       this.hasReached(this.now.clusterMs + parentMaintenanceMsMax - problem.failingMs);
+    this.#addInputs(read);
+    return found;
+  }
+
+  /** Returns the result of `behind` in `graph.ts`. */
+  behind(root: Problem): ReturnType<typeof behind> {
+    const found = behind(this.input.state, root, this.#dependencies);
+    this.inputs.add(inputOf('dependents', ''));
+    this.#addInputs(this.#dependencies);
+    return found;
+  }
+
+  #addInputs(read: Inputs): void {
     for (const kind of inputKinds) {
       if (read[kind].size === 0) continue;
       for (const name of read[kind]) if (name !== '') this.inputs.add(inputOf(kind, name));
       read[kind].clear();
     }
-    return found;
   }
 
   /**
@@ -263,9 +275,9 @@ export class Pass {
     });
     if (all.includes(null)) return null;
     this.inputs.add(inputOf('services', problem.serviceName));
-    return hidesOtherHosts(this.input.state, problem, this.causes(problem), this.now.wallMs)
-      ? null
-      : (all[0] ?? null);
+    if (hidesOtherHosts(this.input.state, problem, this.causes(problem), this.now.wallMs)) return null;
+    // As for a check, a root that can be notified wins.
+    return all.find((each) => each?.parent?.isSilenced === false) ?? all[0] ?? null;
   }
 
   /**

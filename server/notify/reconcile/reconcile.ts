@@ -266,7 +266,8 @@ export class Reconciler {
     if (version !== this.#dependentsVersion) inputs.push(inputOf('dependents', ''));
     this.#dependentsVersion = version;
     for (const input of inputs) this.#markReaders(input, keys);
-    for (const key of this.#silences.changedKeys(state, this.#problems, now.wallMs)) this.#mark(key, keys);
+    for (const key of this.#silences.changedKeys(state, this.#problems, this.#readers, now.wallMs))
+      this.#mark(key, keys);
     for (const key of this.#acknowledgements.changedKeys(state, this.#problems, this.#incidents))
       this.#mark(key, keys);
     for (const key of this.#keyDeadlines.takeDue(now.clusterMs)) keys.add(key);

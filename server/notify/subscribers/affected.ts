@@ -6,12 +6,12 @@
 import { affectedKey, everything } from '../../../proto/schema/affected.ts';
 import type { Affected, ProblemEvidence } from '../../../proto/schema/event.ts';
 import type { Problem, ProblemSubject } from '../../../proto/schema/rpc/problems.ts';
+import { cutOffWith } from '../../state/fsm/causes/graph.ts';
 import { subjectOf } from '../../state/fsm/problems/subject.ts';
 import { namedOf, plannedOf } from '../../state/fsm/silences/planned-suppression.ts';
 import { siteOf, siteOrMetaOf, withSite } from '../../state/fsm/site-members.ts';
 import { affectsLevel } from '../../state/fsm/tables/announcements.ts';
-import { cutOffWith, instancesLostWith } from '../held-back.ts';
-import { instanceSubjects } from '../instance-subjects.ts';
+import { instanceSubjects, instancesLostWith } from '../instance-subjects.ts';
 import { decisiveCauses } from '../reconcile/due.ts';
 import type { Pass } from '../reconcile/pass.ts';
 

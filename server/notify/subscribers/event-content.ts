@@ -62,7 +62,8 @@ export function endWithoutProblem(
 }
 
 /** Returns a text such as `maintenance: new disk` or `parent: node router-1`. */
-export function suppressedText({ node }: Problem, { kind, reason, dependency }: Suppression): string {
+export function suppressedText({ node }: Problem, { kind, reason, parent }: Suppression): string {
+  const dependency = parent?.dependency;
   if (dependency === undefined) return `${kind}: ${reason}`;
   // Name the entry of `depends_on` and not the root cause behind it, which the reader of the event may not be
   // allowed to see. A token for a whole service may not even read what its instances depend on.

@@ -4,16 +4,18 @@
  */
 
 import { groupBy } from '../../../proto/runtime/group-by.ts';
-import type { Problem } from '../../../proto/schema/rpc/problems.ts';
+import type { Problem, ProblemSubject } from '../../../proto/schema/rpc/problems.ts';
 import { durationText } from '../../../proto/text/duration.ts';
 import { joinNames } from '../../../proto/text/join-names.ts';
+import { titleOf } from '../../../proto/text/problem-title.ts';
+import { withoutMiddle } from '../../../proto/text/shorten.ts';
 import { shutdownText } from '../../../proto/text/shutdown-text.ts';
 import type { Catalog } from '../../state/catalog/catalog.ts';
 import { nodeDependenciesKey } from '../../state/catalog/dependents.ts';
 import { metaPair } from '../../state/catalog/lookups.ts';
+import { stoppedParents } from '../../state/fsm/causes/declared.ts';
+import { dependencyOnHost } from '../../state/fsm/causes/kubernetes.ts';
 import { releaseKey } from '../../state/fsm/problems/acknowledgements.ts';
-import { stoppedParents } from '../../state/fsm/problems/dependencies.ts';
-import { dependencyOnHost } from '../../state/fsm/problems/kubernetes-nodes.ts';
 import { siteOf } from '../../state/fsm/site-members.ts';
 import type { State } from '../../state/fsm/state.ts';
 import { lastChangeWallMs } from '../../state/fsm/tables/clock.ts';
@@ -47,6 +49,7 @@ const commonNodesMin = 3;
 const commonShare = 0.8;
 /** Number of Kubernetes clusters that one notification names. */
 const clustersMax = 3;
+const nameLengthMax = 100;
 
 /** Returns the lines that describe the cause of the problems; [] if nothing is known about the cause. */
 export function causeLines({ failures, meta }: Causes): string[] {
@@ -89,18 +92,35 @@ export function releaseLines({ acknowledgements }: Readonly<State>, problems: re
   return names.length === 0 ? [] : [`Acknowledgement released by ${joinNames([...new Set(names)])}`];
 }
 
+/** Names up to five of the failures that a notification stands for, each in at most 100 characters. */
+export function heldBackLines(catalog: Catalog, subjects: readonly ProblemSubject[]): string[] {
+  const names = subjects.map((subject) => {
+    const { node, check, serviceName } = subject;
+    if (check === '' && serviceName !== '') return `service ${serviceName}${node && ` on ${node}`}`;
+    const { owner, part } = titleOf({ ...subject, ...nodeFactsOf(catalog, subject) }, '', '');
+    return part === '' ? owner : `${part} on ${owner}`;
+  });
+  const shown = [...new Set(names)].sort().map((name) => withoutMiddle(name, nameLengthMax));
+  return shown.length === 0 ? [] : [`Affects: ${joinNames(shown)}`];
+}
+
 /**
- * Says that failed hosts are Kubernetes nodes. Their workloads cannot be named, because the check reports
- * them minutes after the hosts.
+ * Says that failed hosts are Kubernetes nodes. The check reports their workloads minutes after the hosts, so the
+ * first message usually cannot name them.
  */
-export function kubernetesLines(state: Readonly<State>, alerts: readonly Alert[]): string[] {
+export function kubernetesLines(
+  state: Readonly<State>,
+  alerts: readonly Alert[],
+  namesWorkloads: boolean,
+): string[] {
   const hosts = alerts.filter((alert) => isAboutNode(alert) && dependencyOnHost(state, alert.node));
+  const advice = namesWorkloads ? '' : ' To list them after a few minutes, run: rollcall problems';
   return [...groupBy(hosts, ({ node }) => siteOf(state, node))].slice(0, clustersMax).map(([site, own]) => {
     const [are, them] = own.length === 1 ? ['is a node', 'it'] : ['are nodes', 'them'];
     const cluster = site === '' ? 'a Kubernetes cluster' : `the Kubernetes cluster ${site}`;
     return (
       `${joinNames(own.map(({ node }) => node))} ${are} of ${cluster}. Workloads that fail with ${them} ` +
-      'are not notified separately. To list them after a few minutes, run: rollcall problems'
+      `are not notified separately.${advice}`
     );
   });
 }

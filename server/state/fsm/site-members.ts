@@ -3,7 +3,7 @@
  * it. Maintenance, silences, routes, filters and reports all ask here.
  */
 import { isReservedCheckId } from '../../../proto/schema/built-in-checks.ts';
-import { isSite, type NodeRow } from '../../../proto/schema/catalog.ts';
+import { isRemoteHost, isSite, type NodeRow, type RemoteRow } from '../../../proto/schema/catalog.ts';
 import { dependenciesOf } from '../../../proto/schema/check-labels.ts';
 import { serfHealth } from '../../../proto/schema/constants.ts';
 import type { ProblemSubject } from '../../../proto/schema/rpc/problems.ts';
@@ -55,6 +55,12 @@ export function membersOf(state: MemberState, site: string): string[] {
     for (const service of ['', anyService])
       for (const [name] of dependents.of({ node, service })) found.add(name);
   return [...found].filter((node) => siteOf(state, node) === site).sort();
+}
+
+/** Returns all hosts of a site, sorted by name. */
+export function hostsOfSite(catalog: Catalog, site: string): RemoteRow[] {
+  const names = [...catalog.lookups.nodeSite.nodes(site).keys()].sort();
+  return names.map((name) => catalog.node(name)).filter(isRemoteHost);
 }
 
 function directSiteOf(state: MemberState, node: string): string {

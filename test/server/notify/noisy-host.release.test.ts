@@ -5,7 +5,7 @@ import { Outbox } from '../../../server/notify/outbox.ts';
 import { alertsOf } from '../../../server/notify/receivers/alertmanager-alert.ts';
 import { combinedLane } from '../../../server/notify/reconcile/mass-failure.ts';
 import type { Notice } from '../../../server/notify/records.ts';
-import { causeOf } from '../../../server/state/fsm/problems/dependencies.ts';
+import { rootOf } from '../../../server/state/fsm/causes/graph.ts';
 import { checkOf, identityOf, serviceOf } from '../fsm-harness.ts';
 import { Scenario } from './scenario.ts';
 
@@ -130,8 +130,8 @@ test('the search for a cause gives up on a host with hundreds of dependencies am
         .map((other) => ({ Check: `c${other}` })),
     },
   }));
-  expect(causeOf(run.fsm.fsm.state, { node: 'app', check: 'c20' })?.check).toBe('c29');
-  expect(causeOf(run.fsm.fsm.state, { node: 'app', check: 'c0' })).toBeNull();
+  expect(rootOf(run.fsm.fsm.state, { node: 'app', check: 'c20' })?.check).toBe('c29');
+  expect(rootOf(run.fsm.fsm.state, { node: 'app', check: 'c0' })).toBeNull();
 });
 
 test('the incident of a problem that is deleted for the limit of its host is resolved', () => {

@@ -28,11 +28,12 @@ import { forgettableHosts } from '../../../leader/removed-nodes.ts';
 import { notificationsOf } from '../../../notify/explain.ts';
 import type { NodeSet } from '../../../state/catalog/value-index.ts';
 import { fleetNodeError } from '../../../state/fsm/catalog/nodes.ts';
+import { causingRootOf } from '../../../state/fsm/causes/held-back.ts';
 import { levelOf } from '../../../state/fsm/command.ts';
 import { isUnenrolledName } from '../../../state/fsm/enrollment/retire-node.ts';
 import { listOpenProblemsInSteps } from '../../../state/fsm/problems/list.ts';
+import { namesOf } from '../../../state/fsm/problems/servers.ts';
 import { serviceCounts } from '../../../state/fsm/problems/service-counts.ts';
-import { linkCauses } from '../../../state/reads/link-causes.ts';
 import { requireNode } from '../caller.ts';
 import { defineMethods, idempotentWrite, leaderRead, type MethodRequest } from '../method.ts';
 import { leaderTasksOf } from './context.ts';
@@ -207,10 +208,12 @@ export async function readProblems(
     const open = yield* filterSliced(all, (problem) => problem.ended === null && isWanted(problem));
     if (open.length === 0) return [];
     const notifications = yield* notificationsOf(state, all, context.notify.config(), now, access.readsAll);
-    const causesOf = yield* linkCauses(state, open);
+    // The link of the servers has no node, and its problem is one of the warnings about the servers.
+    const ofServers = open.find(({ kind, check }) => kind === 'server' && check === serversLinkCheck);
     const linked = yield* mapSliced(open, (problem) => {
-      const causes = causesOf(problem);
-      return causes === problem.causes ? problem : withKeys(problem, { causes });
+      const root = causingRootOf(state, problem, now.wallMs);
+      const cause = root && (root.node === '' ? ofServers : state.problems.get(root.node)?.get(root.check));
+      return cause ? withKeys(problem, { causes: [cause.key] }) : problem;
     });
     return yield* openProblems(linked, access, (problem) =>
       withKeys(notifications(problem), eventsOf(problem)),
@@ -218,6 +221,8 @@ export async function readProblems(
   }
   return { problems: await runSliced(context.clock, steps(), 'reads'), ...counts };
 }
+
+const serversLinkCheck = namesOf({ kind: 'remote', node: '', subject: '' }).check;
 
 /**
  * Filters and sorts the problems and adds their notification status, pausing now and then so that other work

@@ -11,11 +11,11 @@
 import { isReservedCheckId } from '../../../../proto/schema/built-in-checks.ts';
 import { affectsDiscovery } from '../../../../proto/schema/check-labels.ts';
 import type { CatalogChanges } from '../../catalog/catalog.ts';
+import { hasParent } from '../causes/declared.ts';
+import { rootOf } from '../causes/graph.ts';
+import type { CauseState, Failure } from '../causes/parent-kind.ts';
 import type { CoreState } from '../core-state.ts';
 import { noChanges } from '../problems/change-feed.ts';
-import { causeOf, type Failure, hasParent } from '../problems/dependencies.ts';
-import type { LinkState } from '../problems/link-parents.ts';
-import type { ProblemsState } from '../problems/state.ts';
 import type { Health } from './health.ts';
 import type { AvailabilityState, FailingDependent } from './state.ts';
 
@@ -26,13 +26,16 @@ interface DetectionTime {
 }
 
 /** What these rules read of the definitions that `rollcall apply` has stored. */
-export interface AppliedTargets extends Omit<LinkState, 'catalog'> {
+export interface AppliedTargets extends Omit<CauseState, keyof CoreState> {
   readonly fleet: {
     readonly targets: ReadonlyMap<string, { readonly detection?: readonly DetectionTime[] }>;
   };
 }
 
-type State = CoreState & AvailabilityState & AppliedTargets & Pick<ProblemsState, 'absentNodes' | 'problems'>;
+type State = CoreState & AvailabilityState & AppliedTargets;
+
+/** The command level from which a pause, and a check that leaves its service in discovery, make no parent fail. */
+const causesLevel = 4;
 
 /**
  * For a parent that is not a target, because the servers do not know the intervals of a host's own checks.
@@ -68,11 +71,13 @@ export function healthGivenParents(
     return { health, correctsDownTime: false, dependent: null };
 
   const inputs = noChanges();
+  inputs.nodes.add(node);
+  const isAsInRelease12 = state.level < causesLevel;
   // A host writes its own `depends_on`, and must not decide how much each server searches and stores for each
   // target.
   const isTarget = (name: string) => catalog.node(name)?.appliedAs === 'targets';
   const causes = failures
-    .flatMap((failure) => causeOf(state, failure, inputs, { isFollowed: isTarget }) ?? [])
+    .flatMap((failure) => rootOf(state, failure, { inputs, isFollowed: isTarget, isAsInRelease12 }) ?? [])
     .filter((cause) => cause.node !== node);
   const isParentDown = causes.length === failures.length;
   const shortestMs = (checks: readonly Failure[], key: keyof typeof defaultDetection) =>

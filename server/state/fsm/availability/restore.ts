@@ -4,7 +4,7 @@
  * of another cluster adds the history from before this cluster began, and the time between the two histories
  * counts as unknown.
  */
-import { forgetCauses } from '../problems/dependencies.ts';
+import { forgetCauses } from '../causes/declared.ts';
 import type { RestoreContext } from '../table.ts';
 import { pastOf, pastPeriods, withPeriods } from './past.ts';
 import { joined, type Period } from './periods.ts';

@@ -1,5 +1,6 @@
 /** Finds the maintenance mode that applies to a node or a service instance. */
 import { nodeMaintenance, serviceMaintenancePrefix } from '../../../../proto/schema/constants.ts';
+import type { ByNode } from '../../catalog/by-node.ts';
 import { type MemberState, siteOf, wholeSiteLevel } from '../site-members.ts';
 
 interface AbsentNode {
@@ -27,6 +28,20 @@ export function maintenanceReason(
     (service === '' ? undefined : reasonOf(serviceMaintenancePrefix + service)) ??
     siteMaintenanceReason(state, siteOf(state, node))
   );
+}
+
+/** Whether a target or cron job is paused, that is, in maintenance without an end. */
+export function isPause(
+  {
+    catalog,
+    maintenanceLimits,
+  }: Pick<MaintenanceState, 'catalog'> & { maintenanceLimits: ByNode<{ isOver: boolean }> },
+  node: string,
+): boolean {
+  const kind = catalog.node(node)?.appliedAs;
+  if ((kind !== 'targets' && kind !== 'cron_jobs') || catalog.check(node, nodeMaintenance) === undefined)
+    return false;
+  return maintenanceLimits.get(node)?.get(nodeMaintenance)?.isOver !== false;
 }
 
 /** Returns the reason of the maintenance that all members of this site are in, or undefined. */

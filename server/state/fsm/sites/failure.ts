@@ -2,6 +2,7 @@
  * The commands with which the leader logs that remote hosts have failed together with their link, and that
  * such a host is a problem of its own after all. `server/leader/liveness/remote/links.ts` decides when.
  */
+
 import { z } from 'zod';
 import { boundedName } from '../../../../proto/schema/bounded.ts';
 import { isRemoteHost, isSite, type NodeRow, type RemoteRow } from '../../../../proto/schema/catalog.ts';
@@ -13,10 +14,10 @@ import { failureFields } from '../catalog/node-event-fields.ts';
 import type { NodeExitsState } from '../catalog/node-exits.ts';
 import type { Change } from '../change.ts';
 import { type ApplyResult, unchanged } from '../outcome.ts';
-import { wholeSiteLevel } from '../site-members.ts';
+import { hostsOfSite, wholeSiteLevel } from '../site-members.ts';
 import { commandList, count, eventEvidence } from '../table.ts';
 import { putFailedWith, putSite, type SiteChange } from './rows.ts';
-import { hostsOfSite, missedRecovery } from './state.ts';
+import { missedRecovery } from './state.ts';
 import { siteFailureText } from './texts.ts';
 
 export const linkFailedBody = z.object({

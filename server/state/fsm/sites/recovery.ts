@@ -2,6 +2,7 @@
  * A site recovers with its first host. Its problem ends a little later, when the other hosts have said why
  * they were gone and have sent their journals. So one notification can tell what happened.
  */
+
 import { z } from 'zod';
 import type { AbsenceEvidence, AbsenceReason } from '../../../../proto/schema/absence.ts';
 import { boundedName } from '../../../../proto/schema/bounded.ts';
@@ -11,9 +12,9 @@ import { serversLinkSentence } from '../../../../proto/text/failure-sentence.ts'
 import { type ApplyResult, unchanged } from '../outcome.ts';
 import { end, momentOf } from '../problems/lifecycle.ts';
 import { rowsOf } from '../problems/state.ts';
-import { wholeSiteLevel } from '../site-members.ts';
+import { hostsOfSite, wholeSiteLevel } from '../site-members.ts';
 import { putFailedWith, putSite, type SiteChange } from './rows.ts';
-import { hostsOfSite, type Returns } from './state.ts';
+import type { Returns } from './state.ts';
 import { endedChecksText, lostChangesText, siteRecoveryText } from './texts.ts';
 
 /** Handles an event after which a remote host is no longer failed. Returns whether the table has changed. */

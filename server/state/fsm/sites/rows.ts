@@ -1,11 +1,13 @@
 /** Creates, changes and removes the catalog rows of sites. A site exists for as long as it has a host. */
+
 import { isSite, type NodeRow } from '../../../../proto/schema/catalog.ts';
 import type { NodeExitsState } from '../catalog/node-exits.ts';
 import { deleteNode, updateSerfHealth } from '../catalog/nodes.ts';
 import type { Change } from '../change.ts';
 import type { ProblemsState } from '../problems/state.ts';
 import type { MemberState } from '../site-members.ts';
-import { hostsOfSite, type SitesState } from './state.ts';
+import { hostsOfSite } from '../site-members.ts';
+import type { SitesState } from './state.ts';
 
 export type SiteChange = Change<SitesState & ProblemsState & NodeExitsState & MemberState>;
 

@@ -2,10 +2,11 @@
  * What the servers keep about sites besides their rows in the catalog. A site is a group of remote hosts that
  * share one link to the servers; see `docs/reference/remote-agents.md`.
  */
+
 import { z } from 'zod';
-import { isRemoteHost, type RemoteRow } from '../../../../proto/schema/catalog.ts';
 import type { Catalog } from '../../catalog/catalog.ts';
 import { isSameData } from '../plain-data.ts';
+import { hostsOfSite } from '../site-members.ts';
 import { count } from '../table.ts';
 
 /**
@@ -61,12 +62,6 @@ export interface SitesState {
    * `_server_remote` is raised.
    */
   remoteOutage: Readonly<z.infer<typeof remoteOutage>> | null;
-}
-
-/** Returns all hosts of a site, sorted by name. */
-export function hostsOfSite(catalog: Catalog, site: string): RemoteRow[] {
-  const names = [...catalog.lookups.nodeSite.nodes(site).keys()].sort();
-  return names.map((name) => catalog.node(name)).filter(isRemoteHost);
 }
 
 /**

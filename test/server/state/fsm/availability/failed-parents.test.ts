@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { causeOf } from '../../../../../server/state/fsm/problems/dependencies.ts';
+import { rootOf } from '../../../../../server/state/fsm/causes/graph.ts';
 import { AvailabilityHarness } from './harness.ts';
 
 /**
@@ -80,7 +80,7 @@ test.each([{ node: 'proxy' }, { service: 'shop' }, { node: 'proxy', check: 'shop
 
 test('a stale parent is the cause of a stale target, but not of a critical target', () => {
   const { harness, play } = started();
-  const cause = () => causeOf(harness.fsm.state, { node: 'blog', check: 'port' });
+  const cause = () => rootOf(harness.fsm.state, { node: 'blog', check: 'port' });
   play('internet stale, blog stale');
   expect(cause()).toMatchObject({ node: 'internet' });
   play('blog critical');

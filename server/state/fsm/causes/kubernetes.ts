@@ -10,17 +10,53 @@ import {
   isNodeItem,
   nodeUidKey,
 } from '../../../../proto/schema/kubernetes-nodes.ts';
-import type { CoreState } from '../core-state.ts';
-import { isStarting } from './start-period.ts';
-import type { ProblemRow, ProblemsState } from './state.ts';
+import { isStarting } from '../problems/start-period.ts';
+import type { ProblemRow } from '../problems/state.ts';
+import { nodeFailures } from './declared.ts';
+import { verdictAbout } from './link.ts';
+import type { Failure, ParentKind, CauseState as State } from './parent-kind.ts';
 
-type State = Readonly<Pick<CoreState, 'catalog'> & Pick<ProblemsState, 'absentNodes' | 'problems'>>;
-type Subject = { readonly node: string; readonly check: string };
-
-/** The command level from which a dependency can name a Node. The uptime history follows dependencies too. */
-export const hostDependencyLevel = 3;
+/** After a node has returned, its pods need time to start, including that of the agent. */
+const podsStartMs = 5 * 60_000;
 /** Twice the time that the check gives a cordoned Node by default. */
 const sameFailureMs = 30 * 60_000;
+
+export const kubernetesNode: ParentKind = {
+  parents({ state }, child) {
+    if (child.check !== '') return hostDependenciesOf(state, child).filter((each) => runsNode(state, each));
+    const item = itemInPlaceOf(state, child.node)?.subject;
+    return item === undefined ? [] : [{ node: item.node, service: '', check: item.check }];
+  },
+  failuresOf(walk, { node, check }, child, canBeNotified) {
+    // Any host can register such an item, and must not hide another host with one that is never notified.
+    if (child.check === '') return canBeNotified({ node, check }) ? [{ node, check }] : [];
+    const failures = nodeFailures(walk, node);
+    if (failures[0]?.maintenance) return failures;
+    if (hasOutlivedAgent(walk.state, node)) return [];
+    return standsForItems(walk.state, node) ? [{ node, check: '' }] : failures;
+  },
+  children({ state }, parent) {
+    const onHost = parent.check === '' && dependencyOnHost(state, parent.node);
+    if (onHost)
+      return Array.from(state.catalog.lookups.dependents.of(onHost), ([node, check]) => ({ node, check }));
+    const host = hostOfNodeItem(state, parent)?.node;
+    return host !== undefined && state.absentNodes.has(host) ? [{ node: host, check: '' }] : [];
+  },
+  verdictMs(state, child) {
+    const hosts = hostDependenciesOf(state, child).map(({ node }) => node);
+    // A host that is heard is not the reason why its Node has failed.
+    const silent = hosts.filter((name) => state.remoteSilentMs.has(name));
+    return hosts.length === 0 ? 0 : verdictAbout(state, silent, child);
+  },
+  recoveryMs(state, child) {
+    const isHost = child.status === 'missing' && dependencyOnHost(state, child.node) !== undefined;
+    return isHost || hostDependenciesOf(state, child).length > 0 ? podsStartMs : 0;
+  },
+  describe: (_, { node, check }) =>
+    check === ''
+      ? undefined
+      : { name: `check ${check} on ${node}`, reason: 'its Kubernetes Node is already reported as not ready' },
+};
 
 /** Returns how items name this host, or undefined if its agent watches no Node. */
 export function dependencyOnHost({ catalog, absentNodes }: State, name: string): Dependency | undefined {
@@ -29,22 +65,22 @@ export function dependencyOnHost({ catalog, absentNodes }: State, name: string):
 }
 
 /** Whether the host that a dependency names runs that Node, and does not merely have its name. */
-export function runsNode(state: State, { node, check }: Dependency): boolean {
+function runsNode(state: State, { node, check }: Dependency): boolean {
   return dependencyOnHost(state, node)?.check === check;
 }
 
 /** Returns the dependencies with which an item names failed Nodes. */
-export function hostDependenciesOf({ catalog }: State, { node, check }: Subject): Dependency[] {
+function hostDependenciesOf({ catalog }: State, { node, check }: Failure): Dependency[] {
   return dependenciesOf(catalog.check(node, check)).filter(isHostDependency);
 }
 
 /** For the item of a Node, returns the dependency on the host of that Node. */
-export function hostOfNodeItem(state: State, item: Subject): Dependency | undefined {
+export function hostOfNodeItem(state: State, item: Failure): Dependency | undefined {
   return hostDependenciesOf(state, item).find(({ node }) => isNodeItem(item.check, node));
 }
 
 /** Whether the host has a problem that is notified in place of the items. */
-export function standsForItems(state: State, host: string): boolean {
+function standsForItems(state: State, host: string): boolean {
   return state.problems.get(host)?.get('')?.ended === null && itemInPlaceOf(state, host) === undefined;
 }
 
@@ -52,7 +88,7 @@ export function standsForItems(state: State, host: string): boolean {
  * Whether the Node kept working for long after its host had become a problem. Only the agent was down then,
  * so nobody has been told that the node has failed.
  */
-export function hasOutlivedAgent(state: State, host: string): boolean {
+function hasOutlivedAgent(state: State, host: string): boolean {
   const own = state.problems.get(host)?.get('');
   if (own?.ended !== null) return false;
   return criticalItemsOf(state, host).some(
@@ -61,7 +97,7 @@ export function hasOutlivedAgent(state: State, host: string): boolean {
 }
 
 /** Returns the problem of the item that is notified in place of a missing host. */
-export function itemInPlaceOf(state: State, host: string): ProblemRow | undefined {
+function itemInPlaceOf(state: State, host: string): ProblemRow | undefined {
   const own = state.problems.get(host)?.get('');
   if (own?.status !== 'missing') return undefined;
   return criticalItemsOf(state, host).find(

@@ -1,0 +1,236 @@
+/** The parents that `depends_on` names, and the host of a check. */
+
+import { type CheckRow, isSite } from '../../../../proto/schema/catalog.ts';
+import { affectsDiscovery, type Dependency, dependenciesOf } from '../../../../proto/schema/check-labels.ts';
+import { afterParentMs } from '../../../../proto/schema/constants.ts';
+import { isHostDependency } from '../../../../proto/schema/kubernetes-nodes.ts';
+import type { Catalog } from '../../catalog/catalog.ts';
+import { nodeDependenciesKey } from '../../catalog/dependents.ts';
+import { isPause, maintenanceReason, siteMaintenanceReason } from '../silences/maintenance.ts';
+import { siteOf } from '../site-members.ts';
+import { isNodeDown, verdictAbout } from './link.ts';
+import {
+  type CauseState,
+  type Failure,
+  failingChecksOf,
+  oldestFirst,
+  onNode,
+  type ParentKind,
+  type Walk,
+} from './parent-kind.ts';
+
+/** Maximum number of the nodes in the metadata `depends_on` that count. */
+const nodesMax = 300;
+/** Maximum number of the hosts of a service whose verdict is awaited. */
+const hostsMax = 100;
+/** Maximum number of the failed instances of a service among which a root is sought. */
+const instancesMax = 20;
+
+export const declared: ParentKind = {
+  parents(walk, child) {
+    const named = namedParents(walk.state.catalog, child);
+    // A check on a running host must not depend on that host's other checks, or each would review the rest.
+    const hasHost = child.check !== '' && walk.state.catalog.node(child.node)?.external === false;
+    return hasHost && nodeFailures(walk, child.node).length > 0 ? [...named, onNode(child.node)] : named;
+  },
+  failuresOf(walk, parent, child) {
+    const found = parentFailures(walk, parent, child.node);
+    return found.length > 0 ? found : staleParentOf(walk.state.catalog, parent, child);
+  },
+  children,
+  verdictMs(state, child) {
+    const { serviceName } = state.catalog.lookups;
+    const hostsOf = ({ node, service }: Dependency) => {
+      if (node !== '' || service === '') return node;
+      const hosts: string[] = [];
+      for (const name of serviceName.nodes(service).keys()) if (hosts.push(name) === hostsMax) break;
+      return hosts;
+    };
+    const parents = namedParents(state.catalog, child);
+    return parents.length === 0 ? 0 : verdictAbout(state, parents.flatMap(hostsOf), child);
+  },
+  recoveryMs: ({ catalog }, child) => (hasParent(catalog, child) ? afterParentMs : 0),
+};
+
+/** Whether `depends_on` is set for the check or its node. */
+export function hasParent(catalog: Catalog, { node, check }: Failure): boolean {
+  const ofNode = catalog.node(node)?.meta?.[nodeDependenciesKey] ?? '';
+  return ofNode !== '' || dependenciesOf(catalog.check(node, check)).length > 0;
+}
+
+/** Returns the `depends_on` of a check and of its node. `kubernetes.ts` handles the entries that name a Node. */
+function namedParents(catalog: Catalog, { node, check }: Failure): Dependency[] {
+  const names = catalog.node(node)?.meta?.[nodeDependenciesKey]?.split(',', nodesMax) ?? [];
+  return [
+    ...dependenciesOf(catalog.check(node, check)).filter((each) => !isHostDependency(each)),
+    ...names.flatMap((name) => (name.trim() === '' ? [] : onNode(name.trim()))),
+  ];
+}
+
+function* children(walk: Walk, { node, check }: Failure): Generator<Failure> {
+  const { state, inputs } = walk;
+  const { catalog } = state;
+  const { dependents } = catalog.lookups;
+  const row = catalog.check(node, check);
+  const isNode = check === '' || (catalog.node(node)?.external && row?.serviceId === '');
+  const parents: Array<Partial<Dependency>> = [
+    { node, check },
+    ...(isNode && check !== '' ? [{ node }] : []),
+  ];
+  const services = isNode ? servicesOn(state, node) : [row?.serviceName ?? ''];
+  for (const service of services.filter((name) => name !== '')) {
+    parents.push({ node, service });
+    if (!dependents.has({ service })) continue;
+    inputs?.services.add(service);
+    if (serviceFailures(walk, service, '').some((each) => each.node === node && each.check === check))
+      parents.push({ service });
+  }
+  for (const parent of parents)
+    for (const [name, id] of dependents.of(parent)) yield { node: name, check: id };
+  // These are behind their host, and behind the `depends_on` of their node.
+  if (check === '') yield* failingChecksOf(state, node);
+}
+
+/** Returns the names of the services of a node, also while the node is shut down. */
+export function servicesOn({ catalog, absentNodes }: CauseState, node: string): string[] {
+  const names = catalog.servicesOf(node).map(({ name }) => name);
+  return [...new Set([...names, ...(absentNodes.get(node)?.services ?? [])])];
+}
+
+/** Returns the failures that make a parent count as down; [] while the parent is up or unknown. */
+function parentFailures(
+  walk: Walk,
+  { node, service, check }: Dependency,
+  ownNode: string,
+): readonly Failure[] {
+  if (service !== '') return serviceFailures(walk, service, node);
+  const name = node || ownNode;
+  const row = walk.state.catalog.check(name, check);
+  if (row !== undefined && isDown(row)) return [{ node: name, check }];
+  // A host that was shut down has no checks in the catalog.
+  const isKnown = check === '' || row !== undefined || walk.state.absentNodes.has(name);
+  return isKnown ? nodeFailures(walk, name) : [];
+}
+
+/**
+ * Returns the stale check of a parent target if the dependent check is a stale check of a target too, and
+ * otherwise []. Agents that have lost their route can check neither target. A stale parent explains no
+ * critical check, because that parent may be up.
+ */
+function staleParentOf(
+  catalog: Catalog,
+  { node, service, check }: Dependency,
+  dependent: Failure,
+): readonly Failure[] {
+  const isTarget = (name: string) => catalog.node(name)?.appliedAs === 'targets';
+  if (service !== '' || !isTarget(node) || !isTarget(dependent.node)) return [];
+  if (catalog.check(dependent.node, dependent.check)?.status !== 'stale') return [];
+  if (check === '' && catalog.nodeHealth.hasPassing(node, '')) return [];
+  const stale = catalog
+    .checksOf(node)
+    .find((row) => row.status === 'stale' && (check === '' ? affectsDiscovery(row) : row.id === check));
+  return stale === undefined ? [] : [{ node, check: stale.id }];
+}
+
+/**
+ * Returns the failure that makes a node count as down, if any. An external node has no agent, so its node
+ * checks decide whether it is down. As in the uptime history, checks with `affects_discovery: false` do not
+ * count: a certificate that expires soon must not hold back everything that depends on the node.
+ */
+export function nodeFailures(walk: Walk, name: string): readonly Failure[] {
+  const { catalog } = walk.state;
+  if (isInMaintenance(walk, name, '')) return [{ node: name, check: '', maintenance: { service: '' } }];
+  const row = catalog.node(name);
+  if (row === undefined) return [];
+  if (!row.external || isSite(row)) return isNodeDown(walk, row) ? [{ node: name, check: '' }] : [];
+  const failed = catalog
+    .checksOf(name)
+    .find((check) => check.serviceId === '' && isDown(check) && affectsDiscovery(check));
+  return failed === undefined ? [] : [{ node: name, check: failed.id }];
+}
+
+/** A pause does not count, because it says nothing about whether the target or cron job works. */
+function isInMaintenance({ state, isAsInRelease12 }: Walk, node: string, service: string): boolean {
+  if (maintenanceReason(state, node, service) === undefined) return false;
+  if (isAsInRelease12 || !isPause(state, node)) return true;
+  return siteMaintenanceReason(state, siteOf(state, node)) !== undefined;
+}
+
+/**
+ * The failures of each service until the Raft index changes, because thousands of checks can depend on one
+ * service with hundreds of instances.
+ */
+const caches = new WeakMap<CauseState, { index: number; failures: Map<string, readonly Failure[]> }>();
+
+/**
+ * Empties the cache of the services. A command that calls `rootOf` must call this before and afterwards,
+ * because the state changes while the Raft index stays the same.
+ */
+export function forgetCauses(state: CauseState): void {
+  caches.delete(state);
+}
+
+/** Returns the failures of the instances of a service if all instances are down, and otherwise []. */
+function serviceFailures(walk: Walk, name: string, onlyNode: string): readonly Failure[] {
+  const { state, isAsInRelease12 } = walk;
+  if (caches.get(state)?.index !== state.index)
+    caches.set(state, { index: state.index, failures: new Map() });
+  const { failures } = caches.get(state)!;
+  const key = JSON.stringify([name, onlyNode, isAsInRelease12]);
+  if (!failures.has(key)) {
+    const all = instanceFailures({ ...walk, inputs: undefined }, name, onlyNode);
+    failures.set(key, isAsInRelease12 ? all : oldestFirst(state, all).slice(0, instancesMax));
+  }
+  return failures.get(key)!;
+}
+
+function instanceFailures(walk: Walk, name: string, onlyNode: string): readonly Failure[] {
+  const { catalog, absentNodes } = walk.state;
+  const counts = (node: string) => onlyNode === '' || node === onlyNode;
+  const takesDown = (row: CheckRow) => isDown(row) && (walk.isAsInRelease12 || affectsDiscovery(row));
+  const failures: Failure[] = [];
+  for (const node of catalog.nodesWithService(name).filter(counts)) {
+    const [nodeFailure] = nodeFailures(walk, node);
+    for (const { id } of catalog.servicesOf(node).filter((service) => service.name === name)) {
+      const failed = catalog.checksOfService(node, id).find(takesDown);
+      const planned = isInMaintenance(walk, node, id) && { node, check: '', maintenance: { service: name } };
+      const failure = nodeFailure ?? (planned || (failed && { node, check: failed.id }));
+      if (failure === undefined) return [];
+      failures.push(failure);
+    }
+  }
+  for (const [node, { services }] of absentNodes)
+    if (services.includes(name) && counts(node)) failures.push(...nodeFailures(walk, node));
+  return failures;
+}
+
+function isDown({ status, type }: CheckRow): boolean {
+  return status === 'critical' && type !== 'maintenance';
+}
+
+/**
+ * Returns the parents that were shut down gracefully, such as `node db-1` or `service db`. A service counts
+ * if a host with an instance was shut down and no other instance is up. Such a parent holds nothing back,
+ * unless it is in maintenance.
+ */
+export function stoppedParents(
+  state: CauseState,
+  failure: Failure,
+): Array<[name: string, isUnconfirmed: boolean]> {
+  const { catalog, absentNodes } = state;
+  const isStopped = (name: string) => name !== failure.node && catalog.node(name)?.state === 'left';
+  const parents = new Map<string, boolean>();
+  for (const { node, service } of namedParents(catalog, failure)) {
+    if (isStopped(node)) parents.set(`node ${node}`, absentNodes.get(node)?.isUnconfirmed === true);
+    if (service === '' || node !== '') continue;
+    const stopped = [...absentNodes].filter(
+      ([name, { services }]) => services.includes(service) && isStopped(name),
+    );
+    if (stopped.length === 0) continue;
+    const hasInstances = catalog.nodesWithService(service).length > 0;
+    const isUp = hasInstances && serviceFailures({ state }, service, '').length === 0;
+    const isUnconfirmed = stopped.some(([, host]) => host.isUnconfirmed);
+    if (!isUp) parents.set(`service ${service}`, isUnconfirmed);
+  }
+  return [...parents];
+}

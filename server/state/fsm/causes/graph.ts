@@ -1,0 +1,134 @@
+/**
+ * Walks between failures and their parents. A problem is held back by its root: a failed parent that has no
+ * failed parent. This file names no kind of parent; see `kinds.ts`.
+ */
+import type { Dependency } from '../../../../proto/schema/check-labels.ts';
+import { parentKinds } from './kinds.ts';
+import { type CauseState, type Failure, oldestFirst, type ParentKind, type Walk } from './parent-kind.ts';
+
+/** Maximum number of failed parents that are examined for one failure. Without a root by then, it is notified. */
+const visitsMax = 500;
+/**
+ * Maximum number of parents that are examined for the failures of one node, with the same result. Otherwise one
+ * host whose checks all depend on each other could keep the leader from notifying anything for minutes.
+ */
+const parentsPerNodeMax = 300;
+/** Maximum number of children that are examined for one root. */
+const childrenMax = 5_000;
+/** The same for the children on the node of a failed check, because all checks of a node can fail at once. */
+const ownChildrenMax = 100;
+
+/** A failure that makes the parent `dependency` count as down. */
+export interface FailedParent extends Failure {
+  readonly kind: ParentKind;
+  readonly dependency: Dependency;
+}
+
+export interface Root extends FailedParent {
+  /** The direct parent through which the root was found. It can be the root itself. */
+  readonly via: FailedParent;
+}
+
+export interface RootOptions extends Omit<Walk, 'state'> {
+  /** The failures of a node for which this returns false count as having no parents. */
+  isFollowed?(node: string): boolean;
+  /** A failure for which this returns true is no parent. */
+  isIgnored?(failure: Failure): boolean;
+  /** Whether a failure is silenced or in maintenance. */
+  isPlanned?(failure: Failure): boolean;
+}
+
+/**
+ * Returns the root of a failure, or null if there is none, as for failures that only depend on each other. Of
+ * several roots, one that is not planned wins, then the nearest, and then the oldest.
+ */
+export function rootOf(state: CauseState, failure: Failure, options: RootOptions = {}): Root | null {
+  const { inputs, isFollowed, isIgnored, isPlanned, isAsInRelease12 } = options;
+  const walk = { ...options, state };
+  const parentsByNode = new Map<string, number>();
+  const canBeNotified = (each: Failure) => failedParentsOf(each).length === 0 && !isPlanned?.(each);
+  const failedParentsOf = (child: Failure): FailedParent[] => {
+    if (isFollowed?.(child.node) === false) return [];
+    const found: FailedParent[] = [];
+    for (const kind of parentKinds) {
+      for (const dependency of kind.parents(walk, child)) {
+        const { node, service } = dependency;
+        inputs?.nodes.add(child.node);
+        if (service === '') inputs?.nodes.add(node || child.node);
+        else inputs?.services.add(service);
+        parentsByNode.set(child.node, (parentsByNode.get(child.node) ?? 0) + 1);
+        for (const each of kind.failuresOf?.(walk, dependency, child, canBeNotified) ?? [{ node, check: '' }])
+          if (!isIgnored?.(each)) found.push({ ...each, kind, dependency });
+      }
+    }
+    return isAsInRelease12 ? found : oldestFirst(state, found);
+  };
+  const open = failedParentsOf(failure).map((parent): Root => ({ ...parent, via: parent }));
+  if (open.length === 0) return null;
+  // A site stands for its hosts even if it depends on one of them, and so is part of a cycle.
+  const certain = open.find(({ kind }) => kind.cutOff !== undefined);
+  let planned: Root | undefined;
+  const seen = new Set([keyOf(failure)]);
+  // Breadth-first search: the loop appends to `open` while it iterates over it.
+  for (const parent of open) {
+    if (seen.has(keyOf(parent))) continue;
+    if (seen.size >= visitsMax || (parentsByNode.get(parent.node) ?? 0) > parentsPerNodeMax) break;
+    seen.add(keyOf(parent));
+    inputs?.nodes.add(parent.node);
+    const next = failedParentsOf(parent);
+    if (next.length === 0 && !isPlanned?.(parent)) return parent;
+    if (next.length === 0) planned ??= parent;
+    for (const each of next) open.push({ ...each, via: parent.via });
+  }
+  return planned ?? certain ?? null;
+}
+
+/** Returns what fails with this node for certain, such as the hosts of a site. */
+export function cutOffWith(state: CauseState, root: Failure): Failure[] {
+  return root.check === '' ? parentKinds.flatMap((kind) => kind.cutOff?.(state, root) ?? []) : [];
+}
+
+/**
+ * Returns every node and check that has this root, directly or through others. The list also has some that
+ * work, or that have another root.
+ */
+export function behind(
+  state: CauseState,
+  root: Failure,
+  inputs?: Walk['inputs'],
+): Array<Failure & { readonly isCutOff: boolean }> {
+  const found = new Map([[keyOf(root), { node: root.node, check: root.check, isCutOff: false }]]);
+  const add = ({ node, check }: Failure, isCutOff: boolean) => {
+    const key = keyOf({ node, check });
+    if (!found.has(key)) found.set(key, { node, check, isCutOff });
+  };
+  for (const each of cutOffWith(state, root)) add(each, true);
+  let count = 0;
+  // The loop also visits what it adds to `found`.
+  for (const parent of found.values()) {
+    for (const kind of parentKinds) {
+      for (const child of kind.children({ state, inputs }, parent)) {
+        if (++count > (child.node === root.node && root.check !== '' ? ownChildrenMax : childrenMax)) break;
+        add(child, false);
+      }
+    }
+  }
+  return [...found.values()].slice(1);
+}
+
+/**
+ * Returns two times in milliseconds: how long a failure waits for the verdict about its parents, and how long
+ * it gets to recover after its root has recovered. Each is the longest of all kinds.
+ */
+export function waitOf(
+  state: CauseState,
+  child: Failure & { readonly status?: string },
+): { verdictMs: number; recoveryMs: number } {
+  const longest = (time: 'verdictMs' | 'recoveryMs') =>
+    Math.max(...parentKinds.map((kind) => kind[time]?.(state, child) ?? 0));
+  return { verdictMs: longest('verdictMs'), recoveryMs: longest('recoveryMs') };
+}
+
+function keyOf({ node, check }: Failure): string {
+  return JSON.stringify([node, check]);
+}

@@ -1,0 +1,158 @@
+/**
+ * Answers "what holds this problem back?" for notifications, events and lists. It adds silences and maintenance
+ * to the walk of `graph.ts`. The state machine must not call it, because silences need time zone data.
+ */
+import { isSite } from '../../../../proto/schema/catalog.ts';
+import { type Dependency, labelsOf } from '../../../../proto/schema/check-labels.ts';
+import { severitySinceWallMs } from '../../../../proto/schema/problem-json.ts';
+import type { Problem } from '../../../../proto/schema/rpc/problems.ts';
+import { hostSilenceLimits } from '../../../../proto/schema/rpc/silences.ts';
+import type { Inputs } from '../problems/change-feed.ts';
+import { subjectOf } from '../problems/subject.ts';
+import { siteMaintenanceReason } from '../silences/maintenance.ts';
+import {
+  isSilencedByHost,
+  maintenanceOf,
+  type Named,
+  namedOf,
+  type PlannedSuppression,
+  plannedOf,
+  silencedHosts,
+} from '../silences/planned-suppression.ts';
+import { hostsOfSite, siteOf } from '../site-members.ts';
+import type { State } from '../state.ts';
+import { type Root, rootOf, waitOf } from './graph.ts';
+import { answeringHosts, ownVerdictMs, serversLink } from './link.ts';
+import { beforeParentMs, type Failure } from './parent-kind.ts';
+
+/**
+ * The maintenance of a host holds back a problem of another node only until that problem has been failing for
+ * this long. The age of the maintenance would be no limit, because root on the host can start maintenance
+ * again at any time. The maintenance of a site has no such limit, because no host can start it.
+ */
+export const parentMaintenanceMsMax = hostSilenceLimits.durationMs;
+
+/** The root that holds a problem back. */
+export interface HoldingRoot {
+  readonly node: string;
+  readonly check: string;
+  /** Such as `node router-1`. */
+  readonly name: string;
+  /** Such as `router-1 is down`. It claims no cause, because the problem may be the older one. */
+  readonly reason: string;
+  /** Whether the root is silenced or in maintenance, so that nobody is notified. */
+  readonly isSilenced: boolean;
+  /** The direct parent that leads to the root. Missing if that is the root, and its kind words it. */
+  readonly dependency?: Dependency;
+}
+
+/**
+ * Returns the root of a node or check, or null. The subject need not be failing. If it is, `failingMs` says for
+ * how long. Adds the nodes and services on which the result depends to `inputs`.
+ */
+export function holdingRootOf(
+  state: Readonly<State>,
+  subject: Failure & { readonly failingMs?: number },
+  nowWallMs: number,
+  inputs?: Inputs,
+): HoldingRoot | null {
+  // Nobody is told about a failure that its host has silenced. As a root, that failure would hide the
+  // failures of other hosts too.
+  const hasHostSilence = (failure: Failure) =>
+    silencedHosts(state).has(failure.node) &&
+    failure.maintenance === undefined &&
+    isSilencedByHost(state, namedFailure(state, failure), nowWallMs);
+  const isPastMaintenanceLimit = (failure: Failure) =>
+    (subject.failingMs ?? 0) >= parentMaintenanceMsMax &&
+    failure.node !== subject.node &&
+    state.catalog.node(failure.node)?.external !== true &&
+    siteMaintenanceReason(state, siteOf(state, failure.node)) === undefined &&
+    (failure.maintenance !== undefined || maintenanceOf(state, namedFailure(state, failure)) !== null);
+  const isPlanned = (failure: Failure) =>
+    failure.maintenance !== undefined ||
+    (failure.node !== serversLink &&
+      plannedOfFailure(state, namedFailure(state, failure), nowWallMs) !== null);
+  const isIgnored = (failure: Failure) => hasHostSilence(failure) || isPastMaintenanceLimit(failure);
+  const root = rootOf(state, subject, { inputs, isIgnored, isPlanned });
+  if (root === null) return null;
+  const { node, check, kind, via } = root;
+  const words = kind.describe?.(state, root);
+  const isDirect = words !== undefined && via.node === node && via.check === check && via.kind === kind;
+  return {
+    node,
+    check,
+    ...(words ?? describe(state, root)),
+    isSilenced: isPlanned(root),
+    ...(!isDirect && { dependency: via.dependency }),
+  };
+}
+
+/**
+ * Returns the silence or maintenance of a node or check, or null. A site is notified in place of its hosts, so it
+ * also counts as silenced if all of them are silenced or in maintenance.
+ */
+export function plannedOfFailure(
+  state: Readonly<State>,
+  subject: Named,
+  nowWallMs: number,
+): PlannedSuppression | null {
+  const own = plannedOf(state, subject, nowWallMs);
+  if (own !== null || subject.check !== '' || !isSite(state.catalog.node(subject.node))) return own;
+  let found: PlannedSuppression | null = null;
+  for (const { name } of answeringHosts(state, subject.node).reverse()) {
+    found = plannedOf(state, namedOf(subjectOf(state.catalog, name)), nowWallMs);
+    if (found === null) break;
+  }
+  return found;
+}
+
+/**
+ * Whether the root is the cause of a problem. That is not so if the problem began before the root went down,
+ * which can be a while before the servers noticed it.
+ */
+export function isCausedBy(state: Readonly<State>, problem: Problem, root: Failure): boolean {
+  if (root.node === serversLink) return true;
+  const row = state.problems.get(root.node)?.get(root.check);
+  if (row?.ended !== null) return false;
+  // A site whose hosts were shut down fails only after their `missing_after`.
+  const offMs = hostsOfSite(state.catalog, root.node).map(
+    ({ name }) => state.absentNodes.get(name)?.missingAfterMs ?? 0,
+  );
+  const unnoticedMs = Math.max(
+    beforeParentMs + ownVerdictMs(state, root.node),
+    waitOf(state, problem).verdictMs,
+  );
+  const sinceWallMs = Math.max(severitySinceWallMs(problem), problem.reopenedWallMs ?? 0);
+  return sinceWallMs + unnoticedMs + Math.max(0, ...offMs) >= (row.criticalSinceWallMs ?? row.sinceWallMs);
+}
+
+/** Returns the root that has caused a problem, or null. Lists show such a problem as a part of its root. */
+export function causingRootOf(
+  state: Readonly<State>,
+  problem: Problem,
+  nowWallMs: number,
+): HoldingRoot | null {
+  const root =
+    problem.kind === 'check' || problem.kind === 'node' ? holdingRootOf(state, problem, nowWallMs) : null;
+  return root !== null && isCausedBy(state, problem, root) ? root : null;
+}
+
+function describe(state: Readonly<State>, { node, check, maintenance }: Root) {
+  const part = maintenance?.service ? `service ${maintenance.service}` : check && `check ${check}`;
+  const name = part === '' ? `node ${node}` : `${part} on ${node}`;
+  if (maintenance === undefined) {
+    const status = state.catalog.check(node, check)?.status ?? 'critical';
+    return { name, reason: check === '' ? `${node} is down` : `${name} is ${status}` };
+  }
+  // Maintenance cannot be turned off on an agent that is not running, so tell the operator how to remove a
+  // node that will not come back.
+  const advice = state.absentNodes.has(node)
+    ? `, which is down; if it will not return, run \`rollcall force-leave ${node}\``
+    : '';
+  return { name, reason: `there is maintenance on ${name}${advice}` };
+}
+
+function namedFailure({ catalog }: Readonly<State>, { node, check }: Failure): Named {
+  const row = catalog.check(node, check);
+  return { node, check, service: row?.serviceId ?? '', name: row?.name ?? '', labels: labelsOf(row) };
+}

@@ -1,0 +1,94 @@
+/**
+ * What a kind of parent must answer. A parent is something whose failure explains the failure of its
+ * children, such as a switch, a site or a Kubernetes node. `kinds.ts` lists the kinds, and `graph.ts` walks
+ * over them.
+ */
+import type { NodeRow } from '../../../../proto/schema/catalog.ts';
+import type { Dependency } from '../../../../proto/schema/check-labels.ts';
+import type { ByNode } from '../../catalog/by-node.ts';
+import type { CoreState } from '../core-state.ts';
+import type { Inputs } from '../problems/change-feed.ts';
+import type { ProblemsState } from '../problems/state.ts';
+import type { MemberState } from '../site-members.ts';
+
+/** What the rules about causes read of the state. */
+export interface CauseState
+  extends MemberState,
+    Pick<CoreState, 'index' | 'level'>,
+    Pick<ProblemsState, 'absentNodes' | 'problems'> {
+  readonly siteFailures: ReadonlyMap<string, { readonly returns: object | null }>;
+  readonly remoteOutage: { readonly isOpen: boolean } | null;
+  readonly remoteSilentMs: ReadonlyMap<string, number>;
+  readonly maintenanceLimits: ByNode<{ readonly isOver: boolean }>;
+  readonly cronRuns: ReadonlyMap<
+    string,
+    { readonly remoteHost?: string | undefined; readonly past: ReadonlyArray<{ readonly result: string }> }
+  >;
+}
+
+/** Identifies a failed check, or a node if `check` is ''. */
+export interface Failure {
+  readonly node: string;
+  readonly check: string;
+  /** Set if the node counts as down only because of its maintenance, or that of its instance of `service`. */
+  readonly maintenance?: { readonly service: string };
+}
+
+/** One walk of `graph.ts`. */
+export interface Walk {
+  readonly state: CauseState;
+  /** Collects the nodes and services on which the result depends. */
+  readonly inputs?: Inputs | undefined;
+  /** Set for the uptime below command level 4, which all servers must compute as release 1.2 does. */
+  readonly isAsInRelease12?: boolean;
+}
+
+export interface ParentKind {
+  /** Returns the parents of a check or node. Parents that are up may be left out. */
+  parents(walk: Walk, child: Failure): readonly Dependency[];
+  /** Returns the failures that make a parent count as down. Default: each parent is a node that is down. */
+  failuresOf?(
+    walk: Walk,
+    parent: Dependency,
+    child: Failure,
+    canBeNotified: (failure: Failure) => boolean,
+  ): readonly Failure[];
+  /** The reverse of the two above. It may list more, but must list each child that has this failed parent. */
+  children(walk: Walk, parent: Failure): Iterable<Failure>;
+  /** Returns the children that fail with the parent for certain, even if they have no problem of their own. */
+  cutOff?(state: CauseState, parent: Failure): Failure[];
+  /** How many milliseconds after the child a parent may be found to have failed. Default: 0. */
+  verdictMs?(state: CauseState, child: Failure): number;
+  /** How many milliseconds the child gets to recover after a parent has recovered. Default: 0. */
+  recoveryMs?(state: CauseState, child: Failure & { readonly status?: string }): number;
+  /** Words a failed parent. Default: `node NAME` and `NAME is down`, or the same for a check. */
+  describe?(state: CauseState, parent: Failure): { name: string; reason: string } | undefined;
+}
+
+/** The time that gossip or the check of a parent may need to find a failure. */
+export const beforeParentMs = 10_000;
+
+/** Returns the row of a node, and notes that the result of the walk depends on that row. */
+export function readNode({ state, inputs }: Walk, name: string): NodeRow | undefined {
+  inputs?.nodeSettings.add(name);
+  return state.catalog.node(name);
+}
+
+export function onNode(node: string): Dependency {
+  return { node, service: '', check: '' };
+}
+
+/** Returns the checks of a node that have an open problem. */
+export function failingChecksOf({ problems }: CauseState, node: string): Failure[] {
+  const rows = [...(problems.get(node) ?? [])];
+  return rows.flatMap(([check, { ended }]) => (check !== '' && ended === null ? { node, check } : []));
+}
+
+/** Sorts failures by their start, and those without a problem last, so that names decide no order. */
+export function oldestFirst<T extends Failure>({ problems }: CauseState, failures: readonly T[]): T[] {
+  const offsetOf = ({ node, check }: Failure) => {
+    const row = problems.get(node)?.get(check);
+    return row?.ended === null ? row.severityOffset : Number.MAX_SAFE_INTEGER;
+  };
+  return failures.toSorted((a, b) => offsetOf(a) - offsetOf(b));
+}

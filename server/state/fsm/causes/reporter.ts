@@ -1,0 +1,74 @@
+/** The parent of a late cron job or a stale target: the remote host or site that should deliver its result. */
+import { groupBy } from '../../../../proto/runtime/group-by.ts';
+import { isRemoteHost, isSite, type NodeRow } from '../../../../proto/schema/catalog.ts';
+import { afterParentMs } from '../../../../proto/schema/constants.ts';
+import { nodeFailures } from './declared.ts';
+import { answeringHosts, checksOf, isNodeDown, targetsOf } from './link.ts';
+import { type CauseState, onNode, type ParentKind, readNode } from './parent-kind.ts';
+
+export const reporter: ParentKind = {
+  parents(walk, { node, check }) {
+    const { state } = walk;
+    const isMissing = isOnlyLate(state, node) || state.catalog.check(node, check)?.status === 'stale';
+    const parent = isMissing && (reportingNodeOf(state, node) ?? onlyAgentOf(state, node));
+    return parent && isNodeDown(walk, readNode(walk, parent.name)!) ? [onNode(parent.name)] : [];
+  },
+  failuresOf: (walk, { node }) => nodeFailures(walk, node),
+  children: ({ state }, { node, check }) =>
+    check === '' ? checksOf(state, [...jobsOf(state, node), ...ownTargetsOf(state, node)]) : [],
+  /** The cron jobs of a site and its hosts, or the targets that only this remote host checks. */
+  cutOff(state, { node }) {
+    if (!isSite(state.catalog.node(node))) return checksOf(state, ownTargetsOf(state, node));
+    const reporters = [node, ...answeringHosts(state, node).map(({ name }) => name)];
+    return checksOf(
+      state,
+      reporters.flatMap((name) => jobsOf(state, name)),
+    );
+  },
+  recoveryMs: (_, { check }) => (check === '' ? 0 : afterParentMs),
+};
+
+/**
+ * Returns the node that the reports of a cron job need: the remote host of its newest report, or else the
+ * site in its metadata. A host becomes that node only with a report, and so only with the job's secret or a
+ * token for the job.
+ */
+export function reportingNodeOf({ catalog, cronRuns }: CauseState, job: string): NodeRow | undefined {
+  const run = cronRuns.get(job);
+  if (run === undefined) return undefined;
+  const host = catalog.node(run.remoteHost ?? '');
+  if (isRemoteHost(host)) return host;
+  const site = catalog.node(catalog.node(job)?.meta?.site ?? '');
+  return isSite(site) ? site : undefined;
+}
+
+/** Whether a cron job is critical only because a report is missing, and not because it has reported a failure. */
+function isOnlyLate({ cronRuns }: CauseState, job: string): boolean {
+  const results = cronRuns.get(job)?.past.map(({ result }) => result) ?? [];
+  return results.at(-1) === 'late' && results.findLast((result) => result !== 'late') !== 'failed';
+}
+
+/**
+ * Returns the remote host without a site that a target needs for its results, because the target has no other
+ * agent, or all its agents have failed.
+ */
+function onlyAgentOf({ catalog, targetAgents }: CauseState, target: string): NodeRow | undefined {
+  const hosts = targetAgents.get(target)?.map((agent) => catalog.node(agent)) ?? [];
+  if (hosts.length > 1 && hosts.some((host) => host?.state !== 'failed')) return undefined;
+  return hosts.find((host) => host?.remote?.site === '');
+}
+
+function ownTargetsOf(state: CauseState, host: string): string[] {
+  return targetsOf(state, [host]).filter((target) => onlyAgentOf(state, target));
+}
+
+const jobsByState = new WeakMap<object, { index: number; jobs: Map<string | undefined, string[]> }>();
+
+/** Returns the cron jobs that report through a remote host or a site. */
+function jobsOf(state: CauseState, node: string): readonly string[] {
+  if (jobsByState.get(state)?.index !== state.index) {
+    const jobs = groupBy([...state.cronRuns.keys()].sort(), (job) => reportingNodeOf(state, job)?.name);
+    jobsByState.set(state, { index: state.index, jobs });
+  }
+  return jobsByState.get(state)!.jobs.get(node) ?? [];
+}
