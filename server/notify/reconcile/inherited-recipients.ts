@@ -2,8 +2,9 @@
 import type { RouteConfig } from '../../../proto/schema/notify/settings.ts';
 import type { Problem, ProblemSubject } from '../../../proto/schema/rpc/problems.ts';
 import { servicesOn } from '../../state/fsm/causes/declared.ts';
-import { cutOffWith } from '../../state/fsm/causes/graph.ts';
+import { behind, cutOffWith } from '../../state/fsm/causes/graph.ts';
 import type { Failure } from '../../state/fsm/causes/parent-kind.ts';
+import { noChanges } from '../../state/fsm/problems/change-feed.ts';
 import { subjectOf } from '../../state/fsm/problems/subject.ts';
 import { namedOf, plannedOf } from '../../state/fsm/silences/planned-suppression.ts';
 import { withSite } from '../../state/fsm/site-members.ts';
@@ -21,7 +22,6 @@ interface Pass extends Pick<ReconcileInput, 'now'> {
   problem(id: string): Problem | undefined;
   recipients(problem: Problem): readonly Recipient[];
   suppression(problem: Problem): Suppression | null;
-  behind(root: Problem): readonly Failure[];
   hasReached(atClusterMs: number): boolean;
 }
 
@@ -121,9 +121,12 @@ function inherited(root: ProblemSubject, recipients: readonly Recipient[]): Reci
 export function problemsHeldBy(pass: Pass, root: Problem): Problem[] {
   if (root.node === '' || root.severity !== 'critical' || pass.suppression(root) !== null) return [];
   const { state } = pass.input;
-  const behind = pass.behind(root);
-  const rows = behind.map(({ node, check }) => state.problems.get(node)?.get(check));
-  for (const node of new Set(behind.map((each) => each.node))) {
+  const read = noChanges();
+  const children = behind(state, root, read);
+  pass.inputs.add(inputOf('dependents', ''));
+  for (const name of read.services) pass.inputs.add(inputOf('services', name));
+  const rows = children.map(({ node, check }) => state.problems.get(node)?.get(check));
+  for (const node of new Set(children.map((each) => each.node))) {
     pass.inputs.add(inputOf('nodes', node));
     for (const name of servicesOn(state, node)) {
       pass.inputs.add(inputOf('services', name));

@@ -6,7 +6,6 @@
 
 import type { Severity } from '../../../proto/schema/notify/settings.ts';
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
-import { behind } from '../../state/fsm/causes/graph.ts';
 import { parentMaintenanceMsMax } from '../../state/fsm/causes/held-back.ts';
 import { type Inputs, inputKinds } from '../../state/fsm/problems/change-feed.ts';
 import { endClusterMsOf } from '../../state/fsm/problems/start-period.ts';
@@ -235,24 +234,12 @@ export class Pass {
     // No input changes when the maintenance of a parent stops holding the problem back.
     if (isFailing && found?.kind === 'parent')
       this.hasReached(this.now.clusterMs + parentMaintenanceMsMax - problem.failingMs);
-    this.#addInputs(read);
-    return found;
-  }
-
-  /** Returns the result of `behind` in `graph.ts`. */
-  behind(root: Problem): ReturnType<typeof behind> {
-    const found = behind(this.input.state, root, this.#dependencies);
-    this.inputs.add(inputOf('dependents', ''));
-    this.#addInputs(this.#dependencies);
-    return found;
-  }
-
-  #addInputs(read: Inputs): void {
     for (const kind of inputKinds) {
       if (read[kind].size === 0) continue;
       for (const name of read[kind]) if (name !== '') this.inputs.add(inputOf(kind, name));
       read[kind].clear();
     }
+    return found;
   }
 
   /**

@@ -11,8 +11,8 @@ import { siteOf } from '../site-members.ts';
 import { isNodeDown, verdictAbout } from './link.ts';
 import {
   type CauseState,
+  type Child,
   type Failure,
-  failingChecksOf,
   oldestFirst,
   onNode,
   type ParentKind,
@@ -29,7 +29,7 @@ const instancesMax = 20;
 export const declared: ParentKind = {
   parents(walk, child) {
     const named = namedParents(walk.state.catalog, child);
-    // A check on a running host must not depend on that host's other checks, or each would review the rest.
+    // The host is left out while it is up. Otherwise each new failure on it would review all earlier ones.
     const hasHost = child.check !== '' && walk.state.catalog.node(child.node)?.external === false;
     return hasHost && nodeFailures(walk, child.node).length > 0 ? [...named, onNode(child.node)] : named;
   },
@@ -40,12 +40,8 @@ export const declared: ParentKind = {
   children,
   verdictMs(state, child) {
     const { serviceName } = state.catalog.lookups;
-    const hostsOf = ({ node, service }: Dependency) => {
-      if (node !== '' || service === '') return node;
-      const hosts: string[] = [];
-      for (const name of serviceName.nodes(service).keys()) if (hosts.push(name) === hostsMax) break;
-      return hosts;
-    };
+    const hostsOf = ({ node, service }: Dependency) =>
+      node || [...serviceName.nodes(service).keys()].slice(0, hostsMax);
     const parents = namedParents(state.catalog, child);
     return parents.length === 0 ? 0 : verdictAbout(state, parents.flatMap(hostsOf), child);
   },
@@ -67,28 +63,25 @@ function namedParents(catalog: Catalog, { node, check }: Failure): Dependency[] 
   ];
 }
 
-function* children(walk: Walk, { node, check }: Failure): Generator<Failure> {
+function* children(walk: Walk, { node, check }: Failure): Generator<Child> {
   const { state, inputs } = walk;
   const { catalog } = state;
   const { dependents } = catalog.lookups;
   const row = catalog.check(node, check);
   const isNode = check === '' || (catalog.node(node)?.external && row?.serviceId === '');
-  const parents: Array<Partial<Dependency>> = [
-    { node, check },
-    ...(isNode && check !== '' ? [{ node }] : []),
-  ];
-  const services = isNode ? servicesOn(state, node) : [row?.serviceName ?? ''];
-  for (const service of services.filter((name) => name !== '')) {
-    parents.push({ node, service });
+  yield* dependents.of({ node, check });
+  if (isNode && check !== '') yield* dependents.of({ node });
+  for (const service of isNode ? servicesOn(state, node) : [row?.serviceName ?? '']) {
+    if (service === '') continue;
+    yield* dependents.of({ node, service });
     if (!dependents.has({ service })) continue;
     inputs?.services.add(service);
     if (serviceFailures(walk, service, '').some((each) => each.node === node && each.check === check))
-      parents.push({ service });
+      yield* dependents.of({ service });
   }
-  for (const parent of parents)
-    for (const [name, id] of dependents.of(parent)) yield { node: name, check: id };
-  // These are behind their host, and behind the `depends_on` of their node.
-  if (check === '') yield* failingChecksOf(state, node);
+  // The checks of a node are behind their host, and behind the `depends_on` of their node.
+  for (const [id, { ended }] of (check === '' && state.problems.get(node)) || [])
+    if (ended === null) yield [node, id];
 }
 
 /** Returns the names of the services of a node, also while the node is shut down. */

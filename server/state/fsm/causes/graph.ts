@@ -3,6 +3,7 @@
  * failed parent. This file names no kind of parent; see `kinds.ts`.
  */
 import type { Dependency } from '../../../../proto/schema/check-labels.ts';
+import { afterParentMs } from '../../../../proto/schema/constants.ts';
 import { parentKinds } from './kinds.ts';
 import { type CauseState, type Failure, oldestFirst, type ParentKind, type Walk } from './parent-kind.ts';
 
@@ -18,15 +19,12 @@ const childrenMax = 5_000;
 /** The same for the children on the node of a failed check, because all checks of a node can fail at once. */
 const ownChildrenMax = 100;
 
-/** A failure that makes the parent `dependency` count as down. */
-export interface FailedParent extends Failure {
+export interface Root extends Failure {
   readonly kind: ParentKind;
+  /** The parent that this failure makes count as down. */
   readonly dependency: Dependency;
-}
-
-export interface Root extends FailedParent {
-  /** The direct parent through which the root was found. It can be the root itself. */
-  readonly via: FailedParent;
+  /** The direct parent through which the root was found. Missing if the root is a direct parent. */
+  readonly via?: Dependency;
 }
 
 export interface RootOptions extends Omit<Walk, 'state'> {
@@ -47,9 +45,9 @@ export function rootOf(state: CauseState, failure: Failure, options: RootOptions
   const walk = { ...options, state };
   const parentsByNode = new Map<string, number>();
   const canBeNotified = (each: Failure) => failedParentsOf(each).length === 0 && !isPlanned?.(each);
-  const failedParentsOf = (child: Failure): FailedParent[] => {
+  const failedParentsOf = (child: Failure): Root[] => {
     if (isFollowed?.(child.node) === false) return [];
-    const found: FailedParent[] = [];
+    const found: Root[] = [];
     for (const kind of parentKinds) {
       for (const dependency of kind.parents(walk, child)) {
         const { node, service } = dependency;
@@ -63,10 +61,10 @@ export function rootOf(state: CauseState, failure: Failure, options: RootOptions
     }
     return isAsInRelease12 ? found : oldestFirst(state, found);
   };
-  const open = failedParentsOf(failure).map((parent): Root => ({ ...parent, via: parent }));
+  const open = failedParentsOf(failure);
   if (open.length === 0) return null;
   // A site stands for its hosts even if it depends on one of them, and so is part of a cycle.
-  const certain = open.find(({ kind }) => kind.cutOff !== undefined);
+  const certain = open.find(({ kind }) => kind.cutsOff);
   let planned: Root | undefined;
   const seen = new Set([keyOf(failure)]);
   // Breadth-first search: the loop appends to `open` while it iterates over it.
@@ -78,38 +76,31 @@ export function rootOf(state: CauseState, failure: Failure, options: RootOptions
     const next = failedParentsOf(parent);
     if (next.length === 0 && !isPlanned?.(parent)) return parent;
     if (next.length === 0) planned ??= parent;
-    for (const each of next) open.push({ ...each, via: parent.via });
+    for (const each of next) open.push({ ...each, via: parent.via ?? parent.dependency });
   }
   return planned ?? certain ?? null;
 }
 
 /** Returns what fails with this node for certain, such as the hosts of a site. */
 export function cutOffWith(state: CauseState, root: Failure): Failure[] {
-  return root.check === '' ? parentKinds.flatMap((kind) => kind.cutOff?.(state, root) ?? []) : [];
+  const kinds = parentKinds.filter(({ cutsOff }) => cutsOff);
+  const children = kinds.flatMap((kind) => [...kind.children({ state }, root)]);
+  return children.flatMap(([node, check, isCutOff]) => (isCutOff ? { node, check } : []));
 }
 
 /**
  * Returns every node and check that has this root, directly or through others. The list also has some that
  * work, or that have another root.
  */
-export function behind(
-  state: CauseState,
-  root: Failure,
-  inputs?: Walk['inputs'],
-): Array<Failure & { readonly isCutOff: boolean }> {
-  const found = new Map([[keyOf(root), { node: root.node, check: root.check, isCutOff: false }]]);
-  const add = ({ node, check }: Failure, isCutOff: boolean) => {
-    const key = keyOf({ node, check });
-    if (!found.has(key)) found.set(key, { node, check, isCutOff });
-  };
-  for (const each of cutOffWith(state, root)) add(each, true);
+export function behind(state: CauseState, root: Failure, inputs?: Walk['inputs']): Failure[] {
+  const found = new Map([[keyOf(root), root]]);
   let count = 0;
   // The loop also visits what it adds to `found`.
   for (const parent of found.values()) {
     for (const kind of parentKinds) {
-      for (const child of kind.children({ state, inputs }, parent)) {
-        if (++count > (child.node === root.node && root.check !== '' ? ownChildrenMax : childrenMax)) break;
-        add(child, false);
+      for (const [node, check] of kind.children({ state, inputs }, parent)) {
+        if (++count > (node === root.node && root.check !== '' ? ownChildrenMax : childrenMax)) break;
+        found.set(keyOf({ node, check }), { node, check });
       }
     }
   }
@@ -120,13 +111,12 @@ export function behind(
  * Returns two times in milliseconds: how long a failure waits for the verdict about its parents, and how long
  * it gets to recover after its root has recovered. Each is the longest of all kinds.
  */
-export function waitOf(
-  state: CauseState,
-  child: Failure & { readonly status?: string },
-): { verdictMs: number; recoveryMs: number } {
-  const longest = (time: 'verdictMs' | 'recoveryMs') =>
-    Math.max(...parentKinds.map((kind) => kind[time]?.(state, child) ?? 0));
-  return { verdictMs: longest('verdictMs'), recoveryMs: longest('recoveryMs') };
+export function waitOf(state: CauseState, child: Failure & { readonly status?: string }) {
+  const all = (time: 'verdictMs' | 'recoveryMs') =>
+    parentKinds.map((kind) => kind[time]?.(state, child) ?? 0);
+  // A failed host has already had its `remote.failed_after` to return.
+  const usualMs = child.status === 'failed' ? 0 : afterParentMs;
+  return { verdictMs: Math.max(...all('verdictMs')), recoveryMs: Math.max(usualMs, ...all('recoveryMs')) };
 }
 
 function keyOf({ node, check }: Failure): string {

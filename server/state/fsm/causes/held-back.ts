@@ -15,7 +15,6 @@ import {
   maintenanceOf,
   type Named,
   namedOf,
-  type PlannedSuppression,
   plannedOf,
   silencedHosts,
 } from '../silences/planned-suppression.ts';
@@ -33,17 +32,15 @@ import { beforeParentMs, type Failure } from './parent-kind.ts';
 export const parentMaintenanceMsMax = hostSilenceLimits.durationMs;
 
 /** The root that holds a problem back. */
-export interface HoldingRoot {
-  readonly node: string;
-  readonly check: string;
+export interface HoldingRoot extends Failure {
   /** Such as `node router-1`. */
   readonly name: string;
   /** Such as `router-1 is down`. It claims no cause, because the problem may be the older one. */
   readonly reason: string;
   /** Whether the root is silenced or in maintenance, so that nobody is notified. */
   readonly isSilenced: boolean;
-  /** The direct parent that leads to the root. Missing if that is the root, and its kind words it. */
-  readonly dependency?: Dependency;
+  /** The direct parent that leads to the root. Undefined if that is the root, and its kind words it. */
+  readonly dependency: Dependency | undefined;
 }
 
 /**
@@ -56,54 +53,46 @@ export function holdingRootOf(
   nowWallMs: number,
   inputs?: Inputs,
 ): HoldingRoot | null {
+  const named = ({ node, check }: Failure): Named => {
+    const row = state.catalog.check(node, check);
+    return { node, check, service: row?.serviceId ?? '', name: row?.name ?? '', labels: labelsOf(row) };
+  };
   // Nobody is told about a failure that its host has silenced. As a root, that failure would hide the
   // failures of other hosts too.
   const hasHostSilence = (failure: Failure) =>
     silencedHosts(state).has(failure.node) &&
     failure.maintenance === undefined &&
-    isSilencedByHost(state, namedFailure(state, failure), nowWallMs);
+    isSilencedByHost(state, named(failure), nowWallMs);
   const isPastMaintenanceLimit = (failure: Failure) =>
     (subject.failingMs ?? 0) >= parentMaintenanceMsMax &&
     failure.node !== subject.node &&
     state.catalog.node(failure.node)?.external !== true &&
     siteMaintenanceReason(state, siteOf(state, failure.node)) === undefined &&
-    (failure.maintenance !== undefined || maintenanceOf(state, namedFailure(state, failure)) !== null);
+    (failure.maintenance !== undefined || maintenanceOf(state, named(failure)) !== null);
   const isPlanned = (failure: Failure) =>
     failure.maintenance !== undefined ||
-    (failure.node !== serversLink &&
-      plannedOfFailure(state, namedFailure(state, failure), nowWallMs) !== null);
+    (failure.node !== serversLink && plannedOfFailure(state, named(failure), nowWallMs) !== null);
   const isIgnored = (failure: Failure) => hasHostSilence(failure) || isPastMaintenanceLimit(failure);
   const root = rootOf(state, subject, { inputs, isIgnored, isPlanned });
   if (root === null) return null;
-  const { node, check, kind, via } = root;
-  const words = kind.describe?.(state, root);
-  const isDirect = words !== undefined && via.node === node && via.check === check && via.kind === kind;
-  return {
-    node,
-    check,
-    ...(words ?? describe(state, root)),
-    isSilenced: isPlanned(root),
-    ...(!isDirect && { dependency: via.dependency }),
-  };
+  const words = root.kind.describe?.(state, root);
+  const dependency = root.via ?? (words === undefined ? root.dependency : undefined);
+  const { node, check } = root;
+  return { node, check, ...(words ?? describe(state, root)), isSilenced: isPlanned(root), dependency };
 }
 
 /**
  * Returns the silence or maintenance of a node or check, or null. A site is notified in place of its hosts, so it
  * also counts as silenced if all of them are silenced or in maintenance.
  */
-export function plannedOfFailure(
-  state: Readonly<State>,
-  subject: Named,
-  nowWallMs: number,
-): PlannedSuppression | null {
+export function plannedOfFailure(state: Readonly<State>, subject: Named, nowWallMs: number) {
   const own = plannedOf(state, subject, nowWallMs);
   if (own !== null || subject.check !== '' || !isSite(state.catalog.node(subject.node))) return own;
-  let found: PlannedSuppression | null = null;
-  for (const { name } of answeringHosts(state, subject.node).reverse()) {
-    found = plannedOf(state, namedOf(subjectOf(state.catalog, name)), nowWallMs);
-    if (found === null) break;
-  }
-  return found;
+  const hosts = answeringHosts(state, subject.node).map(({ name }) =>
+    namedOf(subjectOf(state.catalog, name)),
+  );
+  const all = hosts.map((host) => plannedOf(state, host, nowWallMs));
+  return all.includes(null) ? null : (all[0] ?? null);
 }
 
 /**
@@ -150,9 +139,4 @@ function describe(state: Readonly<State>, { node, check, maintenance }: Root) {
     ? `, which is down; if it will not return, run \`rollcall force-leave ${node}\``
     : '';
   return { name, reason: `there is maintenance on ${name}${advice}` };
-}
-
-function namedFailure({ catalog }: Readonly<State>, { node, check }: Failure): Named {
-  const row = catalog.check(node, check);
-  return { node, check, service: row?.serviceId ?? '', name: row?.name ?? '', labels: labelsOf(row) };
 }

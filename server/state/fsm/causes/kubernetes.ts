@@ -37,10 +37,9 @@ export const kubernetesNode: ParentKind = {
   },
   children({ state }, parent) {
     const onHost = parent.check === '' && dependencyOnHost(state, parent.node);
-    if (onHost)
-      return Array.from(state.catalog.lookups.dependents.of(onHost), ([node, check]) => ({ node, check }));
+    if (onHost) return state.catalog.lookups.dependents.of(onHost);
     const host = hostOfNodeItem(state, parent)?.node;
-    return host !== undefined && state.absentNodes.has(host) ? [{ node: host, check: '' }] : [];
+    return host !== undefined && state.absentNodes.has(host) ? [[host, '']] : [];
   },
   verdictMs(state, child) {
     const hosts = hostDependenciesOf(state, child).map(({ node }) => node);

@@ -1,14 +1,13 @@
 /** The parents that need no `depends_on`: the site of a remote host, and the link of the servers. */
 import { isReservedCheckId } from '../../../../proto/schema/built-in-checks.ts';
 import { isRemoteHost, isSite, type NodeRow, type RemoteRow } from '../../../../proto/schema/catalog.ts';
-import { afterParentMs } from '../../../../proto/schema/constants.ts';
 import { isExpectedToAnswer } from '../../catalog/site-counts.ts';
 import { hostsOfSite, isShutDown } from '../site-members.ts';
 import {
   beforeParentMs,
   type CauseState,
+  type Child,
   type Failure,
-  failingChecksOf,
   onNode,
   type ParentKind,
   readNode,
@@ -23,23 +22,19 @@ export const link: ParentKind = {
     const name = linkOf(walk, child);
     return name === null ? [] : [onNode(name)];
   },
-  children({ state }, { node, check }) {
-    if (check !== '' || !isSite(state.catalog.node(node))) return [];
-    const hosts = hostsOfSite(state.catalog, node).map(({ name }) => name);
-    const failing = [node, ...targetsOf(state, hosts)].flatMap((name) => failingChecksOf(state, name));
-    return [...hosts.map((name) => ({ node: name, check: '' })), ...failing];
+  children({ state }, { node: site, check }) {
+    if (check !== '' || !isSite(state.catalog.node(site))) return [];
+    const hosts = hostsOfSite(state.catalog, site).map(({ name }) => name);
+    const answering = new Set(answeringHosts(state, site).map(({ name }) => name));
+    const needsSite = (target: string) =>
+      state.targetAgents.get(target)?.every((node) => answering.has(node));
+    return [
+      ...hosts.map((host): Child => [host, '', answering.has(host)]),
+      ...checksOf(state, site, true),
+      ...targetsOf(state, hosts).flatMap((target) => checksOf(state, target, needsSite(target))),
+    ];
   },
-  /** The hosts and checks of a site, and the checks of the targets that only these hosts check. */
-  cutOff(state, { node: site }) {
-    if (!isSite(state.catalog.node(site))) return [];
-    const hosts = new Set(answeringHosts(state, site).map(({ name }) => name));
-    const targets = targetsOf(state, [...hosts]).filter((target) =>
-      state.targetAgents.get(target)?.every((node) => hosts.has(node)),
-    );
-    return [...[...hosts].map((node) => ({ node, check: '' })), ...checksOf(state, [site, ...targets])];
-  },
-  // A failed host has already had its `remote.failed_after` to return.
-  recoveryMs: (_, { status }) => (status === 'failed' ? 0 : afterParentMs),
+  cutsOff: true,
   describe(state, { node }) {
     const isServers = node === serversLink;
     const name = isServers ? "the servers' link to the remote agents" : `site ${node}`;
@@ -58,10 +53,8 @@ export function targetsOf({ agentTargets }: CauseState, hosts: readonly string[]
   return [...new Set(hosts.flatMap((node) => [...(agentTargets.get(node) ?? [])]))].sort();
 }
 
-export function checksOf({ catalog }: CauseState, nodes: readonly string[]): Failure[] {
-  return nodes.flatMap((node) =>
-    catalog.checksOf(node).flatMap(({ id }) => (isReservedCheckId(id) ? [] : { node, check: id })),
-  );
+export function checksOf({ catalog }: CauseState, node: string, isCutOff = false): Child[] {
+  return catalog.checksOf(node).map(({ id }) => [node, id, isCutOff && !isReservedCheckId(id)]);
 }
 
 /**
@@ -130,8 +123,9 @@ export function verdictAbout(state: CauseState, nodes: readonly string[], child:
  */
 export function ownVerdictMs(state: CauseState, node: string): number {
   const row = state.catalog.node(node);
-  const times = (isRemoteHost(row) ? [row] : answeringHosts(state, node)).map(
-    ({ remote }) => remote.failedAfterMs,
+  if (isRemoteHost(row)) return row.remote.failedAfterMs;
+  return answeringHosts(state, node).reduce(
+    (ms, { remote }) => Math.min(ms || Infinity, remote.failedAfterMs),
+    0,
   );
-  return times.length === 0 ? 0 : Math.min(...times);
 }

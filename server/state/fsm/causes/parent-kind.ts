@@ -22,7 +22,7 @@ export interface CauseState
   readonly maintenanceLimits: ByNode<{ readonly isOver: boolean }>;
   readonly cronRuns: ReadonlyMap<
     string,
-    { readonly remoteHost?: string | undefined; readonly past: ReadonlyArray<{ readonly result: string }> }
+    { remoteHost?: string | undefined; past: readonly { result: string }[] }
   >;
 }
 
@@ -33,6 +33,9 @@ export interface Failure {
   /** Set if the node counts as down only because of its maintenance, or that of its instance of `service`. */
   readonly maintenance?: { readonly service: string };
 }
+
+/** A child that is cut off fails with its parent for certain, even if it has no problem of its own. */
+export type Child = readonly [node: string, check: string, isCutOff?: boolean];
 
 /** One walk of `graph.ts`. */
 export interface Walk {
@@ -54,12 +57,12 @@ export interface ParentKind {
     canBeNotified: (failure: Failure) => boolean,
   ): readonly Failure[];
   /** The reverse of the two above. It may list more, but must list each child that has this failed parent. */
-  children(walk: Walk, parent: Failure): Iterable<Failure>;
-  /** Returns the children that fail with the parent for certain, even if they have no problem of their own. */
-  cutOff?(state: CauseState, parent: Failure): Failure[];
+  children(walk: Walk, parent: Failure): Iterable<Child>;
+  /** Set if children can be cut off with such a parent. */
+  readonly cutsOff?: true;
   /** How many milliseconds after the child a parent may be found to have failed. Default: 0. */
   verdictMs?(state: CauseState, child: Failure): number;
-  /** How many milliseconds the child gets to recover after a parent has recovered. Default: 0. */
+  /** How many milliseconds the child gets to recover after such a parent, if that is more than usual. */
   recoveryMs?(state: CauseState, child: Failure & { readonly status?: string }): number;
   /** Words a failed parent. Default: `node NAME` and `NAME is down`, or the same for a check. */
   describe?(state: CauseState, parent: Failure): { name: string; reason: string } | undefined;
@@ -76,12 +79,6 @@ export function readNode({ state, inputs }: Walk, name: string): NodeRow | undef
 
 export function onNode(node: string): Dependency {
   return { node, service: '', check: '' };
-}
-
-/** Returns the checks of a node that have an open problem. */
-export function failingChecksOf({ problems }: CauseState, node: string): Failure[] {
-  const rows = [...(problems.get(node) ?? [])];
-  return rows.flatMap(([check, { ended }]) => (check !== '' && ended === null ? { node, check } : []));
 }
 
 /** Sorts failures by their start, and those without a problem last, so that names decide no order. */

@@ -1,8 +1,6 @@
 /** The parent of a late cron job or a stale target: the remote host or site that should deliver its result. */
 import { groupBy } from '../../../../proto/runtime/group-by.ts';
 import { isRemoteHost, isSite, type NodeRow } from '../../../../proto/schema/catalog.ts';
-import { afterParentMs } from '../../../../proto/schema/constants.ts';
-import { nodeFailures } from './declared.ts';
 import { answeringHosts, checksOf, isNodeDown, targetsOf } from './link.ts';
 import { type CauseState, onNode, type ParentKind, readNode } from './parent-kind.ts';
 
@@ -13,19 +11,18 @@ export const reporter: ParentKind = {
     const parent = isMissing && (reportingNodeOf(state, node) ?? onlyAgentOf(state, node));
     return parent && isNodeDown(walk, readNode(walk, parent.name)!) ? [onNode(parent.name)] : [];
   },
-  failuresOf: (walk, { node }) => nodeFailures(walk, node),
-  children: ({ state }, { node, check }) =>
-    check === '' ? checksOf(state, [...jobsOf(state, node), ...ownTargetsOf(state, node)]) : [],
-  /** The cron jobs of a site and its hosts, or the targets that only this remote host checks. */
-  cutOff(state, { node }) {
-    if (!isSite(state.catalog.node(node))) return checksOf(state, ownTargetsOf(state, node));
+  children({ state }, { node, check }) {
+    if (check !== '') return [];
+    const isOfSite = isSite(state.catalog.node(node));
     const reporters = [node, ...answeringHosts(state, node).map(({ name }) => name)];
-    return checksOf(
-      state,
-      reporters.flatMap((name) => jobsOf(state, name)),
-    );
+    const jobs = reporters.flatMap((name) => jobsOf(state, name));
+    const targets = targetsOf(state, [node]).filter((target) => onlyAgentOf(state, target));
+    return [
+      ...jobs.flatMap((job) => checksOf(state, job, isOfSite)),
+      ...targets.flatMap((target) => checksOf(state, target, true)),
+    ];
   },
-  recoveryMs: (_, { check }) => (check === '' ? 0 : afterParentMs),
+  cutsOff: true,
 };
 
 /**
@@ -56,10 +53,6 @@ function onlyAgentOf({ catalog, targetAgents }: CauseState, target: string): Nod
   const hosts = targetAgents.get(target)?.map((agent) => catalog.node(agent)) ?? [];
   if (hosts.length > 1 && hosts.some((host) => host?.state !== 'failed')) return undefined;
   return hosts.find((host) => host?.remote?.site === '');
-}
-
-function ownTargetsOf(state: CauseState, host: string): string[] {
-  return targetsOf(state, [host]).filter((target) => onlyAgentOf(state, target));
 }
 
 const jobsByState = new WeakMap<object, { index: number; jobs: Map<string | undefined, string[]> }>();
