@@ -180,11 +180,11 @@ function withheldOf(
       text: `its cause is sent to ${recipients.map(({ receiver }) => receiver).join(', ')} instead`,
     };
   pass.changedProgress.set(problem.id, progressOf(pass, problem)!);
-  const texts = delayed.map(({ receiver }) => {
+  const texts = delayed.map(({ receiver, route }) => {
     const leftMs = readyClusterMsOf(pass, problem, receiver, problem.severity) - pass.now.clusterMs;
     if (leftMs === never) return `${receiver} if it fails again`;
     return leftMs > 0
-      ? `${receiver} in ${durationText(leftMs)}`
+      ? `${receiver} in ${durationText(leftMs + route.groupWaitMs)}`
       : `${receiver} with the next message of its group`;
   });
   return { reason: 'delay', text: `delay: ${texts.join(', ')}` };

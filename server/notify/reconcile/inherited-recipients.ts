@@ -125,12 +125,15 @@ export function problemsHeldBy(pass: Pass, root: Problem): Problem[] {
   const children = behind(state, root, read);
   pass.inputs.add(inputOf('dependents', ''));
   for (const name of read.services) pass.inputs.add(inputOf('services', name));
+  const cutOff = new Set(cutOffWith(state, root).map(({ node }) => node));
   const rows = children.map(({ node, check }) => state.problems.get(node)?.get(check));
   for (const node of new Set(children.map((each) => each.node))) {
     pass.inputs.add(inputOf('nodes', node));
     for (const name of servicesOn(state, node)) {
       pass.inputs.add(inputOf('services', name));
-      rows.push(state.problems.get('')?.get(name));
+      const row = state.problems.get('')?.get(name);
+      // `cutOffSubjects` has the services that fail with a site, without the receivers of their other sites.
+      if (row !== undefined && (!cutOff.has(node) || row.severityOffset < root.offset)) rows.push(row);
     }
   }
   return [...new Set(rows)].flatMap((row) => {
