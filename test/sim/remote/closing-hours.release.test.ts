@@ -216,7 +216,7 @@ test('a failed site also stands for the job of a till that was shut down just be
   switchOn();
   await run(90_000);
   // The service has too few instances from the shutdown on, a minute before the site fails.
-  expect(observer.told()).toEqual(['firing lisbon', 'resolved lisbon']);
+  expect(observer.told()).toEqual(['firing pos', 'firing lisbon', 'resolved pos', 'resolved lisbon']);
 });
 
 test('a service that lacks a stopped till is notified if the site keeps answering', async () => {

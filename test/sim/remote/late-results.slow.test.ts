@@ -194,15 +194,18 @@ test('a device behind a healthy site is notified if it keeps failing for less th
   expect(observer.told()).toEqual(['firing vpn/port', 'resolved vpn/port']);
 });
 
-test.each([[['shop']], [['hub', 'shop']]])(
-  'a site behind another site is not judged twice: %j',
-  async (down) => {
+test.each([
+  [['shop'], 70],
+  [['hub', 'shop'], 0],
+])(
+  'of the failed sites %j, only the root is notified, after a wait of %i s for its parent',
+  async (down, waitS) => {
     const hosts = { r1: { site: 'hub' }, r2: { site: 'shop', file: { node_meta: { depends_on: 'hub' } } } };
     const { cluster, observer, run } = await started({ servers: 1, hosts });
     observer.mark();
     for (const site of down) cluster.link(site).isUp = false;
     await run(150_000);
     expect(observer.told()).toEqual([`firing ${down[0]}`]);
-    expect(observer.message(`firing ${down[0]}`).seconds).toEqual(between(45, 80));
+    expect(observer.message(`firing ${down[0]}`).seconds - waitS).toEqual(between(45, 80));
   },
 );

@@ -21,7 +21,7 @@ import {
 import { hostsOfSite, siteOf } from '../site-members.ts';
 import type { State } from '../state.ts';
 import { type Root, rootOf, waitOf } from './graph.ts';
-import { answeringHosts, ownVerdictMs, serversLink } from './link.ts';
+import { answeringHosts, serversLink } from './link.ts';
 import { beforeParentMs, type Failure } from './parent-kind.ts';
 
 /**
@@ -96,8 +96,8 @@ export function plannedOfFailure(state: Readonly<State>, subject: Named, nowWall
 }
 
 /**
- * Whether the root is the cause of a problem. That is not so if the problem began before the root went down,
- * which can be a while before the servers noticed it.
+ * Whether the root is the cause of a problem. That is not so if the problem began earlier before its root
+ * than a verdict about that root can take.
  */
 export function isCausedBy(state: Readonly<State>, problem: Problem, root: Failure): boolean {
   if (root.node === serversLink) return true;
@@ -107,10 +107,7 @@ export function isCausedBy(state: Readonly<State>, problem: Problem, root: Failu
   const offMs = hostsOfSite(state.catalog, root.node).map(
     ({ name }) => state.absentNodes.get(name)?.missingAfterMs ?? 0,
   );
-  const unnoticedMs = Math.max(
-    beforeParentMs + ownVerdictMs(state, root.node),
-    waitOf(state, problem).verdictMs,
-  );
+  const unnoticedMs = Math.max(beforeParentMs, waitOf(state, problem).verdictMs);
   const sinceWallMs = Math.max(severitySinceWallMs(problem), problem.reopenedWallMs ?? 0);
   return sinceWallMs + unnoticedMs + Math.max(0, ...offMs) >= (row.criticalSinceWallMs ?? row.sinceWallMs);
 }
