@@ -17,6 +17,14 @@ export const nodeNameKey = 'kubernetes_node';
 export const nodeUidKey = 'kubernetes_uid';
 export const nodePhaseKey = 'kubernetes_phase';
 
+/**
+ * Whether the agent last saw its Node cordoned, as a drain leaves it. Such a host is expected to go away, and
+ * may do so without a shutdown. So its silence counts as one, and it has its `missing_after` to return.
+ */
+export function isCordoned({ meta }: { readonly meta?: Readonly<Record<string, string>> | null }): boolean {
+  return meta?.[nodePhaseKey] === 'cordoned';
+}
+
 /** One failed Node is enough to hold an item back, and the dependencies of a check have a limit. */
 const failedNodesMax = 20;
 const uidPrefix = '_kubernetes_node:';

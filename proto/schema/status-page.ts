@@ -25,6 +25,12 @@ export const availability = z.object({
       "`passing`: all instances are healthy; `degraded`: some; `critical`: none; `maintenance`; '' if unknown.",
     ),
   StatusSince: z.string().describe("RFC 3339, or '' if it is unknown."),
+  Unmonitored: z
+    .literal(true)
+    .optional()
+    .describe(
+      "Set for a target or cron job that is paused or was removed. `Status` is then `maintenance` or ''.",
+    ),
   Since: time,
   Until: time,
   Uptime: figures.shape.Uptime,

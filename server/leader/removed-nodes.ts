@@ -1,7 +1,7 @@
 /** Decides when a host leaves the catalog because Kubernetes has removed its Node. */
 import { every } from '../../proto/runtime/tasks/tasks.ts';
 import type { NodeRow } from '../../proto/schema/catalog.ts';
-import { isNodeItem, nodeNameKey, nodePhaseKey } from '../../proto/schema/kubernetes-nodes.ts';
+import { isCordoned, isNodeItem, nodeNameKey, nodePhaseKey } from '../../proto/schema/kubernetes-nodes.ts';
 import { metaPair } from '../state/catalog/lookups.ts';
 import { levelOf } from '../state/fsm/command.ts';
 import { counted, rowsOf } from '../state/fsm/problems/state.ts';
@@ -35,7 +35,7 @@ export function forgetRemovedNodes(
 
 /**
  * Returns the hosts that are forgotten if `reporter` finds that their Node was deleted. One host of each site
- * reports. The servers cannot verify that, so the hosts were drained and shut down, or have been a problem.
+ * reports. The servers cannot verify that, so the hosts were drained and have stopped, or have been a problem.
  */
 export function forgettableHosts(state: Readonly<State>, reporter: string, clusterMs: number): NodeRow[] {
   const site = state.catalog.node(reporter)?.remote?.site;
@@ -50,10 +50,9 @@ export function forgettableHosts(state: Readonly<State>, reporter: string, clust
   const sinceSiteMs = clusterMs - (state.siteFailures.get(site)?.changedClusterMs ?? 0);
   return hosts.filter((row) => {
     if (row.state === 'alive' || row.failedWith !== undefined) return false;
-    const wasDrained = row.meta?.[nodePhaseKey] === 'cordoned';
     if (
       row.state === 'left' &&
-      (wasDrained || removedItems.some(({ subject }) => isNodeItem(subject.check, row.name)))
+      (isCordoned(row) || removedItems.some(({ subject }) => isNodeItem(subject.check, row.name)))
     )
       return true;
     const problem = state.problems.get(row.name)?.get('');

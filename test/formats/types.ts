@@ -78,7 +78,7 @@ export interface Formats extends RaftCommands, RpcMethods {
   'file local/refused-records.state.json': readonly unknown[];
   'file local/registrations.state.json': ApiRegistrations;
   'file local/remote-urls.state.json': readonly string[];
-  'file local/kubernetes-node.state.json': { name: string; uid: string };
+  'file local/kubernetes-node.state.json': { name: string; uid: string; isCordoned?: boolean };
   'file local/rows.state.json': PersistedRows;
   'file local/run-history.json': SavedRun;
   'file local/servers.state.json': readonly KnownServer[];

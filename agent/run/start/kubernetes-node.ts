@@ -23,14 +23,14 @@ export function followKubernetesNode(
   const { host, logger, running } = context;
   const stopping = new AbortController();
   running.onStop(() => stopping.abort());
-  const saved = local.store.value<{ name: string; uid: string }>('kubernetes-node');
+  const saved = local.store.value<{ name: string; uid: string; isCordoned?: boolean }>('kubernetes-node');
   let known: NodeState | null = null;
-  let trustedUntilMs = 0;
+  let trustedUntilMs = host.clock.nowMs() + unconfirmedMsMax;
   let lastError = '';
 
   const update = (state: NodeState) => {
     if (state.uid === known?.uid && state.phase === known.phase) return;
-    if (state.uid !== saved.read()?.uid) saved.write({ name, uid: state.uid });
+    saved.write({ name, uid: state.uid, isCordoned: state.phase === 'cordoned' });
     if (state.phase === 'removing')
       logger.info(`Kubernetes is removing the Node ${name}, so nobody will be notified when this host stops`);
     else if (known?.phase === 'removing') logger.info(`the Node ${name} no longer counts as being removed`);
@@ -61,7 +61,8 @@ export function followKubernetesNode(
   };
 
   const before = saved.read();
-  if (before?.name === name) update({ uid: before.uid, phase: 'active' });
+  // After a quick reset, the servers learn of the reset before the agent can read the API.
+  if (before?.name === name) update({ uid: before.uid, phase: before.isCordoned ? 'cordoned' : 'active' });
   void watchNode(host.checkHost, name, { onState, onWatched, onError }, stopping.signal);
   void reportDeletedNodes(context, connection, stopping.signal);
 }

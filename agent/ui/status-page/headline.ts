@@ -8,8 +8,16 @@ export function stateOf({ Start, End }: Incident, nowWallMs: number): 'Planned' 
   return End === '' || Date.parse(End) > nowWallMs ? 'Ongoing' : 'Resolved';
 }
 
+/** A pause is stored as maintenance, but for a visitor it only means that nobody reports on this entry. */
+export function shownStatus({
+  Status,
+  Unmonitored,
+}: StatusPage['Groups'][number]['Services'][number]): string {
+  return Unmonitored ? 'unmonitored' : Status;
+}
+
 export function headlineOf({ Stale, Time, Groups, Incidents }: StatusPage): { tone: string; text: string } {
-  const statuses = new Set(Groups.flatMap(({ Services }) => Services.map(({ Status }) => Status)));
+  const statuses = new Set(Groups.flatMap(({ Services }) => Services.map(shownStatus)));
   if (Stale) return { tone: 'warn', text: 'The current status is unknown' };
   if (statuses.has('critical'))
     return { tone: 'bad', text: `${statuses.size === 1 ? 'All' : 'Some'} services are down` };
@@ -19,5 +27,7 @@ export function headlineOf({ Stale, Time, Groups, Incidents }: StatusPage): { to
     return { tone: 'warn', text: 'An incident is ongoing' };
   }
   if (statuses.has('')) return { tone: 'warn', text: 'The status of some services is unknown' };
+  if (statuses.has('unmonitored') && statuses.size === 1)
+    return { tone: 'quiet', text: 'No incidents are reported' };
   return { tone: 'good', text: 'All services are operational' };
 }

@@ -6,7 +6,7 @@ import { usePolled } from '../data/polled.ts';
 import { Uptime } from '../history/uptime.tsx';
 import { Status } from '../parts/status.tsx';
 import { formatDateTime, formatFull } from '../text/time.ts';
-import { headlineOf, type Incident, stateOf } from './headline.ts';
+import { headlineOf, type Incident, shownStatus, stateOf } from './headline.ts';
 
 const everyMs = 10_000;
 const labels: Readonly<Record<string, string>> = {
@@ -14,6 +14,7 @@ const labels: Readonly<Record<string, string>> = {
   degraded: 'Degraded',
   critical: 'Down',
   maintenance: 'Maintenance',
+  unmonitored: 'Not monitored',
   '': 'Unknown',
 };
 
@@ -63,7 +64,7 @@ function Group({ group, isStale }: { group: StatusPage['Groups'][number]; isStal
       <h2>{group.Name}</h2>
       <ul class="checks">
         {group.Services.map((service) => {
-          const status = isStale ? '' : service.Status;
+          const status = isStale ? '' : shownStatus(service);
           return (
             <li key={service.Name}>
               <div class="title">

@@ -88,6 +88,8 @@ export interface AvailabilityAnswer {
   /** The current status: `passing`, `degraded`, `critical`, `maintenance`, or '' if it is unknown. */
   readonly status: string;
   readonly statusSinceWallMs: number | null;
+  /** Set for a target or cron job that is paused or was removed. Servers before 1.3 never set it. */
+  readonly isUnmonitored?: true;
   /**
    * The status over time, oldest first. Each span ends where the next begins. A span can also have the status
    * `flapping`.

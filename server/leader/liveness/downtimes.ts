@@ -6,6 +6,7 @@
 import type { AbsenceEvidence } from '../../../proto/schema/absence.ts';
 import type { NodeRow } from '../../../proto/schema/catalog.ts';
 import { serfHealth } from '../../../proto/schema/constants.ts';
+import { isCordoned } from '../../../proto/schema/kubernetes-nodes.ts';
 import type { Downtime, RunReport } from '../../../proto/schema/rpc/liveness.ts';
 import { isReturnRecorded, type NodeExit } from '../../state/fsm/catalog/node-exits.ts';
 import type { CommandBody } from '../../state/fsm/command.ts';
@@ -200,7 +201,7 @@ export function absenceCommand(
   const slackMs = Math.max(transitMs, Math.min(lateExitMs + remoteDelayMs(log, node), downtime.ranForMs));
   if (isReturnRecorded(log, node, returnedWallMs, slackMs) || isBeforeJoin(log, node, returnedWallMs))
     return null;
-  const state = remote?.sleeps ? 'left' : downtime.state;
+  const state = remote?.sleeps || isCordoned(row) ? 'left' : downtime.state;
   const command = { kind: 'node.absence', v: 1, node, nodeId, state, returnedWallMs } as const;
   if (isStartCredible(log, node, downtime, returnedWallMs, wallMs))
     return { ...command, goneWallMs, evidence: { ...evidenceOf(downtime) } };

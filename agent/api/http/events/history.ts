@@ -111,6 +111,7 @@ export async function readAvailability(
   return {
     Status: found.status,
     StatusSince: isoTime(found.statusSinceWallMs),
+    ...(found.isUnmonitored && { Unmonitored: true }),
     Since: isoTime(sinceWallMs),
     Until: isoTime(found.untilWallMs),
     Uptime,

@@ -1,8 +1,12 @@
 /** RPC methods that read the recorded availability (uptime) of nodes and services. */
 
 import { runSliced, runStep } from '../../../../proto/runtime/slices/scheduler.ts';
-import { availabilityRpc } from '../../../../proto/schema/rpc/availability.ts';
+import { hasOnlyChecks } from '../../../../proto/schema/node-kind.ts';
+import { type AvailabilityAnswer, availabilityRpc } from '../../../../proto/schema/rpc/availability.ts';
 import { readAvailability, readReport } from '../../../state/fsm/availability/read.ts';
+import { trackOf } from '../../../state/fsm/availability/state.ts';
+import { hasEndlessMaintenance } from '../../../state/fsm/fleet/edit-commands.ts';
+import type { State } from '../../../state/fsm/state.ts';
 import { defineMethods, type MethodRequest } from '../method.ts';
 
 /**
@@ -24,7 +28,17 @@ export const availabilityMethods = defineMethods(availabilityRpc, {
       if (!access.readsWhole(kind, name)) throw access.denied(`${kind}:read`, JSON.stringify(name));
     },
     handle: (query, { consensus, context }) =>
-      runStep(context.clock, () => readAvailability(consensus.fsm.state, query, consensus.now()), 'reads'),
+      runStep(
+        context.clock,
+        (): AvailabilityAnswer => {
+          const { state } = consensus.fsm;
+          const answer = readAvailability(state, query, consensus.now());
+          return query.kind === 'node' && isUnmonitored(state, query.name)
+            ? { ...answer, isUnmonitored: true }
+            : answer;
+        },
+        'reads',
+      ),
   },
   'availability.report': {
     ...onLeaderIfAny,
@@ -43,3 +57,10 @@ export const availabilityMethods = defineMethods(availabilityRpc, {
     },
   },
 });
+
+/** Whether this is a target or cron job that is paused or was removed. Its uptime history outlasts a removal. */
+function isUnmonitored(state: Readonly<State>, name: string): boolean {
+  const row = state.catalog.node(name);
+  if (row === undefined) return hasOnlyChecks(trackOf(state.tracks.node, name));
+  return hasOnlyChecks(row) && hasEndlessMaintenance(state, name);
+}

@@ -10,6 +10,7 @@ import { RunningClock } from '../../../../proto/runtime/tasks/running-time.ts';
 import { every } from '../../../../proto/runtime/tasks/tasks.ts';
 import { isRemoteHost, type NodeRow, type RemoteRow } from '../../../../proto/schema/catalog.ts';
 import type { AgentIdentity } from '../../../../proto/schema/journal.ts';
+import { isCordoned } from '../../../../proto/schema/kubernetes-nodes.ts';
 import type { RemoteContact } from '../../../../proto/schema/rpc/liveness.ts';
 import { identityRefusal } from '../../../state/fsm/catalog/nodes.ts';
 import type { CommandBody } from '../../../state/fsm/command.ts';
@@ -189,6 +190,8 @@ export class RemoteLiveness implements Presence {
         isOverdue(row, tracker.silentMs(nowMs), nowMs - this.#resumedMs, busyWith)
       ) {
         if (row.remote.sleeps) exits.push(leaveCommand(row, 'leave'));
+        // The host may have crashed, so it must be expected back even with `missing_after: never`.
+        else if (isCordoned(row)) exits.push({ ...leaveCommand(row, 'leave'), isUnconfirmed: true });
         else overdue.push(row);
       }
     }

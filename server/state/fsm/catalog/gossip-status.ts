@@ -126,7 +126,7 @@ export function applyNodeLeft(
     Node: row.name,
     From: row.state,
     To: 'left',
-    ...(body.isUnconfirmed && { Output: unconfirmedLeaveText(row.name) }),
+    ...(body.isUnconfirmed && { Output: unconfirmedLeaveText(row.name, row) }),
     Cause: observedWallMs === undefined ? body.cause : 'late',
     Life: row.life,
   });

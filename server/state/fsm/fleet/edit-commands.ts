@@ -58,7 +58,10 @@ export function applyEdit(
 /** A pause is maintenance mode without a time limit. In addition, no run of a paused cron job is expected. */
 export function isPaused(state: CoreState & FleetState & MaintenanceLimitsState, name: string): boolean {
   const run = state.cronRuns.get(name);
-  if (run !== undefined) return run.isPaused === true;
+  return run === undefined ? hasEndlessMaintenance(state, name) : run.isPaused === true;
+}
+
+export function hasEndlessMaintenance(state: CoreState & MaintenanceLimitsState, name: string): boolean {
   return (
     state.catalog.check(name, nodeMaintenance) !== undefined &&
     maintenanceEndWallMs(state.maintenanceLimits.get(name), nodeMaintenance) === null

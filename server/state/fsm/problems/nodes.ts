@@ -14,6 +14,7 @@ import { isSite, type NodeRow } from '../../../../proto/schema/catalog.ts';
 import { missingAfterDefaultMs } from '../../../../proto/schema/constants.ts';
 import type { HealthEvent } from '../../../../proto/schema/event.ts';
 import type { FailureEvidence } from '../../../../proto/schema/failure.ts';
+import { isCordoned } from '../../../../proto/schema/kubernetes-nodes.ts';
 import { formatDuration } from '../../../../proto/text/duration.ts';
 import { siteMaintenanceReason } from '../silences/maintenance.ts';
 import { resumeChecks } from './checks.ts';
@@ -77,7 +78,8 @@ export function retireAbsent(change: ProblemChange, node: string, cause: HealthE
   return true;
 }
 
-export function unconfirmedLeaveText(node: string): string {
+export function unconfirmedLeaveText(node: string, host: Parameters<typeof isCordoned>[0]): string {
+  if (isCordoned(host)) return `${node} stopped answering while it was cordoned in Kubernetes.`;
   return `${node} was reported as shut down, but no server could confirm that it has not crashed.`;
 }
 
@@ -93,7 +95,7 @@ export function reportMissing(change: ProblemChange, absent: AbsentNode): void {
     Kind: 'node.missing',
     Node: node,
     Output: absent.isUnconfirmed
-      ? `${unconfirmedLeaveText(node)} The host ${notBack}`
+      ? `${unconfirmedLeaveText(node, absent.subject)} The host ${notBack}`
       : `${node} was shut down and ${notBack} Hosts that stop with \`rollcall leave\`, or have \`missing_after: never\`, are retired at once.`,
     Cause: 'leave',
     Life: change.catalog.node(node)?.life ?? 0,

@@ -2,6 +2,8 @@
  * The sentences about the failure and the recovery of a site. They claim no more than the agents have
  * reported.
  */
+import type { NodeRow } from '../../../../proto/schema/catalog.ts';
+import { isCordoned } from '../../../../proto/schema/kubernetes-nodes.ts';
 import { serversLinkSentence } from '../../../../proto/text/failure-sentence.ts';
 import type { ProblemRow } from '../problems/state.ts';
 import type { Returns } from './state.ts';
@@ -37,11 +39,14 @@ export function siteFailureText(
 /** `hosts` are all hosts of the site that should run. At least one of them was shut down. */
 export function siteShutdownText(
   site: string,
-  hosts: ReadonlyArray<{ readonly name: string; readonly state: string }>,
+  hosts: ReadonlyArray<Pick<NodeRow, 'name' | 'state' | 'meta'>>,
 ): string {
   const stopped = hosts.flatMap(({ name, state }) => (state === 'left' ? name : []));
-  const what =
-    stopped.length === 1 ? 'was shut down and has not returned' : 'were shut down and have not returned';
+  const [was, has] = stopped.length === 1 ? ['was', 'has'] : ['were', 'have'];
+  const how = hosts.some((host) => host.state === 'left' && isCordoned(host))
+    ? 'stopped'
+    : `${was} shut down`;
+  const what = `${how} and ${has} not returned`;
   return stopped.length > 1 && stopped.length === hosts.length
     ? `All ${hosts.length} hosts of site ${site} ${what}: ${listOf(stopped)}.`
     : `No host of site ${site} is running. ${listOf(stopped)} ${what}.`;

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { WebSocket } from 'ws';
 import { allRoutes } from '../../../../../agent/api/http/routes.ts';
+import { headlineOf, shownStatus } from '../../../../../agent/ui/status-page/headline.ts';
 import type { StatusPage } from '../../../../../proto/schema/status-page.ts';
 import { until } from '../../../../e2e/agents.ts';
 import { freePort } from '../../../../ports.ts';
@@ -144,4 +145,36 @@ test.each([
   [`title: "\${env:HOME}"`, /yml:1:1.*cannot refer to files or variables/],
 ])('apply refuses a status page with %s', async (keys, message) => {
   expect(await apply(`status_page: {${keys}}`)).toMatch(message);
+});
+
+test('a paused or removed entry does not change the headline, but maintenance with an end or of a host does', async () => {
+  const shown = async (...entries: string[]) => {
+    await publish(`status_page: {groups: [{name: Web, services: [${entries.map((each) => `{${each}}`)}]}]}`);
+    const page = (await pageOn(readOnlyPort)) as StatusPage;
+    return `${headlineOf(page).text}: ${page.Groups[0]!.Services.map(shownStatus)}`;
+  };
+  const jobs = 'cron_jobs: [{name: endless, every: 1d}]';
+  const target = (name: string) => `{name: ${name}, checks: [{id: port, tcp: "127.0.0.1:${statusPort}"}]}`;
+  expect(await apply(`${jobs}\ntargets: [${['blog', 'timed', 'removed'].map(target)}]`)).toContain('Applied');
+  await apply(`${jobs}\ntargets: [${['blog', 'timed'].map(target)}]`, '--prune');
+  for (const node of ['endless', 'blog']) console.log(await run('maint', '--enable', '--node', node));
+  await run('maint', '--enable', '--node', 'timed', '--for', '1h');
+
+  expect(
+    await shown('service: payroll', 'node: endless', 'node: blog', 'node: removed'),
+  ).toBe('All services are operational: passing,unmonitored,unmonitored,unmonitored');
+  expect(await shown('node: blog')).toBe('No incidents are reported: unmonitored');
+  expect(await shown('service: shop-v2', 'node: blog')).toBe('Some services are down: critical,unmonitored');
+  expect(await shown('node: timed', 'node: blog')).toBe(
+    'Maintenance is in progress: maintenance,unmonitored',
+  );
+  expect(await shown('node: misspelled')).toBe('The status of some services is unknown: ');
+  await run('maint', '--disable', '--node', 'endless');
+  expect(await shown('node: endless')).not.toContain('unmonitored');
+  await run('maint', '--enable');
+  const self = await harness.request('GET', `/v1/agent/self?token=${secret}`);
+  const { Config } = self.json<{ Config: { NodeName: string } }>();
+  await expect
+    .poll(() => shown('service: payroll', `node: ${Config.NodeName}`))
+    .toBe('Maintenance is in progress: maintenance,maintenance');
 });
