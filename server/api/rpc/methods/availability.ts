@@ -5,7 +5,7 @@ import { hasOnlyChecks } from '../../../../proto/schema/node-kind.ts';
 import { type AvailabilityAnswer, availabilityRpc } from '../../../../proto/schema/rpc/availability.ts';
 import { readAvailability, readReport } from '../../../state/fsm/availability/read.ts';
 import { trackOf } from '../../../state/fsm/availability/state.ts';
-import { hasEndlessMaintenance } from '../../../state/fsm/fleet/edit-commands.ts';
+import { isPause } from '../../../state/fsm/silences/maintenance.ts';
 import type { State } from '../../../state/fsm/state.ts';
 import { defineMethods, type MethodRequest } from '../method.ts';
 
@@ -60,7 +60,5 @@ export const availabilityMethods = defineMethods(availabilityRpc, {
 
 /** Whether this is a target or cron job that is paused or was removed. Its uptime history outlasts a removal. */
 function isUnmonitored(state: Readonly<State>, name: string): boolean {
-  const row = state.catalog.node(name);
-  if (row === undefined) return hasOnlyChecks(trackOf(state.tracks.node, name));
-  return hasOnlyChecks(row) && hasEndlessMaintenance(state, name);
+  return state.catalog.node(name) ? isPause(state, name) : hasOnlyChecks(trackOf(state.tracks.node, name));
 }

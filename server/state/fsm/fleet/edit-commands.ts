@@ -2,12 +2,12 @@
 
 import { z } from 'zod';
 import { boundedName, shortenedText } from '../../../../proto/schema/bounded.ts';
-import { nodeMaintenance } from '../../../../proto/schema/constants.ts';
-import { type MaintenanceLimitsState, maintenanceEndWallMs } from '../catalog/maintenance-limits.ts';
+import type { MaintenanceLimitsState } from '../catalog/maintenance-limits.ts';
 import type { Change } from '../change.ts';
 import type { CoreState } from '../core-state.ts';
 import type { EnrollmentState } from '../enrollment/state.ts';
 import { type ApplyResult, reject, unchanged } from '../outcome.ts';
+import { isPause } from '../silences/maintenance.ts';
 import { count } from '../table.ts';
 import {
   applyMaintenance,
@@ -58,14 +58,7 @@ export function applyEdit(
 /** A pause is maintenance mode without a time limit. In addition, no run of a paused cron job is expected. */
 export function isPaused(state: CoreState & FleetState & MaintenanceLimitsState, name: string): boolean {
   const run = state.cronRuns.get(name);
-  return run === undefined ? hasEndlessMaintenance(state, name) : run.isPaused === true;
-}
-
-export function hasEndlessMaintenance(state: CoreState & MaintenanceLimitsState, name: string): boolean {
-  return (
-    state.catalog.check(name, nodeMaintenance) !== undefined &&
-    maintenanceEndWallMs(state.maintenanceLimits.get(name), nodeMaintenance) === null
-  );
+  return run === undefined ? isPause(state, name) : run.isPaused === true;
 }
 
 export const pauseBody = z.object({ node: boundedName, enable: z.boolean(), reason: shortenedText });
