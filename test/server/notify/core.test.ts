@@ -291,15 +291,6 @@ test('the queue of a receiver that is down has a limit while a check keeps chang
   expect(harness.core.status()[0]!.waiting).toBe(11);
 });
 
-test('thousands of failures at once are saved in commands that Raft accepts', () => {
-  const harness = new CoreHarness({ receivers: [webhook('ops')], outage: { min: 100_000 } });
-  harness.settle();
-  for (let n = 0; n < 2_000; n++)
-    harness.fsm.commit(setCheck(`web-${n}`, 'critical', { output: 'x'.repeat(2_000) }));
-  harness.pass(5_000);
-  expect(harness.sent).toHaveLength(2_000);
-});
-
 test('the incident id of a problem from the catalog is valid in an HTTP header', () => {
   const harness = routed();
   harness.fsm.commit(setCheck('東京 1', 'critical'));

@@ -1,19 +1,8 @@
 import { expect, test } from 'vitest';
 import { callLeader } from '../../sim/system/applying.ts';
-import type { WholeSystem } from '../../sim/system/cluster.ts';
 import { notifySettings } from '../../sim/system/receivers.ts';
 import { startSystem } from '../leader/self-monitoring/system.ts';
-
-const steady = notifySettings.receivers![0]!;
-const noRules = { receivers: [], routes: [], heartbeat: undefined };
-const apply = (system: WholeSystem, notify: unknown) =>
-  callLeader(system, 'fleet.put', {
-    definitions: [],
-    notify: JSON.stringify(notify),
-    prune: false,
-    dryRun: false,
-    by: '',
-  });
+import { apply, noRules, steady } from './applied-rules.ts';
 
 test('moving the rules from files to apply and back notifies no open problem again', async () => {
   const { system, wait, told, setShop } = await startSystem(1);
@@ -26,25 +15,6 @@ test('moving the rules from files to apply and back notifies no open problem aga
   setShop(true);
   await wait(40);
   expect(told()).toEqual(['firing shop', 'resolved shop']);
-});
-
-test('a later server uses the applied rules, and so does a server that restarts alone', async () => {
-  const { system, leader, wait, told, setShop } = await startSystem(3, noRules);
-  await apply(system, { receivers: [steady], heartbeat: notifySettings.heartbeat });
-  await wait(3);
-  expect(system.receivers.heartbeatsMs).toHaveLength(1);
-  const added = [system.addHost('later-1', true), system.addHost('later-2', true)];
-  for (const host of added) host.start();
-  await wait(40);
-  system.transferLeadership(added[0]!);
-  await wait(5);
-  expect(added[0]!.isLeader).toBe(true);
-  setShop(false);
-  await wait(30);
-  for (const host of system.servers) host.end('power');
-  leader.start();
-  await wait(100);
-  expect(told()).toEqual(['firing shop', 'quorum_lost']);
 });
 
 test('a receiver that the servers do not allow is not used, and the other receivers are told', async () => {

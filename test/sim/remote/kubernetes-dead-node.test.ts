@@ -1,22 +1,11 @@
 /** A dead Kubernetes node is one message, together with its agent and its workloads. */
 import { expect, test } from 'vitest';
 import { webhook } from './cluster.ts';
+import { chart, check, loseKubelet } from './dead-node.ts';
 import { startedKubernetes } from './kubernetes.ts';
 import { minuteMs } from './scenario.ts';
 
-const check = { id: 'k8s', kubernetes: '*', interval: '30s', start_period: '0s' };
-const chart = { checks: [{ ...check, once_per_site: true }] };
 const outside = { file: { checks: [check] } };
-type Scenario = Awaited<ReturnType<typeof startedKubernetes>>;
-
-/** Kubernetes notices that the kubelet of `a` is silent. */
-async function loseKubelet({ api, run }: Scenario): Promise<void> {
-  api.putWorkload('web', 'a', 'ready');
-  await run(50_000);
-  api.putNode('a', { ready: 'Unknown' });
-  api.putWorkload('web', 'a', 'unready');
-}
-
 test.each([
   ['loses power', 'a'],
   ['is shut down', 'prod/k8s:node/a'],
@@ -44,22 +33,6 @@ test.each([
   expect(observer.told()).toEqual([`firing ${subject}`, `resolved ${subject}`]);
 });
 
-test('a dead node is told as part of its cluster, and is not blamed after its return', async () => {
-  const scenario = await startedKubernetes(['a', 'b'], chart);
-  const { cluster, system, api, observer, run } = scenario;
-  const problems = async () => JSON.stringify(await system.servers[0]!.api!.rpc.call('problems.list', {}));
-  cluster.host('a').end('power');
-  await loseKubelet(scenario);
-  await run(7 * minuteMs);
-  expect(observer.message('firing a').text).toContain('a is a node of the Kubernetes cluster prod');
-  expect(await problems()).toContain('Pod web-abc-a is on the node a, which is not ready');
-  cluster.host('a').start();
-  api.putNode('a');
-  await run(100_000);
-  expect(await problems()).toContain('Pod web-abc-a is not ready');
-  expect(observer.told()).toEqual(['firing a', 'resolved a']);
-});
-
 test('a drained node that stays off is notified once, as a missing host', async () => {
   const scenario = await startedKubernetes(['a', 'b'], {}, { outside });
   const { cluster, observer, run } = scenario;
@@ -69,16 +42,6 @@ test('a drained node that stays off is notified once, as a missing host', async 
   await run(18 * minuteMs);
   expect(await cluster.catalog()).toMatchObject({ 'outside/k8s:node/a': 'critical' });
   expect(observer.told()).toEqual(['firing a']);
-});
-
-test('a stopped host is not reported as missing after its Node was notified and deleted', async () => {
-  const { cluster, api, observer, run } = await startedKubernetes(['a', 'b'], chart);
-  cluster.host('a').shutDown();
-  api.putNode('a', { ready: 'Unknown' });
-  await run(5 * minuteMs);
-  api.deleteNode('a');
-  await run(7 * minuteMs);
-  expect(observer.told()).toEqual(['firing prod/k8s:node/a', 'resolved prod/k8s:node/a']);
 });
 
 test('nodes without agents are one message, which a failed host with the same name does not hide', async () => {
@@ -146,14 +109,6 @@ test('a dead node whose removal is stuck is notified', async () => {
   expect(observer.told()).toEqual([]);
   await run(3 * minuteMs);
   expect(observer.told()).toEqual(['firing prod/k8s:node/a']);
-});
-
-test('an API that dies with a node is a problem of its own', async () => {
-  const { cluster, api, observer, run } = await startedKubernetes(['a', 'b'], chart);
-  cluster.host('a').end('power');
-  api.fault = 'unauthorized';
-  await run(5 * minuteMs);
-  expect(observer.told()).toEqual(['firing a', 'firing prod/k8s']);
 });
 
 test('the reboot of the only node notifies nobody, although the API returns after the agent', async () => {

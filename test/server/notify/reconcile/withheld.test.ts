@@ -1,5 +1,5 @@
 /** A reason to withhold a notification lasts as long as it is true, and no longer. */
-import { expect, test, vi } from 'vitest';
+import { expect, test } from 'vitest';
 import { acknowledge, silence } from '../commands.ts';
 import { Scenario } from '../scenario.ts';
 
@@ -71,18 +71,6 @@ test('when an acknowledged warning turns critical, there is time to acknowledge 
   run.restart();
   run.seconds(10);
   expect(run.titles()).toEqual(['boss web: disk is critical']);
-});
-
-test('a parent service with 600 failed instances withholds its consequences, and is read once for all of them', () => {
-  const run = new Scenario({ receiver: 'ops', match: { node: 'web' } });
-  for (let n = 0; n < 600; n++) run.instance('a', 'critical', `db-${n}`);
-  const definition = { DependsOn: [{ Service: 'shop' }], StartPeriodMs: 0 };
-  for (const id of ['x', 'y', 'z']) run.check(id, { status: 'critical', definition });
-  const reads = vi.spyOn(run.fsm.fsm.state.catalog, 'nodesWithService');
-  run.seconds(15);
-  expect(run.titles()).toEqual([]);
-  // Saving the result of the first pass raises the Raft index, so the second pass reads the service again.
-  expect(reads).toHaveBeenCalledTimes(2);
 });
 
 test('a service that has just recovered is not notified when its instance is critical while it stops', () => {

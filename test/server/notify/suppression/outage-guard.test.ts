@@ -185,7 +185,8 @@ test('the critical checks of remote hosts are an outage of their own', () => {
   const fleet = new Fleet(10);
   fleet.commit({ kind: 'level.raise', v: 1, level: 2 });
   for (const node of names(10, 20)) addRemote(fleet, remoteIdentityOf(node));
-  for (const node of names(10, 15)) fleet.journal(node, [put(1, checkOf('disk', { status: 'passing' }))]);
-  for (const node of names(10, 15)) fleet.journal(node, [put(2, checkOf('disk', { status: 'critical' }))]);
+  const records = [{ ...put(1, checkOf('disk', { status: 'critical' })), observedAtWallMs: fleet.wallMs }];
+  for (const node of names(10, 15))
+    fleet.commit({ kind: 'journal', v: 1, identity: remoteIdentityOf(node), journalId: node, records });
   expect(fleet.survey().begun).toEqual(['remote hosts 5/10']);
 });
