@@ -40,8 +40,8 @@ export interface Alert {
    * was lost.
    */
   readonly isDurationUncertain?: boolean | undefined;
-  /** True in the notification that tells that a critical problem has become a warning. */
-  readonly hasImproved?: boolean | undefined;
+  /** In the notification that tells that a critical problem has become a warning: for how long it was critical. */
+  readonly criticalMs?: number | undefined;
   /** For a whole service, the host under which it is listed and queued. See `hostOfProblem`. */
   readonly host?: string | undefined;
   /** Labels of the check, plus the label `datacenter`. */

@@ -17,7 +17,7 @@ const flag = z.boolean();
 const list = <Item extends z.ZodType>(item: Item) => z.array(item).max(1_000_000);
 const severity = z.enum(['critical', 'warning']);
 
-const alert = z.object({ ...alertFields, hasImproved: z.boolean().optional() } satisfies ShapeOf<Alert>);
+const alert = z.object({ ...alertFields, criticalMs: number.optional() } satisfies ShapeOf<Alert>);
 
 const content = { severity: z.enum(['critical', 'warning', 'info']), alerts: list(alert), total: number };
 const notice = z.object({

@@ -174,8 +174,11 @@ function behindLinkLines(problems: readonly ApiProblem[], kinds?: ReadonlyMap<st
  */
 function formatProblem(problem: ApiProblem, label: string, display: Display): string {
   const again = problem.HealthySeconds === undefined ? '' : ', has since recovered and failed again';
+  const worse = problem.CriticalSince
+    ? ` as a warning, became critical ${timeOrAge(problem.CriticalSince, display)}`
+    : '';
   const lines = [
-    `${subjectOf(problem)}, began ${timeOrAge(problem.Since, display)}${again}`,
+    `${subjectOf(problem)}, began ${timeOrAge(problem.Since, display)}${worse}${again}`,
     ...formatJobTimes(outputBelowTitle(problem), (time) => (isTerminal(display) ? clockTime(time) : time))
       .trim()
       .split(/\r?\n/, outputLinesMax)

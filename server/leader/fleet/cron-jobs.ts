@@ -293,18 +293,21 @@ function* deadlines(
 /**
  * Returns until when maintenance keeps a job from being late: until its first run after the maintenance has
  * had its grace time. After the maintenance of a site, a job that runs rarely only gets its grace time again,
- * because a site may close every night, and a nightly job that never runs must be notified.
+ * because a site may close every night, and a nightly job that never runs must be notified. The same holds for
+ * a run that was due before the job's maintenance began, or five minutes would hide a missing backup for a week.
  */
 function excusedUntil(state: Readonly<State>, run: CronRun, job: CronJob, dueWallMs: number): number {
   if (maintenanceReason(state, run.name, '') !== undefined) return Infinity;
   const { schedule, graceMs } = job;
   const after = (node: string) => {
     const limit = state.maintenanceLimits.get(node)?.get(nodeMaintenance);
-    const endWallMs = limit === undefined ? 0 : limit.startWallMs + limit.durationMs;
+    if (limit === undefined) return 0;
+    const endWallMs = limit.startWallMs + limit.durationMs;
     if (dueWallMs > endWallMs) return 0;
     const untilWallMs = expectedAfter(job, run, endWallMs) + graceMs;
     if (untilWallMs - endWallMs <= afterMaintenanceMsMax) return untilWallMs;
-    if (node !== run.name) return endWallMs + Math.min(graceMs, afterMaintenanceMsMax);
+    if (node !== run.name || dueWallMs < limit.startWallMs)
+      return endWallMs + Math.min(graceMs, afterMaintenanceMsMax);
     // A long interval does not begin anew, or a daily maintenance would excuse a weekly job forever.
     return untilWallMs - ('everyMs' in schedule ? (endWallMs - dueWallMs) % schedule.everyMs : 0);
   };

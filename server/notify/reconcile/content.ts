@@ -139,8 +139,12 @@ function sinceImprovement(pass: Pass, member: Member): Member {
   const { current, changedClusterMs, notifiedClusterMs } = member;
   if (current !== 'warning' || changedClusterMs <= notifiedClusterMs) return member;
   if (pass.problem(member.problem)?.criticalSinceWallMs == null) return member;
-  const sinceWallMs = pass.now.wallMs - (pass.now.clusterMs - changedClusterMs);
-  return { ...member, alert: { ...member.alert, sinceWallMs, healthyMs: 0 } };
+  return { ...member, alert: { ...member.alert, sinceWallMs: changedWallMsOf(pass, member), healthyMs: 0 } };
+}
+
+/** Returns when the member got its current severity, in Unix milliseconds. */
+export function changedWallMsOf({ now }: Pass, { changedClusterMs }: Member): number {
+  return now.wallMs - (now.clusterMs - changedClusterMs);
 }
 
 /** Builds the content of a `firing` or `outage` notification, including what is known about the cause. */

@@ -14,9 +14,11 @@ import { activeRecipients } from '../routing.ts';
 import { lastingMs } from '../suppression/flapping.ts';
 import { confirmedMembers } from '../suppression/lost-history.ts';
 import { stillFailingText } from '../text/context-text.ts';
+import { downMsOf } from '../text/message-text.ts';
 import {
   alertOf,
   asListed,
+  changedWallMsOf,
   contentOf,
   contentWithCauses,
   failingContent,
@@ -37,7 +39,7 @@ const steadyMs = 300_000;
  * value that hovers around its threshold would cause a notification at every change.
  */
 const improvedMs = 30_000;
-/** The command level from which a stored notification may have `Alert.hasImproved`. */
+/** The command level from which a stored notification may have `Alert.criticalMs`. */
 const improvedLevel = 4;
 /**
  * How long to collect recoveries before sending `partly_resolved` for an incident that combines problems from
@@ -391,9 +393,10 @@ function correct(pass: Pass, holder: IndexedIncident): Incident | null {
   const hasImproved = (at: number) =>
     pass.input.state.level >= improvedLevel && members[at]!.severity !== incident.members[at]!.severity;
   const listed = members
-    .map((member, at) =>
-      hasImproved(at) ? { ...member, alert: { ...member.alert, hasImproved: true } } : member,
-    )
+    .map((member, at) => {
+      const criticalMs = downMsOf(member.alert, changedWallMsOf(pass, member));
+      return hasImproved(at) ? { ...member, alert: { ...member.alert, criticalMs } } : member;
+    })
     .filter(({ current }) => current !== null);
   return notify(pass, { ...incident, members }, failingContent(pass, incident, listed));
 }

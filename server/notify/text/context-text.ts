@@ -137,11 +137,14 @@ export function problemLines(state: Readonly<State>, problem: Problem, wallMs: n
     });
     if (names.length > 0) lines.push(`Services that fail because of it: ${joinNames(names)}`);
   }
-  // The output may be old, because agents send it to the servers only when the status changes.
+  // The output may be old, because agents send it to the servers only when the status changes. The
+  // leader keeps the output of a target current.
+  const { nodeKind, isTie } = nodeFactsOf(catalog, problem);
   const row = problem.paused === '' ? catalog.check(problem.node, problem.check) : undefined;
   const ageMs = wallMs - Math.max(lastChangeWallMs(state, row) || 0, problem.sinceWallMs);
   if (
     problem.kind === 'check' &&
+    (nodeKind !== 'target' || isTie) &&
     problem.output !== '' &&
     ageMs >= oldOutputMs &&
     mayStateDurations(state, wallMs)

@@ -159,7 +159,7 @@ function phraseOf(alert: ShownAlert, kind: NotificationKind): string {
 /** Whether the outage of a website or device has ended in a warning, with which the target counts as up. */
 function isUpAgain(alert: ShownAlert): boolean {
   if (alert.nodeKind !== 'target' || alert.isMainCheck === undefined) return false;
-  return alert.status === 'warning' && (alert.hasImproved === true || hasEnded(alert));
+  return alert.status === 'warning' && (alert.criticalMs !== undefined || hasEnded(alert));
 }
 
 function withAdverb(phrase: string, adverb: string): string {
@@ -177,7 +177,13 @@ function plural(phrase: string): string {
  * Says for how long ended alerts were failing: ` after 8 s`, or ` after up to 8 s` if the members of a group
  * may differ. Returns '' if an alert is still open or the time is not known.
  */
-function afterText(alerts: readonly Alert[], total: number): string {
+function afterText(shown: readonly ShownAlert[], total: number): string {
+  // An outage that has ended in a warning has a length, although the problem is still open.
+  const alerts = shown.map((alert) =>
+    isUpAgain(alert) && alert.criticalMs !== undefined
+      ? { ...alert, sinceWallMs: 0, resolvedWallMs: alert.criticalMs, healthyMs: 0 }
+      : alert,
+  );
   if (!alerts.every(hasEnded) || isLengthUnknown(alerts) || isDurationUncertain(alerts)) return '';
   const isSame = alerts.length === total && new Set(alerts.map((alert) => durationOf([alert], 0))).size === 1;
   return ` after ${isSame ? '' : 'up to '}${durationOf(alerts, 0)}`;

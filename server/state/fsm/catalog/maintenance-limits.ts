@@ -77,20 +77,21 @@ function forgetIfGone(
   return catalog.node(node) === undefined && !absentNodes.has(node) && maintenanceLimits.delete(node);
 }
 
-/** Gives a maintenance check a time limit that begins now, or with null removes its limit. */
+/** Gives a maintenance check a time limit that begins at `startWallMs`, or with null removes its limit. */
 export function setTimeLimit(
   change: Change<MaintenanceLimitsState>,
   node: string,
   check: string,
   limit: Pick<TimeLimit, 'id' | 'durationMs'> | null,
+  startWallMs = change.wallMs,
 ): void {
-  const { state, catalog, wallMs } = change;
+  const { state, catalog } = change;
   const known = state.maintenanceLimits.get(node);
   if (known !== undefined && known.size >= spareLimits + 2 * catalog.sizeOf(node).rows) {
     for (const id of known.keys()) if (catalog.check(node, id) === undefined) known.delete(id);
   }
   if (limit === null) deleteIn(state.maintenanceLimits, node, check);
-  else store(state, { node, check, ...limit, startWallMs: wallMs, isOver: false });
+  else store(state, { node, check, ...limit, startWallMs, isOver: false });
   change.markChanged('maintenanceLimits');
 }
 

@@ -347,10 +347,15 @@ export function applyMaintenance(
   const keepsEnd = cronRuns.has(node)
     ? level >= jobMaintenanceLevel
     : level >= wholeSiteLevel && isSite(change.catalog.node(node));
+  const current = change.catalog.check(node, row.id);
   if (enable)
     setTimeLimit(change, node, row.id, durationMs === undefined ? null : { id: limitId, durationMs });
   else if (!keepsEnd) setTimeLimit(change, node, row.id, null);
-  else if (change.catalog.check(node, row.id)) setTimeLimit(change, node, row.id, { id: 0, durationMs: 0 });
+  else if (current !== undefined) {
+    // A job also needs the start, because its own maintenance excuses only the runs that were due in it.
+    const lastedMs = cronRuns.has(node) ? Math.max(0, change.wallMs - Date.parse(current.lastChange)) : 0;
+    setTimeLimit(change, node, row.id, { id: 0, durationMs: lastedMs }, change.wallMs - lastedMs);
+  }
   if (enable) putCheck(change, checkInput(change, node, row), byOperator, 'newest');
   else removeCheck(change, node, row.id, endMeta);
   // A job must not stay paused after the maintenance that shows the pause.

@@ -37,6 +37,11 @@ test('status counts hosts, targets, jobs and services, and has the summary and t
   await poll('problems').not.toContain('web-1/backup');
   await harness.request('PUT', '/v1/agent/check/fail/backup');
   await poll('problems').toMatch(/web-1\/backup, began .*, has since recovered and failed again/);
+
+  await harness.request('PUT', '/v1/agent/check/register', { Name: 'raid', TTL: '10m', Status: 'warning' });
+  await poll('problems').toMatch(/^warning +web-1\/raid/m);
+  await harness.request('PUT', '/v1/agent/check/fail/raid');
+  await poll('problems').toMatch(/web-1\/raid, began .* as a warning,\s+became\s+critical/s);
 });
 
 const cluster = (Leader: string, ...states: string[]) => ({

@@ -278,3 +278,18 @@ test.each([
     expect(await at(late)).toMatch(/^critical The job was due/);
   }
 });
+
+test.each([300_000, undefined])(
+  'a maintenance (for %s ms) that begins after a run was due only gives that run its grace time again',
+  async (durationMs) => {
+    const { at, commit } = await started({ cron: '0 3 * * *' });
+    commit({ kind: 'level.raise', v: 1, level: 4 });
+    const maintenance = { kind: 'fleet.maintenance', v: 1, node: 'backup', reason: '' } as const;
+    await at('23 03:30:00');
+    commit({ ...maintenance, enable: true, ...(durationMs && { durationMs }) });
+    await at('23 03:35:00');
+    commit(durationMs ? { kind: 'maintenance.expire', v: 1 } : { ...maintenance, enable: false });
+    expect(await at('23 04:34:59')).toBe('pending');
+    expect(await at('23 04:35:01')).toMatch(/^critical The job was due/);
+  },
+);

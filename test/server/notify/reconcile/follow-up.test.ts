@@ -108,7 +108,7 @@ test('a critical problem that stays a warning is notified as one, and again when
 });
 
 test.each([
-  [{ http: 'https://blog/' }, /^(ops|boss) blog is up again with a warning.*: 2 days are left$/],
+  [{ http: 'https://blog/' }, /^(ops|boss) blog is up again with a warning after 2 min: 2 days are left$/],
   [{ snmp: 'blog', snmp_community: 'public' }, /^(ops|boss) blog \(home\) (now )?has a warning/],
 ])('the titles when the critical check %j of a target becomes a warning', (keys, title) => {
   const run = new Scenario({ receiver: 'ops' }, { receiver: 'boss', match: { severity: 'critical' } });
@@ -127,6 +127,7 @@ test.each([
     };
     run.write({ kind: 'targets.status', v: 1, updates: [update] });
     run.seconds(120);
+    for (const notice of run.sent) expect(run.render(notice).text).not.toContain('This result is up to');
     return run.titles();
   };
   titlesAfter('passing');
