@@ -67,7 +67,8 @@ export function NotificationBanners({ unrouted }: { unrouted: number }) {
       {unrouted > 0 && (
         <p class="banner warn">
           <strong>Nobody is notified of {countText(unrouted, 'open problem')}:</strong> no route matches now.
-          Add one to <code>notify.routes</code>.
+          Add one to <code>notify.routes</code>. Your first route replaces the default routes, so add one for
+          critical problems too.
         </p>
       )}
     </>
