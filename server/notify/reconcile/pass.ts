@@ -4,9 +4,9 @@
  * until when their result holds.
  */
 
-import { isSite } from '../../../proto/schema/catalog.ts';
 import type { Severity } from '../../../proto/schema/notify/settings.ts';
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
+import { parentMaintenanceMsMax } from '../../state/fsm/causes/held-back.ts';
 import { type Inputs, inputKinds } from '../../state/fsm/problems/change-feed.ts';
 import { endClusterMsOf } from '../../state/fsm/problems/start-period.ts';
 import { withSite } from '../../state/fsm/site-members.ts';
@@ -25,7 +25,6 @@ import { needsConfirmation } from '../suppression/lost-history.ts';
 import {
   acknowledgedBy,
   hidesOtherHosts,
-  parentMaintenanceMsMax,
   type Suppression,
   suppressionOf,
 } from '../suppression/suppression.ts';
@@ -169,9 +168,7 @@ export class Pass {
     const { state, config } = this.input;
     const own = this.before.problems.recipients(config.routes, withSite(state, problem), severity);
     if (severity === 'warning') return own;
-    const recipients =
-      this.#inherited.get(problem) ??
-      withInherited(this, problem, own, problem.check === '' && isSite(state.catalog.node(problem.node)));
+    const recipients = this.#inherited.get(problem) ?? withInherited(this, problem, own);
     this.#inherited.set(problem, recipients);
     return recipients;
   }
@@ -226,6 +223,8 @@ export class Pass {
     }
     const read = this.#dependencies;
     const found = suppressionOf(this.input.state, problem, this.now.wallMs, read);
+    // The silence of any parent can change the root.
+    if (read.nodes.size > 0) this.inputs.add(inputOf('silences', ''));
     // A failing check updates its problem when its `depends_on` changes, so the other checks of the node do
     // not matter.
     const isFailing = problem.ended === null && problem.paused === '';
@@ -263,9 +262,9 @@ export class Pass {
     });
     if (all.includes(null)) return null;
     this.inputs.add(inputOf('services', problem.serviceName));
-    return hidesOtherHosts(this.input.state, problem, this.causes(problem), this.now.wallMs)
-      ? null
-      : (all[0] ?? null);
+    if (hidesOtherHosts(this.input.state, problem, this.causes(problem), this.now.wallMs)) return null;
+    // As for a check, a root that can be notified wins.
+    return all.find((each) => each?.parent?.isSilenced === false) ?? all[0] ?? null;
   }
 
   /**
