@@ -47,20 +47,20 @@ test.each(['hang', 'expired'] as const)(
 
 test('nodes that are not being removed after all are one message when they die', async () => {
   const typo = { site: 'prod', file: { kubernetes_node: 'unknown' } };
-  const dying = ['again', 'cancelled', 'candidate', 'uncordoned'];
+  const dying = ['again', 'cancelled', 'candidate', 'drained'];
   const { cluster, api, observer, run } = await startedKubernetes(['a', ...dying], {}, { typo });
   api.deleteNode('again');
   api.putNode('cancelled', { taint });
   api.putNode('candidate', { taint: 'DeletionCandidateOfClusterAutoscaler' });
-  api.putNode('uncordoned', { unschedulable: true });
+  api.putNode('drained', { unschedulable: true });
   await run(10_000);
   api.putNode('again', { uid: 'new' });
   api.putNode('cancelled');
-  api.putNode('uncordoned');
+  api.putNode('drained');
   await run(2_000);
   for (const name of [...dying, 'typo']) cluster.host(name).end('power');
   await run(2 * minuteMs);
-  expect(observer.told()).toEqual(['firing again cancelled candidate typo uncordoned']);
+  expect(observer.told()).toEqual([`firing ${dying.join(' ')} typo`]);
 });
 
 test('a taint stops counting when the API cannot be read for long', async () => {

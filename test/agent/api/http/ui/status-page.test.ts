@@ -154,15 +154,16 @@ test('a paused or removed entry does not change the headline, but maintenance wi
     return `${headlineOf(page).text}: ${page.Groups[0]!.Services.map(shownStatus)}`;
   };
   const jobs = 'cron_jobs: [{name: endless, every: 1d}]';
-  const target = (name: string) => `{name: ${name}, checks: [{id: port, interval: 1m, tcp: "127.0.0.1:${statusPort}"}]}`;
+  const target = (name: string) =>
+    `{name: ${name}, checks: [{id: port, interval: 1m, tcp: "127.0.0.1:${statusPort}"}]}`;
   expect(await apply(`${jobs}\ntargets: [${['blog', 'timed', 'removed'].map(target)}]`)).toContain('Applied');
   await apply(`${jobs}\ntargets: [${['blog', 'timed'].map(target)}]`, '--prune');
   for (const node of ['endless', 'blog']) await run('maint', '--enable', '--node', node);
   await run('maint', '--enable', '--node', 'timed', '--for', '1h');
 
-  expect(
-    await shown('service: payroll', 'node: endless', 'node: blog', 'node: removed'),
-  ).toBe('All services are operational: passing,unmonitored,unmonitored,unmonitored');
+  expect(await shown('service: payroll', 'node: endless', 'node: blog', 'node: removed')).toBe(
+    'All services are operational: passing,unmonitored,unmonitored,unmonitored',
+  );
   expect(await shown('node: blog')).toBe('No incidents are reported: unmonitored');
   expect(await shown('service: shop-v2', 'node: blog')).toBe('Some services are down: critical,unmonitored');
   expect(await shown('node: timed', 'node: blog')).toBe(
