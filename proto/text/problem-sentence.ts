@@ -42,6 +42,7 @@ const phrases = new Map([
   ['failed', 'has failed'],
   ['passing', 'has recovered'],
   ['alive', 'has recovered'],
+  ['cleared', 'has no warning any more'],
   ['left', 'was retired'],
   ['', 'was removed'],
 ]);

@@ -12,7 +12,7 @@ import { localTime, type ReaderClock } from './local-time.ts';
 /** The fields of a notification from which its title and text are rendered. */
 export type Content = Omit<Notification, 'key' | 'title' | 'text'>;
 
-type Headline = Pick<Content, 'kind' | 'alerts' | 'total' | 'note'>;
+type Headline = Pick<Content, 'kind' | 'alerts' | 'total' | 'note'> & Partial<Pick<Content, 'severity'>>;
 
 /** Maximum number of nodes or services that the title of a group names. */
 const titleNamesMax = 3;
@@ -28,7 +28,11 @@ export function summaryOf(content: Headline): string {
   if (kind === 'quorum_back') return `${sender} reaches a working quorum again`;
   if (kind === 'test') return `${alerts[0]?.node}: test notification`;
   const remark = remarkOf(content);
-  return `${sentenceOf(content)}${remark && ` (${remark})`}`;
+  // A website with a warning was up, so "has recovered after 20 d" would tell of an outage that it never had.
+  const wasUp = ({ nodeKind, status }: ShownAlert) =>
+    content.severity === 'warning' && nodeKind === 'target' && status === 'passing';
+  const shown = alerts.map((alert) => (wasUp(alert) ? { ...alert, status: 'cleared' } : alert));
+  return `${sentenceOf({ ...content, alerts: shown })}${remark && ` (${remark})`}`;
 }
 
 /** Returns what a title adds in parentheses to tell the kind of the notification, or ''. */

@@ -19,11 +19,12 @@ interface Setup {
   types?: string[];
   kind?: Notice['kind'];
   timezone?: string;
+  severity?: Notice['severity'];
 }
 
 function message(
   changes: Partial<Alert>,
-  { appliedAs = 'targets', types = ['http'], kind = 'firing', timezone }: Setup = {},
+  { appliedAs = 'targets', types = ['http'], kind = 'firing', timezone, severity = 'critical' }: Setup = {},
 ) {
   const rows = types.map((type) => ({ id: type, type }));
   const catalog = {
@@ -37,7 +38,7 @@ function message(
     { ...names, status: 'critical', output: '', sinceWallMs, resolvedWallMs: null, ...changes },
   ];
   const ids = { sequence: 1, receiver: 'ops', incident: 'a', lane: '', number: 1 };
-  const notice: Notice = { ...ids, kind, severity: 'critical', alerts, total: 1, createdWallMs: sinceWallMs };
+  const notice: Notice = { ...ids, kind, severity, alerts, total: 1, createdWallMs: sinceWallMs };
   return notificationOf(notice, notifyConfigOf({ timezone }), { logId: '', linkKey: '', catalog });
 }
 
@@ -216,4 +217,11 @@ test.each([
   expect(message({ ...tie, status: 'warning' })).toMatchObject({ title, text });
   const ended = message({ ...tie, status: '', resolvedWallMs: sinceWallMs + 60_000 }, { kind: 'resolved' });
   expect(ended.title).toBe('The agents no longer disagree about shop');
+});
+
+test("the end of a website's warning does not read like the end of an outage", () => {
+  const ended = { status: 'passing', output: response('200 OK'), resolvedWallMs: sinceWallMs + 1_200_000 };
+  expect(message(ended, { kind: 'resolved', severity: 'warning' }).title).toBe(
+    'shop has no warning any more after 20 min',
+  );
 });
