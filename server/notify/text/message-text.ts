@@ -12,7 +12,7 @@ import { localTime, type ReaderClock } from './local-time.ts';
 /** The fields of a notification from which its title and text are rendered. */
 export type Content = Omit<Notification, 'key' | 'title' | 'text'>;
 
-type Headline = Pick<Content, 'kind' | 'alerts' | 'total' | 'note'>;
+type Headline = Pick<Content, 'kind' | 'alerts' | 'total' | 'note'> & Partial<Pick<Content, 'severity'>>;
 
 /** Maximum number of nodes or services that the title of a group names. */
 const titleNamesMax = 3;
@@ -28,7 +28,11 @@ export function summaryOf(content: Headline): string {
   if (kind === 'quorum_back') return `${sender} reaches a working quorum again`;
   if (kind === 'test') return `${alerts[0]?.node}: test notification`;
   const remark = remarkOf(content);
-  return `${sentenceOf(content)}${remark && ` (${remark})`}`;
+  // A website with a warning was up, so "has recovered after 20 d" would tell of an outage that it never had.
+  const wasUp = ({ nodeKind, status }: ShownAlert) =>
+    content.severity === 'warning' && nodeKind === 'target' && status === 'passing';
+  const shown = alerts.map((alert) => (wasUp(alert) ? { ...alert, status: 'cleared' } : alert));
+  return `${sentenceOf({ ...content, alerts: shown })}${remark && ` (${remark})`}`;
 }
 
 /** Returns what a title adds in parentheses to tell the kind of the notification, or ''. */
@@ -159,7 +163,7 @@ function phraseOf(alert: ShownAlert, kind: NotificationKind): string {
 /** Whether the outage of a website or device has ended in a warning, with which the target counts as up. */
 function isUpAgain(alert: ShownAlert): boolean {
   if (alert.nodeKind !== 'target' || alert.isMainCheck === undefined) return false;
-  return alert.status === 'warning' && (alert.hasImproved === true || hasEnded(alert));
+  return alert.status === 'warning' && (alert.criticalMs !== undefined || hasEnded(alert));
 }
 
 function withAdverb(phrase: string, adverb: string): string {
@@ -177,7 +181,13 @@ function plural(phrase: string): string {
  * Says for how long ended alerts were failing: ` after 8 s`, or ` after up to 8 s` if the members of a group
  * may differ. Returns '' if an alert is still open or the time is not known.
  */
-function afterText(alerts: readonly Alert[], total: number): string {
+function afterText(shown: readonly ShownAlert[], total: number): string {
+  // An outage that has ended in a warning has a length, although the problem is still open.
+  const alerts = shown.map((alert) =>
+    isUpAgain(alert) && alert.criticalMs !== undefined
+      ? { ...alert, sinceWallMs: 0, resolvedWallMs: alert.criticalMs, healthyMs: 0 }
+      : alert,
+  );
   if (!alerts.every(hasEnded) || isLengthUnknown(alerts) || isDurationUncertain(alerts)) return '';
   const isSame = alerts.length === total && new Set(alerts.map((alert) => durationOf([alert], 0))).size === 1;
   return ` after ${isSame ? '' : 'up to '}${durationOf(alerts, 0)}`;
