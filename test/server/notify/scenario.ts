@@ -2,15 +2,14 @@
  * An agent `web` with the receivers `ops` and `boss`. Everything that a test does not set has its default.
  */
 import type { OwnCheck, OwnService } from '../../../proto/schema/catalog.ts';
-import type { JournalRecord } from '../../../proto/schema/journal.ts';
 import type { NotifySettings } from '../../../proto/schema/notify/settings.ts';
 import { commandLevels } from '../../../proto/version.ts';
-import { checkOf, identityOf, serviceOf } from '../fsm-harness.ts';
+import { checkOf, serviceOf } from '../fsm-harness.ts';
 import { CoreHarness } from './core-harness.ts';
+import { Fleet, type HostRecord } from './fleet.ts';
 import { webhook } from './receivers.ts';
 
 export type Route = NonNullable<NotifySettings['routes']>[number];
-type Unnumbered<T> = T extends unknown ? Omit<T, 'revision' | 'observedAtWallMs'> : never;
 
 /** Without routes, there is only `ops`. */
 export function settingsOf(...routes: Route[]): NotifySettings {
@@ -20,6 +19,9 @@ export function settingsOf(...routes: Route[]): NotifySettings {
 }
 
 export class Scenario extends CoreHarness {
+  /** Adds and changes other hosts, sites, targets, cron jobs and Kubernetes Nodes. */
+  readonly fleet = new Fleet(this.fsm);
+
   /** The check `disk` is passing. */
   constructor(...routes: Route[]) {
     super(settingsOf(...routes));
@@ -28,10 +30,8 @@ export class Scenario extends CoreHarness {
   }
 
   /** The core sees it with the next `settle` or `pass`. */
-  record(record: Unnumbered<JournalRecord>, node = 'web'): void {
-    const revision = (this.fsm.fsm.state.catalog.node(node)?.revision ?? 0) + 1;
-    const records = [{ ...record, revision, observedAtWallMs: this.fsm.wallMs }];
-    this.write({ kind: 'journal', v: 1, identity: identityOf(node), journalId: node, records });
+  record(record: HostRecord, node = 'web'): void {
+    this.fleet.record(node, record);
   }
 
   check(id: string, fields: Partial<OwnCheck>, node = 'web'): void {
@@ -51,8 +51,7 @@ export class Scenario extends CoreHarness {
   }
 
   shutDown(node = 'web'): void {
-    const { life } = this.fsm.fsm.state.catalog.node(node)!;
-    this.write({ kind: 'node.left', v: 1, node, life, cause: 'leave' });
+    this.fleet.shutDown(node);
   }
 
   seconds(seconds: number): void {
