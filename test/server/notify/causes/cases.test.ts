@@ -33,7 +33,7 @@ function failCart(run: Scenario, keys: CheckKeys): void {
   run.seconds(300);
 }
 
-test.fails('a check that does not affect discovery does not make its service a failed parent', () => {
+test('a check that does not affect discovery does not make its service a failed parent', () => {
   const run = new Scenario();
   addPostgres(run, 'db-1');
   run.fleet.setCheck('db-1', 'backup', 'critical', { service: 'postgres', affects_discovery: false });
@@ -41,7 +41,7 @@ test.fails('a check that does not affect discovery does not make its service a f
   expect(told(run)).toEqual(['ops db-1/backup', 'ops web/cart']);
 });
 
-test.fails('a failed instance is the root, and not one in maintenance, whatever their names', () => {
+test('a failed instance is the root, and not one in maintenance, whatever their names', () => {
   for (const [planned, failed] of [
     ['db-1', 'db-2'],
     ['db-2', 'db-1'],
@@ -55,7 +55,7 @@ test.fails('a failed instance is the root, and not one in maintenance, whatever 
   }
 });
 
-test.fails('of two failed parents, the one without a silence is the root, whatever their order', () => {
+test('of two failed parents, the one without a silence is the root, whatever their order', () => {
   for (const parents of [
     ['nas', 'switch'],
     ['switch', 'nas'],
@@ -69,7 +69,7 @@ test.fails('of two failed parents, the one without a silence is the root, whatev
   }
 });
 
-test.fails('explain names the receiver that hears of a site through a route for its hosts', () => {
+test('explain names the receiver that hears of a site through a route for its hosts', () => {
   const route = { receiver: 'ops', match: { node: 'till-*' } };
   const run = new Scenario(route);
   for (const node of ['till-1', 'till-2']) run.fleet.addHost(node, { site: 'lisbon' });
@@ -97,10 +97,10 @@ describe('three checks that depend on a failed host are part of its entry in the
     return listEntries(run);
   }
   test('a remote host', async () => expect(await entries({ site: '' })).toEqual(['nas/ +3']));
-  test.fails('a client agent', async () => expect(await entries({})).toEqual(['nas/ +3']));
+  test('a client agent', async () => expect(await entries({})).toEqual(['nas/ +3']));
 });
 
-test.fails('the maintenance of one instance is not explained as that of its node', async () => {
+test('the maintenance of one instance is not explained as that of its node', async () => {
   const run = new Scenario();
   addPostgres(run, 'db-1');
   run.fleet.setMaintenance('db-1', true, 'postgres');
@@ -135,7 +135,7 @@ describe.each([
     return run;
   }
 
-  test.fails('a paused parent that works holds nothing back', () => {
+  test('a paused parent that works holds nothing back', () => {
     const run = started();
     run.fleet.setPaused('router', true);
     run.fleet.setTarget('shop', 'critical');
@@ -143,7 +143,7 @@ describe.each([
     expect(told(run)).toEqual(['ops shop/port']);
   });
 
-  test.fails('maintenance without an end is a pause', () => {
+  test('maintenance without an end is a pause', () => {
     const run = started();
     run.fleet.setAppliedMaintenance('router', true);
     run.fleet.setTarget('shop', 'critical');
@@ -151,7 +151,7 @@ describe.each([
     expect(told(run)).toEqual(['ops shop/port']);
   });
 
-  test.fails('a paused parent holds shop back until that parent recovers', () => {
+  test('a paused parent holds shop back until that parent recovers', () => {
     const run = started();
     run.fleet.setPaused('router', true);
     set(run.fleet, 'critical');
@@ -189,5 +189,5 @@ describe.each([
 
   test('at command level 3, a pause keeps the failure out of the uptime', () =>
     expect(recordedAt(3)).toBe(''));
-  test.fails('from command level 4, the failure counts', () => expect(recordedAt(4)).toBe('critical'));
+  test('from command level 4, the failure counts', () => expect(recordedAt(4)).toBe('critical'));
 });

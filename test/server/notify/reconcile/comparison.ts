@@ -1,12 +1,14 @@
 /**
  * Runs a random history, and compares each pass of one long-lived `Reconciler` with the first pass of a new
  * one, which looks at everything in one step. The long-lived one takes steps of a few keys. The histories of
- * `test/sim/histories` get 14 more nodes for dependencies, bursts and outages.
+ * `test/sim/histories` get 14 more nodes for dependencies, bursts and outages. Two of three also get a
+ * `World` with sites, remote hosts, Kubernetes Nodes, pauses and several parents.
  */
 import assert from 'node:assert/strict';
 import { runAtOnce } from '../../../../proto/runtime/slices/scheduler.ts';
 import { nodeMaintenance } from '../../../../proto/schema/constants.ts';
 import { notifyConfigOf } from '../../../../proto/schema/notify/settings.ts';
+import { commandLevels } from '../../../../proto/version.ts';
 import { Reconciler } from '../../../../server/notify/reconcile/reconcile.ts';
 import {
   notifiedOf,
@@ -21,7 +23,9 @@ import { randomHistory } from '../../../sim/histories/random-history.ts';
 import { wallStartMs } from '../../../sim/machine/clock.ts';
 import { SeededRandom } from '../../../sim/machine/random.ts';
 import { checkOf, FsmHarness, serviceOf } from '../../fsm-harness.ts';
+import { World } from '../causes/world.ts';
 import { acknowledge, setCheck } from '../commands.ts';
+import { Fleet } from '../fleet.ts';
 
 const durationS = 300;
 const nodes = Array.from({ length: 14 }, (_, n) => `host-${n}`);
@@ -41,6 +45,9 @@ export function compareOnHistory(seed: number): Set<string> {
     Object.assign(harness, { clusterMs: now.clusterMs - 1_000, wallMs: now.wallMs - 1_000 });
     harness.commit(body);
   };
+  const hasWorld = seed % 3 !== 0;
+  if (hasWorld) commit({ kind: 'level.raise', v: 1, level: commandLevels.supported });
+  const world = hasWorld && new World({ fleet: new Fleet(harness), fsm: harness, write: commit }, seed);
   /** The lanes with undelivered notifications, by receiver. */
   const queued = new Map(config.receivers.map(({ name }) => [name, new Set<string>()]));
   const receivers = [...queued].map(([name, lanes]) => randomReceiver(random, name, lanes));
@@ -57,6 +64,8 @@ export function compareOnHistory(seed: number): Set<string> {
     const stepMs = random.pick(isBusy ? [300, 1_000, 2_500, 6_000] : [2_000, 30_000]);
     now.clusterMs += stepMs;
     now.wallMs += stepMs;
+    Object.assign(harness, now);
+    if (world && random.chance(isBusy ? 0.3 : 0.15)) world.step();
     while ((waiting[0]?.atS ?? Infinity) * 1_000 <= now.clusterMs) {
       const step = waiting.shift()!;
       if (step.kind === 'silence') commit(silenceCommand(`${step.atS}`, step.target, step.forS * 1_000));
@@ -87,6 +96,7 @@ export function compareOnHistory(seed: number): Set<string> {
     let actual: Reconciled | null = null;
     let seen = { offset: 0, index };
     const changeState = (chance: number) => {
+      if (world && random.chance(chance / 2)) world.step();
       if (random.chance(chance)) for (const body of randomCommands(random, incidents)) commit(body);
     };
     while (actual === null) {
