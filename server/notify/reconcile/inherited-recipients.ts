@@ -54,8 +54,8 @@ export function withInherited(pass: Pass, problem: Problem, own: readonly Recipi
     const due = pass
       .recipients(held)
       .filter(({ receiver, route }) => isNew(receiver) && !all.some((each) => each.route === route))
-      // A route with `kind: service` already tells its receiver that the root's service is down.
-      .filter((each) => !hearsOfService(each))
+      // For a whole service, it is enough that a route with `kind: service` reports the root's service.
+      .filter((each) => held.kind !== 'service' || !hearsOfService(each))
       .filter(({ delayMs }) => pass.hasReached(pass.now.clusterMs + delayMs - held.failingMs));
     all.push(...inherited(problem, due));
   }

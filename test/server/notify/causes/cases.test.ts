@@ -82,6 +82,15 @@ test('explain names the receiver that hears of a site through a route for its ho
   expect(Receivers).toMatchObject([{ Receiver: 'ops' }]);
 });
 
+test('a route for whole services does not keep the root of a check from the same receiver', () => {
+  const run = new Scenario(onlyCart, { receiver: 'ops', match: { kind: 'service' } });
+  addPostgres(run, 'db-1');
+  run.seconds(90);
+  run.fleet.fail('db-1');
+  failCart(run, { depends_on: [{ node: 'db-1' }] });
+  expect(told(run)).toContain('ops db-1/');
+});
+
 describe('three checks that depend on a failed host are part of its entry in the list', () => {
   async function entries(host: { site?: string }): Promise<string[]> {
     const run = new Scenario();

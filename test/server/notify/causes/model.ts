@@ -238,7 +238,11 @@ function isReportedFirst(check: Check): boolean {
 function rootsOf(model: Model, failure: Failure): Failure[] {
   const found = new Set([failure]);
   for (const each of found) for (const parent of failedParents(model, each)) found.add(parent);
-  return [...found].filter((each) => each !== failure && failedParents(model, each).length === 0);
+  const roots = [...found].filter((each) => each !== failure && failedParents(model, each).length === 0);
+  if (roots.length > 0) return roots;
+  // A site stands for what belongs to it, even if the site is part of a cycle.
+  const site = siteOf(model, isNode(failure) ? failure : failure.node);
+  return failedParents(model, failure).filter((each) => each === site && each !== failure);
 }
 
 /** What routes and silences compare. A whole service has one entry for each instance. */
@@ -305,6 +309,10 @@ export function faultOf(model: Model, problem: Problem, known: ReadonlySet<strin
   const isHandled = (each: Failure) =>
     known.has(nameOf(each)) || ('isAcknowledged' in each && each.isAcknowledged);
   if ([...failures, ...roots].some(isHandled)) return null;
+  // For a whole service, a service that is down because of its root stands for that root.
+  const isRootOf = (each: Instance) => blockersOf(model, each).some((blocker) => roots.includes(blocker));
+  if (isService(problem) && model.instances.some((each) => known.has(`/${each.service}`) && isRootOf(each)))
+    return null;
   // One root in maintenance is no excuse while another root could be notified.
   const isExcused = (each: Failure) => {
     const own = rootsOf(model, each);

@@ -305,8 +305,10 @@ export class World implements Model {
 
   #takeDown(node: Node): void {
     if (node.state !== 'up') return;
-    if (node.kind !== 'client' || this.#random.chance(node.isKubernetesNode ? 0.5 : 0.8))
-      return this.fail(node);
+    if (node.kind !== 'client' || this.#random.chance(node.isKubernetesNode ? 0.5 : 0.8)) {
+      this.fail(node);
+      return;
+    }
     this.tell(`${node.name} is shut down`);
     this.#fleet.shutDown(node.name);
     this.#setState(node, 'stopped');
@@ -314,7 +316,10 @@ export class World implements Model {
 
   #changeNode(node: Node): void {
     const { state, site } = node;
-    if (state === 'up') return this.#takeDown(node);
+    if (state === 'up') {
+      this.#takeDown(node);
+      return;
+    }
     const returning = site?.state === 'failed' ? site : node;
     this.tell(`${returning.name} returns`);
     if (returning.kind === 'site') this.#fleet.recoverSite(returning.name);
