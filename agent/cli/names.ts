@@ -109,20 +109,42 @@ export async function checksOfNode(api: Api, node: string): Promise<CheckNames[]
 
 /**
  * Resolves `NODE`, `NODE/CHECK` or `NODE/SERVICE` to a list of checks. For the node itself, `CheckID` is ''.
- * The text is split at its first slash, because only check ids may contain slashes. Throws `Exit` for an
- * unknown name.
+ * The text is split at its first slash, because only check ids may contain slashes. Without a node, the name
+ * of a check, service or workload is enough if it stands for one failing check. Throws `Exit` for other names.
  */
 export async function findTargets(api: Api, text: string): Promise<CheckNames[]> {
   const [, Node = '', name] = /^([^/]*)(?:\/(.*))?$/s.exec(text)!;
-  await requireNode(api, Node).catch(async (error: unknown) => {
+  try {
+    await requireNode(api, Node);
+  } catch (error) {
+    const found = await findOnAnyNode(api, text);
+    if (found !== undefined) return [found];
     throw (name === undefined && (await missingNodeError(api, Node))) || error;
-  });
+  }
   if (name === undefined || storedCheckId(name) === serfHealth) return [{ Node, CheckID: '' }];
   const checks = await checksOfNode(api, Node);
   if (checks.length === 0) return [{ Node, CheckID: name }];
   const named = checksNamed(checks, name);
   if (named.length === 0) throw unknownName('check or service', name, checks.flatMap(namesOf));
   return named;
+}
+
+/** Finds the only failing check with this id, name or service. Throws `Exit` if there are several. */
+async function findOnAnyNode(api: Api, name: string): Promise<CheckNames | undefined> {
+  const item = await findKubernetesItem(api, name);
+  if (item !== undefined) return { Node: item.node, CheckID: item.check };
+  const filter = anyEquals([...checkNameFields, 'Name'], name);
+  const checks = (await list<CheckNames>(api, '/v1/health/state/any', { stale: '', filter })) ?? [];
+  const failing = checks.filter(
+    (check) => check.Status !== 'passing' && [...namesOf(check), check.Name].includes(name),
+  );
+  return onlyOne(name, failing);
+}
+
+function onlyOne(name: string, checks: readonly CheckNames[]): CheckNames | undefined {
+  if (checks.length <= 1) return checks[0];
+  const paths = joinNames(checks.map(({ Node, CheckID }) => `${Node}/${CheckID}`));
+  throw new Exit(exitFailed, stripControlChars(`"${name}" matches several checks: choose one of ${paths}`));
 }
 
 /** Returns an error with a suggestion if `name` resembles a check or service, and no node. */
@@ -149,12 +171,11 @@ export async function findKubernetesItem(
   if (!/^[^/]+\/./.test(name)) return undefined;
   const filter = `CheckID contains ${JSON.stringify(name)}`;
   const checks = (await list<CheckNames>(api, '/v1/health/state/any', { stale: '', filter })) ?? [];
-  const found = checks
-    .filter(({ CheckID }) => /:([a-z]+\/(.+))$/.exec(CheckID)?.includes(name))
-    .map(({ Node, CheckID }) => ({ node: Node, check: CheckID }));
-  if (found.length <= 1) return found[0];
-  const paths = joinNames(found.map(({ node, check }) => `${node}/${check}`));
-  throw new Exit(exitFailed, stripControlChars(`"${name}" matches several checks: choose one of ${paths}`));
+  const found = onlyOne(
+    name,
+    checks.filter(({ CheckID }) => /:([a-z\d]+\/(.+))$/.exec(CheckID)?.includes(name)),
+  );
+  return found && { node: found.Node, check: found.CheckID };
 }
 
 /** Splits NODE/CHECK at the first slash. Check ids may contain slashes, but node names cannot. */

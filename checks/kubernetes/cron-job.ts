@@ -2,7 +2,8 @@
 import { type NextTime, parseCron } from '../../proto/text/cron.ts';
 import { parseDuration } from '../../proto/text/duration.ts';
 import { timeText } from '../../proto/text/iso-time.ts';
-import { critical, passing, warning } from '../types/check-type.ts';
+import { critical, passing } from '../types/check-type.ts';
+import { type Crashes, countCrashes, crashesToKeep, failingPod, isLoop } from './loops.ts';
 import {
   type Condition,
   conditionOf,
@@ -53,6 +54,9 @@ export interface CronJobRecord {
   waitingMs?: number | undefined;
   /** The last crash in a Job. With `restartPolicy: OnFailure`, a Job deletes its pod when it gives up. */
   crash?: { jobUid: string; text: string } | undefined;
+  crashes?: readonly Crashes[] | undefined;
+  /** How long the longest successful Job has taken. It outlasts the Jobs, which Kubernetes may remove. */
+  tookMs?: number | undefined;
   /** The last failure, which outlasts its Job. */
   failure?: Failure | undefined;
 }
@@ -62,6 +66,8 @@ interface Failure {
   readonly text: string;
   readonly eventsOf?: string | undefined;
 }
+
+const dayMs = 86_400_000;
 
 export type CronJob = ReturnType<typeof readCronJob>;
 export type Job = ReturnType<typeof readJob>;
@@ -125,23 +131,44 @@ export function judgeCronJob(
     .sort((a, b) => a.atMs - b.atMs)[0];
   const waitingMs = waiting && ((earlier.waitingMs ?? 0) > succeededMs ? earlier.waitingMs! : waiting.atMs);
   const stuck = waiting && nowMs - waitingMs! >= limits.podMs ? { ...waiting, atMs: waitingMs! } : undefined;
+  const active = jobs.filter((job) => job.isActive && job.createdMs > succeededMs).flatMap((job) => job.pods);
+  const running = active.filter((pod) => !pod.hasEnded);
+  const crashing = countCrashes(running, earlier.crashes ?? [], timing);
+  const crashes = crashesToKeep(crashing, running, earlier.crashes ?? [], timing);
+  const fault =
+    crashing.find((each) => isLoop(each.crashes, timing))?.exit.text ?? failingPod(active, timing)?.reason;
+  const loop: Failure | undefined = fault === undefined ? undefined : { atMs: nowMs, text: `is in a crash loop: ${fault}` };
+  const tookMs = jobs.reduce((ms, job) => Math.max(ms, job.succeededMs - job.createdMs), 0) || earlier.tookMs;
   // Only a success ends a failure.
-  const failure = [stuck, failedJob(jobs, crash), earlier.failure, removedJob(cronJob, jobs, nowMs)].find(
-    (each) => each && each.atMs > succeededMs,
-  );
+  const failure = [
+    stuck,
+    failedJob(jobs, crash),
+    loop,
+    earlier.failure,
+    removedJob(cronJob, jobs, nowMs),
+  ].find((each) => each && each.atMs > succeededMs);
   const scheduleMs =
     earlier.schedule === undefined
       ? cronJob.editedMs
       : earlier.schedule === schedule
         ? earlier.scheduleMs!
         : nowMs;
-  const record = { schedule, scheduleMs, seenMs: earlier.seenMs ?? nowMs, waitingMs, crash, failure };
+  const record = {
+    schedule,
+    scheduleMs,
+    seenMs: earlier.seenMs ?? nowMs,
+    waitingMs,
+    crash,
+    crashes,
+    tookMs,
+    failure,
+  };
   if (failure) return [{ ...critical(`${title} ${failure.text}`), eventsOf: failure.eventsOf }, record];
-  const late = lateness(cronJob, jobs, Math.max(succeededMs, scheduleMs), timing);
+  const late = lateness(cronJob, jobs, Math.max(succeededMs, scheduleMs), tookMs ?? 0, timing);
   const output = `${title} ${succeededMs === 0 ? 'has not succeeded yet' : `last succeeded at ${timeText(succeededMs)}`}`;
   // A Job may have failed and been removed before this check began, so an open problem keeps its status.
   const isUnknown = succeededMs < Math.min(cronJob.scheduledMs, record.seenMs);
-  return [{ ...(late ?? passing(output)), isInconclusive: isUnknown }, record];
+  return [late ?? { ...passing(output), isInconclusive: isUnknown }, record];
 }
 
 function waitOf(
@@ -187,11 +214,12 @@ function removedJob(
   };
 }
 
-/** Warns if the first due time after `sinceMs` lies three periods back. */
+/** Fails if the first due time after `sinceMs` lies three periods back, or one period and a day. */
 function lateness(
   { title, uid, schedule }: CronJob,
   jobs: readonly Job[],
   sinceMs: number,
+  tookMs: number,
   { nowMs, limits }: Timing,
 ): Finding | null {
   if (nowMs - sinceMs < limits.lateJobMs) return null;
@@ -199,13 +227,16 @@ function lateness(
   if (next === null) return null;
   const after = (ms: number) => (ms > nowMs ? ms : (next(ms) ?? Infinity));
   const dueMs = after(sinceMs);
-  if (nowMs - dueMs < limits.lateJobMs || after(after(after(dueMs))) > nowMs) return null;
+  const lateMs = Math.min(
+    after(after(after(dueMs))),
+    Math.max(after(dueMs), dueMs + dayMs) + limits.lateJobMs,
+  );
+  if (nowMs - dueMs < limits.lateJobMs || lateMs > nowMs) return null;
   const output = `${title} has not succeeded since it was due at ${timeText(dueMs)}`;
   const active = jobs.find((job) => job.isActive);
-  if (active === undefined) return { ...warning(output), eventsOf: uid };
+  if (active === undefined) return { ...critical(output), eventsOf: uid };
   // Some Jobs always take several periods, and rely on `concurrencyPolicy: Forbid`.
-  const isUsual = jobs.some((job) => nowMs - dueMs < 2 * (job.succeededMs - job.createdMs));
-  return isUsual ? null : warning(`${output}. Job ${active.name} has not finished`);
+  return nowMs - dueMs < 2 * tookMs ? null : critical(`${output}. Job ${active.name} has not finished`);
 }
 
 /** Returns null for a schedule that never comes, such as February 31, with which people turn a CronJob off. */

@@ -1,10 +1,19 @@
 /**
- * Decides whether a Deployment, StatefulSet or DaemonSet is a problem. The rules look at pods and at the time,
+ * Decides whether a workload, such as a Deployment, is a problem. The rules look at pods and at the time,
  * because counts and conditions hide failures: a pod that crashes every minute is "available" in between.
  */
 import { durationText } from '../../proto/text/duration.ts';
 import { critical, passing } from '../types/check-type.ts';
-import { type Crashes, countCrashes, countReplacements, isLoop, type Replacements } from './loops.ts';
+import { type BadTime, countBadTime, type Health, isProblemWhile } from './bad-time.ts';
+import {
+  type Crashes,
+  countCrashes,
+  countReplacements,
+  crashesToKeep,
+  hasRun,
+  isLoop,
+  type Replacements,
+} from './loops.ts';
 import { awaitedNodes, type Node } from './node.ts';
 import { type Finding, newest, type Timing, undecided, withMessage } from './objects.ts';
 import { explainPod, type Pod } from './pod.ts';
@@ -16,6 +25,9 @@ export interface WorkloadRecord {
   downMs?: number | undefined;
   /** Set if that became a problem while no node had failed. A node that fails later is not its cause. */
   hasOwnFault?: true | undefined;
+  /** The recent times without a working pod, and those in which single pods have not worked. */
+  down?: BadTime | undefined;
+  podsDown?: ReadonlyArray<BadTime & { uid: string }> | undefined;
   /** The last progress, while pods are missing and while pods are outdated. */
   lackingMs?: number | undefined;
   updatingMs?: number | undefined;
@@ -27,10 +39,12 @@ export interface WorkloadRecord {
 
 /** The nodes by name, or null if the check may not read them. */
 export type Nodes = ReadonlyMap<string, Node> | null;
-type ClusterNodes = { readonly nodes: Nodes; readonly cordoned: readonly Node[] };
+export type ClusterNodes = { readonly nodes: Nodes; readonly cordoned: readonly Node[] };
 
-/** One container is enough to find a loop, so the record need not grow with the workload. */
-const crashesKeptMax = 10;
+/** One pod is enough for a warning, so the record need not grow with the workload. */
+const podsKeptMax = 3;
+/** After a reboot, a kubelet reports its pods as not ready within this time of reporting its node as ready. */
+const restartMs = 30_000;
 
 /** Returns the result of a workload, and the record for the next run. */
 export function judgeWorkload(
@@ -44,24 +58,34 @@ export function judgeWorkload(
   const state = stateOf(workload, pods, nodes, timing);
   const crashing = countCrashes(state.reachable, earlier.crashes ?? [], timing);
   const looping = crashing.find(({ crashes }) => isLoop(crashes, timing));
+  const clocks = clocksOf(state, earlier);
   const record: WorkloadRecord = {
-    ...clocksOf(state, earlier),
-    crashes:
-      crashing.length === 0 ? undefined : crashing.slice(0, crashesKeptMax).map(({ crashes }) => crashes),
+    ...clocks,
+    ...badTimesOf(state, clocks, earlier),
+    crashes: crashesToKeep(crashing, state.live, earlier.crashes ?? [], timing),
     replacements: countReplacements(workload, state, state.isInService, earlier.replacements, timing),
     loop: looping
       ? {
           podUid: looping.pod.uid,
           podCreatedMs: looping.pod.createdMs,
-          text: looping.exit.text,
+          text: (looping.exit.isRemoved && earlier.loop?.text) || looping.exit.text,
           seenMs: timing.nowMs,
         }
       : unprovenLoop(state, earlier),
   };
   const finding =
     loopProblem(state, record, looping) ?? timeProblem(state, record) ?? noProblem(state, crashing);
-  if (record.downMs !== undefined && finding.failedNodes?.length === 0 && state.onFailedNodes.length === 0)
+  if (
+    record.downMs !== undefined &&
+    finding.status === 'critical' &&
+    finding.failedNodes?.length === 0 &&
+    state.onFailedNodes.length === 0
+  )
     record.hasOwnFault = true;
+  const { down } = record;
+  // A single failure of a node is over when the pods work again.
+  if (down?.health === 'bad' && finding.status === 'critical' && finding.failedNodes)
+    down.isProblem = down.isRepeated || record.hasOwnFault ? true : undefined;
   return [finding, record];
 }
 
@@ -79,7 +103,7 @@ function stateOf(
   const isOnFailedNode = (pod: Pod) => nodes !== null && pod.nodeName !== '' && !nodeOf(pod)?.isReady;
   const onFailedNodes = pods.filter((pod) => !pod.hasEnded && isOnFailedNode(pod));
   // The pod of a DaemonSet on a failed node belongs to the problem of that node.
-  const isExcused = workload.kind === 'DaemonSet' && pods.some(isOnFailedNode);
+  const isExcused = workload.isPerNode && pods.some(isOnFailedNode);
   const present = pods.filter((pod) => !pod.hasEnded && !(isExcused && isOnFailedNode(pod)));
   const live = present.filter((pod) => pod.deadlineMs === 0);
   const reachable = live.filter((pod) => !isOnFailedNode(pod));
@@ -159,17 +183,52 @@ function clocksOf(state: State, earlier: WorkloadRecord): WorkloadRecord {
   };
 }
 
-/** Neither deleting a pod nor rebooting its node ends a crash loop: the next run has to last, too. */
-function unprovenLoop(
-  { live, reachable, wanted, nowMs, limits }: State,
-  { loop }: WorkloadRecord,
-): WorkloadRecord['loop'] {
+/** A start is excused, because a rollout, a drain and a reboot may follow each other closely. */
+function healthOf(state: State, pod: Pod): Health {
+  if (state.drainedMs(pod) > 0) return 'excused';
+  const node = state.nodeOf(pod);
+  if (state.onFailedNodes.includes(pod)) return node?.isBeingRemoved === false ? 'bad' : 'excused';
+  if (pod.isReady) return 'good';
+  return pod.hasChanged && !pod.isTask && pod.changedMs > (node?.changedMs ?? 0) + restartMs
+    ? 'bad'
+    : 'excused';
+}
+
+function badTimesOf(state: State, { downMs }: WorkloadRecord, earlier: WorkloadRecord): WorkloadRecord {
+  const { workload, live, working, reachable, nowMs, limits } = state;
+  const isBad = downMs !== undefined && live.some((pod) => healthOf(state, pod) === 'bad');
+  const health = downMs === undefined ? 'good' : isBad ? 'bad' : 'excused';
+  const changedMs =
+    downMs === undefined
+      ? working.reduce((ms, pod) => Math.min(ms, state.failedMs(pod)), nowMs)
+      : live.reduce((ms, pod) => Math.max(ms, state.failedMs(pod)), earlier.down ? 0 : downMs);
+  const podsDown = (state.wanted > 1 ? reachable : [])
+    .flatMap((pod) => {
+      const known = earlier.podsDown?.find(({ uid }) => uid === pod.uid);
+      const time = countBadTime(known, healthOf(state, pod), pod.changedMs, limits.podMs, state);
+      return time ? [{ ...time, uid: pod.uid }] : [];
+    })
+    .sort((a, b) => b.badMs - a.badMs);
+  const limitMs = workload.isInferred ? limits.podMs : limits.outageMs;
+  return {
+    down: countBadTime(earlier.down, health, changedMs, limitMs, state),
+    podsDown: podsDown.length === 0 ? undefined : podsDown.slice(0, podsKeptMax),
+  };
+}
+
+/** Only a run that lasts ends a crash loop. A deleted pod, a reboot or an incomplete status does not. */
+function unprovenLoop(state: State, { loop }: WorkloadRecord): WorkloadRecord['loop'] {
   if (loop === undefined) return undefined;
+  const { workload, present, live, reachable, wanted, nowMs, limits } = state;
   const same = live.find((pod) => pod.uid === loop.podUid);
-  if (same !== undefined) {
-    const isRebooted = same.exits.some(({ isLost, endedMs }) => isLost && nowMs - endedMs < limits.podMs);
-    return isRebooted || !reachable.includes(same) ? loop : undefined;
-  }
+  if (same !== undefined) return reachable.includes(same) && hasRun(same, state) ? undefined : loop;
+  // An unknown owner may be about to replace the pod.
+  if (workload.isInferred && present.some((pod) => pod.uid === loop.podUid && pod.deadlineMs > nowMs))
+    return { ...loop, seenMs: nowMs };
+  if (workload.isInferred && nowMs - loop.seenMs < 2 * limits.replaceMs) return loop;
+  const isReplacement = ({ createdMs }: Pod) =>
+    createdMs >= loop.seenMs && createdMs - loop.seenMs < limits.podMs;
+  if (live.some((pod) => isReplacement(pod) && pod.runningMs > 0 && !hasRun(pod, state))) return loop;
   const replacedMs = Math.min(loop.seenMs, (live.length >= wanted && newest(live)?.createdMs) || nowMs);
   // After a rollback, only older pods may remain.
   return replacedMs > loop.podCreatedMs && nowMs - replacedMs < limits.podMs ? loop : undefined;
@@ -184,7 +243,7 @@ function loopProblem(
   if (looping !== undefined) {
     const { pod, exit } = looping;
     const logs = `kubectl logs -n ${workload.namespace} ${pod.name} -c ${exit.container} --previous`;
-    return { ...critical(`${title} is in a crash loop: ${exit.text}\nSee: ${logs}`), eventsOf: pod.uid };
+    return { ...critical(`${title} is in a crash loop: ${loop!.text}\nSee: ${logs}`), eventsOf: pod.uid };
   }
   if (replacements !== undefined && isLoop(replacements, state)) {
     const reason = newest(evicted.filter((pod) => pod.createdMs >= replacements.firstMs))?.reason ?? '';
@@ -192,14 +251,15 @@ function loopProblem(
     return { ...critical(output), eventsOf: reason === '' ? replacements.lostUid : undefined };
   }
   if (loop === undefined) return null;
+  const now = state.notWorking.length > 0 ? `\n${explain(state).text}` : '';
   return critical(
-    `${title} was in a crash loop, and its pods have not yet run for ${durationText(limits.podMs)}. Before, ${loop.text}`,
+    `${title} was in a crash loop, and its pods have not yet run for ${durationText(limits.podMs)}. Before, ${loop.text}${now}`,
   );
 }
 
 function timeProblem(
   state: State,
-  { downMs, hasOwnFault, lackingMs, updatingMs }: WorkloadRecord,
+  { downMs, down, podsDown = [], hasOwnFault, lackingMs, updatingMs }: WorkloadRecord,
 ): Finding | null {
   const { title, workload, nowMs, limits } = state;
   const hasLasted = (sinceMs: number | undefined, limitMs: number) => nowMs - (sinceMs ?? nowMs) >= limitMs;
@@ -209,8 +269,8 @@ function timeProblem(
   // While a pause or a partition holds a rollout, it is stuck only if none of its new pods works.
   const isRollout = state.isUpdating || !state.working.some((pod) => pod.revision === revision);
   const stuckNew = isRollout ? stuck.find((pod) => pod.revision === revision) : undefined;
-  const problem = (status: Finding['status'], summary: string): Finding => {
-    const { text, eventsOf } = explain(state, stuckNew ?? stuck.find((pod) => pod.hasFault) ?? stuck[0]);
+  const problem = (status: Finding['status'], summary: string, pod = stuckNew): Finding => {
+    const { text, eventsOf } = explain(state, pod ?? stuck.find((each) => each.hasFault) ?? stuck[0]);
     return {
       status,
       output: `${title} ${summary}. ${text}`,
@@ -219,11 +279,27 @@ function timeProblem(
     };
   };
   const isDegraded = stuck.length > 0 || hasLasted(lackingMs, stepMs);
-  if (downMs !== undefined && (isDegraded || hasLasted(downMs, limits.outageMs)))
-    return problem('critical', 'has no working pod');
+  // The pods of an unknown owner may be so short-lived that each run finds a new one starting.
+  const isOutage =
+    isProblemWhile('bad', down) || (!workload.isInferred && hasLasted(downMs, limits.outageMs));
+  if (downMs !== undefined && (isDegraded || isOutage))
+    return problem(
+      'critical',
+      down?.isRepeated ? 'again and again has no working pod' : 'has no working pod',
+    );
   if (stuckNew || hasLasted(updatingMs, stepMs))
     return problem('critical', `has a stuck rollout, with ${countText(state)}`);
-  return isDegraded ? problem('warning', `has ${countText(state)}`) : null;
+  const tooEarly = {
+    ...undecided(`${title} has ${countText(state)}, but not yet for long`),
+    replacesOutput: true,
+  };
+  if (isProblemWhile('good', down)) return tooEarly;
+  if (isDegraded) return problem('warning', `has ${countText(state)}`);
+  const uid = podsDown.find((time) => isProblemWhile('bad', time))?.uid;
+  const unsteady = state.notWorking.find((pod) => pod.uid === uid);
+  if (unsteady && !down?.isProblem)
+    return problem('warning', 'has a pod that fails again and again', unsteady);
+  return podsDown.some((time) => isProblemWhile('good', time)) ? tooEarly : null;
 }
 
 function noProblem(state: State, crashing: readonly Crashing[]): Finding {

@@ -1,9 +1,10 @@
 /** Turns the objects of a cluster into the items of the check. This code does no I/O and reads no clock. */
 import type { Work } from '../../proto/runtime/slices/scheduler.ts';
 import { type CronJob, type CronJobRecord, type Job, judgeCronJob } from './cron-job.ts';
-import { judgeWorkload, type Nodes, type WorkloadRecord } from './judge-workload.ts';
+import { judgeWorkload, type Nodes } from './judge-workload.ts';
 import { judgeNode } from './node.ts';
 import type { Finding, Limits } from './objects.ts';
+import { judgeOwner, type Owner, type OwnerRecord } from './owner.ts';
 import type { Pod } from './pod.ts';
 import type { Selection } from './selection.ts';
 import type { Workload } from './workload.ts';
@@ -17,14 +18,16 @@ export interface Cluster {
   /** The Jobs and the pods, by the id of their owner. */
   readonly jobs: ReadonlyMap<string, readonly Job[]>;
   readonly pods: ReadonlyMap<string, readonly Pod[]>;
+  /** The owners of all other selected pods, by their id. */
+  readonly owners: ReadonlyMap<string, Owner>;
 }
 
-/** What the check remembers about objects that still exist, by their UID. It is saved as JSON. */
-export type Records = Record<string, WorkloadRecord & CronJobRecord>;
+/** What the check remembers about objects that still exist, by their UID, or by the id of an `Owner`. It is saved as JSON. */
+export type Records = Record<string, OwnerRecord & CronJobRecord>;
 
 /** `earlier` is undefined in the first run. Pauses after each object, so that the agent stays responsive. */
 export function* judgeCluster(
-  { nowMs, nodes, workloads, cronJobs, jobs, pods }: Cluster,
+  { nowMs, nodes, workloads, cronJobs, jobs, pods, owners }: Cluster,
   selection: Selection,
   limits: Limits,
   earlier: Records | undefined,
@@ -36,16 +39,18 @@ export function* judgeCluster(
   );
   const findings = new Map<string, Finding>();
   const records: Records = {};
-  const add = ({ id, uid }: Workload | CronJob, [finding, record]: [Finding, Records[string]]) => {
+  const add = ({ id, uid }: { id: string; uid: string }, [finding, record]: [Finding, Records[string]]) => {
     findings.set(id, finding);
     const fields = Object.entries(record).filter(([, value]) => value !== undefined);
     if (fields.length > 0) records[uid] = Object.fromEntries(fields);
   };
   for (const [name, node] of nodes ?? []) {
-    const isHere = ({ id, kind }: Workload) =>
-      kind !== 'DaemonSet' && pods.get(id)!.some((pod) => pod.nodeName === name && !pod.hasEnded);
+    const isHere = ({ id, isPerNode }: Workload) =>
+      !isPerNode && pods.get(id)!.some((pod) => pod.nodeName === name && !pod.hasEnded);
     const names = () => [...new Set(workloads.filter(isHere).map((workload) => workload.name))];
-    if (selection.has(`node/${name}`)) findings.set(`node/${name}`, judgeNode(node, names, timing));
+    const id = `node/${name}`;
+    if (selection.has(id))
+      add({ id, uid: node.uid }, judgeNode(node, names, earlier?.[node.uid]?.down, timing));
     yield;
   }
   for (const workload of workloads) {
@@ -64,6 +69,14 @@ export function* judgeCluster(
   for (const cronJob of cronJobs) {
     const own = jobs.get(cronJob.id)!.map((job) => ({ ...job, pods: pods.get(job.id)! }));
     add(cronJob, judgeCronJob(cronJob, own, isDraining, earlier?.[cronJob.uid] ?? {}, timing));
+    yield;
+  }
+  const remembered = Object.keys(earlier ?? {}).filter((key) => key.includes('/') && selection.has(key));
+  for (const id of new Set([...owners.keys(), ...remembered])) {
+    const result = findings.has(id)
+      ? undefined
+      : judgeOwner(id, owners.get(id), { nodes, cordoned }, earlier?.[id], timing);
+    if (result) add({ id, uid: id }, result);
     yield;
   }
   return { findings, records };

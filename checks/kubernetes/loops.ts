@@ -17,6 +17,8 @@ interface Series {
 export interface Crashes extends Series {
   readonly key: string;
   readonly total: number;
+  /** How long the last known run has lasted. */
+  readonly runMs?: number;
 }
 
 /** The replacements in a workload, and the new pod that the check follows to see whether it lasts. */
@@ -32,43 +34,75 @@ export function isLoop({ count, firstMs, lastMs }: Series, { limits }: Timing): 
   return count >= 3 && lastMs - firstMs >= limits.crashingMs;
 }
 
+/** One container is enough to find a loop, so the record need not grow with the workload. */
+const crashesKeptMax = 10;
+
 /** Returns the containers that have crashed at least twice in a row, the longest series first. */
 export function countCrashes(pods: readonly Pod[], earlier: readonly Crashes[], timing: Timing) {
   const { nowMs, limits } = timing;
-  const isRepeated = ({ count, startedMs, endedMs, restartedMs, isLost }: Exit) => {
-    if (isLost) return false;
-    const runMs = endedMs - startedMs;
-    // A container that crashes every 12 minutes has not recovered after 10.
-    const recoveryMs = runMs < limits.podMs ? limits.podMs : limits.crashPauseMs;
-    return count >= 2 && runMs < limits.crashPauseMs && nowMs - (restartedMs || nowMs) < recoveryMs;
-  };
   const found = pods.flatMap((pod) =>
-    pod.exits.filter(isRepeated).map((exit) => {
+    pod.exits.flatMap((exit) => {
       const key = `${pod.uid}/${exit.container}`;
-      const { count, total, firstMs } =
-        earlier.find((each) => each.key === key) ?? estimate(pod, exit, timing);
-      const crashes = {
-        key,
-        firstMs,
-        lastMs: exit.endedMs,
-        count: count + exit.count - total,
-        total: exit.count,
-      };
-      return { pod, exit, crashes };
+      const known = earlier.find((each) => each.key === key);
+      const runMs = exit.isRemoved ? (known?.runMs ?? 0) : exit.endedMs - exit.startedMs;
+      // A container that crashes every 12 minutes has not recovered after 10.
+      const recoveryMs = runMs < limits.podMs ? limits.podMs : limits.crashPauseMs;
+      const hasRecovered = nowMs - (exit.restartedMs || nowMs) >= recoveryMs;
+      if (exit.isLost || exit.count < 2 || runMs >= limits.crashPauseMs || hasRecovered) return [];
+      const { count, total, firstMs } = known ?? estimate(pod, exit, timing);
+      const lastMs = exit.isRemoved && known?.total === exit.count ? known.lastMs : exit.endedMs;
+      const crashes = { key, firstMs, lastMs, runMs, count: count + exit.count - total, total: exit.count };
+      return [{ pod, exit, crashes }];
     }),
   );
   return found.sort((a, b) => a.crashes.firstMs - b.crashes.firstMs);
+}
+
+/** Returns the series to remember: those that were found, and those about which a status says nothing now. */
+export function crashesToKeep(
+  found: ReadonlyArray<{ crashes: Crashes }>,
+  pods: readonly Pod[],
+  earlier: readonly Crashes[],
+  timing: Timing,
+): Crashes[] | undefined {
+  const unknown = earlier.filter(({ key }) => {
+    const pod = pods.find(({ uid }) => key.startsWith(`${uid}/`));
+    return pod && !hasRun(pod, timing) && !pod.exits.some(({ container }) => key.endsWith(`/${container}`));
+  });
+  const all = [...found.map(({ crashes }) => crashes), ...unknown];
+  return all.length === 0 ? undefined : all.slice(0, crashesKeptMax);
+}
+
+/** Whether the status proves that all containers have run for long enough to end a crash loop. */
+export function hasRun({ runningMs }: Pod, { nowMs, limits }: Timing): boolean {
+  return runningMs > 0 && nowMs - runningMs >= limits.podMs;
+}
+
+/** With `restartPolicy: Never`, a Job makes a new pod after each crash. Returns the last pod of such a loop. */
+export function failingPod(pods: readonly Pod[], timing: Timing): Pod | undefined {
+  const goodMs =
+    newest(pods.filter((pod) => (pod.hasEnded ? !pod.hasFault : hasRun(pod, timing))))?.createdMs ?? 0;
+  const failed = pods
+    .filter((pod) => pod.hasEnded && pod.hasFault && pod.createdMs > goodMs)
+    .sort((a, b) => a.createdMs - b.createdMs);
+  const last = failed.at(-1);
+  const series = last && { count: failed.length, firstMs: failed[0]!.createdMs, lastMs: last.createdMs };
+  return series && isLoop(series, timing) ? last : undefined;
 }
 
 /**
  * Guesses when a series has begun that the check sees for the first time. Restarts from before the first run
  * count only if they were frequent over the pod's whole life: 20 in an hour do, and 20 in a month do not.
  */
-function estimate(pod: Pod, { count: total, startedMs, endedMs }: Exit, { limits, isFirstRun }: Timing) {
+function estimate(
+  pod: Pod,
+  { count: total, startedMs, endedMs, isRemoved }: Exit,
+  { limits, isFirstRun }: Timing,
+) {
   const averageMs = (endedMs - pod.createdMs) / total;
   return isFirstRun && averageMs < limits.podMs
     ? { total, count: total, firstMs: pod.createdMs + endedMs - startedMs }
-    : { total, count: 2, firstMs: startedMs };
+    : { total, count: isRemoved ? 1 : 2, firstMs: startedMs };
 }
 
 /**
@@ -76,7 +110,7 @@ function estimate(pod: Pod, { count: total, startedMs, endedMs }: Exit, { limits
  * not count if a change of the workload explains it, or a node that is drained or has failed.
  */
 export function countReplacements(
-  { kind, generation }: Workload,
+  { kind, generation, isInferred }: Workload,
   { live: pods, evicted }: Record<'live' | 'evicted', readonly Pod[]>,
   isInService: (nodeName: string) => boolean,
   earlier: Replacements | undefined,
@@ -92,7 +126,9 @@ export function countReplacements(
   const same = pods.find((pod) => pod.uid === series.pod.uid);
   if (same !== undefined) return { ...series, generation, pod: { ...series.pod, nodeName: same.nodeName } };
   // Only a Deployment keeps its evicted pods, and so shows that somebody has merely deleted a pod.
-  const isDeleted = kind === 'Deployment' && !evicted.some((pod) => pod.uid === series.pod.uid);
+  // An unknown owner may replace its pods on purpose.
+  const isDeleted =
+    (kind === 'Deployment' || isInferred) && !evicted.some((pod) => pod.uid === series.pod.uid);
   if (isDeleted || generation !== series.generation || !isInService(series.pod.nodeName))
     return { ...series, ...followed };
   if (createdMs <= series.pod.createdMs) return series;

@@ -1,6 +1,7 @@
 /** Decides whether a node is a problem. */
 import { joinNames } from '../../proto/text/join-names.ts';
 import { critical, passing, warning } from '../types/check-type.ts';
+import { type BadTime, countBadTime, isProblemWhile } from './bad-time.ts';
 import { isBeingRemoved } from './node-removal.ts';
 import {
   type Condition,
@@ -65,19 +66,42 @@ export function awaitedNodes(pod: Pod, cordoned: readonly Node[]): Node[] {
   );
 }
 
-/** `workloads` returns the names of the workloads that have pods on the node. */
-export function judgeNode(node: Node, workloads: () => string[], { nowMs, limits }: Timing): Finding {
+/** Returns the result of a node, and its record. `workloads` names the workloads that have pods on the node. */
+export function judgeNode(
+  node: Node,
+  workloads: () => string[],
+  earlier: BadTime | undefined,
+  timing: Timing,
+): [Finding, { down: BadTime | undefined }] {
+  const isExpected = node.isCordoned || node.isJoining || node.isBeingRemoved;
+  const health = node.isReady ? 'good' : isExpected ? 'excused' : 'bad';
+  // Twice the limit of a single failure, so that two quick reboots are no problem.
+  const down = countBadTime(earlier, health, node.changedMs, 2 * timing.limits.nodeMs, timing);
+  const finding = findingOf(node, workloads, down, timing);
+  if (down?.health === 'bad' && finding.status === 'critical') down.isProblem = true;
+  return [finding, { down }];
+}
+
+function findingOf(
+  node: Node,
+  workloads: () => string[],
+  down: BadTime | undefined,
+  { nowMs, limits }: Timing,
+): Finding {
   const { name, uid, shortages } = node;
   if (node.isReady && node.isBeingRemoved) return passing(`Node ${name} is being removed`);
+  if (isProblemWhile('good', down))
+    return { ...undecided(`Node ${name} is ready again, but not yet for long`), replacesOutput: true };
   if (node.isReady && shortages.length === 0) return passing(`Node ${name} is ready`);
   if (node.isReady) return warning(`Node ${name} is short of ${shortages.join(' and ')}, and may evict pods`);
   const cordoned = node.isCordoned ? 'cordoned and ' : '';
   const removal = node.isBeingRemoved ? ', and its removal has not finished' : '';
-  const output = withMessage(`Node ${name} is ${cordoned}not ready${removal}`, node.message);
+  const again = down?.health === 'bad' && down.isRepeated ? ' again and again' : '';
+  const output = withMessage(`Node ${name} is ${cordoned}not ready${again}${removal}`, node.message);
   const returnMs = node.isCordoned || node.isJoining ? limits.rebootMs : limits.nodeMs;
   // A taint can outlast its autoscaler, and the host of such a node is never reported as failed.
   const limitMs = node.isBeingRemoved ? 2 * limits.rebootMs : returnMs;
-  if (nowMs - node.changedMs < limitMs) return undecided(output);
+  if (nowMs - node.changedMs < limitMs && !isProblemWhile('bad', down)) return undecided(output);
   const names = joinNames(workloads());
   return { ...critical(output + (names && `\nThe node has pods of ${names}`)), failedNodes: [{ name, uid }] };
 }

@@ -52,6 +52,11 @@ export function limitsOf(graceMs: number) {
     nodeMs: shortMs / 5,
     rebootMs: graceMs * 1.5,
     apiMs: shortMs * 0.15,
+    /** The good time that ends a single failure, and that which ends a series of failures. */
+    recoveryMs: shortMs / 5,
+    steadyMs: graceMs / 2,
+    /** The time in which an operator replaces a pod that has gone. */
+    replaceMs: graceMs / 10,
   };
 }
 
@@ -77,14 +82,31 @@ export function idOf(kind: string, { namespace, name }: Pick<Metadata, 'name' | 
   return `${kind.toLowerCase()}/${namespace}/${name}`;
 }
 
-/** Returns the id of the controller of a pod or Job, or ''. A Deployment stands for its ReplicaSets. */
-export function ownerOf({ namespace = '', labels, ownerReferences }: Metadata): string {
+export interface OwnerName {
+  readonly kind: string;
+  readonly namespace: string;
+  readonly name: string;
+  /** Whether this is a static pod, which its kubelet runs from a file. */
+  readonly isStatic: boolean;
+}
+
+/** The kinds that own their pods through ReplicaSets, with the label whose value ends the name of such a set. */
+export const hashLabels = { Deployment: 'pod-template-hash', Rollout: 'rollouts-pod-template-hash' };
+
+/** Returns the controller of a pod or Job. A static pod, and an object without a controller, own themselves. */
+export function ownerOf(
+  ownKind: string,
+  { name, namespace = '', labels, ownerReferences }: Metadata,
+): OwnerName {
   const owner = ownerReferences?.find(({ controller }) => controller);
-  if (owner === undefined) return '';
-  const suffix = `-${labels?.['pod-template-hash']}`;
-  return owner.kind === 'ReplicaSet' && owner.name.endsWith(suffix)
-    ? idOf('Deployment', { namespace, name: owner.name.slice(0, -suffix.length) })
-    : idOf(owner.kind, { namespace, name: owner.name });
+  const isStatic = owner?.kind === 'Node';
+  if (owner === undefined || isStatic) return { kind: ownKind, namespace, name, isStatic };
+  for (const [kind, label] of Object.entries(hashLabels)) {
+    const suffix = `-${labels?.[label]}`;
+    if (owner.kind === 'ReplicaSet' && owner.name.endsWith(suffix))
+      return { kind, namespace, name: owner.name.slice(0, -suffix.length), isStatic };
+  }
+  return { kind: owner.kind, namespace, name: owner.name, isStatic };
 }
 
 /** Appends a message of Kubernetes, if there is one, as a single short line. */

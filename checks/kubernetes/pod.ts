@@ -1,5 +1,5 @@
 /** Reduces a pod of about 10 kB to the few facts that the rules need, and words why it does not work. */
-import { type Condition, conditionOf, type Metadata, timeOf, withMessage } from './objects.ts';
+import { type Condition, conditionOf, hashLabels, type Metadata, timeOf, withMessage } from './objects.ts';
 
 interface Termination {
   readonly exitCode: number;
@@ -25,11 +25,13 @@ export interface ApiPod {
   readonly metadata: Metadata;
   readonly spec: {
     readonly nodeName?: string;
+    readonly restartPolicy?: string;
     readonly initContainers?: ReadonlyArray<{ name: string; restartPolicy?: string }>;
     readonly affinity?: { nodeAffinity?: { requiredDuringSchedulingIgnoredDuringExecution?: NodeSelector } };
   };
   readonly status: {
     readonly phase?: string;
+    readonly startTime?: string;
     readonly reason?: string;
     readonly message?: string;
     readonly conditions?: readonly Condition[];
@@ -55,20 +57,29 @@ export interface Exit {
   readonly restartedMs: number;
   /** Whether the runtime has lost the container, as in a reboot of the node. That is no crash. */
   readonly isLost: boolean;
+  /** Whether the kubelet has removed the container that ended. Both of its times are then that of the restart. */
+  readonly isRemoved: boolean;
   readonly text: string;
 }
+
+/** A kubelet first reports a pod as not ready within this time of accepting it. */
+const firstStatusMs = 2_000;
+const revisionLabels = [...Object.values(hashLabels), 'controller-revision-hash'];
 
 export type Pod = ReturnType<typeof readPod>;
 
 export function readPod({ metadata, spec, status }: ApiPod) {
   const isInitStep = ({ name }: ContainerStatus) =>
     spec.initContainers?.some((each) => each.name === name && each.restartPolicy !== 'Always');
+  const isTask = (spec.restartPolicy ?? 'Always') !== 'Always';
   const containers = [...(status.initContainerStatuses ?? []), ...(status.containerStatuses ?? [])].filter(
-    (container) => !(isInitStep(container) && container.state?.terminated?.exitCode === 0),
+    (container) => !((isTask || isInitStep(container)) && container.state?.terminated?.exitCode === 0),
   );
   const ready = conditionOf(status, 'Ready');
   const scheduled = conditionOf(status, 'PodScheduled');
   const createdMs = timeOf(metadata.creationTimestamp);
+  const changedMs = timeOf(ready?.lastTransitionTime) || createdMs;
+  const startsMs = containers.map(({ state }) => timeOf(state?.running?.startedAt));
   const hasEnded = status.phase === 'Failed' || status.phase === 'Succeeded';
   const initStep = containers.find((container) => isInitStep(container) && container.state?.running);
   const fault = containers.map(faultOf).find((text) => text !== '') ?? '';
@@ -86,17 +97,25 @@ export function readPod({ metadata, spec, status }: ApiPod) {
     name: metadata.name,
     uid: metadata.uid,
     nodeName: spec.nodeName ?? intendedNode(spec),
-    revision: metadata.labels?.['pod-template-hash'] ?? metadata.labels?.['controller-revision-hash'] ?? '',
+    revision: revisionLabels.map((label) => metadata.labels?.[label]).find(Boolean) ?? '',
     createdMs,
     /** When a deleted pod should be gone, or 0 if the pod was not deleted. */
     deadlineMs: timeOf(metadata.deletionTimestamp),
     hasEnded,
+    /** Whether the pod is meant to end, like that of a Job. */
+    isTask,
+    /** Whether a queue holds the pod back on purpose. */
+    isGated: scheduled?.reason === 'SchedulingGated',
     isEvicted: status.reason === 'Evicted',
     isWaiting: status.phase === 'Pending' && initStep === undefined,
     isUnschedulable: scheduled?.status === 'False',
     isReady: ready?.status === 'True',
     /** When the pod became ready, or stopped being so. */
-    changedMs: timeOf(ready?.lastTransitionTime) || createdMs,
+    changedMs,
+    /** Whether the readiness has changed since the pod began to start. */
+    hasChanged: changedMs - Math.max(createdMs, timeOf(status.startTime)) > firstStatusMs,
+    /** Since when all containers run, or 0 if the status does not show that they do. */
+    runningMs: startsMs.includes(0) ? 0 : Math.max(0, ...startsMs),
     /** Whether a container has failed or cannot be created. */
     hasFault: fault !== '',
     /** Why the pod does not work, or '' if its status does not say. */
@@ -115,18 +134,22 @@ function intendedNode({ affinity }: ApiPod['spec']): string {
 
 function exitOf({ name, restartCount, state, lastState }: ContainerStatus): Exit[] {
   const last = state?.terminated ?? lastState?.terminated;
-  if (!last?.finishedAt) return [];
-  const endedMs = timeOf(last.finishedAt);
+  const restartedMs = timeOf(state?.running?.startedAt);
+  const endedMs = timeOf(last?.finishedAt) || (restartCount > 0 ? restartedMs : 0);
+  if (endedMs === 0) return [];
   return [
     {
       container: name,
       count: restartCount + (state?.running ? 0 : 1),
       // A program that could not be started has the start time 0.
-      startedMs: timeOf(last.startedAt) || endedMs,
+      startedMs: timeOf(last?.startedAt) || endedMs,
       endedMs,
-      restartedMs: timeOf(state?.running?.startedAt),
-      isLost: last.reason === 'Unknown',
-      text: exitText(name, last),
+      restartedMs,
+      isLost: last?.reason === 'Unknown',
+      isRemoved: !last?.finishedAt,
+      text: last?.finishedAt
+        ? exitText(name, last)
+        : `container ${name} has ended, and its exit code is lost`,
     },
   ];
 }

@@ -4,6 +4,7 @@ import { type ApiCronJob, type ApiJob, type CronJob, type Job, readCronJob, read
 import type { Cluster } from './judge.ts';
 import { type ApiNode, type Node, readNode } from './node.ts';
 import { idOf, type Metadata, ownerOf, timeOf } from './objects.ts';
+import type { Owner } from './owner.ts';
 import { type ApiPod, type Pod, readPod } from './pod.ts';
 import type { Selection } from './selection.ts';
 import { type ApiWorkload, readWorkload, type Workload, workloadKinds } from './workload.ts';
@@ -34,8 +35,12 @@ function pathOf(group: string, kind: string, { namespace }: Selection): string {
 export async function readCluster(api: KubernetesApi, selection: Selection): Promise<Cluster> {
   const workloads: Workload[] = [];
   const cronJobs: CronJob[] = [];
-  const isWanted = (kind: string, metadata: Metadata) =>
-    !metadata.deletionTimestamp && selection.has(idOf(kind, metadata));
+  /** The objects whose pods and Jobs are never an item of their own, also if they are excluded. */
+  const listed = new Set<string>();
+  const isWanted = (kind: string, metadata: Metadata) => {
+    listed.add(idOf(kind, metadata));
+    return !metadata.deletionTimestamp && selection.has(idOf(kind, metadata));
+  };
   for (const kind of workloadKinds) {
     await api.list<ApiWorkload>(pathOf('apis/apps', kind, selection), (workload) => {
       if (isWanted(kind, workload.metadata)) workloads.push(readWorkload(kind, workload));
@@ -45,17 +50,27 @@ export async function readCluster(api: KubernetesApi, selection: Selection): Pro
     if (isWanted('CronJob', cronJob.metadata)) cronJobs.push(readCronJob(cronJob));
   });
   const jobs = new Map(cronJobs.map(({ id }) => [id, [] as Job[]]));
+  const otherJobs = new Map<string, Job>();
   // Take the time before the pods are read, so that a slow list makes no pod look older.
-  const nowMs = await api.list<ApiJob>(pathOf('apis/batch', 'Job', selection), (job) =>
-    jobs.get(ownerOf(job.metadata))?.push(readJob(job)),
-  );
+  const nowMs = await api.list<ApiJob>(pathOf('apis/batch', 'Job', selection), (object) => {
+    const job = readJob(object);
+    const owner = ownerOf('Job', object.metadata);
+    const id = idOf(owner.kind, owner);
+    jobs.get(id)?.push(job);
+    if (listed.has(id)) listed.add(job.id);
+    else otherJobs.set(job.id, job);
+  });
   const pods = new Map([...workloads, ...[...jobs.values()].flat()].map(({ id }) => [id, [] as Pod[]]));
-  if (pods.size > 0)
-    await api.list<ApiPod>(pathOf('api', 'Pod', selection), (pod) =>
-      pods.get(ownerOf(pod.metadata))?.push(readPod(pod)),
-    );
+  const owners = new Map<string, Owner>();
+  await api.list<ApiPod>(pathOf('api', 'Pod', selection), (pod) => {
+    const owner = ownerOf('Pod', pod.metadata);
+    const id = idOf(owner.kind, owner);
+    if (!listed.has(id) && !owners.has(id) && selection.has(id))
+      owners.set(id, { ...owner, job: otherJobs.get(id), pods: [] });
+    (pods.get(id) ?? owners.get(id)?.pods)?.push(readPod(pod));
+  });
   // The nodes come last, so that the node of each pod is known.
-  return { nowMs, workloads, cronJobs, jobs, pods, nodes: await readNodes(api, selection) };
+  return { nowMs, workloads, cronJobs, jobs, pods, owners, nodes: await readNodes(api, selection) };
 }
 
 async function readNodes(api: KubernetesApi, { namespace }: Selection): Promise<Cluster['nodes']> {

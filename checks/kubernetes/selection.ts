@@ -2,7 +2,8 @@
 import type { ItemPattern } from '../../proto/schema/definitions/pattern.ts';
 import { starsMatcher } from '../../proto/text/glob.ts';
 
-const kindPrefix = /^(?:node|deployment|statefulset|daemonset|cronjob)\//;
+/** Other kinds count only in a pattern of three parts, because `cluster/*` may mean a namespace. */
+const kindPrefix = /^(?:node|deployment|statefulset|daemonset|cronjob|[^/]+(?=\/.*\/))\//;
 
 export interface Selection {
   /** The only namespace that the pattern can match, if there is one. */
@@ -23,5 +24,5 @@ export function selectionOf({ include, exclude }: ItemPattern): Selection {
 /** The kind counts only if the pattern spells it out, or `d*` would select all Deployments. */
 function matcherOf(pattern: string): (id: string) => boolean {
   const matches = starsMatcher(pattern);
-  return kindPrefix.test(pattern) ? matches : (id) => matches(id.replace(kindPrefix, ''));
+  return kindPrefix.test(pattern) ? matches : (id) => matches(id.slice(id.indexOf('/') + 1));
 }

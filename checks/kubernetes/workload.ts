@@ -32,13 +32,17 @@ export function readWorkload(kind: Kind, workload: ApiWorkload) {
   const refusal = conditionOf(status, 'ReplicaFailure');
   const isUnnoticed = (status.observedGeneration ?? 0) < (metadata.generation ?? 0);
   return {
-    kind,
+    kind: kind as string,
     id: idOf(kind, metadata),
     name: `${metadata.namespace}/${metadata.name}`,
     namespace: metadata.namespace,
     uid: metadata.uid,
     generation: metadata.generation ?? 0,
     wanted: spec.replicas ?? status.desiredNumberScheduled ?? 0,
+    /** Whether the check knows only the pods, and not the object that owns them. */
+    isInferred: false,
+    /** Whether each pod belongs to its node. */
+    isPerNode: kind === 'DaemonSet',
     minReadyMs: (spec.minReadySeconds ?? 0) * 1_000,
     /** Whether the controller has yet to act on the last change. */
     isUnnoticed,

@@ -106,7 +106,7 @@ function withinLimit(items: readonly ItemResult[]): ItemResult[] {
 
 function summary({ pattern: { include } }: Spec, items: readonly ItemResult[]): CheckResult {
   if (items.length === 0) {
-    const output = `No node, Deployment, StatefulSet, DaemonSet or CronJob matches "${include}"`;
+    const output = `No node or workload matches "${include}"`;
     return { status: include.includes('*') ? 'warning' : 'critical', output, items };
   }
   const result = foundItems('object', items);

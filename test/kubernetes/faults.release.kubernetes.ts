@@ -70,13 +70,13 @@ test('a crash loop and a stuck rollout are told, but no healthy rollout, scale-d
   expect(await agentPods()).toEqual(agents);
 });
 
-test('a broken upgrade stops at the first node, and the next upgrade keeps all hosts and problems', async () => {
+test('a broken upgrade stops after two of three nodes, and the next upgrade keeps all hosts and problems', async () => {
   const ids = await server.nodeIds();
   const oldNames = (await agentPods()).map(({ name }) => name);
   const oldPods = async () => (await agentPods()).filter(({ name }) => oldNames.includes(name));
   await upgradeChart('config: {log_level: loud}');
   await expect.poll(async () => (await agentPods()).some(({ restarts }) => restarts > 0)).toBe(true);
-  expect(await oldPods()).toMatchObject([{ isReady: true }, { isReady: true }]);
+  expect(await oldPods()).toMatchObject([{ isReady: true }]);
 
   await upgradeChart('config: {log_level: info}');
   await waitForAgents();

@@ -52,8 +52,8 @@ resources:
   limits: { memory: 512Mi }
 
 # An upgrade replaces this share of the agents at a time, rounded up, and goes on when they have run for minReadySeconds.
-# Dead nodes count toward the share.
-maxUnavailable: 25%
+# Dead nodes count toward the share, so a quarter would update no agent while one of three or four nodes is dead.
+maxUnavailable: 50%
 minReadySeconds: 10
 
 nodeSelector:

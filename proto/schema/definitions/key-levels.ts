@@ -34,7 +34,17 @@ export function levelOfKeys(subject: 'check' | 'targets' | 'cron_jobs' | 'notify
     const found = path.split('.').reduce(valuesOfKey, [{ [subject]: decoded }] as unknown[]);
     if (found.some((each) => value === undefined || each === value)) needed = Math.max(needed, level);
   }
-  return needed;
+  return subject === 'check' && namesNewKind(decoded) ? Math.max(needed, 4) : needed;
+}
+
+/** Before level 4, a pattern of a `kubernetes` check could begin with only four kinds. */
+function namesNewKind(check: unknown): boolean {
+  const patterns = valuesOfKey([check], 'kubernetes');
+  const newKind = /^(?!(?:deployment|statefulset|daemonset|cronjob)\/).*\/.*\//;
+  return (
+    patterns.length > 0 &&
+    [...patterns, ...valuesOfKey([check], 'exclude')].some((text) => newKind.test(String(text)))
+  );
 }
 
 /** Returns the values that these objects have under the key. A list counts as its items. */

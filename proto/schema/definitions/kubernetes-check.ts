@@ -49,7 +49,10 @@ export const kubernetes = checkTypeSchema({
 function patternError(text: string): string | undefined {
   if (!/^[a-z\d*][a-z\d.*-]*(?:\/[a-z\d*][a-z\d.*-]*){0,2}$/.test(text) || !/[*/]/.test(text))
     return 'must be NAMESPACE/NAME or a pattern in lower case, such as "shop/web", "shop/*" or "node/*"';
-  if (text.split('/').length === 3 && !/^(?:deployment|statefulset|daemonset|cronjob)\//.test(text))
-    return 'must be NAMESPACE/NAME, or begin with the kind deployment, statefulset, daemonset or cronjob';
+  // Any kind can own pods, so only what `kubectl` accepts in place of a kind is known to be wrong.
+  const wrongKind =
+    /^(?:[^/]*[*.-][^/]*|deploy|sts|ds|cj|rs|po|(?:deployment|statefulset|daemonset|cronjob|job|pod)s)\/.*\//;
+  if (wrongKind.test(text))
+    return 'must be NAMESPACE/NAME, or begin with the kind deployment, statefulset, daemonset, cronjob or another one in full, such as job';
   return undefined;
 }

@@ -317,9 +317,9 @@ test('kubernetes_grace gives workloads more time, but not a failed node', async 
 });
 
 describe('a CronJob', () => {
-  test('whose Job hangs is a warning, unless its Jobs always take that long', async () => {
+  test('whose Job hangs is critical, unless its Jobs always take that long', async () => {
     const frame = later(frameAt(12), 6);
-    expect(await judge(frame, 'cronjob/hangs')).toBe('warning');
+    expect(await judge(frame, 'cronjob/hangs')).toBe('critical');
     const job = structuredClone(find(frame, 'Job', find(frame, 'CronJob', 'hangs').status.active[0].name));
     job.metadata.name = 'earlier';
     job.status = {
@@ -328,7 +328,7 @@ describe('a CronJob', () => {
     };
     frame.objects.push(job);
     expect(await judge(frame, 'cronjob/hangs')).toBe('unchanged');
-    expect(await judge(later(frame, 30), 'cronjob/hangs')).toBe('warning');
+    expect(await judge(later(frame, 30), 'cronjob/hangs')).toBe('critical');
   });
 
   test('whose failed Job was removed between two runs is critical', async () => {
@@ -360,7 +360,7 @@ describe('a CronJob', () => {
 
   test('is not late for the time in which it was suspended', async () => {
     expect(await judge(later(frameAt(10.25), 14), 'cronjob/resumed')).toBe('unchanged');
-    expect(await judge(later(frameAt(10.25), 18), 'cronjob/resumed')).toBe('warning');
+    expect(await judge(later(frameAt(10.25), 18), 'cronjob/resumed')).toBe('critical');
   });
 
   test.each([

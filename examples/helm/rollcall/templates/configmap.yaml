@@ -10,10 +10,11 @@
 {{- if .Values.clusterCheck.enabled }}
 {{- /* The agent would refuse these patterns too, but only after Helm has replaced its pod. */}}
 {{- $part := "[a-z0-9*][a-z0-9.*-]*" }}
-{{- $syntax := printf "^(((deployment|statefulset|daemonset|cronjob)/)?%s/)?%s$" $part $part }}
+{{- $syntax := printf "^(([a-z0-9]+/)?%s/)?%s$" $part $part }}
+{{- $wrongKind := "^(deploy|sts|ds|cj|rs|po|(deployment|statefulset|daemonset|cronjob|job|pod)s)/.*/" }}
 {{- range append (.Values.clusterCheck.exclude | default list) .Values.clusterCheck.pattern }}
-{{- if not (and (regexMatch $syntax .) (regexMatch "[*/]" .)) }}
-{{- fail (printf "clusterCheck has the pattern %q, which must be NAMESPACE/NAME in lower case, such as \"kube-system/*\". The kind deployment, statefulset, daemonset or cronjob may come first, as in \"cronjob/shop/*\"." .) }}
+{{- if not (and (regexMatch $syntax .) (regexMatch "[*/]" .) (not (regexMatch $wrongKind .))) }}
+{{- fail (printf "clusterCheck has the pattern %q, which must be NAMESPACE/NAME in lower case, such as \"kube-system/*\". The full name of a kind may come first, as in \"cronjob/shop/*\"." .) }}
 {{- end }}
 {{- end }}
 {{- /* The check has waiting times of its own, to which a start period would add. */}}

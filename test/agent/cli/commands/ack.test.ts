@@ -11,3 +11,26 @@ test.each([
   expect(out).toBe(`${failure} is acknowledged by ann.\n`);
   expect(JSON.parse(requests.at(-1)!.body)).toEqual({ ...target, By: 'ann' });
 });
+
+test.each([
+  ['shop/web', { Node: 'prod', Check: 'kubernetes:deployment/shop/web' }],
+  ['kubernetes:deployment/shop/web', { Node: 'prod', Check: 'kubernetes:deployment/shop/web' }],
+  ['disk:/var', { Node: 'web-2', Check: 'disk:/var' }],
+  ['load', /several checks.*web-1.load.*web-2.load/],
+])('ack %s needs no node if one such check fails', async (name, target) => {
+  const checks = [
+    ['prod', 'kubernetes:deployment/shop/web', 'critical'],
+    ['web-1', 'disk:/var', 'passing'],
+    ['web-2', 'disk:/var', 'warning'],
+    ['web-1', 'load', 'critical'],
+    ['web-2', 'load', 'critical'],
+  ].map(([Node, CheckID, Status]) => ({ Node, CheckID, Status }));
+  const answers = {
+    'PUT /v1/notify/ack': { body: {} },
+    'GET /v1/agent/members': { body: [{ Name: 'web-1' }] },
+    'GET /v1/health/state/any': { body: checks },
+  };
+  const { error, requests } = await ask(answers, ['ack', name, '--by', 'ann']);
+  if (target instanceof RegExp) expect(error).toMatch(target);
+  else expect(JSON.parse(requests.at(-1)!.body)).toEqual({ ...target, By: 'ann' });
+});

@@ -1,0 +1,73 @@
+/**
+ * Judges the pods of any other owner, such as an operator's `Cluster` or a Job without a CronJob, and pods
+ * without an owner. The check cannot know how many pods such an owner wants, so it goes by those that exist.
+ */
+import { critical } from '../types/check-type.ts';
+import type { Job } from './cron-job.ts';
+import { type ClusterNodes, judgeWorkload, type WorkloadRecord } from './judge-workload.ts';
+import { failingPod } from './loops.ts';
+import { type Finding, type OwnerName, type Timing, undecided } from './objects.ts';
+import type { Pod } from './pod.ts';
+
+export interface Owner extends OwnerName {
+  readonly job?: Job | undefined;
+  readonly pods: Pod[];
+}
+
+export interface OwnerRecord extends WorkloadRecord {
+  /** Since when an owner that was not healthy has no pods. */
+  emptyMs?: number | undefined;
+  /** Why the pods of a Job have failed again and again. */
+  jobFault?: string | undefined;
+}
+
+/** Returns undefined if the owner is no item, because its pods have ended or are gone. */
+export function judgeOwner(
+  id: string,
+  owner: Owner | undefined,
+  nodes: ClusterNodes,
+  earlier: OwnerRecord | undefined,
+  timing: Timing,
+): [Finding, OwnerRecord] | undefined {
+  const { nowMs, limits } = timing;
+  const running = owner?.pods.filter((pod) => !pod.hasEnded) ?? [];
+  const wanted = running.filter((pod) => pod.deadlineMs === 0).length;
+  if (owner?.job !== undefined) {
+    const { job, pods, namespace } = owner;
+    // A Job that gives up has not recovered, and neither has one that tries again.
+    const jobFault = job.isActive
+      ? (failingPod(pods, timing)?.reason ?? (wanted === 0 ? earlier?.loop?.text : undefined))
+      : job.failedMs && (earlier?.jobFault ?? earlier?.loop?.text);
+    const summary = job.isActive ? 'is in a crash loop' : 'has failed';
+    if (jobFault) return [critical(`Job ${namespace}/${job.name} ${summary}: ${jobFault}`), { jobFault }];
+  }
+  if (owner === undefined || wanted === 0) {
+    // An operator deletes a pod before it creates the next one.
+    const emptyMs = running.some((pod) => pod.deadlineMs > nowMs) ? nowMs : (earlier?.emptyMs ?? nowMs);
+    const mayReturn =
+      earlier !== undefined && !/^(?:pod|job)\//.test(id) && nowMs - emptyMs < limits.replaceMs;
+    return mayReturn ? [undecided(`${id} has no pods`), { ...earlier, emptyMs }] : undefined;
+  }
+  const { kind, namespace, name, isStatic } = owner;
+  const workload = {
+    kind,
+    id,
+    uid: id,
+    name: `${namespace}/${name}`,
+    namespace,
+    wanted,
+    isInferred: true,
+    isPerNode: isStatic,
+    generation: 0,
+    minReadyMs: 0,
+    isUnnoticed: false,
+    isUpdating: false,
+    refusal: undefined,
+    refusedMs: 0,
+  };
+  // A pod that runs to its end is not ready once its first container has finished.
+  const pods = owner.pods.map((pod) =>
+    pod.isTask ? { ...pod, isReady: pod.isGated || !pod.isWaiting } : pod,
+  );
+  return judgeWorkload(workload, pods, nodes, earlier ?? {}, timing);
+}
