@@ -60,7 +60,8 @@ test('nodes that are not being removed after all are one message when they die',
   await run(2_000);
   for (const name of [...dying, 'typo']) cluster.host(name).end('power');
   await run(2 * minuteMs);
-  expect(observer.told()).toEqual([`firing ${dying.join(' ')} typo`]);
+  // The agent of `typo` has found no Node, so its failure does not wait for those of the Nodes.
+  expect(observer.told()).toEqual(['firing typo', `firing ${dying.join(' ')}`]);
 });
 
 test('a taint stops counting when the API cannot be read for long', async () => {
