@@ -9,7 +9,10 @@ import type { Route } from '../scenario.ts';
 import { criticalProblems, faultOf, type Match, selects } from './model.ts';
 import { racks, services, tags, teams, World } from './world.ts';
 
-const receivers = ['ann', 'bob', 'cat', 'dan', 'eve', 'fay'];
+const shared = ['ann', 'bob', 'cat', 'dan', 'eve', 'fay'];
+/** Each has a route for only one check, and so hears of no other failure by chance. */
+const owners = ['gus', 'hal', 'ida', 'joe'];
+const receivers = [...shared, ...owners];
 
 export class RandomRun extends CoreHarness {
   readonly fleet = new Fleet(this.fsm);
@@ -26,7 +29,14 @@ export class RandomRun extends CoreHarness {
     this.#random = new SeededRandom(`run ${seed}`);
     this.write({ kind: 'level.raise', v: 1, level: commandLevels.supported });
     this.world = new World(this, seed, variant);
-    this.#routes = Array.from({ length: this.#random.int(2, 8) }, () => this.#randomRoute());
+    const owned = this.#random.shuffle(this.world.withSeveralParents()).slice(0, owners.length);
+    this.#routes = [
+      ...Array.from({ length: this.#random.int(2, 8) }, () => this.#randomRoute()),
+      ...owned.map(({ node, id }, at) => {
+        const match = { node: node.name, check: id };
+        return { match, route: { receiver: owners[at]!, match } };
+      }),
+    ];
     for (const { route } of this.#routes) this.world.story.push(`route ${JSON.stringify(route)}`);
     this.settings = { receivers: receivers.map(webhook), routes: this.#routes.map(({ route }) => route) };
     this.restart(this.settings);
@@ -125,7 +135,7 @@ export class RandomRun extends CoreHarness {
     ];
     const match = { ...random.pick(choices), ...(random.chance(0.25) && random.pick(choices)) };
     const { team, rack, ...keys } = match;
-    const [receiver, other] = random.shuffle(receivers);
+    const [receiver, other] = random.shuffle(shared);
     const route = {
       receiver,
       match: { ...keys, ...(team && { labels: { team } }), ...(rack && { meta: { rack } }) },

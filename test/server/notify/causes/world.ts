@@ -54,7 +54,8 @@ export class World implements Model {
     const check = random.pick(this.checks);
     const choice = random.int(0, 20);
     if (choice < 6) this.#change(check);
-    else if (choice < 10) this.#failWithParents(check, new Set());
+    else if (choice < 10)
+      this.#failWithParents(random.pick([check, ...this.withSeveralParents()]), new Set());
     else if (choice < 14)
       this.#changeNode(random.pick(this.nodes.filter((each) => isHost(each) || each.kind === 'site')));
     else if (choice < 16) this.#changeMaintenance(node);
@@ -74,6 +75,10 @@ export class World implements Model {
     else this.#fleet.fail(failed.name);
     this.#setState(failed, 'failed');
     if (failed.kind === 'site') for (const host of running) this.#setState(host, 'cut off');
+  }
+
+  withSeveralParents(): Check[] {
+    return this.checks.filter(({ node, dependsOn }) => dependsOn.length + node.dependsOn.length > 1);
   }
 
   tell(text: string): void {
@@ -281,6 +286,7 @@ export class World implements Model {
   /** Failures that have nothing to do with each other would rarely form a chain. */
   #failWithParents(check: Check, seen: Set<Check>): void {
     if (seen.has(check)) return;
+    const isParent = seen.size > 0;
     seen.add(check);
     const isFirst = this.#random.chance(0.3);
     if (isFirst) this.#change(check, 'critical');
@@ -301,6 +307,7 @@ export class World implements Model {
           if (this.#random.chance(0.8)) this.#failWithParents(each, seen);
     }
     if (!isFirst) this.#change(check, 'critical');
+    if (isParent && this.#random.chance(0.25)) this.#changeSilence(check.node, check);
   }
 
   #takeDown(node: Node): void {
