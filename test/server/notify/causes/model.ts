@@ -180,22 +180,18 @@ function failuresOfDependency(model: Model, { node, service, check }: Dependency
 
 function failedParents(model: Model, failure: Failure): Failure[] {
   const node = isNode(failure) ? failure : failure.node;
-  if (
-    node.state === 'cut off' ||
-    (node.kind === 'remote' && node.state === 'up' && isDown(node.site ?? node))
-  )
-    return [node.site!];
   const hosts = hostsOf(model, node);
   const dependsOn =
     hosts[0]?.dependsOn.filter((parent) => hosts.every((host) => host.dependsOn.includes(parent))) ??
     node.dependsOn;
   const parents = dependsOn.flatMap((parent) => failuresOfNode(model, parent));
+  if (node.state === 'cut off') parents.push(node.site!);
   if (isNode(failure))
     return [...parents, ...model.checks.filter((item) => item.item?.host === node && isReportedFirst(item))];
   if (!isCheck(failure)) return parents;
   const { status, item } = failure;
   if (status === 'stale' && node.agents.every(({ state }) => state === 'cut off'))
-    return node.agents.map(({ site }) => site!);
+    parents.push(...node.agents.map(({ site }) => site!));
   if (isHost(node)) parents.push(...failuresOfNode(model, node));
   parents.push(...failure.dependsOn.flatMap((each) => failuresOfDependency(model, each)));
   if (status === 'late') parents.push(...node.agents.filter(isDown));

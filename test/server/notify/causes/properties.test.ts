@@ -21,8 +21,8 @@ function expectNone(faults: readonly string[], ...runs: RandomRun[]): void {
 /** The problems that `behind` does not find from their root. */
 function missedByBehind({ fsm }: RandomRun): string[] {
   const { state } = fsm.fsm;
-  return listOpenProblems(state, fsm).flatMap(({ node, check, paused }) => {
-    const root = node === '' || paused !== '' ? null : rootOf(state, { node, check });
+  return listOpenProblems(state, fsm).flatMap(({ node, check, paused, ended }) => {
+    const root = node === '' || paused !== '' || ended !== null ? null : rootOf(state, { node, check });
     if (root === null || behind(state, root).some((each) => each.node === node && each.check === check))
       return [];
     return `${node}/${check} has the root ${root.node}/${root.check}, but is not behind it`;
