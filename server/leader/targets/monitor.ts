@@ -15,7 +15,7 @@ import { RunningClock } from '../../../proto/runtime/tasks/running-time.ts';
 import type { ApiTarget } from '../../../proto/schema/api/fleet.ts';
 import type { CheckRow } from '../../../proto/schema/catalog.ts';
 import type { TargetResult } from '../../../proto/schema/rpc/fleet.ts';
-import { linkOf } from '../../state/fsm/causes/link.ts';
+import { linksOf } from '../../state/fsm/causes/link.ts';
 import type { TargetUpdate } from '../../state/fsm/fleet/commands.ts';
 import { agentNodes, parsedOrNull } from '../../state/fsm/fleet/definitions.ts';
 import type { FleetRow } from '../../state/fsm/fleet/state.ts';
@@ -171,7 +171,7 @@ export class TargetMonitor {
       // After a restore, the link of a remote host is in doubt until that host has sent its journal.
       if (row?.remote !== undefined && row.state === 'alive' && row.journalId === '') return true;
       const isStoppedInSite = row?.state !== 'alive' && siteOf(state(), node) !== '';
-      return isOutOfReach(row) || isStoppedInSite || linkOf({ state: state() }, { node, check: '' }) !== null;
+      return isOutOfReach(row) || isStoppedInSite || linksOf({ state: state() }, { node, check: '' }).length > 0;
     };
     const moves = planned.filter(
       ([name, nodes]) => nodes.length > 0 || !state().targetAgents.get(name)?.every(isBehindLink),

@@ -18,10 +18,7 @@ import {
 export const serversLink = '';
 
 export const link: ParentKind = {
-  parents(walk, child) {
-    const name = linkOf(walk, child);
-    return name === null ? [] : [onNode(name)];
-  },
+  parents: (walk, child) => linksOf(walk, child).map(onNode),
   children({ state }, { node: site, check }) {
     if (check !== '' || !isSite(state.catalog.node(site))) return [];
     const hosts = hostsOfSite(state.catalog, site).map(({ name }) => name);
@@ -58,18 +55,18 @@ export function checksOf({ catalog }: CauseState, node: string, isCutOff = false
 }
 
 /**
- * Returns the name of the site that explains the failure of this node or check, `serversLink`, or null. A
- * target has such a parent while it is stale and all its agents have one.
+ * Returns the site or `serversLink` that explains the failure of this node or check, if any. A stale target has
+ * those of its agents, if all its agents have one.
  */
-export function linkOf(walk: Walk, { node, check }: Failure): string | null {
+export function linksOf(walk: Walk, { node, check }: Failure): string[] {
   const { state } = walk;
   const row = readNode(walk, node);
   const isOfSite = isSite(row) && check !== '' && !isReservedCheckId(check);
-  if (isOfSite && row.failedWith === undefined) return isOpen(state, row) ? node : null;
-  if (row?.appliedAs !== 'targets') return linkOfNode(walk, row);
-  const agents = state.catalog.check(node, check)?.status === 'stale' ? state.targetAgents.get(node) : [];
-  const links = (agents ?? []).map((agent) => linkOfNode(walk, readNode(walk, agent)));
-  return links.includes(null) ? null : (links[0] ?? null);
+  if (isOfSite && row.failedWith === undefined) return isOpen(state, row) ? [node] : [];
+  const isStale = row?.appliedAs === 'targets' && state.catalog.check(node, check)?.status === 'stale';
+  const hosts = isStale ? (state.targetAgents.get(node) ?? []) : [node];
+  const links = hosts.map((host) => linkOfNode(walk, readNode(walk, host)));
+  return links.every((each) => each !== null) ? [...new Set(links)] : [];
 }
 
 function linkOfNode(walk: Walk, row: NodeRow | undefined): string | null {
