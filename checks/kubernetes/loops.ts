@@ -80,8 +80,9 @@ export function hasRun({ runningMs }: Pod, { nowMs, limits }: Timing): boolean {
 
 /** With `restartPolicy: Never`, a Job makes a new pod after each crash. Returns the last pod of such a loop. */
 export function failingPod(pods: readonly Pod[], timing: Timing): Pod | undefined {
-  const goodMs =
-    newest(pods.filter((pod) => (pod.hasEnded ? !pod.hasFault : hasRun(pod, timing))))?.createdMs ?? 0;
+  const hasLasted = (pod: Pod) =>
+    hasRun(pod, timing) || pod.exits.some(({ startedMs, endedMs }) => endedMs - startedMs >= timing.limits.crashPauseMs);
+  const goodMs = newest(pods.filter((pod) => (pod.hasEnded && !pod.hasFault) || hasLasted(pod)))?.createdMs ?? 0;
   const failed = pods
     .filter((pod) => pod.hasEnded && pod.hasFault && pod.createdMs > goodMs)
     .sort((a, b) => a.createdMs - b.createdMs);
@@ -116,6 +117,8 @@ export function countReplacements(
   earlier: Replacements | undefined,
   { nowMs, limits }: Timing,
 ): Replacements | undefined {
+  // Only evictions count for an unknown owner, and each short-lived Job would otherwise need a record.
+  if (isInferred && evicted.length === 0) return undefined;
   const isNew = ({ createdMs }: Pick<Pod, 'createdMs'>) => nowMs - createdMs < limits.podMs;
   const series = earlier && isNew(earlier.pod) ? earlier : undefined;
   const next = newest(pods.filter(isNew));

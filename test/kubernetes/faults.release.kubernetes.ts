@@ -76,7 +76,7 @@ test('a broken upgrade stops after two of three nodes, and the next upgrade keep
   const oldPods = async () => (await agentPods()).filter(({ name }) => oldNames.includes(name));
   await upgradeChart('config: {log_level: loud}');
   await expect.poll(async () => (await agentPods()).some(({ restarts }) => restarts > 0)).toBe(true);
-  expect(await oldPods()).toMatchObject([{ isReady: true }]);
+  await expect.poll(oldPods).toMatchObject([{ isReady: true }]);
 
   await upgradeChart('config: {log_level: info}');
   await waitForAgents();

@@ -300,6 +300,13 @@ describe('a Job', () => {
     expect(await changes(5, () => objectsAt(900))).toEqual([]);
   });
 
+  test('whose pods have run for long before they failed is no crash loop', async () => {
+    const pods: Json[] = failedPods(900);
+    for (const { status } of pods)
+      Object.assign(status.containerStatuses[0].state.terminated, { startedAt: at(-3_600), finishedAt: at(0) });
+    expect(await changes(1, () => [node(), job(), ...pods])).toEqual([]);
+  });
+
   test('of a CronJob that is in a crash loop is a problem of the CronJob only', async () => {
     const objectsAt = (second: number) => [
       node(),
