@@ -137,7 +137,8 @@ export function judgeCronJob(
   const crashes = crashesToKeep(crashing, running, earlier.crashes ?? [], timing);
   const fault =
     crashing.find((each) => isLoop(each.crashes, timing))?.exit.text ?? failingPod(active, timing)?.reason;
-  const loop: Failure | undefined = fault === undefined ? undefined : { atMs: nowMs, text: `is in a crash loop: ${fault}` };
+  const loop: Failure | undefined =
+    fault === undefined ? undefined : { atMs: nowMs, text: `is in a crash loop: ${fault}` };
   const tookMs = jobs.reduce((ms, job) => Math.max(ms, job.succeededMs - job.createdMs), 0) || earlier.tookMs;
   // Only a success ends a failure.
   const failure = [

@@ -81,8 +81,10 @@ export function hasRun({ runningMs }: Pod, { nowMs, limits }: Timing): boolean {
 /** With `restartPolicy: Never`, a Job makes a new pod after each crash. Returns the last pod of such a loop. */
 export function failingPod(pods: readonly Pod[], timing: Timing): Pod | undefined {
   const hasLasted = (pod: Pod) =>
-    hasRun(pod, timing) || pod.exits.some(({ startedMs, endedMs }) => endedMs - startedMs >= timing.limits.crashPauseMs);
-  const goodMs = newest(pods.filter((pod) => (pod.hasEnded && !pod.hasFault) || hasLasted(pod)))?.createdMs ?? 0;
+    hasRun(pod, timing) ||
+    pod.exits.some(({ startedMs, endedMs }) => endedMs - startedMs >= timing.limits.crashPauseMs);
+  const goodMs =
+    newest(pods.filter((pod) => (pod.hasEnded && !pod.hasFault) || hasLasted(pod)))?.createdMs ?? 0;
   const failed = pods
     .filter((pod) => pod.hasEnded && pod.hasFault && pod.createdMs > goodMs)
     .sort((a, b) => a.createdMs - b.createdMs);

@@ -303,7 +303,10 @@ describe('a Job', () => {
   test('whose pods have run for long before they failed is no crash loop', async () => {
     const pods: Json[] = failedPods(900);
     for (const { status } of pods)
-      Object.assign(status.containerStatuses[0].state.terminated, { startedAt: at(-3_600), finishedAt: at(0) });
+      Object.assign(status.containerStatuses[0].state.terminated, {
+        startedAt: at(-3_600),
+        finishedAt: at(0),
+      });
     expect(await changes(1, () => [node(), job(), ...pods])).toEqual([]);
   });
 
