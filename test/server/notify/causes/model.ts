@@ -186,7 +186,8 @@ function failedParents(model: Model, failure: Failure): Failure[] {
     node.dependsOn;
   const parents = dependsOn.flatMap((parent) => failuresOfNode(model, parent));
   if (node.state === 'cut off') parents.push(node.site!);
-  if (isNode(failure))
+  // The item of a Node stands for its host only if the host's maintenance does not hold that item back.
+  if (isNode(failure) && !isInMaintenance(model, node))
     return [...parents, ...model.checks.filter((item) => item.item?.host === node && isReportedFirst(item))];
   if (!isCheck(failure)) return parents;
   const { status, item } = failure;

@@ -62,7 +62,14 @@ test.each(seeds)(
     const run = new RandomRun(seed);
     const { world, fsm } = run;
     const sites = world.nodes.filter(({ kind }) => kind === 'site');
-    const hosts = world.nodes.filter(isHost);
+    // A target that loses its only agent becomes a problem of its own, unless that is a remote host without a site.
+    const needed = world.nodes.flatMap(({ kind, agents }) =>
+      kind === 'target' && agents.length === 1 ? agents : [],
+    );
+    const hosts = world.nodes.filter(
+      (each) =>
+        isHost(each) && (!needed.includes(each) || (each.kind === 'remote' && each.site === undefined)),
+    );
     const candidates = seed % 2 === 0 && sites.length > 0 ? sites : hosts;
     world.fail(candidates[seed % candidates.length]!);
     // If the host was the last one of its site, the site has failed.
