@@ -129,14 +129,27 @@ function isFalse(value: string): boolean {
   return falseWords.includes(value.toLowerCase());
 }
 
-/** Returns the name of the person who runs the command, even under sudo. */
+const unknownPerson = 'somebody';
+/** The users of rollcall's containers. "Acknowledged by nobody" would say the opposite of what has happened. */
+const serviceUsers = ['nobody', 'rollcall'];
+
+/** Returns the name of the person who runs the command, even under sudo, or "somebody". */
 export function userName({ env }: Io): string {
   try {
-    return env.SUDO_USER || env.USER || env.LOGNAME || userInfo().username;
+    const name = env.SUDO_USER || env.USER || env.LOGNAME || userInfo().username;
+    return serviceUsers.includes(name) ? unknownPerson : name;
   } catch {
     // A container may run with a user id that has no name.
-    return 'somebody';
+    return unknownPerson;
   }
+}
+
+/** As `userName`, but an unknown person is named by the description of their token, if it has one. */
+export async function authorName(api: Api, io: Io): Promise<string> {
+  const name = userName(io);
+  if (name !== unknownPerson) return name;
+  const token = await api.json('/v1/acl/token/self').catch(() => undefined);
+  return token?.Description.trim().slice(0, 100) || name;
 }
 
 export function printJson(io: Io, value: unknown): Promise<void> {

@@ -3,7 +3,7 @@
 import { Command } from 'commander';
 import type { ApiProblem } from '../../../proto/schema/api/problem.ts';
 import type { Release } from '../../api/http/notify/acknowledge-schemas.ts';
-import { apiOf, printJson, type SharedOptions, userName, withAgent } from '../common-options.ts';
+import { apiOf, authorName, printJson, type SharedOptions, withAgent } from '../common-options.ts';
 import { type Api, parseJson } from '../http-api.ts';
 import { type CheckNames, findTargets, unlessFailed } from '../names.ts';
 import { type Io, stripControlChars } from '../terminal.ts';
@@ -30,7 +30,8 @@ export function command(io: Io): Command {
 
 async function acknowledge(name: string, options: Options, io: Io): Promise<void> {
   const api = apiOf(options, io);
-  const by = options.by || (await unlessFailed(api.json('/v1/status/rights')))?.Name || userName(io);
+  const by =
+    options.by || (await unlessFailed(api.json('/v1/status/rights')))?.Name || (await authorName(api, io));
   const path = options.release ? '/v1/notify/release' : '/v1/notify/ack';
   const answers: Partial<Release>[] = [];
   for (const target of await targetsOf(api, name))

@@ -10,10 +10,10 @@ import { fleetKindNames } from '../../../proto/schema/constants.ts';
 import type { ApiApplyResult } from '../../api/http/fleet/apply-schemas.ts';
 import { readFleetFiles } from '../../config/definitions/fleet-files.ts';
 import { formatProblem } from '../../config/problems.ts';
-import { apiOf, printJson, type SharedOptions, userName, withAgent } from '../common-options.ts';
+import { apiOf, authorName, printJson, type SharedOptions, withAgent } from '../common-options.ts';
 import { changeHider, withHiddenSecrets } from '../definition-secrets.ts';
 import { parseJson } from '../http-api.ts';
-import { Exit, exitFailed, type Io, stripControlChars } from '../terminal.ts';
+import { Exit, exitFailed, exitUsage, type Io, stripControlChars } from '../terminal.ts';
 
 interface Options extends SharedOptions {
   readonly dryRun?: boolean;
@@ -26,11 +26,18 @@ type Hide = ReturnType<typeof changeHider>;
 
 export function command(io: Io): Command {
   return withAgent(new Command())
-    .argument('<path...>', 'files, or directories of .yaml, .yml and .json files')
+    .argument('<path...>', 'files, or directories of .yaml, .yml and .json files; - reads standard input')
     .option('--dry-run', 'only show the differences and the hosts that they affect')
     .option('--prune', 'remove what these files do not have, unless the web page added it')
     .option('--by <name>', 'the author, for the event (default: your user name)')
     .action(async (paths: string[], options: Options) => {
+      if (paths.indexOf('-') !== paths.lastIndexOf('-'))
+        throw new Exit(exitUsage, '- can be given only once');
+      if (paths.includes('-') && process.stdin.isTTY)
+        throw new Exit(
+          exitUsage,
+          'standard input is a terminal: redirect it, as in `rollcall apply - <FILE`',
+        );
       const { definitions, problems, locate } = await readFleetFiles(paths, {
         prune: options.prune === true,
       });
@@ -46,7 +53,7 @@ export function command(io: Io): Command {
       const query = {
         'dry-run': options.dryRun ? '' : undefined,
         prune: options.prune ? '' : undefined,
-        by: options.by ?? userName(io),
+        by: options.by ?? (await authorName(api, io)),
       };
       const answer = parseJson<ApiApplyResult>(
         await api.put('/v1/apply', query, JSON.stringify(definitions)).catch((error: unknown) => {

@@ -17,7 +17,15 @@ import { formatProblem, type Problem } from '../../config/problems.ts';
 import { collectSecrets } from '../../config/sources/env-and-file-refs.ts';
 import { plainAt } from '../../config/sources/source-tree.ts';
 import { realReceiverHost } from '../../run/daemon/receiver-host.ts';
-import { apiOf, collect, printJson, type SharedOptions, userName, withAgent } from '../common-options.ts';
+import {
+  apiOf,
+  authorName,
+  collect,
+  printJson,
+  type SharedOptions,
+  userName,
+  withAgent,
+} from '../common-options.ts';
 import { defaultConfigDir } from '../enrollment/local-tokens.ts';
 import { parseJson } from '../http-api.ts';
 import { Exit, exitFailed, exitUsage, type Io, stripControlChars } from '../terminal.ts';
@@ -93,7 +101,7 @@ async function sendByLeader(receiver: string, options: Options, io: Io): Promise
     receiver,
     severity: options.severity,
     resolve: options.resolve ? '' : undefined,
-    by: userName(io),
+    by: await authorName(api, io),
   };
   return parseJson(await api.put('/v1/notify/test', query), api.base);
 }

@@ -3,7 +3,7 @@
 import { Argument, Command } from 'commander';
 import { fleetKindNames } from '../../../proto/schema/constants.ts';
 import type { ApiApplyResult } from '../../api/http/fleet/apply-schemas.ts';
-import { apiOf, printJson, type SharedOptions, userName, withAgent } from '../common-options.ts';
+import { apiOf, authorName, printJson, type SharedOptions, withAgent } from '../common-options.ts';
 import { withHiddenSecrets } from '../definition-secrets.ts';
 import { parseJson } from '../http-api.ts';
 import { Exit, exitFailed, type Io, stripControlChars } from '../terminal.ts';
@@ -27,7 +27,7 @@ export function command(io: Io): Command {
     )
     .action(async (word: keyof typeof kinds, names: string[], options: Options) => {
       const api = apiOf(options, io);
-      const query = { kind: kinds[word], name: names, by: options.by ?? userName(io) };
+      const query = { kind: kinds[word], name: names, by: options.by ?? (await authorName(api, io)) };
       const remove = async (dryRun: boolean) =>
         parseJson<ApiApplyResult>(
           await api.delete('/v1/apply', { ...query, 'dry-run': `${dryRun}` }),

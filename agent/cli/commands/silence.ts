@@ -7,11 +7,11 @@ import type { AddedSilence, ApiSilence } from '../../api/http/notify/silences-sc
 import { countText } from '../../api/text/problems.ts';
 import {
   apiOf,
+  authorName,
   collect,
   durationMs,
   printJson,
   type SharedOptions,
-  userName,
   withAgent,
 } from '../common-options.ts';
 import { type Api, parseJson, pathSegment } from '../http-api.ts';
@@ -82,7 +82,7 @@ async function add(options: AddOptions, io: Io): Promise<void> {
   // Check all names first, so that a typo in the last name adds no silence.
   for (const selection of combinationsOf(options)) selections.push(await resolveNames(api, selection));
   const { label, reason, start, cron, timezone, end } = options;
-  const by = options.by ?? userName(io);
+  const by = options.by ?? (await authorName(api, io));
   const when = { For: options.for, Start: start, Cron: cron, Timezone: timezone, End: end };
   for (const { site, node, service, check, tag } of selections) {
     const match = { Site: site, Node: node, Service: service, Check: check, Tag: tag, Labels: label };

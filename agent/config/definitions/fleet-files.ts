@@ -12,7 +12,7 @@ import { explainUnknownKey } from '../../../proto/text/unknown-key.ts';
 import { type Problem, Problems } from '../problems.ts';
 import { keysAt } from '../schema.ts';
 import { hasUnresolvedRef } from '../sources/env-and-file-refs.ts';
-import { readConfigFiles } from '../sources/files.ts';
+import { type ConfigFile, readConfigFiles, readStandardInput, standardInput } from '../sources/files.ts';
 import { reportForeignVariables } from '../sources/foreign-variables.ts';
 import { mergeLayers } from '../sources/merge.ts';
 import { parseConfigText } from '../sources/parse.ts';
@@ -64,12 +64,18 @@ export interface FleetFiles {
  * file and an empty folder are warnings. With `prune` they are errors, because pruning would delete the
  * definitions that are missing by mistake. That cannot be fully undone: a deleted cron job gets a new URL
  * when it is applied again.
+ *
+ * The path `-` is standard input. Empty input is always an error, because the program that should have
+ * written it has probably failed.
  */
 export async function readFleetFiles(paths: readonly string[], { prune = false } = {}): Promise<FleetFiles> {
   const problems = new Problems();
   const reading = new Problems();
-  const read = await readConfigFiles(paths, reading);
-  const omissions = await findUnreadFiles(paths, read);
+  const read: ConfigFile[] = [];
+  for (const path of paths)
+    read.push(...(await (path === '-' ? readStandardInput(reading) : readConfigFiles([path], reading))));
+  const onDisk = paths.filter((path) => path !== '-');
+  const omissions = await findUnreadFiles(onDisk, read);
   for (const { level, at, message } of reading.sorted([])) {
     // The only warning of `readConfigFiles` is about a folder without files to read.
     if (level === 'warning') omissions.push({ path: at.file, message });
@@ -77,7 +83,9 @@ export async function readFleetFiles(paths: readonly string[], { prune = false }
   }
   const trees = read.flatMap(({ path, text }) => {
     const tree = parseConfigText(path, text, problems);
-    if (tree?.entries.size === 0)
+    if (tree?.entries.size === 0 && path === standardInput)
+      problems.error(placeOfSource(path), [], 'is empty. With `docker exec` or `kubectl exec`, add -i');
+    else if (tree?.entries.size === 0)
       omissions.push({ path, message: 'is empty: delete it, or write `targets: []` if that is intended' });
     return tree === undefined ? [] : [withValidKeys(tree, problems)];
   });
@@ -87,7 +95,7 @@ export async function readFleetFiles(paths: readonly string[], { prune = false }
     else problems.warning(at, [], message);
   }
   if (omissions.length > omissionsMax) {
-    const at = placeOfSource(paths[0]!);
+    const at = placeOfSource(onDisk[0]!);
     problems.warning(at, [], `${omissions.length - omissionsMax} more files are skipped or empty`);
   }
   const definitions: FleetFiles['definitions'] =

@@ -1,4 +1,5 @@
 /** Finds and reads configuration files. */
+import { isUtf8 } from 'node:buffer';
 import { readdir, readFile, readlink, stat } from 'node:fs/promises';
 import { extname, join } from 'node:path';
 import { Problems } from '../problems.ts';
@@ -9,6 +10,9 @@ export const configExtensions = ['.yaml', '.yml', '.json', '.hcl'];
 const fileBytesMax = 16 * 1024 * 1024;
 /** Maximum number of attempts to read a folder that changes while it is read. */
 const readsMax = 5;
+const tooLarge = `is larger than ${fileBytesMax / 1024 / 1024} MiB`;
+/** What messages call standard input, in place of a path. */
+export const standardInput = 'standard input';
 
 export interface ConfigFile {
   readonly path: string;
@@ -45,6 +49,22 @@ export async function readConfigFiles(paths: readonly string[], problems: Proble
     files.push(...(await ((await isFolder(path)) ? readFolder : readPath)(path, problems)));
   }
   return files;
+}
+
+/** Reads standard input to its end, as one file. Reports an error and returns no file if that fails. */
+export async function readStandardInput(problems: Problems): Promise<ConfigFile[]> {
+  const chunks: Buffer[] = [];
+  let size = 0;
+  for await (const chunk of process.stdin as AsyncIterable<Buffer>) {
+    size += chunk.length;
+    if (size > fileBytesMax) break;
+    chunks.push(chunk);
+  }
+  const bytes = Buffer.concat(chunks);
+  if (size <= fileBytesMax && isUtf8(bytes))
+    return [{ path: standardInput, text: new TextDecoder().decode(bytes), isInFolder: false }];
+  problems.error(placeOfSource(standardInput), [], size > fileBytesMax ? tooLarge : 'is not UTF-8 text');
+  return [];
 }
 
 /**
@@ -121,7 +141,7 @@ export function isFolder(path: string): Promise<boolean> {
 async function readConfigText(path: string, problems: Problems): Promise<string | undefined> {
   try {
     if ((await stat(path)).size > fileBytesMax) {
-      problems.error(placeOfSource(path), [], `is larger than ${fileBytesMax / 1024 / 1024} MiB`);
+      problems.error(placeOfSource(path), [], tooLarge);
       return undefined;
     }
     const bytes = await readFile(path);

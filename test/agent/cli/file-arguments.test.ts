@@ -17,11 +17,11 @@ function linesOf(command: Command, words: string[]): string[] {
 }
 
 test('every path of every command refuses "-", unless it means standard input or output', async () => {
-  const supported = ['backup -', 'restore -', 'acl token create --secret-file -'];
+  const supported = ['apply -', 'backup -', 'restore -', 'acl token create --secret-file -'];
   const lines = linesOf(await buildProgram(new Terminal(), () => true), []);
   expect(lines).toEqual(expect.arrayContaining(supported));
   const refusal = { code: 2, error: expect.stringContaining('does not take "-"') };
-  for (const line of [...lines.filter((each) => !supported.includes(each)), 'apply a.yaml -'])
+  for (const line of [...lines.filter((each) => !supported.includes(each)), 'validate a.yaml -'])
     expect(await rollcall(line.split(' ')), line).toMatchObject(refusal);
 });
 
