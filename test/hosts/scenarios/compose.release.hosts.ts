@@ -1,5 +1,7 @@
 /** The guide to `examples/compose/`: Docker builds the image and runs the server, and Podman runs an agent. */
 import { copyFileSync, cpSync } from 'node:fs';
+import { createServer } from 'node:http';
+import { text } from 'node:stream/consumers';
 import { expect } from 'vitest';
 import { root } from '../../docs/documents.ts';
 import { run } from '../commands.ts';
@@ -13,7 +15,8 @@ const { step } = scenario;
 const server = scenario.host('nas', { interfaces: { eth0: '10.20.0.11' }, hasEngines: true });
 const web = scenario.host('web-1', { interfaces: { eth0: '10.20.0.21' }, hasEngines: true });
 
-const documented = (heading: string) => documentedBlock('docs/how-to/run-in-a-container.md', heading, 'sh');
+const documented = (heading: string, language = 'sh') =>
+  documentedBlock('docs/how-to/run-in-a-container.md', heading, language);
 const rollcall = (command: string) =>
   server.attempt(`docker exec rollcall rollcall ${command}`).then(({ output }) => output);
 const bothAlive = /^nas .* alive .*\nweb-1 .* alive /m;
@@ -49,7 +52,11 @@ step('the hosts get Compose, the example and a base image', async () => {
 });
 
 step('the server watches its host, and its page accepts the token', async () => {
-  await inExample(server, documented('Start the server'));
+  // Without Buildx, `docker build` and Compose 5 use the old builder. Compose 2 would use its own BuildKit.
+  await inExample(server, `export DOCKER_BUILDKIT=0\n${documented('Start the server')}`);
+  expect(await server.run('docker save rollcall | tar -xO --wildcards "*/layer.tar" | tar -ti')).not.toMatch(
+    /rollcall_.*\.deb/,
+  );
   await expect.poll(() => rollcall('checks')).toContain('host-units:backup.service');
   const token = await server.run(documented('Open the web page'));
   expect(await server.run('docker logs rollcall 2>&1')).not.toContain(token);
@@ -58,6 +65,48 @@ step('the server watches its host, and its page accepts the token', async () => 
     await server.run(`curl -fsS -H 'X-Consul-Token: ${token}' 127.0.0.1:8500/v1/acl/token/self`),
   ).toContain('Operator token of nas');
   expect((await web.attempt('curl -sS 10.20.0.11:8500/ui')).output).toContain('Failed to connect');
+});
+
+step('Slack gets the test message and the failed unit, and an acknowledgement names the token', async () => {
+  let messages = '';
+  const slack = createServer(async (request, response) => {
+    messages += await text(request);
+    response.end('ok');
+  });
+  await scenario.router.listen(slack, 80);
+  const file = documented('Get a message in Slack', 'yaml apply');
+  await server.write(
+    '/root/examples/compose/notify.yaml',
+    file.replace('https://hooks.slack.com', 'http://hooks.example.com'),
+  );
+  expect(await rollcall('apply - <examples/compose/notify.yaml')).toContain('add -i');
+  await inExample(server, documented('Get a message in Slack'));
+  expect(messages).toContain('Operator token of nas');
+  await expect.poll(() => messages).toContain('backup.service');
+  expect(await rollcall('ack nas/host-units:backup.service')).toContain(
+    'acknowledged by Operator token of nas',
+  );
+});
+
+step('the commented lines of the example watch the containers', async () => {
+  await inExample(
+    server,
+    `sed -i '/^# checks:/,+1 s/^# //' server.d/server.yaml
+    sed -i "s/# group_add/group_add/; s/GROUP_ID/$(stat -c %g /var/run/docker.sock)/" compose.yaml
+    ${documented('Watch the other containers')}`,
+  );
+  await expect.poll(() => rollcall('check run containers')).toMatch(/passing.*1 container/s);
+});
+
+step('an upgrade runs the new package', async () => {
+  await server.run(`
+    dpkg-deb --raw-extract dist/package/*.deb /srv/next
+    echo next >/srv/next/usr/lib/rollcall/marker
+    dpkg-deb -Znone --build /srv/next dist/package/*.deb
+    rm -r /srv/next`);
+  await inExample(server, documented('Upgrade'));
+  expect(await server.run('docker exec rollcall cat /usr/lib/rollcall/marker')).toBe('next');
+  await expect.poll(() => rollcall('checks')).toContain('host-units:backup.service');
 });
 
 step('an agent enrolls, and a new container keeps its name without a valid token', async () => {
