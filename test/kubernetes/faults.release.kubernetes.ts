@@ -5,6 +5,7 @@ import {
   agentPods,
   cluster,
   deploy,
+  inChart,
   kubectl,
   rollOut,
   shell,
@@ -35,7 +36,7 @@ async function podOn(node: string) {
 
 async function nodeWithClusterCheck(): Promise<string | undefined> {
   for (const { name, node } of await agentPods()) {
-    const changes = (await kubectl(`logs ${name}`)).match(/(now|no longer)(?= runs the check kubernetes)/g);
+    const changes = (await inChart(`logs ${name}`)).match(/(now|no longer)(?= runs the check kubernetes)/g);
     if (changes?.at(-1) === 'now') return node;
   }
   return undefined;
@@ -43,10 +44,14 @@ async function nodeWithClusterCheck(): Promise<string | undefined> {
 
 test('a pod becomes ready only when it is enrolled', async () => {
   const token = await server.createJoinToken();
-  await kubectl(`create secret generic token --from-literal join-token=${token}`);
+  await kubectl('create namespace rollcall');
+  await inChart(`create secret generic token --from-literal join-token=${token}`);
   await server.kill();
-  await shell('helm install rollcall examples/helm/rollcall --set existingSecret=token --values -', values);
-  await expect.poll(() => kubectl('logs daemonset/rollcall')).toContain('10.66.0.1:8443');
+  await shell(
+    'helm install rollcall examples/helm/rollcall --namespace rollcall --set existingSecret=token --values -',
+    values,
+  );
+  await expect.poll(() => inChart('logs daemonset/rollcall')).toContain('10.66.0.1:8443');
   expect((await agentPods()).map(({ isReady }) => isReady)).toEqual([false, false, false]);
   await server.start();
   await waitForAgents();
@@ -89,13 +94,13 @@ test('a broken upgrade stops at the first node, and the next upgrade keeps all h
 test('a pod that is replaced while the server is down becomes ready, and loses no event', async () => {
   const ids = await server.nodeIds();
   const token = await cluster(
-    'on node-2 cat /var/lib/rollcall-kubernetes/default/rollcall/config/admin.token',
+    'on node-2 cat /var/lib/rollcall-kubernetes/rollcall/rollcall/config/admin.token',
   );
   const request = `curl --fail --silent --request PUT --header 'X-Consul-Token: ${token}'`;
   await server.kill();
   for (const action of ['warn', 'pass'])
     await cluster(`on node-2 ${request} http://127.0.0.1:18500/v1/agent/check/${action}/marker`);
-  await kubectl(`delete pod ${(await podOn('node-2')).name}`);
+  await inChart(`delete pod ${(await podOn('node-2')).name}`);
   await expect.poll(() => podOn('node-2')).toMatchObject({ isReady: true });
   await server.start();
 
@@ -131,7 +136,7 @@ test('a node that an autoscaler removes is not told, while the end of two proble
   await expect.poll(departures).toBeGreaterThan(before);
   await kubectl('delete node node-3');
   // Kubernetes itself would delete this pod about a minute later.
-  await kubectl('delete pods --field-selector spec.nodeName=node-3 --force');
+  await inChart('delete pods --field-selector spec.nodeName=node-3 --force');
   await server.expectTold(`resolved prod ${item('worker')}`);
   expect(await server.events('node=node-3&kind=node.failed')).toEqual([]);
 });

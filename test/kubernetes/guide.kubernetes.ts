@@ -6,6 +6,7 @@ import {
   cluster,
   deploy,
   guide,
+  inChart,
   kubectl,
   rollOut,
   shell,
@@ -15,7 +16,7 @@ import {
 import { Server } from './server.ts';
 
 const server = new Server();
-const inAgent = (command: string) => kubectl(`exec daemonset/rollcall -- ${command}`);
+const inAgent = (command: string) => inChart(`exec daemonset/rollcall -- ${command}`);
 
 test('helm install enrolls the node under its name, and watches the node and the cluster', async () => {
   await cluster('fill-disk node-1 50');
@@ -28,11 +29,14 @@ test('helm install enrolls the node under its name, and watches the node and the
   expect(await inAgent('rollcall check run host-units')).toContain('does not run systemd');
   expect(await server.waitForCheck('prod', 'kubernetes', 'passing')).toContain('1 node and 2 workloads');
   expect(await agentPods()).toMatchObject([{ restarts: 0 }]);
+  const objects = 'get daemonsets,pods,configmaps,secrets,serviceaccounts --output name';
+  expect(await inChart(objects)).toContain('secret/rollcall');
+  expect(await kubectl(`--namespace default ${objects}`)).not.toContain('rollcall');
 });
 
 test('the agent is not root and reads no Secrets, and other pods cannot use its API', async () => {
   expect(await inAgent('id -u')).toBe('65534');
-  await expect(kubectl('get secrets --as system:serviceaccount:default:rollcall')).rejects.toThrow(
+  await expect(inChart('get secrets --as system:serviceaccount:rollcall:rollcall')).rejects.toThrow(
     'Forbidden',
   );
   await expect(

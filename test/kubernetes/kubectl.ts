@@ -11,6 +11,8 @@ export const guide = 'docs/how-to/monitor-kubernetes.md';
 
 export const shell = (line: string, input = '') => run(['bash', '-ec', line], { input });
 export const kubectl = (line: string, input = '') => shell(`kubectl ${line}`, input);
+/** Runs kubectl in the namespace into which the guide installs the chart. */
+export const inChart = (line: string) => kubectl(`--namespace rollcall ${line}`);
 export const cluster = (line: string) => shell(`test/kubernetes/cluster ${line}`);
 
 /** Runs the guide's `helm upgrade` with these values in YAML, and does not wait for the pods. */
@@ -20,7 +22,7 @@ export function upgradeChart(values: string, options = ''): Promise<string> {
 }
 
 export function waitForAgents(): Promise<string> {
-  return kubectl('rollout status daemonset/rollcall --timeout 4m');
+  return inChart('rollout status daemonset/rollcall --timeout 4m');
 }
 
 export interface AgentPod {
@@ -33,7 +35,7 @@ export interface AgentPod {
 export async function agentPods(): Promise<AgentPod[]> {
   const columns =
     ':metadata.name,:spec.nodeName,:status.containerStatuses[0].ready,:status.containerStatuses[0].restartCount';
-  const table = await kubectl(`get pods --no-headers --sort-by spec.nodeName -o 'custom-columns=${columns}'`);
+  const table = await inChart(`get pods --no-headers --sort-by spec.nodeName -o 'custom-columns=${columns}'`);
   return (table.match(/.+/g) ?? []).map((row) => {
     const [name = '', node = '', ready, restarts] = row.split(/ +/);
     return { name, node, isReady: ready === 'true', restarts: Number(restarts) };
@@ -75,6 +77,6 @@ export async function rollOut(name: string, workload: Workload = {}): Promise<vo
 
 export async function printPods(): Promise<void> {
   const script = `kubectl get nodes,pods --all-namespaces -o wide
-    kubectl logs --selector app.kubernetes.io/name=rollcall --prefix --tail 25 --ignore-errors --request-timeout 10s`;
+    kubectl --namespace rollcall logs --selector app.kubernetes.io/name=rollcall --prefix --tail 25 --ignore-errors --request-timeout 10s`;
   console.log(`${(await attempt(['bash', '-c', script])).output}\nMore logs are in ${folder}/logs.`);
 }
