@@ -10,10 +10,10 @@ import { isPause, maintenanceReason, siteMaintenanceReason } from '../silences/m
 import { siteOf } from '../site-members.ts';
 import { isNodeDown, verdictAbout } from './link.ts';
 import {
+  byStart,
   type CauseState,
   type Child,
   type Failure,
-  oldestFirst,
   onNode,
   type ParentKind,
   type Walk,
@@ -172,7 +172,8 @@ function serviceFailures(walk: Walk, name: string, onlyNode: string): readonly F
   const key = JSON.stringify([name, onlyNode, isAsInRelease12]);
   if (!failures.has(key)) {
     const all = instanceFailures({ ...walk, inputs: undefined }, name, onlyNode);
-    failures.set(key, isAsInRelease12 ? all : oldestFirst(state, all).slice(0, instancesMax));
+    // The newest failure has taken the service down. An older one may have been acknowledged days ago.
+    failures.set(key, isAsInRelease12 ? all : all.toSorted(byStart(state, 'newest')).slice(0, instancesMax));
   }
   return failures.get(key)!;
 }

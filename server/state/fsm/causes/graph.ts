@@ -5,7 +5,7 @@
 import type { Dependency } from '../../../../proto/schema/check-labels.ts';
 import { afterParentMs } from '../../../../proto/schema/constants.ts';
 import { parentKinds } from './kinds.ts';
-import { type CauseState, type Failure, oldestFirst, type ParentKind, type Walk } from './parent-kind.ts';
+import { byStart, type CauseState, type Failure, type ParentKind, type Walk } from './parent-kind.ts';
 
 /** Maximum number of failed parents that are examined for one failure. Without a root by then, it is notified. */
 const visitsMax = 500;
@@ -47,7 +47,7 @@ export function rootOf(state: CauseState, failure: Failure, options: RootOptions
   const canBeNotified = (each: Failure) => failedParentsOf(each).length === 0 && !isPlanned?.(each);
   const failedParentsOf = (child: Failure): Root[] => {
     if (isFollowed?.(child.node) === false) return [];
-    const found: Root[] = [];
+    const found: Root[][] = [];
     for (const kind of parentKinds) {
       for (const dependency of kind.parents(walk, child)) {
         const { node, service } = dependency;
@@ -55,11 +55,12 @@ export function rootOf(state: CauseState, failure: Failure, options: RootOptions
         if (service === '') inputs?.nodes.add(node || child.node);
         else inputs?.services.add(service);
         parentsByNode.set(child.node, (parentsByNode.get(child.node) ?? 0) + 1);
-        for (const each of kind.failuresOf?.(walk, dependency, child, canBeNotified) ?? [{ node, check: '' }])
-          if (!isIgnored?.(each)) found.push({ ...each, kind, dependency });
+        const all = kind.failuresOf?.(walk, dependency, child, canBeNotified) ?? [{ node, check: '' }];
+        const roots = all.filter((each) => !isIgnored?.(each)).map((each) => ({ ...each, kind, dependency }));
+        if (roots.length > 0) found.push(roots);
       }
     }
-    return isAsInRelease12 ? found : oldestFirst(state, found);
+    return (isAsInRelease12 ? found : found.sort(([a], [b]) => byStart(state, 'oldest')(a!, b!))).flat();
   };
   const open = failedParentsOf(failure);
   if (open.length === 0) return null;
@@ -94,12 +95,13 @@ export function cutOffWith(state: CauseState, root: Failure): Failure[] {
  */
 export function behind(state: CauseState, root: Failure, inputs?: Walk['inputs']): Failure[] {
   const found = new Map([[keyOf(root), root]]);
-  let count = 0;
+  const counts = { all: 0, own: 0 };
   // The loop also visits what it adds to `found`.
   for (const parent of found.values()) {
     for (const kind of parentKinds) {
       for (const [node, check] of kind.children({ state, inputs }, parent)) {
-        if (++count > (node === root.node && root.check !== '' ? ownChildrenMax : childrenMax)) break;
+        const isOwn = node === root.node && root.check !== '';
+        if (++counts.all > childrenMax || (isOwn && ++counts.own > ownChildrenMax)) break;
         found.set(keyOf({ node, check }), { node, check });
       }
     }

@@ -2,11 +2,12 @@
  * Answers "what holds this problem back?" for notifications, events and lists. It adds silences and maintenance
  * to the walk of `graph.ts`. The state machine must not call it, because silences need time zone data.
  */
-import { isSite } from '../../../../proto/schema/catalog.ts';
+import { isRemoteHost, isSite } from '../../../../proto/schema/catalog.ts';
 import { type Dependency, labelsOf } from '../../../../proto/schema/check-labels.ts';
 import { severitySinceWallMs } from '../../../../proto/schema/problem-json.ts';
 import type { Problem } from '../../../../proto/schema/rpc/problems.ts';
 import { hostSilenceLimits } from '../../../../proto/schema/rpc/silences.ts';
+import { isExpectedToAnswer } from '../../catalog/site-counts.ts';
 import type { Inputs } from '../problems/change-feed.ts';
 import { subjectOf } from '../problems/subject.ts';
 import { siteMaintenanceReason } from '../silences/maintenance.ts';
@@ -21,7 +22,7 @@ import {
 import { hostsOfSite, siteOf } from '../site-members.ts';
 import type { State } from '../state.ts';
 import { type Root, rootOf, waitOf } from './graph.ts';
-import { answeringHosts, serversLink } from './link.ts';
+import { serversLink } from './link.ts';
 import { beforeParentMs, type Failure } from './parent-kind.ts';
 
 /**
@@ -88,11 +89,15 @@ export function holdingRootOf(
 export function plannedOfFailure(state: Readonly<State>, subject: Named, nowWallMs: number) {
   const own = plannedOf(state, subject, nowWallMs);
   if (own !== null || subject.check !== '' || !isSite(state.catalog.node(subject.node))) return own;
-  const hosts = answeringHosts(state, subject.node).map(({ name }) =>
-    namedOf(subjectOf(state.catalog, name)),
-  );
-  const all = hosts.map((host) => plannedOf(state, host, nowWallMs));
-  return all.includes(null) ? null : (all[0] ?? null);
+  let planned: ReturnType<typeof plannedOf> = null;
+  // Each host of a failed site asks this, so stop at the first host that can be notified.
+  for (const name of state.catalog.lookups.nodeSite.nodes(subject.node).keys()) {
+    const row = state.catalog.node(name);
+    if (!isRemoteHost(row) || !isExpectedToAnswer(row)) continue;
+    planned = plannedOf(state, namedOf(subjectOf(state.catalog, name)), nowWallMs);
+    if (planned === null) break;
+  }
+  return planned;
 }
 
 /**
@@ -103,13 +108,13 @@ export function isCausedBy(state: Readonly<State>, problem: Problem, root: Failu
   if (root.node === serversLink) return true;
   const row = state.problems.get(root.node)?.get(root.check);
   if (row?.ended !== null) return false;
-  // A site whose hosts were shut down fails only after their `missing_after`.
-  const offMs = hostsOfSite(state.catalog, root.node).map(
-    ({ name }) => state.absentNodes.get(name)?.missingAfterMs ?? 0,
-  );
-  const unnoticedMs = Math.max(beforeParentMs, waitOf(state, problem).verdictMs);
   const sinceWallMs = Math.max(severitySinceWallMs(problem), problem.reopenedWallMs ?? 0);
-  return sinceWallMs + unnoticedMs + Math.max(0, ...offMs) >= (row.criticalSinceWallMs ?? row.sinceWallMs);
+  const unnoticedMs = Math.max(beforeParentMs, waitOf(state, problem).verdictMs);
+  const earlyMs = (row.criticalSinceWallMs ?? row.sinceWallMs) - sinceWallMs - unnoticedMs;
+  // A site whose hosts were shut down fails only after their `missing_after`.
+  const wasOff = ({ name }: { name: string }) =>
+    (state.absentNodes.get(name)?.missingAfterMs ?? 0) >= earlyMs;
+  return earlyMs <= 0 || hostsOfSite(state.catalog, root.node).some(wasOff);
 }
 
 /** Returns the root that has caused a problem, or null. Lists show such a problem as a part of its root. */

@@ -81,11 +81,12 @@ export function onNode(node: string): Dependency {
   return { node, service: '', check: '' };
 }
 
-/** Sorts failures by their start, and those without a problem last, so that names decide no order. */
-export function oldestFirst<T extends Failure>({ problems }: CauseState, failures: readonly T[]): T[] {
-  const offsetOf = ({ node, check }: Failure) => {
+/** Compares failures by their start, and puts those without a problem last, so that names decide no order. */
+export function byStart({ problems }: CauseState, first: 'oldest' | 'newest') {
+  const rankOf = ({ node, check }: Failure) => {
     const row = problems.get(node)?.get(check);
-    return row?.ended === null ? row.severityOffset : Number.MAX_SAFE_INTEGER;
+    if (row?.ended !== null) return Number.MAX_SAFE_INTEGER;
+    return first === 'oldest' ? row.severityOffset : -row.severityOffset;
   };
-  return failures.toSorted((a, b) => offsetOf(a) - offsetOf(b));
+  return (a: Failure, b: Failure) => rankOf(a) - rankOf(b);
 }

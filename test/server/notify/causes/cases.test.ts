@@ -4,7 +4,7 @@ import { notifyConfigOf } from '../../../../proto/schema/notify/settings.ts';
 import { explain } from '../../../../server/notify/explain.ts';
 import { readAvailability } from '../../../../server/state/fsm/availability/read.ts';
 import { FsmHarness } from '../../fsm-harness.ts';
-import { silenceNodes } from '../commands.ts';
+import { acknowledge, silenceNodes } from '../commands.ts';
 import { type CheckKeys, Fleet } from '../fleet.ts';
 import { type Route, Scenario, settingsOf } from '../scenario.ts';
 import { listEntries, listedProblems } from './listed.ts';
@@ -53,6 +53,32 @@ test('a failed instance is the root, and not one in maintenance, whatever their 
     failCart(run, onPostgres);
     expect(told(run)).toEqual([`ops ${failed}/ready`]);
   }
+});
+
+test('the instance that failed last is the root, and not one that was acknowledged before', () => {
+  for (const [first, last] of [
+    ['db-1', 'db-2'],
+    ['db-2', 'db-1'],
+  ] as const) {
+    const run = new Scenario(onlyCart);
+    for (const node of ['db-1', 'db-2']) addPostgres(run, node);
+    run.fleet.setCheck(first, 'ready', 'critical', { service: 'postgres' });
+    run.seconds(90);
+    run.write(acknowledge({ node: first, check: 'ready' }));
+    run.fleet.setCheck(last, 'ready', 'critical', { service: 'postgres' });
+    failCart(run, onPostgres);
+    expect(told(run)).toEqual([`ops ${last}/ready`]);
+  }
+});
+
+test('dependents on other nodes do not count toward the limit for the node of the root', () => {
+  const run = new Scenario(onlyCart);
+  const keys = { depends_on: [{ node: 'db-1', check: 'ready' }] };
+  for (let n = 0; n < 101; n++) run.fleet.setCheck('app', `page-${n}`, 'passing', keys);
+  run.fleet.setCheck('db-1', 'lag', 'passing', keys);
+  run.fleet.setCheck('db-1', 'ready', 'critical');
+  failCart(run, keys);
+  expect(told(run)).toEqual(['ops db-1/ready']);
 });
 
 test('of two failed parents, the one without a silence is the root, whatever their order', () => {
