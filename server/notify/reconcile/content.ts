@@ -131,7 +131,8 @@ export function contentOf(kind: NotificationKind, members: readonly Member[]): C
 
 /**
  * Returns what the message about `root` stands for, as far as the receiver's routes select it: the problems that
- * the root holds back. What is cut off with the root counts only if the receiver is told because of that.
+ * the root holds back. What is cut off with the root, or has failed before it, counts only if the receiver is
+ * told because of that.
  */
 function standsFor(pass: Pass, receiver: string, root: Problem): ProblemSubject[] {
   const { state, config } = pass.input;
@@ -143,9 +144,11 @@ function standsFor(pass: Pass, receiver: string, root: Problem): ProblemSubject[
   const held = problemsHeldBy(pass, root).filter(
     (each) => !cutOff.has(`${each.node}/${each.check}`) && pass.recipient(each, receiver),
   );
+  const selected = subjects.filter(isSelected);
+  const hosts = new Set(selected.flatMap(({ node, check }) => (check === '' ? node : [])));
   const all = isSelected(withSite(state, root))
-    ? held
-    : [...held, ...[...subjects, ...instances].filter(isSelected)];
+    ? held.filter((each) => isCausedBy(state, each, root))
+    : [...held, ...selected, ...instances.filter((each) => !hosts.has(each.node) && isSelected(each))];
   // The check or instance of a service says more than the whole service.
   const named = new Set(all.flatMap(({ node, serviceName }) => (node === '' ? [] : serviceName)));
   return all.filter(({ node, serviceName }) => node !== '' || !named.has(serviceName));
