@@ -171,7 +171,9 @@ export class TargetMonitor {
       // After a restore, the link of a remote host is in doubt until that host has sent its journal.
       if (row?.remote !== undefined && row.state === 'alive' && row.journalId === '') return true;
       const isStoppedInSite = row?.state !== 'alive' && siteOf(state(), node) !== '';
-      return isOutOfReach(row) || isStoppedInSite || linksOf({ state: state() }, { node, check: '' }).length > 0;
+      return (
+        isOutOfReach(row) || isStoppedInSite || linksOf({ state: state() }, { node, check: '' }).length > 0
+      );
     };
     const moves = planned.filter(
       ([name, nodes]) => nodes.length > 0 || !state().targetAgents.get(name)?.every(isBehindLink),
