@@ -277,7 +277,8 @@ export class Pass {
     const isLasting = ({ current, changedClusterMs }: Member) =>
       current !== null && this.hasReached(changedClusterMs + lastingMs);
     const by = (each: Problem) => acknowledgedBy(this.input.state, each, this.memberships(each), isLasting);
-    const inherited = causes.map(by);
+    // In lists, a check or node has its root as a cause, but is not acknowledged with that root.
+    const inherited = problem.kind === 'service' ? causes.map(by) : [];
     return by(problem) ?? (inherited.includes(null) ? null : (inherited[0] ?? null));
   }
 

@@ -135,6 +135,19 @@ describe('three checks that depend on a failed host are part of its entry in the
   test('a client agent', async () => expect(await entries({})).toEqual(['nas/ +3']));
 });
 
+test('the list does not call a problem acknowledged because its root is', async () => {
+  const run = new Scenario();
+  run.fleet.addHost('nas');
+  run.fleet.fail('nas');
+  failCart(run, { depends_on: [{ node: 'nas' }] });
+  run.write(acknowledge({ node: 'nas' }));
+  const { problems } = await listedProblems(run);
+  expect(problems.map(({ node, acknowledgedBy }) => [node, acknowledgedBy]).sort()).toEqual([
+    ['nas', 'ann'],
+    ['web', ''],
+  ]);
+});
+
 test('the maintenance of one instance is not explained as that of its node', async () => {
   const run = new Scenario();
   addPostgres(run, 'db-1');
