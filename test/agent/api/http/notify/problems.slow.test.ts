@@ -122,8 +122,9 @@ test('notify explain names the receivers and the escalation, and says what reach
   expect(out).toMatch(/critical +ops +routes\[0\] +never +at once\n/);
   expect(out).toMatch(/critical +boss +routes\[0\] +never +after 15m.*unless acknowledged\n/);
   expect(out).toContain('Nobody is notified of the status warning');
-  expect(await run('notify explain web-1')).toContain('Nobody is notified of the status critical');
-  expect(await run('notify explain web-1')).toContain('if a service then has too few instances: ops, boss');
+  // A failed host goes to the receivers of its critical checks.
+  expect(await run('notify explain web-1')).toMatch(/critical +ops +routes\[0\] +never +at once\n/);
+  expect(await run('notify explain web-1/app')).toContain('Nobody is notified of the status critical');
 });
 
 test.each([
