@@ -2,6 +2,7 @@
 import type { DiskSpace, FstabEntry, HostMount } from '../../proto/runtime/check-host.ts';
 import { joinNames } from '../../proto/text/join-names.ts';
 import type { Observation } from '../items/verdict.ts';
+import { observeBlockDevice } from './block-device.ts';
 import { observeBtrfs } from './btrfs.ts';
 import { isReadOnlyEverywhere, mountProblem, nothingMounted } from './mount-state.ts';
 import { type AccessFailure, type DiskRun, noProblem, type Storage } from './run.ts';
@@ -33,7 +34,7 @@ export async function observeFileSystem(
   const aspects = {
     mount,
     space: space ? observeSpace(subject, space, thresholds) : access,
-    ...btrfs?.aspects,
+    ...(btrfs?.aspects ?? (await observeBlockDevice(run, first, path))),
   };
   const names = mounts.map((each) => each.path);
   return [

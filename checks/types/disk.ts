@@ -8,6 +8,7 @@ import type { HostMount, MountTable } from '../../proto/runtime/check-host.ts';
 import type { ItemPattern } from '../../proto/schema/definitions/pattern.ts';
 import type { SpecOf } from '../../proto/schema/definitions.ts';
 import { joinNames } from '../../proto/text/join-names.ts';
+import { keepSeenErrors } from '../disks/block-device.ts';
 import { observeFileSystem, observeUnmounted } from '../disks/file-system.ts';
 import { judgeAsItems, judgeAsOne } from '../disks/judge.ts';
 import { observeLostMounts } from '../disks/lost-after-reboot.ts';
@@ -148,6 +149,7 @@ function stillMounted(before: MountTable, now: MountTable): HostMount[] {
 
 /** Observes everything at the same time, so that a file system that hangs does not delay the others. */
 async function observe(run: DiskRun, selection: Selection): Promise<Storage[]> {
+  keepSeenErrors(run, selection);
   const found = await Promise.all([
     ...selection.fileSystems.map((mounts) => observeFileSystem(run, selection, mounts)),
     ...selection.unmounted.map(observeUnmounted),

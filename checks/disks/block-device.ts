@@ -1,0 +1,97 @@
+/**
+ * Observes whether the disk of a file system is present, and which errors ext4 has counted. The list of
+ * mounts shows neither: on Linux 6.1 and 6.12, an ext4 that refuses every write is still listed as `rw`.
+ */
+import type { HostMount } from '../../proto/runtime/check-host.ts';
+import type { Observation } from '../items/verdict.ts';
+import { type DiskRun, noProblem, type Storage } from './run.ts';
+import type { Selection } from './selection.ts';
+
+/** The types whose device number is that of their one block device. That is not so for Btrfs, ZFS or NFS. */
+const typesOnOneDevice = /^(?:ext[234]|xfs|f2fs|vfat|exfat|ntfs3?|fuseblk)$/;
+/** The values of `last_error_errcode` for EIO, and for EROFS, which an aborted journal returns. */
+const fatalErrorCodes = ['2', '8'];
+/** The unit of the start time of a process in /proc. */
+const ticksPerSecond = 100;
+const keyPrefix = 'ext4-errors:';
+
+/** What the previous run saw of an ext4. */
+interface SeenErrors {
+  /** Differs each time that the file system is mounted. */
+  readonly mountId: string;
+  readonly count: number;
+  readonly hasFailed: boolean;
+}
+
+/** Returns the kernel's name of the device of a mount, such as `dm-4` for /dev/mapper/vg-data. */
+export async function deviceNameOf({ facts }: DiskRun, { device }: HostMount): Promise<string | undefined> {
+  return /^DEVNAME=(.+)/m.exec(await facts.kernelFile(`/sys/dev/block/${device}/uevent`))?.[1];
+}
+
+/** Returns further aspects of the file system of `mount`. `path` names it in the output. */
+export async function observeBlockDevice(
+  run: DiskRun,
+  mount: HostMount,
+  path: string,
+): Promise<Storage['aspects']> {
+  if (!typesOnOneDevice.test(mount.type) || mount.device.startsWith('0:')) return {};
+  const name = await deviceNameOf(run, mount);
+  if (name !== undefined)
+    return { devices: mount.type.startsWith('ext') ? await observeExt4(run, mount, name, path) : noProblem };
+  // A container may have no /sys, or one without any block device.
+  const present = await run.facts.kernelFolders('/sys/dev/block');
+  if (present.length === 0 || present.includes(mount.device)) return {};
+  const output = `Disk ${path}: its device ${mount.source} is gone (see dmesg). Reconnect the disk, then unmount the file system and mount it again`;
+  return { devices: { state: 'broken', output } };
+}
+
+/**
+ * ext4 keeps its count of errors on the disk until `e2fsck` clears it. So the count alone says that the file
+ * system needs a repair, and only an error since it was mounted can have put it out of service.
+ */
+async function observeExt4(run: DiskRun, mount: HostMount, name: string, path: string): Promise<Observation> {
+  const read = async (file: string) => (await run.facts.kernelFile(`/sys/fs/ext4/${name}/${file}`)).trim();
+  const count = Number(await read('errors_count'));
+  // Each mount starts a new kernel thread for the journal.
+  const journalPid = await read('journal_task');
+  const mountId = `${await run.facts.bootId()} ${journalPid}`;
+  const remembered = run.memory.get(keyPrefix + mount.device) as SeenErrors | undefined;
+  const seen = remembered?.mountId === mountId && remembered.count <= count ? remembered : undefined;
+  let hasFailed = seen?.hasFailed ?? false;
+  if (!hasFailed && count > (seen?.count ?? 0) && !mount.fileSystemOptions.includes('ro')) {
+    const isNew = seen || Number(await read('last_error_time')) >= (await mountedWallSeconds(run, journalPid));
+    // The list of mounts leaves out an option that is the default of this file system.
+    const allOptions = (await run.facts.kernelFile(`/proc/fs/ext4/${name}/options`)).split('\n');
+    const isFatal =
+      [...mount.fileSystemOptions, ...allOptions].includes('errors=remount-ro') ||
+      (await read('last_error_func')).includes('journal') ||
+      fatalErrorCodes.includes(await read('last_error_errcode'));
+    hasFailed = Boolean(isNew) && isFatal;
+  }
+  run.memory.set(keyPrefix + mount.device, { mountId, count, hasFailed } satisfies SeenErrors);
+  if (count === 0) return noProblem;
+
+  // The source can be /dev/root, which does not exist.
+  const device = mount.source.startsWith('/dev/mapper/') ? mount.source : `/dev/${name}`;
+  const repair = `run "e2fsck -f ${device}" while the file system is not mounted`;
+  const output = hasFailed
+    ? `Disk ${path}: the file system has failed after an error (see dmesg). Remove the cause, then ${repair}`
+    : `Disk ${path}: ext4 has recorded ${count === 1 ? 'an error' : `${count} errors`} since its last repair. To repair it, ${repair}`;
+  return { state: 'broken', severity: hasFailed ? 'critical' : 'warning', output };
+}
+
+/**
+ * Returns when the thread of a journal started, in Unix seconds. That is the time of the boot if the agent
+ * cannot see the thread, and NaN without /proc.
+ */
+async function mountedWallSeconds({ facts }: DiskRun, journalPid: string): Promise<number> {
+  const bootWallSeconds = Number(/^btime (\d+)/m.exec(await facts.kernelFile('/proc/stat'))?.[1]);
+  const startTicks = (await facts.kernelFile(`/proc/${journalPid}/stat`)).split(' ')[21] ?? 0;
+  return bootWallSeconds + Math.floor(Number(startTicks) / ticksPerSecond);
+}
+
+/** Forgets the errors of all file systems that are no longer mounted or selected. */
+export function keepSeenErrors({ memory }: DiskRun, { fileSystems }: Selection): void {
+  const kept = new Set(fileSystems.map(([{ device }]) => keyPrefix + device));
+  for (const key of memory.keys()) if (key.startsWith(keyPrefix) && !kept.has(key)) memory.delete(key);
+}
