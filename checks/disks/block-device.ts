@@ -9,8 +9,8 @@ import type { Selection } from './selection.ts';
 
 /** The types whose device number is that of their one block device. That is not so for Btrfs, ZFS or NFS. */
 const typesOnOneDevice = /^(?:ext[234]|xfs|f2fs|vfat|exfat|ntfs3?|fuseblk)$/;
-/** The values of `last_error_errcode` for EIO, and for EROFS, which an aborted journal returns. */
-const fatalErrorCodes = ['2', '8'];
+/** The values of `last_error_errcode` for EIO, ENOSPC (a full thin pool) and EROFS (an aborted journal). */
+const fatalErrorCodes = [2, 6, 8];
 /** The unit of the start time of a process in /proc. */
 const ticksPerSecond = 100;
 const keyPrefix = 'ext4-errors:';
@@ -19,7 +19,8 @@ const keyPrefix = 'ext4-errors:';
 interface SeenErrors {
   /** Differs each time that the file system is mounted. */
   readonly mountId: string;
-  readonly count: number;
+  /** The number of errors, and the time of the last one. */
+  readonly errors: string;
   readonly hasFailed: boolean;
 }
 
@@ -52,23 +53,19 @@ export async function observeBlockDevice(
 async function observeExt4(run: DiskRun, mount: HostMount, name: string, path: string): Promise<Observation> {
   const read = async (file: string) => (await run.facts.kernelFile(`/sys/fs/ext4/${name}/${file}`)).trim();
   const count = Number(await read('errors_count'));
+  const errorWallSeconds = count > 0 ? Number(await read('last_error_time')) : 0;
+  const errors = `${count} ${errorWallSeconds}`;
   // Each mount starts a new kernel thread for the journal.
   const journalPid = await read('journal_task');
   const mountId = `${await run.facts.bootId()} ${journalPid}`;
-  const remembered = run.memory.get(keyPrefix + mount.device) as SeenErrors | undefined;
-  const seen = remembered?.mountId === mountId && remembered.count <= count ? remembered : undefined;
-  let hasFailed = seen?.hasFailed ?? false;
-  if (!hasFailed && count > (seen?.count ?? 0) && !mount.fileSystemOptions.includes('ro')) {
-    const isNew = seen || Number(await read('last_error_time')) >= (await mountedWallSeconds(run, journalPid));
-    // The list of mounts leaves out an option that is the default of this file system.
-    const allOptions = (await run.facts.kernelFile(`/proc/fs/ext4/${name}/options`)).split('\n');
-    const isFatal =
-      [...mount.fileSystemOptions, ...allOptions].includes('errors=remount-ro') ||
-      (await read('last_error_func')).includes('journal') ||
-      fatalErrorCodes.includes(await read('last_error_errcode'));
-    hasFailed = Boolean(isNew) && isFatal;
+  const seen = run.memory.get(keyPrefix + mount.device) as SeenErrors | undefined;
+  const isSameMount = seen?.mountId === mountId;
+  let hasFailed = count > 0 && isSameMount && seen.hasFailed;
+  if (count > 0 && !hasFailed && errors !== seen?.errors) {
+    const isOfThisMount = isSameMount || errorWallSeconds >= (await mountedWallSeconds(run, journalPid));
+    hasFailed = isOfThisMount && (await isLastErrorFatal(run, mount, name));
   }
-  run.memory.set(keyPrefix + mount.device, { mountId, count, hasFailed } satisfies SeenErrors);
+  run.memory.set(keyPrefix + mount.device, { mountId, errors, hasFailed } satisfies SeenErrors);
   if (count === 0) return noProblem;
 
   // The source can be /dev/root, which does not exist.
@@ -78,6 +75,22 @@ async function observeExt4(run: DiskRun, mount: HostMount, name: string, path: s
     ? `Disk ${path}: the file system has failed after an error (see dmesg). Remove the cause, then ${repair}`
     : `Disk ${path}: ext4 has recorded ${count === 1 ? 'an error' : `${count} errors`} since its last repair. To repair it, ${repair}`;
   return { state: 'broken', severity: hasFailed ? 'critical' : 'warning', output };
+}
+
+/**
+ * With `errors=continue`, ext4 goes on after it has found a damaged file, but not after its disk or its
+ * journal has failed. With `errors=remount-ro`, every error ends all writes.
+ */
+async function isLastErrorFatal({ facts }: DiskRun, mount: HostMount, name: string): Promise<boolean> {
+  const [allOptions, place, code] = await Promise.all([
+    // The list of mounts leaves out an option that is the default of this file system.
+    facts.kernelFile(`/proc/fs/ext4/${name}/options`),
+    facts.kernelFile(`/sys/fs/ext4/${name}/last_error_func`),
+    facts.kernelFile(`/sys/fs/ext4/${name}/last_error_errcode`),
+  ]);
+  const options = [...mount.fileSystemOptions, ...allOptions.split('\n')];
+  const stopsWrites = options.includes('errors=remount-ro') && !options.includes('ro');
+  return stopsWrites || place.includes('journal') || fatalErrorCodes.includes(Number(code));
 }
 
 /**

@@ -89,12 +89,14 @@ async function observeDevices(
     else if (
       /^(?:write|flush)_errs [1-9]/m.test(await facts.kernelFile(`${folder}/devinfo/${id}/error_stats`))
     )
-      faults.push(
-        `writes to device ${id} have failed (after the repair and a scrub, run: btrfs device stats --reset ${path})`,
-      );
+      faults.push(`writes to device ${id} have failed`);
   }
   if (faults.length === 0) return noProblem;
-  const output = `Btrfs at ${path} is degraded: ${faults.join(', ')}. See: btrfs filesystem show ${path}`;
+  // What was written in a degraded mount can have the profile `single`, and a scrub does not copy it.
+  const output =
+    `Btrfs at ${path} is degraded: ${faults.join(', ')}. See "btrfs filesystem show ${path}". ` +
+    `After the repair and a scrub, run "btrfs device stats --reset ${path}". If "btrfs filesystem df ${path}" ` +
+    'then warns of multiple profiles, convert them with "btrfs balance", or some data has no copy';
   return { state: 'broken', severity: 'warning', output };
 }
 

@@ -5,25 +5,27 @@
 import type { HostMount } from '../../proto/runtime/check-host.ts';
 import { joinNames } from '../../proto/text/join-names.ts';
 import type { Observation } from '../items/verdict.ts';
+import { deviceNameOf } from './block-device.ts';
 import { findBtrfs } from './btrfs.ts';
 import type { DiskRun, Storage } from './run.ts';
 import type { Selection } from './selection.ts';
+
+/** What earlier runs have seen of an array. */
+interface SeenArray {
+  /** Tells a new array from an earlier one with the same name. Empty on old kernels. */
+  readonly uuid: string;
+  /** With fewer working devices than this, the array has lost one. */
+  readonly devicesMin: number;
+}
+
+const arraysKey = 'md-arrays';
 
 /**
  * Returns the arrays that the check selects by name, such as `/dev/md0`, and the arrays that hold a selected
  * file system.
  */
 export async function observeArrays(run: DiskRun, selection: Selection): Promise<Storage[]> {
-  const mdstat = await run.facts.kernelFile('/proc/mdstat');
-  const arrays = Array.from(
-    mdstat.matchAll(/^(md\S+) : (.*(?:\n +\S.*)*)/gm),
-    ([, name, text = '']): Storage => {
-      const id = `/dev/${name}`;
-      const devices = observeArray(id, text);
-      const isUnusable = devices.severity === 'critical' || devices.state === 'down';
-      return { kind: 'array', id, names: [id], aspects: { devices }, ...(isUnusable && { holds: [] }) };
-    },
-  ).filter(({ id }) => !selection.excludes(id));
+  const arrays = (await observeAllArrays(run)).filter(({ id }) => !selection.excludes(id));
   if (arrays.every((array) => selection.selects(array.id) && !isFailed(array))) return arrays;
   const below = await Promise.all(selection.fileSystems.map(([mount]) => devicesBelow(run, mount)));
   return arrays.flatMap((array) => {
@@ -42,34 +44,96 @@ function isFailed({ aspects }: Storage): boolean {
   return aspects.devices?.severity === 'critical';
 }
 
+async function observeAllArrays({ facts, memory }: DiskRun): Promise<Storage[]> {
+  const mdstat = await facts.kernelFile('/proc/mdstat');
+  const before = (memory.get(arraysKey) ?? {}) as Record<string, SeenArray>;
+  const seen: Record<string, SeenArray> = {};
+  const arrays: Storage[] = [];
+  for (const [, name = '', text = ''] of mdstat.matchAll(/^(md\S+) : (.*(?:\n[ \t]+\S.*)*)/gm)) {
+    const id = `/dev/${name}`;
+    const read = async (file: string) => (await facts.kernelFile(`/sys/block/${name}/md/${file}`)).trim();
+    let devices: Observation;
+    if (text.startsWith('inactive')) {
+      // The container of a firmware RAID is always inactive, and can get the name of its array in a reboot.
+      const isContainer = /\bsuper external:\w/.test(text);
+      devices = { state: isContainer ? 'undecided' : 'down', output: `RAID array ${id} is inactive` };
+      if (before[name]) seen[name] = before[name];
+    } else {
+      const [array, uuid] = [parseArray(text, await read('array_state')), await read('uuid')];
+      const isNew = isFirstSync(array, before[name]?.uuid === uuid ? before[name] : undefined);
+      devices = observeArray(id, array, isNew);
+      seen[name] = { uuid, devicesMin: isNew ? array.working : array.size };
+    }
+    const isUnusable = devices.severity === 'critical' || devices.state === 'down';
+    arrays.push({ kind: 'array', id, names: [id], aspects: { devices }, ...(isUnusable && { holds: [] }) });
+  }
+  if (arrays.length > 0) memory.set(arraysKey, seen);
+  else memory.delete(arraysKey);
+  return arrays;
+}
+
+type ActiveArray = ReturnType<typeof parseArray>;
+
 /**
  * `text` is, for example, `active raid1 sdb1[1](F) sda1[0]`, followed by a line that ends in `[2/1] [U_]`.
+ * RAID 0 and linear arrays lack those numbers, and get the size 0.
  */
-function observeArray(name: string, text: string): Observation {
-  const subject = `RAID array ${name}`;
-  if (text.startsWith('inactive')) {
-    // The container of a firmware RAID is always inactive, and can get the name of its array in a reboot.
-    const isContainer = /\bsuper external:\w/.test(text);
-    return { state: isContainer ? 'undecided' : 'down', output: `${subject} is inactive` };
-  }
-  const slots = [...(/\[([U_]+)\]/.exec(text)?.[1] ?? '')];
-  const empty = slots.flatMap((slot, number) => (slot === '_' ? number : []));
-  const level = /\braid(\d+)/.exec(text)?.[1] ?? '';
-  const lossesMax = { 4: 1, 5: 1, 6: 2 }[level] ?? Math.max(0, slots.length - 1);
-  // A mirror is also marked as broken after an error of its last device, but goes on using that device.
-  const hasFailed = empty.length > lossesMax || (text.startsWith('broken') && level !== '1');
-  if (empty.length === 0 && !hasFailed) return { state: 'working', output: `${subject} is complete` };
-
-  const members = Array.from(text.matchAll(/(\S+)\[\d+\](\S*)/g), ([, device, flags = '']) => ({
+function parseArray(text: string, arrayState: string) {
+  const [, size = 0, working = 0, slots = ''] = /\[(\d+)\/(\d+)\] \[([U_]+)\]/.exec(text) ?? [];
+  const members = Array.from(text.matchAll(/(\S+)\[\d+\](\S*)/g), ([, device = '', flags = '']) => ({
     device,
-    isFaulty: flags.includes('(F)'),
+    flags,
   }));
-  const faults = members.filter(({ isFaulty }) => isFaulty).map(({ device }) => `${device} has failed`);
-  if (faults.length < empty.length) faults.push(`no up-to-date device is in slot ${empty.join(', ')}`);
-  if (/\brecovery *=/.test(text)) faults.push('a rebuild has begun');
-  faults.push(`present: ${members.flatMap(({ device, isFaulty }) => (isFaulty ? [] : device)).join(', ')}`);
-  const output = `${subject} ${hasFailed ? 'has failed' : 'is degraded'}: ${faults.join('; ')}`;
-  return { state: 'broken', severity: hasFailed ? 'critical' : 'warning', output };
+  const without = (pattern: RegExp) =>
+    members.flatMap(({ device, flags }) => (pattern.test(flags) ? [] : device));
+  return {
+    level: /\braid(\d+)/.exec(text)?.[1] ?? '',
+    size: Number(size),
+    working: Number(working),
+    slots,
+    faulty: members.flatMap(({ device, flags }) => (flags.includes('F') ? device : [])),
+    present: without(/F/),
+    /** Whether every slot has a device, not counting failed ones, spares, journals and replacements. */
+    hasAllDevices: without(/[FSJR]/).length === Number(size),
+    // An array waits with `resync=DELAYED` while another array on the same disks is synchronized.
+    isRebuilding: /\b(?:recovery|reshape) *=|=DELAYED/.test(text),
+    // Linux 6.1 never writes the word into /proc/mdstat.
+    isBroken: arrayState === 'broken' || text.startsWith('broken'),
+  };
+}
+
+/**
+ * Whether the array only fills devices that it never had before. The kernel shows the first sync of RAID 5,
+ * and a mirror that grows, exactly like the rebuild after a lost disk.
+ */
+function isFirstSync(array: ActiveArray, seen: SeenArray | undefined): boolean {
+  if (!array.isRebuilding || !array.hasAllDevices || array.faulty.length > 0) return false;
+  if (seen) return array.working >= seen.devicesMin;
+  // Without an earlier run, only the slots tell: new devices come last, and after at least two others.
+  return ['1', '4', '5'].includes(array.level) && /^UU+_+$/.test(array.slots);
+}
+
+function observeArray(id: string, array: ActiveArray, isNew: boolean): Observation {
+  const { level, size, working, slots, faulty, present } = array;
+  const subject = `RAID array ${id}`;
+  const losses = size - working;
+  const faults = faulty.map((device) => `${device} has failed`);
+  const empty = [...slots].flatMap((slot, number) => (slot === '_' ? number : []));
+  if (faulty.length < losses) faults.push(`no up-to-date device is in slot ${empty.join(', ')}`);
+
+  // A broken array refuses writes at every level, even a mirror whose disks are back.
+  if (array.isBroken || losses > ({ 4: 1, 5: 1, 6: 2 }[level] ?? Math.max(0, size - 1))) {
+    const output = `${subject} has failed and accepts no writes (see dmesg)${faults.length > 0 ? ': ' : ''}${faults.join('; ')}`;
+    return { state: 'broken', severity: 'critical', output };
+  }
+  if (faults.length === 0) return { state: 'working', output: `${subject} is complete` };
+  if (isNew) return { state: 'working', output: `${subject} is synchronizing a new device` };
+  if (array.isRebuilding) faults.push('a rebuild has begun');
+  const output =
+    losses === 0
+      ? `${subject} is complete, but lists ${joinNames(faulty)} as failed. Run "mdadm ${id} --remove failed", and replace what has failed`
+      : `${subject} is degraded: ${faults.join('; ')}; present: ${present.join(', ')}`;
+  return { state: 'broken', severity: 'warning', output };
 }
 
 /**
@@ -80,7 +144,7 @@ async function devicesBelow(run: DiskRun, mount: HostMount): Promise<string[]> {
   const devices = new Set(
     mount.type === 'btrfs'
       ? (await findBtrfs(run, mount))?.devices
-      : /^DEVNAME=(.+)/m.exec(await run.facts.kernelFile(`/sys/dev/block/${mount.device}/uevent`))?.slice(1),
+      : [(await deviceNameOf(run, mount)) ?? []].flat(),
   );
   // The loop also visits the devices that it adds.
   for (const device of devices) {
