@@ -53,7 +53,8 @@ async function replay(states: readonly State[]) {
     problems.push(problemsOf(result).join(', '));
     output = result.items!.map((item) => item.output).join('\n');
     const item = result.items!.find(({ name }) => name === '/mnt/a');
-    if (item) expect((await runNamed(answers)).status, 'a check that names the path').toBe(item.status);
+    const named = await runNamed(answers);
+    if (item) expect(named.status, 'a check that names the path').toBe(item.status);
   }
   return { problems, output };
 }
@@ -135,7 +136,7 @@ test.each<[string, ...[State, string][]]>([
     [[dead, mountedAfter(500)], diskWarning],
   ],
   [
-    'so does a new mount that only the list of mounts shows',
+    'a new mount after a run without the mount leaves a warning',
     ['ext4-healthy', fine],
     [dead, diskCritical],
     [[dead, unmounted], fine],
