@@ -26,3 +26,6 @@ export const programFiles = {
   /** The program of the gossip thread. */
   gossipWorker: join(built, 'programs/gossip-worker.cjs'),
 };
+
+/** The flags of Node.js that a child process takes over, so that SIGUSR1 opens no debugger while it starts. */
+export const inheritedFlags = process.execArgv.filter((flag) => flag === '--disable-sigusr1');

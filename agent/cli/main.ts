@@ -1,5 +1,6 @@
 #!/usr/bin/env node
 /** The program `rollcall`. */
+import '../no-debugger.ts';
 import { run } from './program.ts';
 import { exitFailed, processIo } from './terminal.ts';
 

@@ -1,6 +1,7 @@
 /**
  * Child process that loads the configuration: reads the request from stdin and writes the result to stdout.
  */
+import '../no-debugger.ts';
 import { buffer } from 'node:stream/consumers';
 import { deserialize, serialize } from 'node:v8';
 import { programVersion } from '../../proto/version.ts';

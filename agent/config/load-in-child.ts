@@ -8,7 +8,7 @@ import { deserialize, serialize } from 'node:v8';
 import { ExpectedError } from '../../proto/errors.ts';
 import { loadSafely } from '../../proto/runtime/open-files.ts';
 import { programVersion } from '../../proto/version.ts';
-import { programFiles, runsFromSources } from '../program-files.ts';
+import { inheritedFlags, programFiles, runsFromSources } from '../program-files.ts';
 import { deepFreeze } from './deep-freeze.ts';
 import type { LoadRequest, LoadResult } from './load.ts';
 
@@ -24,7 +24,7 @@ export interface ChildResult extends LoadedConfig {
  * Node.js flags for the child process. A large young generation of the V8 heap avoids garbage collection,
  * which would only slow down the short-lived process.
  */
-const childFlags = ['--min-semi-space-size=16'];
+const childFlags = ['--min-semi-space-size=16', ...inheritedFlags];
 
 /**
  * Maximum size of the child's output. It is larger than the result for any configuration within the file size

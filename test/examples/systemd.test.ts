@@ -46,4 +46,5 @@ test.each([
   const { stdout } = await promisify(execFile)('./rollcall', ['agent', ...options.split(' ')], { cwd });
   expect(stdout).toContain([mallocEnvOfService().MALLOC_MMAP_THRESHOLD_, ...nodeFlagsOf(isServer)].join(' '));
   expect(stdout).toContain(`main.js agent ${options}\n`);
+  expect(stdout).toContain(' --disable-sigusr1 ');
 });

@@ -1,4 +1,5 @@
 /** The child process of `in-child.ts`. It gets a `Setup` as its argument, and sends a `SetupResult`. */
+import '../../no-debugger.ts';
 import { isExpected } from '../../../proto/errors.ts';
 import { Exit, processIo } from '../terminal.ts';
 import type { SetupResult } from './in-child.ts';

@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import type { AgentConfig } from '../../config/agent-config.ts';
 import { enrollmentFileName, ownConfigDir } from '../../config/enrollment-paths.ts';
 import type { LoadRequest } from '../../config/load.ts';
-import { programFiles } from '../../program-files.ts';
+import { inheritedFlags, programFiles } from '../../program-files.ts';
 import { Exit, exitFailed } from '../terminal.ts';
 
 export interface SetupOptions {
@@ -32,7 +32,7 @@ export type SetupResult = { readonly request: LoadRequest } | { readonly error: 
  * an `Exit`, whose code is 0 after SIGTERM or SIGINT.
  */
 export async function setUpInChild(setup: Setup): Promise<LoadRequest> {
-  const child = fork(programFiles.selfSetup, [JSON.stringify(setup)], { execArgv: [] });
+  const child = fork(programFiles.selfSetup, [JSON.stringify(setup)], { execArgv: inheritedFlags });
   let result: SetupResult | undefined;
   child.on('message', (message) => {
     result = message as SetupResult;
