@@ -227,6 +227,7 @@ export class Server {
       datacenter: config.datacenter,
       clock,
       random: ports.random,
+      logger: ports.logger,
       authority: ports.authority ?? null,
       catalogRead: catalogReadWith(config.allowedRemoteLabels),
       remoteUrls: new RemoteUrls({

@@ -15,6 +15,7 @@ import {
   type ParsedDefinition,
   problem,
 } from '../../../proto/schema/definitions/problem.ts';
+import type { CheckSpec } from '../../../proto/schema/definitions.ts';
 import { editorAddressText, referencesIn } from '../../../proto/schema/fleet-rights.ts';
 import { notFinalizedText } from '../../../proto/version.ts';
 import { parsedOrNull, restricted } from '../../state/fsm/fleet/definitions.ts';
@@ -94,10 +95,30 @@ export function findForbidden(value: unknown, definition: FleetDefinitions[Fleet
     });
     if (ofKeys.length > 0) return ofKeys;
     const { spec } = check.definition;
+    const writing = spec.type === 'http' ? writingKeyOf(spec) : undefined;
+    if (writing !== undefined) return refuse(entryOf(written[at], writing)[0], onlyReadingText);
     if (ownAddressIn(spec) === undefined && needsOf([check]).addressRights.length === 0) return [];
     const [key] = entryOf(written[at], spec.type === 'dns' ? 'dns_server' : spec.type);
     return refuse(key, `is not allowed: ${editorAddressText}`);
   });
+}
+
+const onlyReadingText = 'needs an operator: an editor may send only GET and HEAD requests, without a body';
+
+/**
+ * Returns the key that makes a request more than a plain GET or HEAD. Some web frameworks take the method from
+ * a header such as `X-HTTP-Method-Override`, or from the parameter `_method`.
+ */
+function writingKeyOf({
+  method,
+  body,
+  headers,
+  url,
+}: Extract<CheckSpec, { type: 'http' }>): string | undefined {
+  if (!/^(?:GET|HEAD)$/i.test(method)) return 'method';
+  if (body !== '') return 'body';
+  if (headers.some(([name]) => /^x[-_](?:http[-_])?method(?:[-_]override)?$/i.test(name))) return 'header';
+  return URL.parse(url)?.searchParams.has('_method') ? 'http' : undefined;
 }
 
 /**

@@ -35,7 +35,7 @@ export function describeWithNamespace(title: string, programs: readonly string[]
 
 /** Runs `server-1` with ACLs during the current suite. The fields are set before the suite's later hooks run. */
 export function useIsolatedAgent(serveWebsite: RequestListener) {
-  const agent = { folder: '', port: 0, url: '' };
+  const agent = { folder: '', port: 0, url: '', log: '' };
   let host: TestHost;
 
   beforeAll(async () => {
@@ -83,6 +83,10 @@ export function useIsolatedAgent(serveWebsite: RequestListener) {
       ...[process.execPath, program, 'agent', '--dev', '--node', 'server-1', '--bind', '127.0.0.1'],
       ...['--config', file, '--data-dir', join(agent.folder, 'data'), '--http-port', `${agent.port}`],
     ]);
+    for (const output of [running.stdout, running.stderr])
+      output.on('data', (chunk) => {
+        agent.log += chunk;
+      });
     await until('the token works', async () => {
       if (running.exitCode !== null) throw new Error(`the agent has exited: ${(await running).stderr}`);
       return fetch(`${agent.url}/v1/acl/token/self?token=${managementToken}`).then(

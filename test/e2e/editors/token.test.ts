@@ -95,6 +95,19 @@ describeWithNamespace('the token of an editor', [], () => {
     });
   });
 
+  test('a test of an editor sends no DELETE, and the server logs who has tested which address', async () => {
+    const test = (check: object) => ask(eve, 'PUT', 'apply/test', target('other', check));
+    expect((await test({ http, method: 'DELETE' })).json()).toMatchObject({
+      Errors: [{ Path: ['checks', 0, 'method'] }],
+      Checks: [],
+    });
+    await test({ http: `${http}logged?token=SEKRET` });
+    const { AccessorID } = (await ask(eve, 'GET', 'acl/token/self')).json<{ AccessorID: string }>();
+    await expect
+      .poll(() => agent.log())
+      .toMatch(new RegExp(`token ${AccessorID} asks server-1 to test http .*/logged\\?token=\\(hidden\\)`));
+  });
+
   test('a redirect to loopback is refused in a test and in a saved website', async () => {
     const Definition = target('moved', { http: `${http}moved` });
     const refusal = 'may not connect to a loopback';

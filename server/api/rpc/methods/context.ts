@@ -3,6 +3,7 @@ import { ExpectedError } from '../../../../proto/errors.ts';
 import type { RaftMessage, ServerId } from '../../../../proto/raft/raft.ts';
 import type { BootstrapStatus, ClusterIdentity, Rpc, ServerLoad } from '../../../../proto/rpc/rpc.ts';
 import type { Clock, Random } from '../../../../proto/runtime/host.ts';
+import type { Logger } from '../../../../proto/runtime/logger.ts';
 import type { KeyWrites } from '../../../../proto/runtime/slices/key-writes.ts';
 import type { PortTester } from '../../../../proto/schema/rpc/liveness.ts';
 import type { Authority } from '../../../authority.ts';
@@ -28,6 +29,7 @@ export interface MethodContext {
   readonly datacenter: string;
   readonly clock: Clock;
   readonly random: Random;
+  readonly logger: Logger;
   readonly gossip: GossipView;
   readonly leader: ForwardToLeader;
   readonly keyWrites: KeyWrites;

@@ -7,8 +7,10 @@ import { runSliced, type Work } from '../../../../proto/runtime/slices/scheduler
 import type { Target } from '../../../../proto/schema/definitions/fleet.ts';
 import { testedChecksMax } from '../../../../proto/schema/rpc/agents.ts';
 import { tryParseJson } from '../../../../proto/text/try-parse-json.ts';
+import { checksOf, entryOf } from '../../../leader/fleet/editor-keys.ts';
 import { findForbidden, parseSubmitted } from '../../../leader/fleet/editor-rules.ts';
 import { obstacleFinder } from '../../../leader/fleet/obstacles.ts';
+import { hideSecrets } from '../../../leader/fleet/target-secrets.ts';
 import { agentNodes } from '../../../state/fsm/fleet/definitions.ts';
 import { isWithheld } from '../../../state/fsm/fleet/withheld.ts';
 import { mayCheckTarget } from '../../../state/fsm/fleet-selection.ts';
@@ -16,6 +18,7 @@ import type { State } from '../../../state/fsm/state.ts';
 import type { MethodRequest } from '../method.ts';
 import { askAgent } from './agents.ts';
 import type { MethodContext } from './context.ts';
+import { authorOf } from './definitions.ts';
 import { editorOf } from './editor-access.ts';
 
 type Answer = ResultOf<'targets.test'>;
@@ -23,6 +26,7 @@ type Answer = ResultOf<'targets.test'>;
 const timeoutMsMax = 30_000;
 const agentsAskedMax = 3;
 const runningMax = 8;
+const addressCharsMax = 1_000;
 /** The number of tests for which each server is waiting. */
 const running = new WeakMap<MethodContext, number>();
 
@@ -47,10 +51,24 @@ export async function testTarget(
     throw new ExpectedError('BUSY', 'too many tests are running: try again in a moment');
   running.set(context, others + 1);
   try {
-    return await runOnFirst(await runSliced(context.clock, agentsFor(state, target)), target, context);
+    const { by, token } = authorOf(request, '');
+    const who = `${by === '' ? 'a caller' : JSON.stringify(by)} with ${token === '' ? 'no token' : `the token ${token}`}`;
+    const requests = describeRequests(target, parsed.definition.source);
+    const log = (node: string) => context.logger.info(`${who} asks ${node} to test ${requests}`);
+    return await runOnFirst(await runSliced(context.clock, agentsFor(state, target)), target, context, log);
   } finally {
     running.set(context, running.get(context)! - 1);
   }
+}
+
+/** Lists the type and the address of each check, without secrets. */
+function describeRequests({ checks }: Target, source: string): string {
+  const [, written] = checksOf(hideSecrets(JSON.parse(source)));
+  const described = checks.map(({ definition: { spec } }, at) => {
+    const addresses = [spec.type, 'dns_server'].flatMap((key) => entryOf(written[at], key)[1] ?? []);
+    return [spec.type, ...addresses.map((each) => JSON.stringify(each).slice(0, addressCharsMax))].join(' ');
+  });
+  return described.join(', ');
 }
 
 /** Returns a few agents that can check the target, beginning with those that check it already. */
@@ -78,7 +96,9 @@ async function runOnFirst(
   [node = '', ...others]: readonly string[],
   target: Target,
   context: MethodContext,
+  onAsk: (node: string) => void,
 ): Promise<Answer> {
+  onAsk(node);
   const checks = target.checks.map(({ definition, ...check }) => ({
     ...check,
     definition: { ...definition, timeoutMs: Math.min(definition.timeoutMs, timeoutMsMax) },
@@ -88,6 +108,6 @@ async function runOnFirst(
     return { errors: [], node, results };
   } catch (error) {
     if (others.length === 0 || !isExpected(error, 'NOT_FOUND')) throw error;
-    return runOnFirst(others, target, context);
+    return runOnFirst(others, target, context, onAsk);
   }
 }

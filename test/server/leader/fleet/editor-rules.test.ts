@@ -43,6 +43,11 @@ test.each([
   [{ http, body: '${file:/etc/shadow}' }, 'body'],
   [{ http, header: { A: ['${env:HOME}'] } }, 'header'],
   [{ http, assert: { body: '${env:HOME}' } }, 'assert'],
+  [{ http, method: 'POST' }, 'method'],
+  [{ http, Method: 'delete' }, 'Method'],
+  [{ http, body: 'a=1' }, 'body'],
+  [{ http, header: { 'X-HTTP-Method-Override': 'DELETE' } }, 'header'],
+  [{ http: `${http}?%5Fmethod=DELETE` }, 'http'],
   [{ HTTP: 'http://2130706433/' }, 'HTTP'],
   [{ http: 'http://169.254.169.254/' }, 'http'],
   [{ tcp: ':22' }, 'tcp'],
@@ -59,7 +64,7 @@ test.each([
   { http: 'https://u:p@SEKRET/SEKRET#1@shop.example/' },
   { http: 'https://u:SEKRET@shop.example/?page=1&api%5Fkey=SEKRET' },
   { http, Header: { 'X-Code': 'SEKRET', Accept: ['text/html'] } },
-  { http, body: '<login>SEKRET</login>' },
+  { http, method: 'HEAD', header: { Key: 'SEKRET' } },
   { snmp: 'ups.example', SNMPCommunity: 'SEKRET' },
   { snmp: 'ups.example', snmp_user: 'u', snmp_auth_password: 'SEKRET-1', snmp_priv_password: 'SEKRET-2' },
 ])('the secret in %j is hidden, and is kept when an editor changes the interval', (check) => {
@@ -91,9 +96,18 @@ test.each([
   expect(() => apply('eve', [changed])).toThrow('checks.0.header: needs its secret again');
 });
 
-test.each(['right', 'wrong'])('a %s guess of a secret counts as a change by the editor', (body) => {
-  const { apply } = clusterWith(shop({ http, body: 'right' }));
-  expect(apply('eve', [shop({ http, body })]).changed).toMatchObject([{ marks: { isRestricted: true } }]);
+test.each(['right', 'wrong'])('a %s guess of a secret counts as a change by the editor', (Key) => {
+  const { apply } = clusterWith(shop({ http, header: { Key: 'right' } }));
+  expect(apply('eve', [shop({ http, header: { Key } })]).changed).toMatchObject([{ marks: { isRestricted: true } }]);
+});
+
+test('an editor may apply a check with a body only unchanged, and does not see the body', () => {
+  const stored = shop({ http, method: 'POST', body: '<login>SEKRET</login>' });
+  const { apply } = clusterWith(stored);
+  const shown = hideSecrets(stored) as typeof stored;
+  expect(shown.checks).toMatchObject([{ method: 'POST', body: '(hidden)' }]);
+  expect(apply('eve', [shown]).changed).toEqual([]);
+  expect(() => apply('eve', [shop({ ...shown.checks[0], interval: '5m' })])).toThrow('only an operator');
 });
 
 test('the restriction follows whoever has chosen the request', () => {
