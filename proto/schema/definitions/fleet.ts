@@ -138,7 +138,7 @@ export interface FleetCheckDefinition {
 /** What decides which hosts get a fleet check or a target. */
 export interface Distributed {
   readonly select: Selector;
-  /** Set if a secret is written out in the definition. */
+  /** Set if a secret is written out in the definition, or may be among the arguments of a program. */
   readonly hasSecret?: true;
 }
 
@@ -208,12 +208,18 @@ export function parseFleetDefinition<Kind extends FleetKind>(
   }
   if (found.errors.length > 0) return { ok: false, errors: found.errors };
   // Only a valid definition is searched, because an invalid one can be nested to any depth.
-  const hasSecret = kind !== 'cron_jobs' && hasLiteralSecret(value);
+  const hasSecret = kind !== 'cron_jobs' && (hasLiteralSecret(value) || hasArguments(definition!));
   return {
     ok: true,
     definition: { ...definition!, ...(hasSecret && { hasSecret }) },
     warnings: found.warnings,
   };
+}
+
+/** Whether a check passes arguments to a program. No name tells that the value after `-p` is a password. */
+function hasArguments(parsed: FleetDefinitions[FleetKind]): boolean {
+  const checks = 'checks' in parsed ? parsed.checks : 'definition' in parsed ? [parsed] : [];
+  return checks.some(({ definition: { spec } }) => 'args' in spec && spec.args.length > 1);
 }
 
 /** Returns the command level that the cluster must have reached to store this valid definition. */

@@ -76,6 +76,29 @@ test.each<[Partial<JoinTokenDraft>, object, boolean]>([
   ]);
 });
 
+test.each([
+  [{ args: ['check_mysql', '-p', 'MARKER'] }, {}, false],
+  [{ args: ['mysql', '-pMARKER', `\${env:HOME}`] }, {}, false],
+  [{ ScriptArgs: ['sh', '-c', 'redis-cli -a MARKER ping'] }, {}, false],
+  [{ args: ['check_mysql', '-p', 'MARKER'] }, { site: '*' }, true],
+  [{ args: ['/bin/MARKER'] }, {}, true],
+])('the script %j with the selector %j is sent to a remote host: %s', (keys, select, isSent) => {
+  const cluster = clusterWith(lisbon);
+  const script = { id: 'db', interval: '10s', ...keys };
+  cluster.define({ fleet_checks: [{ ...script, select }] });
+  cluster.define({ targets: [{ name: 'shop', checks: [script], from: { select } }] });
+  cluster.commit({ kind: 'targets.assign', v: 1, moves: [['shop', [node]]] });
+  const { checks, targets } = cluster.work().work!;
+  expect([checks, targets].map((sent) => JSON.stringify(sent).includes('MARKER'))).toEqual([isSent, isSent]);
+});
+
+test('a command in a container is withheld if it has arguments', () => {
+  const cluster = clusterWith(lisbon);
+  const args = ['redis-cli', '-a', 'MARKER'];
+  cluster.define({ fleet_checks: [{ id: 'db', interval: '10s', docker_container_id: 'db', args }] });
+  expect(cluster.work().work!.checks).toMatchObject([{ definition: { spec: { type: 'refused' } } }]);
+});
+
 test('a withheld check is a placeholder until the host enrolls with a token for its name', () => {
   const cluster = clusterWith({});
   cluster.define({ fleet_checks: [{ ...check, select: { node } }] });
