@@ -32,6 +32,14 @@ const fieldRanges = ['0-59', '0-59', '0-23', '1-31', '1-12', '0-7'];
 
 /** Parses a cron expression. `timezone` is an IANA name, such as `Europe/Berlin`. */
 export function parseCron(expression: string, timezone: string): ParsedCron {
+  // croner takes a text with a colon as one date, and ignores any words before that date.
+  if (expression.includes(':'))
+    return { ok: false, message: 'a cron expression has no colon: for 03:00 on each day, write "0 3 * * *"' };
+  return parseStoredCron(expression, timezone);
+}
+
+/** Like `parseCron`, but accepts a date as release 1.2 does, so that all servers compute the same state. */
+export function parseStoredCron(expression: string, timezone: string): ParsedCron {
   const zone = TimeZone.named(timezone);
   if (zone === null)
     return { ok: false, message: `Invalid timezone "${timezone}": use a name such as Europe/Berlin` };

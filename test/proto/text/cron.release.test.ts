@@ -27,6 +27,7 @@ test.each([
   ['every day', 'UTC', /parts are required/],
   ['61 * * * *', 'UTC', /Invalid value for minute: 61/],
   ['* * * * *', 'Mars/Olympus', /Invalid timezone/],
+  ['2030-01-01 03:00', 'UTC', /has no colon/],
   ['0 0 31 2 *', 'UTC', /never comes/],
   ['0-70/90 * * * *', 'UTC', /Invalid value for minute|steps/],
   // Debian's cron 3.0pl1-162 never runs these two, and BusyBox 1.35 wraps around.

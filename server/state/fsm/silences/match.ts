@@ -4,7 +4,7 @@ import { ownValue } from '../../../../proto/encoding/type-guards.ts';
 import { clockSetMs, serfHealth } from '../../../../proto/schema/constants.ts';
 import type { ProblemSubject } from '../../../../proto/schema/rpc/problems.ts';
 import type { Silence, SilenceMatch, SilenceStatus } from '../../../../proto/schema/rpc/silences.ts';
-import { clockChangeMsMax, type NextTime, parseCron } from '../../../../proto/text/cron.ts';
+import { clockChangeMsMax, type NextTime, parseStoredCron } from '../../../../proto/text/cron.ts';
 import { matchesGlob } from '../../../../proto/text/glob.ts';
 import { checkPattern, namesForPatterns } from '../../../../proto/text/plain-words.ts';
 import { TimeZone } from '../../../../proto/text/time-zone.ts';
@@ -140,7 +140,7 @@ const schedules = new WeakMap<Silence, NextTime>();
 function nextOf(silence: Silence): NextTime {
   let next = schedules.get(silence);
   if (next === undefined) {
-    const parsed = parseCron(silence.recurring?.cron ?? '', silence.recurring?.timezone ?? '');
+    const parsed = parseStoredCron(silence.recurring?.cron ?? '', silence.recurring?.timezone ?? '');
     next = parsed.ok ? parsed.next : never;
     schedules.set(silence, next);
   }

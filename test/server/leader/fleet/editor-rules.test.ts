@@ -1,5 +1,7 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: references have this form
+
 import { expect, test } from 'vitest';
+import { parseFleetDefinition } from '../../../../proto/schema/definitions/fleet.ts';
 import { effectsOf } from '../../../../server/leader/fleet/effects.ts';
 import { commandOf, planApply, storedAuthorOf } from '../../../../server/leader/fleet/plan.ts';
 import { restrictionWarnings } from '../../../../server/leader/fleet/takeover.ts';
@@ -98,7 +100,9 @@ test.each([
 
 test.each(['right', 'wrong'])('a %s guess of a secret counts as a change by the editor', (Key) => {
   const { apply } = clusterWith(shop({ http, header: { Key: 'right' } }));
-  expect(apply('eve', [shop({ http, header: { Key } })]).changed).toMatchObject([{ marks: { isRestricted: true } }]);
+  expect(apply('eve', [shop({ http, header: { Key } })]).changed).toMatchObject([
+    { marks: { isRestricted: true } },
+  ]);
 });
 
 test('an editor may apply a check with a body only unchanged, and does not see the body', () => {
@@ -107,7 +111,13 @@ test('an editor may apply a check with a body only unchanged, and does not see t
   const shown = hideSecrets(stored) as typeof stored;
   expect(shown.checks).toMatchObject([{ method: 'POST', body: '(hidden)' }]);
   expect(apply('eve', [shown]).changed).toEqual([]);
-  expect(() => apply('eve', [shop({ ...shown.checks[0], interval: '5m' })])).toThrow('only an operator');
+  expect(() => apply('eve', [shop({ ...shown.checks[0], interval: '5m' })])).toThrow('needs an operator');
+});
+
+test.each(['2030-01-01 03:00', 'reboot; 2030-01-01 03:00'])('the schedule %j is refused', (cron) => {
+  expect(parseFleetDefinition('cron_jobs', { name: 'backup', cron })).toMatchObject({
+    errors: [{ path: ['cron'], message: expect.stringContaining('has no colon') }],
+  });
 });
 
 test('the restriction follows whoever has chosen the request', () => {
