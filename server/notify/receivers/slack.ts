@@ -53,15 +53,17 @@ function compose({ url, channel, username }: ReceiverOf<'slack'>, notification: 
 }
 
 /**
- * Escapes text for Slack, so that check output cannot turn into a link, or into a mention that alerts a whole
- * channel.
+ * Escapes text, so that it cannot turn into a mention, or into a link that hides its address. The chats other
+ * than Slack read Markdown, but Slack would show a backslash. So a zero-width space breaks `@name`,
+ * `[text](URL)` and `[text]: URL`. Mail addresses and `[::1]:80` stay as they are, because people copy them.
  */
 function escaped(text: string): string {
   return text
     .replaceAll('&', '&amp;')
     .replaceAll('<', '&lt;')
     .replaceAll('>', '&gt;')
-    .replace(/@(?=(?:all|channel|everyone|here)\b)/g, '@\u200b');
+    .replace(/(?<![a-z\d])@(?=\w)|@(?=(?:all|channel|everyone|here)\b)/gi, '@\u200b')
+    .replace(/\](?=\(|:(?!\d))/g, ']\u200b');
 }
 
 /** Escapes the text and then cuts it to `charsMax`, without splitting an entity such as `&amp;`. */

@@ -39,6 +39,18 @@ test('Slack gets text in which output can neither mention everybody nor become a
   expect(links).toBe(`<${firing.url}|Open>  <${firing.ackUrl}|Acknowledge>`);
 });
 
+test.each([
+  ['[click](https://evil.example)', '[click]~(https://evil.example)'],
+  ['[click]: https://evil.example', '[click]~: https://evil.example'],
+  ['@HERE, _@admins_ and x@All', '@~HERE, _@~admins_ and x@~All'],
+  ['ann@example.com at [::1]:80', 'ann@example.com at [::1]:80'],
+])('a chat with Markdown gets %j without a link or mention', async (text, expected) => {
+  const { url, requests } = await server({ body: 'ok' });
+  await send({ type: 'slack', url }, { ...firing, title: text, text });
+  const message = JSON.parse(requests[0]!.text.replaceAll('\u200b', '~'));
+  expect([message.text, message.attachments[0].text.split('\n')[0]]).toEqual([expected, expected]);
+});
+
 test('PagerDuty gets one alert per incident, from trigger to resolve', async () => {
   const { url, requests } = await server({ status: 202, body: '{"status":"success"}' });
   const config = { type: 'pagerduty', url, routing_key: 'R'.repeat(32) } as const;
