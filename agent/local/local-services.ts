@@ -419,8 +419,14 @@ export class LocalServices {
    * Enables or disables maintenance mode for a service, or for the whole node if `serviceId` is null. An
    * empty `reason` selects the default text.
    */
-  setMaintenance(serviceId: string | null, enable: boolean, reason: string, durationMs?: number): void {
-    this.#maintenance.set(serviceId, enable, reason, durationMs);
+  setMaintenance(
+    serviceId: string | null,
+    enable: boolean,
+    reason: string,
+    durationMs?: number,
+    accessorId?: string,
+  ): void {
+    this.#maintenance.set(serviceId, enable, reason, durationMs, accessorId);
   }
 
   async saved(): Promise<void> {

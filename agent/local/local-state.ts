@@ -91,8 +91,8 @@ export class LocalState {
     for (const check of checks) this.#notifyCheckListeners(check.id);
   }
 
-  /** Adds or replaces a check. A known check keeps its status and output. */
-  putCheck(given: OwnCheck): void {
+  /** Adds or replaces a check. A known check keeps its status and output. `accessorId` is the token that starts a maintenance. */
+  putCheck(given: OwnCheck, accessorId?: string): void {
     // Truncate long notes as the servers do. Otherwise anti-entropy would find a difference in every
     // comparison.
     const check = { ...given, notes: cutToLength(given.notes) };
@@ -100,13 +100,13 @@ export class LocalState {
     const next = before === undefined ? check : { ...check, status: before.status, output: before.output };
     if (isDeepStrictEqual(before, next)) return;
     this.#setCheck(next);
-    this.#record({ kind: 'check.put', check: next });
+    this.#record({ kind: 'check.put', check: next, ...(accessorId && { accessorId }) });
     this.#notifyCheckListeners(next.id);
   }
 
-  removeCheck(id: string): void {
+  removeCheck(id: string, accessorId?: string): void {
     if (!this.#deleteCheck(id)) return;
-    this.#record({ kind: 'check.remove', check: id });
+    this.#record({ kind: 'check.remove', check: id, ...(accessorId && { accessorId }) });
     this.#notifyCheckListeners(id);
   }
 

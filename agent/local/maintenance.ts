@@ -56,19 +56,26 @@ export class Maintenance {
   /**
    * Enables or disables maintenance for a service, or for the whole node if `serviceId` is null. Unknown
    * services are ignored. The maintenance ends after `durationMs`, by default never. Enabling it again
-   * replaces the reason and the limit.
+   * replaces the reason and the limit. The events name the token `accessorId` as their author.
    */
-  set(serviceId: string | null, enable: boolean, reason: string, durationMs?: number): void {
+  set(
+    serviceId: string | null,
+    enable: boolean,
+    reason: string,
+    durationMs?: number,
+    accessorId?: string,
+  ): void {
     const { clock, state } = this.#ports;
     const service = serviceId ?? '';
-    if (!enable) state.removeCheck(builtInOf(service).id + service);
-    else if (durationMs === undefined) this.#put(service, { reason }, null);
+    if (!enable) state.removeCheck(builtInOf(service).id + service, accessorId);
+    else if (durationMs === undefined) this.#put(service, { reason }, null, accessorId);
     else {
       const UntilMs = Math.round(clock.wallMs() + durationMs);
       this.#put(
         service,
         { reason, limit: { ID: UntilMs, DurationMs: durationMs, UntilMs } },
         clock.nowMs() + durationMs,
+        accessorId,
       );
     }
     this.save();
@@ -108,18 +115,18 @@ export class Maintenance {
     this.#ports.maintenance.write(Object.fromEntries(entries));
   }
 
-  #put(serviceId: string, { reason, limit }: SavedMaintenance[string], endMs: number | null): void {
+  #put(
+    serviceId: string,
+    { reason, limit }: SavedMaintenance[string],
+    endMs: number | null,
+    accessorId?: string,
+  ): void {
     const { state } = this.#ports;
     if (serviceId !== '' && state.service(serviceId) === undefined) return;
     const row = builtInRow(builtInOf(serviceId), 'critical', '');
     const id = row.id + serviceId;
-    state.putCheck({
-      ...row,
-      id,
-      notes: reason || row.notes,
-      serviceId,
-      ...(limit && { definition: { TimeLimit: limit } }),
-    });
+    const timed = limit && { definition: { TimeLimit: limit } };
+    state.putCheck({ ...row, id, notes: reason || row.notes, serviceId, ...timed }, accessorId);
     if (limit !== undefined) this.#endsMs.set(id, endMs);
     this.#schedule();
   }

@@ -31,11 +31,11 @@ export async function runCheck(
  */
 export async function setMaintenance(
   local: Pick<LocalServices, 'services' | 'setMaintenance' | 'saved'>,
-  { service, enable, reason, durationMs }: Omit<RpcCalls['agent.maintenance']['params'], 'node'>,
+  { service, enable, reason, durationMs, accessorId }: Omit<RpcCalls['agent.maintenance']['params'], 'node'>,
 ): Promise<void> {
   if (service !== '' && !local.services().some(({ id }) => id === service)) {
     throw new ExpectedError('NOT_FOUND', `there is no service ${JSON.stringify(service)} on this node`);
   }
-  local.setMaintenance(service === '' ? null : service, enable, reason, durationMs);
+  local.setMaintenance(service === '' ? null : service, enable, reason, durationMs, accessorId);
   await local.saved();
 }

@@ -26,6 +26,9 @@ const observed = {
   ageMs: z.number().nonnegative().optional(),
 };
 
+/** For a maintenance check: the id of the token that has started or ended the maintenance. Added in 1.3. */
+const accessorId = boundedName.optional();
+
 export const journalRecord = z.discriminatedUnion('kind', [
   z.object({
     kind: z.literal('check.status'),
@@ -54,7 +57,7 @@ export const journalRecord = z.discriminatedUnion('kind', [
      */
     sinceRestartMs: z.number().nonnegative().optional(),
   }),
-  z.object({ kind: z.literal('check.put'), ...observed, check: ownCheck }),
+  z.object({ kind: z.literal('check.put'), ...observed, check: ownCheck, accessorId }),
   /**
    * A new output for a check that keeps its status. The servers ignore the record if they know another
    * status.
@@ -66,7 +69,7 @@ export const journalRecord = z.discriminatedUnion('kind', [
     status: checkStatus,
     output: shortenedText,
   }),
-  z.object({ kind: z.literal('check.remove'), ...observed, check: boundedCheckId }),
+  z.object({ kind: z.literal('check.remove'), ...observed, check: boundedCheckId, accessorId }),
   z.object({ kind: z.literal('service.put'), ...observed, service: ownService }),
   z.object({ kind: z.literal('service.remove'), ...observed, service: boundedName }),
   z.object({

@@ -136,6 +136,8 @@ export const agentRpc = {
       enable: z.boolean(),
       reason: z.string().max(4_096),
       durationMs: maintenanceDuration.optional(),
+      /** The id of the caller's token, which the first server fills in. Added in 1.3. */
+      accessorId: id.optional(),
     }),
   ).returns<Nothing>(),
 };

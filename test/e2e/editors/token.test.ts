@@ -37,7 +37,9 @@ describeWithNamespace('the token of an editor', [], () => {
     const isReady = async () => (await ask(root, 'PUT', 'apply/test', shop(''))).status === 200;
     await vi.waitUntil(isReady, { timeout: 30_000 });
     await rollcall(
-      `acl token create --editor --secret ${eve} --http-addr ${agent.url} --token ${root}`.split(' '),
+      `acl token create --editor --description Eve --secret ${eve} --http-addr ${agent.url} --token ${root}`.split(
+        ' ',
+      ),
     );
     const applied = await ask(root, 'PUT', 'apply', {
       fleet_checks: [{ id: 'own', interval: '1h', http, body: 'SEKRET' }],
@@ -104,9 +106,24 @@ describeWithNamespace('the token of an editor', [], () => {
     await test({ http: `${http}logged?token=SEKRET` });
     const { AccessorID } = (await ask(eve, 'GET', 'acl/token/self')).json<{ AccessorID: string }>();
     await expect
-      .poll(() => agent.log())
+      .poll(() => agent.log)
       .toMatch(new RegExp(`token ${AccessorID} asks server-1 to test http .*/logged\\?token=\\(hidden\\)`));
   });
+
+  test.each(['agent/maintenance', 'health/maintenance/server-1', 'health/maintenance/shop'])(
+    'the events of %s name the author, whatever the reason says',
+    async (path) => {
+      type Events = Array<{ Kind: string; Evidence: object | null }>;
+      const events = async () => (await ask(root, 'GET', 'events?after=0&kind=maintenance.*')).json<Events>();
+      const { length } = await events();
+      const { AccessorID } = (await ask(eve, 'GET', 'acl/token/self')).json<{ AccessorID: string }>();
+      for (const enable of [true, false]) await ask(eve, 'PUT', `${path}?enable=${enable}&reason=Bob`);
+      const Evidence = { By: 'Eve', AccessorID };
+      await expect
+        .poll(async () => (await events()).slice(length))
+        .toMatchObject(['started', 'ended'].map((end) => ({ Kind: `maintenance.${end}`, Evidence })));
+    },
+  );
 
   test('a redirect to loopback is refused in a test and in a saved website', async () => {
     const Definition = target('moved', { http: `${http}moved` });

@@ -123,7 +123,13 @@ function maintenance(request: ApiRequest, context: RouteContext): ApiResponse {
   if (!local.services().some((service) => service.id === id)) {
     throw new ExpectedError('NOT_FOUND', `No service registered with ID ${JSON.stringify(id)}`);
   }
-  local.setMaintenance(id, enable, request.get('reason'), parseTimeLimit(request, enable));
+  local.setMaintenance(
+    id,
+    enable,
+    request.get('reason'),
+    parseTimeLimit(request, enable),
+    request.access.accessorId,
+  );
   return empty();
 }
 

@@ -180,7 +180,13 @@ async function forceLeave(
 function maintenance(request: ApiRequest, { local, facts }: RouteContext): ApiResponse {
   if (!isOnCallFor(request.access, facts.node)) request.access.require('node:write', facts.node);
   const enable = parseEnable(request);
-  local.setMaintenance(null, enable, request.get('reason'), parseTimeLimit(request, enable));
+  local.setMaintenance(
+    null,
+    enable,
+    request.get('reason'),
+    parseTimeLimit(request, enable),
+    request.access.accessorId,
+  );
   return empty();
 }
 

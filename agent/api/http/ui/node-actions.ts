@@ -83,7 +83,7 @@ async function maintenance(request: ApiRequest, { facts, local, rpc }: RouteCont
     ...(durationMs !== undefined && { durationMs }),
     reason: request.get('reason'),
   };
-  if (node === facts.node) await setMaintenance(local, wanted);
+  if (node === facts.node) await setMaintenance(local, { ...wanted, accessorId: request.access.accessorId });
   else await rpc.call('agent.maintenance', { node, ...wanted }, { timeoutMs });
   return empty();
 }

@@ -10,6 +10,7 @@ import { makeUuid } from '../../../../proto/text/uuid.ts';
 import { notFinalizedText } from '../../../../proto/version.ts';
 import { requireInitialized } from '../../../authority.ts';
 import type { AclState } from '../../../state/fsm/acl/state.ts';
+import { isSignedIn, userNameOf } from '../../../state/fsm/acl/user-name.ts';
 import { bind, checkBindingRule } from '../../acl/binding-rules.ts';
 import { denied } from '../../acl/denied.ts';
 import type { TokenAccess } from '../../acl/token-access.ts';
@@ -193,22 +194,6 @@ function withoutSecret(method: AclAuthMethod): AclAuthMethod {
   return method.oidc ? { ...method, oidc: { ...method.oidc, clientSecret: '' } } : method;
 }
 
-/** Whether the token comes from single sign-on. */
-function isSignedIn({ tokens, authMethods }: AclState, accessorId: string): boolean {
-  return authMethods.get(tokens.get(accessorId)?.login?.authMethod ?? '')?.oidc !== undefined;
-}
-
 function withoutParsed({ parsedRules: _, ...policy }: AclPolicy): Omit<AclPolicy, 'parsedRules'> {
   return policy;
-}
-
-/**
- * Returns the name of the person who uses a token, which is the token's description. Returns '' for the
- * tokens that rollcall has described itself, such as the operator token of a server.
- */
-export function userNameOf(acl: AclState, accessorId: string): string {
-  const { description, enrolled, login, secretHash, createIndex } = acl.tokens.get(accessorId)!;
-  const isWorkload = login && !isSignedIn(acl, accessorId);
-  const isGenerated = enrolled || isWorkload || secretHash === '' || createIndex === acl.bootstrapIndex;
-  return isGenerated ? '' : description.trim().slice(0, 100);
 }

@@ -112,12 +112,15 @@ export const agentMethods = defineMethods(agentRpc, {
     runsOn: (params, request) => (isFleetNode(params, request) ? 'leader' : 'any'),
     idempotency: 'idempotent',
     handle: async (params, request) => {
-      if (!isFleetNode(params, request)) return passOn('agent.maintenance', params, request);
+      const { caller } = request;
+      const signed = () => ({ ...params, accessorId: caller.access().accessorId });
+      if (!isFleetNode(params, request))
+        return passOn('agent.maintenance', caller.kind === 'server' ? params : signed(), request);
       if (!params.enable && isClosed(request.consensus.fsm.state, params.node)) {
         const advice = 'find them with `rollcall silence list`, and end them with `rollcall silence remove`';
         throw new ExpectedError('BAD_REQUEST', `site ${params.node} is in its closing hours: ${advice}`);
       }
-      const { service: _, ...wanted } = params;
+      const { service: _, ...wanted } = signed();
       await request.consensus.raftNode.propose({ kind: 'fleet.maintenance', v: 1, ...wanted });
       return {};
     },

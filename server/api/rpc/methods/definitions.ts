@@ -13,12 +13,12 @@ import { notFinalizedText } from '../../../../proto/version.ts';
 import { editCommand, planEdit, requireUnchanged } from '../../../leader/fleet/edit-plan.ts';
 import { effectsOf } from '../../../leader/fleet/effects.ts';
 import type { Author } from '../../../leader/fleet/plan.ts';
+import { userNameOf } from '../../../state/fsm/acl/user-name.ts';
 import { parsed } from '../../../state/fsm/fleet/definitions.ts';
 import { editableRow, isPaused } from '../../../state/fsm/fleet/edit-commands.ts';
 import type { FleetRow } from '../../../state/fsm/fleet/state.ts';
 import type { State } from '../../../state/fsm/state.ts';
 import { defineMethods, leaderRead, type MethodRequest } from '../method.ts';
-import { userNameOf } from './acl.ts';
 import { editorOf, editors, maySeeJobSecret, requireRemovable, sourceFor } from './editor-access.ts';
 
 // A second attempt would report a conflict with the first one.
@@ -105,7 +105,7 @@ export function authorOf({ caller, consensus }: MethodRequest, by: string): Auth
   const access = caller.access();
   const { acl } = consensus.fsm.state;
   const token = access.accessorId;
-  const own = acl.tokens.has(token) ? userNameOf(acl, token) : '';
+  const own = userNameOf(acl, token);
   return { by: isOnlyEditor(access) ? own || by : by || own, token };
 }
 

@@ -22,6 +22,8 @@ import { affectsDiscovery } from '../../../../proto/schema/check-labels.ts';
 import { agentIdentity, type JournalRecord, journalRecord } from '../../../../proto/schema/journal.ts';
 import { revisionBefore } from '../../../../proto/schema/journal-revision.ts';
 import { setIn } from '../../catalog/by-node.ts';
+import type { AclState } from '../acl/state.ts';
+import { maintenanceAuthor } from '../acl/user-name.ts';
 import { type RecordChange, recordNode } from '../availability/record.ts';
 import type { Change } from '../change.ts';
 import type { FleetSelectors } from '../fleet-selection.ts';
@@ -69,6 +71,7 @@ export const rereadRowsMax = 2_000;
  */
 export function applyJournal(
   change: Change<ProblemsState & RevokedNames & FleetSelectors & AllowedServices & MaintenanceLimitsState> &
+    Change<{ readonly acl: AclState }> &
     RecordChange,
   body: JournalBody,
 ): ApplyResult<{ revision: number }> {
@@ -258,7 +261,7 @@ const gossipEvents: ReadonlySet<string> = new Set(['security.rejected', 'securit
 const remoteEventsLevel = 3;
 
 function applyRecord(
-  change: Change<ProblemsState & AllowedServices & MaintenanceLimitsState>,
+  change: Change<ProblemsState & AllowedServices & MaintenanceLimitsState & { readonly acl: AclState }>,
   node: string,
   record: JournalRecord,
   rows: LimitedRows,
@@ -266,7 +269,8 @@ function applyRecord(
   const { revision } = record;
   const observedWallMs = observedWallMsOf(change, record);
   const marks = { Revision: revision, ObservedAt: new Date(observedWallMs).toISOString() };
-  const byAgent: EventMeta = { Cause: 'check', ...marks };
+  const author = 'accessorId' in record && maintenanceAuthor(change.state, record.accessorId);
+  const byAgent: EventMeta = { Cause: 'check', ...marks, ...author };
   const observedClusterMs = change.state.clusterMs - (change.wallMs - observedWallMs);
   const startedAgo = (check: string, agoMs: number) =>
     setIn(change.state.checkStarts, node, check, observedClusterMs - agoMs);

@@ -18,6 +18,8 @@ import { fleetKinds } from '../../../../proto/schema/constants.ts';
 import { appliedNotifyMax } from '../../../../proto/schema/notify/applied.ts';
 import { maintenanceDuration } from '../../../../proto/schema/rpc/agents.ts';
 import { appliedPageLengthMax } from '../../../../proto/schema/status-page-settings.ts';
+import type { AclState } from '../acl/state.ts';
+import { maintenanceAuthor } from '../acl/user-name.ts';
 import { registerNode } from '../catalog/catalog-register.ts';
 import { checkInput, type EventMeta, putCheck, removeCheck } from '../catalog/checks.ts';
 import { type MaintenanceLimitsState, setTimeLimit } from '../catalog/maintenance-limits.ts';
@@ -329,11 +331,15 @@ export const maintenanceBody = z.object({
   enable: z.boolean(),
   reason: shortenedText,
   durationMs: maintenanceDuration.optional(),
+  /** The id of the author's token. Added in 1.3. */
+  accessorId: boundedName.optional(),
 });
 
+export type MaintenanceState = FleetState & MaintenanceLimitsState & { readonly acl: AclState };
+
 export function applyMaintenance(
-  change: Change<FleetState & MaintenanceLimitsState>,
-  { node, enable, reason, durationMs }: z.infer<typeof maintenanceBody>,
+  change: Change<MaintenanceState>,
+  { node, enable, reason, durationMs, accessorId }: z.infer<typeof maintenanceBody>,
   limitId = 0,
   endMeta = byOperator,
 ): ApplyResult {
@@ -356,8 +362,9 @@ export function applyMaintenance(
     const lastedMs = cronRuns.has(node) ? Math.max(0, change.wallMs - Date.parse(current.lastChange)) : 0;
     setTimeLimit(change, node, row.id, { id: 0, durationMs: lastedMs }, change.wallMs - lastedMs);
   }
-  if (enable) putCheck(change, checkInput(change, node, row), byOperator, 'newest');
-  else removeCheck(change, node, row.id, endMeta);
+  const author = maintenanceAuthor(change.state, accessorId);
+  if (enable) putCheck(change, checkInput(change, node, row), { ...byOperator, ...author }, 'newest');
+  else removeCheck(change, node, row.id, { ...endMeta, ...author });
   // A job must not stay paused after the maintenance that shows the pause.
   const run = cronRuns.get(node);
   if (run?.isPaused && (!enable || durationMs !== undefined))
@@ -372,7 +379,7 @@ export const siteClosedBody = z.object({ site: boundedName, reason: shortenedTex
 
 /** Puts a site into maintenance for its closing hours. A time in the past ends that maintenance. */
 export function applySiteClosed(
-  change: Change<FleetState & MaintenanceLimitsState>,
+  change: Change<MaintenanceState>,
   { site, reason, untilWallMs }: z.infer<typeof siteClosedBody>,
 ): ApplyResult {
   const durationMs = untilWallMs - change.wallMs;

@@ -13,6 +13,7 @@ import {
   applyMaintenance,
   authorFields,
   definitionsBody,
+  type MaintenanceState,
   storeDefinitions,
   storedAuthor,
 } from './commands.ts';
@@ -63,10 +64,7 @@ export function isPaused(state: CoreState & FleetState & MaintenanceLimitsState,
 
 export const pauseBody = z.object({ node: boundedName, enable: z.boolean(), reason: shortenedText });
 
-export function applyPause(
-  change: Change<FleetState & MaintenanceLimitsState>,
-  body: z.infer<typeof pauseBody>,
-): ApplyResult {
+export function applyPause(change: Change<MaintenanceState>, body: z.infer<typeof pauseBody>): ApplyResult {
   const { state } = change;
   const { node, enable } = body;
   const conflict = editConflict(state, node, null);

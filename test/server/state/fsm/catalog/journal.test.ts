@@ -119,6 +119,26 @@ test('maintenance events have the reason', () => {
   ]);
 });
 
+test.each([
+  [3, null],
+  [4, { By: '', AccessorID: 'token-1' }],
+])('at the command level %i, maintenance events have the author %j', (level, Evidence) => {
+  const harness = new FsmHarness();
+  Object.assign(harness.fsm.state, { level });
+  const common = { observedAtWallMs: startMs, accessorId: 'token-1' };
+  harness.journal('web-1', [
+    {
+      kind: 'check.put',
+      revision: 1,
+      ...common,
+      check: checkOf('_node_maintenance', { status: 'critical' }),
+    },
+    { kind: 'check.remove', revision: 2, ...common, check: '_node_maintenance' },
+  ]);
+  const events = harness.events.filter(({ Kind }) => Kind.startsWith('maintenance.'));
+  expect(events.map((event) => event.Evidence)).toEqual([Evidence, Evidence]);
+});
+
 test('an agent cannot write rows of the leader', () => {
   const harness = new FsmHarness();
   harness.alive('web-1');

@@ -1,0 +1,32 @@
+/** Finds the person behind a token. */
+import type { AclState } from './state.ts';
+
+/** Whether the token comes from single sign-on. */
+export function isSignedIn({ tokens, authMethods }: AclState, accessorId: string): boolean {
+  return authMethods.get(tokens.get(accessorId)?.login?.authMethod ?? '')?.oidc !== undefined;
+}
+
+/**
+ * Returns the name of the person who uses a token, which is the token's description. Returns '' for an
+ * unknown token, and for those that rollcall has described itself, such as the operator token of a server.
+ */
+export function userNameOf(acl: AclState, accessorId: string): string {
+  const token = acl.tokens.get(accessorId);
+  if (token === undefined) return '';
+  const { description, enrolled, login, secretHash, createIndex } = token;
+  const isWorkload = login && !isSignedIn(acl, accessorId);
+  const isGenerated = enrolled || isWorkload || secretHash === '' || createIndex === acl.bootstrapIndex;
+  return isGenerated ? '' : description.trim().slice(0, 100);
+}
+
+/** The command level from which the events of maintenance name their author. */
+const maintenanceAuthorLevel = 4;
+
+/** Returns the `Evidence` for the event of a maintenance that the token `accessorId` has started or ended. */
+export function maintenanceAuthor(
+  { acl, level }: { readonly acl: AclState; readonly level: number },
+  accessorId: string | undefined,
+): { Evidence?: { By: string; AccessorID: string } } {
+  if (!accessorId || level < maintenanceAuthorLevel) return {};
+  return { Evidence: { By: userNameOf(acl, accessorId), AccessorID: accessorId } };
+}
