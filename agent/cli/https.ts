@@ -1,8 +1,9 @@
 /** HTTPS connections of the commands to an agent, and what to do when they fail. */
 import { readFileSync } from 'node:fs';
 import type { ConnectionOptions, SecureContext } from 'node:tls';
-import type { PemReader, Pems } from '../../checks/host/network/tls-context.ts';
+import type { Pems } from '../../checks/host/network/tls-context.ts';
 import { messageOf } from '../../proto/errors.ts';
+import type { PemReader } from '../../proto/runtime/network/trusted-pems.ts';
 import type { TlsSettings } from '../../proto/schema/definitions.ts';
 import { Exit, exitUsage } from './terminal.ts';
 

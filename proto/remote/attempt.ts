@@ -1,11 +1,13 @@
 /** One attempt to connect to a remote port, step by step; see `dialSteps`. */
 import { once } from 'node:events';
+import { readFile } from 'node:fs/promises';
 import type { IncomingMessage } from 'node:http';
 import net from 'node:net';
 import tls from 'node:tls';
 import { WebSocket } from 'ws';
 import type { ByteStream } from '../rpc/byte-stream.ts';
 import { requestTunnel } from '../runtime/network/http-tunnel.ts';
+import { trustedPems } from '../runtime/network/trusted-pems.ts';
 import { formatAddress } from '../text/address.ts';
 import type { DialAttempt } from './dial.ts';
 import { failureOfConnect, failureOfError, failureOfUpgrade, otherCluster, type Route } from './failures.ts';
@@ -56,6 +58,7 @@ export class Attempt implements DialAttempt {
   async #run({ address, subprotocol, credentials, names }: AttemptOptions): Promise<Attempt> {
     const { url, proxy } = this.#route;
     try {
+      const trusted = proxy?.protocol === 'https:' ? await this.#do('proxy', authoritiesOfHost()) : null;
       const { host, port } = endpointOf(proxy ?? url);
       const addresses = await this.#do('dns', names.resolve(host));
       await this.#do('tcp', this.#connect(host, port, addresses));
@@ -63,9 +66,10 @@ export class Attempt implements DialAttempt {
       let socket = this.#socket;
       // The proxy gets a password, so its certificate is verified. The certificate of the URL protects no
       // secret.
-      if (proxy?.protocol === 'https:') socket = await this.#do('proxy', secure(socket, proxy, true));
+      if (proxy !== null && trusted !== null)
+        socket = await this.#do('proxy', secure(socket, proxy, trusted));
       if (proxy !== null) await this.#do('proxy', this.#openTunnel(socket, proxy, address));
-      if (url.protocol === 'https:') socket = await this.#do('https', secure(socket, url, false));
+      if (url.protocol === 'https:') socket = await this.#do('https', secure(socket, url, null));
       const bytes = await this.#do('websocket', this.#upgrade(socket, subprotocol));
       const stream = await this.#do('tls', connectTls(bytes, remote, credentials));
       if (stream === null) {
@@ -147,15 +151,31 @@ function issuerOf(socket: tls.TLSSocket): string {
   return [...new Set([O, CN].flat())].filter(Boolean).join(', ');
 }
 
-async function secure(socket: net.Socket, url: URL, rejectUnauthorized: boolean): Promise<tls.TLSSocket> {
+/** Building a context takes 0.1 s, and an agent without a connection makes many attempts. */
+let latest: { readonly ca: string; readonly context: tls.SecureContext } | undefined;
+
+/** Returns a context that trusts the same authorities as a check. */
+async function authoritiesOfHost(): Promise<tls.SecureContext> {
+  const read = (path: string) => readFile(path, 'utf8').catch(() => '');
+  const ca = (await trustedPems({ caFile: '' }, { named: read, bundle: read })).join('\n');
+  if (latest?.ca !== ca) latest = { ca, context: tls.createSecureContext({ ca }) };
+  return latest.context;
+}
+
+/** Without `trusted`, every certificate is accepted. */
+async function secure(
+  socket: net.Socket,
+  url: URL,
+  trusted: tls.SecureContext | null,
+): Promise<tls.TLSSocket> {
   const { host } = endpointOf(url);
   const secured = tls.connect({
     socket,
     host,
     ...(net.isIP(host) === 0 && { servername: host }),
-    rejectUnauthorized,
+    rejectUnauthorized: trusted !== null,
     // An empty list keeps Node.js from loading its root certificates, which cost memory.
-    ...(!rejectUnauthorized && { ca: [] }),
+    ...(trusted === null ? { ca: [] } : { secureContext: trusted }),
   });
   await handshakeOf(secured, 'secureConnect');
   return secured;

@@ -69,7 +69,7 @@ export function failureOfError(
   waitedMs = 0,
 ): DialFailure {
   const { code = '', address = '' } = mainError(error as SocketError);
-  const text = errorTexts[code] ?? printable(messageOf(error));
+  const text = errorTexts[code] ?? printable(messageOf(error).replace(/; if the root CA is installed.*/, ''));
   const nextHop = proxy === null ? url.host : `the proxy ${proxy.host}`;
   const server = proxy === null ? url.host : `${url.host} through ${nextHop}`;
   const failure = (who: string, advice: string, what = text) => ({
@@ -82,6 +82,8 @@ export function failureOfError(
   const proxyAddress = 'check the address of the proxy, and that the proxy runs';
   if (step === 'dns')
     return failure((proxy ?? url).hostname, 'check the name, and the DNS servers of this host');
+  if (step === 'proxy' && /SELF_SIGNED|UNABLE_TO_(?:GET_ISSUER|VERIFY_LEAF)/.test(code))
+    return failure(nextHop, "add the CA of the proxy to this host's trust store");
   if (step === 'proxy') return failure(nextHop, `${proxyAddress} and can reach ${url.host}`);
   if (step === 'tcp' && proxy !== null) return failure(nextHop, proxyAddress);
   if (step === 'tcp' && code === 'ECONNREFUSED') {
@@ -174,8 +176,13 @@ export function failureOfUpgrade(answer: HttpAnswer, { url, proxy }: Route, issu
     return { ...failure(advice), isRetryableAtOnce: statusCode === 502 };
   }
   const noLogin = `if a login is demanded, exempt this URL or this host from it; ${ifForeign}, ${filterOf(proxy)} may block ${url.host}`;
-  if (statusCode >= 300 && statusCode < 400)
-    return failure(`agents follow no redirect: use the final URL as \`remote.advertise_url\`; ${noLogin}`);
+  if (statusCode >= 300 && statusCode < 400) {
+    const useFinal = 'use the final URL as `remote.advertise_url`';
+    // A redirect to another host usually comes from a captive portal or a single sign-on.
+    return URL.parse(headers.location ?? '', url.href)?.hostname === url.hostname
+      ? failure(`agents follow no redirect: ${useFinal}; ${noLogin}`)
+      : failure(`${noLogin}; agents follow no redirect, so if the servers have moved, ${useFinal}`);
+  }
   if (statusCode === 429) return failure('raise the rate limit of the reverse proxy for this URL');
   if (statusCode === 400 || statusCode === 426) return failure(`${checkTheUrl}, and ${passUpgrades}`);
   if (statusCode === 404) return failure(checkTheUrl);

@@ -13,12 +13,20 @@ const dayMs = 86_400_000;
 const warningDays = 30;
 const replace = 'Replace the file (see `rollcall tls`), then run `rollcall reload`.';
 
-export async function examineCertificates(config: AgentConfig, read = readText): Promise<readonly Result[]> {
+/** `clock` has the findings about this host's clock. */
+export async function examineCertificates(
+  config: AgentConfig,
+  read = readText,
+  clock: readonly Result[] = [],
+): Promise<readonly Result[]> {
   const { tls, https } = config;
   const unverified = unverifiedServers(config);
+  const isClockWrong = clock.some(({ Status }) => Status === 'critical');
   const results = [
     ...(unverified === null ? [] : [warning(unverified.message, unverified.advice)]),
-    ...(tls === null ? [] : await examineFiles(tls, read, true, config.enrollment && setupOf(config))),
+    ...(tls === null
+      ? []
+      : await examineFiles(tls, read, true, config.enrollment && setupOf(config), isClockWrong)),
     // Do not require that the HTTPS certificate is signed by the configured CA. That CA verifies clients, and
     // a public CA may have signed the certificate.
     ...(https === null ? [] : await examineFiles(https, read, false)),
@@ -33,6 +41,7 @@ async function examineFiles(
   readPem: ReadText,
   needsCa: boolean,
   enrolled: HostSetup | null = null,
+  isClockWrong = false,
 ): Promise<Result[]> {
   const read = await readCertificates(files, readPem).catch(messageOf);
   if (typeof read === 'string')
@@ -45,7 +54,10 @@ async function examineFiles(
   const [own] = chain;
   const ca = issuer ?? authorities[0];
   return [
-    ...(own === undefined ? [] : [(enrolled ? renewal : validity)(files.certFile, own)]),
+    // A wrong clock cannot tell whether a renewal is due.
+    ...(own === undefined || (enrolled && isClockWrong)
+      ? []
+      : [(enrolled ? renewal : validity)(files.certFile, own)]),
     ...(ca === undefined ? [] : [validity(caName, ca)]),
     ...(needsCa && own && ca && !issuer
       ? [critical(`${files.certFile} is not signed by ${caName}.`, replace)]

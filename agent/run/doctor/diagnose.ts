@@ -69,7 +69,7 @@ export async function diagnose(
     ...(ports && { ports }),
     ...examineCluster(),
     ...(agent === null && config.enrollment !== null && { identity: examineCopy(config) }),
-    certificates: examineCertificates(config, read),
+    certificates: clock.catch(() => []).then((found) => examineCertificates(config, read, found)),
     ...(agent && { receivers: examineReceivers(agent) }),
     heartbeat: examineHeartbeat(config, agent),
     rights: examineRights(config),

@@ -6,11 +6,12 @@
 import { X509Certificate } from 'node:crypto';
 import type tls from 'node:tls';
 import { LRUCache } from 'lru-cache';
+import { type PemReader, trustedPems } from '../../../proto/runtime/network/trusted-pems.ts';
 import type { LightAbortSignal } from '../../../proto/runtime/tasks/light-abort.ts';
 import type { TlsSettings } from '../../../proto/schema/definitions.ts';
 import { cachedFile } from '../dns/resolver-files.ts';
 import { readTextFile } from '../path-access.ts';
-import { createContext, type KeyKind, type PemReader, readPems, trustedPems } from './tls-context.ts';
+import { createContext, type KeyKind, readPems } from './tls-context.ts';
 
 /** The readers of the host's CA bundles, by path. There are at most six paths. */
 const bundles = new Map<string, () => Promise<string>>();

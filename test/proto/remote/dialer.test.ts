@@ -102,7 +102,7 @@ test.each([
 test.each([
   [
     '302 Found\r\nLocation: https://sso.test/login?session=1',
-    'a redirect to https://sso.test/login; agents follow no',
+    'a redirect to https://sso.test/login; if a login is',
   ],
   ['200 OK\r\nContent-Type: text/html', 'perhaps a login page'],
   ['404 Not Found\r\nServer: nginx', 'nginx at 127.0.0.1'],
@@ -192,4 +192,13 @@ test('a host with only IPv6 is told what happened at the IPv6 address', () => {
   const { detail, advice } = failureOfError('tcp', { code: 'ENETUNREACH', errors }, route);
   expect(detail).toBe('servers.test: connection refused');
   expect(advice).toContain('listens on IPv6');
+});
+
+test.each([
+  ['http://portal.test/login', /^if a login is demanded/],
+  ['/agents/', /^agents follow no redirect: use the final URL/],
+])('the first advice for a redirect to %s is %s', async (location, expected) => {
+  const port = await answering(`302 Found\r\nLocation: ${location}\r\nContent-Length: 0`);
+  const { advice } = await failureOf(direct.dial(`http://127.0.0.1:${port}`, till));
+  expect(advice).toMatch(expected);
 });
