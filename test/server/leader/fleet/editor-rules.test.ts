@@ -1,5 +1,7 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: references have this form
+
 import { expect, test } from 'vitest';
+import { parseFleetDefinition } from '../../../../proto/schema/definitions/fleet.ts';
 import { effectsOf } from '../../../../server/leader/fleet/effects.ts';
 import { commandOf, planApply, storedAuthorOf } from '../../../../server/leader/fleet/plan.ts';
 import { restrictionWarnings } from '../../../../server/leader/fleet/takeover.ts';
@@ -43,6 +45,11 @@ test.each([
   [{ http, body: '${file:/etc/shadow}' }, 'body'],
   [{ http, header: { A: ['${env:HOME}'] } }, 'header'],
   [{ http, assert: { body: '${env:HOME}' } }, 'assert'],
+  [{ http, method: 'POST' }, 'method'],
+  [{ http, Method: 'delete' }, 'Method'],
+  [{ http, body: 'a=1' }, 'body'],
+  [{ http, header: { 'X-HTTP-Method-Override': 'DELETE' } }, 'header'],
+  [{ http: `${http}?%5Fmethod=DELETE` }, 'http'],
   [{ HTTP: 'http://2130706433/' }, 'HTTP'],
   [{ http: 'http://169.254.169.254/' }, 'http'],
   [{ tcp: ':22' }, 'tcp'],
@@ -59,7 +66,7 @@ test.each([
   { http: 'https://u:p@SEKRET/SEKRET#1@shop.example/' },
   { http: 'https://u:SEKRET@shop.example/?page=1&api%5Fkey=SEKRET' },
   { http, Header: { 'X-Code': 'SEKRET', Accept: ['text/html'] } },
-  { http, body: '<login>SEKRET</login>' },
+  { http, method: 'HEAD', header: { Key: 'SEKRET' } },
   { snmp: 'ups.example', SNMPCommunity: 'SEKRET' },
   { snmp: 'ups.example', snmp_user: 'u', snmp_auth_password: 'SEKRET-1', snmp_priv_password: 'SEKRET-2' },
 ])('the secret in %j is hidden, and is kept when an editor changes the interval', (check) => {
@@ -91,9 +98,26 @@ test.each([
   expect(() => apply('eve', [changed])).toThrow('checks.0.header: needs its secret again');
 });
 
-test.each(['right', 'wrong'])('a %s guess of a secret counts as a change by the editor', (body) => {
-  const { apply } = clusterWith(shop({ http, body: 'right' }));
-  expect(apply('eve', [shop({ http, body })]).changed).toMatchObject([{ marks: { isRestricted: true } }]);
+test.each(['right', 'wrong'])('a %s guess of a secret counts as a change by the editor', (Key) => {
+  const { apply } = clusterWith(shop({ http, header: { Key: 'right' } }));
+  expect(apply('eve', [shop({ http, header: { Key } })]).changed).toMatchObject([
+    { marks: { isRestricted: true } },
+  ]);
+});
+
+test('an editor may apply a check with a body only unchanged, and does not see the body', () => {
+  const stored = shop({ http, method: 'POST', body: '<login>SEKRET</login>' });
+  const { apply } = clusterWith(stored);
+  const shown = hideSecrets(stored) as typeof stored;
+  expect(shown.checks).toMatchObject([{ method: 'POST', body: '(hidden)' }]);
+  expect(apply('eve', [shown]).changed).toEqual([]);
+  expect(() => apply('eve', [shop({ ...shown.checks[0], interval: '5m' })])).toThrow('needs an operator');
+});
+
+test.each(['2030-01-01 03:00', 'reboot; 2030-01-01 03:00'])('the schedule %j is refused', (cron) => {
+  expect(parseFleetDefinition('cron_jobs', { name: 'backup', cron })).toMatchObject({
+    errors: [{ path: ['cron'], message: expect.stringContaining('has no colon') }],
+  });
 });
 
 test('the restriction follows whoever has chosen the request', () => {
