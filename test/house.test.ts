@@ -38,7 +38,8 @@ const mayImport: ReadonlyArray<readonly [from: RegExp, to: RegExp]> = [
 
 /** The parts of a folder, from the lowest to the highest. Each may import only from those before it. */
 const orders = {
-  agent: 'no-debugger.ts program-files.ts startup-errors.ts gossip config logger.ts link local api run ui cli package',
+  agent:
+    'no-debugger.ts program-files.ts startup-errors.ts gossip config logger.ts link local api run ui cli package',
   server: 'host.ts gossip-view.ts state authority.ts events notify raft readiness.ts leader api server.ts',
   'server/state': 'catalog fsm reads',
 };

@@ -78,7 +78,9 @@ function Card({ row, selection }: { row: Row; selection: Params }) {
               {Related[0]!.Kind === 'service' ? (
                 <a href={href('services')}>{countText(RelatedCount - Related.length, 'more service')}</a>
               ) : (
-                <a href={href(Related[0]!.Kind === 'check' ? 'checks' : 'nodes')}>{RelatedCount - Related.length} more</a>
+                <a href={href(Related[0]!.Kind === 'check' ? 'checks' : 'nodes')}>
+                  {RelatedCount - Related.length} more
+                </a>
               )}
             </li>
           )}
