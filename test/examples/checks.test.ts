@@ -9,7 +9,7 @@ const folder = fileURLToPath(new URL('../../examples/checks/', import.meta.url))
 const schemaFile = '../config.schema.json';
 const files = readdirSync(folder);
 
-test.each(files)('%s has no errors or warnings', async (name) => {
+test.each([...files, '../hardware/hardware.yaml'])('%s has no errors or warnings', async (name) => {
   const { problems } = await loadConfig({ paths: [join(folder, name)], flags: { dev: true } });
   expect(problems.map(formatProblem)).toEqual([]);
 });
