@@ -8,7 +8,7 @@ import type { Clock } from '../../proto/runtime/host.ts';
 import type { CheckDefinition } from '../../proto/schema/definitions.ts';
 import type { LocalState } from './local-state.ts';
 
-const checkTypes: ReadonlySet<string> = new Set(['disk', 'os_service', 'container', 'kubernetes']);
+const checkTypes: ReadonlySet<string> = new Set(['disk', 'os_service', 'container', 'kubernetes', 'bond']);
 /**
  * The pause between two updates of one failure doubles, because the output of a crash loop can change in
  * every run.

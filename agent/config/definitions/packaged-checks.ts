@@ -12,7 +12,7 @@ import type { ConfigFile } from '../sources/files.ts';
  */
 const packagedHashes = [
   'e40707f2cd1e34e7a15edd09000374e1903f954c037c23042bf5a23913be2ff4',
-  'eed4b5cf822fc2b1976ca66d7a9d0acd83baf2d837cfd4c38d794e9dadab79b4',
+  '48190468b53088b05bbf90fc96c1732ce977218c1329426bd0aa1cb5c29a9a02',
 ];
 
 export function isPackagedChecksFile({ path, text }: ConfigFile): boolean {

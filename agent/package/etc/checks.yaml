@@ -42,3 +42,9 @@ checks:
     warning: never
     critical: never
     interval: 1m
+
+  # Each network bond that has lost a link. A host without bonds passes.
+  - id: host-bonds
+    name: network bonds
+    bond: "*"
+    interval: 1m

@@ -32,6 +32,7 @@ export const checkTypeSchemas = [
   host.disk,
   host.memory,
   host.load,
+  host.bond,
   host.processes,
   host.fileAge,
   host.clock,

@@ -84,6 +84,23 @@ export const load = checkTypeSchema({
   },
 });
 
+export const bond = checkTypeSchema({
+  type: 'bond',
+  chosenBy: ['bond'],
+  ...looked,
+  keys: {
+    bond: z
+      .string()
+      .optional()
+      .describe('A pattern such as `*`. Checks that no network bond with a matching name has lost a link.'),
+    exclude: excludeKey,
+  },
+  spec({ bond: include = '', exclude = [] }, refuse) {
+    if (!include.includes('*')) refuse('bond', 'must be a pattern with *, such as "*"');
+    return { pattern: { include, exclude } };
+  },
+});
+
 export const processes = checkTypeSchema({
   type: 'process',
   chosenBy: ['process'],

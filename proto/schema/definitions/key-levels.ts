@@ -24,6 +24,8 @@ export const keyLevels: Record<string, number> = {
   'targets.from.site': 3,
   'targets.from.select.site': 3,
   'notify.warnings_after': 4,
+  'check.bond': 4,
+  'check.replaces_default=host-bonds': 4,
 };
 
 /** Returns the level that a decoded check, target, cron job or `notify` block needs for its own keys. */

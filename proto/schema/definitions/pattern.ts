@@ -18,7 +18,7 @@ export const excludeKey = z
   .max(256)
   .optional()
   .describe(
-    'Names or patterns to skip when the check uses `*` to cover several file systems, systemd units, containers or workloads.',
+    'Names or patterns to skip when the check uses `*` to cover several file systems, systemd units, containers, workloads, or bonds and their links.',
   );
 
 /**
