@@ -81,6 +81,12 @@ install_oauth2_proxy() {
     micromamba create --yes --quiet --prefix "$PWD/.rollcall/oauth2-proxy" --channel conda-forge oauth2-proxy=7.15.1
 }
 
+# For test/e2e/real-kernel.release.test.ts. The kernel is that of Debian 13, and is only unpacked.
+install_virtual_machine() {
+  install_debian qemu-system-x86 busybox-static cpio xz-utils e2fsprogs lvm2 smartmontools || return
+  [ -d .rollcall/kernel/boot ] || .ci/unpack-debian .rollcall/kernel trixie '?reverse-depends(?exact-name(linux-image-amd64))'
+}
+
 install_kubernetes() {
   install_debian e2fsprogs && test/kubernetes/install
 }

@@ -1,9 +1,10 @@
 #!/bin/sh
-# When ext4 becomes read-only after an error (errors=remount-ro), newer kernels still list the file system as `rw` in
-# /proc/self/mountinfo and add the option `emergency_ro`. Programs that look for `ro` do not notice it, although all writes fail.
+# When ext4 becomes read-only after an error (errors=remount-ro), Linux still lists the file system as `rw` in
+# /proc/self/mountinfo. Newer kernels add the option `emergency_ro`. Programs that look for `ro` do not notice it, although all writes fail.
 #
 # Seen with Linux 6.18: "rw,relatime - ext4 /dev/loop0 rw,errors=remount-ro,emergency_ro", and touch fails with "Read-only file system".
-# Older kernels list the file system as `ro`. rollcall accepts both (checks/host/mounts.ts).
+# Debian's Linux 6.1.196 and 6.12.117 list it as `rw` too, and add no option, so the list of mounts does not show the failure at all.
+# There only /sys/fs/ext4/DEVICE/errors_count rises. rollcall reads both (checks/host/mounts.ts, checks/disks/block-device.ts).
 #
 # Needs root, a loop device and e2fsprogs. The error is simulated in a temporary image.
 set -eu
@@ -17,4 +18,7 @@ device=$(basename "$(findmnt -n -o SOURCE "$folder/mnt")")
 echo test > "/sys/fs/ext4/$device/trigger_fs_error"
 grep " $folder/mnt " /proc/self/mountinfo
 if touch "$folder/mnt/file"; then exit 1; fi
-grep " $folder/mnt " /proc/self/mountinfo | grep -q ' rw,.*emergency_ro'
+grep -q " $folder/mnt rw," /proc/self/mountinfo
+# The kernel counts the error in the background.
+sleep 1
+[ "$(cat "/sys/fs/ext4/$device/errors_count")" -gt 0 ]
