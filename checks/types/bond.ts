@@ -10,6 +10,8 @@ import { foundItems, selectorOf } from './items.ts';
 interface Link {
   readonly name: string;
   readonly isUp: boolean;
+  /** With ARP monitoring, the bond also gives up a link that has a carrier, but on which nothing arrives. */
+  readonly hasCarrier: boolean;
   /** Whether the bond sends over the link. Without link monitoring, it goes on after the link has failed. */
   readonly isUsed: boolean;
   /** Whether the bond has seen the link go down. */
@@ -62,22 +64,28 @@ async function judgeBond(
   memory.set(bond, [...expected, ...gone]);
 
   const state = `Bond ${bond} has ${up.length} of ${members.length + gone.length} links up`;
-  const losses = [
-    ...down.map(({ name, isUsed }) => `${name} is down${isUsed ? ', and the bond has not noticed' : ''}`),
-    ...gone.map((name) => `${name} is no longer in the bond`),
-  ];
+  const losses = [...down.map(describeLoss), ...gone.map((name) => `${name} is no longer in the bond`)];
   if (losses.length === 0) return passing(state);
   const output = `${state}: ${losses.join('; ')}. If this is intended, add the link to "exclude" of the check`;
   return up.length === 0 ? critical(output) : warning(output);
 }
 
+function describeLoss({ name, hasCarrier, isUsed }: Link): string {
+  if (hasCarrier) return `${name} has a carrier, but the bond has marked it as down`;
+  return `${name} is down${isUsed ? ', and the bond has not noticed' : ''}`;
+}
+
 async function readLink(name: string, read: Read): Promise<Link> {
   const ofBond = (file: string) => read(`${name}/bonding_slave/${file}`);
+  // Some virtual interfaces work in the state `unknown`.
+  const hasCarrier = ['up', 'unknown'].includes(await read(`${name}/operstate`));
+  const status = await ofBond('mii_status');
   return {
     name,
-    // Some virtual interfaces work in the state `unknown`.
-    isUp: ['up', 'unknown'].includes(await read(`${name}/operstate`)),
-    isUsed: (await ofBond('mii_status')) === 'up' && (await ofBond('state')) === 'active',
+    // A bond without a working link tries its links in turn, in the states `going back` and `going down`.
+    isUp: hasCarrier && status === 'up',
+    hasCarrier,
+    isUsed: status === 'up' && (await ofBond('state')) === 'active',
     hasFailed: Number(await ofBond('link_failure_count')) > 0,
   };
 }

@@ -61,6 +61,26 @@ test('a link that is down and has not failed since the boot counts only if it ha
   for (const _ of [1, 2]) expect(await run(neverCabled)).toMatch(/^warning/);
 });
 
+test.each([
+  [
+    'one-link-lost',
+    'down',
+    /^warning: .* 1 of 2 links up: eth1 has a carrier, but the bond has marked it as down/,
+  ],
+  ['both-links-lost', 'going back', /^critical: .* 0 of 2 links up/],
+  ['both-links-lost', 'going down', /^critical: .* 0 of 2 links up/],
+])(
+  '%s (%s) counts also if the links keep their carrier, as with ARP monitoring',
+  async (name, status, expected) => {
+    const withCarrier = recorded(name, {
+      'eth1/operstate': 'up',
+      'eth2/operstate': 'up',
+      'eth1/bonding_slave/mii_status': status,
+    });
+    expect(await check()(withCarrier)).toMatch(expected);
+  },
+);
+
 test('a link that has left the bond is a warning until it was excluded once', async () => {
   const run = check();
   await run(healthy);
@@ -72,7 +92,13 @@ test('a link that has left the bond is a warning until it was excluded once', as
 test('new links with other names make up for lost ones', async () => {
   const run = check();
   const withLinks = (names: string) =>
-    recorded('healthy', { 'bond0/bonding/slaves': names, 'a/operstate': 'up', 'b/operstate': 'unknown' });
+    recorded('healthy', {
+      'bond0/bonding/slaves': names,
+      'a/operstate': 'up',
+      'b/operstate': 'unknown',
+      'a/bonding_slave/mii_status': 'up',
+      'b/bonding_slave/mii_status': 'up',
+    });
   await run(healthy);
   expect(await run(withLinks('a'))).toMatch(/^warning/);
   expect(await run(withLinks('a b'))).toMatch(/^passing/);
