@@ -40,7 +40,7 @@ function asksFor(asked: string, fixed: string): boolean {
 
 /** Returns why a definition is withheld and what to write under `key`, worded as the end of a sentence. */
 export function withheldReason(key: 'select' | 'from.select'): string {
-  return `it contains a secret or a script with arguments, which a remote host gets only if it is selected by a site or name that its join token has fixed. Add \`site: SITE\` to ${key}, or add \`node: PATTERN\` and enroll the host again with a token from \`rollcall join-token create --role remote --node PATTERN\`, with --site if the host has one. You can also exclude the host with \`node: "!NAME"\`, or replace a secret that is no argument with \${file:/path}`;
+  return `it contains a secret or a script with arguments, which a remote host gets only if it is selected by a site or name that its join token has fixed. Add \`site: SITE\` to ${key}, which leaves out all hosts without that site, or add \`node: PATTERN\` and enroll the host again with a token from \`rollcall join-token create --role remote --node PATTERN\`, with --site if the host has one. You can also exclude the host with \`node: "!NAME"\`, or replace a secret that is no argument with \${file:/path}`;
 }
 
 /** Says which of `agents` may not check the target because of its secret. Returns '' if there are none. */
