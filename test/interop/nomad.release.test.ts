@@ -174,8 +174,8 @@ describeWithPeers('Nomad', ['nomad'], () => {
       ({ Receiver, Kind, Title }) => `${Receiver} ${Kind} ${Title}`,
     );
     expect(received.sort()).toEqual([
-      'default firing server-1: ready (broken) is critical',
-      'delayed firing server-1: ready (broken) is critical',
+      expect.stringContaining('default firing ready (broken) on server-1 is down: '),
+      expect.stringContaining('delayed firing ready (broken) on server-1 is down: '),
     ]);
     const opened = await agent.get<HealthEvent[]>('/v1/events?after=0&kind=problem.*');
     expect(new Set(opened?.map(({ ServiceName }) => ServiceName))).toEqual(new Set(['broken']));

@@ -134,9 +134,12 @@ test('the name of a check does not hide the failures of its items', async () => 
 test.each([
   ['web', 'web-1'],
   ['wbe-1', 'web-1'],
-  ['shop', 'web-1/shop'],
   ['dsik', 'web-1/disk'],
   ['web-1/dsik', 'disk'],
 ])('notify explain %s suggests %s', async (name, meant) => {
   expect((await run(`notify explain ${name}`)).error).toContain(`did you mean "${meant}"?`);
+});
+
+test('notify explain accepts the name of a service that fails on one node', async () => {
+  expect((await run('notify explain shop')).out).toContain('If web-1/');
 });
