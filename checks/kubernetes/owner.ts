@@ -35,9 +35,10 @@ export function judgeOwner(
   if (owner?.job !== undefined) {
     const { job, pods, namespace } = owner;
     // A Job that gives up has not recovered, and neither has one that tries again.
+    const known = earlier?.jobFault ?? earlier?.loop?.text;
     const jobFault = job.isActive
-      ? (failingPod(pods, timing)?.reason ?? (wanted === 0 ? earlier?.loop?.text : undefined))
-      : job.failedMs && (earlier?.jobFault ?? earlier?.loop?.text);
+      ? (failingPod(pods, timing)?.reason ?? (wanted === 0 ? known : undefined))
+      : job.failedMs && known;
     const summary = job.isActive ? 'is in a crash loop' : 'has failed';
     if (jobFault) return [critical(`Job ${namespace}/${job.name} ${summary}: ${jobFault}`), { jobFault }];
   }

@@ -50,23 +50,24 @@ export async function readCluster(api: KubernetesApi, selection: Selection): Pro
     if (isWanted('CronJob', cronJob.metadata)) cronJobs.push(readCronJob(cronJob));
   });
   const jobs = new Map(cronJobs.map(({ id }) => [id, [] as Job[]]));
-  const otherJobs = new Map<string, Job>();
+  const owners = new Map<string, Owner>();
   // Take the time before the pods are read, so that a slow list makes no pod look older.
   const nowMs = await api.list<ApiJob>(pathOf('apis/batch', 'Job', selection), (object) => {
     const job = readJob(object);
     const owner = ownerOf('Job', object.metadata);
     const id = idOf(owner.kind, owner);
     jobs.get(id)?.push(job);
+    const { name, namespace = '' } = object.metadata;
     if (listed.has(id)) listed.add(job.id);
-    else otherJobs.set(job.id, job);
+    // With `restartPolicy: OnFailure`, a Job deletes its pod when it gives up. Its problem must stay.
+    else if (selection.has(job.id))
+      owners.set(job.id, { kind: 'Job', namespace, name, isStatic: false, job, pods: [] });
   });
   const pods = new Map([...workloads, ...[...jobs.values()].flat()].map(({ id }) => [id, [] as Pod[]]));
-  const owners = new Map<string, Owner>();
   await api.list<ApiPod>(pathOf('api', 'Pod', selection), (pod) => {
     const owner = ownerOf('Pod', pod.metadata);
     const id = idOf(owner.kind, owner);
-    if (!listed.has(id) && !owners.has(id) && selection.has(id))
-      owners.set(id, { ...owner, job: otherJobs.get(id), pods: [] });
+    if (!listed.has(id) && !owners.has(id) && selection.has(id)) owners.set(id, { ...owner, pods: [] });
     (pods.get(id) ?? owners.get(id)?.pods)?.push(readPod(pod));
   });
   // The nodes come last, so that the node of each pod is known.

@@ -300,6 +300,15 @@ describe('a Job', () => {
     expect(await changes(5, () => objectsAt(900))).toEqual([]);
   });
 
+  test('that deletes its crashing pod when it gives up stays critical until it is deleted', async () => {
+    const objectsAt = (second: number) => [
+      node(),
+      ...(second < 1_200 ? [job(undefined, second > 640 ? failed : {})] : []),
+      ...(second < 570 ? [crashing(second, 'Job/run')] : []),
+    ];
+    expect(await changes(25, objectsAt)).toEqual(['job/run critical 8', 'job/run passing 20']);
+  });
+
   test('whose pods have run for long before they failed is no crash loop', async () => {
     const pods: Json[] = failedPods(900);
     for (const { status } of pods)
