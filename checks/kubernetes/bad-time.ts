@@ -42,7 +42,8 @@ export function countBadTime(
   const badMs = add(add(last.badMs, last.health, sinceMs - last.seenMs), health, nowMs - sinceMs);
   const goodMs = health === 'good' ? (last.goodMs ?? sinceMs) : undefined;
   const goodForMs = nowMs - (goodMs ?? nowMs);
-  if (goodForMs >= limits.steadyMs) return undefined;
+  // A good time below the limit must not clear the record, or 9 bad minutes in every 15 would never reach 10.
+  if (goodForMs >= Math.max(limits.steadyMs, limitMs)) return undefined;
   const isRepeated = last.isRepeated || (last.health === 'good' && health === 'bad') || undefined;
   const isOpen = last.isProblem && (isRepeated || goodForMs < limits.recoveryMs);
   const isProblem = isOpen || (health === 'bad' && badMs >= limitMs) || undefined;

@@ -261,6 +261,16 @@ describe('pods of other owners', () => {
     expect(found).toEqual(['cluster/db critical 8', 'cluster/db passing 21']);
   });
 
+  test.each([
+    [0, 'critical'],
+    [1, 'warning'],
+  ])('a pod that fails for 9 minutes in every 15, beside %d others, is %s', async (count, status) => {
+    const others = Array(count).fill(pod(steady, { name: 'b', owner: 'Cluster/db' }));
+    const own = (second: number) => pod(cycle(second, 540, 360, 2_000), { owner: 'Cluster/db' });
+    const found = await changes(55, (second) => [node(), own(second), ...others]);
+    expect(found).toEqual([`cluster/db ${status} 19`, 'cluster/db passing 49']);
+  });
+
   test('a pattern with their kind needs command level 4', () => {
     expect(levelOfKeys('check', { kubernetes: '*', exclude: ['cronjob/shop/*'] })).toBe(3);
     expect(levelOfKeys('check', { kubernetes: '*', exclude: ['job/shop/*'] })).toBe(4);
