@@ -280,8 +280,12 @@ function timeProblem(
   };
   const isDegraded = stuck.length > 0 || hasLasted(lackingMs, stepMs);
   // The pods of an unknown owner may be so short-lived that each run finds a new one starting.
+  const isLasting = (pod: Pod) => !pod.isTask && hasLasted(pod.createdMs, limits.replaceMs);
   const isOutage =
-    isProblemWhile('bad', down) || (!workload.isInferred && hasLasted(downMs, limits.outageMs));
+    isProblemWhile('bad', down) ||
+    (workload.isInferred
+      ? hasLasted(downMs, limits.podMs) && state.present.some(isLasting)
+      : hasLasted(downMs, limits.outageMs));
   if (downMs !== undefined && (isDegraded || isOutage))
     return problem(
       'critical',

@@ -31,7 +31,10 @@ export function judgeOwner(
 ): [Finding, OwnerRecord] | undefined {
   const { nowMs, limits } = timing;
   const running = owner?.pods.filter((pod) => !pod.hasEnded) ?? [];
-  const wanted = running.filter((pod) => pod.deadlineMs === 0).length;
+  // An evicted pod stays for as long as its node is dead, and an operator may wait for that pod to go.
+  const isStranded = (pod: Pod) => !pod.isTask && nodes.nodes?.get(pod.nodeName)?.isReady === false;
+  const wanted =
+    running.filter((pod) => pod.deadlineMs === 0).length || (earlier && running.some(isStranded) ? 1 : 0);
   if (owner?.job !== undefined) {
     const { job, pods, namespace } = owner;
     // A Job that gives up has not recovered, and neither has one that tries again.

@@ -271,6 +271,34 @@ describe('pods of other owners', () => {
     expect(found).toEqual([`cluster/db ${status} 19`, 'cluster/db passing 49']);
   });
 
+  test('replacing a pod that never works does not start the 10 minutes again', async () => {
+    const found = await changes(30, (second) => {
+      const created = second - (second % 360);
+      const names = { name: `a${created}`, created, owner: 'Cluster/db' };
+      return [node(), pod({ isReady: false, since: created }, names)];
+    });
+    expect(found).toEqual(['cluster/db critical 10']);
+  });
+
+  test('a pod that is evicted from a dead node and not replaced is a problem of that node', async () => {
+    const objectsAt = (second: number) => {
+      const readiness = cycle(second, 9_000, 1);
+      const own = pod(readiness, { owner: 'Cluster/db' });
+      if (second > 310) own.metadata.deletionTimestamp = at(340);
+      return [node(readiness), own];
+    };
+    expect(await changes(30, objectsAt)).toEqual(['node/one critical 2', 'cluster/db critical 10']);
+    const run = newCheck();
+    for (const second of [0, 60]) await run({ wallMs: wallMs(second), objects: objectsAt(second) });
+    const { items } = await run({ wallMs: wallMs(900), objects: objectsAt(900) });
+    expect(items!.at(-1)).toMatchObject({
+      output: expect.stringContaining('is on the node one, which is not ready'),
+      failedNodes: [{ name: 'one' }],
+    });
+    // The pod of a workload that was deleted looks the same, but the check has no record of such an owner.
+    expect(await changes(15, (second) => objectsAt(second + 900))).toEqual(['node/one critical 2']);
+  });
+
   test('a pattern with their kind needs command level 4', () => {
     expect(levelOfKeys('check', { kubernetes: '*', exclude: ['cronjob/shop/*'] })).toBe(3);
     expect(levelOfKeys('check', { kubernetes: '*', exclude: ['job/shop/*'] })).toBe(4);
