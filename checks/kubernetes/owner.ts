@@ -69,9 +69,14 @@ export function judgeOwner(
     refusal: undefined,
     refusedMs: 0,
   };
+  // Workflows and CI runners create more pods than fit, and let them wait for a node.
+  const isQueued = (pod: Pod) => pod.isTask && pod.isUnschedulable;
+  const hasStarted = running.some((pod) => !pod.isWaiting);
   // A pod that runs to its end is not ready once its first container has finished.
   const pods = owner.pods.map((pod) =>
-    pod.isTask ? { ...pod, isReady: pod.isGated || !pod.isWaiting } : pod,
+    pod.isTask ? { ...pod, isReady: pod.isGated || !pod.isWaiting || (hasStarted && isQueued(pod)) } : pod,
   );
-  return judgeWorkload(workload, pods, nodes, earlier ?? {}, timing);
+  const [finding, record] = judgeWorkload(workload, pods, nodes, earlier ?? {}, timing);
+  const isOnlyQueued = finding.status === 'critical' && !record.loop && running.every(isQueued);
+  return [isOnlyQueued ? { ...finding, status: 'warning' } : finding, record];
 }

@@ -299,6 +299,21 @@ describe('pods of other owners', () => {
     expect(await changes(15, (second) => objectsAt(second + 900))).toEqual(['node/one critical 2']);
   });
 
+  test('a task that waits for a node is only a warning, and no problem while another one runs', async () => {
+    const task = (name: string, status: object, restartPolicy = 'Never') => ({
+      ...pod(steady, { name, created: 0, owner: 'Workflow/etl' }),
+      spec: { restartPolicy },
+      status,
+    });
+    const conditions = [{ type: 'PodScheduled', status: 'False', reason: 'Unschedulable' }];
+    const queued = { phase: 'Pending', conditions };
+    const found = (...pods: Json[]) => changes(12, () => [node(), ...pods]);
+    expect(await found(task('a', queued))).toEqual(['workflow/etl warning 10']);
+    expect(await found(task('a', queued), task('b', { phase: 'Running' }))).toEqual([]);
+    expect(await found(task('a', { phase: 'Pending' }))).toEqual(['workflow/etl critical 10']);
+    expect(await found(task('a', queued, 'Always'))).toEqual(['workflow/etl critical 10']);
+  });
+
   test('a pattern with their kind needs command level 4', () => {
     expect(levelOfKeys('check', { kubernetes: '*', exclude: ['cronjob/shop/*'] })).toBe(3);
     expect(levelOfKeys('check', { kubernetes: '*', exclude: ['job/shop/*'] })).toBe(4);
