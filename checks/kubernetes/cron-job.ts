@@ -55,7 +55,9 @@ export interface CronJobRecord {
   /** The last crash in a Job. With `restartPolicy: OnFailure`, a Job deletes its pod when it gives up. */
   crash?: { jobUid: string; text: string } | undefined;
   crashes?: readonly Crashes[] | undefined;
-  /** How long the longest successful Job has taken. It outlasts the Jobs, which Kubernetes may remove. */
+  /** The earliest start of the Job that succeeds next. Kubernetes may remove that Job at once. */
+  startedMs?: number;
+  /** How long the longest of the last successful Jobs has taken. */
   tookMs?: number | undefined;
   /** The last failure, which outlasts its Job. */
   failure?: Failure | undefined;
@@ -139,7 +141,13 @@ export function judgeCronJob(
     crashing.find((each) => isLoop(each.crashes, timing))?.exit.text ?? failingPod(active, timing)?.reason;
   const loop: Failure | undefined =
     fault === undefined ? undefined : { atMs: nowMs, text: `is in a crash loop: ${fault}` };
-  const tookMs = jobs.reduce((ms, job) => Math.max(ms, job.succeededMs - job.createdMs), 0) || earlier.tookMs;
+  const startedMs = jobs
+    .filter((job) => job.isActive && job.createdMs >= succeededMs)
+    .reduce((ms, job) => Math.min(ms, job.createdMs), nowMs);
+  const tookMs =
+    jobs.reduce((ms, job) => Math.max(ms, job.succeededMs - job.createdMs), 0) ||
+    Math.max(0, succeededMs - (earlier.startedMs ?? succeededMs)) ||
+    earlier.tookMs;
   // Only a success ends a failure.
   const failure = [
     stuck,
@@ -161,6 +169,7 @@ export function judgeCronJob(
     waitingMs,
     crash,
     crashes,
+    startedMs,
     tookMs,
     failure,
   };

@@ -362,6 +362,17 @@ describe('a Job', () => {
     expect(await changes(25, objectsAt)).toEqual(['job/run critical 8', 'job/run passing 20']);
   });
 
+  test('that always takes 25 periods is late only the first time, also if no Job is kept', async () => {
+    const found = await changes(42, (second) => {
+      const started = second - (second % 1_500);
+      const spec = { ...nightly.spec, schedule: '* * * * *' };
+      const status = { active: [{}], lastScheduleTime: at(started), lastSuccessfulTime: at(started) };
+      const active = job('CronJob/backup', { startTime: at(started) });
+      return [node(), { ...nightly, spec, status }, active, pod(steady, { owner: 'Job/run' })];
+    });
+    expect(found).toEqual(['cronjob/backup critical 16', 'cronjob/backup passing 25']);
+  });
+
   test('whose pods have run for long before they failed is no crash loop', async () => {
     const pods: Json[] = failedPods(900);
     for (const { status } of pods)
