@@ -73,6 +73,9 @@ export function judgeWorkload(
         }
       : unprovenLoop(state, earlier),
   };
+  const { down } = record;
+  // The problem must not outlast that of a node which has caused it, or it would be notified on its own.
+  if (down?.goodMs && timing.nowMs - down.goodMs >= timing.limits.steadyMs) down.isProblem = undefined;
   const finding =
     loopProblem(state, record, looping) ?? timeProblem(state, record) ?? noProblem(state, crashing);
   if (
@@ -82,7 +85,6 @@ export function judgeWorkload(
     state.onFailedNodes.length === 0
   )
     record.hasOwnFault = true;
-  const { down } = record;
   // A single failure of a node is over when the pods work again.
   if (down?.health === 'bad' && finding.status === 'critical' && finding.failedNodes)
     down.isProblem = down.isRepeated || record.hasOwnFault ? true : undefined;

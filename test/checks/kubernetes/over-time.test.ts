@@ -262,13 +262,24 @@ describe('pods of other owners', () => {
   });
 
   test.each([
-    [0, 'critical'],
-    [1, 'warning'],
-  ])('a pod that fails for 9 minutes in every 15, beside %d others, is %s', async (count, status) => {
-    const others = Array(count).fill(pod(steady, { name: 'b', owner: 'Cluster/db' }));
-    const own = (second: number) => pod(cycle(second, 540, 360, 2_000), { owner: 'Cluster/db' });
-    const found = await changes(55, (second) => [node(), own(second), ...others]);
-    expect(found).toEqual([`cluster/db ${status} 19`, 'cluster/db passing 49']);
+    [0, ['critical 19', 'passing 29', 'critical 33', 'passing 44']],
+    [1, ['warning 19', 'passing 49']],
+  ])(
+    'a pod that fails for 9 minutes in every 15, beside %d others, is a problem',
+    async (count, expected) => {
+      const others = Array(count).fill(pod(steady, { name: 'b', owner: 'Cluster/db' }));
+      const own = (second: number) => pod(cycle(second, 540, 360, 2_000), { owner: 'Cluster/db' });
+      const found = await changes(55, (second) => [node(), own(second), ...others]);
+      expect(found).toEqual(expected.map((change) => `cluster/db ${change}`));
+    },
+  );
+
+  test('their problem ends with that of a node that has failed again and again', async () => {
+    const found = await changes(45, (second) => {
+      const readiness = cycle(second, 90, 30, 1_800);
+      return [node(readiness), pod(readiness, { owner: 'Cluster/db' })];
+    });
+    expect(found.slice(2)).toEqual(['node/one passing 35', 'cluster/db passing 35']);
   });
 
   test('replacing a pod that never works does not start the 10 minutes again', async () => {
