@@ -73,6 +73,9 @@ export function judgeWorkload(
         }
       : unprovenLoop(state, earlier),
   };
+  const { down } = record;
+  // The problem must not outlast that of a node which has caused it, or it would be notified on its own.
+  if (down?.goodMs && timing.nowMs - down.goodMs >= timing.limits.steadyMs) down.isProblem = undefined;
   const finding =
     loopProblem(state, record, looping) ?? timeProblem(state, record) ?? noProblem(state, crashing);
   if (
@@ -82,7 +85,6 @@ export function judgeWorkload(
     state.onFailedNodes.length === 0
   )
     record.hasOwnFault = true;
-  const { down } = record;
   // A single failure of a node is over when the pods work again.
   if (down?.health === 'bad' && finding.status === 'critical' && finding.failedNodes)
     down.isProblem = down.isRepeated || record.hasOwnFault ? true : undefined;
@@ -280,8 +282,12 @@ function timeProblem(
   };
   const isDegraded = stuck.length > 0 || hasLasted(lackingMs, stepMs);
   // The pods of an unknown owner may be so short-lived that each run finds a new one starting.
+  const isLasting = (pod: Pod) => !pod.isTask && hasLasted(pod.createdMs, limits.replaceMs);
   const isOutage =
-    isProblemWhile('bad', down) || (!workload.isInferred && hasLasted(downMs, limits.outageMs));
+    isProblemWhile('bad', down) ||
+    (workload.isInferred
+      ? hasLasted(downMs, limits.podMs) && state.present.some(isLasting)
+      : hasLasted(downMs, limits.outageMs));
   if (downMs !== undefined && (isDegraded || isOutage))
     return problem(
       'critical',

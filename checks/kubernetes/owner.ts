@@ -31,13 +31,17 @@ export function judgeOwner(
 ): [Finding, OwnerRecord] | undefined {
   const { nowMs, limits } = timing;
   const running = owner?.pods.filter((pod) => !pod.hasEnded) ?? [];
-  const wanted = running.filter((pod) => pod.deadlineMs === 0).length;
+  // An evicted pod stays for as long as its node is dead, and an operator may wait for that pod to go.
+  const isStranded = (pod: Pod) => !pod.isTask && nodes.nodes?.get(pod.nodeName)?.isReady === false;
+  const wanted =
+    running.filter((pod) => pod.deadlineMs === 0).length || (earlier && running.some(isStranded) ? 1 : 0);
   if (owner?.job !== undefined) {
     const { job, pods, namespace } = owner;
     // A Job that gives up has not recovered, and neither has one that tries again.
+    const known = earlier?.jobFault ?? earlier?.loop?.text;
     const jobFault = job.isActive
-      ? (failingPod(pods, timing)?.reason ?? (wanted === 0 ? earlier?.loop?.text : undefined))
-      : job.failedMs && (earlier?.jobFault ?? earlier?.loop?.text);
+      ? (failingPod(pods, timing)?.reason ?? (wanted === 0 ? known : undefined))
+      : job.failedMs && known;
     const summary = job.isActive ? 'is in a crash loop' : 'has failed';
     if (jobFault) return [critical(`Job ${namespace}/${job.name} ${summary}: ${jobFault}`), { jobFault }];
   }
@@ -65,9 +69,14 @@ export function judgeOwner(
     refusal: undefined,
     refusedMs: 0,
   };
+  // Workflows and CI runners create more pods than fit, and let them wait for a node.
+  const isQueued = (pod: Pod) => pod.isTask && pod.isUnschedulable;
+  const hasStarted = running.some((pod) => !pod.isWaiting);
   // A pod that runs to its end is not ready once its first container has finished.
   const pods = owner.pods.map((pod) =>
-    pod.isTask ? { ...pod, isReady: pod.isGated || !pod.isWaiting } : pod,
+    pod.isTask ? { ...pod, isReady: pod.isGated || !pod.isWaiting || (hasStarted && isQueued(pod)) } : pod,
   );
-  return judgeWorkload(workload, pods, nodes, earlier ?? {}, timing);
+  const [finding, record] = judgeWorkload(workload, pods, nodes, earlier ?? {}, timing);
+  const isOnlyQueued = finding.status === 'critical' && !record.loop && running.every(isQueued);
+  return [isOnlyQueued ? { ...finding, status: 'warning' } : finding, record];
 }

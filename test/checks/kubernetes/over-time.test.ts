@@ -261,6 +261,70 @@ describe('pods of other owners', () => {
     expect(found).toEqual(['cluster/db critical 8', 'cluster/db passing 21']);
   });
 
+  test.each([
+    [0, ['critical 19', 'passing 29', 'critical 33', 'passing 44']],
+    [1, ['warning 19', 'passing 49']],
+  ])(
+    'a pod that fails for 9 minutes in every 15, beside %d others, is a problem',
+    async (count, expected) => {
+      const others = Array(count).fill(pod(steady, { name: 'b', owner: 'Cluster/db' }));
+      const own = (second: number) => pod(cycle(second, 540, 360, 2_000), { owner: 'Cluster/db' });
+      const found = await changes(55, (second) => [node(), own(second), ...others]);
+      expect(found).toEqual(expected.map((change) => `cluster/db ${change}`));
+    },
+  );
+
+  test('their problem ends with that of a node that has failed again and again', async () => {
+    const found = await changes(45, (second) => {
+      const readiness = cycle(second, 90, 30, 1_800);
+      return [node(readiness), pod(readiness, { owner: 'Cluster/db' })];
+    });
+    expect(found.slice(2)).toEqual(['node/one passing 35', 'cluster/db passing 35']);
+  });
+
+  test('replacing a pod that never works does not start the 10 minutes again', async () => {
+    const found = await changes(30, (second) => {
+      const created = second - (second % 360);
+      const names = { name: `a${created}`, created, owner: 'Cluster/db' };
+      return [node(), pod({ isReady: false, since: created }, names)];
+    });
+    expect(found).toEqual(['cluster/db critical 10']);
+  });
+
+  test('a pod that is evicted from a dead node and not replaced is a problem of that node', async () => {
+    const objectsAt = (second: number) => {
+      const readiness = cycle(second, 9_000, 1);
+      const own = pod(readiness, { owner: 'Cluster/db' });
+      if (second > 310) own.metadata.deletionTimestamp = at(340);
+      return [node(readiness), own];
+    };
+    expect(await changes(30, objectsAt)).toEqual(['node/one critical 2', 'cluster/db critical 10']);
+    const run = newCheck();
+    for (const second of [0, 60]) await run({ wallMs: wallMs(second), objects: objectsAt(second) });
+    const { items } = await run({ wallMs: wallMs(900), objects: objectsAt(900) });
+    expect(items!.at(-1)).toMatchObject({
+      output: expect.stringContaining('is on the node one, which is not ready'),
+      failedNodes: [{ name: 'one' }],
+    });
+    // The pod of a workload that was deleted looks the same, but the check has no record of such an owner.
+    expect(await changes(15, (second) => objectsAt(second + 900))).toEqual(['node/one critical 2']);
+  });
+
+  test('a task that waits for a node is only a warning, and no problem while another one runs', async () => {
+    const task = (name: string, status: object, restartPolicy = 'Never') => ({
+      ...pod(steady, { name, created: 0, owner: 'Workflow/etl' }),
+      spec: { restartPolicy },
+      status,
+    });
+    const conditions = [{ type: 'PodScheduled', status: 'False', reason: 'Unschedulable' }];
+    const queued = { phase: 'Pending', conditions };
+    const found = (...pods: Json[]) => changes(12, () => [node(), ...pods]);
+    expect(await found(task('a', queued))).toEqual(['workflow/etl warning 10']);
+    expect(await found(task('a', queued), task('b', { phase: 'Running' }))).toEqual([]);
+    expect(await found(task('a', { phase: 'Pending' }))).toEqual(['workflow/etl critical 10']);
+    expect(await found(task('a', queued, 'Always'))).toEqual(['workflow/etl critical 10']);
+  });
+
   test('a pattern with their kind needs command level 4', () => {
     expect(levelOfKeys('check', { kubernetes: '*', exclude: ['cronjob/shop/*'] })).toBe(3);
     expect(levelOfKeys('check', { kubernetes: '*', exclude: ['job/shop/*'] })).toBe(4);
@@ -298,6 +362,26 @@ describe('a Job', () => {
       second < 1_200 ? [node(), job(undefined, second > 640 ? failed : {}), ...failedPods(second)] : [node()];
     expect(await changes(25, objectsAt)).toEqual(['job/run critical 5', 'job/run passing 20']);
     expect(await changes(5, () => objectsAt(900))).toEqual([]);
+  });
+
+  test('that deletes its crashing pod when it gives up stays critical until it is deleted', async () => {
+    const objectsAt = (second: number) => [
+      node(),
+      ...(second < 1_200 ? [job(undefined, second > 640 ? failed : {})] : []),
+      ...(second < 570 ? [crashing(second, 'Job/run')] : []),
+    ];
+    expect(await changes(25, objectsAt)).toEqual(['job/run critical 8', 'job/run passing 20']);
+  });
+
+  test('that always takes 25 periods is late only the first time, also if no Job is kept', async () => {
+    const found = await changes(42, (second) => {
+      const started = second - (second % 1_500);
+      const spec = { ...nightly.spec, schedule: '* * * * *' };
+      const status = { active: [{}], lastScheduleTime: at(started), lastSuccessfulTime: at(started) };
+      const active = job('CronJob/backup', { startTime: at(started) });
+      return [node(), { ...nightly, spec, status }, active, pod(steady, { owner: 'Job/run' })];
+    });
+    expect(found).toEqual(['cronjob/backup critical 16', 'cronjob/backup passing 25']);
   });
 
   test('whose pods have run for long before they failed is no crash loop', async () => {
