@@ -30,6 +30,7 @@ export const eventKinds = [
   'service.deregistered',
   'service.changed',
   'service.retired',
+  'maintenance.planned',
   'maintenance.started',
   'maintenance.ended',
   'outage.started',
@@ -102,6 +103,10 @@ export const consulServiceName = 'consul';
 /** Check id of a node's maintenance row; services have `_service_maintenance:ID`. */
 export const nodeMaintenance = '_node_maintenance';
 export const serviceMaintenancePrefix = '_service_maintenance:';
+/** The command level from which maintenance can be planned for any node, and announced. */
+export const plannedMaintenanceLevel = 4;
+/** Maximum length of the text with which the status page announces maintenance. */
+export const announcementLengthMax = 1_000;
 
 /**
  * Defaults of the settings `start_period` and `missing_after`. Catalog rows omit a setting that has its

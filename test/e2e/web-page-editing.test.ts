@@ -101,14 +101,15 @@ describeWithNamespace('editing on the web page', ['chromium'], () => {
     const { out } = await asAdmin('export');
     for (const kept of ['interval: 5m', 'Call the agency', 'Bearer open-sesame']) expect(out).toContain(kept);
 
+    await press('Edit');
     await press('Copy as YAML');
     await see('Copied.');
     await photograph(page, 'edit-yaml');
     const file = join(agent.folder, 'website.yaml');
     await writeFile(file, (await readClipboard()).replace('(hidden)', 'Bearer open-sesame'));
     expect(await asAdmin('apply', file)).toMatchObject({ code: 0 });
-    await page.reload();
-    await press('Show the definition');
+    await page.goto(page.url().replace(/\/edit$/, ''));
+    await press('Definition');
     await see('interval: 5m');
     expect(await control('Edit').count()).toBe(0);
     expect(await page.content()).not.toContain('open-sesame');
@@ -129,16 +130,56 @@ describeWithNamespace('editing on the web page', ['chromium'], () => {
     await press('Save');
     const line = await page.getByText(/^0 3 \* \* \* .*mon\.test/).textContent();
     expect((await fetch(agent.url + /\/v1\/ping\/[\w-]+/.exec(line!)![0])).status).toBe(200);
-    await press('Pause');
+    await press('Maintenance …');
+    await field('Pause until I resume').check();
+    await press('Start maintenance');
     await see('Paused by Ada');
     await photograph(page, 'edit-job');
     expect(await findBarriers(page, 'light')).toEqual([]);
+    expect(await control('End maintenance').count()).toBe(0);
     await press('Resume');
     await see('Resumed by Ada');
     await page.locator('.lead', { hasText: 'passing' }).waitFor();
+    await press('Edit');
     await press('Remove …');
     await page.getByRole('button', { name: 'Remove backup' }).click();
     await see('There are none yet.');
+  });
+
+  test('weekly maintenance is planned, announced, ended for today, and cancelled', async () => {
+    const file = join(agent.folder, 'api.yaml');
+    await writeFile(
+      file,
+      `targets: [{name: api, checks: [{tcp: '${address}', interval: 30s}]}]
+status_page: {groups: [{name: Web, services: [{node: api, name: Orders}]}]}`,
+    );
+    expect(await asAdmin('apply', file)).toMatchObject({ code: 0 });
+    await open('/nodes/api');
+    await press('Maintenance …');
+    await field('Every week').check();
+    await field('Reason').fill('new database');
+    await field('Announce it on the status page, for Orders').check();
+    await press('Plan maintenance');
+    await seeMistake('First start');
+    const localNow =
+      'new Date(Date.now() - new Date().getTimezoneOffset() * 60_000).toISOString().slice(0, 16)';
+    await field('First start').fill(await page.evaluate<string>(localNow));
+    await field('Length').fill('long');
+    await press('Plan maintenance');
+    await seeMistake('Length');
+    await field('Length').fill('1 hour');
+    await field('Text for customers').fill('Orders wait for an hour.');
+    await photograph(page, 'maintenance-form');
+    expect(await findBarriers(page, 'dark', 'light')).toEqual([]);
+    await press('Plan maintenance');
+    await page.locator('.lead', { hasText: 'maintenance' }).waitFor();
+    await see('Ada planned and announced 1 h of repeated maintenance of api: new database');
+    await photograph(page, 'maintenance-running');
+    await press('End it this time');
+    await see(/Maintenance is planned for 1 h every \w+day at \d\d:\d\d, by Ada/);
+    await page.locator('.lead', { hasText: 'maintenance' }).waitFor({ state: 'detached' });
+    await press('Cancel all times');
+    await see('Ada cancelled the planned maintenance of api');
   });
 
   test('a device on loopback is refused at its field', async () => {

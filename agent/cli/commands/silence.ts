@@ -57,7 +57,7 @@ export function command(io: Io): Command {
     .option('--cron <expression>', 'start again at these times, such as "0 3 * * 0"')
     .option('--timezone <name>', 'time zone of --cron, such as Europe/Berlin (default: UTC)')
     .option('--end <time>', 'with --cron: no more silences after this time')
-    .option('--maintenance', 'with --site: count the time as maintenance, as for closing hours')
+    .option('--maintenance', 'with --node or --site: the time does not lower the uptime; DNS stays as it is')
     .action((options: AddOptions) => add(options, io));
   withWatch(withAgent(silence.command('list')))
     .description('List silences.')
@@ -69,7 +69,8 @@ export function command(io: Io): Command {
     .description('End a silence now.')
     .argument('<id>', 'as in the list')
     .action(async (id: string, options: SharedOptions) => {
-      await apiOf(options, io).delete(`/v1/silences/${pathSegment(id)}`);
+      const api = apiOf(options, io);
+      await api.delete(`/v1/silences/${pathSegment(id)}`, { by: await authorName(api, io) });
       if (options.format === 'json') return printJson(io, { ID: id });
       await io.print(`Removed silence ${stripControlChars(id)}.\n`);
     });

@@ -5,29 +5,29 @@ import type { ListedCheck } from '../../../proto/schema/lists.ts';
 import { matchesGlob } from '../../../proto/text/glob.ts';
 import type { ApiSilence } from '../../api/http/notify/silences-schemas.ts';
 
-/**
- * Returns the active silence that matches a check, or the node itself if `check` is undefined. As on the
- * servers, a pattern never matches an empty name.
- */
-export function findSilence(
-  all: readonly ApiSilence[],
-  {
-    node,
-    site = '',
-    check,
-  }: { readonly node: string; readonly site?: string; readonly check: ListedCheck | undefined },
-): ApiSilence | undefined {
+interface Subject {
+  readonly node: string;
+  readonly site?: string | undefined;
+  /** Undefined for the node itself. */
+  readonly check: ListedCheck | undefined;
+}
+
+/** Returns the active silence that matches. */
+export function findSilence(all: readonly ApiSilence[], subject: Subject): ApiSilence | undefined {
+  return all.find((silence) => silence.ActiveUntil !== '' && coversSubject(silence, subject));
+}
+
+/** Whether the silence matches, at whatever time. As on the servers, a pattern never matches an empty name. */
+export function coversSubject(silence: ApiSilence, { node, site = '', check }: Subject): boolean {
   const matches = (pattern: string, names: readonly string[]) =>
     pattern === '' || names.some((name) => name !== '' && matchesGlob(pattern, name));
-  return all.find(
-    (silence) =>
-      silence.ActiveUntil !== '' &&
-      matches(silence.Node, [node, site]) &&
-      matches(silence.Service, [check?.ServiceID ?? '', check?.ServiceName ?? '']) &&
-      matches(silence.Check, [check?.ID ?? '', check?.Name ?? '']) &&
-      matches(silence.Tag, check?.Tags ?? []) &&
-      Object.entries(silence.Labels).every(([name, pattern]) =>
-        matches(pattern, [ownValue(check?.Labels ?? {}, name) ?? '', name === 'site' ? site : '']),
-      ),
+  return (
+    matches(silence.Node, [node, site]) &&
+    matches(silence.Service, [check?.ServiceID ?? '', check?.ServiceName ?? '']) &&
+    matches(silence.Check, [check?.ID ?? '', check?.Name ?? '']) &&
+    matches(silence.Tag, check?.Tags ?? []) &&
+    Object.entries(silence.Labels).every(([name, pattern]) =>
+      matches(pattern, [ownValue(check?.Labels ?? {}, name) ?? '', name === 'site' ? site : '']),
+    )
   );
 }

@@ -12,7 +12,7 @@ export const silences = signal<readonly ApiSilence[]>([]);
  * Loads the silences. If the request fails, for example without permission, the list keeps its previous
  * value.
  */
-async function loadSilences(): Promise<void> {
+export async function loadSilences(): Promise<void> {
   silences.value = await request<ApiSilence[]>('/v1/silences').catch(() => silences.peek());
 }
 

@@ -1,40 +1,33 @@
 /** What an editor sees on the page of a website, a device or a cron job. */
 import { useEffect, useState } from 'preact/hooks';
 import type { ApiDefinition } from '../../../proto/schema/api/definitions.ts';
-import { reload } from '../data/live.ts';
+import type { ListedNode } from '../../../proto/schema/lists.ts';
 import { usePolled } from '../data/polled.ts';
 import { mayOperate } from '../data/rights.ts';
+import { ChangeButton } from '../parts/actions.tsx';
+import { NodeActions } from '../parts/maintenance.tsx';
 import { When } from '../parts/since.tsx';
 import { href, navigate } from '../route.ts';
 import { CopyBox } from './copy.tsx';
 import { listHref } from './links.tsx';
-import { base, definitionPath, justSaved, removeDefinition, setPaused } from './requests.ts';
+import { base, definitionPath, justSaved, removeDefinition } from './requests.ts';
 
 const everyMs = 10_000;
 
 export const ownedByFile = 'This is defined in a file, so it cannot be changed on this page.';
 
-type Part = 'remove' | 'definition' | 'copy' | 'crontab';
+type Part = 'definition' | 'crontab';
 
-/** The definition is read again when `version` changes. */
-export function DefinitionActions({ name, version }: { name: string; version: unknown }) {
-  const [found, readAgain] = usePolled<ApiDefinition>(definitionPath(name), everyMs, version);
+export function DefinitionActions({ node }: { node: ListedNode }) {
+  const name = node.Name;
+  const [answer] = usePolled<ApiDefinition>(definitionPath(name), everyMs, node.Maintenance);
   const [saved] = useState(justSaved.peek()?.Name === name ? justSaved.peek() : null);
   const [shown, show] = useState<Part | null>(saved && 'crontab');
-  const [error, setError] = useState('');
   useEffect(() => {
     justSaved.value = null;
   }, []);
   // A node that was registered through the catalog's API has no definition.
-  if (typeof found !== 'object') return null;
-
-  const attempt = async (work: Promise<void>) => {
-    setError('');
-    await work.catch(({ message }: Error) => setError(`That failed: ${message}`));
-    readAgain();
-    reload();
-  };
-  const remove = () => attempt(removeDefinition(found).then(() => navigate(listHref(found.Kind))));
+  const found = typeof answer === 'object' ? answer : undefined;
   const toggle = (part: Part, label: string) => (
     <button type="button" aria-expanded={shown === part} onClick={() => show(shown === part ? null : part)}>
       {label}
@@ -42,41 +35,47 @@ export function DefinitionActions({ name, version }: { name: string; version: un
   );
   return (
     <>
-      <div class="actions">
-        {found.Owner === 'file' ? (
-          toggle('definition', 'Show the definition')
-        ) : (
-          <>
-            <a class="button" href={href('nodes', name, 'edit')}>
-              Edit
-            </a>
-            <button type="button" onClick={() => attempt(setPaused(name, !found.Paused))}>
-              {found.Paused ? 'Resume' : 'Pause'}
-            </button>
-            {toggle('remove', 'Remove …')}
-          </>
+      <NodeActions node={node} definition={found}>
+        {found?.Owner === 'file' && toggle('definition', 'Definition')}
+        {found?.Owner === 'page' && (
+          <a class="button" href={href('nodes', name, 'edit')}>
+            Edit
+          </a>
         )}
-        {toggle('copy', 'Copy as YAML')}
-        {found.Crontab !== '' && toggle('crontab', 'Line for the crontab')}
-        <span class="quiet">{found.Owner === 'file' ? ownedByFile : <LastChange of={found} />}</span>
-      </div>
-      {[error, ...(saved?.Warnings ?? [])].filter(Boolean).map((text) => (
+        {found?.Crontab && toggle('crontab', 'Crontab')}
+      </NodeActions>
+      {found && <p class="quiet">{found.Owner === 'file' ? ownedByFile : <LastChange of={found} />}</p>}
+      {saved?.Warnings.map((text) => (
         <p key={text} class="banner warn" role="alert">
           {text}
         </p>
       ))}
-      {shown === 'remove' && (
+      {shown === 'definition' && found && <CopyBox text={found.YAML} />}
+      {shown === 'crontab' && found?.Crontab && <Crontab job={found} />}
+    </>
+  );
+}
+
+/** The button below the form of a definition, which asks before it removes. */
+export function RemoveDefinition({ found }: { found: ApiDefinition }) {
+  const [isAsking, setAsking] = useState(false);
+  const remove = () => removeDefinition(found).then(() => navigate(listHref(found.Kind)));
+  return (
+    <>
+      <div class="actions">
+        <button type="button" aria-expanded={isAsking} onClick={() => setAsking(!isAsking)}>
+          Remove …
+        </button>
+      </div>
+      {isAsking && (
         <p class="banner bad actions">
-          rollcall will no longer monitor {name}
+          rollcall will no longer monitor {found.Name}
           {found.Kind === 'cron_jobs' && ', and its secret URL will stop working'}.
-          <button type="button" onClick={remove}>
-            Remove {name}
-          </button>
+          <ChangeButton change={remove} isAllowed>
+            Remove {found.Name}
+          </ChangeButton>
         </p>
       )}
-      {shown === 'definition' && <CopyBox text={found.YAML} />}
-      {shown === 'copy' && <CopyBox text={found.YAML} copiesAtOnce />}
-      {shown === 'crontab' && found.Crontab !== '' && <Crontab job={found} />}
     </>
   );
 }

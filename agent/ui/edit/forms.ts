@@ -34,7 +34,7 @@ export interface Form {
 const number = (text: string) => (/^\d+$/.test(text) ? Number(text) : text);
 const list = (text: string) => text.split(/\s*,\s*/).filter(Boolean);
 /** Also accepts durations as people write them, such as `5 minutes`. */
-const duration = (text: string) =>
+export const duration = (text: string) =>
   text
     .replace(/(?<=\d *)(sec(ond)?|min(ute)?|hour|day)s?\b/gi, (unit) => unit[0]!.toLowerCase())
     .replace(/(?<=\D) +| +(?=\D)/g, '');

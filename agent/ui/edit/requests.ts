@@ -42,8 +42,8 @@ export function saveDefinition(
     : change('PUT', [stored.Name], { ...params, base, cas: stored.Revision }, body);
 }
 
-export function setPaused(name: string, enable: boolean): Promise<void> {
-  return change('PUT', ['pause', name], { enable });
+export function setPaused(name: string, enable: boolean, reason = ''): Promise<void> {
+  return change('PUT', ['pause', name], { enable, reason });
 }
 
 export function removeDefinition({ Name, Revision }: ApiDefinition): Promise<void> {

@@ -17,6 +17,7 @@ import {
   type EventLine,
   type FoundEvent,
   isFailing,
+  isPlanChange,
   isReturn,
   linesOf,
   timeOf,
@@ -82,6 +83,7 @@ function Line({ line }: { line: EventLine }) {
 /** Returns the sentence for a line with several events. */
 function startSentenceOf({ main, events }: EventLine): ComponentChild[] {
   const node = nodeLink(main.Event.Node);
+  if (isPlanChange(main)) return sentenceOf(main);
   if (!isReturn(main)) return ['Monitoring began for checks and services of ', node, '.'];
   const left = events.find(({ Event }) => Event.Kind === 'node.left');
   if (left === undefined) return sentenceOf(main);
@@ -101,6 +103,7 @@ function sentenceOf({ Event: event, CheckName }: FoundEvent): ComponentChild[] {
   const service =
     ServiceName === '' ? Service : <a href={serviceHref(ServiceName)}>{serviceTitle(ServiceName)}</a>;
   const to = <b>{To}</b>;
+  const by = (Evidence as { By?: string } | null)?.By;
   const maintained = Service === '' ? node : [service, ' on ', node];
   const subject = Check !== '' ? [node, ': ', check] : Node !== '' ? node : service || 'the servers';
   const heldBack = event.Suppressed ? ` Notifications were held back (${event.Suppressed}).` : '';
@@ -140,10 +143,16 @@ function sentenceOf({ Event: event, CheckName }: FoundEvent): ComponentChild[] {
       return ['The service ', service, ' became ', to, '.'];
     case 'service.retired':
       return ['The removed instances of ', service, ' were retired.'];
+    case 'maintenance.planned':
+      return [output];
     case 'maintenance.started':
       return ['Maintenance of ', maintained, ` started: ${output}`];
     case 'maintenance.ended':
-      return ['Maintenance of ', maintained, output === '' ? ' ended.' : ` ended: ${output}`];
+      return [
+        'Maintenance of ',
+        maintained,
+        output === '' ? (by ? ` was ended by ${by}.` : ' ended.') : ` ended: ${output}`,
+      ];
     case 'node.enrolled':
       return [node, ` was ${output}.`];
     case 'node.joined':

@@ -4,7 +4,7 @@ import { useEffect, useState } from 'preact/hooks';
 import type { ApiDefinition } from '../../../proto/schema/api/definitions.ts';
 import { request } from '../data/api.ts';
 import { mayEdit, rights } from '../data/rights.ts';
-import { ownedByFile } from '../edit/definition.tsx';
+import { ownedByFile, RemoveDefinition } from '../edit/definition.tsx';
 import { formOf } from '../edit/draft.ts';
 import { DefinitionForm } from '../edit/form.tsx';
 import type { Form } from '../edit/forms.ts';
@@ -45,5 +45,10 @@ function StoredForm({ name }: { name: string }) {
   }, [name]);
   if (typeof found === 'string') return <p>{found}</p>;
   if (found.Owner === 'file') return <p>{ownedByFile}</p>;
-  return <DefinitionForm form={formOf(found.Kind, found.Definition)} opened={found} />;
+  return (
+    <>
+      <DefinitionForm form={formOf(found.Kind, found.Definition)} opened={found} />
+      <RemoveDefinition found={found} />
+    </>
+  );
 }

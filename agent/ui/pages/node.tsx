@@ -8,16 +8,15 @@ import { FailureStorySection } from '../history/failure.tsx';
 import { AvailabilityHistory } from '../history/history.tsx';
 import { RecordedEvents } from '../history/recorded-events.tsx';
 import { Values } from '../history/values.tsx';
-import { Actions, MaintenanceBanner } from '../parts/actions.tsx';
 import { CheckList } from '../parts/check-list.tsx';
 import { KeyFigures } from '../parts/figures.tsx';
 import { Job } from '../parts/job.tsx';
+import { NodeActions } from '../parts/maintenance.tsx';
 import { useKindInNavigation } from '../parts/navigation.tsx';
 import { usePager } from '../parts/pager.tsx';
 import { ProblemList } from '../parts/problem-list.tsx';
 import { RemoteConnection, SiteHosts, SiteMembers } from '../parts/remote.tsx';
 import { Resources } from '../parts/resources.tsx';
-import { SilenceNote } from '../parts/silence-note.tsx';
 import { Since, When } from '../parts/since.tsx';
 import { Status } from '../parts/status.tsx';
 import { TargetAgents } from '../parts/target-agents.tsx';
@@ -87,7 +86,7 @@ export function NodePage({ name }: { name: string }) {
 }
 
 function Summary({ node }: { node: ListedNode }) {
-  const { Name, State, Address, Meta, Maintenance } = node;
+  const { State, Address, Meta } = node;
   return (
     <>
       <p class="lead">
@@ -99,20 +98,11 @@ function Summary({ node }: { node: ListedNode }) {
         </span>
       </p>
       {(node.Status === 'shutdown' || node.Status === 'missing') && <Absence node={node} />}
-      <MaintenanceBanner of={node} />
-      <SilenceNote
-        node={Name}
-        site={node.Kind === 'host' ? node.Remote?.Site : Meta.site}
-        check={undefined}
-      />
-      {mayEdit.value && (node.Kind === 'target' || node.Kind === 'job') && (
-        <DefinitionActions name={Name} version={Maintenance} />
+      {mayEdit.value && (node.Kind === 'target' || node.Kind === 'job') ? (
+        <DefinitionActions node={node} />
+      ) : (
+        <NodeActions node={node} />
       )}
-      <Actions
-        node={Name}
-        isMaintained={Maintenance !== null}
-        isAgentAway={node.Kind === 'host' && State !== 'alive'}
-      />
     </>
   );
 }

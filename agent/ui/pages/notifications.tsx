@@ -11,11 +11,13 @@ import { mayOperate } from '../data/rights.ts';
 import { silences } from '../data/silences.ts';
 import { CopyBox } from '../edit/copy.tsx';
 import { ChangeButton } from '../parts/actions.tsx';
+import { PlanButtons } from '../parts/maintenance.tsx';
 import { EndSilence } from '../parts/silence-note.tsx';
 import { When } from '../parts/since.tsx';
 import { Status } from '../parts/status.tsx';
 import { href } from '../route.ts';
 import { notificationLines, statusOf } from '../text/notification-lines.ts';
+import { lengthText } from '../text/plans.ts';
 
 const everyMs = 5_000;
 const overviewEveryMs = 30_000;
@@ -157,10 +159,10 @@ function Silences() {
           <li key={silence.ID}>
             <Status status="maintenance" short />
             <span>
-              <b>{describe(silence)}</b>{' '}
+              <b>{describe(silence)}</b> {silence.Maintenance && 'in maintenance '}
               {silence.ActiveUntil === '' ? (
                 <>
-                  from <When ms={Date.parse(silence.Next)} isAhead />, for {silence.For}
+                  from <When ms={Date.parse(silence.Next)} isAhead />, {lengthText(silence)}
                 </>
               ) : (
                 <>
@@ -170,9 +172,13 @@ function Silences() {
               <span class="quiet">
                 by {silence.By}: {silence.Reason}
               </span>{' '}
-              <EndSilence id={silence.ID}>
-                End<span class="hidden-text"> the silence of {describe(silence)}</span>
-              </EndSilence>
+              {silence.Maintenance ? (
+                <PlanButtons plan={silence} />
+              ) : (
+                <EndSilence id={silence.ID}>
+                  End<span class="hidden-text"> the silence of {describe(silence)}</span>
+                </EndSilence>
+              )}
             </span>
           </li>
         ))}
@@ -182,9 +188,9 @@ function Silences() {
 }
 
 function describe({ Node, Service, Check, Tag, Labels }: ApiSilence): string {
-  const patterns = Object.entries({ name: Node, service: Service, check: Check, tag: Tag, ...Labels });
+  const patterns = Object.entries({ '': Node, service: Service, check: Check, tag: Tag, ...Labels });
   return patterns
     .filter(([, pattern]) => pattern !== '')
-    .map(([name, pattern]) => `${name} ${pattern}`)
+    .map(([name, pattern]) => `${name} ${pattern}`.trim())
     .join(', ');
 }

@@ -23,10 +23,11 @@ import { NotificationBanners } from './notifications.tsx';
  * outage.
  */
 const registrations = /^(problem\.|alert\.|check\.removed|service\.(?!changed)|node\.evidence)/;
-// A pattern selects `incident.released`, because a server of version 1.1 refuses that name.
+// Patterns select `incident.released` and `maintenance.planned`, because older servers refuse these names.
 const shownKinds = [
-  ...eventKinds.filter((kind) => !registrations.test(kind) && !kind.startsWith('incident.')),
+  ...eventKinds.filter((kind) => !registrations.test(kind) && !/^(incident|maintenance)\./.test(kind)),
   'incident.*',
+  'maintenance.*',
 ];
 
 /** A workload, unit or mount that fails is added as a failing check. */

@@ -113,7 +113,7 @@ function InstanceSection({ name, instance }: { name: string; instance: ListedIns
               <a href={nodeHref(Node)}>{CheckCount - Checks.length} more checks</a>
             </p>
           )}
-          <Actions node={Node} service={ID} serviceId={ID} isMaintained={instance.HasOwnMaintenance} />
+          <Actions node={Node} service={ID} isMaintained={instance.HasOwnMaintenance} />
         </>
       )}
     </section>

@@ -1,11 +1,11 @@
 /** What an operator can do from the page: run a check, silence it, and start or end maintenance. */
 
 import type { ComponentChildren } from 'preact';
-import { useState } from 'preact/hooks';
+import { useRef, useState } from 'preact/hooks';
 import { causeOf } from '../../../proto/text/check-output.ts';
 import type { AddedSilence } from '../../api/http/notify/silences-schemas.ts';
 import type { NodeCheckRun } from '../../api/http/ui/node-actions-schemas.ts';
-import { request, userKey } from '../data/api.ts';
+import { type Params, request, userKey, withParams } from '../data/api.ts';
 import { mayChangeNodes, mayMaintain, maySilence, userName } from '../data/rights.ts';
 import { reloadSilences } from '../data/silences.ts';
 import { formatTime } from '../text/time.ts';
@@ -19,6 +19,11 @@ const lengths = {
   '168h': '1 week',
 };
 
+const effects = {
+  silence: 'No messages. A failure still lowers the uptime, and the status page still shows it.',
+  maintenance: 'No messages, and the instance leaves DNS. The uptime and the status page leave it out.',
+};
+
 interface Target {
   readonly node?: string;
   readonly service?: string;
@@ -28,105 +33,119 @@ interface Target {
 interface ActionsProps extends Target {
   /** Whether to offer the button that runs the check now. */
   readonly canRun?: boolean;
-  /** Whether the node or service instance is in maintenance. If undefined, no maintenance button is shown. */
+  /** Whether the service instance is in maintenance mode. If undefined, the page has no button for that mode. */
   readonly isMaintained?: boolean;
-  /** Whether the host's agent, which keeps the maintenance mode, is away. A silence is offered instead. */
-  readonly isAgentAway?: boolean;
-  /** Service id, for the maintenance of one instance. */
-  readonly serviceId?: string;
+  /** Returns the form for the maintenance of a node. */
+  readonly maintenanceForm?: ((close: () => void) => ComponentChildren) | undefined;
+  /** The first buttons of the row. */
+  readonly children?: ComponentChildren;
+}
+
+/** The parameters are `enable`, `service`, `reason` and `for`. */
+export function setMaintenanceMode(node: string, params: Params): Promise<void> {
+  return request(withParams(`/v1/health/maintenance/${encodeURIComponent(node)}`, params), { method: 'PUT' });
 }
 
 export function Actions({
   canRun = false,
   isMaintained,
-  isAgentAway = false,
-  serviceId = '',
-  ...target
+  maintenanceForm,
+  children,
+  node = '',
+  service = '',
+  check = '',
 }: ActionsProps) {
   const [form, setForm] = useState<'silence' | 'maintenance' | null>(null);
   const [outcome, setOutcome] = useState('');
-  if (!maySilence.value) return null;
+  const row = useRef<HTMLDivElement>(null);
+  if (!maySilence.value && !children) return null;
+  const close = () => {
+    row.current?.querySelector<HTMLElement>('[data-form][aria-expanded=true]')?.focus();
+    setForm(null);
+  };
   const attempt = async (busy: string, work: () => Promise<string>) => {
     setOutcome(busy);
     setOutcome(await work().catch((error: Error) => `That failed: ${error.message}`));
   };
-  const { node = '', check = '' } = target;
   const run = () =>
     attempt('Running …', async () => {
       const path = `/v1/health/run/${encodeURIComponent(node)}?${new URLSearchParams({ check })}`;
       const answer = await request<NodeCheckRun>(path, { method: 'PUT', timeoutMs: 70_000 });
       return `${answer.RollcallStatus} after ${answer.DurationMs} ms: ${causeOf(answer.Output).slice(0, 500)}`;
     });
-  const setMaintenance = (enable: boolean, reason: string, length = '') =>
+  const setMaintenance = (fields: Fields | null) =>
     attempt('One moment …', async () => {
-      const query = new URLSearchParams({ enable: `${enable}`, service: serviceId, reason });
-      if (length !== '') query.set('for', length);
-      await request(`/v1/health/maintenance/${encodeURIComponent(node)}?${query}`, { method: 'PUT' });
-      return enable ? 'Maintenance has started.' : 'Maintenance has ended.';
+      const reason = fields ? `${fields.reason} (${fields.by})` : '';
+      await setMaintenanceMode(node, { enable: fields !== null, service, reason, for: fields?.length });
+      close();
+      return fields ? 'Maintenance has started.' : 'Maintenance has ended.';
     });
   const silence = (fields: Fields) =>
     attempt('One moment …', async () => {
-      const match = { Node: node, Service: target.service ?? '', Check: check };
+      const match = { Node: node, Service: service, Check: check };
       const body = { ...match, For: fields.length, Reason: fields.reason, By: fields.by };
       const stored = await request<AddedSilence>('/v1/silences', { method: 'PUT', body });
+      close();
       await reloadSilences();
       return `Silenced until ${formatTime(Date.parse(stored.ActiveUntil), Date.now())}.`;
     });
-  const toggle = (name: 'silence' | 'maintenance') => setForm(form === name ? null : name);
+  const toggle = (name: 'silence' | 'maintenance', label: string) => (
+    <button
+      type="button"
+      data-form
+      aria-expanded={form === name}
+      onClick={() => setForm(form === name ? null : name)}
+    >
+      {label}
+    </button>
+  );
   return (
-    <div class="actions">
+    <div class="actions" ref={row}>
+      {children}
       {mayChangeNodes.value && canRun && (
         <button type="button" onClick={run}>
           Run now
         </button>
       )}
-      <button type="button" aria-expanded={form === 'silence'} onClick={() => toggle('silence')}>
-        Silence …
-      </button>
-      {mayMaintain.value && isMaintained === true && !isAgentAway && (
-        <button type="button" onClick={() => setMaintenance(false, '')}>
+      {mayMaintain.value && isMaintained === true && (
+        <button type="button" onClick={() => setMaintenance(null)}>
           End maintenance
         </button>
       )}
-      {mayMaintain.value && isMaintained === false && (
-        <button type="button" aria-expanded={form === 'maintenance'} onClick={() => toggle('maintenance')}>
-          Maintenance …
-        </button>
-      )}
-      {form === 'maintenance' && isAgentAway && (
-        <p class="outcome">
-          Maintenance of a host needs its agent, and the agent of {node} does not respond. A silence stops the
-          notifications too.
-        </p>
-      )}
-      {form !== null && (
-        <ReasonForm
-          key={form}
-          kind={isAgentAway ? 'silence' : form}
-          onSubmit={(fields) => {
-            setForm(null);
-            void (form === 'silence' || isAgentAway
-              ? silence(fields)
-              : setMaintenance(
-                  true,
-                  fields.by === '' ? fields.reason : `${fields.reason} (${fields.by})`,
-                  fields.length,
-                ));
-          }}
-        />
-      )}
+      {(maintenanceForm || (mayMaintain.value && isMaintained === false)) &&
+        toggle('maintenance', 'Maintenance …')}
+      {maySilence.value && toggle('silence', 'Silence …')}
+      {form === 'maintenance' && maintenanceForm
+        ? maintenanceForm(close)
+        : form !== null && (
+            <ReasonForm key={form} kind={form} onSubmit={form === 'silence' ? silence : setMaintenance} />
+          )}
       <output class="outcome">{outcome}</output>
     </div>
   );
 }
 
-/** Says why a node or service is in maintenance, and until when. */
-export function MaintenanceBanner({ of }: { of: { Maintenance: string | null; MaintenanceUntil?: string } }) {
+/** Says why a node or service is in maintenance mode, and until when. */
+export function MaintenanceBanner({
+  of,
+  isPaused = false,
+  children,
+}: {
+  of: { Maintenance: string | null; MaintenanceUntil?: string };
+  isPaused?: boolean;
+  children?: ComponentChildren;
+}) {
   if (of.Maintenance === null) return null;
-  const until = of.MaintenanceUntil && ` until ${formatTime(Date.parse(of.MaintenanceUntil), Date.now())}`;
+  const until = of.MaintenanceUntil
+    ? ` until ${formatTime(Date.parse(of.MaintenanceUntil), Date.now())}`
+    : '';
+  const text = isPaused
+    ? `Paused: ${of.Maintenance}`.replace('Paused: Paused', 'Paused')
+    : `In maintenance${until}: ${of.Maintenance}`;
   return (
-    <p class="banner">
-      In maintenance{until}: {of.Maintenance}
+    <p class="banner plan">
+      <span>{text}</span>
+      {children && <span>{children}</span>}
     </p>
   );
 }
@@ -134,13 +153,15 @@ export function MaintenanceBanner({ of }: { of: { Maintenance: string | null; Ma
 /** A button that sends a change to the agent, and shows the error if the request fails. */
 export function ChangeButton({
   change,
+  isAllowed = maySilence.value,
   children,
 }: {
   change: () => Promise<void>;
+  isAllowed?: boolean;
   children: ComponentChildren;
 }) {
   const [error, setError] = useState('');
-  if (!maySilence.value) return null;
+  if (!isAllowed) return null;
   const click = () => {
     setError('');
     change().catch(({ message }: Error) => setError(`That failed: ${message}`));
@@ -194,6 +215,7 @@ function ReasonForm({
   };
   return (
     <form onSubmit={submit}>
+      <p class="quiet">{effects[kind]}</p>
       <label>
         For{' '}
         <select name="length" value={length} onChange={(event) => setLength(event.currentTarget.value)}>

@@ -26,9 +26,11 @@ export function SilenceNote({
   site?: string;
   check: ListedCheck | undefined;
 }) {
-  const silence = findSilence(silences.value, { node, site, check });
-  // The button would delete the closing hours of every night.
-  if (silence === undefined || silence.Maintenance) return null;
+  const silence = findSilence(
+    silences.value.filter((each) => !each.Maintenance),
+    { node, site, check },
+  );
+  if (silence === undefined) return null;
   return (
     <p class="banner">
       Silenced until <When ms={Date.parse(silence.ActiveUntil)} isAhead />, by {silence.By}: {silence.Reason}{' '}

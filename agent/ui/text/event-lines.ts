@@ -37,6 +37,13 @@ export function isReturn({ Event: { Kind } }: FoundEvent): boolean {
   return Kind === 'node.joined' || Kind === 'node.recovered';
 }
 
+export function isPlanChange({ Event }: FoundEvent): boolean {
+  return Event.Kind === 'maintenance.planned';
+}
+
+/** The leader starts or ends maintenance within this time after a person has asked for that. */
+const planMsMax = 3_000;
+
 export function timeOf({ Event }: FoundEvent): number {
   return Date.parse(Event.ObservedAt || Event.Time);
 }
@@ -47,6 +54,10 @@ export function timeOf({ Event }: FoundEvent): number {
  */
 function continues(newer: FoundEvent, older: FoundEvent): boolean {
   if (Math.abs(timeOf(newer) - timeOf(older)) > pauseMsMax) return false;
+  if (isPlanChange(older))
+    return (
+      /^maintenance\.(started|ended)/.test(newer.Event.Kind) && timeOf(newer) - timeOf(older) < planMsMax
+    );
   if (isRoutine(newer)) return isRoutine(older) || isReturn(older);
   return newer.Event.Kind === 'node.joined' && older.Event.Kind === 'node.left';
 }
@@ -69,10 +80,13 @@ export function linesOf(
     else if (groups.length === linesMax) break;
     else {
       groups.push([found]);
-      if (isRoutine(found) || Kind.startsWith('node.')) startsByNode.set(Node, groups.at(-1)!);
+      if (isRoutine(found) || /^(node|maintenance)\./.test(Kind)) startsByNode.set(Node, groups.at(-1)!);
     }
     used += 1;
   }
-  const lines = groups.map((group) => ({ main: group.find(isReturn) ?? group[0]!, events: group }));
+  const lines = groups.map((group) => ({
+    main: group.find(isReturn) ?? group.find(isPlanChange) ?? group[0]!,
+    events: group,
+  }));
   return { lines: lines.sort((a, b) => b.main.Event.Offset - a.main.Event.Offset), used };
 }

@@ -37,5 +37,7 @@ export const definitionsRpc = {
     }),
   ).returns<ShownDefinition & { warnings: readonly string[] }>(),
   'definition.remove': call(z.object({ seen, by })).returns<Nothing>(),
-  'definition.pause': call(z.object({ name, enable: z.boolean(), by })).returns<Nothing>(),
+  'definition.pause': call(
+    z.object({ name, enable: z.boolean(), by, reason: z.string().max(1_024).optional() }),
+  ).returns<Nothing>(),
 };

@@ -1,9 +1,30 @@
 /** What the servers know about maintenance mode. `agent.maintenance` starts and ends it. */
 import { z } from 'zod';
 import { boundedName } from '../bounded.ts';
+import { subjectKind } from './availability.ts';
 import { call } from './wire.ts';
 
+/** The entries of a status page. Answers name them by their positions in this list. */
+const entries = z.array(z.object({ kind: subjectKind, subject: z.string().max(1_024) })).max(10_000);
+
+/** The running or next time of a maintenance that is announced. Times are Unix milliseconds. */
+export interface Announcement {
+  /** Differs for each time of a repeated maintenance. */
+  readonly id: string;
+  readonly text: string;
+  readonly fromWallMs: number;
+  readonly untilWallMs: number;
+  readonly updatedWallMs: number;
+  readonly entries: readonly number[];
+}
+
 export const maintenanceRpc = {
+  /** Returns the readable entries that maintenance of this node would affect. */
+  'maintenance.affected': call(z.object({ node: boundedName, entries })).returns<{
+    entries: readonly number[];
+  }>(),
+  /** Returns the announcements that affect any of the readable entries. */
+  'maintenance.announced': call(z.object({ entries })).returns<{ announcements: readonly Announcement[] }>(),
   /**
    * Lists the maintenance of a node and of its readable services, also while the node is shut down. `service`
    * is '' for the node.

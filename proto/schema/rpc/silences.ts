@@ -2,6 +2,7 @@
 
 import { z } from 'zod';
 import { boundedMap } from '../bounded.ts';
+import { announcementLengthMax } from '../constants.ts';
 import { unixMsMax } from '../limits.ts';
 import { call, type Nothing } from './wire.ts';
 
@@ -40,6 +41,8 @@ export type SilenceMatch = z.infer<typeof silenceMatch>;
 export const bootStop = z.object({ fromWallMs: z.number(), untilWallMs: z.number() }).readonly();
 export type BootStop = z.infer<typeof bootStop>;
 
+export const announcementText = z.string().max(announcementLengthMax);
+
 export const silence = z.object({
   id: z.string().min(1).max(64),
   /** Who created the silence. */
@@ -48,8 +51,10 @@ export const silence = z.object({
   match: silenceMatch,
   /** Set if a host has silenced itself. The silence then applies only to the node with exactly this name. */
   host: pattern.optional(),
-  /** Set for closing hours: the sites in the label `site` are in maintenance while the silence is active. */
+  /** Set for planned maintenance: the nodes or sites that it names are in maintenance while it is active. */
   isMaintenance: z.literal(true).optional(),
+  /** The text for the status page, and when it was written. Unlike `reason` and `by`, it is public. */
+  announcement: z.object({ text: announcementText, atWallMs: z.number() }).optional(),
   startWallMs: unixMs,
   /**
    * Set if the silence began when it was created, or before a step. `startWallMs` then moves with each step
@@ -78,7 +83,7 @@ export type Silence = z.infer<typeof silence>;
  * by the leader's clock.
  */
 export const silenceDraft = silence
-  .omit({ isElapsed: true, bootStop: true, host: true, isMaintenance: true })
+  .omit({ isElapsed: true, bootStop: true, host: true, isMaintenance: true, announcement: true })
   .extend({ startWallMs: unixMs.nullable() });
 export type SilenceDraft = z.infer<typeof silenceDraft>;
 
@@ -92,13 +97,24 @@ export interface SilenceStatus extends Silence {
 
 export const silenceRpc = {
   /** Stores a silence. Returns it together with the number of nodes and checks that it currently matches. */
-  'silence.put': call(z.object({ silence: silenceDraft, isMaintenance: z.boolean().optional() })).returns<{
+  'silence.put': call(
+    z.object({
+      silence: silenceDraft,
+      isMaintenance: z.boolean().optional(),
+      announcement: announcementText.optional(),
+    }),
+  ).returns<{
     silence: SilenceStatus;
     nodes: number;
     checks: number;
   }>(),
-  /** Removes a silence. Rejects with NOT_FOUND for an unknown ID. */
-  'silence.remove': call(z.object({ id: z.string() })).returns<Nothing>(),
+  /**
+   * Removes a silence. With `keepsLater`, repeated maintenance only ends for now. Rejects with NOT_FOUND for an
+   * unknown ID.
+   */
+  'silence.remove': call(
+    z.object({ id: z.string(), by: silence.shape.by.optional(), keepsLater: z.boolean().optional() }),
+  ).returns<Nothing>(),
   /** Returns all silences, or with `host` only those that this host has added for itself. */
   'silence.list': call(z.object({ host: pattern.optional() })).returns<{
     silences: readonly SilenceStatus[];

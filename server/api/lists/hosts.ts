@@ -19,7 +19,7 @@ import { nodeKindOf } from '../../../proto/schema/node-kind.ts';
 import { isoTime } from '../../../proto/text/iso-time.ts';
 import { maintenanceEndWallMs } from '../../state/fsm/catalog/maintenance-limits.ts';
 import type { AbsentNode } from '../../state/fsm/problems/state.ts';
-import { siteMaintenanceReason } from '../../state/fsm/silences/maintenance.ts';
+import { plannedReason } from '../../state/fsm/silences/maintenance.ts';
 import { siteOf } from '../../state/fsm/site-members.ts';
 import type { State } from '../../state/fsm/state.ts';
 import { worstStatus } from './page.ts';
@@ -32,7 +32,7 @@ export interface Host {
   readonly absence: Absence | null;
   /** Set for a host that runs a remote agent. */
   readonly remote?: RemoteHost | undefined;
-  readonly isSiteInMaintenance?: boolean;
+  readonly isInPlannedMaintenance?: boolean;
   readonly maintenanceLimits?: ReturnType<State['maintenanceLimits']['get']>;
 }
 
@@ -87,7 +87,7 @@ export function hostsOf(
     const [services, checks] = [catalog.servicesOf(name), catalog.checksOf(name)];
     const absent = row === undefined || row.state === 'left' ? state.absentNodes.get(name) : undefined;
     const maintenanceLimits = state.maintenanceLimits.get(name);
-    const isSiteInMaintenance = siteMaintenanceReason(state, siteOf(state, name)) !== undefined;
+    const isInPlannedMaintenance = plannedReason(state, name) !== undefined;
     if (absent !== undefined) {
       const absence = { ...absenceOf(state, absent), maintenance: absent.maintenance[nodeMaintenance] };
       const nodeState = absence.status === 'failed' ? 'failed' : 'left';
@@ -97,7 +97,15 @@ export function hostsOf(
         meta: absent.subject.meta,
         state: nodeState,
       } as const;
-      hosts.push({ node: known, services, checks, absence, remote, isSiteInMaintenance, maintenanceLimits });
+      hosts.push({
+        node: known,
+        services,
+        checks,
+        absence,
+        remote,
+        isInPlannedMaintenance,
+        maintenanceLimits,
+      });
     } else if (row !== undefined && (row.state !== 'left' || services.length + checks.length > 0)) {
       // A node that has left for good is skipped. The catalog keeps its row only to remember which of its
       // agent's changes were applied.
@@ -107,7 +115,7 @@ export function hostsOf(
         checks,
         absence: null,
         remote,
-        isSiteInMaintenance,
+        isInPlannedMaintenance,
         maintenanceLimits,
       });
     }
@@ -224,7 +232,7 @@ export function nodeSinceOf({ checks, absence }: Host): string {
 
 /** Status of a node with all its checks. */
 export function nodeStatus(host: Host): string {
-  if (host.isSiteInMaintenance) return 'maintenance';
+  if (host.isInPlannedMaintenance) return 'maintenance';
   if (host.absence !== null) return host.absence.status;
   if (host.node.state !== 'alive') return host.node.state;
   return maintenanceOf(host, '') === null ? worstOf(host.checks, () => true) : 'maintenance';
@@ -234,7 +242,7 @@ export function nodeStatus(host: Host): string {
  * Returns the status of a service instance, derived from its own checks and its node's checks, as in Consul.
  */
 export function instanceStatus(host: Host, id: string): string {
-  if (host.isSiteInMaintenance) return 'maintenance';
+  if (host.isInPlannedMaintenance) return 'maintenance';
   if (host.node.state !== 'alive') return host.node.state;
   // This service is shown as "Servers". A server keeps working when a check of its host fails, such as that
   // of a disk.

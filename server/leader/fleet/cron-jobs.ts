@@ -23,7 +23,7 @@ import {
 } from '../../state/fsm/fleet/cron-commands.ts';
 import { parsed, parsedOrNull, unreadableText } from '../../state/fsm/fleet/definitions.ts';
 import { type CronRun, cronCheckId, type StartedRun } from '../../state/fsm/fleet/state.ts';
-import { maintenanceReason } from '../../state/fsm/silences/maintenance.ts';
+import { maintenanceReason, plannedLimit } from '../../state/fsm/silences/maintenance.ts';
 import { siteOf } from '../../state/fsm/site-members.ts';
 import type { State } from '../../state/fsm/state.ts';
 import { mayStateDurations, unconfirmedMs } from '../../state/fsm/unconfirmed-stop.ts';
@@ -299,8 +299,8 @@ function* deadlines(
 function excusedUntil(state: Readonly<State>, run: CronRun, job: CronJob, dueWallMs: number): number {
   if (maintenanceReason(state, run.name, '') !== undefined) return Infinity;
   const { schedule, graceMs } = job;
-  const after = (node: string) => {
-    const limit = state.maintenanceLimits.get(node)?.get(nodeMaintenance);
+  const after = (node: string, key = nodeMaintenance) => {
+    const limit = state.maintenanceLimits.get(node)?.get(key);
     if (limit === undefined) return 0;
     const endWallMs = limit.startWallMs + limit.durationMs;
     if (dueWallMs > endWallMs) return 0;
@@ -311,7 +311,7 @@ function excusedUntil(state: Readonly<State>, run: CronRun, job: CronJob, dueWal
     // A long interval does not begin anew, or a daily maintenance would excuse a weekly job forever.
     return untilWallMs - ('everyMs' in schedule ? (endWallMs - dueWallMs) % schedule.everyMs : 0);
   };
-  return Math.max(after(run.name), after(siteOf(state, run.name)));
+  return Math.max(after(run.name), after(run.name, plannedLimit), after(siteOf(state, run.name)));
 }
 
 function lateText({ started, expectedWallMs, lastEnd }: CronRun, { graceMs }: CronJob): string {

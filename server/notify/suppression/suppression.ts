@@ -7,6 +7,7 @@ import type { Problem } from '../../../proto/schema/rpc/problems.ts';
 import { type HoldingRoot, holdingRootOf, plannedOfFailure } from '../../state/fsm/causes/held-back.ts';
 import { ackKey, releasedOffset } from '../../state/fsm/problems/acknowledgements.ts';
 import type { Inputs } from '../../state/fsm/problems/change-feed.ts';
+import { runningPlan } from '../../state/fsm/silences/maintenance.ts';
 import {
   isSilencedByHost,
   type Named,
@@ -77,7 +78,7 @@ function silenceOfService(
 
 /**
  * A service has no causes while its instances are shut down or wait for their first results, as when a shop
- * closes or opens. It is then silenced if the sites of all these instances are.
+ * closes or opens. It is then silenced if each of these instances is in a silenced site or in planned maintenance.
  */
 function silenceOfSites(
   state: Readonly<State>,
@@ -85,7 +86,7 @@ function silenceOfSites(
   nowWallMs: number,
   inputs?: Inputs,
 ): Suppression | null {
-  if (state.catalog.lookups.nodeSite.counts().length === 0) return null;
+  if (state.catalog.lookups.nodeSite.counts().length === 0 && state.silences.size === 0) return null;
   inputs?.services.add(problem.serviceName);
   let found: Suppression | null = null;
   const stopped = [...state.absentNodes].flatMap(([node, { instances }]) =>
@@ -94,7 +95,10 @@ function silenceOfSites(
       .map(({ subject }) => ({ ...subject, site: siteOf(state, node) })),
   );
   for (const instance of [...instanceSubjects(state, problem, ['down']), ...stopped]) {
-    found = instance.site ? plannedOf(state, namedOf(instance), nowWallMs) : null;
+    found =
+      instance.site || runningPlan(state, instance.node)
+        ? plannedOf(state, namedOf(instance), nowWallMs)
+        : null;
     if (found === null) break;
   }
   return found;

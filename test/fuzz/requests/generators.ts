@@ -47,6 +47,9 @@ export const leaderCommands = [
   ...['node.rateWarning', 'problems.expire', 'targets.assign', 'targets.status', 'cron.deadlines'],
   'cursor.waits',
   'site.closed',
+  'maintenance.setPlanned',
+  // From command level 4 on, the leader proposes `silence.putMaintenance` instead.
+  'silence.putClosingHours',
   ...['node.silent', 'link.failed', 'link.recovered', 'node.failedAlone', 'site.resolved', 'cron.remotePing'],
   'maintenance.expire',
   'node.forget',
@@ -491,7 +494,15 @@ export const generators: Readonly<Record<string, readonly Generator[]>> = {
       return request('DELETE /v1/join-tokens/{id}', forwarded('hosts', keyOf(w, tokens)));
     },
   ],
-  'silence.putClosingHours': [(w) => request('silence.put', { silence: silence(w), isMaintenance: true })],
+  'silence.putMaintenance': [
+    (w) => request('silence.put', { silence: silence(w), isMaintenance: true, announcement: 'work' }),
+  ],
+  'silence.endMaintenance': [
+    (w) =>
+      request('silence.remove', {
+        id: keyOf(w, new Map([...w.state.silences].filter(([, row]) => row.isMaintenance))),
+      }),
+  ],
   'silence.put': [
     (w) => request('silence.put', { silence: silence(w) }),
     (w) => request('silence.put', { silence: silence(w) }),

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { Silence } from '../../../proto/schema/rpc/silences.ts';
-import { activeUntil } from '../../../server/state/fsm/silences/match.ts';
+import { activeUntil, upcomingOccurrence } from '../../../server/state/fsm/silences/match.ts';
 
 const nights: Silence = {
   ...{ id: 'night', by: 'ann', reason: 'closed', startWallMs: 0, durationMs: 12 * 3_600_000 },
@@ -17,4 +17,6 @@ test.each([
   const [fromMs, untilMs] = [Date.parse(from), Date.parse(until)];
   const ends = [fromMs - 1, fromMs, untilMs - 1, untilMs].map((atMs) => activeUntil(nights, atMs));
   expect(ends).toEqual([null, untilMs, untilMs, null]);
+  for (const atMs of [fromMs - 1, untilMs - 1])
+    expect(upcomingOccurrence(nights, atMs)).toEqual({ fromWallMs: fromMs, untilWallMs: untilMs });
 });

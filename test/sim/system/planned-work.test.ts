@@ -53,6 +53,9 @@ test('the servers limit the silences of a host', async () => {
   for (const node of ['', '*', 'a1*', 'A1', 'a2', 'printer', 'backup'])
     expect(await put('x', { node, service: 'db' })).toMatch(/'oncall:write'.*only itself/);
   expect(await put('x', {}, { durationMs: 24 * hourMs + 1 })).toContain('at most 24h');
+  expect(await asRoot('silence.put', { ...silenceOf('x'), isMaintenance: true })).toContain(
+    'not use --maintenance',
+  );
   expect(await put('x', {}, { startWallMs: 1 })).toContain('--start');
   expect(
     await put('x', {}, { recurring: { cron: '0 0 * * *', timezone: 'UTC', endWallMs: null } }),

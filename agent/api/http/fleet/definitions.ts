@@ -70,7 +70,7 @@ export const definitionRoutes = defineRoutes(schemas, {
   'PUT /v1/definitions/pause/{name}': {
     summary: 'Pauses or resumes a target or cron job of the web page.',
     ...forEditors,
-    query: { enable: 'Required: `true` pauses, and `false` resumes.', by },
+    query: { enable: 'Required: `true` pauses, and `false` resumes.', by, reason: 'Why, for colleagues.' },
     answer: 'boolean',
     handler: pause,
   },
@@ -126,7 +126,8 @@ async function pause(request: ApiRequest, { rpc }: RouteContext): Promise<ApiRes
   requireEditing(request.access);
   const name = request.required('Missing name');
   if (!request.has('enable')) throw new ExpectedError('BAD_REQUEST', 'Missing value for enable');
-  await rpc.call('definition.pause', { name, enable: request.flag('enable'), by: request.get('by') });
+  const [by, reason] = [request.get('by'), request.get('reason')];
+  await rpc.call('definition.pause', { name, enable: request.flag('enable'), by, reason });
   return json(true);
 }
 

@@ -2,13 +2,24 @@
 import { z } from 'zod';
 import { count, optionalText, text } from '../../../../proto/schema/api/fields.ts';
 import type { JsonOf } from '../../../../proto/schema/api/operation.ts';
+import { announcementLengthMax } from '../../../../proto/schema/constants.ts';
 import { duration } from '../../../../proto/schema/definitions/duration.ts';
 import { silenceMsMax } from '../../../../proto/schema/rpc/silences.ts';
 
 export const silenceBody = z.strictObject({
   node: optionalText,
   site: optionalText.describe('All that belongs to these sites. It is stored as the label `site`.'),
-  maintenance: z.boolean().default(false).describe('With `Site` alone: the time also counts as maintenance.'),
+  maintenance: z
+    .boolean()
+    .default(false)
+    .describe('With `Node` or `Site` alone: the time also counts as maintenance. DNS stays as it is.'),
+  announcement: optionalText
+    .refine(
+      (text) => text.length <= announcementLengthMax,
+      `must have at most ${announcementLengthMax} characters`,
+    )
+    .refine((text) => !/[^\P{Cc}\n]/u.test(text), 'must have no control characters')
+    .describe('With `Maintenance`: a text for the status page. It needs `editor:write` or `operator:write`.'),
   service: optionalText,
   check: optionalText,
   tag: optionalText,
@@ -31,7 +42,11 @@ export const silence = z.object({
   Labels: z.record(z.string(), text),
   By: text,
   ByHost: text.optional().describe('The name of the host, if a host has silenced itself.'),
-  Maintenance: z.boolean().optional().describe('True if the silence puts its sites into maintenance.'),
+  Maintenance: z
+    .boolean()
+    .optional()
+    .describe('True if the silence puts its nodes or sites into maintenance.'),
+  Announcement: text.optional().describe('The text for the status page, if the maintenance is announced.'),
   Reason: text,
   Start: text,
   For: text,
@@ -45,3 +60,6 @@ export type ApiSilence = JsonOf<typeof silence>;
 
 export const addedSilence = silence.extend({ Nodes: count, Checks: count });
 export type AddedSilence = JsonOf<typeof addedSilence>;
+
+export const publishedEntries = z.object({ Entries: z.array(text).describe('The published names.') });
+export type PublishedEntries = JsonOf<typeof publishedEntries>;

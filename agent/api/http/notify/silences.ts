@@ -6,15 +6,18 @@
 import { requireSilencing, silencePermissions } from '../../../../proto/acl/on-call.ts';
 import { ExpectedError } from '../../../../proto/errors.ts';
 import { lazyImport } from '../../../../proto/runtime/lazy-import.ts';
+import { plannedMaintenanceLevel } from '../../../../proto/schema/constants.ts';
 import type { SilenceDraft, SilenceStatus } from '../../../../proto/schema/rpc/silences.ts';
 import { formatDuration } from '../../../../proto/text/duration.ts';
 import { isoTime } from '../../../../proto/text/iso-time.ts';
 import { makeUuid } from '../../../../proto/text/uuid.ts';
+import { notFinalizedText } from '../../../../proto/version.ts';
 import { authorOf } from '../access/user-name.ts';
 import { parseBody } from '../body.ts';
 import type { ApiRequest } from '../request.ts';
 import { type ApiResponse, empty, json } from '../response.ts';
 import { defineRoutes, type RouteContext } from '../route.ts';
+import { entriesAffectedBy } from '../ui/announcements.ts';
 import type { AddedSilence, ApiSilence } from './silences-schemas.ts';
 
 const schemas = lazyImport(() => import('./silences-schemas.ts'));
@@ -36,6 +39,13 @@ export const silenceRoutes = defineRoutes(schemas, {
     answer: 'silence[]',
     handler: (_request, context) => list(context, { host: context.facts.node }),
   },
+  'GET /v1/status/affected/{node}': {
+    summary: 'Lists the entries of the status page for which maintenance of this node can be announced.',
+    access: { inHandler: ['node:read'] },
+    answer: 'publishedEntries',
+    handler: async (request, context) =>
+      json({ Entries: await entriesAffectedBy(request.required('Missing node name'), context) }),
+  },
   'PUT /v1/silences': {
     summary:
       'Creates a silence. While the silence lasts, nobody is notified of the problems that it matches.',
@@ -48,6 +58,11 @@ export const silenceRoutes = defineRoutes(schemas, {
     summary:
       'Ends a silence, which is a rule that temporarily stops certain notifications. rollcall then sends notifications about the matching problems again.',
     access: changeAccess,
+    query: {
+      current:
+        'Ends only the running occurrence of a maintenance, so that repeated maintenance stays planned.',
+      by: 'Who ends a maintenance, for the event log.',
+    },
     handler: remove,
   },
 });
@@ -63,6 +78,8 @@ async function list({ rpc }: RouteContext, params: { host?: string }): Promise<A
 async function add(request: ApiRequest, context: RouteContext): Promise<ApiResponse<AddedSilence>> {
   requireChange(request, context);
   const params = await parseSilence(request, context);
+  if (params.isMaintenance && (params.silence.match.node !== '' || params.announcement))
+    await requirePlannedMaintenance(context);
   const { silence: stored, nodes, checks } = await context.rpc.call('silence.put', params);
   if (params.isMaintenance && !stored.isMaintenance) {
     await context.rpc.call('silence.remove', { id: stored.id });
@@ -73,8 +90,24 @@ async function add(request: ApiRequest, context: RouteContext): Promise<ApiRespo
 
 async function remove(request: ApiRequest, context: RouteContext): Promise<ApiResponse> {
   requireChange(request, context);
-  await context.rpc.call('silence.remove', { id: request.required('Missing silence id') });
+  const [id, by, keepsLater] = [
+    request.required('Missing silence id'),
+    request.get('by'),
+    request.flag('current'),
+  ];
+  if (keepsLater) await requirePlannedMaintenance(context);
+  await context.rpc.call('silence.remove', {
+    id,
+    ...(by !== '' && { by }),
+    ...(keepsLater && { keepsLater }),
+  });
   return empty();
+}
+
+/** The agent asks first, because a leader of version 1.2 would ignore the new parameters. */
+async function requirePlannedMaintenance({ rpc }: RouteContext): Promise<void> {
+  if (((await rpc.call('status', {})).level ?? 0) < plannedMaintenanceLevel)
+    throw new ExpectedError('BAD_REQUEST', notFinalizedText('planned maintenance'));
 }
 
 function requireChange({ access }: ApiRequest, { facts }: RouteContext): void {
@@ -93,12 +126,20 @@ async function parseSilence(request: ApiRequest, context: RouteContext) {
     end,
     site,
     maintenance,
+    announcement,
     labels: given,
     ...names
   } = await parseBody(request, (await schemas()).silenceBody);
   const labels = { ...given, ...(site !== '' && { site }) };
-  if (maintenance && (site === '' || [...Object.values(names), ...Object.values(given)].some(Boolean)))
-    throw invalid('Maintenance: it applies to whole sites, so name a Site and nothing else');
+  const { node, ...parts } = names;
+  if (
+    maintenance &&
+    ((site === '') === (node === '') || [...Object.values(parts), ...Object.keys(given)].some(Boolean))
+  )
+    throw invalid(
+      'Maintenance: it applies to whole nodes or sites, so name a Node or a Site and nothing else',
+    );
+  if (announcement !== '' && !maintenance) throw invalid('Announcement: only Maintenance can be announced');
   if ([...Object.values(names), ...Object.values(labels)].every((pattern) => pattern === '')) {
     throw invalid('Node: name a Node, Service, Check, Tag or Labels; `*` stands for all');
   }
@@ -121,7 +162,11 @@ async function parseSilence(request: ApiRequest, context: RouteContext) {
     durationMs: Math.round(durationMs),
     recurring: cron === '' ? null : { cron, timezone: timezone || 'UTC', endWallMs },
   };
-  return { silence, ...(maintenance && { isMaintenance: true }) };
+  return {
+    silence,
+    ...(maintenance && { isMaintenance: true }),
+    ...(announcement !== '' && { announcement }),
+  };
 }
 
 function timeOf(name: string, text: string): number | null {
@@ -146,6 +191,7 @@ function silenceJson({ match, recurring, ...silence }: SilenceStatus): ApiSilenc
     By: silence.by,
     ...(silence.host !== undefined && { ByHost: silence.host }),
     ...(silence.isMaintenance && { Maintenance: true }),
+    ...(silence.announcement && { Announcement: silence.announcement.text }),
     Reason: silence.reason,
     Start: isoTime(silence.startWallMs),
     For: formatDuration(silence.durationMs),

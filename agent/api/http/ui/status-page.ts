@@ -13,6 +13,7 @@ import { type Days, daysSince, readAvailability } from '../events/history.ts';
 import { type ApiResponse, json } from '../response.ts';
 import { page, rootRoutes } from '../root.ts';
 import { defineRoutes, type RouteContext, type Routes } from '../route.ts';
+import { announcedIncidents } from './announcements.ts';
 import { AppliedPageReader, type AppliedSource, nothingApplied } from './applied-page-reader.ts';
 
 const daysShown = 90;
@@ -117,12 +118,15 @@ async function readPage(
       Name: group.name,
       Services: group.services.map((entry) => ({ Name: entry.name, ...(found?.get(entry) ?? unknown) })),
     })),
-    Incidents: config.incidents.map(({ title, text, start, end }) => ({
-      Title: title,
-      Text: text,
-      Start: start,
-      End: end,
-    })),
+    Incidents: [
+      ...config.incidents.map(({ title, text, start, end }) => ({
+        Title: title,
+        Text: text,
+        Start: start,
+        End: end,
+      })),
+      ...(found === null ? [] : await announcedIncidents(config, context)),
+    ],
   };
 }
 

@@ -86,11 +86,12 @@ export const definitionMethods = defineMethods(definitionsRpc, {
   'definition.pause': {
     ...write,
     idempotency: 'idempotent',
-    handle: async ({ name, enable, by }, request) => {
+    handle: async ({ name, enable, by, reason: given }, request) => {
       const { fsm, raftNode } = request.consensus;
       requireUnchanged(fsm.state, storedRow(name, request));
       const author = authorOf(request, by).by;
-      const reason = `${enable ? 'Paused' : 'Resumed'} ${author === '' ? 'on the web page' : `by ${author}`}`;
+      const action = `${enable ? 'Paused' : 'Resumed'} ${author === '' ? 'on the web page' : `by ${author}`}`;
+      const reason = given ? `${action}: ${given}` : action;
       await raftNode.propose({ kind: 'fleet.pause', v: 1, node: name, enable, reason });
       return {};
     },

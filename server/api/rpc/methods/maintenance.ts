@@ -9,11 +9,26 @@ import {
   maintenanceOfAbsent,
   timeLeftMs,
 } from '../../../state/fsm/catalog/maintenance-limits.ts';
-import { siteMaintenanceReason } from '../../../state/fsm/silences/maintenance.ts';
+import { plannedLimit, runningPlan, siteMaintenanceReason } from '../../../state/fsm/silences/maintenance.ts';
 import { siteOf } from '../../../state/fsm/site-members.ts';
 import { defineMethods, leaderRead } from '../method.ts';
+import { affectedEntries, announcementsOf } from './announcements.ts';
 
 export const maintenanceMethods = defineMethods(maintenanceRpc, {
+  'maintenance.affected': {
+    access: ({ node }, { caller }) => caller.access().require('node:read', node),
+    ...leaderRead,
+    handle: ({ node, entries }, { caller, consensus }) => ({
+      entries: affectedEntries(consensus.fsm.state, [node], entries, caller.access()),
+    }),
+  },
+  'maintenance.announced': {
+    access: 'filtered',
+    ...leaderRead,
+    handle: ({ entries }, { caller, consensus, context }) => ({
+      announcements: announcementsOf(consensus.fsm.state, entries, caller.access(), context.clock.wallMs()),
+    }),
+  },
   'maintenance.list': {
     access: 'filtered',
     ...leaderRead,
@@ -35,6 +50,11 @@ export const maintenanceMethods = defineMethods(maintenanceRpc, {
           reason: notes,
           untilWallMs: maintenanceEndWallMs(maintenanceLimits.get(node), id),
         }));
+      const plan = runningPlan(consensus.fsm.state, node);
+      if (plan !== undefined) {
+        const untilWallMs = maintenanceEndWallMs(maintenanceLimits.get(node), plannedLimit);
+        rows.push({ service: '', reason: `${plan.reason} (see \`rollcall silence list\`)`, untilWallMs });
+      }
       const site = siteOf(consensus.fsm.state, node);
       const reason = site === node ? undefined : siteMaintenanceReason(consensus.fsm.state, site);
       if (reason !== undefined) {

@@ -1,39 +1,49 @@
 /** Silences of notifications. */
 
 import type { Access } from '../../../../proto/acl/access.ts';
-import { maySilence } from '../../../../proto/acl/on-call.ts';
+import { requireEditing } from '../../../../proto/acl/editor.ts';
+import { maySilence, requireRemoteMaintenance } from '../../../../proto/acl/on-call.ts';
 import { ExpectedError } from '../../../../proto/errors.ts';
 import { TimeSlices } from '../../../../proto/filter/time-slices.ts';
 import type { Clock } from '../../../../proto/runtime/host.ts';
 import { labelsOf } from '../../../../proto/schema/check-labels.ts';
-import { serfHealth } from '../../../../proto/schema/constants.ts';
+import { plannedMaintenanceLevel, serfHealth } from '../../../../proto/schema/constants.ts';
 import type { Silence, SilenceDraft } from '../../../../proto/schema/rpc/silences.ts';
 import { hostSilenceLimits, silenceRpc } from '../../../../proto/schema/rpc/silences.ts';
 import { parseCron } from '../../../../proto/text/cron.ts';
+import { notFinalizedText } from '../../../../proto/version.ts';
 import { costOf } from '../../../leader/rate-limits.ts';
 import type { CommandBody } from '../../../state/fsm/command.ts';
-import { matchesSubject, statusOf } from '../../../state/fsm/silences/match.ts';
+import { activeUntil, matchesSubject, statusOf } from '../../../state/fsm/silences/match.ts';
 import { subjectOf } from '../../../state/fsm/silences/planned-suppression.ts';
 import type { State } from '../../../state/fsm/state.ts';
 import { defineMethods, idempotentWrite, leaderRead, type MethodRequest } from '../method.ts';
 import { leaderTasksOf } from './context.ts';
+import { authorOf } from './definitions.ts';
 import { proposeUnlessRefused } from './propose-unless-refused.ts';
 
 export const silenceMethods = defineMethods(silenceRpc, {
   'silence.put': {
-    access: ({ silence, isMaintenance }, request) =>
-      requireRights(request.caller.access(), () =>
+    access: ({ silence, isMaintenance, announcement }, request) => {
+      const access = request.caller.access();
+      requireRights(access, () =>
         isMaintenance ? 'not use --maintenance' : brokenHostRule(silence, request),
-      ),
+      );
+      if (isMaintenance && silence.match.node !== '') requireRemoteMaintenance(access, silence.match.node);
+      // Being on call gives no right to write to customers.
+      if (announcement) requireEditing(access);
+    },
     ...idempotentWrite,
-    handle: async ({ silence, isMaintenance }, request) => {
+    handle: async ({ silence, isMaintenance, announcement = '' }, request) => {
       const { clock } = request.context;
       const { fsm } = request.consensus;
       const { recurring } = silence;
       const cron = recurring === null ? null : parseCron(recurring.cron, recurring.timezone);
       if (cron?.ok === false) throw new ExpectedError('BAD_REQUEST', `Invalid Cron: ${cron.message}`);
-      const kind = isMaintenance ? 'silence.putClosingHours' : 'silence.put';
-      await write(request, silence.match.node, { kind, v: 1, silence });
+      const command = isMaintenance
+        ? maintenanceCommand(silence, announcement, request)
+        : ({ kind: 'silence.put', v: 1, silence } as const);
+      await write(request, silence.match.node, command);
       const stored = fsm.state.silences.get(silence.id);
       if (stored === undefined)
         throw new ExpectedError(
@@ -50,7 +60,7 @@ export const silenceMethods = defineMethods(silenceRpc, {
     runsOn: 'leader',
     idempotency: 'notIdempotent',
     readBarrier: 'default',
-    handle: async ({ id }, request) => {
+    handle: async ({ id, by = '', keepsLater = false }, request) => {
       const access = request.caller.access();
       const stored = request.consensus.fsm.state.silences.get(id);
       const host = stored?.host ?? '';
@@ -60,7 +70,7 @@ export const silenceMethods = defineMethods(silenceRpc, {
           : 'remove only the silences that it has added',
       );
       if (stored === undefined) throw new ExpectedError('NOT_FOUND', `No silence "${id}"`);
-      await write(request, host, { kind: 'silence.remove', v: 1, id });
+      await write(request, host, removalCommand(stored, by, keepsLater, request));
       return {};
     },
   },
@@ -78,6 +88,43 @@ export const silenceMethods = defineMethods(silenceRpc, {
     },
   },
 });
+
+type SilenceCommand = Extract<CommandBody, { kind: `silence.${string}` }>;
+
+function maintenanceCommand(
+  silence: SilenceDraft,
+  announcement: string,
+  request: MethodRequest,
+): SilenceCommand {
+  const { by, token: accessorId } = authorOf(request, silence.by);
+  if (request.consensus.fsm.state.level >= plannedMaintenanceLevel)
+    return { kind: 'silence.putMaintenance', v: 1, silence: { ...silence, by }, announcement, accessorId };
+  if (silence.match.node === '' && announcement === '')
+    return { kind: 'silence.putClosingHours', v: 1, silence };
+  throw new ExpectedError('BAD_REQUEST', notFinalizedText('planned maintenance'));
+}
+
+function removalCommand(
+  stored: Silence,
+  given: string,
+  keepsLater: boolean,
+  request: MethodRequest,
+): SilenceCommand {
+  const { id, isMaintenance, recurring } = stored;
+  if (!isMaintenance || request.consensus.fsm.state.level < plannedMaintenanceLevel) {
+    if (!keepsLater) return { kind: 'silence.remove', v: 1, id };
+    throw new ExpectedError(
+      'BAD_REQUEST',
+      isMaintenance ? notFinalizedText('planned maintenance') : `Silence "${id}" is no maintenance`,
+    );
+  }
+  const isRunning = activeUntil(stored, request.context.clock.wallMs()) !== null;
+  if (keepsLater && !isRunning) throw new ExpectedError('BAD_REQUEST', 'The maintenance is not running now');
+  const action =
+    recurring === null ? (isRunning ? 'ended' : 'cancelled') : keepsLater ? 'skipped' : 'cancelled';
+  const { by, token: accessorId } = authorOf(request, given);
+  return { kind: 'silence.endMaintenance', v: 1, id, action, by, accessorId };
+}
 
 /**
  * Throws PERMISSION_DENIED unless the token may silence everything, or may write a node and `brokenRule`
@@ -111,11 +158,7 @@ function brokenHostRule(
  * Proposes the command. If the caller may not silence everything, the command is limited to `host`, and
  * counts toward its rate limit.
  */
-function write(
-  request: MethodRequest,
-  host: string,
-  command: Extract<CommandBody, { kind: `silence.${string}` }>,
-): Promise<unknown> {
+function write(request: MethodRequest, host: string, command: SilenceCommand): Promise<unknown> {
   const { caller, consensus, context } = request;
   request.authorize();
   if (maySilence(caller.access())) return proposeUnlessRefused(consensus, command);

@@ -10,7 +10,7 @@ import { forgetCauses } from '../causes/declared.ts';
 import type { Change } from '../change.ts';
 import { isDownAfterRemoval } from '../problems/removed-instances.ts';
 import type { AbsentNode, ProblemsState } from '../problems/state.ts';
-import { isAbsentInMaintenance, siteMaintenanceReason } from '../silences/maintenance.ts';
+import { isAbsentInMaintenance, runningPlan, siteMaintenanceReason } from '../silences/maintenance.ts';
 import { isShutDown, siteOf } from '../site-members.ts';
 import { type AppliedTargets, affectedDependents, healthGivenParents } from './failed-parents.ts';
 import { type Health, healthOfParts, type PartHealth } from './health.ts';
@@ -59,23 +59,28 @@ function recordNodes(
   { nodes, services }: Pick<CatalogChanges, 'nodes' | 'services'>,
 ): void {
   forgetCauses(change.state);
-  const absent: string[] = [];
+  const outsideCatalog: string[] = [];
   const newest = new Map<string, HealthEvent>();
   for (const event of change.events) {
-    const { Kind, Node, Cause } = event;
+    const { Kind, Node, Check, Cause } = event;
     const exit = newest.get(Node);
     if (Cause === 'late' && (Kind === 'node.recovered' || Kind === 'node.joined') && exit !== undefined)
       recordAbsence(change, event, Date.parse(exit.ObservedAt));
     // When a node that has already left is retired (no longer expected back), or its maintenance ends, the
     // catalog does not change. The loop over the changed `nodes` below would miss that node, so record it
-    // here.
-    if (Kind === 'node.retired' || (Kind === 'maintenance.ended' && change.state.absentNodes.has(Node))) {
+    // here. The same holds for planned maintenance, which has no check.
+    const isPlanned = Check === '' && (Kind === 'maintenance.started' || Kind === 'maintenance.ended');
+    if (
+      isPlanned ||
+      Kind === 'node.retired' ||
+      (Kind === 'maintenance.ended' && change.state.absentNodes.has(Node))
+    ) {
       recordNode(change, Node, change.wallMs);
-      absent.push(Node);
+      outsideCatalog.push(Node);
     }
     if (event.ObservedAt !== '') newest.set(Node, event);
   }
-  const dependents = affectedDependents(change.state, { nodes: [...nodes, ...absent], services });
+  const dependents = affectedDependents(change.state, { nodes: [...nodes, ...outsideCatalog], services });
   for (const node of new Set([...nodes, ...dependents])) {
     const event = newest.get(node);
     recordNode(change, node, event === undefined ? change.wallMs : Date.parse(event.ObservedAt));
@@ -132,7 +137,10 @@ export function recordNode(change: RecordChange, node: string, observedWallMs: n
     found = known?.parts.map((part) => whileAbsent(absentNodes.get(node)!, part)) ?? [
       { ...wholeNode, health: 'failed' },
     ];
-  if (row !== undefined && siteMaintenanceReason(change.state, siteOf(change.state, node)) !== undefined)
+  if (
+    runningPlan(change.state, node) !== undefined ||
+    (row !== undefined && siteMaintenanceReason(change.state, siteOf(change.state, node)) !== undefined)
+  )
     found = found.map((part) => ({ ...part, health: 'maintenance' }));
   else if (isShutDown(change.catalog, node)) found = [{ ...wholeNode, health: 'unknown' }];
   if (row?.appliedAs === 'targets' && found.length > 0) {

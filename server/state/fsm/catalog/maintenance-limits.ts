@@ -4,27 +4,36 @@
  * kept after its end, so that an agent that returns late cannot start the same maintenance again.
  */
 import { z } from 'zod';
+import { boundedName, shortenedText } from '../../../../proto/schema/bounded.ts';
 import { isMaintenanceId } from '../../../../proto/schema/built-in-checks.ts';
 import type { OwnCheck } from '../../../../proto/schema/catalog.ts';
-import { clockSetMs, nodeMaintenance, serviceMaintenancePrefix } from '../../../../proto/schema/constants.ts';
+import {
+  clockSetMs,
+  nodeMaintenance,
+  plannedMaintenanceLevel,
+  serviceMaintenancePrefix,
+} from '../../../../proto/schema/constants.ts';
 import { type ByNode, deleteIn, setIn } from '../../catalog/by-node.ts';
 import type { Change } from '../change.ts';
 import type { ApplyResult } from '../outcome.ts';
 import type { AbsentNode, ProblemsState } from '../problems/state.ts';
-import { defineTable, type RestoreContext } from '../table.ts';
+import { plannedLimit, runningPlan } from '../silences/maintenance.ts';
+import { commandList, defineTable, type RestoreContext } from '../table.ts';
 import type { ClockState } from '../tables/clock.ts';
 import { unconfirmedStop } from '../unconfirmed-stop.ts';
 import { emitCheckEvent, removeCheck } from './checks.ts';
 
 const timeLimit = z.object({
   node: z.string(),
-  /** The id of the maintenance check. */
+  /** The id of the maintenance check, or `plannedLimit`. */
   check: z.string(),
   /** The `ID` that the agent has given to the limit. Without an agent it is 0, or 1 for closing hours. */
   id: z.number(),
   startWallMs: z.number(),
   durationMs: z.number(),
   isOver: z.boolean(),
+  /** Set for planned maintenance, which has no check that could hold the reason. */
+  reason: z.string().optional(),
 });
 type TimeLimit = Readonly<z.infer<typeof timeLimit>>;
 
@@ -41,6 +50,14 @@ const endedPerCommandMax = 500;
  * limits are deleted.
  */
 const spareLimits = 64;
+
+const plannedNode = z.object({
+  node: boundedName,
+  reason: shortenedText,
+  by: shortenedText,
+  untilWallMs: z.number(),
+});
+const plannedNodesBody = z.object({ nodes: commandList(plannedNode) });
 
 export const maintenanceLimitsTable = defineTable({
   name: 'maintenanceLimits',
@@ -59,7 +76,15 @@ export const maintenanceLimitsTable = defineTable({
   },
   onEvent: ({ state }, { Kind, Node }) =>
     (Kind === 'node.reaped' || Kind === 'node.retired') && forgetIfGone(state, Node),
-  commands: { 'maintenance.expire': { level: 1, version: 1, schema: z.object({}), apply: applyExpire } },
+  commands: {
+    'maintenance.expire': { level: 1, version: 1, schema: z.object({}), apply: applyExpire },
+    'maintenance.setPlanned': {
+      level: plannedMaintenanceLevel,
+      version: 1,
+      schema: plannedNodesBody,
+      apply: applyPlannedNodes,
+    },
+  },
 });
 
 function allLimits({ maintenanceLimits }: MaintenanceLimitsState): TimeLimit[] {
@@ -88,7 +113,8 @@ export function setTimeLimit(
   const { state, catalog } = change;
   const known = state.maintenanceLimits.get(node);
   if (known !== undefined && known.size >= spareLimits + 2 * catalog.sizeOf(node).rows) {
-    for (const id of known.keys()) if (catalog.check(node, id) === undefined) known.delete(id);
+    for (const id of known.keys())
+      if (id !== plannedLimit && catalog.check(node, id) === undefined) known.delete(id);
   }
   if (limit === null) deleteIn(state.maintenanceLimits, node, check);
   else store(state, { node, check, ...limit, startWallMs, isOver: false });
@@ -139,7 +165,9 @@ export function timeLeftMs(
 
 /** Returns the limits that the command `maintenance.expire` has to end at `wallMs`. */
 export function dueLimits(state: MaintenanceLimitsState & ClockState, wallMs: number): TimeLimit[] {
-  return allLimits(state).filter((limit) => !limit.isOver && timeLeftMs(state, limit, wallMs) === 0);
+  return allLimits(state).filter(
+    (limit) => !limit.isOver && limit.check !== plannedLimit && timeLeftMs(state, limit, wallMs) === 0,
+  );
 }
 
 /**
@@ -172,6 +200,35 @@ function applyExpire(change: TableChange, _body: object): ApplyResult {
     change.markChanged('problems');
     const check = { ...maintenanceOfAbsent(absent, id), node, output: '' };
     if (!wasInCatalog) emitCheckEvent(change, check, 'removed', 'critical', '', meta);
+  }
+  return {};
+}
+
+/**
+ * Begins or moves the planned maintenance of nodes, or with a time in the past ends it. The catalog stays as it
+ * is, and so do DNS and the answers of Consul's API.
+ */
+function applyPlannedNodes(change: TableChange, { nodes }: z.infer<typeof plannedNodesBody>): ApplyResult {
+  const { state, wallMs } = change;
+  for (const { node, reason, by, untilWallMs } of nodes) {
+    const row = state.catalog.node(node);
+    const running = runningPlan(state, node);
+    const isOver = untilWallMs <= wallMs;
+    if (running === undefined && (isOver || (row === undefined && !state.absentNodes.has(node)))) continue;
+    // The start and the end are kept, because they excuse the runs of a cron job.
+    const startWallMs = running?.startWallMs ?? wallMs;
+    const durationMs = Math.max(untilWallMs, wallMs) - startWallMs;
+    store(state, { node, check: plannedLimit, id: 0, startWallMs, durationMs, isOver, reason });
+    const common = { Node: node, Life: row?.life ?? 0, Cause: 'maintenance' } as const;
+    if (isOver) change.emit({ Kind: 'maintenance.ended', From: 'maintenance', ...common });
+    else if (running === undefined)
+      change.emit({
+        Kind: 'maintenance.started',
+        To: 'maintenance',
+        Output: reason,
+        Evidence: { By: by },
+        ...common,
+      });
   }
   return {};
 }

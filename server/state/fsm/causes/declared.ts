@@ -6,8 +6,7 @@ import { afterParentMs } from '../../../../proto/schema/constants.ts';
 import { isHostDependency } from '../../../../proto/schema/kubernetes-nodes.ts';
 import type { Catalog } from '../../catalog/catalog.ts';
 import { nodeDependenciesKey } from '../../catalog/dependents.ts';
-import { isPause, maintenanceReason, siteMaintenanceReason } from '../silences/maintenance.ts';
-import { siteOf } from '../site-members.ts';
+import { isPause, maintenanceReason, plannedReason } from '../silences/maintenance.ts';
 import { isNodeDown, verdictAbout } from './link.ts';
 import {
   byStart,
@@ -146,7 +145,7 @@ export function nodeFailures(walk: Walk, name: string): readonly Failure[] {
 function isInMaintenance({ state, isAsInRelease12 }: Walk, node: string, service: string): boolean {
   if (maintenanceReason(state, node, service) === undefined) return false;
   if (isAsInRelease12 || !isPause(state, node)) return true;
-  return siteMaintenanceReason(state, siteOf(state, node)) !== undefined;
+  return plannedReason(state, node) !== undefined;
 }
 
 /**

@@ -3,9 +3,9 @@
  * children, such as a switch, a site or a Kubernetes node. `kinds.ts` lists the kinds, and `graph.ts` walks
  * over them.
  */
+import type { Limits } from '../silences/maintenance.ts';
 import type { NodeRow } from '../../../../proto/schema/catalog.ts';
 import type { Dependency } from '../../../../proto/schema/check-labels.ts';
-import type { ByNode } from '../../catalog/by-node.ts';
 import type { CoreState } from '../core-state.ts';
 import type { Inputs } from '../problems/change-feed.ts';
 import type { ProblemsState } from '../problems/state.ts';
@@ -19,7 +19,7 @@ export interface CauseState
   readonly siteFailures: ReadonlyMap<string, { readonly returns: object | null }>;
   readonly remoteOutage: { readonly isOpen: boolean } | null;
   readonly remoteSilentMs: ReadonlyMap<string, number>;
-  readonly maintenanceLimits: ByNode<{ readonly isOver: boolean }>;
+  readonly maintenanceLimits: Limits['maintenanceLimits'];
   readonly cronRuns: ReadonlyMap<
     string,
     { remoteHost?: string | undefined; past: readonly { result: string }[] }

@@ -1,4 +1,4 @@
-/** Finds the maintenance mode that applies to a node or a service instance. */
+/** Finds the maintenance that applies to a node or a service instance. */
 import { nodeMaintenance, serviceMaintenancePrefix } from '../../../../proto/schema/constants.ts';
 import type { ByNode } from '../../catalog/by-node.ts';
 import { type MemberState, siteOf, wholeSiteLevel } from '../site-members.ts';
@@ -7,7 +7,29 @@ interface AbsentNode {
   readonly maintenance: Readonly<Record<string, string>>;
 }
 
-interface MaintenanceState extends MemberState {
+/** The key in `maintenanceLimits` of the planned maintenance that a node is in, or was in last. */
+export const plannedLimit = '_planned';
+
+export interface Limits {
+  readonly maintenanceLimits: ByNode<{
+    readonly startWallMs: number;
+    readonly isOver: boolean;
+    readonly reason?: string | undefined;
+  }>;
+}
+
+/** Returns the planned maintenance that a node is in. A site is in maintenance mode instead. */
+export function runningPlan({ maintenanceLimits }: Limits, node: string) {
+  const limit = maintenanceLimits.get(node)?.get(plannedLimit);
+  return limit?.isOver === false ? limit : undefined;
+}
+
+/** Returns the reason of a maintenance that leaves DNS alone: that of the node's plan, or that of its site. */
+export function plannedReason(state: MaintenanceState, node: string): string | undefined {
+  return runningPlan(state, node)?.reason ?? siteMaintenanceReason(state, siteOf(state, node));
+}
+
+interface MaintenanceState extends MemberState, Limits {
   readonly level: number;
   readonly absentNodes: ReadonlyMap<string, AbsentNode>;
 }
@@ -26,16 +48,13 @@ export function maintenanceReason(
   return (
     reasonOf(nodeMaintenance) ??
     (service === '' ? undefined : reasonOf(serviceMaintenancePrefix + service)) ??
-    siteMaintenanceReason(state, siteOf(state, node))
+    plannedReason(state, node)
   );
 }
 
 /** Whether a target or cron job is paused, that is, in maintenance without an end. */
 export function isPause(
-  {
-    catalog,
-    maintenanceLimits,
-  }: Pick<MaintenanceState, 'catalog'> & { maintenanceLimits: ByNode<{ isOver: boolean }> },
+  { catalog, maintenanceLimits }: Pick<MaintenanceState, 'catalog' | 'maintenanceLimits'>,
   node: string,
 ): boolean {
   const kind = catalog.node(node)?.appliedAs;

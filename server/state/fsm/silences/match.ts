@@ -67,10 +67,29 @@ export function activeUntil(silence: Silence, nowWallMs: number): number | null 
 }
 
 function scheduledUntil(silence: Silence, nowWallMs: number): number | null {
+  return occurrenceAt(silence, nowWallMs)?.untilWallMs ?? null;
+}
+
+interface Occurrence {
+  readonly fromWallMs: number;
+  readonly untilWallMs: number;
+}
+
+/** Returns the time in which the silence is active now, or else will be active next. Null if it is over. */
+export function upcomingOccurrence(silence: Silence, nowWallMs: number): Occurrence | null {
+  return (
+    occurrenceAt(silence, nowWallMs) ?? occurrenceAt(silence, nextStart(silence, nowWallMs) ?? nowWallMs)
+  );
+}
+
+function occurrenceAt(silence: Silence, nowWallMs: number): Occurrence | null {
   const { startWallMs, durationMs, recurring } = silence;
   if (nowWallMs < startWallMs) return null;
-  if (recurring === null) return nowWallMs < startWallMs + durationMs ? startWallMs + durationMs : null;
-  // Closing hours end at the same local time in a night in which the clocks change.
+  if (recurring === null)
+    return nowWallMs < startWallMs + durationMs
+      ? { fromWallMs: startWallMs, untilWallMs: startWallMs + durationMs }
+      : null;
+  // Maintenance ends at the same local time in a night in which the clocks change.
   const zone = silence.isMaintenance ? TimeZone.named(recurring.timezone) : null;
   const setBackMs = (from: number, until: number) => (zone ? zone.offsetMs(from) - zone.offsetMs(until) : 0);
   const longestMs = durationMs + Math.max(0, setBackMs(nowWallMs - durationMs - clockChangeMsMax, nowWallMs));
@@ -83,7 +102,7 @@ function scheduledUntil(silence: Silence, nowWallMs: number): number | null {
     begunWallMs < (recurring.endWallMs ?? Infinity)
   ) {
     const endWallMs = begunWallMs + durationMs + setBackMs(begunWallMs, begunWallMs + durationMs);
-    if (endWallMs > nowWallMs) return endWallMs;
+    if (endWallMs > nowWallMs) return { fromWallMs: begunWallMs, untilWallMs: endWallMs };
     begunWallMs = next(begunWallMs);
   }
   return null;

@@ -5,13 +5,16 @@
 
 import { z } from 'zod';
 import { boundedName } from '../../../../proto/schema/bounded.ts';
+import { plannedMaintenanceLevel } from '../../../../proto/schema/constants.ts';
 import {
+  announcementText,
   type BootStop,
   hostSilenceLimits,
   type Silence,
   silence,
   silenceDraft,
 } from '../../../../proto/schema/rpc/silences.ts';
+import { durationText } from '../../../../proto/text/duration.ts';
 import type { Change } from '../change.ts';
 import { type ApplyResult, reject, unchanged } from '../outcome.ts';
 import { sharedLimits, tooMany } from '../shared-limits.ts';
@@ -25,6 +28,20 @@ export interface SilencesState {
 /** In both commands, `host` is set if the caller may change only the silences of that host. */
 const silencePutBody = z.object({ silence: silenceDraft, host: silence.shape.host });
 const silenceRemoveBody = z.object({ id: boundedName, host: silence.shape.host });
+
+/** `accessorId` is the id of the author's token. */
+const maintenancePutBody = z.object({
+  silence: silenceDraft,
+  announcement: announcementText,
+  accessorId: boundedName,
+});
+const maintenanceEndBody = z.object({
+  id: boundedName,
+  /** The leader decides between these, because the times of a silence need time zone data. */
+  action: z.enum(['cancelled', 'ended', 'skipped']),
+  by: silence.shape.by,
+  accessorId: boundedName,
+});
 
 export const silencesTable = defineTable({
   name: 'silences',
@@ -64,7 +81,21 @@ export const silencesTable = defineTable({
       version: 1,
       schema: silencePutBody,
       refusal: putRefusal,
-      apply: (change: Change<SilencesState>, body: PutBody) => applySilencePut(change, body, true),
+      apply: (change: Change<SilencesState>, body: PutBody) =>
+        applySilencePut(change, body, { isMaintenance: true }),
+    },
+    'silence.putMaintenance': {
+      level: plannedMaintenanceLevel,
+      version: 1,
+      schema: maintenancePutBody,
+      refusal: putRefusal,
+      apply: applyMaintenancePut,
+    },
+    'silence.endMaintenance': {
+      level: plannedMaintenanceLevel,
+      version: 1,
+      schema: maintenanceEndBody,
+      apply: applyMaintenanceEnd,
     },
     'silence.remove': { level: 1, version: 1, schema: silenceRemoveBody, apply: applySilenceRemove },
   },
@@ -116,7 +147,11 @@ function putRefusal(state: SilencesState, body: PutBody, { wallMs }: CommandTime
 }
 
 /** Adds a silence, or replaces the one with this id. */
-function applySilencePut(change: Change<SilencesState>, body: PutBody, isMaintenance = false): ApplyResult {
+function applySilencePut(
+  change: Change<SilencesState>,
+  body: PutBody,
+  more: Partial<Silence> = {},
+): ApplyResult {
   const { silence, host } = body;
   const room = roomFor(change.state, body, change.wallMs);
   if ('error' in room) return room;
@@ -125,12 +160,68 @@ function applySilencePut(change: Change<SilencesState>, body: PutBody, isMainten
   silences.set(silence.id, {
     ...silence,
     ...(host !== undefined && { host }),
-    ...(isMaintenance && { isMaintenance }),
+    ...more,
     startWallMs: silence.startWallMs ?? Math.floor(change.wallMs),
     ...(silence.startWallMs === null && { isElapsed: true }),
   });
   change.state.silences = silences;
   return {};
+}
+
+function applyMaintenancePut(
+  change: Change<SilencesState>,
+  { silence, announcement: text, accessorId }: z.infer<typeof maintenancePutBody>,
+): ApplyResult {
+  const announced = text !== '' && { announcement: { text, atWallMs: change.wallMs } };
+  const result = applySilencePut(change, { silence }, { isMaintenance: true, ...announced });
+  if ('error' in result) return result;
+  const length = `${durationText(silence.durationMs)} of ${silence.recurring === null ? '' : 'repeated '}`;
+  const verb = `${silence.startWallMs === null && silence.recurring === null ? 'started' : 'planned'}${announced ? ' and announced' : ''}`;
+  emitPlanChange(change, silence, { by: silence.by, accessorId }, 'added', `${verb} ${length}maintenance`);
+  return result;
+}
+
+const endTexts = {
+  cancelled: 'cancelled the planned maintenance',
+  ended: 'ended the maintenance',
+  skipped: 'ended this occurrence of the repeated maintenance',
+};
+
+function applyMaintenanceEnd(
+  change: Change<SilencesState>,
+  { id, action, ...author }: z.infer<typeof maintenanceEndBody>,
+): ApplyResult {
+  const row = change.state.silences.get(id);
+  if (row === undefined) return unchanged;
+  const silences = new Map(change.state.silences);
+  // Only the occurrences that begin in the second of `startWallMs` or later count.
+  if (action === 'skipped') silences.set(id, { ...row, startWallMs: Math.floor(change.wallMs) + 1_000 });
+  else silences.delete(id);
+  change.state.silences = silences;
+  emitPlanChange(change, row, author, action, endTexts[action]);
+  return {};
+}
+
+/** Returns the pattern for the sites or nodes of planned maintenance. */
+export function maintainedPattern({ match }: Pick<Silence, 'match'>): string {
+  return match.labels.site ?? match.node;
+}
+
+function emitPlanChange(
+  change: Change,
+  row: Pick<Silence, 'id' | 'match' | 'reason'>,
+  { by, accessorId }: { by: string; accessorId: string },
+  action: string,
+  text: string,
+): void {
+  const pattern = maintainedPattern(row);
+  change.emit({
+    Kind: 'maintenance.planned',
+    Node: /[*?]/.test(pattern) ? '' : pattern,
+    Cause: 'operator',
+    Output: `${by || 'An operator'} ${text} of ${pattern}: ${row.reason}`,
+    Evidence: { ID: row.id, Action: action, By: by, AccessorID: accessorId },
+  });
 }
 
 function applySilenceRemove(

@@ -14,6 +14,11 @@ test('a silence that is not complete is rejected with the missing field', async 
     [{ Start: 'tomorrow' }, /^Invalid Start: it must be a time such as/],
     [{ Start: '2020-01-01T00:00:00Z' }, /the silence would be over already/],
     [{ Timezone: 'UTC' }, /^Invalid Cron: Timezone and End need it/],
+    [{ Maintenance: true, Check: 'disk' }, /^Invalid Maintenance: it applies to whole nodes or sites/],
+    [{ Maintenance: true, Site: 'lisbon' }, /^Invalid Maintenance/],
+    [{ Announcement: 'Back soon' }, /^Invalid Announcement/],
+    [{ Maintenance: true, Announcement: 'a'.repeat(1_001) }, /Announcement must have at most 1000/],
+    [{ Maintenance: true, Announcement: '\u0007' }, /Announcement must have no control/],
     [{ Nodes: 'web-1' }, /unknown field "Nodes"/],
   ];
   for (const [fields, text] of cases) {

@@ -179,3 +179,26 @@ test('a paused or removed entry does not change the headline, but maintenance wi
     .poll(() => shown('service: payroll', `node: ${Config.NodeName}`))
     .toBe('Maintenance is in progress: maintenance,maintenance');
 });
+
+test('planned maintenance of a host is announced without its reason, and leaves the health answers alone', async () => {
+  await run('maint', '--disable');
+  await publish('status_page: {groups: [{name: Web, services: [{service: payroll, name: Wages}]}]}');
+  const get = async (path: string) => (await harness.request('GET', `/v1/${path}?token=${secret}`)).text;
+  await expect.poll(() => get('health/service/payroll')).not.toContain('maintenance');
+  const health = await get('health/service/payroll');
+  const Node = JSON.parse(health)[0].Node.Node;
+  const body = JSON.stringify({ Node, Maintenance: true, For: '1h', By: 'ann', Reason: 'leak', Announcement: 'Back soon' });
+  const plan = (token: string) => fetch(`${harness.url}/v1/silences?token=${token}`, { method: 'PUT', body });
+  const onCall = JSON.parse(await run('acl', 'token', 'create', '--on-call', '--format', 'json')).SecretID;
+  expect(await (await plan(onCall)).text()).toContain('editor:write');
+  const { ID } = (await (await plan(secret)).json()) as { ID: string };
+  const published = () => expect.poll(() => pageOn(statusPort), { timeout: 20_000 });
+  await published().toMatchObject({
+    Groups: [{ Services: [{ Status: 'maintenance' }] }],
+    Incidents: [{ ID: expect.stringContaining(ID), Title: 'Maintenance: Wages', Text: 'Back soon' }],
+  });
+  expect(JSON.stringify(await pageOn(statusPort))).not.toMatch(new RegExp(`leak|"ann"|${Node}`));
+  expect(await get('health/service/payroll')).toBe(health);
+  await run('silence', 'remove', ID);
+  await published().toMatchObject({ Groups: [{ Services: [{ Status: 'passing' }] }], Incidents: [] });
+});

@@ -1,0 +1,46 @@
+/** The planned maintenance that the status page announces. */
+import { isExpected } from '../../../../proto/errors.ts';
+import { isoTime } from '../../../../proto/text/iso-time.ts';
+import { joinNames } from '../../../../proto/text/join-names.ts';
+import { type StatusPageConfig, withAppliedPage } from '../../../config/status-page-config.ts';
+import type { RouteContext } from '../route.ts';
+
+const timeoutMs = 3_000;
+
+function entriesOf({ groups }: StatusPageConfig) {
+  const all = groups.flatMap(({ services }) => services);
+  return {
+    entries: all.map(({ kind, subject }) => ({ kind, subject })),
+    namesOf: (positions: readonly number[]) => [...new Set(positions.map((at) => all[at]!.name))],
+  };
+}
+
+/** Returns the published names of the entries that maintenance of `node` affects, on the page of this agent. */
+export async function entriesAffectedBy(
+  node: string,
+  { rpc, agentRpc, config }: RouteContext,
+): Promise<string[]> {
+  const { source } = await agentRpc.call('fleet.statusPage', { node: config().nodeName });
+  const { entries, namesOf } = entriesOf(withAppliedPage(config().statusPage, JSON.parse(source || '{}')));
+  return namesOf((await rpc.call('maintenance.affected', { node, entries })).entries);
+}
+
+/** Returns the running or next time of each announced maintenance, as entries of `Incidents`. */
+export async function announcedIncidents(page: StatusPageConfig, { rpc }: RouteContext) {
+  const { entries, namesOf } = entriesOf(page);
+  const { announcements } = await rpc
+    .call('maintenance.announced', { entries }, { timeoutMs })
+    .catch((error: unknown) => {
+      // The rest of the page is shown without a leader too, and a server of version 1.2 lacks the method.
+      if (isExpected(error)) return { announcements: [] };
+      throw error;
+    });
+  return announcements.map((each) => ({
+    ID: `maintenance-${each.id}`,
+    Title: `Maintenance: ${joinNames(namesOf(each.entries))}`,
+    Text: each.text,
+    Start: isoTime(each.fromWallMs),
+    End: isoTime(each.untilWallMs),
+    Updated: isoTime(each.updatedWallMs),
+  }));
+}

@@ -1,0 +1,152 @@
+/** The maintenance and the buttons on the page of a website, device, cron job, host or site. */
+import type { ComponentChildren } from 'preact';
+import { useEffect } from 'preact/hooks';
+import type { ApiDefinition } from '../../../proto/schema/api/definitions.ts';
+import type { ListedNode } from '../../../proto/schema/lists.ts';
+import type { ApiSilence } from '../../api/http/notify/silences-schemas.ts';
+import { request, userKey, withParams } from '../data/api.ts';
+import { reload } from '../data/live.ts';
+import { mayMaintain } from '../data/rights.ts';
+import { coversSubject } from '../data/silence-match.ts';
+import { loadSilences, reloadSilences, silences } from '../data/silences.ts';
+import { setPaused } from '../edit/requests.ts';
+import { href } from '../route.ts';
+import { lengthText } from '../text/plans.ts';
+import { Actions, ChangeButton, MaintenanceBanner, setMaintenanceMode } from './actions.tsx';
+import { MaintenanceForm } from './maintenance-form.tsx';
+import { SilenceNote } from './silence-note.tsx';
+import { When } from './since.tsx';
+
+interface Props {
+  readonly node: ListedNode;
+  /** Set if the user may edit. */
+  readonly definition?: ApiDefinition | undefined;
+  /** The first buttons of the row. */
+  readonly children?: ComponentChildren;
+}
+
+export function NodeActions({ node, definition, children }: Props) {
+  const { Name, Kind, Maintenance, MaintenanceUntil } = node;
+  // A plan begins and ends by itself.
+  useEffect(() => void loadSilences(), [node.Status]);
+  const subject = {
+    node: Name,
+    site: Kind === 'host' ? node.Remote?.Site : node.Meta.site,
+    check: undefined,
+  };
+  const plans = silences.value.filter(
+    (each) => each.Maintenance && (each.ActiveUntil || each.Next) && coversSubject(each, subject),
+  );
+  // The plan of a site puts that site into maintenance mode.
+  const isInMode =
+    Maintenance !== null &&
+    !plans.some(({ ActiveUntil }) => Kind === 'site' && ActiveUntil === MaintenanceUntil);
+  const isPaused = isInMode && MaintenanceUntil === undefined && (Kind === 'target' || Kind === 'job');
+  const isOwn = definition?.Owner === 'page';
+  // The agent of a host keeps its maintenance mode.
+  const maySetMode = isOwn || (mayMaintain.value && (Kind !== 'host' || node.State === 'alive'));
+  const start = (reason: string, by: string) =>
+    (isOwn
+      ? setPaused(Name, true, reason)
+      : setMaintenanceMode(Name, { enable: true, reason: `${reason || 'planned work'} (${by})` })
+    ).then(reload);
+  const end = () =>
+    (isOwn && definition.Paused ? setPaused(Name, false) : setMaintenanceMode(Name, { enable: false })).then(
+      reload,
+    );
+  return (
+    <>
+      {isInMode && (
+        <MaintenanceBanner of={node} isPaused={isPaused}>
+          {maySetMode && (
+            <ChangeButton change={end} isAllowed>
+              {isPaused ? 'Resume' : 'End maintenance'}
+            </ChangeButton>
+          )}
+        </MaintenanceBanner>
+      )}
+      {plans.map((plan) => (
+        <Plan key={plan.ID} plan={plan} name={Name} canEnd={!isInMode} />
+      ))}
+      <SilenceNote {...subject} />
+      <Actions
+        node={Name}
+        maintenanceForm={
+          mayMaintain.value || (isOwn && !isInMode)
+            ? (close) => (
+                <MaintenanceForm
+                  node={node}
+                  startEndless={maySetMode && !isPaused ? start : undefined}
+                  onDone={close}
+                />
+              )
+            : undefined
+        }
+      >
+        {children}
+      </Actions>
+    </>
+  );
+}
+
+function Plan({ plan, name, canEnd }: { plan: ApiSilence; name: string; canEnd: boolean }) {
+  const { ActiveUntil, Next, Cron, Announcement } = plan;
+  const pattern = plan.Labels.site ?? plan.Node;
+  return (
+    <p class="banner plan">
+      <span>
+        <b>{ActiveUntil ? 'In maintenance' : 'Maintenance is planned'}</b>{' '}
+        {ActiveUntil ? (
+          <>
+            until <When ms={Date.parse(ActiveUntil)} isAhead />
+          </>
+        ) : (
+          lengthText(plan)
+        )}
+        , by {plan.By}: {plan.Reason}
+        {Next && (
+          <span class="line">
+            {Cron ? 'Next' : 'Start'}: <When ms={Date.parse(Next)} isAhead />
+            {ActiveUntil && `, ${lengthText(plan)}`}
+          </span>
+        )}
+        {Announcement && <span class="line">On the status page: “{Announcement}”</span>}
+      </span>
+      {pattern.toLowerCase() === name.toLowerCase() ? (
+        <PlanButtons plan={plan} canEnd={canEnd} />
+      ) : (
+        <a href={href('notifications')}>Planned for {pattern}</a>
+      )}
+    </p>
+  );
+}
+
+/** A repeated plan has one button for the running occurrence, and one for the whole plan. */
+export function PlanButtons({
+  plan: { ID, ActiveUntil, Cron },
+  canEnd = true,
+}: {
+  plan: ApiSilence;
+  canEnd?: boolean;
+}) {
+  const end = (current?: true) => {
+    const path = withParams(`/v1/silences/${encodeURIComponent(ID)}`, {
+      current,
+      by: localStorage.getItem(userKey) ?? '',
+    });
+    return request(path, { method: 'DELETE' }).then(reloadSilences);
+  };
+  const offersEnd = canEnd && ActiveUntil !== '';
+  return (
+    <span>
+      {offersEnd && (
+        <ChangeButton change={() => end(Cron ? true : undefined)}>
+          {Cron ? 'End it this time' : 'End maintenance'}
+        </ChangeButton>
+      )}
+      {(Cron !== '' || !offersEnd) && (
+        <ChangeButton change={end}>{Cron ? 'Cancel all times' : 'Cancel the plan'}</ChangeButton>
+      )}
+    </span>
+  );
+}
