@@ -150,7 +150,7 @@ describeWithNamespace('editing on the web page', ['chromium'], () => {
     const file = join(agent.folder, 'api.yaml');
     await writeFile(
       file,
-      `targets: [{name: api, checks: [{tcp: '${address}', interval: 30s}]}]
+      `targets: [{name: api, checks: [{id: port, tcp: '${address}', interval: 30s}]}]
 status_page: {groups: [{name: Web, services: [{node: api, name: Orders}]}]}`,
     );
     expect(await asAdmin('apply', file)).toMatchObject({ code: 0 });

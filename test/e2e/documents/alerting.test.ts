@@ -108,6 +108,7 @@ describeWithPeers('guides to notifications, events and uptime', ['curl'], () => 
     for (const heading of ['Add a silence', 'End a silence early', 'Repeat a silence every week'])
       await server.follow(guide, heading);
     expect(await server.host.run('silence', 'list')).toMatch(/^0 Id .*\n.* weekly backup$/);
+    await server.follow(guide, 'Plan maintenance');
     await client.follow(guide, 'Silence the host that you work on');
     const [{ ID }] = JSON.parse(
       /\[.*\]/s.exec(await client.host.run('silence', 'list', '--format', 'json'))![0],

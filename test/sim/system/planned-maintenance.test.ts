@@ -10,7 +10,7 @@ test('planned maintenance is no down time, and what still fails at its end is no
   await clock.settleFor(44_000);
   expect(told()).toEqual({});
   await clock.settleFor(11_000);
-  expect(told()).toEqual({ 'a1 db': about(minuteMs) });
+  expect(told()).toEqual({ 'a1 db': about(minuteMs), 'service db': about(minuteMs) });
   expect(await recorded()).toMatchObject({
     a1: { down: 0, maintenance: 5 },
     db: { down: 1, maintenance: 5 },

@@ -182,7 +182,7 @@ test('a paused or removed entry does not change the headline, but maintenance wi
 
 test('planned maintenance of a host is announced without its reason, and leaves the health answers alone', async () => {
   await run('maint', '--disable');
-  await publish('status_page: {groups: [{name: Web, services: [{service: payroll, name: Wages}]}]}');
+  const page = 'status_page: {groups: [{name: Web, services: [{service: payroll, name: Wages}]}]}';
   const get = async (path: string) => (await harness.request('GET', `/v1/${path}?token=${secret}`)).text;
   await expect.poll(() => get('health/service/payroll')).not.toContain('maintenance');
   const health = await get('health/service/payroll');
@@ -192,7 +192,9 @@ test('planned maintenance of a host is announced without its reason, and leaves 
   const onCall = JSON.parse(await run('acl', 'token', 'create', '--on-call', '--format', 'json')).SecretID;
   expect(await (await plan(onCall)).text()).toContain('editor:write');
   const { ID } = (await (await plan(secret)).json()) as { ID: string };
-  const published = () => expect.poll(() => pageOn(statusPort), { timeout: 20_000 });
+  // A reload empties the cache of the page.
+  const read = () => publish(page).then(() => pageOn(statusPort));
+  const published = () => expect.poll(read, { timeout: 20_000 });
   await published().toMatchObject({
     Groups: [{ Services: [{ Status: 'maintenance' }] }],
     Incidents: [{ ID: expect.stringContaining(ID), Title: 'Maintenance: Wages', Text: 'Back soon' }],
