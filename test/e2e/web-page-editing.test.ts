@@ -14,13 +14,14 @@ import {
 import { findBarriers, photograph } from './page-checks.ts';
 
 const timeout = 120_000;
+const login = `Basic ${btoa('ada:w0rd#1')}`;
 
 describeWithNamespace('editing on the web page', ['chromium'], () => {
   let browser: Browser;
   let page: Page;
   const errors: string[] = [];
   const agent = useIsolatedAgent((request, response) =>
-    response.writeHead(request.headers.authorization === 'Bearer open-sesame' ? 200 : 401).end(),
+    response.writeHead(request.headers.authorization === login ? 200 : 401).end(),
   );
 
   const asAdmin = (...words: string[]) =>
@@ -71,7 +72,8 @@ describeWithNamespace('editing on the web page', ['chromium'], () => {
     await press('Test');
     await see('401 Unauthorized');
     await press('More settings');
-    await field('Authorization header').fill('Bearer open-sesame');
+    await field('User').fill('ada');
+    await field('Password').fill('w0rd#1');
     await press('Test');
     await see('200 OK');
     await photograph(page, 'edit-test');
@@ -80,11 +82,11 @@ describeWithNamespace('editing on the web page', ['chromium'], () => {
     await see('Saved by Ada');
 
     await press('Edit');
-    expect(await field('Authorization header').inputValue()).toBe('(hidden)');
+    expect(await field('Password').inputValue()).toBe('(hidden)');
     await page.reload();
     await field('URL').fill('elsewhere.example');
     await press('Save');
-    await seeMistake('Authorization header');
+    await seeMistake('User');
     await field('URL').fill(`http://${address}`);
     await field('Notes').fill('Call the agency');
     const other = await logIn('--editor', 'Ben');
@@ -99,19 +101,19 @@ describeWithNamespace('editing on the web page', ['chromium'], () => {
     await press('Save');
     await see('Saved by Ada');
     const { out } = await asAdmin('export');
-    for (const kept of ['interval: 5m', 'Call the agency', 'Bearer open-sesame']) expect(out).toContain(kept);
+    for (const kept of ['interval: 5m', 'Call the agency', login]) expect(out).toContain(kept);
 
     await press('Copy as YAML');
     await see('Copied.');
     await photograph(page, 'edit-yaml');
     const file = join(agent.folder, 'website.yaml');
-    await writeFile(file, (await readClipboard()).replace('(hidden)', 'Bearer open-sesame'));
+    await writeFile(file, (await readClipboard()).replace('Basic (hidden)', login));
     expect(await asAdmin('apply', file)).toMatchObject({ code: 0 });
     await page.reload();
     await press('Show the definition');
     await see('interval: 5m');
     expect(await control('Edit').count()).toBe(0);
-    expect(await page.content()).not.toContain('open-sesame');
+    expect(await page.content()).not.toContain(login);
   });
 
   test('a cron job gets a line for its crontab, and is paused, resumed and removed', async () => {

@@ -13,6 +13,7 @@ import {
   type Node,
   parseDocument,
   visit,
+  type YAMLError,
   type YAMLMap,
 } from 'yaml';
 import type { Problems } from '../problems.ts';
@@ -69,7 +70,10 @@ export function parseConfigText(
   };
   if (isJson && !checkJson(file, text, placeAt, problems)) return undefined;
   for (const error of document.errors) {
-    problems.error(placeAt(error.pos[0]), [], syntaxMessage(error.code, error.message));
+    const advice = indentationAdvice(error);
+    problems.error(placeAt(error.pos[0]), [], syntaxMessage(error.code, advice ?? error.message));
+    // After a wrong indentation, further errors are mostly its consequences.
+    if (advice) break;
   }
   for (const warning of document.warnings) {
     problems.error(placeAt(warning.pos[0]), [], `not valid YAML: ${warning.message}`);
@@ -112,6 +116,15 @@ function syntaxMessage(code: string, message: string): string {
   if (code === 'TAB_AS_INDENT') return 'a tab indents this line; YAML is indented by spaces';
   if (code === 'MULTIPLE_DOCS') return 'a second document starts here (`---`); one file holds one document';
   return `not valid YAML: ${message}`;
+}
+
+function indentationAdvice({ code, message }: YAMLError): string | null {
+  if (code === 'BAD_INDENT' || message.includes('without - indicator'))
+    return 'check the indentation of this line';
+  // A key that is indented too far is read as a part of the value before it.
+  return code.endsWith('_IMPLICIT_KEY')
+    ? 'check the indentation of this line and the next, and put a value that contains ": " in quotes'
+    : null;
 }
 
 function checkJson(

@@ -70,7 +70,9 @@ export function startRejoin(context: AgentContext, parts: GossipParts, link: Ser
     logger,
     gossip,
     isCutOff,
-    isOnlyServer: () => server?.raftStatus().num_peers === 0,
+    // At its first start, a server has no Raft configuration for a moment.
+    isOnlyServer: () =>
+      server !== null && (server.raftStatus().num_peers ?? config.bootstrapExpect - 1) === 0,
     serversInGossip: () => serversInGossip(context, parts),
     confirmedServers: () => confirmedServers(context, parts),
     readServers: () => readServerList(disk, config),

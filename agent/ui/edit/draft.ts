@@ -14,19 +14,30 @@ export function formOf(kind: EditableKind, definition: Definition): Form {
   return [...forms.values()].find(fits) ?? otherTarget;
 }
 
-export function textOf({ keys }: Field, definition: Definition): string {
-  const value = keys
+function valueIn({ keys }: Field, definition: Definition): unknown {
+  return keys
     .map((key) => key.split('.').reduce<unknown>((inner, part) => Object(inner)[part], definition))
     .find((found) => found !== undefined);
+}
+
+export function textOf(field: Field, definition: Definition): string {
+  const value = valueIn(field, definition);
+  if (field.compound) return field.compound.split(value)[field.label] ?? '';
   return (isRecord(value) ? Object.entries(value).map((pair) => pair.join('=')) : [value].flat()).join(', ');
 }
 
 /** Applies the edits to a copy of `base`. A target without a name is named after its address. */
 export function withEdits({ fields, kind }: Form, base: Definition, edits: Edits): Definition {
   const definition = structuredClone(base);
-  for (const { label, keys, needs, keyFor, parse = String } of fields) {
+  for (const field of fields) {
+    const { label, keys, needs, keyFor, parse = String, compound } = field;
     const text = needs && !(needs in definition) ? '' : edits[label]?.trim();
     if (text === undefined) continue;
+    if (compound) {
+      const stored = valueIn(field, base);
+      setAt(definition, keys[0]!.split('.'), compound.join({ ...compound.split(stored), ...edits }, stored));
+      continue;
+    }
     for (const key of keys) {
       const isSet = text !== '' && key === (keyFor?.(text) ?? key);
       setAt(definition, key.split('.'), isSet ? parse(text) : undefined);
@@ -50,11 +61,29 @@ function nameFor(address: string): string {
   return (text.match(/[\w.-]+/g) ?? []).join('-').slice(0, 128);
 }
 
-/** Returns the field that a mistake at this path is about, unless that could be several fields or none. */
-export function fieldAt(fields: readonly Field[], path: ReadonlyArray<string | number>): Field | undefined {
+/** Returns the mistakes between the fields of a compound. The path of each is the label of its field. */
+export function compoundMistakes(fields: readonly Field[], base: Definition, edits: Edits) {
+  return fields.flatMap((field) => {
+    const { compound, label } = field;
+    const Message = compound?.mistakes({ ...compound.split(valueIn(field, base)), ...edits })[label];
+    return Message === undefined ? [] : [{ Path: [label], Message }];
+  });
+}
+
+/**
+ * Returns the field that a mistake at this path is about, unless that could be several fields or none. Among
+ * the fields of one key, it is the first that has a text in `draft`.
+ */
+export function fieldAt(
+  fields: readonly Field[],
+  path: ReadonlyArray<string | number>,
+  draft: Definition = {},
+): Field | undefined {
   const at = `${path.join('.')}.`;
-  const found = fields.filter(({ keys }) =>
-    keys.some((key) => at.startsWith(`${key}.`) || key.startsWith(at)),
+  const found = fields.filter(
+    ({ keys, label }) =>
+      label === path[0] || keys.some((key) => at.startsWith(`${key}.`) || key.startsWith(at)),
   );
-  return found.length === 1 ? found[0] : undefined;
+  if (new Set(found.map(({ keys }) => keys[0])).size !== 1) return undefined;
+  return found.find((field) => textOf(field, draft) !== '') ?? found[0];
 }

@@ -9,7 +9,7 @@ import { Output } from '../parts/output.tsx';
 import { Status } from '../parts/status.tsx';
 import { navigate, nodeHref } from '../route.ts';
 import { CopyBox } from './copy.tsx';
-import { type Edits, fieldAt, textOf, withEdits } from './draft.ts';
+import { compoundMistakes, type Edits, fieldAt, textOf, withEdits } from './draft.ts';
 import { FieldInput } from './field.tsx';
 import { type Field, type Form, nameField } from './forms.ts';
 import { listHref } from './links.tsx';
@@ -40,8 +40,12 @@ export function DefinitionForm({ form, opened }: { form: Form; opened?: ApiDefin
     if (busyText !== '') return;
     const toCheck = stored ? fields.filter(({ label }) => label in edits) : fields;
     const missing = toCheck.filter((field) => field.isRequired && textOf(field, draft) === '');
-    setMistakes(missing.map(({ keys }) => ({ Path: [keys[0]!], Message: 'must not be empty' })));
-    if (missing.length > 0) return;
+    const found = [
+      ...missing.map(({ keys }) => ({ Path: [keys[0]!], Message: 'must not be empty' })),
+      ...compoundMistakes(fields, base, edits),
+    ];
+    setMistakes(found);
+    if (found.length > 0) return;
     setBusyText(text);
     const view = await work()
       .catch(mergeAfterConflict)
@@ -72,7 +76,7 @@ export function DefinitionForm({ form, opened }: { form: Form; opened?: ApiDefin
     <CopyBox text={(await saveDefinition(body, stored, { 'dry-run': true })).YAML} copiesAtOnce />
   );
 
-  const mistakesAt = (field?: Field) => mistakes.filter(({ Path }) => fieldAt(fields, Path) === field);
+  const mistakesAt = (field?: Field) => mistakes.filter(({ Path }) => fieldAt(fields, Path, draft) === field);
   const input = (field: Field) => (
     <FieldInput
       key={field.label}

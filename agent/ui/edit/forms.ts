@@ -1,5 +1,6 @@
 /** The fields of the forms for websites, devices and cron jobs. The servers validate the values. */
 import type { EditableKind } from '../../../proto/schema/api/definitions.ts';
+import { authorization, type Compound, jsonAssertion } from './compounds.ts';
 
 /** An entry of `targets` or `cron_jobs`, as in a file. */
 export type Definition = Record<string, unknown>;
@@ -22,6 +23,8 @@ export interface Field {
   keyFor?(text: string): string;
   /** Converts a text that is not empty to its value. Default: the text itself. */
   parse?(text: string): unknown;
+  /** Set if several fields make up the value at their key. */
+  readonly compound?: Compound;
 }
 
 export interface Form {
@@ -87,6 +90,9 @@ const targetFields: readonly Field[] = [
 /** With two failures in a row, a single lost packet notifies nobody. */
 const newTarget = (id: string) => ({ checks: [{ id, interval: '30s', failures_before_critical: 2 }] });
 
+const json = { keys: ['checks.0.assert.json'], compound: jsonAssertion, isAdvanced: true };
+const login = { keys: ['checks.0.header.Authorization'], compound: authorization, isAdvanced: true };
+
 const website: Form = {
   noun: 'website',
   kind: 'targets',
@@ -102,6 +108,14 @@ const website: Form = {
     nameField,
     interval,
     { label: 'Text that the page must contain', keys: ['checks.0.assert.body'] },
+    { label: 'Text that the page must not contain', keys: ['checks.0.assert.body_not'], isAdvanced: true },
+    { ...json, label: 'JSON path', hint: 'If the answer is JSON: such as status, or checks[0].state.' },
+    {
+      ...json,
+      label: 'JSON value',
+      hint: 'What must be at that path, such as ok, true or 3. A condition such as {"max": 100} also works.',
+      placeholder: 'any value',
+    },
     {
       label: 'Accepted status codes',
       keys: ['checks.0.assert.status'],
@@ -111,11 +125,15 @@ const website: Form = {
       parse: (text) => list(text).map(number),
     },
     {
+      ...login,
+      label: 'User',
+      hint: 'If the browser asks for a user and a password (basic authentication).',
+    },
+    { ...login, label: 'Password', hint: 'Once it is saved, only operators can read it.' },
+    {
+      ...login,
       label: 'Authorization header',
-      keys: ['checks.0.header.Authorization'],
-      hint: 'Such as Bearer followed by a token. Once it is saved, only operators can read it.',
-      isAdvanced: true,
-      parse: (text) => [text],
+      hint: 'Instead of a user and a password, such as Bearer followed by a token.',
     },
     {
       label: 'Warn before the certificate expires',

@@ -1,10 +1,9 @@
 /** The lists of all services, hosts, websites, cron jobs and checks. */
-import type { EditableKind } from '../../../proto/schema/api/definitions.ts';
 import type { ListedCheck, ListedNode, ListedService } from '../../../proto/schema/lists.ts';
 import { type NodeKind, nodeKinds } from '../../../proto/schema/node-kind.ts';
 import { countText, kindCount } from '../../api/text/problems.ts';
 import { kindTitles } from '../../api/text/report.ts';
-import { AddLinks } from '../edit/links.tsx';
+import { AddLinks, applyKeys } from '../edit/links.tsx';
 import { FilteredList } from '../parts/filtered-list.tsx';
 import { NodeTable } from '../parts/node-tables.tsx';
 import { NetworkCheckPanel, NodePanel, Panel } from '../parts/panels.tsx';
@@ -15,8 +14,6 @@ import { checkHref, serviceHref } from '../route.ts';
 import { kindLists, listText, serviceTitle } from '../text/names.ts';
 
 const sitesMax = 10;
-/** The key in the files of `rollcall apply` that defines each kind. */
-const applyKeys: Partial<Record<NodeKind, EditableKind>> = { target: 'targets', job: 'cron_jobs' };
 
 const serviceColumns: Columns<ListedService> = {
   Status: (service) => <Status status={service.Status} />,
@@ -44,7 +41,7 @@ export function NodesOfKind({ kind }: { kind: NodeKind }) {
         title={kindLists[kind].title}
         list="nodes"
         fixed={{ kind, figures: true }}
-        actions={key && <AddLinks kind={key} />}
+        actions={<AddLinks kinds={[kind]} />}
         empty={
           key && (
             <>

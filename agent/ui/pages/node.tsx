@@ -22,7 +22,7 @@ import { Since, When } from '../parts/since.tsx';
 import { Status } from '../parts/status.tsx';
 import { TargetAgents } from '../parts/target-agents.tsx';
 import { serviceHref } from '../route.ts';
-import { serviceTitle } from '../text/names.ts';
+import { ownServices } from '../text/names.ts';
 import { resourceRank } from '../text/resources.ts';
 
 const checksPerPage = 20;
@@ -56,18 +56,7 @@ export function NodePage({ name }: { name: string }) {
           <SiteMembers site={name} kind="job" />
         </>
       )}
-      {node !== undefined && node.ServiceCount > 0 && (
-        <p>
-          {node.State === 'alive' ? 'Services' : 'Its services were'}:{' '}
-          {node.Services.map((service) => (
-            <a key={service} class="tag" href={serviceHref(service)}>
-              {serviceTitle(service)}
-            </a>
-          ))}
-          {node.ServiceCount > node.Services.length &&
-            ` and ${node.ServiceCount - node.Services.length} more`}
-        </p>
-      )}
+      {node !== undefined && <Services node={node} />}
       {checks !== undefined && checks.Matching > 0 && node?.Kind !== 'job' && (
         <section>
           <h2>Checks</h2>
@@ -114,6 +103,22 @@ function Summary({ node }: { node: ListedNode }) {
         isAgentAway={node.Kind === 'host' && State !== 'alive'}
       />
     </>
+  );
+}
+
+function Services({ node }: { node: ListedNode }) {
+  const { names, count } = ownServices(node);
+  if (count === 0) return null;
+  return (
+    <p>
+      {node.State === 'alive' ? 'Services' : 'Its services were'}:{' '}
+      {names.map((service) => (
+        <a key={service} class="tag" href={serviceHref(service)}>
+          {service}
+        </a>
+      ))}
+      {count > names.length && ` and ${count - names.length} more`}
+    </p>
   );
 }
 

@@ -83,7 +83,7 @@ function limitFor(count: number): number {
 function Panels({ map }: { map: FleetMap }) {
   return (
     <>
-      {map.Targets === 0 && <AddLinks />}
+      {map.Targets === 0 && <AddLinks kinds={map.Jobs === 0 ? ['target', 'job'] : ['target']} />}
       {map.Targets > 0 && <NodePanel kind="target" limit={limitFor(map.Targets)} />}
       <NetworkCheckPanel />
       <div class="columns">
@@ -92,6 +92,7 @@ function Panels({ map }: { map: FleetMap }) {
         </div>
         <div class="column">
           {map.Jobs > 0 && <NodePanel kind="job" limit={limitFor(map.Jobs)} />}
+          {map.Jobs === 0 && map.Targets > 0 && <AddLinks kinds={['job']} isQuiet />}
           {Boolean(map.Sites) && <NodePanel kind="site" limit={limitFor(map.Sites ?? 0)} />}
         </div>
       </div>

@@ -10,13 +10,24 @@ import { usePager } from '../parts/pager.tsx';
 import { Choice } from '../parts/search.tsx';
 import { type Columns, Table } from '../parts/table.tsx';
 import { nodeHref, query, serviceHref, setQuery } from '../route.ts';
+import { formatShare } from '../text/time.ts';
 
 const everyMs = 60_000;
 const rowsPerPage = 100;
 /** Number of months in the month selector. It covers the 400 days for which the servers keep uptime data. */
 const monthsOffered = 14;
 
-const columns: Columns<ApiReport['Rows'][number]> = {
+/** The periods besides the months and the default of 30 days, by their value of `since`. */
+const recent: Readonly<Record<string, string>> = { '7d': 'Last 7 days', '365d': 'Last 365 days' };
+
+type Row = ApiReport['Rows'][number];
+
+/** A cell without a figure is empty, so that a phone can leave it out. */
+const figures: Columns<Row> = Object.fromEntries(
+  Object.entries(figureColumns).map(([name, cell]) => [name, (row: Row) => cell(row).replace(/^[-0]$/, '')]),
+);
+
+const columns: Columns<Row> = {
   Kind: ({ Kind }) => kindTitles[Kind],
   Name: ({ Kind, Name, Removed }) => (
     <>
@@ -24,13 +35,21 @@ const columns: Columns<ApiReport['Rows'][number]> = {
       {Removed && <span class="quiet"> (removed)</span>}
     </>
   ),
-  ...figureColumns,
+  ...figures,
+  Uptime: ({ Uptime, Estimated, Ongoing }) =>
+    Uptime !== null && (
+      <span class={`marked ${Ongoing ? 'bad' : Uptime < 1 ? 'warn' : 'good'}`}>
+        {Estimated && '~'}
+        {formatShare(Uptime)}
+      </span>
+    ),
 };
 
 export function Report() {
   const names = ['month', 'since', 'until', 'kind', 'q'];
   const params = {
     ...Object.fromEntries(names.map((name) => [name, query(name)])),
+    ...(Object.hasOwn(recent, query('month')) && { month: '', since: query('month') }),
     timezone: query('timezone') || localTimezone(),
   };
   const pager = usePager(rowsPerPage, JSON.stringify(params));
@@ -47,7 +66,13 @@ export function Report() {
           value={query('q')}
           onInput={(event) => setQuery('q', event.currentTarget.value)}
         />
-        <Choice name="month" label="Month" none="Last 30 days" options={months()} />
+        <Choice
+          name="month"
+          label="Period"
+          none="Last 30 days"
+          options={[...Object.keys(recent), ...months()]}
+          titles={recent}
+        />
         <Choice name="timezone" label="Time zone" none="Local time" options={zones} />
         <Choice name="kind" label="Kind" none="Any kind" options={reportKinds} titles={kindTitles} />
       </search>

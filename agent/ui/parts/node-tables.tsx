@@ -8,7 +8,7 @@ import { countText } from '../../api/text/problems.ts';
 import { agentNowWallMs } from '../data/status.ts';
 import { periodTitle, RecentBar } from '../history/recent-bar.tsx';
 import { checkHref, nodeHref } from '../route.ts';
-import { listText, serviceTitle } from '../text/names.ts';
+import { listText, ownServices } from '../text/names.ts';
 import { formatFull } from '../text/time.ts';
 import { Certificate, responseText, Usage, uptimeText } from './figures.tsx';
 import { Relative, Since } from './since.tsx';
@@ -141,7 +141,7 @@ const usageColumns: Columns<ListedNode> = {
 
 const hostDetails: Columns<ListedNode> = {
   Address: ({ Address }) => Address,
-  Services: ({ Services, ServiceCount }) => listText(Services.slice(0, 5).map(serviceTitle), ServiceCount),
+  Services: (node) => listText(ownServices(node).names.slice(0, 5), ownServices(node).count),
 };
 
 const jobColumns: Columns<ListedNode> = {

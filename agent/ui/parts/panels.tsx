@@ -5,6 +5,7 @@ import type { ListPage } from '../../../proto/schema/lists.ts';
 import { networkTypes } from '../../../proto/schema/network-checks.ts';
 import type { NodeKind } from '../../../proto/schema/node-kind.ts';
 import { useCheckHistories, useList } from '../data/lists.ts';
+import { AddLinks } from '../edit/links.tsx';
 import { href } from '../route.ts';
 import { kindLists } from '../text/names.ts';
 import { NetworkCheckTable, NodeTable } from './node-tables.tsx';
@@ -19,12 +20,14 @@ export function Panel({
   title,
   page,
   statuses = [],
+  actions,
   children,
 }: {
   title: string;
   /** The page to which the title links. */
   page: string;
   statuses?: ListPage<never>['Statuses'];
+  actions?: ComponentChildren;
   children: ComponentChildren;
 }) {
   return (
@@ -36,6 +39,7 @@ export function Panel({
           </a>
         </h2>
         {statuses.length > 0 && <Legend statuses={statuses} />}
+        {actions}
       </div>
       {children}
     </section>
@@ -55,7 +59,7 @@ export function NodePanel({ kind, limit }: { kind: NodeKind; limit: number }) {
   const found = useList('nodes', { kind, limit, figures: true });
   if (!found?.Total) return null;
   return (
-    <Panel {...kindLists[kind]} statuses={found.Statuses}>
+    <Panel {...kindLists[kind]} statuses={found.Statuses} actions={<AddLinks kinds={[kind]} isQuiet />}>
       <NodeTable kind={kind} rows={found.Rows} />
       <ShowAll found={found} page={kindLists[kind].page} />
     </Panel>

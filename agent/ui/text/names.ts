@@ -1,4 +1,5 @@
 import { consulServiceName } from '../../../proto/schema/constants.ts';
+import type { ListedNode } from '../../../proto/schema/lists.ts';
 
 /** Joins the first names of a list that has `count` names in total, such as `a, b and 7 more`. */
 export function listText(first: readonly string[], count: number): string {
@@ -13,6 +14,12 @@ export function listText(first: readonly string[], count: number): string {
  */
 export function serviceTitle(name: string): string {
   return name === consulServiceName ? 'Servers' : name;
+}
+
+/** Returns the services of a host, without that of the servers, which the user has not defined. */
+export function ownServices({ Services, ServiceCount }: Pick<ListedNode, 'Services' | 'ServiceCount'>) {
+  const names = Services.filter((name) => name !== consulServiceName);
+  return { names, count: ServiceCount - (Services.length - names.length) };
 }
 
 /** The list of each kind of node: its part of the page's URL, and its title. */

@@ -53,7 +53,12 @@ export const http = checkTypeSchema({
       (_, start: string, host: string) => start + checkTarget(host),
     );
     if (!URL.canParse(url) || !/^https?:$/.test(new URL(url).protocol)) {
-      refuse('http', 'must be a URL that begins with http:// or https://');
+      refuse(
+        'http',
+        /^https?:\/\/.*@/i.test(url)
+          ? 'is no valid URL: in a user or password, characters such as # and / need percent-encoding (%23, %2F)'
+          : 'must be a URL that begins with http:// or https://',
+      );
     }
     const method = (raw.method ?? '') === '' ? 'GET' : raw.method!;
     if (!/^[!#$%&'*+.^_`|~0-9A-Za-z-]+$/.test(method)) refuse('method', 'is not an HTTP method');

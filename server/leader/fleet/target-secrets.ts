@@ -43,8 +43,14 @@ function hideValue(key: string, value: unknown): unknown {
   if (folded(key) === 'http') return hideInUrl(String(value));
   if (folded(key) !== 'header') return hideWhole(value);
   return Object.fromEntries(
-    entriesOf(value).map(([name, values]) => [name, isPublicHeader(name) ? values : hideWhole(values)]),
+    entriesOf(value).map(([name, values]) => [name, isPublicHeader(name) ? values : hideInHeader(values)]),
   );
+}
+
+/** The word `Basic` stays, so that the form can show the header as a user and a password. */
+function hideInHeader(values: unknown): unknown {
+  if (Array.isArray(values)) return values.map(hideInHeader);
+  return /^Basic /.test(String(values)) ? `Basic ${hidden}` : hideWhole(values);
 }
 
 /** Keeps the shape of the value, so that `rollcall apply` accepts an exported file. */

@@ -1,5 +1,12 @@
 import { expect, test } from 'vitest';
-import { type Edits, fieldAt, formOf, textOf, withEdits } from '../../../agent/ui/edit/draft.ts';
+import {
+  compoundMistakes,
+  type Edits,
+  fieldAt,
+  formOf,
+  textOf,
+  withEdits,
+} from '../../../agent/ui/edit/draft.ts';
 import { forms } from '../../../agent/ui/edit/forms.ts';
 import { parseFleetDefinition } from '../../../proto/schema/definitions/fleet.ts';
 
@@ -17,6 +24,26 @@ test.each<[string, Edits, object]>([
     check({ assert: { status: ['200-299', 401] } }),
   ],
   ['website', { URL: 'a.test', Labels: 'team=shop, tier: 1' }, { labels: { team: 'shop', tier: '1' } }],
+  [
+    'website',
+    { URL: 'a.test', User: 'jörg', Password: 'p@ss:w0rd#1 ' },
+    check({ header: { Authorization: [`Basic ${Buffer.from('jörg:p@ss:w0rd#1 ').toString('base64')}`] } }),
+  ],
+  [
+    'website',
+    {
+      URL: 'a.test',
+      'JSON path': '$.queue',
+      'JSON value': '3',
+      'Text that the page must not contain': 'Error',
+    },
+    check({ assert: { json: { '$.queue': { one_of: ['3', 3] } }, body_not: 'Error' } }),
+  ],
+  [
+    'website',
+    { URL: 'a.test', 'JSON path': 'a.b' },
+    check({ assert: { json: { 'a.b': { exists: true } } } }),
+  ],
   ['device', { Address: 'printer:9100' }, { name: 'printer-9100', ...check({ tcp: 'printer:9100' }) }],
   ['device', { Address: '2001:db8::1' }, check({ icmp: '2001:db8::1' })],
   ['device', { Address: '[2001:db8::1]:22' }, check({ tcp: '[2001:db8::1]:22' })],
@@ -53,6 +80,43 @@ test('an edit changes only the fields in which the user has typed', () => {
   expect(withEdits(formOf('targets', stored), stored, { 'Check from these hosts': '' })).toStrictEqual(kept);
 });
 
+test.each(['', 'ok', 'true', '1.10', '"ok"', '{"max":100}'])(
+  'the JSON value %j is shown again as it was typed, and stays when its path is changed',
+  (text) => {
+    const form = forms.get('website')!;
+    const field = form.fields.find(({ label }) => label === 'JSON value')!;
+    const stored = withEdits(form, form.initial, { URL: 'a.test', 'JSON path': 'a', 'JSON value': text });
+    const edited = withEdits(form, stored, { 'JSON path': 'b' });
+    expect(textOf(field, edited)).toBe(text);
+    expect(parseFleetDefinition('targets', edited).ok).toBe(true);
+  },
+);
+
+test('an edit of the JSON path keeps the other paths', () => {
+  const stored = {
+    name: 'a',
+    ...check({ http: 'https://a.test', assert: { json: { a: 'x', b: { min: 1 } } } }),
+  };
+  const edited = withEdits(forms.get('website')!, stored, { 'JSON path': 'c' });
+  expect(edited.checks).toEqual([{ http: 'https://a.test', assert: { json: { c: 'x', b: { min: 1 } } } }]);
+});
+
+test.each<[Edits, string[]]>([
+  [{ Notes: 'x' }, []],
+  [{ User: '', Password: '' }, []],
+  [{ User: 'ada', Password: 'new' }, []],
+  [{ Password: 'new' }, ['User']],
+  [{ User: 'ada' }, ['Password']],
+  [{ User: 'ada:secret', Password: '' }, ['User']],
+  [{ 'Authorization header': 'Bearer x' }, ['Authorization header']],
+  [{ 'JSON value': 'ok' }, ['JSON path']],
+])('with a stored password, the edits %j have mistakes at %j', (edits, labels) => {
+  const { fields } = forms.get('website')!;
+  const stored = check({ http: 'https://a.test', header: { Authorization: ['Basic (hidden)'] } });
+  const mistakes = compoundMistakes(fields, stored, edits);
+  expect(mistakes.map(({ Path }) => fieldAt(fields, Path)?.label)).toEqual(labels);
+});
+
 test.each([
   [['checks', 0, 'http'], 'URL'],
   [['checks', 0, 'header', 'Authorization', 0], 'Authorization header'],
@@ -61,5 +125,6 @@ test.each([
   [['checks', 0], undefined],
   [[], undefined],
 ])('a mistake at %j belongs to the field %s', (path, label) => {
-  expect(fieldAt(forms.get('website')!.fields, path)?.label).toBe(label);
+  const draft = check({ header: { Authorization: ['Bearer x'] } });
+  expect(fieldAt(forms.get('website')!.fields, path, draft)?.label).toBe(label);
 });

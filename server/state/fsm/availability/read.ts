@@ -170,6 +170,7 @@ function selectionOf({ names, text }: ReportQuery): (kind: string, name: string)
 function worstFirst(a: ReportRow, b: ReportRow): number {
   const downShare = ({ figures: { upMs, downMs } }: ReportRow) => downMs / (upMs + downMs || 1);
   return (
+    Number(a.isRemoved) - Number(b.isRemoved) ||
     reportKinds.indexOf(a.kind) - reportKinds.indexOf(b.kind) ||
     downShare(b) - downShare(a) ||
     (a.name < b.name ? -1 : 1)

@@ -103,6 +103,14 @@ test('__proto__ is an ordinary key', () => {
   expect([...(tree!.kind === 'map' ? tree!.entries.keys() : [])]).toEqual(['__proto__']);
 });
 
+test.each([
+  ['a:\n  - b: 1\n   c: 2\n', 'a.yaml:3:'],
+  ['a:\n  - b: 1\n     c: 2\n', 'a.yaml:2:'],
+  ['a:\n  - b: 1\n   - c: 2\n', 'a.yaml:3:'],
+])('a wrong indentation in %j is one error that says so', (text, place) => {
+  expect(parse(text).problems).toEqual([expect.stringMatching(`^${place}.*check the indentation`)]);
+});
+
 test('infinite numbers and binary values are errors', () => {
   expect(parse('a: .inf\n? [x, y]\n: 1\nb: !date 2026\n').problems).toEqual([
     'a.yaml:1:4: error: a: must be a finite number',
