@@ -111,7 +111,7 @@ describeWithNamespace('editing on the web page', ['chromium'], () => {
     await writeFile(file, (await readClipboard()).replace('Basic (hidden)', login));
     expect(await asAdmin('apply', file)).toMatchObject({ code: 0 });
     await page.goto(page.url().replace(/\/edit$/, ''));
-    await press('Definition');
+    await press('Show the definition');
     await see('interval: 5m');
     expect(await control('Edit').count()).toBe(0);
     expect(await page.content()).not.toContain(login);

@@ -29,22 +29,31 @@ export function DefinitionActions({ node }: { node: ListedNode }) {
   // A node that was registered through the catalog's API has no definition.
   const found = typeof answer === 'object' ? answer : undefined;
   const toggle = (part: Part, label: string) => (
-    <button type="button" aria-expanded={shown === part} onClick={() => show(shown === part ? null : part)}>
+    <button
+      type="button"
+      class="link"
+      aria-expanded={shown === part}
+      onClick={() => show(shown === part ? null : part)}
+    >
       {label}
     </button>
   );
   return (
     <>
       <NodeActions node={node} definition={found}>
-        {found?.Owner === 'file' && toggle('definition', 'Definition')}
         {found?.Owner === 'page' && (
           <a class="button" href={href('nodes', name, 'edit')}>
             Edit
           </a>
         )}
-        {found?.Crontab && toggle('crontab', 'Crontab')}
       </NodeActions>
-      {found && <p class="quiet">{found.Owner === 'file' ? ownedByFile : <LastChange of={found} />}</p>}
+      {found && (
+        <p class="actions quiet">
+          <span>{found.Owner === 'file' ? ownedByFile : <LastChange of={found} />}</span>
+          {found.Owner === 'file' && toggle('definition', 'Show the definition')}
+          {found.Crontab !== '' && toggle('crontab', 'Line for the crontab')}
+        </p>
+      )}
       {saved?.Warnings.map((text) => (
         <p key={text} class="banner warn" role="alert">
           {text}

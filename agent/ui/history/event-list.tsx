@@ -23,10 +23,11 @@ import {
   timeOf,
 } from '../text/event-lines.ts';
 import { serviceTitle } from '../text/names.ts';
-import { formatAge } from '../text/time.ts';
+import { formatAge, formatDateTime } from '../text/time.ts';
 
 /** The status whose icon is shown for an event that has no `To`. */
 const statusOfKind: Partial<Record<HealthEvent['Kind'], string>> = {
+  'maintenance.planned': 'maintenance',
   'node.evidence': 'failed',
   'node.missing': 'missing',
   'outage.started': 'critical',
@@ -58,7 +59,10 @@ function Line({ line }: { line: EventLine }) {
   const hasQuote = Kind === 'server.warning' || (isFailure && /^(check|service|problem)\./.test(Kind));
   return (
     <li>
-      <Status status={isSingle || isReturn(main) ? To || (statusOfKind[Kind] ?? '') : ''} short />
+      <Status
+        status={isSingle || isReturn(main) || isPlanChange(main) ? To || (statusOfKind[Kind] ?? '') : ''}
+        short
+      />
       <span>
         {isSingle ? sentenceOf(main) : startSentenceOf(line)}{' '}
         {!isSingle && (
@@ -103,7 +107,7 @@ function sentenceOf({ Event: event, CheckName }: FoundEvent): ComponentChild[] {
   const service =
     ServiceName === '' ? Service : <a href={serviceHref(ServiceName)}>{serviceTitle(ServiceName)}</a>;
   const to = <b>{To}</b>;
-  const by = (Evidence as { By?: string } | null)?.By;
+  const { By: by, Start } = (Evidence ?? {}) as { By?: string; Start?: string };
   const maintained = Service === '' ? node : [service, ' on ', node];
   const subject = Check !== '' ? [node, ': ', check] : Node !== '' ? node : service || 'the servers';
   const heldBack = event.Suppressed ? ` Notifications were held back (${event.Suppressed}).` : '';
@@ -144,7 +148,7 @@ function sentenceOf({ Event: event, CheckName }: FoundEvent): ComponentChild[] {
     case 'service.retired':
       return ['The removed instances of ', service, ' were retired.'];
     case 'maintenance.planned':
-      return [output];
+      return [output, Start && ` (from ${formatDateTime(Date.parse(Start))})`];
     case 'maintenance.started':
       return ['Maintenance of ', maintained, ` started: ${output}`];
     case 'maintenance.ended':

@@ -127,7 +127,7 @@ export function MaintenanceForm({ node, startEndless, onDone }: Props) {
         />
         <small id={`${id + name}-help`} class="quiet">
           {mistake.field === name && <strong class="bad">{mistake.text}</strong>}
-          {hint}
+          {mistake.field !== name && hint}
         </small>
       </div>
     );

@@ -37,10 +37,14 @@ export function NodeActions({ node, definition, children }: Props) {
   const plans = silences.value.filter(
     (each) => each.Maintenance && (each.ActiveUntil || each.Next) && coversSubject(each, subject),
   );
+  plans.sort((a, b) => (a.ActiveUntil ? '' : a.Next).localeCompare(b.ActiveUntil ? '' : b.Next));
   // The plan of a site puts that site into maintenance mode.
   const isInMode =
     Maintenance !== null &&
-    !plans.some(({ ActiveUntil }) => Kind === 'site' && ActiveUntil === MaintenanceUntil);
+    !plans.some(
+      ({ ActiveUntil }) =>
+        Kind === 'site' && Math.abs(Date.parse(ActiveUntil) - Date.parse(MaintenanceUntil ?? '')) < 1_000,
+    );
   const isPaused = isInMode && MaintenanceUntil === undefined && (Kind === 'target' || Kind === 'job');
   const isOwn = definition?.Owner === 'page';
   // The agent of a host keeps its maintenance mode.

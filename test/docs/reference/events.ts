@@ -44,7 +44,7 @@ const kinds: Readonly<Record<EventKind, string>> = {
   'service.changed':
     'A service has fewer healthy instances than its `min_passing` (`To` is `critical`), or has enough again (`To` is `passing`).',
   'maintenance.planned':
-    'A person has changed [planned maintenance](../how-to/silence-notifications.md#plan-maintenance). In `Evidence`, `Action` is `added`, `cancelled`, `ended`, or `skipped` if one occurrence was ended early. `By` is the author, `AccessorID` identifies the ACL token, and `ID` the silence. `Node` is empty for a pattern.',
+    'A person has changed [planned maintenance](../how-to/silence-notifications.md#plan-maintenance). In `Evidence`, `Action` is `added`, `cancelled`, `ended`, or `skipped` if one occurrence was ended early. `By` is the author, `AccessorID` identifies the ACL token, and `ID` the silence. `Start` is set if a start was chosen. `Node` is empty for a pattern.',
   'maintenance.started':
     'A node or service is in maintenance. `Check` is empty for planned maintenance of a node, which leaves DNS alone. `Output` is the reason. If a request with an ACL token has started it, `Evidence` has the name of the person in `By`, and the id of the token in `AccessorID`. For a host, its agent reports that token.',
   'maintenance.ended':

@@ -3,12 +3,13 @@
  * children, such as a switch, a site or a Kubernetes node. `kinds.ts` lists the kinds, and `graph.ts` walks
  * over them.
  */
-import type { Limits } from '../silences/maintenance.ts';
+
 import type { NodeRow } from '../../../../proto/schema/catalog.ts';
 import type { Dependency } from '../../../../proto/schema/check-labels.ts';
 import type { CoreState } from '../core-state.ts';
 import type { Inputs } from '../problems/change-feed.ts';
 import type { ProblemsState } from '../problems/state.ts';
+import type { Limits } from '../silences/maintenance.ts';
 import type { MemberState } from '../site-members.ts';
 
 /** What the rules about causes read of the state. */

@@ -15,6 +15,7 @@ import {
   silenceDraft,
 } from '../../../../proto/schema/rpc/silences.ts';
 import { durationText } from '../../../../proto/text/duration.ts';
+import { isoTime } from '../../../../proto/text/iso-time.ts';
 import type { Change } from '../change.ts';
 import { type ApplyResult, reject, unchanged } from '../outcome.ts';
 import { sharedLimits, tooMany } from '../shared-limits.ts';
@@ -175,9 +176,11 @@ function applyMaintenancePut(
   const announced = text !== '' && { announcement: { text, atWallMs: change.wallMs } };
   const result = applySilencePut(change, { silence }, { isMaintenance: true, ...announced });
   if ('error' in result) return result;
-  const length = `${durationText(silence.durationMs)} of ${silence.recurring === null ? '' : 'repeated '}`;
-  const verb = `${silence.startWallMs === null && silence.recurring === null ? 'started' : 'planned'}${announced ? ' and announced' : ''}`;
-  emitPlanChange(change, silence, { by: silence.by, accessorId }, 'added', `${verb} ${length}maintenance`);
+  const { startWallMs, durationMs, recurring, by } = silence;
+  const verb = startWallMs === null && recurring === null ? 'started' : 'planned';
+  const what = `${durationText(durationMs)} of ${recurring === null ? '' : 'repeated '}maintenance`;
+  const evidence = { Action: 'added', By: by, AccessorID: accessorId, Start: isoTime(startWallMs) };
+  emitPlanChange(change, silence, `${verb}${announced ? ' and announced' : ''} ${what}`, evidence);
   return result;
 }
 
@@ -189,7 +192,7 @@ const endTexts = {
 
 function applyMaintenanceEnd(
   change: Change<SilencesState>,
-  { id, action, ...author }: z.infer<typeof maintenanceEndBody>,
+  { id, action, by, accessorId }: z.infer<typeof maintenanceEndBody>,
 ): ApplyResult {
   const row = change.state.silences.get(id);
   if (row === undefined) return unchanged;
@@ -198,7 +201,7 @@ function applyMaintenanceEnd(
   if (action === 'skipped') silences.set(id, { ...row, startWallMs: Math.floor(change.wallMs) + 1_000 });
   else silences.delete(id);
   change.state.silences = silences;
-  emitPlanChange(change, row, author, action, endTexts[action]);
+  emitPlanChange(change, row, endTexts[action], { Action: action, By: by, AccessorID: accessorId });
   return {};
 }
 
@@ -210,17 +213,16 @@ export function maintainedPattern({ match }: Pick<Silence, 'match'>): string {
 function emitPlanChange(
   change: Change,
   row: Pick<Silence, 'id' | 'match' | 'reason'>,
-  { by, accessorId }: { by: string; accessorId: string },
-  action: string,
   text: string,
+  evidence: { Action: string; By: string; AccessorID: string },
 ): void {
   const pattern = maintainedPattern(row);
   change.emit({
     Kind: 'maintenance.planned',
     Node: /[*?]/.test(pattern) ? '' : pattern,
     Cause: 'operator',
-    Output: `${by || 'An operator'} ${text} of ${pattern}: ${row.reason}`,
-    Evidence: { ID: row.id, Action: action, By: by, AccessorID: accessorId },
+    Output: `${evidence.By || 'An operator'} ${text} of ${pattern}: ${row.reason}`,
+    Evidence: { ID: row.id, ...evidence },
   });
 }
 

@@ -536,7 +536,6 @@ test('no token manages the cluster, or acts for a node, through the remote port'
     'availability.read',
     'events.history',
     'events.read',
-    'maintenance.affected',
     'maintenance.list',
     'maintenance.timeLeft',
     'notify.acknowledge',

@@ -187,7 +187,14 @@ test('planned maintenance of a host is announced without its reason, and leaves 
   await expect.poll(() => get('health/service/payroll')).not.toContain('maintenance');
   const health = await get('health/service/payroll');
   const Node = JSON.parse(health)[0].Node.Node;
-  const body = JSON.stringify({ Node, Maintenance: true, For: '1h', By: 'ann', Reason: 'leak', Announcement: 'Back soon' });
+  const body = JSON.stringify({
+    Node,
+    Maintenance: true,
+    For: '1h',
+    By: 'ann',
+    Reason: 'leak',
+    Announcement: 'Back soon',
+  });
   const plan = (token: string) => fetch(`${harness.url}/v1/silences?token=${token}`, { method: 'PUT', body });
   const onCall = JSON.parse(await run('acl', 'token', 'create', '--on-call', '--format', 'json')).SecretID;
   expect(await (await plan(onCall)).text()).toContain('editor:write');
