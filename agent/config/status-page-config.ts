@@ -17,6 +17,8 @@ export interface StatusPageConfig {
       readonly kind: 'service' | 'node';
       readonly subject: string;
       readonly name: string;
+      /** Set for a node without a published name. If the node has a title, the page shows that. */
+      readonly showsTitle?: true;
     }>;
   }>;
   /** Notes for visitors, newest first. Times are RFC 3339. `end` is '' if it is not known. */
@@ -38,7 +40,8 @@ export function statusPageOf({
       name,
       services: services.map(({ service, node, name }) => {
         const subject = service ?? node!;
-        return { kind: service === undefined ? 'node' : 'service', subject, name: name ?? subject };
+        const kind = service === undefined ? 'node' : 'service';
+        return { kind, subject, name: name ?? subject, ...(!name && !service && { showsTitle: true }) };
       }),
     })),
     incidents: incidents
@@ -64,6 +67,11 @@ export function withAppliedPage(inFiles: StatusPageConfig | null, block: Applied
     groups: block.groups === undefined ? inFiles.groups : applied.groups,
     incidents: [...applied.incidents, ...ownNotes].sort(newestFirst),
   };
+}
+
+export function hasNodeEntry(page: StatusPageConfig | null, name: string): boolean {
+  const entries = page?.groups.flatMap(({ services }) => services) ?? [];
+  return entries.some(({ kind, subject }) => kind === 'node' && subject === name);
 }
 
 function newestFirst(a: { start: string }, b: { start: string }): number {

@@ -1,5 +1,6 @@
 /** Shows the number of open problems in the browser tab's title and icon. */
-import { effect } from '@preact/signals';
+import { effect, signal } from '@preact/signals';
+import { useEffect } from 'preact/hooks';
 import { problemCounts } from './data/lists.ts';
 import { hasData, isStale } from './data/live.ts';
 import { status } from './data/status.ts';
@@ -7,11 +8,24 @@ import { path } from './route.ts';
 
 const colors = { bad: '#b3261e', warn: '#a86a00', good: '#2f7d4f' };
 
+const nodeTitle = signal<string | undefined>(undefined);
+
+/** Shows the title of a target or cron job in the tab, in place of the last part of the URL. */
+export function useTabTitle(title: string | undefined): void {
+  useEffect(() => {
+    nodeTitle.value = title;
+    return () => {
+      nodeTitle.value = undefined;
+    };
+  }, [title]);
+}
+
 export function startTitle(): void {
   effect(() => {
     const counts = problemCounts.value;
     const count = isStale.value ? '!' : hasData.value && counts !== null ? `${counts.Open}` : '?';
-    const subject = path.value.findLast((part) => part !== 'checks') ?? status.value?.Datacenter ?? '';
+    const subject =
+      nodeTitle.value ?? path.value.findLast((part) => part !== 'checks') ?? status.value?.Datacenter ?? '';
     document.title = [count === '0' ? '' : `(${count})`, subject, 'rollcall'].filter(Boolean).join(' ');
     const isBad = isStale.value || counts?.Severity === 'critical';
     setIcon(

@@ -10,6 +10,7 @@ const text = z.string();
 const count = z.int().nonnegative();
 const names = z.array(text).readonly();
 const texts = z.record(text, text);
+const nodeTitle = text.optional().describe('Of a target or cron job that has a title.');
 const maintenance = {
   Maintenance: text.nullable().describe('The reason; null if it is not in maintenance.'),
   MaintenanceUntil: text
@@ -58,6 +59,7 @@ export type NodeFigures = Readonly<z.infer<typeof nodeFigures>>;
 export const listedCheck = z
   .object({
     Node: text,
+    NodeTitle: nodeTitle,
     NodeState: text,
     NodeKind: nodeKind,
     NodeSince: text.describe("When the node got that state; '' if that is unknown."),
@@ -95,6 +97,7 @@ export type RemoteHost = Readonly<z.infer<typeof remoteHost>>;
 
 export const listedNode = z.object({
   Name: text,
+  Title: nodeTitle,
   Address: text,
   Meta: texts,
   Kind: nodeKind,
@@ -179,7 +182,7 @@ export const problemGroup = z.object({
   Key: text,
   Count: count,
   Nodes: count,
-  FirstNodes: names.describe('The first 5 names.'),
+  FirstNodes: names.describe('The first 5 titles or names.'),
   Since: text.describe('Of its oldest problem.'),
   SharedMeta: names.describe('`KEY=VALUE` that all its nodes have.'),
   Services: names.describe('The first 8 of the affected services.'),

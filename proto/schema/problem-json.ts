@@ -14,6 +14,7 @@ export function problemJson(problem: ListedProblem, causes: readonly string[]): 
     Severity: problem.severity,
     Status: problem.status,
     Node: problem.node,
+    ...(problem.nodeTitle !== undefined && { NodeTitle: problem.nodeTitle }),
     ServiceID: problem.kind === 'service' ? '' : problem.service,
     ServiceName: problem.serviceName,
     CheckID: problem.check,

@@ -30,6 +30,7 @@ export type Figures = z.infer<typeof figures>;
 const row = z.object({
   Kind: z.enum(reportKinds).describe('A `job` is a cron job.'),
   Name: z.string(),
+  Title: z.string().optional().describe('Of a target or cron job that has a title.'),
   Removed: z.boolean().describe('It is not registered now.'),
   ...figures.shape,
   Days: z

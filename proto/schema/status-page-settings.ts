@@ -19,7 +19,11 @@ const service = z
       .describe(
         'Name of the node to show: a host, a site, a target (a website or device without an agent) or a cron job. Set either this key or `service`.',
       ),
-    name: name.optional().describe('Name on the page; default: the name in the catalog.'),
+    name: name
+      .optional()
+      .describe(
+        'Name on the page; default: the `title` of a target or cron job, or else the name in the catalog.',
+      ),
   })
   .refine((entry) => (entry.service === undefined) !== (entry.node === undefined), {
     error: 'needs either service or node',

@@ -18,7 +18,7 @@ export function problemSentence(names: ProblemNames, status: string): string {
 }
 
 /** Returns the sentence without its verb: `blog: home`, `web-1` or `shop: service`. */
-export function problemSubject(names: ProblemNames): string {
+function problemSubject(names: ProblemNames): string {
   return [ownerOf(names), partOf(names)].filter((text) => text !== '').join(': ');
 }
 

@@ -8,13 +8,15 @@ import type { HealthEvent } from '../schema/event.ts';
 import type { NodeKind } from '../schema/node-kind.ts';
 import { causeLength, causeOf, outputText, readOutput, readTie } from './check-output.ts';
 import { joinNames } from './join-names.ts';
-import { ownerOf, type ProblemNames, partOf, problemSubject, statusPhrase } from './problem-sentence.ts';
+import { ownerOf, type ProblemNames, partOf, statusPhrase } from './problem-sentence.ts';
 import { withoutEnd } from './shorten.ts';
 
 /** What a title needs from the catalog. */
 export interface NodeFacts {
   /** Default: `host`. */
   readonly nodeKind?: NodeKind;
+  /** The `title` of a target or cron job, which stands in place of its name. */
+  readonly nodeTitle?: string;
   /**
    * Whether this check alone says if its target works, so that the title need not name the check. Missing if
    * the check may measure anything, such as the toner of a printer.
@@ -43,7 +45,7 @@ const causeLengthMax = 80;
 
 /** `status` is the status of an open problem, or the status with which a problem has ended. */
 export function titleOf(names: ProblemNames & NodeFacts, status: string, output: string): Title {
-  const owner = ownerOf(names);
+  const owner = names.nodeTitle ?? ownerOf(names);
   const whole = { owner, part: '', subject: owner, phrase: statusPhrase(status), cause: '' };
   const isCritical = status === 'critical';
   if (names.node === '' && names.checkName === '') {
@@ -72,7 +74,7 @@ export function titleOf(names: ProblemNames & NodeFacts, status: string, output:
       // The network check of a service says whether that service answers. A script may measure anything.
       return names.serviceName !== '' && causeLength(output) > 0
         ? { ...withCause, part, subject: `${part} on ${owner}` }
-        : { ...whole, part, subject: problemSubject(names) };
+        : { ...whole, part, subject: [owner, part].filter(Boolean).join(': ') };
     }
   }
 }

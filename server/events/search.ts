@@ -12,6 +12,7 @@ import type { EventSearch, FoundEvents } from '../../proto/rpc/rpc.ts';
 import type { Clock } from '../../proto/runtime/host.ts';
 import { runPromptly, runSliced, type Work } from '../../proto/runtime/slices/scheduler.ts';
 import type { HealthEvent } from '../../proto/schema/event.ts';
+import { editedName } from '../../proto/text/node-title.ts';
 import { shownCheckName } from '../../proto/text/plain-words.ts';
 import type { Catalog } from '../state/catalog/catalog.ts';
 import type { State } from '../state/fsm/state.ts';
@@ -74,8 +75,18 @@ export async function searchEvents(
     if (!event) continue;
     if (sinceWallMs !== undefined && Date.parse(event.Time) < sinceWallMs) continue;
     const checkName = checkNameOf(state().catalog, event, access);
+    const titles = titlesOf(state().catalog, event, access);
     const { Node, Service, ServiceName, Check, Output, Kind } = event;
-    const texts = [Node, Service, ServiceName, Check, checkName, Output, Kind];
+    const texts = [
+      Node,
+      Service,
+      ServiceName,
+      Check,
+      checkName,
+      Output,
+      Kind,
+      ...Object.values(titles ?? {}),
+    ];
     const select = () => {
       const beganMs = clock.nowMs();
       const selected = hasWords(texts) ? view(event) : null;
@@ -83,7 +94,7 @@ export async function searchEvents(
       return selected;
     };
     const shown = await runPromptly(clock, select, 'reads');
-    if (shown !== null) events.push({ event: shown, checkName });
+    if (shown !== null) events.push({ event: shown, checkName, ...(titles && { titles }) });
     if (events.length === limit || usedMs >= computingMsMax) break;
   }
   const before = examined < offsets.length ? offsets[examined - 1]! : 0;
@@ -143,6 +154,16 @@ async function* readAll(
     for (const offset of near) yield stored.get(offset)?.event;
     at += near.length;
   }
+}
+
+/** Returns the current titles of the readable targets and cron jobs that the event names, or null. */
+function titlesOf(catalog: Catalog, { Kind, Node, Output }: HealthEvent, access: Access) {
+  const names = Kind === 'definitions.applied' ? Output.split(editedName).filter((_, at) => at % 2) : [Node];
+  const titles = names.flatMap((name) => {
+    const title = catalog.node(name)?.title;
+    return title !== undefined && access.allows('node:read', name) ? [[name, title] as const] : [];
+  });
+  return titles.length === 0 ? null : Object.fromEntries(titles);
 }
 
 /**

@@ -1,6 +1,8 @@
 /** What an editor sees on the page of a website, a device or a cron job. */
+
 import { useEffect, useState } from 'preact/hooks';
 import type { ApiDefinition } from '../../../proto/schema/api/definitions.ts';
+import { stillPublishedText } from '../../../proto/text/published-nodes.ts';
 import { reload } from '../data/live.ts';
 import { usePolled } from '../data/polled.ts';
 import { mayOperate } from '../data/rights.ts';
@@ -34,6 +36,7 @@ export function DefinitionActions({ name, version }: { name: string; version: un
     readAgain();
     reload();
   };
+  const title = String(found.Definition.title ?? name);
   const remove = () => attempt(removeDefinition(found).then(() => navigate(listHref(found.Kind))));
   const toggle = (part: Part, label: string) => (
     <button type="button" aria-expanded={shown === part} onClick={() => show(shown === part ? null : part)}>
@@ -67,10 +70,11 @@ export function DefinitionActions({ name, version }: { name: string; version: un
       ))}
       {shown === 'remove' && (
         <p class="banner bad actions">
-          rollcall will no longer monitor {name}
+          rollcall will no longer monitor {title}
           {found.Kind === 'cron_jobs' && ', and its secret URL will stop working'}.
+          {found.Published && ` Note that ${stillPublishedText(name)}.`}
           <button type="button" onClick={remove}>
-            Remove {name}
+            Remove {title}
           </button>
         </p>
       )}

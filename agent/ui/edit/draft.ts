@@ -2,15 +2,18 @@
  * Converts between a definition and the texts of its form. Only the fields in which the user has typed are
  * written. So hidden secrets, keys without a field, and a colleague's changes to other fields all stay.
  */
+
 import { isRecord } from '../../../proto/encoding/type-guards.ts';
 import type { EditableKind } from '../../../proto/schema/api/definitions.ts';
+import { foldedText } from '../../../proto/text/node-title.ts';
 import { type Definition, type Field, type Form, forms, otherTarget } from './forms.ts';
 
 /** What the user has typed, by the label of the field. */
 export type Edits = Readonly<Record<string, string>>;
 
 export function formOf(kind: EditableKind, definition: Definition): Form {
-  const fits = (form: Form) => form.kind === kind && textOf(form.fields[0]!, definition) !== '';
+  const fits = (form: Form) =>
+    form.kind === kind && (kind === 'cron_jobs' || textOf(form.fields[0]!, definition) !== '');
   return [...forms.values()].find(fits) ?? otherTarget;
 }
 
@@ -21,7 +24,7 @@ export function textOf({ keys }: Field, definition: Definition): string {
   return (isRecord(value) ? Object.entries(value).map((pair) => pair.join('=')) : [value].flat()).join(', ');
 }
 
-/** Applies the edits to a copy of `base`. A target without a name is named after its address. */
+/** Applies the edits to a copy of `base`. Without a name, the title gives one, or else the address. */
 export function withEdits({ fields, kind }: Form, base: Definition, edits: Edits): Definition {
   const definition = structuredClone(base);
   for (const { label, keys, needs, keyFor, parse = String } of fields) {
@@ -32,7 +35,23 @@ export function withEdits({ fields, kind }: Form, base: Definition, edits: Edits
       setAt(definition, key.split('.'), isSet ? parse(text) : undefined);
     }
   }
-  return { name: kind === 'targets' ? nameFor(textOf(fields[0]!, definition)) : '', ...definition };
+  const fallback =
+    kind === 'targets' ? nameFor(textOf(fields[0]!, definition)) : definition.title ? 'cron-job' : '';
+  const name = nameForTitle(String(definition.title ?? '')) || fallback;
+  const draft = { name, ...definition };
+  // Without a title, a name that is taken means that the same address is added twice.
+  if (definition.title && !definition.name) mayBeNumbered.add(draft);
+  return draft;
+}
+
+/** The drafts whose name nobody has typed. If that name is taken, `shop` may become `shop-2`. */
+export const mayBeNumbered = new WeakSet<Definition>();
+
+/** Returns `api-prod` for `API (prod)`, and '' for a title that is mostly in another script. */
+function nameForTitle(title: string): string {
+  const folded = foldedText(title);
+  const name = (folded.match(/[a-z\d]+(?:[._][a-z\d]+)*/g) ?? []).join('-').slice(0, 100);
+  return 2 * name.length < folded.replace(/\P{L}/gu, '').length ? '' : name;
 }
 
 /** The value `undefined` removes the key, and the maps that become empty. */
@@ -47,7 +66,7 @@ function setAt(parent: Definition, [key = '', ...rest]: readonly string[], value
 function nameFor(address: string): string {
   const url = address.includes('://') && URL.canParse(address) ? new URL(address) : null;
   const text = url ? url.host + (/^\/[a-z]{1,12}(?=\/|$)/.exec(url.pathname)?.[0] ?? '') : address;
-  return (text.match(/[\w.-]+/g) ?? []).join('-').slice(0, 128);
+  return (text.match(/[\w.-]+/g) ?? []).join('-').slice(0, 120);
 }
 
 /** Returns the field that a mistake at this path is about, unless that could be several fields or none. */

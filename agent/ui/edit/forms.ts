@@ -40,10 +40,17 @@ const duration = (text: string) =>
     .replace(/(?<=\D) +| +(?=\D)/g, '');
 const isCron = (text: string) => /^@|\*|^(\S+\s+){4}/.test(text);
 
+const title: Field = {
+  label: 'Title',
+  keys: ['title'],
+  hint: 'Appears in lists, in notifications and on the status page. You can change it at any time.',
+};
+
 export const nameField: Field = {
   label: 'Name',
   keys: ['name'],
-  hint: 'Appears in lists and notifications, and cannot be changed later.',
+  hint: 'For links, files and commands. It cannot be changed later.',
+  isAdvanced: true,
   parse: (text) => text.replace(/\s+/g, '-'),
 };
 
@@ -82,6 +89,7 @@ const targetFields: readonly Field[] = [
   { label: 'Check from this site', keys: ['from.site'], isAdvanced: true },
   labels,
   { label: 'Notes', keys: ['checks.0.notes'], isAdvanced: true },
+  nameField,
 ];
 
 /** With two failures in a row, a single lost packet notifies nobody. */
@@ -99,7 +107,7 @@ const website: Form = {
       isRequired: true,
       parse: (text) => (/^\w+:?\/\/|^https?:/i.test(text) ? text : `https://${text}`),
     },
-    nameField,
+    title,
     interval,
     { label: 'Text that the page must contain', keys: ['checks.0.assert.body'] },
     {
@@ -148,7 +156,7 @@ const device: Form = {
       isRequired: true,
       keyFor: (text) => (/^[^:]*:[^:]*$|\]:/.test(text) ? 'checks.0.tcp' : 'checks.0.icmp'),
     },
-    nameField,
+    title,
     interval,
     ...targetFields,
   ],
@@ -159,7 +167,7 @@ const cronJob: Form = {
   kind: 'cron_jobs',
   initial: {},
   fields: [
-    { ...nameField, isRequired: true },
+    { ...title, isRequired: true },
     {
       label: 'Schedule',
       keys: ['cron', 'every'],
@@ -186,6 +194,7 @@ const cronJob: Form = {
     },
     labels,
     { label: 'Notes', keys: ['notes'], isAdvanced: true },
+    nameField,
   ],
 };
 
@@ -197,4 +206,4 @@ export const forms: ReadonlyMap<string, Form> = new Map([
 ]);
 
 /** For a target with another type of check, which only the HTTP API can add. */
-export const otherTarget: Form = { ...device, fields: [interval, ...targetFields] };
+export const otherTarget: Form = { ...device, fields: [title, interval, ...targetFields] };

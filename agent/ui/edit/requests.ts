@@ -1,4 +1,5 @@
 /** The requests that read and change one website, device or cron job. */
+
 import { signal } from '@preact/signals';
 import { messageOf } from '../../../proto/errors.ts';
 import type {
@@ -9,6 +10,7 @@ import type {
 } from '../../../proto/schema/api/definitions.ts';
 import { ApiError, type Params, request, userKey, withParams } from '../data/api.ts';
 import { root } from '../data/root.ts';
+import { mayBeNumbered } from './draft.ts';
 import type { Definition } from './forms.ts';
 
 export type Mistakes = ApiFieldErrors['Errors'];
@@ -38,8 +40,24 @@ export function saveDefinition(
   params: Params = {},
 ): Promise<ApiSavedDefinition> {
   return stored === undefined
-    ? change('POST', [], { ...params, base }, body)
+    ? add(body, { ...params, base })
     : change('PUT', [stored.Name], { ...params, base, cas: stored.Revision }, body);
+}
+
+const nameNumberMax = 100;
+
+/** Two things may have the same title. So if a name that was derived is taken, the next number is tried. */
+async function add(body: { Definition: Definition }, params: Params): Promise<ApiSavedDefinition> {
+  const draft = body.Definition;
+  for (let number = 1; ; number++) {
+    const name = number === 1 ? draft.name : `${draft.name}-${number}`;
+    try {
+      return await change('POST', [], params, { ...body, Definition: { ...draft, name } });
+    } catch (error) {
+      const isTaken = mistakesOf(error).some(({ Path }) => Path[0] === 'name');
+      if (!isTaken || !mayBeNumbered.has(draft) || number === nameNumberMax) throw error;
+    }
+  }
 }
 
 export function setPaused(name: string, enable: boolean): Promise<void> {

@@ -2,11 +2,15 @@
  * Events as sentences, newest first. The sentences are in the past tense, because what they report may have
  * ended.
  */
+
 import type { ComponentChild } from 'preact';
 import { useState } from 'preact/hooks';
+import { ownValue } from '../../../proto/encoding/type-guards.ts';
 import type { AbsenceEvidence } from '../../../proto/schema/absence.ts';
+import { builtInChecks } from '../../../proto/schema/built-in-checks.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
 import { isFailureEvidence } from '../../../proto/text/failure-sentence.ts';
+import { editedName } from '../../../proto/text/node-title.ts';
 import { eventOutputText } from '../../../proto/text/problem-title.ts';
 import { Output } from '../parts/output.tsx';
 import { When } from '../parts/since.tsx';
@@ -16,6 +20,7 @@ import { jobChange, targetChange } from '../text/change-words.ts';
 import {
   type EventLine,
   type FoundEvent,
+  isEdit,
   isFailing,
   isReturn,
   linesOf,
@@ -81,7 +86,8 @@ function Line({ line }: { line: EventLine }) {
 
 /** Returns the sentence for a line with several events. */
 function startSentenceOf({ main, events }: EventLine): ComponentChild[] {
-  const node = nodeLink(main.Event.Node);
+  if (isEdit(main)) return sentenceOf(main);
+  const node = nodeLink(main, main.Event.Node);
   if (!isReturn(main)) return ['Monitoring began for checks and services of ', node, '.'];
   const left = events.find(({ Event }) => Event.Kind === 'node.left');
   if (left === undefined) return sentenceOf(main);
@@ -90,13 +96,14 @@ function startSentenceOf({ main, events }: EventLine): ComponentChild[] {
   return [what, ` and was away for ${formatAge(Math.max(1_000, AbsentMs))}.`];
 }
 
-function nodeLink(node: string): ComponentChild {
-  return <a href={nodeHref(node)}>{node}</a>;
+function nodeLink({ Titles = {} }: FoundEvent, node: string): ComponentChild {
+  return <a href={nodeHref(node)}>{ownValue(Titles, node) ?? node}</a>;
 }
 
-function sentenceOf({ Event: event, CheckName }: FoundEvent): ComponentChild[] {
+function sentenceOf(found: FoundEvent): ComponentChild[] {
+  const { Event: event, CheckName } = found;
   const { Kind, Node, Service, ServiceName, Check, To, From, Cause, Evidence, Output: output } = event;
-  const node = nodeLink(Node);
+  const node = nodeLink(found, Node);
   const check = <a href={checkHref(Node, Check)}>{CheckName || Check}</a>;
   const service =
     ServiceName === '' ? Service : <a href={serviceHref(ServiceName)}>{serviceTitle(ServiceName)}</a>;
@@ -104,6 +111,7 @@ function sentenceOf({ Event: event, CheckName }: FoundEvent): ComponentChild[] {
   const maintained = Service === '' ? node : [service, ' on ', node];
   const subject = Check !== '' ? [node, ': ', check] : Node !== '' ? node : service || 'the servers';
   const heldBack = event.Suppressed ? ` Notifications were held back (${event.Suppressed}).` : '';
+  const isTie = Check === builtInChecks.disagreement.id;
   // The switch has no default, so that the compiler asks for a sentence when a kind of event is added.
   switch (Kind) {
     case 'alert.opened':
@@ -129,8 +137,11 @@ function sentenceOf({ Event: event, CheckName }: FoundEvent): ComponentChild[] {
       return [node, ': ', check, ` went from ${From} to `, to, '.'];
     }
     case 'check.added':
+      if (isTie) return ['The agents disagreed about ', node, '.'];
+      if (To === 'warning') return [node, ': ', check, ' had a ', to, '.'];
       return [node, ': ', check, ' was ', isFailing(To) ? to : 'added', '.'];
     case 'check.removed':
+      if (isTie) return ['The agents no longer disagreed about ', node, '.'];
       return [node, `: ${Check} was removed.`];
     case 'service.registered':
       return [node, ' was added to ', service, '.'];
@@ -166,7 +177,7 @@ function sentenceOf({ Event: event, CheckName }: FoundEvent): ComponentChild[] {
     case 'node.retired':
       return [node, ' was retired.'];
     case 'node.reaped':
-      return [node, ' was removed from the catalog.'];
+      return [node, ' was removed.'];
     case 'outage.started':
       return [`Many failures began in ${output}.`];
     case 'outage.ended':
@@ -177,8 +188,12 @@ function sentenceOf({ Event: event, CheckName }: FoundEvent): ComponentChild[] {
       if (Node === '' && service === '') return [`${output.charAt(0).toUpperCase()}${output.slice(1)}.`];
       return ['The problem of ', subject, ` was ${output}.`];
     case 'definitions.applied':
-      // "Target" is a word of the files. The name alone is enough here.
-      return [`${output.replace(/ target (?=\S)/g, ' ')}.`];
+      // "Target" is a word of the files. The title or name alone is enough here.
+      return output
+        .replace(/ on the web page$/, '')
+        .split(editedName)
+        .map((part, at) => (at % 2 ? nodeLink(found, part) : part))
+        .concat('.');
     case 'session.ended':
       return [node, `: ${output}`];
     case 'journal.lost':

@@ -14,6 +14,7 @@ import { Since } from '../parts/since.tsx';
 import { Status } from '../parts/status.tsx';
 import { TargetAgents } from '../parts/target-agents.tsx';
 import { nodeHref, serviceHref } from '../route.ts';
+import { useTabTitle } from '../title.ts';
 
 /**
  * Maximum number of characters of the check's output that the page requests. It is high, so that the page
@@ -26,6 +27,8 @@ export function CheckPage({ node, id }: { node: string; id: string }) {
   const found = useList('checks', { ...selection, recorded: true, output: outputMax });
   const problems = useProblems(selection);
   useKindInNavigation(found?.Rows[0]?.NodeKind);
+  const nodeTitle = found?.Rows[0]?.NodeTitle;
+  useTabTitle(nodeTitle);
   if (found === undefined) return <h1 tabIndex={-1}>Loading …</h1>;
   const [check] = found.Rows;
   const title = problems?.Rows.find(({ Problem }) => Problem.CheckID === id)?.Problem.Title;
@@ -49,7 +52,7 @@ export function CheckPage({ node, id }: { node: string; id: string }) {
               <a href={serviceHref(check.ServiceName)}>{check.ServiceName}</a> on{' '}
             </>
           )}
-          <a href={nodeHref(node)}>{node}</a>
+          <a href={nodeHref(node)}>{nodeTitle ?? node}</a>
         </span>
       </p>
       {isFailed && (
@@ -84,9 +87,9 @@ export function CheckPage({ node, id }: { node: string; id: string }) {
 }
 
 /** A name such as "home" or "Cron job" says nothing without its website or job. */
-function headingOf({ Node, NodeKind, Name }: ListedCheck): string {
-  if (NodeKind === 'job') return Node;
-  return NodeKind === 'target' ? `${Node}: ${Name}` : Name;
+function headingOf({ Node, NodeTitle = Node, NodeKind, Name }: ListedCheck): string {
+  if (NodeKind === 'job') return NodeTitle;
+  return NodeKind === 'target' ? `${NodeTitle}: ${Name}` : Name;
 }
 
 /** Shows the newest result for people. The output as the check has printed it is one click away. */

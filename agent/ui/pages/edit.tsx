@@ -1,14 +1,17 @@
 /** The pages that add and change a website, a device or a cron job. */
+
 import type { ComponentChildren } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import type { ApiDefinition } from '../../../proto/schema/api/definitions.ts';
 import { request } from '../data/api.ts';
+import { useList } from '../data/lists.ts';
 import { mayEdit, rights } from '../data/rights.ts';
 import { ownedByFile } from '../edit/definition.tsx';
 import { formOf } from '../edit/draft.ts';
 import { DefinitionForm } from '../edit/form.tsx';
 import type { Form } from '../edit/forms.ts';
 import { definitionPath } from '../edit/requests.ts';
+import { useTabTitle } from '../title.ts';
 
 export function AddPage({ form }: { form: Form }) {
   return (
@@ -19,8 +22,10 @@ export function AddPage({ form }: { form: Form }) {
 }
 
 export function EditPage({ name }: { name: string }) {
+  const title = `Edit ${useList('nodes', { node: name })?.Rows[0]?.Title ?? name}`;
+  useTabTitle(title);
   return (
-    <ForEditors title={`Edit ${name}`}>
+    <ForEditors title={title}>
       <StoredForm name={name} />
     </ForEditors>
   );

@@ -93,7 +93,7 @@ const checkColumns: Columns<ListedCheck> = {
   // node's checks.
   Status: (check) => <Status status={check.NodeState === 'alive' ? check.Status : check.NodeState} />,
   Check: ({ Node, ID, Name }) => <a href={checkHref(Node, ID)}>{Name}</a>,
-  'Belongs to': ({ Node }) => Node,
+  'Belongs to': ({ Node, NodeTitle }) => NodeTitle ?? Node,
   Kind: ({ NodeKind }) => kindTitles[NodeKind],
   Service: ({ ServiceName }) => ServiceName,
   For: (check) => (

@@ -24,6 +24,7 @@ import { TargetAgents } from '../parts/target-agents.tsx';
 import { serviceHref } from '../route.ts';
 import { serviceTitle } from '../text/names.ts';
 import { resourceRank } from '../text/resources.ts';
+import { useTabTitle } from '../title.ts';
 
 const checksPerPage = 20;
 
@@ -32,12 +33,14 @@ export function NodePage({ name }: { name: string }) {
   const pager = usePager(checksPerPage);
   const checks = useList('checks', { node: name, ...pager.page });
   useKindInNavigation(found?.Rows[0]?.Kind);
+  const title = found?.Rows[0]?.Title;
+  useTabTitle(title);
   if (found === undefined) return <h1 tabIndex={-1}>{name}</h1>;
   const [node] = found.Rows;
   const version = `${node?.Status} ${node?.Since}`;
   return (
     <>
-      <h1 tabIndex={-1}>{name}</h1>
+      <h1 tabIndex={-1}>{title ?? name}</h1>
       {node === undefined ? (
         <p>There is no host, site, website, device or cron job with this name now.</p>
       ) : (
@@ -94,6 +97,7 @@ function Summary({ node }: { node: ListedNode }) {
         <Status status={node.Status} /> {State !== 'alive' && <Since ms={Date.parse(node.Since)} />}
         <span class="quiet">
           {kindTitles[node.Kind]}
+          {node.Title && node.Title !== Name && ` · ${Name}`}
           {Address && ` · ${Address}`}
           {Object.entries(Meta).map(([key, value]) => value && ` · ${key}=${value}`)}
         </span>

@@ -18,9 +18,9 @@ const monthsOffered = 14;
 
 const columns: Columns<ApiReport['Rows'][number]> = {
   Kind: ({ Kind }) => kindTitles[Kind],
-  Name: ({ Kind, Name, Removed }) => (
+  Name: ({ Kind, Name, Title, Removed }) => (
     <>
-      <a href={Kind === 'service' ? serviceHref(Name) : nodeHref(Name)}>{Name}</a>
+      <a href={Kind === 'service' ? serviceHref(Name) : nodeHref(Name)}>{Title ?? Name}</a>
       {Removed && <span class="quiet"> (removed)</span>}
     </>
   ),

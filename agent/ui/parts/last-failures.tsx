@@ -32,7 +32,7 @@ export function LastFailures() {
       <Failures
         failures={checks?.Rows.map((check) => ({
           status: check.Status,
-          name: `${check.Node}: ${check.Name}`,
+          name: `${check.NodeTitle ?? check.Node}: ${check.Name}`,
           link: checkHref(check.Node, check.ID),
           output: outputText(check.Output),
         }))}

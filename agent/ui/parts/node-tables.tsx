@@ -38,7 +38,12 @@ export function NodeTable({
     site: history,
   };
   const Name = (node: ListedNode) => (
-    <RowName status={node.Status} name={node.Name} link={nodeHref(node.Name)} note={noteOf(node)} />
+    <RowName
+      status={node.Status}
+      name={node.Title ?? node.Name}
+      link={nodeHref(node.Name)}
+      note={noteOf(node)}
+    />
   );
   return (
     <Table

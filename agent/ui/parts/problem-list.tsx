@@ -140,7 +140,7 @@ function Title({ row: { Problem: problem, NodeKind, Group: group } }: { row: Row
   return (
     <>
       <a class="name" href={Node === '' ? hrefOf(problem) : nodeHref(Node)}>
-        {ownerOf(names) || 'Servers'}
+        {problem.NodeTitle ?? (ownerOf(names) || 'Servers')}
       </a>
       {showsKind && (
         <span class="where">{Kind === 'service' ? 'service' : kindTitles[NodeKind].toLowerCase()}</span>
@@ -157,7 +157,7 @@ function Title({ row: { Problem: problem, NodeKind, Group: group } }: { row: Row
 function cardOutput({ Problem: problem, Related, Group: group }: Row): string {
   if (problem.Kind !== 'service') {
     const output = group === null ? outputBelowTitle(problem) : outputOf(problem);
-    return group === null || output === '' ? output : `${problem.Node}: ${output}`;
+    return group === null || output === '' ? output : `${problem.NodeTitle ?? problem.Node}: ${output}`;
   }
   const [summary, ...causes] = outputOf(problem)
     .replace(/^The node /gm, 'The host ')
@@ -202,7 +202,8 @@ function RelatedItem({ problem, isAlone }: { problem: ApiProblem; isAlone: boole
   return (
     <li>
       <Status status={status} short={status === 'critical'} />{' '}
-      <a href={hrefOf(problem)}>{CheckName || CheckID}</a> on <a href={nodeHref(Node)}>{Node}</a>
+      <a href={hrefOf(problem)}>{CheckName || CheckID}</a> on{' '}
+      <a href={nodeHref(Node)}>{problem.NodeTitle ?? Node}</a>
       <Output text={outputOf(problem)} lines={3} />
     </li>
   );
@@ -216,7 +217,7 @@ function GroupNodes({ members }: { members: Params }) {
       <ul class="names">
         {page?.Rows.map(({ Problem }) => (
           <li key={Problem.ID}>
-            <a href={hrefOf(Problem)}>{Problem.Node}</a> <ProblemSince {...Problem} />
+            <a href={hrefOf(Problem)}>{Problem.NodeTitle ?? Problem.Node}</a> <ProblemSince {...Problem} />
           </li>
         ))}
       </ul>

@@ -3,11 +3,16 @@ import type { HealthEvent } from '../../../proto/schema/event.ts';
 import { readOutput } from '../../../proto/text/check-output.ts';
 import { jobFailure } from '../../../proto/text/problem-title.ts';
 
-/** Words a change of a cron job's check in the past tense, such as `had not run`. Otherwise returns ''. */
+const pastTense: Readonly<Record<string, string>> = {
+  'has not run': 'did not run',
+  'has not finished': 'did not finish',
+  'has failed': 'failed',
+};
+
+/** Words a change of a cron job's check in the past tense, such as `did not run`. Otherwise returns ''. */
 export function jobChange({ Check, To, Output }: HealthEvent, checkName: string): string {
   if (Check !== 'run' || checkName !== 'Cron job') return '';
-  if (To === 'critical')
-    return jobFailure(Output).phrase.replace('has failed', 'failed').replace('has', 'had');
+  if (To === 'critical') return pastTense[jobFailure(Output).phrase] ?? 'had a problem';
   return To === 'passing' ? 'succeeded' : '';
 }
 

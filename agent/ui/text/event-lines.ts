@@ -1,6 +1,7 @@
 /**
  * Combines the events of a start into one line. When an agent restarts, the log has an event for each of its
- * services and one or two for each of its checks, which would push everything else out of a list.
+ * services and one or two for each of its checks, which would push everything else out of a list. An edit
+ * is one line too, with the events that it has caused.
  */
 import type { ApiFoundEvents } from '../../api/http/events/event-routes-schemas.ts';
 
@@ -37,6 +38,10 @@ export function isReturn({ Event: { Kind } }: FoundEvent): boolean {
   return Kind === 'node.joined' || Kind === 'node.recovered';
 }
 
+export function isEdit({ Event: { Kind } }: FoundEvent): boolean {
+  return Kind === 'definitions.applied';
+}
+
 export function timeOf({ Event }: FoundEvent): number {
   return Date.parse(Event.ObservedAt || Event.Time);
 }
@@ -51,6 +56,12 @@ function continues(newer: FoundEvent, older: FoundEvent): boolean {
   return newer.Event.Kind === 'node.joined' && older.Event.Kind === 'node.left';
 }
 
+/** Whether `edit` has stored definitions, and has caused `found` in the same step. */
+function hasCaused(edit: FoundEvent, { Event: found }: FoundEvent): boolean {
+  if (!isEdit(edit) || found.Time !== edit.Event.Time || found.Cause !== 'operator') return false;
+  return ['node.joined', 'node.reaped', 'check.added', 'check.removed'].includes(found.Kind);
+}
+
 /**
  * Turns events, newest first, into at most `linesMax` lines, newest first. The lines hold exactly the first
  * `used` events, so the next page can begin after these without skipping or repeating any.
@@ -59,20 +70,28 @@ export function linesOf(
   events: readonly FoundEvent[],
   linesMax = Number.POSITIVE_INFINITY,
 ): { lines: EventLine[]; used: number } {
-  const groups: FoundEvent[][] = [];
+  let groups: FoundEvent[][] = [];
   const startsByNode = new Map<string, FoundEvent[]>();
   let used = 0;
   for (const found of events) {
     const { Node, Kind } = found.Event;
     const start = startsByNode.get(Node);
     if (start !== undefined && continues(start.at(-1)!, found)) start.push(found);
-    else if (groups.length === linesMax) break;
+    else if (groups.some((group) => hasCaused(found, group.at(-1)!))) {
+      const caused = groups.filter((group) => hasCaused(found, group.at(-1)!));
+      const all = [...caused.flat().sort((a, b) => b.Event.Offset - a.Event.Offset), found];
+      groups = [...groups.filter((group) => !caused.includes(group)), all];
+      for (const { Event } of all) startsByNode.delete(Event.Node);
+    } else if (groups.length === linesMax) break;
     else {
       groups.push([found]);
       if (isRoutine(found) || Kind.startsWith('node.')) startsByNode.set(Node, groups.at(-1)!);
     }
     used += 1;
   }
-  const lines = groups.map((group) => ({ main: group.find(isReturn) ?? group[0]!, events: group }));
+  const lines = groups.map((group) => ({
+    main: group.find(isEdit) ?? group.find(isReturn) ?? group[0]!,
+    events: group,
+  }));
   return { lines: lines.sort((a, b) => b.main.Event.Offset - a.main.Event.Offset), used };
 }

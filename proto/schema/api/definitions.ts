@@ -29,6 +29,9 @@ export const definition = definitionSummary.extend({
   YAML: text.describe('A file for `rollcall apply` with this definition.'),
   PingPath: text.describe("The secret path to which a cron job reports, or '' if the token may not see it."),
   Crontab: text.describe("A line for a crontab that reports to that path, or ''."),
+  Published: z
+    .boolean()
+    .describe('Whether the applied status page, or that in the files of this agent, has an entry for it.'),
 });
 export type ApiDefinition = JsonOf<typeof definition>;
 

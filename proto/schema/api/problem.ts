@@ -9,6 +9,7 @@ export const problem = z.object({
   Severity: z.enum(['warning', 'critical']),
   Status: text.describe('warning, critical or stale; of a node failed or missing.'),
   Node: text,
+  NodeTitle: text.optional().describe('Of a target or cron job that has a title.'),
   ServiceID: text,
   ServiceName: text,
   CheckID: text,

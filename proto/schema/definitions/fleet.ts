@@ -7,6 +7,7 @@ import { z } from 'zod';
 import { isHost } from '../../text/address.ts';
 import { parseCron } from '../../text/cron.ts';
 import { hasLiteralSecret } from '../../text/literal-secrets.ts';
+import { findTitleError, titleLengthMax } from '../../text/node-title.ts';
 import { boundedName } from '../bounded.ts';
 import type { Labelled } from '../check-labels.ts';
 import type { fleetKinds } from '../constants.ts';
@@ -63,6 +64,10 @@ const selectKey = z
 
 const nodeKeys = {
   name: z.string().optional().describe('Its node name in the catalog.'),
+  title: z
+    .string()
+    .optional()
+    .describe(`What people read in place of the name: one line of up to ${titleLengthMax} characters.`),
   meta: nodeMeta.optional().describe('Metadata of that node.'),
   labels: labelsKey,
   depends_on: dependsOnKey,
@@ -148,6 +153,7 @@ export interface FleetCheck extends FleetCheckDefinition, Distributed {
 
 interface FleetNode {
   readonly name: string;
+  readonly title?: string;
   readonly meta: Readonly<Record<string, string>>;
 }
 
@@ -320,11 +326,17 @@ function buildCronJob(raw: Raw<'cron_jobs'>, parsing: Parsing): CronJob {
   };
 }
 
-function nodeOf({ name, meta = {} }: Raw<'cron_jobs' | 'targets'>, { refuse, decoded }: Parsing): FleetNode {
+function nodeOf(raw: Raw<'cron_jobs' | 'targets'>, { refuse, decoded }: Parsing): FleetNode {
+  const { name, title, meta = {} } = raw;
   if (name === undefined) {
     if (!decoded.isFaulty(['name'])) refuse([], 'needs a name');
   } else if (!nodeNamePattern.test(name)) refuse('name', nodeNameRule);
-  return { name: name ?? '', meta };
+  const node = { name: name ?? '', meta };
+  if (title === undefined) return node;
+  const error = hasReference(title) ? 'cannot refer to a file or variable' : findTitleError(title.trim());
+  if (error === null) return { ...node, title: title.trim() };
+  refuse('title', error);
+  return node;
 }
 
 /**

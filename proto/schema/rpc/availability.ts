@@ -29,7 +29,7 @@ export type AvailabilityQuery = Readonly<z.infer<typeof availabilityQuery>>;
 const reportQuery = z.object({
   /**
    * `kind`, `names` and `text` select the rows, where '' or an empty list selects all. `text` must be a
-   * substring of the name.
+   * substring of the name or title.
    */
   kind: z.enum(['', ...reportKinds]),
   names: z.array(z.string().max(1_000)).max(1_000).readonly(),
@@ -90,6 +90,8 @@ export interface AvailabilityAnswer {
   readonly statusSinceWallMs: number | null;
   /** Set for a target or cron job that is paused or was removed. Servers before 1.3 never set it. */
   readonly isUnmonitored?: true;
+  /** The title of a target or cron job that has one. */
+  readonly title?: string;
   /**
    * The status over time, oldest first. Each span ends where the next begins. A span can also have the status
    * `flapping`.
@@ -104,6 +106,7 @@ export interface AvailabilityAnswer {
 export interface ReportRow extends Pick<AvailabilityAnswer, 'figures' | 'days'> {
   readonly kind: ReportKind;
   readonly name: string;
+  readonly title?: string;
   readonly isRemoved: boolean;
   readonly incidents: readonly Incident[];
 }

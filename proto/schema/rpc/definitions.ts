@@ -15,6 +15,8 @@ export interface ShownDefinition {
   readonly summary: ApiDefinitionSummary;
   /** The JSON of the definition, whose secrets are hidden from an editor. */
   readonly source: string;
+  /** Set if the applied status page has an entry for it. */
+  readonly isPublished?: boolean;
   /** Set for a cron job whose secret the caller may see. */
   readonly job?: {
     readonly secret: string;

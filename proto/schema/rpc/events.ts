@@ -74,7 +74,12 @@ export type EventSearch = Readonly<z.infer<typeof eventSearch>>;
 
 export interface FoundEvents {
   /** The matching events, newest first. `checkName` is the current name of the event's check, or ''. */
-  readonly events: ReadonlyArray<{ readonly event: HealthEvent; readonly checkName: string }>;
+  readonly events: ReadonlyArray<{
+    readonly event: HealthEvent;
+    readonly checkName: string;
+    /** The present titles of the targets and cron jobs that the event names. */
+    readonly titles?: Readonly<Record<string, string>>;
+  }>;
   /** The value to pass as `before` in order to continue with older events, or 0 if there are none. */
   readonly before: number;
   /**

@@ -129,6 +129,8 @@ export interface Problem extends ProblemSubject {
 export interface ProblemNotifications {
   /** The title of its notification. Set for a target, cron job, site or service, since release 1.2. */
   readonly title?: string;
+  /** The title of its target or cron job, if that has one. */
+  readonly nodeTitle?: string;
   /** Names of the receivers that were notified. */
   readonly notified: readonly string[];
   /** Why a notification is not sent, or not yet; null if none is held back. */

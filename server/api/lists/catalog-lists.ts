@@ -53,11 +53,12 @@ export function listChecks(
       const isRecorded = recorded && !(remote !== undefined && isOrdinary(check));
       return isRecorded || node.state === 'alive' ? rollcallStatus(check) : node.state;
     },
-    textsOf: ({ check }) => [
+    textsOf: ({ host, check }) => [
       shownCheckName(check.name),
       shownCheckId(check.id),
       check.serviceName,
       check.node,
+      host.node.title ?? '',
       check.output,
       check.status,
     ],
@@ -72,6 +73,7 @@ function checkJson(host: Host, check: CheckRow, outputMax: number): ListedCheck 
   const labels = Object.entries(labelsOf(check)).filter(([, value]) => typeof value === 'string');
   return {
     Node: check.node,
+    ...(host.node.title && { NodeTitle: host.node.title }),
     NodeState: host.node.state,
     NodeKind: nodeKindOf(host.node),
     NodeSince: nodeSinceOf(host),
@@ -103,13 +105,14 @@ function serviceNamesOf({ services, absence }: Host): readonly string[] {
 
 const nodeList: List<Host, ListedNode> = {
   statusOf: nodeStatus,
-  textsOf: (host) => [host.node.name, host.node.address, ...serviceNamesOf(host)],
+  textsOf: (host) => [host.node.name, host.node.title ?? '', host.node.address, ...serviceNamesOf(host)],
   tagsOf: ({ services }) => services.flatMap(({ tags }) => tags),
   labelsOf: (host) => labelsIn(host, host.checks),
   rowOf: (host) => {
     const services = [...new Set(serviceNamesOf(host))].sort(byName);
     return {
       Name: host.node.name,
+      ...(host.node.title && { Title: host.node.title }),
       Address: host.node.address,
       Meta: host.node.meta ?? {},
       Kind: nodeKindOf(host.node),

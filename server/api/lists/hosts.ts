@@ -2,6 +2,7 @@
  * Collects each node with the services and checks that a token may read, and derives the statuses of nodes
  * and instances from them.
  */
+
 import type { Access } from '../../../proto/acl/access.ts';
 import { canReadService } from '../../../proto/acl/event-access.ts';
 import type { ListQuery } from '../../../proto/rpc/rpc.ts';
@@ -17,6 +18,7 @@ import {
 import type { RemoteHost } from '../../../proto/schema/lists.ts';
 import { nodeKindOf } from '../../../proto/schema/node-kind.ts';
 import { isoTime } from '../../../proto/text/iso-time.ts';
+import { sortedBy, sortKeyOf } from '../../../proto/text/node-title.ts';
 import { maintenanceEndWallMs } from '../../state/fsm/catalog/maintenance-limits.ts';
 import type { AbsentNode } from '../../state/fsm/problems/state.ts';
 import { siteMaintenanceReason } from '../../state/fsm/silences/maintenance.ts';
@@ -25,7 +27,7 @@ import type { State } from '../../state/fsm/state.ts';
 import { worstStatus } from './page.ts';
 
 export interface Host {
-  readonly node: Pick<NodeRow, 'name' | 'address' | 'meta' | 'state' | 'appliedAs'>;
+  readonly node: Pick<NodeRow, 'name' | 'title' | 'address' | 'meta' | 'state' | 'appliedAs'>;
   readonly services: readonly ServiceRow[];
   readonly checks: readonly CheckRow[];
   /** Set for a host that is expected back, but whose services and checks are no longer in the catalog. */
@@ -63,7 +65,7 @@ type HostSelection = Pick<ListQuery, 'node' | 'service' | 'kind'> & {
 };
 
 /**
- * Returns the readable hosts, sites, targets and cron jobs, sorted by name, including the hosts that are
+ * Returns the readable hosts, sites, targets and cron jobs, sorted by title or name, including the hosts that are
  * expected back. They reflect the catalog at the time of this call, however slowly the caller iterates.
  */
 export function hostsOf(
@@ -112,7 +114,8 @@ export function hostsOf(
       });
     }
   }
-  return access.readsAll ? hosts : readable(hosts, access);
+  const sorted = sortedBy(hosts, ({ node }) => sortKeyOf(node));
+  return access.readsAll ? sorted : readable(sorted, access);
 }
 
 /**

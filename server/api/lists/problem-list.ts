@@ -114,6 +114,7 @@ function* entriesOf(problems: readonly Counted[], nodeOf: NodeLookup, query: Pro
           each.id,
           each.status,
           each.node,
+          each.nodeTitle ?? '',
           each.serviceName,
           each.check,
           each.checkName,
@@ -126,7 +127,9 @@ function* entriesOf(problems: readonly Counted[], nodeOf: NodeLookup, query: Pro
   }
   if (inGroup === '') return entries;
   const members = entries.find(({ key }) => key === inGroup)?.members ?? [];
-  return (yield* sortSliced(members, (a, b) => byName(a.node, b.node))).map(single);
+  return (yield* sortSliced(members, (a, b) => byName(a.nodeTitle ?? a.node, b.nodeTitle ?? b.node))).map(
+    single,
+  );
 }
 
 function single(problem: ListedProblem): Entry {
@@ -197,7 +200,8 @@ function* describeGroup({ key, members: problems }: Entry, nodeOf: NodeLookup): 
     notifications.set(text, (notifications.get(text) ?? 0) + 1);
     if (problem.acknowledgedBy === '') unacknowledged += 1;
   });
-  const nodes = yield* sortSliced([...new Set(problems.map(({ node }) => node))], byName);
+  const shown = new Map(problems.map(({ node, nodeTitle }) => [node, nodeTitle ?? node]));
+  const nodes = yield* sortSliced([...shown.values()], byName);
   return {
     Key: key,
     Count: problems.length,

@@ -7,6 +7,7 @@ import type { DefinitionProblem } from '../../../proto/schema/definitions/proble
 import { takenName } from '../../state/fsm/fleet/commands.ts';
 import { editConflict } from '../../state/fsm/fleet/edit-commands.ts';
 import type { State } from '../../state/fsm/state.ts';
+import { entryOf } from './editor-keys.ts';
 import { type Editor, parseSubmitted } from './editor-rules.ts';
 import { type Author, commandOf, type Plan, planApply, storedAuthorOf } from './plan.ts';
 import { restrictionWarnings } from './takeover.ts';
@@ -50,16 +51,18 @@ export function* planEdit(
   seen: Seen | null,
   editor: Editor = null,
 ): Work<{ plan: Plan; name: string; warnings: string[] }> {
+  const refuseName = (message: string) => invalidFields([{ path: ['name'], message }]);
+  const inUse = 'is already in use: choose another name';
+  // Otherwise the new definition would be judged as a change of the stored one.
+  const [, given] = entryOf(value, 'name');
+  if (seen === null && typeof given === 'string' && state.fleet[kind].has(given)) throw refuseName(inUse);
   const parsed = parseSubmitted(state, kind, value, editor);
   if (!parsed.ok) throw invalidFields(parsed.errors);
   const { name } = parsed.definition.definition;
   const source = JSON.stringify(value);
-  const refuseName = (message: string) => invalidFields([{ path: ['name'], message }]);
   if (seen !== null && name !== seen.name)
     throw refuseName('cannot be changed, because the history belongs to the name');
-  const isTaken = takenName(state, { put: [{ kind, name, source }], remove: [] }) !== null;
-  if (isTaken || (seen === null && state.fleet[kind].has(name)))
-    throw refuseName('is already in use: choose another name');
+  if (takenName(state, { put: [{ kind, name, source }], remove: [] }) !== null) throw refuseName(inUse);
   const plan = yield* planApply(state, [{ kind, source }], false, editor);
   return { plan, name, warnings: [...parsed.warnings.map(textOf), ...restrictionWarnings(plan)] };
 }

@@ -163,6 +163,8 @@ function invalid(message: string): ExpectedError {
 export interface Author {
   readonly by: string;
   readonly token: string;
+  /** Set if the token has the rights of an editor, but not of an operator. */
+  readonly isEditor?: boolean;
 }
 
 /** Returns the `author` of the Raft commands `fleet.apply` and `fleet.edit`. */
@@ -192,14 +194,15 @@ export function commandOf(
 function putOf({ kind, source, definition, before }: Given): PutDefinition {
   const common = { kind, name: definition.name, source };
   if (kind === 'fleet_checks') return { ...common, select: definition.select };
-  const { meta } = definition;
+  const { meta, title } = definition;
+  const described = { meta, ...(title && { title }) };
   if (kind === 'targets') {
     const checks = definition.checks.map(({ definition: check }) => {
       const { id, name, notes, spec } = check;
       return { id, name, notes, type: spec.type, definition: withLabels(check) };
     });
     const detection = definition.checks.map((check) => detectionTimeOf(check.definition));
-    return { ...common, detection, node: { address: definition.address, meta, checks } };
+    return { ...common, detection, node: { address: definition.address, ...described, checks } };
   }
   // The check of a cron job has no start period (the grace time of a new check). It also does not count as
   // failing while it waits for the job's first run.
@@ -214,7 +217,7 @@ function putOf({ kind, source, definition, before }: Given): PutDefinition {
   const isSame = before !== undefined && hasSameTimes(parsedOrNull(kind, before), definition);
   return {
     ...common,
-    node: { address: '', meta, checks: [check] },
+    node: { address: '', ...described, checks: [check] },
     ...(!isSame && { schedule: { secret: makeSecret(hostRandom()) } }),
   };
 }
@@ -227,7 +230,7 @@ function hasSameTimes(before: CronJob | null, job: CronJob): boolean {
 function eventOf(
   { changed, removed }: Pick<Plan, 'changed' | 'removed'>,
   ofBlocks: NotifyPlan['changes'],
-  { by, token }: Author,
+  { by, token, isEditor }: Author,
 ): Definitions['event'] {
   const namesOf = (list: readonly Given[]) => list.map(({ kind, definition: { name } }) => ({ kind, name }));
   const actions = Object.entries({
@@ -252,7 +255,7 @@ function eventOf(
     { Count: names.length, Names: names.slice(0, namesMax).map(({ kind, name }) => `${kind}/${name}`) },
   ]);
   return {
-    Output: `${by || 'An API client'} ${what.join('; ')}`,
+    Output: `${by || (isEditor ? 'An editor' : 'The operator')} ${what.join('; ')}`,
     Evidence: { By: by, AccessorID: token, ...Object.fromEntries(lists) },
   };
 }

@@ -2,6 +2,7 @@
  * Compares the `status_page` of a `rollcall apply` with the stored block. Each key is one definition, so a
  * file with only the notes leaves the groups as they are, unless it is applied with `--prune`.
  */
+
 import { ExpectedError } from '../../../proto/errors.ts';
 import { appliedPageLevel } from '../../../proto/schema/constants.ts';
 import { parseUntrusted } from '../../../proto/schema/parse-untrusted.ts';
@@ -12,9 +13,11 @@ import {
   appliedPageSchema,
 } from '../../../proto/schema/status-page-settings.ts';
 import { formatPath, type Path } from '../../../proto/text/key-path.ts';
+import { publishesNode, stillPublishedText } from '../../../proto/text/published-nodes.ts';
 import { tryParseJson } from '../../../proto/text/try-parse-json.ts';
 import { notFinalizedText } from '../../../proto/version.ts';
 import type { State } from '../../state/fsm/state.ts';
+import type { Plan } from './plan.ts';
 
 export interface StatusPagePlan {
   /** The JSON to store, or '' if no key is left. */
@@ -54,6 +57,14 @@ export function planStatusPage(
       .flatMap(({ services }) => services)
       .map(({ service, node }) => (service === undefined ? ['node', node!] : ['service', service])),
   };
+}
+
+/** Returns a warning for each removed target or cron job that the block with the JSON `source` still names. */
+export function stillPublishedWarnings(source: string, { removed }: Plan): string[] {
+  const page: AppliedPage = JSON.parse(source || '{}');
+  const isNamed = ({ kind, name }: Plan['removed'][number]) =>
+    kind !== 'fleet_checks' && publishesNode(page, name);
+  return removed.filter(isNamed).map(({ name }) => stillPublishedText(name));
 }
 
 function fitting(json: string): string {

@@ -63,6 +63,7 @@ export function alertsOf(
         ...more,
       },
       description: total === 1 ? text : outputLines(alert, { atWallMs: nowWallMs, timezone }).join('\n'),
+      nodeTitle: alert.nodeTitle,
       sinceWallMs: alert.sinceWallMs,
       resolvedWallMs: alert.resolvedWallMs,
     }),
@@ -86,6 +87,8 @@ function alertNameOf({ node, check, name }: Alert): string {
 interface Draft {
   readonly labels: Labels;
   readonly description: string;
+  /** It is no label, because a changed label would make a new alert. */
+  readonly nodeTitle?: string | undefined;
   readonly sinceWallMs: number;
   readonly resolvedWallMs: number | null;
 }
@@ -93,9 +96,9 @@ interface Draft {
 function postable(
   { title, url, ackUrl, kind, incident }: Notification,
   nowWallMs: number,
-  { labels, description, sinceWallMs, resolvedWallMs }: Draft,
+  { labels, description, nodeTitle = '', sinceWallMs, resolvedWallMs }: Draft,
 ): PostableAlert {
-  const annotations = { summary: title, description, acknowledge: ackUrl, incident };
+  const annotations = { summary: title, description, node_title: nodeTitle, acknowledge: ackUrl, incident };
   // The agent's clock may be ahead of this server's, and Alertmanager rejects an alert that ends before it
   // starts.
   const startWallMs = Math.min(sinceWallMs, nowWallMs);

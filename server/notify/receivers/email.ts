@@ -1,9 +1,11 @@
 /** Sends notifications as mail over SMTP. All mails about one incident form one thread in the mail client. */
+
 import { domainToASCII } from 'node:url';
 import type { NodemailerError, SendMailOptions } from 'nodemailer';
 import { lazyImport } from '../../../proto/runtime/lazy-import.ts';
 import type { ReceiverOf } from '../../../proto/schema/notify/receivers.ts';
 import { parseAddress } from '../../../proto/text/address.ts';
+import { titleBreak } from '../../../proto/text/node-title.ts';
 import type { DeliveryResult, Notification } from '../notification.ts';
 import { connectionReason } from './common/connection-reason.ts';
 import { oneLine, truncated } from './common/one-line.ts';
@@ -123,7 +125,8 @@ function composeMail(
     from: config.from,
     to: [...config.to],
     envelope: { from: config.from, to: [...recipients] },
-    subject: truncated(title, subjectCharsMax),
+    // A subject has no links, and mail filters must find `example.com` in it.
+    subject: truncated(title.replaceAll(titleBreak, ''), subjectCharsMax),
     ...mailBody(notification),
     // A retry uses the same Message-ID, so that mailboxes can drop the duplicate. After a restore the number
     // can repeat, unlike the end of the key. Mail programs hide a message whose id they know.

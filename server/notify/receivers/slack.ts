@@ -4,6 +4,7 @@
  */
 
 import type { ReceiverOf } from '../../../proto/schema/notify/receivers.ts';
+import { titleBreak } from '../../../proto/text/node-title.ts';
 import { withoutMiddle } from '../../../proto/text/shorten.ts';
 import type { DeliveryResult, Notification } from '../notification.ts';
 import { type Message, post } from './common/http-post.ts';
@@ -52,13 +53,18 @@ function compose({ url, channel, username }: ReceiverOf<'slack'>, notification: 
   };
 }
 
+const lookalikes: Readonly<Record<string, string>> = { '*': '∗', _: 'ˍ', '~': '∼', '`': 'ˋ', '|': '∣' };
+const markupOfTitle = new RegExp(`[${Object.keys(lookalikes).join('')}]${titleBreak}`, 'g');
+
 /**
  * Escapes text, so that it cannot turn into a mention, or into a link that hides its address. The chats other
  * than Slack read Markdown, but Slack would show a backslash. So a zero-width space breaks `@name`,
  * `[text](URL)` and `[text]: URL`. Mail addresses and `[::1]:80` stay as they are, because people copy them.
+ * A zero-width space does not stop `*bold*`, so the title of a node gets characters that only look the same.
  */
 function escaped(text: string): string {
   return text
+    .replace(markupOfTitle, (found) => lookalikes[found.charAt(0)]!)
     .replaceAll('&', '&amp;')
     .replaceAll('<', '&lt;')
     .replaceAll('>', '&gt;')

@@ -7,7 +7,6 @@ import { groupBy } from '../../../proto/runtime/group-by.ts';
 import type { Problem, ProblemSubject } from '../../../proto/schema/rpc/problems.ts';
 import { durationText } from '../../../proto/text/duration.ts';
 import { joinNames } from '../../../proto/text/join-names.ts';
-import { titleOf } from '../../../proto/text/problem-title.ts';
 import { withoutMiddle } from '../../../proto/text/shorten.ts';
 import { shutdownText } from '../../../proto/text/shutdown-text.ts';
 import type { Catalog } from '../../state/catalog/catalog.ts';
@@ -21,7 +20,7 @@ import type { State } from '../../state/fsm/state.ts';
 import { lastChangeWallMs } from '../../state/fsm/tables/clock.ts';
 import { mayStateDurations } from '../../state/fsm/unconfirmed-stop.ts';
 import type { Alert } from '../notification.ts';
-import { isAboutNode, subjectOf } from './message-text.ts';
+import { isAboutNode, messageTitleOf, subjectOf } from './message-text.ts';
 import { nodeFactsOf } from './node-facts.ts';
 
 /** A failure in a notification, and the dependency (from `depends_on`) that may explain it. */
@@ -97,7 +96,7 @@ export function heldBackLines(catalog: Catalog, subjects: readonly ProblemSubjec
   const names = subjects.map((subject) => {
     const { node, check, serviceName } = subject;
     if (check === '' && serviceName !== '') return `service ${serviceName}${node && ` on ${node}`}`;
-    const { owner, part } = titleOf({ ...subject, ...nodeFactsOf(catalog, subject) }, '', '');
+    const { owner, part } = messageTitleOf({ ...subject, ...nodeFactsOf(catalog, subject) }, '', '');
     return part === '' ? owner : `${part} on ${owner}`;
   });
   const shown = [...new Set(names)].sort().map((name) => withoutMiddle(name, nameLengthMax));

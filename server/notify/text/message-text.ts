@@ -1,6 +1,7 @@
 /** Builds the phrases with which notifications describe their alerts: subject, state and duration. */
 
 import { durationText } from '../../../proto/text/duration.ts';
+import { inertTitle } from '../../../proto/text/node-title.ts';
 import { type Title, titleOf, titleText } from '../../../proto/text/problem-title.ts';
 import { beginningOf, endOf, withoutEnd } from '../../../proto/text/shorten.ts';
 import { cronCheckId } from '../../state/fsm/fleet/state.ts';
@@ -62,7 +63,8 @@ function remarkOf({ kind, alerts, note = '' }: Headline): string {
  */
 function sentenceOf({ kind, alerts, total, note }: Headline): string {
   const titles = alerts.map(alertTitle);
-  const owners = [...new Set(titles.map(({ owner }) => owner))];
+  // Two nodes may have the same title.
+  const owners = [...new Map(titles.map(({ owner }, at) => [alerts[at]!.node || owner, owner])).values()];
   // The alerts that a large group leaves out have the same status, but may have another cause.
   const isVague = ({ status, nodeKind, node }: ShownAlert) =>
     alerts.length < total && status === 'critical' && (nodeKind !== undefined || node === '');
@@ -122,8 +124,16 @@ function listOf(names: readonly string[], total: number): string {
 
 function alertTitle(alert: ShownAlert): Title {
   const { service, serviceName, check, name, status, output } = alert;
-  return titleOf({ ...alert, serviceName: serviceName || service, checkName: name || check }, status, output);
+  return messageTitleOf(
+    { ...alert, serviceName: serviceName || service, checkName: name || check },
+    status,
+    output,
+  );
 }
+
+/** Like `titleOf`, but the title of the node cannot become a link or a mention. */
+export const messageTitleOf: typeof titleOf = (names, status, output) =>
+  titleOf({ ...names, ...(names.nodeTitle && { nodeTitle: inertTitle(names.nodeTitle) }) }, status, output);
 
 /** Whether the alert is about a node itself, and not about a check or a service. */
 export function isAboutNode({ node, check }: Alert): boolean {

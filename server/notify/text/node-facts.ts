@@ -8,11 +8,16 @@ import type { Catalog } from '../../state/catalog/catalog.ts';
 /** These checks may measure anything, such as the toner of a printer, so only their name says what fails. */
 const measuringTypes = ['snmp', 'script'];
 
+export function nodeFactsOf(catalog: Catalog, subject: Pick<Problem, 'node' | 'check'>): NodeFacts {
+  const nodeTitle = catalog.node(subject.node)?.title;
+  return { ...kindFactsOf(catalog, subject), ...(nodeTitle && { nodeTitle }) };
+}
+
 /**
  * Returns no facts for a host, a removed node, a built-in check or the check of a site, which all have the
  * title of a host. The warning about a tie is the only built-in check with a title of its own.
  */
-export function nodeFactsOf(catalog: Catalog, { node, check }: Pick<Problem, 'node' | 'check'>): NodeFacts {
+function kindFactsOf(catalog: Catalog, { node, check }: Pick<Problem, 'node' | 'check'>): NodeFacts {
   const nodeKind = nodeKindOf(catalog.node(node));
   if (check === builtInChecks.disagreement.id) return { nodeKind: 'target', isTie: true };
   if (nodeKind === 'host' || isBuiltIn(check) || (nodeKind === 'site' && check !== '')) return {};
@@ -30,8 +35,9 @@ function isBuiltIn(check: string): boolean {
 }
 
 /** Returns the `title` of a problem in a list, if the problem is about a target, cron job, site or service. */
-export function listedTitle(catalog: Catalog, problem: Problem): { title?: string } {
+export function listedTitle(catalog: Catalog, problem: Problem): { title?: string; nodeTitle?: string } {
   const facts = nodeFactsOf(catalog, problem);
-  if (facts.nodeKind === undefined && problem.kind !== 'service') return {};
-  return { title: titleText(titleOf({ ...problem, ...facts }, problem.status, problem.output)) };
+  const ofNode = facts.nodeTitle === undefined ? {} : { nodeTitle: facts.nodeTitle };
+  if (facts.nodeKind === undefined && problem.kind !== 'service') return ofNode;
+  return { ...ofNode, title: titleText(titleOf({ ...problem, ...facts }, problem.status, problem.output)) };
 }

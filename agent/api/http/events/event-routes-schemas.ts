@@ -1,6 +1,6 @@
 /** Schemas of the routes in `event-routes.ts`. */
 import { z } from 'zod';
-import { count, text } from '../../../../proto/schema/api/fields.ts';
+import { count, text, texts } from '../../../../proto/schema/api/fields.ts';
 import type { JsonOf } from '../../../../proto/schema/api/operation.ts';
 import { healthEvent } from '../../../../proto/schema/event.ts';
 import { catalogService, check, node } from '../consul/row-schemas.ts';
@@ -18,7 +18,15 @@ export type ApiSnapshot = JsonOf<typeof snapshot>;
 
 export const foundEvents = z.object({
   Events: z
-    .array(z.object({ Event: event, CheckName: text.describe("The name that the check has now, or ''.") }))
+    .array(
+      z.object({
+        Event: event,
+        CheckName: text.describe("The name that the check has now, or ''."),
+        Titles: texts
+          .optional()
+          .describe('The present titles of the targets and cron jobs that the event names.'),
+      }),
+    )
     .describe('Newest first.'),
   Before: count.describe(
     'The `before` of the request for older events; 0 if there are none. With `filter` or `q`, one request examines at most 10,000 events.',

@@ -100,7 +100,11 @@ async function search(
   };
   const found = await rpc.call('events.search', params, { timeoutMs: indexTimeoutMs });
   return json({
-    Events: found.events.map(({ event, checkName }) => ({ Event: event, CheckName: checkName })),
+    Events: found.events.map(({ event, checkName, titles }) => ({
+      Event: event,
+      CheckName: checkName,
+      ...(titles && { Titles: titles }),
+    })),
     Before: found.before,
     Since: found.since,
     Gaps: found.gaps.map(({ from, to, reason }) => ({ From: from, To: to, Reason: reason })),

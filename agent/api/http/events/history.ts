@@ -80,7 +80,8 @@ async function availability(
   const calendar = calendarOf(request);
   const nowWallMs = clock.wallMs();
   const days = daysSince(calendar, sinceOf(request, calendar, nowWallMs), nowWallMs);
-  return json(await readAvailability(rpc, kind, name, days));
+  const { title: _, ...found } = await readAvailability(rpc, kind, name, days);
+  return json(found);
 }
 
 /** A period that ends now, with the start time and date of each of its days. Times are Unix milliseconds. */
@@ -104,11 +105,12 @@ export async function readAvailability(
   kind: SubjectKind,
   name: string,
   { sinceWallMs, dayStartsWallMs, dates }: Days,
-): Promise<Availability> {
+): Promise<Availability & { readonly title?: string }> {
   const found = await rpc.call('availability.read', { kind, name, sinceWallMs, dayStartsWallMs });
   const starts = found.spans.map(({ fromWallMs }) => isoTime(fromWallMs));
   const { Uptime, Estimated } = figuresJson(found.figures);
   return {
+    ...(found.title && { title: found.title }),
     Status: found.status,
     StatusSince: isoTime(found.statusSinceWallMs),
     ...(found.isUnmonitored && { Unmonitored: true }),

@@ -27,7 +27,7 @@ export const reportRoutes = defineRoutes(() => import('../../../../proto/schema/
       kind: 'Report only this kind of row: `service`, `host`, `target` or `job`; default: all kinds.',
       name: 'Only services and nodes with this name. May be repeated.',
       site: 'Only this site and what belongs to it now.',
-      q: 'Only names that contain this text.',
+      q: 'Only names and titles that contain this text.',
       daily: 'Adds the figures of each day.',
       incidents: 'Adds a list of the times that something was down.',
       offset: 'Number of rows to skip.',
@@ -108,10 +108,11 @@ function* rowsJson(
   withIncidents: boolean,
 ): Work<Report['Rows']> {
   const result: Report['Rows'] = [];
-  for (const { kind, name, isRemoved, figures, days, incidents } of rows) {
+  for (const { kind, name, title, isRemoved, figures, days, incidents } of rows) {
     const row: Report['Rows'][number] = {
       Kind: kind,
       Name: name,
+      ...(title && { Title: title }),
       Removed: isRemoved,
       ...figuresJson(figures),
     };

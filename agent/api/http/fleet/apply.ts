@@ -2,6 +2,7 @@
  * `/v1/apply`: stores and reads the definitions of `rollcall apply`. These are fleet checks (checks for many
  * hosts), targets (nodes without an agent, which other agents check) and cron jobs.
  */
+
 import type { IncomingMessage } from 'node:http';
 import { editPermissions, requireEditing } from '../../../../proto/acl/editor.ts';
 import { ExpectedError } from '../../../../proto/errors.ts';
@@ -9,7 +10,9 @@ import { lazyImport } from '../../../../proto/runtime/lazy-import.ts';
 import { appliedPageLevel, fleetKinds } from '../../../../proto/schema/constants.ts';
 import { levelOfKeys } from '../../../../proto/schema/definitions/key-levels.ts';
 import type { FleetChange, HostList } from '../../../../proto/schema/rpc/fleet.ts';
+import { stillPublishedText } from '../../../../proto/text/published-nodes.ts';
 import { notFinalizedText } from '../../../../proto/version.ts';
+import { hasNodeEntry } from '../../../config/status-page-config.ts';
 import { decodeJsonBody, readBody } from '../body.ts';
 import type { ApiRequest } from '../request.ts';
 import { type ApiResponse, json } from '../response.ts';
@@ -160,7 +163,10 @@ async function requireLevel(rpc: RouteContext['rpc'], needed: number, subject: s
   throw new ExpectedError('BAD_REQUEST', notFinalizedText(subject));
 }
 
-async function remove(request: ApiRequest, { rpc }: RouteContext): Promise<ApiResponse<ApiApplyResult>> {
+async function remove(
+  request: ApiRequest,
+  { rpc, config }: RouteContext,
+): Promise<ApiResponse<ApiApplyResult>> {
   requireEditing(request.access);
   const kind = fleetKinds.find((each) => each === request.get('kind'));
   if (kind === undefined)
@@ -169,10 +175,14 @@ async function remove(request: ApiRequest, { rpc }: RouteContext): Promise<ApiRe
   if (names.length === 0) throw new ExpectedError('BAD_REQUEST', 'Missing name');
   const params = { kind, names, dryRun: request.flag('dry-run'), by: request.get('by') };
   const { changes, warnings, offset } = await rpc.call('fleet.remove', params, { timeoutMs });
+  // The servers know only the applied status page.
+  const ofOwnPage = changes
+    .filter(({ name }) => kind !== 'fleet_checks' && hasNodeEntry(config().statusPage, name))
+    .map(({ name }) => stillPublishedText(name));
   return json({
     Changes: changes.map(changeJson),
     Unchanged: 0,
-    Warnings: warnings,
+    Warnings: [...new Set([...warnings, ...ofOwnPage])],
     Rerouted: { Count: 0, Problems: [] },
     Offset: offset,
   });

@@ -1,4 +1,5 @@
 /** `/v1/definitions`: the routes with which the web page reads and changes one target or cron job. */
+
 import { editPermissions, requireEditing } from '../../../../proto/acl/editor.ts';
 import { isRecord } from '../../../../proto/encoding/type-guards.ts';
 import { ExpectedError, errorCodeHeader, isExpected } from '../../../../proto/errors.ts';
@@ -9,6 +10,7 @@ import type {
   ApiSavedDefinition,
 } from '../../../../proto/schema/api/definitions.ts';
 import type { ShownDefinition } from '../../../../proto/schema/rpc/definitions.ts';
+import { hasNodeEntry } from '../../../config/status-page-config.ts';
 import { decodeJsonBody } from '../body.ts';
 import type { ApiRequest } from '../request.ts';
 import { type ApiResponse, json, text } from '../response.ts';
@@ -83,14 +85,17 @@ async function list(
   return json(await rpc.call('definition.list', { name: request.get('name') }));
 }
 
-async function read(request: ApiRequest, { rpc }: RouteContext): Promise<ApiResponse<ApiDefinition>> {
+async function read(request: ApiRequest, { rpc, config }: RouteContext): Promise<ApiResponse<ApiDefinition>> {
   requireEditing(request.access);
   const shown = await rpc.call('definition.read', { name: request.required('Missing name') });
-  return json(await definitionJson(shown, baseUrlOf(request)));
+  return json(await definitionJson(shown, baseUrlOf(request), config));
 }
 
 function saveHandler(readSeen: (request: ApiRequest) => ReturnType<typeof seenOf> | null) {
-  return async (request: ApiRequest, { rpc }: RouteContext): Promise<ApiResponse<ApiSavedDefinition>> => {
+  return async (
+    request: ApiRequest,
+    { rpc, config }: RouteContext,
+  ): Promise<ApiResponse<ApiSavedDefinition>> => {
     requireEditing(request.access);
     const { data } = (await schemas()).definitionInput.safeParse(decodeJsonBody(request.body));
     if (data === undefined)
@@ -107,7 +112,7 @@ function saveHandler(readSeen: (request: ApiRequest) => ReturnType<typeof seenOf
         dryRun: request.flag('dry-run'),
         by: request.get('by'),
       });
-      return json({ ...(await definitionJson(saved, baseUrl)), Warnings: saved.warnings });
+      return json({ ...(await definitionJson(saved, baseUrl, config)), Warnings: saved.warnings });
     } catch (error) {
       if (!isExpected(error, 'BAD_REQUEST') || !isRecord(error.data)) throw error;
       const headers = { 'Content-Type': 'application/json', [errorCodeHeader]: error.code };
@@ -151,8 +156,9 @@ function baseUrlOf(request: ApiRequest): string {
 }
 
 async function definitionJson(
-  { summary, source, job }: ShownDefinition,
+  { summary, source, job, isPublished }: ShownDefinition,
   baseUrl: string,
+  config: RouteContext['config'],
 ): Promise<ApiDefinition> {
   const definition = JSON.parse(source);
   const path = job === undefined ? '' : `/v1/ping/${job.secret}`;
@@ -162,5 +168,6 @@ async function definitionJson(
     YAML: (await yaml()).toYaml({ [summary.Kind]: [definition] }),
     PingPath: path,
     Crontab: job === undefined ? '' : crontabLine(summary.Name, job.schedule, baseUrl + path),
+    Published: isPublished || hasNodeEntry(config().statusPage, summary.Name),
   };
 }

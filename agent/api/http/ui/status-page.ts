@@ -132,9 +132,11 @@ async function readPage(
  */
 async function readAll({ groups }: StatusPageConfig, days: Days, { rpc }: RouteContext) {
   if ((await rpc.call('status', {}, { timeoutMs })).leaderName === '') return null;
-  const found = new Map<object, Availability>();
+  const found = new Map<object, Availability & { Name?: string }>();
   // Read one entry at a time, so that the server can do other work in between.
-  for (const entry of groups.flatMap(({ services }) => services))
-    found.set(entry, await readAvailability(rpc, entry.kind, entry.subject, days));
+  for (const entry of groups.flatMap(({ services }) => services)) {
+    const { title, ...availability } = await readAvailability(rpc, entry.kind, entry.subject, days);
+    found.set(entry, { ...availability, ...(entry.showsTitle && title && { Name: title }) });
+  }
   return found;
 }

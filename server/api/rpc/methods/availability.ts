@@ -33,9 +33,13 @@ export const availabilityMethods = defineMethods(availabilityRpc, {
         (): AvailabilityAnswer => {
           const { state } = consensus.fsm;
           const answer = readAvailability(state, query, consensus.now());
-          return query.kind === 'node' && isUnmonitored(state, query.name)
-            ? { ...answer, isUnmonitored: true }
-            : answer;
+          if (query.kind !== 'node') return answer;
+          const title = state.catalog.node(query.name)?.title;
+          return {
+            ...answer,
+            ...(title && { title }),
+            ...(isUnmonitored(state, query.name) && { isUnmonitored: true }),
+          };
         },
         'reads',
       ),

@@ -8,6 +8,7 @@ import type { ApiDefinitionSummary, EditableKind } from '../../../../proto/schem
 import { editingLevel } from '../../../../proto/schema/constants.ts';
 import { definitionsRpc, type ShownDefinition } from '../../../../proto/schema/rpc/definitions.ts';
 import { isoTime } from '../../../../proto/text/iso-time.ts';
+import { publishesNode } from '../../../../proto/text/published-nodes.ts';
 import { tryParseJson } from '../../../../proto/text/try-parse-json.ts';
 import { notFinalizedText } from '../../../../proto/version.ts';
 import { editCommand, planEdit, requireUnchanged } from '../../../leader/fleet/edit-plan.ts';
@@ -106,7 +107,8 @@ export function authorOf({ caller, consensus }: MethodRequest, by: string): Auth
   const { acl } = consensus.fsm.state;
   const token = access.accessorId;
   const own = userNameOf(acl, token);
-  return { by: isOnlyEditor(access) ? own || by : by || own, token };
+  const isEditor = isOnlyEditor(access);
+  return { by: isEditor ? own || by : by || own, token, isEditor };
 }
 
 function storedRow(name: string, { consensus }: MethodRequest): FleetRow {
@@ -135,6 +137,7 @@ function shown(row: FleetRow, request: MethodRequest): ShownDefinition {
   return {
     summary: summaryOf(state, row),
     source: sourceFor(editor, row.source),
+    ...(publishesNode(JSON.parse(state.appliedStatusPage || '{}'), row.name) && { isPublished: true }),
     ...(run && { job: { secret: run.secret, schedule: parsed('cron_jobs', row).schedule } }),
   };
 }

@@ -9,13 +9,14 @@ import { runSliced } from '../../../../proto/runtime/slices/scheduler.ts';
 import { isRemoteHost } from '../../../../proto/schema/catalog.ts';
 import { editingLevel, fleetKinds } from '../../../../proto/schema/constants.ts';
 import { fleetRpc } from '../../../../proto/schema/rpc/fleet.ts';
+import { sortedBy, sortKeyOf } from '../../../../proto/text/node-title.ts';
 import { announceDelayMs, workIndex, workOf } from '../../../leader/fleet/agent-work.ts';
 import { cronJobStatus, pingCommand } from '../../../leader/fleet/cron-jobs.ts';
 import { effectsOf } from '../../../leader/fleet/effects.ts';
 import { findUnknownNames } from '../../../leader/fleet/notify-effects.ts';
 import { exportedNotify } from '../../../leader/fleet/notify-secrets.ts';
 import { commandOf, planApply, planRemoval, storedAuthorOf } from '../../../leader/fleet/plan.ts';
-import { planStatusPage } from '../../../leader/fleet/status-page-plan.ts';
+import { planStatusPage, stillPublishedWarnings } from '../../../leader/fleet/status-page-plan.ts';
 import { restrictionWarnings, takeoverWarnings, unprunedWarnings } from '../../../leader/fleet/takeover.ts';
 import { costOf } from '../../../leader/rate-limits.ts';
 import { metaOf } from '../../../state/fsm/catalog/host-fields.ts';
@@ -43,6 +44,10 @@ import { testTarget } from './test-target.ts';
 
 function ofOwnNode(agent: { node: string; nodeId: string }, { context, caller }: MethodRequest): void {
   requireOwnNode(context, caller, agent);
+}
+
+function sortedNames(rows: ReadonlyMap<string, unknown>): string[] {
+  return sortedBy(rows.keys(), (name) => sortKeyOf({ name }));
 }
 
 export const fleetMethods = defineMethods(fleetRpc, {
@@ -79,6 +84,7 @@ export const fleetMethods = defineMethods(fleetRpc, {
           ...warnings,
           ...notify.warnings,
           ...unknownOnPage,
+          ...(page.names.length === 0 ? stillPublishedWarnings(page.source, plan) : []),
         ],
         unchanged: plan.given.length - plan.changed.length + notify.unchanged + page.unchanged,
         rerouted: notify.rerouted,
@@ -143,6 +149,7 @@ export const fleetMethods = defineMethods(fleetRpc, {
       const { plan, warnings } = await runSliced(context.clock, planRemoval(fsm.state, kind, names));
       const editor = editorOf(request);
       requireRemovable(plan.removed, editor);
+      warnings.push(...stillPublishedWarnings(fsm.state.appliedStatusPage, plan));
       const effects = await runSliced(context.clock, effectsOf(fsm.state, plan));
       const changes = await changesFor(editor, effects.changes, request);
       if (dryRun || changes.length === 0) return { changes, warnings, offset: 0 };
@@ -217,8 +224,7 @@ export const fleetMethods = defineMethods(fleetRpc, {
   },
   'GET /v1/targets': {
     ...leaderRead,
-    handle: (_, request) =>
-      readTargets([...request.consensus.fsm.state.fleet.targets.keys()].sort(), request),
+    handle: (_, request) => readTargets(sortedNames(request.consensus.fsm.state.fleet.targets), request),
   },
   'GET /v1/targets/{target}': {
     ...leaderRead,
@@ -234,7 +240,7 @@ export const fleetMethods = defineMethods(fleetRpc, {
     handle: async ({ name: wanted }, { context, consensus, caller }) => {
       const { state } = consensus.fsm;
       const access = caller.access();
-      const names = (wanted ? [wanted] : [...state.cronRuns.keys()].sort()).filter((name) =>
+      const names = (wanted ? [wanted] : sortedNames(state.cronRuns)).filter((name) =>
         access.allows('node:read', name),
       );
       // Build the list in small steps that let other work run, because computing a deadline means parsing the

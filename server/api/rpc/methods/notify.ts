@@ -48,7 +48,7 @@ export const notifyMethods = defineMethods(notifyRpc, {
       const timer = clock.after(sampleMsMax, () => ended.abort());
       const sample = {
         ...options,
-        by: by || 'An API client',
+        by: by || 'The operator',
         node,
         id: makeUuid(random),
         templates,

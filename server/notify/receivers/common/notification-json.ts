@@ -4,7 +4,7 @@
  */
 
 import { isoTime } from '../../../../proto/text/iso-time.ts';
-import type { Alert, Notification } from '../../notification.ts';
+import type { Notification, ShownAlert } from '../../notification.ts';
 
 export function toJson(notification: Notification) {
   return {
@@ -24,9 +24,10 @@ export function toJson(notification: Notification) {
   };
 }
 
-function alertToJson(alert: Alert) {
+function alertToJson(alert: ShownAlert) {
   return {
     Node: alert.node,
+    ...(alert.nodeTitle && { NodeTitle: alert.nodeTitle }),
     Service: alert.service,
     ServiceName: alert.serviceName ?? '',
     Check: alert.check,

@@ -2,6 +2,7 @@
  * Reads the stored uptime history. The history of a single service or node, the availability report and both
  * web pages all use this module, so their numbers agree.
  */
+
 import type { Access } from '../../../../proto/acl/access.ts';
 import { ExpectedError } from '../../../../proto/errors.ts';
 import type {
@@ -15,6 +16,7 @@ import { filterSliced, sortSliced } from '../../../../proto/runtime/slices/lists
 import type { Work } from '../../../../proto/runtime/slices/scheduler.ts';
 import { consulServiceName } from '../../../../proto/schema/constants.ts';
 import { nodeKindOf, reportKinds } from '../../../../proto/schema/node-kind.ts';
+import { sortKeyOf } from '../../../../proto/text/node-title.ts';
 import { type MemberState, membersOf } from '../site-members.ts';
 import type { Status } from './periods.ts';
 import { type AvailabilityState, subjectKinds, trackOf } from './state.ts';
@@ -116,16 +118,29 @@ export function* readReport(
   let found: Array<ReportRow & { readonly track: Track }> = [];
   for (const { kind, tracks } of lists) {
     const rows: typeof found = [];
+    const titleOf = (name: string) => (kind === 'node' ? state.catalog.node(name)?.title : undefined);
     const readable = ([name]: [string, Track]) =>
-      isWanted(kind, name) && (ofSite?.[kind].has(name) ?? true) && access.readsWhole(kind, name);
+      isWanted(kind, name, titleOf(name)) &&
+      (ofSite?.[kind].has(name) ?? true) &&
+      access.readsWhole(kind, name);
     for (const [name, track] of yield* filterSliced(tracks, readable)) {
       const rowKind = kind === 'service' ? kind : nodeKindOf(track);
       if (query.kind !== '' && query.kind !== rowKind) continue;
       const figures = new Subject(track, time).figures(sinceWallMs, untilWallMs);
       const { upMs, downMs, maintenanceMs, unknownMs } = figures;
       const isRemoved = statusNow(track) === 'absent';
+      const title = titleOf(name);
       if (upMs + downMs + maintenanceMs + unknownMs > 0)
-        rows.push({ kind: rowKind, name, isRemoved, figures, days: [], incidents: [], track });
+        rows.push({
+          kind: rowKind,
+          name,
+          ...(title && { title }),
+          isRemoved,
+          figures,
+          days: [],
+          incidents: [],
+          track,
+        });
       yield;
     }
     found = found.concat(yield* sortSliced(rows, worstFirst));
@@ -158,12 +173,12 @@ const tooMany = `The report would have more than ${detailsMax} days and down tim
  * Returns the filter for the names that the query asks for. The servers' own `consul` service is included
  * only if the query names it.
  */
-function selectionOf({ names, text }: ReportQuery): (kind: string, name: string) => boolean {
+function selectionOf({ names, text }: ReportQuery): (kind: string, name: string, title?: string) => boolean {
   const wanted = new Set(names);
   const part = text.trim().toLowerCase();
-  return (kind, name) =>
+  return (kind, name, title = '') =>
     (wanted.size === 0 ? kind === 'node' || name !== consulServiceName : wanted.has(name)) &&
-    name.toLowerCase().includes(part);
+    [name, title].some((each) => each.toLowerCase().includes(part));
 }
 
 /** Sorts by kind, and within a kind the lowest uptime first. */
@@ -172,6 +187,6 @@ function worstFirst(a: ReportRow, b: ReportRow): number {
   return (
     reportKinds.indexOf(a.kind) - reportKinds.indexOf(b.kind) ||
     downShare(b) - downShare(a) ||
-    (a.name < b.name ? -1 : 1)
+    (`${sortKeyOf(a)} ${a.name}` < `${sortKeyOf(b)} ${b.name}` ? -1 : 1)
   );
 }

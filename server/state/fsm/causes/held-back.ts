@@ -2,11 +2,13 @@
  * Answers "what holds this problem back?" for notifications, events and lists. It adds silences and maintenance
  * to the walk of `graph.ts`. The state machine must not call it, because silences need time zone data.
  */
+
 import { isRemoteHost, isSite } from '../../../../proto/schema/catalog.ts';
 import { type Dependency, labelsOf } from '../../../../proto/schema/check-labels.ts';
 import { severitySinceWallMs } from '../../../../proto/schema/problem-json.ts';
 import type { Problem } from '../../../../proto/schema/rpc/problems.ts';
 import { hostSilenceLimits } from '../../../../proto/schema/rpc/silences.ts';
+import { inertTitle } from '../../../../proto/text/node-title.ts';
 import { isExpectedToAnswer } from '../../catalog/site-counts.ts';
 import type { Inputs } from '../problems/change-feed.ts';
 import { subjectOf } from '../problems/subject.ts';
@@ -130,10 +132,13 @@ export function causingRootOf(
 
 function describe(state: Readonly<State>, { node, check, maintenance }: Root) {
   const part = maintenance?.service ? `service ${maintenance.service}` : check && `check ${check}`;
-  const name = part === '' ? `node ${node}` : `${part} on ${node}`;
+  const title = state.catalog.node(node)?.title;
+  const shown = title === undefined ? node : inertTitle(title);
+  const whole = title === undefined ? `node ${node}` : shown;
+  const name = part === '' ? whole : `${part} on ${shown}`;
   if (maintenance === undefined) {
     const status = state.catalog.check(node, check)?.status ?? 'critical';
-    return { name, reason: check === '' ? `${node} is down` : `${name} is ${status}` };
+    return { name, reason: check === '' ? `${shown} is down` : `${name} is ${status}` };
   }
   // Maintenance cannot be turned off on an agent that is not running, so tell the operator how to remove a
   // node that will not come back.

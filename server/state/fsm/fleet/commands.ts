@@ -61,7 +61,13 @@ const putDefinition = named.extend({
   detection: detectionTimes.exactOptional(),
   /** The catalog node to create. Set for a cron job and for a target (a host or URL without an agent). */
   node: z
-    .object({ address: boundedName, meta: boundedTexts, checks: commandList(definedCheck) })
+    .object({
+      address: boundedName,
+      meta: boundedTexts,
+      checks: commandList(definedCheck),
+      /** Sent only from command level 4. */
+      title: boundedName.exactOptional(),
+    })
     .exactOptional(),
   /**
    * Set for a cron job that is new or whose schedule has changed. `secret` is used only for a new job; an
@@ -236,9 +242,11 @@ export function putNode(
 ): void {
   if (node === undefined || kind === 'fleet_checks') return;
   const { catalog } = change;
-  const { address, meta, checks } = node;
+  const { address, meta, checks, title } = node;
   const host = { name, id: '', address, datacenter, taggedAddresses: null, meta, appliedAs: kind };
   registerNode(change, withKeys(host, { skipUpdate: false }));
+  const { title: before, ...row } = catalog.node(name)!;
+  if (title !== before) catalog.putNode({ ...row, ...(title && { title }), modifyIndex: change.index });
   for (const { id } of catalog.checksOf(name)) {
     if (!isReservedCheckId(id) && !checks.some((check) => check.id === id))
       removeCheck(change, name, id, byOperator);

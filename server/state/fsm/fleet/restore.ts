@@ -34,9 +34,10 @@ export function restoreFleet(
     state.fleet[kind] = new Map(rows.map((row) => [row.name, { ...row, revision: index }]));
     if (rows.length > 0 || state.fleetRevision > 0) state.fleetRevision = index;
     for (const { name } of kind === 'fleet_checks' ? [] : rows) {
-      const { address, meta, datacenter } = saved.catalog.node(name)!;
+      const { address, meta, datacenter, title } = saved.catalog.node(name)!;
       const checks = saved.catalog.checksOf(name).filter(({ id }) => !isReservedCheckId(id));
-      putNode(change, { kind, name, node: { address, meta: meta ?? {}, checks } }, datacenter);
+      const node = { address, meta: meta ?? {}, checks, ...(title && { title }) };
+      putNode(change, { kind, name, node }, datacenter);
     }
   }
   // A snapshot from before `notify` was first applied must not end all notifications.

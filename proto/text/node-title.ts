@@ -1,0 +1,49 @@
+/** The title of a target or cron job: free text that people read in place of its name. */
+import type { NodeRow } from '../schema/catalog.ts';
+import { replaceControlChars } from './control-chars.ts';
+
+/** The subject of a message has 250 characters, and names up to three nodes. */
+export const titleLengthMax = 80;
+
+/** Returns why a text cannot be a title, or null if it can. */
+export function findTitleError(title: string): string | null {
+  if (title.length > titleLengthMax) return `must have at most ${titleLengthMax} characters`;
+  if (replaceControlChars(title, () => '') !== title || /\p{Surrogate}/u.test(title))
+    return 'must be one line without control characters';
+  return /[\p{L}\p{N}\p{P}\p{S}]/u.test(title) ? null : 'must not be empty';
+}
+
+/** Returns `buro` for `Büro`. */
+export function foldedText(text: string): string {
+  return text.normalize('NFKD').replace(/\p{M}/gu, '').toLowerCase().replaceAll('ß', 'ss');
+}
+
+/** Returns the text by which a node is sorted: what is shown, without regard to case and accents. */
+export function sortKeyOf({ name, title }: Pick<NodeRow, 'name' | 'title'>): string {
+  return title === undefined ? name.toLowerCase() : foldedText(title);
+}
+
+/** Returns a sorted copy. Items with the same key keep their order. */
+export function sortedBy<Item>(items: Iterable<Item>, keyOf: (item: Item) => string): Item[] {
+  return Array.from(items, (item) => ({ item, key: keyOf(item) }))
+    .sort((a, b) => (a.key < b.key ? -1 : Number(a.key > b.key)))
+    .map(({ item }) => item);
+}
+
+/** Finds the name of a target or cron job in the `Output` of the event `definitions.applied`. */
+export const editedName = /(?<= )(?:target|cron job) ([\w.-]+)/;
+
+/** A zero-width space. */
+export const titleBreak = '\u200b';
+
+/** Matches the characters with which a link, a mention, a bot command or markup can begin. */
+const activeChars = /[.:@#$<\]](?=\S)|(?<!\w)\/(?=\S)|[*~`|]|(?<![\p{L}\d])_|_(?![\p{L}\d])/gu;
+
+/**
+ * Returns a title for use in a message. Chats and mail programs turn `example.com` into a link and `@ada` into
+ * a mention, even in plain text. A zero-width space prevents that, and the title looks the same.
+ */
+export function inertTitle(title: string): string {
+  // At the start of a line, `# `, `> `, `- ` and `1. ` begin a heading, a quotation or a list.
+  return title.replace(activeChars, `$&${titleBreak}`).replace(/^(?=[#>+-]|\d+[.)] )/, titleBreak);
+}
