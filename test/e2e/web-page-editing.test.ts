@@ -120,14 +120,14 @@ describeWithNamespace('editing on the web page', ['chromium'], () => {
     await open('/cron-jobs');
     await press('Add a cron job');
     await press('Save');
-    await seeMistake('Name');
-    await page.keyboard.type('backup');
+    await seeMistake('Title');
+    await page.keyboard.type('Büro (backup)');
     await field('Schedule').fill('0 3 * * *');
     await press('Save');
     await seeMistake('Time zone');
     await field('Time zone').fill('UTC');
     await press('Copy as YAML');
-    await see('name: backup');
+    await see('name: buro-backup');
     await press('Save');
     const line = await page.getByText(/^0 3 \* \* \* .*mon\.test/).textContent();
     expect((await fetch(agent.url + /\/v1\/ping\/[\w-]+/.exec(line!)![0])).status).toBe(200);
@@ -138,9 +138,24 @@ describeWithNamespace('editing on the web page', ['chromium'], () => {
     await press('Resume');
     await see('Resumed by Ada');
     await page.locator('.lead', { hasText: 'passing' }).waitFor();
+    await press('Edit');
+    await field('Title').fill('Backup');
+    await press('Save');
+    await page.getByRole('heading', { name: 'Backup', exact: true }).waitFor();
+    await see(line!);
     await press('Remove …');
-    await page.getByRole('button', { name: 'Remove backup' }).click();
+    await page.getByRole('button', { name: 'Remove Backup' }).click();
     await see('There are none yet.');
+
+    for (const name of ['cron-job', 'cron-job-2']) {
+      await open('/add/cron-job');
+      await field('Title').fill('日本');
+      await field('Schedule').fill('1d');
+      await press('Save');
+      await page.waitForURL(`**/nodes/${name}`);
+    }
+    await open('/cron-jobs?q=日');
+    await control('日本').nth(1).waitFor();
   });
 
   test('a device on loopback is refused at its field', async () => {

@@ -388,7 +388,7 @@ targets: [{name: blog, checks: [{id: home, http: "${server.url}/ui", interval: 1
     expect(await findBarriers(page, 'light')).toEqual([]);
     await page.getByRole('button', { name: 'More', exact: true }).press('Enter');
     await page.getByRole('link', { name: 'Events', exact: true }).click();
-    await page.getByText(/^(?!unknown)\S+ added .*cron job backup/).waitFor();
+    await page.getByText(/^(?!unknown)\S+ added .*backup/).waitFor();
 
     await page.getByRole('link', { name: 'Overview' }).click();
     await page.locator('tr', { hasText: /measured.*\d %\d+ %$/ }).waitFor();

@@ -17,6 +17,13 @@ test.each<[string, Edits, object]>([
   ['website', { URL: 'example.com:8443/shop/?to=http://x' }, { name: 'example.com-8443-shop' }],
   ['website', { URL: 'http://ada:secret@example.com/s3cr3t' }, { name: 'example.com' }],
   ['website', { URL: 'bücher.example', Name: 'Our shop' }, { name: 'Our-shop' }],
+  ['website', { URL: 'a.test', Title: ' Online shop ' }, { name: 'online-shop', title: 'Online shop' }],
+  ['website', { URL: 'a.test', Title: 'Büro, Straße 1' }, { name: 'buro-strasse-1' }],
+  ['website', { URL: 'a.test', Title: 'API (prod)' }, { name: 'api-prod' }],
+  ['website', { URL: 'a.test', Title: 'Example.com ...' }, { name: 'example.com' }],
+  ['website', { URL: 'a.test', Title: 'Магазин 2' }, { name: 'a.test', title: 'Магазин 2' }],
+  ['website', { URL: 'a.test', Title: 'Shop', Name: 'Web' }, { name: 'Web' }],
+  ['cron-job', { Title: '日本', Schedule: '1d' }, { name: 'cron-job' }],
   ['website', { URL: 'a.test', 'Check every': '1 hour 5 Minutes' }, check({ interval: '1h5m' })],
   [
     'website',

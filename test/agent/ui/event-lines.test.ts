@@ -11,7 +11,7 @@ function eventsOf(texts: readonly string[], pauseMs = 1_000): FoundEvent[] {
       const [Node, Kind, From = '', To = ''] = text.split(' ');
       const Time = new Date(at * pauseMs).toISOString();
       return {
-        Event: { Offset: at + 1, Time, ObservedAt: '', Node, Kind, From, To },
+        Event: { Offset: at + 1, Time, ObservedAt: '', Node, Kind, From, To, Cause: 'operator' },
         CheckName: '',
       } as FoundEvent;
     })
@@ -54,4 +54,13 @@ test('a return after an hour is not a restart', () => {
 test('a page has exactly the newest events, so that the next page repeats none', () => {
   expect(offsetsOf(eventsOf(restart), 2)).toEqual([[7, 5], [6]]);
   expect(linesOf(eventsOf(restart), 2).used).toBe(3);
+});
+
+test('an edit is one line with what it has caused, but not with a failure', () => {
+  const texts = [' definitions.applied', 'old node.reaped', 'blog node.joined', 'blog check.added  pending'];
+  const results = ['blog check.changed pending passing', 'blog check.changed passing critical'];
+  const events = eventsOf([...texts, ...results], 0);
+  expect(offsetsOf(events)).toEqual([[6], [5, 4, 3, 2, 1]]);
+  expect(linesOf(events).lines[1]!.main.Event.Kind).toBe('definitions.applied');
+  expect(offsetsOf(eventsOf(texts))).toEqual([[4, 3], [2], [1]]);
 });

@@ -1,4 +1,5 @@
 import { afterEach, expect, test } from 'vitest';
+import { inertTitle } from '../../../../proto/text/node-title.ts';
 import { closeServers } from '../../../checks/host/servers.ts';
 import { firing, send } from './notifications.ts';
 import { server } from './recording-server.ts';
@@ -29,4 +30,10 @@ test('title and text keep their limits after escaping, with whole entities and l
   expect(text).toBe(`${'&amp;'.repeat(49)}…`);
   expect(attachments[0].text.length).toBeLessThanOrEqual(3_500);
   expect(attachments[0].text).toMatch(/\(truncated\) … .*&gt;\n.*\|Acknowledge>$/);
+});
+
+test('the title of a node is no markup, and other text keeps its characters', async () => {
+  const { url, requests } = await server();
+  await send({ type: 'slack', url }, { ...firing, title: `${inertTitle('*a* `b` ||c||')}: 2 * 3` });
+  expect(JSON.parse(requests[0]!.text).text).toBe('∗a∗ ˋbˋ ∣∣c∣∣: 2 * 3');
 });
