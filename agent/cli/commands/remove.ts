@@ -43,6 +43,7 @@ export function command(io: Io): Command {
       const verb = options.dryRun ? 'Would remove' : 'Removed';
       for (const { Name } of planned.Changes)
         await io.print(`${verb} ${fleetKindNames[query.kind]} ${stripControlChars(Name)}.\n`);
+      for (const warning of planned.Warnings) await io.printError(`warning: ${stripControlChars(warning)}\n`);
       if (!options.dryRun && planned.Changes.some(({ FromPage }) => !FromPage))
         await io.print(
           'Also delete the definition from your files, or the next `rollcall apply` adds it again.\n',

@@ -250,3 +250,13 @@ test('the URL in the crontab line of a new job works until the page removes the 
   await ask('DELETE', `/report?cas=${Revision}`);
   expect((await fetch(url)).status).toBe(404);
 });
+
+test('remove warns if the status page names the cron job', async () => {
+  await apply(`
+cron_jobs: [{name: public, title: Büro, every: 1h}]
+status_page: {groups: [{name: All, services: [{node: public}]}]}`);
+  expect((await ask('GET', '/public')).json()).toMatchObject({ Published: true });
+  expect((await run('remove', 'cron-job', 'public')).error).toContain(
+    'warning: the status page names public',
+  );
+});
