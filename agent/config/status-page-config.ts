@@ -19,7 +19,7 @@ export interface StatusPageConfig {
       readonly name: string;
     }>;
   }>;
-  /** Notes for visitors, newest first. Times are RFC 3339. `end` is '' if it is not known. */
+  /** Notices for visitors. A time without a zone is in `timezone`. `end` is '' if it is not known. */
   readonly incidents: ReadonlyArray<Readonly<Record<'title' | 'text' | 'start' | 'end', string>>>;
 }
 
@@ -41,9 +41,7 @@ export function statusPageOf({
         return { kind: service === undefined ? 'node' : 'service', subject, name: name ?? subject };
       }),
     })),
-    incidents: incidents
-      .map(({ title, text = '', start, end = '' }) => ({ title, text, start, end }))
-      .sort(newestFirst),
+    incidents: incidents.map(({ title, text = '', start, end = '' }) => ({ title, text, start, end })),
   };
 }
 
@@ -62,10 +60,6 @@ export function withAppliedPage(inFiles: StatusPageConfig | null, block: Applied
     title: block.title ?? inFiles.title,
     timezone: block.timezone ?? inFiles.timezone,
     groups: block.groups === undefined ? inFiles.groups : applied.groups,
-    incidents: [...applied.incidents, ...ownNotes].sort(newestFirst),
+    incidents: [...applied.incidents, ...ownNotes],
   };
-}
-
-function newestFirst(a: { start: string }, b: { start: string }): number {
-  return Date.parse(b.start) - Date.parse(a.start);
 }

@@ -17,6 +17,7 @@ import { Locks } from './pages/locks.tsx';
 import { Login } from './pages/login.tsx';
 import { NoData } from './pages/no-data.tsx';
 import { NodePage } from './pages/node.tsx';
+import { Notices } from './pages/notices.tsx';
 import { Notifications } from './pages/notifications.tsx';
 import { Overview } from './pages/overview.tsx';
 import { Report } from './pages/report.tsx';
@@ -44,6 +45,7 @@ function View() {
   const kind = nodeKinds.find((each) => kindLists[each].page === list);
   if (kind !== undefined) return <NodesOfKind key={kind} kind={kind} />;
   if (list === 'services') return name === undefined ? <Services /> : <ServicePage key={name} name={name} />;
+  if (list === 'notices') return <Notices id={name} />;
   if (list === 'locks') return <Locks />;
   if (list === 'events') return <Events />;
   if (list === 'report') return <Report />;

@@ -140,6 +140,10 @@ export const fleetKinds = ['fleet_checks', 'targets', 'cron_jobs'] as const;
 export const appliedKinds = [...fleetKinds, 'receivers', 'notify', 'status_page'] as const;
 /** The command level from which `rollcall apply` takes `status_page`. */
 export const appliedPageLevel = 3;
+/** The command level from which editors post notices, and an applied notice can have a time without a zone. */
+export const customerNoticeLevel = 4;
+/** How many posted notices the servers keep, and the characters that each may have. */
+export const customerNoticeLimits = { count: 50, titleLength: 200, textLength: 5_000 } as const;
 /** The command level from which a definition has an author, and can belong to the web page. */
 export const editingLevel = 3;
 /** The words for one definition of each kind in a sentence. */

@@ -1,15 +1,27 @@
 /** The block `status_page`, in the file of an agent and in a file for `rollcall apply`. */
 import { z } from 'zod';
+import { Calendar, hasZone } from '../text/period.ts';
 import { isTimezone } from './notify/hours.ts';
 
 /** Maximum length of the applied block as JSON, in characters. */
 export const appliedPageLengthMax = 256 * 1024;
 
 const name = z.string().min(1).max(200);
-const time = z.iso.datetime({
-  offset: true,
-  error: 'must be a time with a zone, such as 2026-11-22T03:00:00+01:00',
-});
+const utc = new Calendar('UTC');
+const timeError = {
+  error: 'must be a date with a time, such as 2027-01-01 14:15 or 2027-01-01T14:15:00+01:00',
+};
+const withZone = z.iso.datetime({ offset: true });
+const isLocalTime = (text: string) => /^[\d-]{10}[T ][\d:]{5,8}$/.test(text) && utc.parse(text, 0) !== null;
+const time = z
+  .string(timeError)
+  .refine((text) => isLocalTime(text) || withZone.safeParse(text).success, timeError);
+
+/** A time with a zone cannot be compared with one without, because the page's zone may be in another file. */
+function isBefore(time: string, other: string): boolean {
+  const wallMsOf = (text: string) => utc.parse(text, 0) ?? Number.NaN;
+  return hasZone(time) === hasZone(other) && wallMsOf(time) < wallMsOf(other);
+}
 
 const service = z
   .strictObject({
@@ -36,12 +48,14 @@ const group = z.strictObject({
 
 const incident = z
   .strictObject({
-    title: name.describe('Heading of the note.'),
+    title: name.describe('Heading of the notice.'),
     text: z.string().max(10_000).optional().describe('Plain text; line breaks are kept.'),
-    start: time.describe('Start of the problem or work. A time in the future announces planned work.'),
+    start: time.describe(
+      "Start of the problem or work, such as `2027-01-01 14:15`; required. A time without a zone is in the page's `timezone`. A time in the future announces planned work.",
+    ),
     end: time.optional().describe('End of the problem or work; default: it is ongoing.'),
   })
-  .refine(({ start, end = start }) => !(Date.parse(end) < Date.parse(start)), {
+  .refine(({ start, end = start }) => !isBefore(end, start), {
     path: ['end'],
     error: 'must not be before start',
   });
@@ -54,10 +68,10 @@ export const statusPageSchema = z
       .string()
       .refine(isTimezone, { error: 'must be a time zone such as Europe/Berlin' })
       .describe(
-        'Time zone in which the days on the status page begin and end; default: the time zone of this host.',
+        'Time zone in which the days on the status page begin and end, and of times without a zone in `incidents`; default: the time zone of this host.',
       ),
     groups: z.array(group).max(20).describe('Groups of published services.'),
-    incidents: z.array(incident).max(100).describe('Notes for visitors about problems and planned work.'),
+    incidents: z.array(incident).max(100).describe('Notices for visitors about problems and planned work.'),
     cron_reports: z
       .boolean()
       .describe(

@@ -42,6 +42,16 @@ export const availability = z.object({
 });
 export type Availability = z.infer<typeof availability>;
 
+const incident = z.object({
+  ID: z.string().describe('Stays the same. For a notice in a file, it follows from `title` and `start`.'),
+  Title: z.string(),
+  Text: z.string(),
+  Start: time,
+  End: end,
+  Updated: z.string().describe('RFC 3339. When the entry was last changed, began or ended.'),
+});
+export type Incident = z.infer<typeof incident>;
+
 export const statusPage = z.object({
   Title: z.string(),
   Time: time,
@@ -51,7 +61,7 @@ export const statusPage = z.object({
     z.object({ Name: z.string(), Services: z.array(availability.extend({ Name: z.string() })) }),
   ),
   Incidents: z
-    .array(z.object({ Title: z.string(), Text: z.string(), Start: time, End: end }))
-    .describe('Newest first.'),
+    .array(incident)
+    .describe('The ongoing ones, then the planned ones (soonest first), then past ones.'),
 });
 export type StatusPage = z.infer<typeof statusPage>;

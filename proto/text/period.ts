@@ -13,6 +13,11 @@ export function localTimezone(): string {
   return name === undefined || name === 'Etc/Unknown' ? 'UTC' : name;
 }
 
+/** Whether a date with a time ends in `Z` or in an offset such as `+01:00`. */
+export function hasZone(time: string): boolean {
+  return /(Z|[+-]\d\d:?\d\d)$/i.test(time);
+}
+
 export class Calendar {
   /** Null for UTC, which needs no conversion. The first use of `Intl` takes tens of milliseconds. */
   readonly #format: Intl.DateTimeFormat | null;

@@ -52,3 +52,8 @@ function isSwap(one: string, other: string): boolean {
 export function normalizeKey(key: string): string {
   return key.toLowerCase().replaceAll('_', '');
 }
+
+/** Advice for `service: NAME`, where NAME is a host, website, device or cron job. */
+export function nodeAdvice(name: string): string {
+  return `write \`node: ${name}\``;
+}

@@ -143,6 +143,50 @@ describeWithNamespace('editing on the web page', ['chromium'], () => {
     await see('There are none yet.');
   });
 
+  test('a notice is posted, changed by two people, ended and deleted', async () => {
+    await open('');
+    await page.setViewportSize({ width: 1280, height: 900 });
+    await page.getByRole('link', { name: 'Status page', exact: true }).click();
+    await see('There is no status page');
+    await photograph(page, 'notices-without-page');
+    await press('Post a notice');
+    await field('Text').fill('We are investigating.');
+    await press('Post');
+    await seeMistake('Title');
+    await page.keyboard.type('The target group cannot order');
+    await field('End').fill('2020-01-01T10:00');
+    await press('Post');
+    await seeMistake('End');
+    expect(await findBarriers(page, 'dark', 'light')).toEqual([]);
+    await field('End').fill('');
+    await press('Post');
+    await press('Update');
+    await field('Text').fill('The cause is found.');
+
+    const other = await logIn('--editor', 'Ben');
+    await other.goto(page.url());
+    await field('Text', other).fill('The database is full.');
+    await other.getByRole('button', { name: 'Save', exact: true }).click();
+    await see('Saved by Ben', other);
+    await other.close();
+    await press('Save');
+    await see('Ben has changed this notice');
+    await see('The database is full.');
+    await photograph(page, 'notice-conflict');
+    await press('Save');
+    await see('Saved by Ada');
+    await see('The cause is found.');
+    await press('End now');
+    await see('Resolved');
+    await press('Delete …');
+    await photograph(page, 'notices');
+    expect(await findBarriers(page, 'light')).toEqual([]);
+    await press('Delete the notice');
+    await page.getByText('Resolved').waitFor({ state: 'detached' });
+    await open('/events');
+    await see('Ada ended the notice “The target group cannot order”.');
+  });
+
   test('a device on loopback is refused at its field', async () => {
     await open('/websites');
     await press('Add a device');

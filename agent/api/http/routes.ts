@@ -38,6 +38,7 @@ import { rootRoutes } from './root.ts';
 import type { DescribedRoute } from './route.ts';
 import { checkValueRoutes } from './ui/check-values.ts';
 import { clusterStatusRoutes } from './ui/cluster-status.ts';
+import { customerNoticeRoutes } from './ui/customer-notices.ts';
 import { gossipStatusRoutes } from './ui/gossip-status.ts';
 import { nodeActionRoutes } from './ui/node-actions.ts';
 import { ssoRoutes } from './ui/sso.ts';
@@ -65,6 +66,7 @@ export const allRoutes = {
   ...clusterStatusRoutes,
   ...gossipStatusRoutes,
   ...statusPageRoutes,
+  ...customerNoticeRoutes,
   ...checkValueRoutes,
   ...nodeActionRoutes,
   ...operatorRoutes,

@@ -65,6 +65,8 @@ const kinds: Readonly<Record<string, (state: State, wallMs: number) => Item[]>> 
     [...partsOf(JSON.parse(appliedNotify || '{}'))].map(([id, { value }]) => ({ id, content: value })),
   'status page key': ({ appliedStatusPage }) =>
     Object.entries(JSON.parse(appliedStatusPage || '{}')).map(([id, content]) => ({ id, content })),
+  'notice for customers': ({ customerNotices }) =>
+    [...customerNotices.values()].map(({ id, title }) => ({ id, name: title })),
   silence: ({ silences }, wallMs) =>
     [...silences.values()]
       .filter((silence) => lastEnd(silence) > wallMs)

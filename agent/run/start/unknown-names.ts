@@ -7,7 +7,7 @@ import { isExpected } from '../../../proto/errors.ts';
 import type { NameQuery } from '../../../proto/rpc/rpc.ts';
 import { retryUntilDone, startTask } from '../../../proto/runtime/tasks/tasks.ts';
 import { namesInRoutes } from '../../../proto/schema/notify/route-mistakes.ts';
-import { spellingAdvice } from '../../../proto/text/suggest.ts';
+import { nodeAdvice, spellingAdvice } from '../../../proto/text/suggest.ts';
 import type { AgentConfig } from '../../config/agent-config.ts';
 import type { AgentContext } from './context.ts';
 import type { LocalParts } from './local.ts';
@@ -32,6 +32,11 @@ export async function findUnknownNames(
   { rpc, acl, agentTokens }: Parts,
 ): Promise<string[] | null> {
   const warnings: string[] = [];
+  const namesNear = async (name: string, fields: NameQuery['fields']) => {
+    const query = new URLSearchParams({ near: name });
+    for (const field of fields) query.append('field', field);
+    return (await rpc.call('GET /v1/lists/names', { param: '', query: `${query}` }, { timeoutMs })).Names;
+  };
   try {
     for (const [key, kind, name] of namesUsedBy(config)) {
       const access = config.server ? undefined : await acl?.accessOf(agentTokens?.current().agent ?? '');
@@ -43,12 +48,11 @@ export async function findUnknownNames(
           );
         continue;
       }
-      const query = new URLSearchParams({ near: name });
-      for (const field of fieldsOf(key, kind)) query.append('field', field);
-      const request = { param: '', query: query.toString() };
-      const { Names: names } = await rpc.call('GET /v1/lists/names', request, { timeoutMs });
-      if (!names.includes(name))
-        warnings.push(`${key}: there is no ${kind} "${name}": ${spellingAdvice(name, names)}`);
+      const names = await namesNear(name, fieldsOf(key, kind));
+      if (names.includes(name)) continue;
+      const isNode = kind === 'service' && (await namesNear(name, ['Node'])).includes(name);
+      const advice = isNode ? nodeAdvice(name) : spellingAdvice(name, names);
+      warnings.push(`${key}: there is no ${kind} "${name}": ${advice}`);
     }
   } catch (error) {
     if (isExpected(error)) return null;

@@ -29,6 +29,8 @@ export function FieldInput({ field, text, mistake, onInput }: Props) {
           checked={text === 'true'}
           onInput={(event) => onInput(event.currentTarget.checked ? 'true' : '')}
         />
+      ) : field.input === 'lines' ? (
+        <textarea {...shared} rows={6} value={text} onInput={(event) => onInput(event.currentTarget.value)} />
       ) : (
         <input
           {...shared}
@@ -38,6 +40,8 @@ export function FieldInput({ field, text, mistake, onInput }: Props) {
           list={field.suggestions && `${id}-list`}
           autocapitalize="off"
           spellcheck={false}
+          {...(field.input === 'prose' && { autocapitalize: 'sentences', spellcheck: true })}
+          {...(field.input === 'time' && { type: 'datetime-local' })}
           onInput={(event) => onInput(event.currentTarget.value)}
         />
       )}

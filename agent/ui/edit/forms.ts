@@ -9,6 +9,8 @@ export interface Field {
   readonly label: string;
   /** The paths at which a definition can have the value, such as `checks.0.http`. Only one of them is set. */
   readonly keys: readonly string[];
+  /** One line of words, several lines, or a date with a time. Default: one line without a spelling check. */
+  readonly input?: 'prose' | 'lines' | 'time';
   readonly hint?: string;
   /** What applies while the field is empty. */
   readonly placeholder?: string;

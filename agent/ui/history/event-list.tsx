@@ -59,7 +59,7 @@ function Line({ line }: { line: EventLine }) {
     <li>
       <Status status={isSingle || isReturn(main) ? To || (statusOfKind[Kind] ?? '') : ''} short />
       <span>
-        {isSingle ? sentenceOf(main) : startSentenceOf(line)}{' '}
+        {noticeSentenceOf(main) ?? (isSingle ? sentenceOf(main) : startSentenceOf(line))}{' '}
         {!isSingle && (
           <button type="button" class="link" aria-expanded={isOpen} onClick={() => setOpen(!isOpen)}>
             {events.length} events
@@ -77,6 +77,11 @@ function Line({ line }: { line: EventLine }) {
       )}
     </li>
   );
+}
+
+/** The title of a notice for customers is shown as it was written, even if it looks like the name of a target. */
+function noticeSentenceOf({ Event: { Kind, Evidence, Output: output } }: FoundEvent): string | null {
+  return Kind === 'definitions.applied' && 'Notice' in Object(Evidence) ? `${output}.` : null;
 }
 
 /** Returns the sentence for a line with several events. */

@@ -6,6 +6,7 @@ import type { FleetMap } from '../../../proto/schema/lists.ts';
 import { countText, expectedText, headlineOf } from '../../api/text/problems.ts';
 import { problemCounts, useAllProblems } from '../data/lists.ts';
 import { isStale } from '../data/live.ts';
+import { mayEdit } from '../data/rights.ts';
 import { AddLinks } from '../edit/links.tsx';
 import { EventList } from '../history/event-list.tsx';
 import { pageEvents, useEvents } from '../history/recorded-events.tsx';
@@ -16,6 +17,7 @@ import { usePager } from '../parts/pager.tsx';
 import { NetworkCheckPanel, NodePanel, Panel, ServicePanel } from '../parts/panels.tsx';
 import { ProblemEntries, ProblemList, problemsPerPage } from '../parts/problem-list.tsx';
 import { toneOf } from '../parts/status.tsx';
+import { NoticeLinks } from './notices.tsx';
 import { NotificationBanners } from './notifications.tsx';
 
 /**
@@ -54,6 +56,7 @@ export function Overview() {
       <FleetCounts map={map} />
       {map !== undefined && <MapSummary map={map} />}
       <NotificationBanners unrouted={isStale.value ? 0 : (counts?.Unrouted ?? 0)} />
+      {mayEdit.value && <NoticeLinks hasProblems={Boolean(counts?.Open)} />}
       <div class="failures">
         {problems === undefined && isStale.value && <LastFailures />}
         <ProblemEntries page={problems} selection={{ expected: false }} />

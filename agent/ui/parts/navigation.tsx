@@ -5,6 +5,7 @@ import type { NodeKind } from '../../../proto/schema/node-kind.ts';
 import { isReadOnly } from '../data/api.ts';
 import { problemCounts } from '../data/lists.ts';
 import { isStale } from '../data/live.ts';
+import { mayEdit } from '../data/rights.ts';
 import { href, path } from '../route.ts';
 import { kindLists } from '../text/names.ts';
 import { toneOf } from './status.tsx';
@@ -16,10 +17,17 @@ const mainPages = [
   kindLists.job,
   { page: 'services', title: 'Services' },
 ];
-const otherPages = ['Checks', 'Events', 'Report', 'Notifications', 'Locks', 'Cluster'].map((title) => ({
-  page: title.toLowerCase(),
-  title,
-}));
+const named = (title: string) => ({ page: title.toLowerCase(), title });
+const otherPages = [
+  ...['Checks', 'Events', 'Report'].map(named),
+  // "Notices" would be mistaken for "Notifications".
+  { page: 'notices', title: 'Status page' },
+  ...['Notifications', 'Locks', 'Cluster'].map(named),
+];
+
+function isOffered({ page }: { page: string }): boolean {
+  return page === 'notices' ? mayEdit.value : page !== 'locks' || !isReadOnly.value;
+}
 
 const shownKind = signal<NodeKind | undefined>(undefined);
 
@@ -52,7 +60,7 @@ export function Navigation() {
       <button type="button" aria-expanded={isOpen} onClick={() => setOpen(!isOpen)}>
         More
       </button>
-      <div>{otherPages.filter(({ page }) => page !== 'locks' || !isReadOnly.value).map(link)}</div>
+      <div>{otherPages.filter(isOffered).map(link)}</div>
     </nav>
   );
 }

@@ -1,12 +1,6 @@
 /** The state of all published services in one sentence. */
 import type { StatusPage } from '../../../proto/schema/status-page.ts';
-
-export type Incident = StatusPage['Incidents'][number];
-
-export function stateOf({ Start, End }: Incident, nowWallMs: number): 'Planned' | 'Ongoing' | 'Resolved' {
-  if (Date.parse(Start) > nowWallMs) return 'Planned';
-  return End === '' || Date.parse(End) > nowWallMs ? 'Ongoing' : 'Resolved';
-}
+import { stateOf } from '../../../proto/text/incident-state.ts';
 
 /** A pause is stored as maintenance, but for a visitor it only means that nobody reports on this entry. */
 export function shownStatus({

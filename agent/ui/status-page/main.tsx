@@ -1,12 +1,14 @@
 /** The public status page at `/status`. It reads only `/v1/status/page`. */
 import { render } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
-import type { StatusPage } from '../../../proto/schema/status-page.ts';
+import type { Incident, StatusPage } from '../../../proto/schema/status-page.ts';
+import { stateOf } from '../../../proto/text/incident-state.ts';
 import { usePolled } from '../data/polled.ts';
 import { Uptime } from '../history/uptime.tsx';
 import { Status } from '../parts/status.tsx';
-import { formatDateTime, formatFull } from '../text/time.ts';
-import { headlineOf, type Incident, shownStatus, stateOf } from './headline.ts';
+import { formatFull } from '../text/time.ts';
+import { headlineOf, shownStatus } from './headline.ts';
+import { IncidentCard } from './incident.tsx';
 
 const everyMs = 10_000;
 const labels: Readonly<Record<string, string>> = {
@@ -43,7 +45,8 @@ function Content({ page }: { page: StatusPage }) {
         <strong>{text}</strong>
       </p>
       <p class="freshness">
-        Updated {formatFull(nowWallMs)}. Days are in the time zone {page.Timezone}.
+        Updated {formatFull(nowWallMs)}. Days are in the time zone {page.Timezone}.{' '}
+        <a href="feed.atom">Subscribe (Atom feed)</a>
       </p>
       <Notes
         title="Notices"
@@ -94,22 +97,9 @@ function Notes({
     <section>
       <h2>{title}</h2>
       <ol class="problems">
-        {incidents.map((incident) => {
-          const { Title, Text, Start, End } = incident;
-          const state = stateOf(incident, nowWallMs);
-          return (
-            <li key={`${Start} ${Title}`} class={state === 'Ongoing' ? 'warn' : ''}>
-              <div class="title">
-                <h3>{Title}</h3> <b>{state}</b>
-              </div>
-              <div class="since">
-                From {formatDateTime(Date.parse(Start))}
-                {End !== '' && ` to ${formatDateTime(Date.parse(End))}`}
-              </div>
-              <div class="note">{Text}</div>
-            </li>
-          );
-        })}
+        {incidents.map((incident) => (
+          <IncidentCard key={incident.ID} incident={incident} nowWallMs={nowWallMs} heading="h3" />
+        ))}
       </ol>
     </section>
   );

@@ -8,6 +8,7 @@ import { fleetRoutes } from '../../rpc/forwarded-routes.ts';
 import { type appliedKinds, checkStatuses, fleetKinds, reportedLengthMax } from '../constants.ts';
 import type { FleetCheckDefinition, FleetKind } from '../definitions/fleet.ts';
 import type { DefinitionProblem } from '../definitions/problem.ts';
+import type { Incident } from '../status-page.ts';
 import type { TestResult } from './agents.ts';
 import { rpcOfRoutes } from './forwarded.ts';
 import { call, type Nothing, noParams, stream } from './wire.ts';
@@ -162,8 +163,11 @@ export const fleetRpc = {
     notify: string;
     statusPage?: string;
   }>(),
-  /** Returns the JSON of the applied `status_page`, or '', to the agent of `node`. */
-  'fleet.statusPage': call(z.object({ node: name })).returns<{ source: string }>(),
+  /** Returns the JSON of the applied `status_page`, or '', and the posted notices to the agent of `node`. */
+  'fleet.statusPage': call(z.object({ node: name })).returns<{
+    source: string;
+    notices?: readonly Incident[];
+  }>(),
   /**
    * Removes definitions by name, and answers like `fleet.put`. A name that is not stored only causes a
    * warning.

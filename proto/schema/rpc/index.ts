@@ -9,6 +9,7 @@ export * from './availability.ts';
 export * from './catalog.ts';
 export * from './cluster.ts';
 export * from './cursors.ts';
+export * from './customer-notices.ts';
 export * from './definitions.ts';
 export * from './enrollment.ts';
 export * from './events.ts';

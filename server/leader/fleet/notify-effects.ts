@@ -14,7 +14,7 @@ import type { NotifyFindings } from '../../../proto/schema/rpc/notify.ts';
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
 import { joinNames } from '../../../proto/text/join-names.ts';
 import { shownCheckName } from '../../../proto/text/plain-words.ts';
-import { spellingAdvice } from '../../../proto/text/suggest.ts';
+import { nodeAdvice, spellingAdvice } from '../../../proto/text/suggest.ts';
 import { instanceSubjects } from '../../notify/instance-subjects.ts';
 import type { Subject } from '../../notify/route-match.ts';
 import { recipientsOf, serviceRecipientsOf } from '../../notify/routing.ts';
@@ -92,7 +92,9 @@ export function* findUnknownNames(
   }
   const warnings = new Set<string>();
   for (const [kind, name] of used.filter(([kind, name]) => !known[kind].has(name)).slice(0, listedMax)) {
-    warnings.add(`${key}: there is no ${kind} "${name}": ${spellingAdvice(name, known[kind])}`);
+    const advice =
+      kind === 'service' && known.node.has(name) ? nodeAdvice(name) : spellingAdvice(name, known[kind]);
+    warnings.add(`${key}: there is no ${kind} "${name}": ${advice}`);
     yield;
   }
   return [...warnings];

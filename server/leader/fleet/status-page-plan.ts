@@ -3,7 +3,7 @@
  * file with only the notes leaves the groups as they are, unless it is applied with `--prune`.
  */
 import { ExpectedError } from '../../../proto/errors.ts';
-import { appliedPageLevel } from '../../../proto/schema/constants.ts';
+import { appliedPageLevel, customerNoticeLevel } from '../../../proto/schema/constants.ts';
 import { parseUntrusted } from '../../../proto/schema/parse-untrusted.ts';
 import type { FleetChange } from '../../../proto/schema/rpc/fleet.ts';
 import {
@@ -12,6 +12,7 @@ import {
   appliedPageSchema,
 } from '../../../proto/schema/status-page-settings.ts';
 import { formatPath, type Path } from '../../../proto/text/key-path.ts';
+import { hasZone } from '../../../proto/text/period.ts';
 import { tryParseJson } from '../../../proto/text/try-parse-json.ts';
 import { notFinalizedText } from '../../../proto/version.ts';
 import type { State } from '../../state/fsm/state.ts';
@@ -46,6 +47,9 @@ export function planStatusPage(
   });
   if (changes.length > 0 && state.level < appliedPageLevel)
     throw new ExpectedError('BAD_REQUEST', notFinalizedText('applying status_page'));
+  const hasZones = (given.incidents ?? []).every(({ start, end = start }) => hasZone(start) && hasZone(end));
+  if (!hasZones && state.level < customerNoticeLevel)
+    throw invalid(['incidents'], notFinalizedText('a time without a zone'));
   return {
     source: Object.keys(block).length === 0 ? '' : fitting(JSON.stringify(block)),
     changes,

@@ -216,9 +216,10 @@ test('the API reads days, and answers in the format of Go', async () => {
 
 test('reload names the nodes and services of the configuration that do not exist', async () => {
   harness.write(`${agentConfig.replace('passing', 'passing, depends_on: [{service: shpo}]')}
-status_page: {groups: [{name: All, services: [{node: wbe-1}, {node: web-1}, {service: shop}, {service: consul}]}]}`);
+status_page: {groups: [{name: All, services: [{node: wbe-1}, {node: web-1}, {service: shop}, {service: consul}, {service: web-1}]}]}`);
   expect((await run('reload')).error.split('\n')).toEqual([
     'warning: status_page: there is no node "wbe-1": did you mean "web-1"?',
+    'warning: status_page: there is no service "web-1": write `node: web-1`',
     'warning: depends_on: there is no service "shpo": did you mean "shop"?',
     '',
   ]);

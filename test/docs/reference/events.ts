@@ -54,7 +54,7 @@ const kinds: Readonly<Record<EventKind, string>> = {
   'incident.released':
     'A person has released an acknowledged problem. `Evidence` is as in `incident.acknowledged`.',
   'definitions.applied':
-    '`rollcall apply` has changed [fleet checks, targets](fleet.md) or cron jobs. In `Evidence`, `By` is the author, and `AccessorID` identifies the ACL token. `Added`, `Changed` and `Removed` each have the number of definitions (`Count`) and the first 100 of their names (`Names`).',
+    '`rollcall apply` has changed [fleet checks, targets](fleet.md) or cron jobs. In `Evidence`, `By` is the author, and `AccessorID` identifies the ACL token. `Added`, `Changed` and `Removed` each have the number of definitions (`Count`) and the first 100 of their names (`Names`). If a person has changed a [notice for customers](web-page.md#notices-and-the-feed), `Notice` has its id instead.',
   'session.ended':
     'A session that held a lock has ended. `Cause` is `probe` (its node has failed), `check`, `ttl`, `leave`, `reap` or `operator`, and `Ref` is the offset of the event that ended the session, if there is one. `Evidence` has the id (`Session`), `Name` and `Behavior` of the session, the number of keys that it had locked (`KeyCount`), and the first 10 of them (`Keys`).',
   'journal.lost':

@@ -575,6 +575,15 @@ export const generators: Readonly<Record<string, readonly Generator[]>> = {
       return request('definition.put', { kind: 'cron_jobs', source, seen, dryRun: false, by: 'ada' });
     },
   ],
+  'customerNotice.edit': [
+    (w) => {
+      const row = w.random.pick([undefined, ...w.state.customerNotices.values()]);
+      const seen = row === undefined ? null : { id: row.id, revision: row.revision };
+      if (seen !== null && w.random.chance(0.3)) return request('customerNotice.remove', { seen, by: 'ada' });
+      const notice = { Title: 'Orders fail', Text: '', Start: 'now', End: w.random.pick(['', 'now']) };
+      return request('customerNotice.put', { notice, seen, by: 'ada' });
+    },
+  ],
   'fleet.pause': [
     (w) =>
       request('definition.pause', {

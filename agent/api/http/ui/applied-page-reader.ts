@@ -1,5 +1,6 @@
-/** Reads the applied `status_page` from the servers, for the visitors of `ports.status_page`. */
+/** Reads the applied `status_page` and the posted notices from the servers, for the visitors of the page. */
 import { isExpected } from '../../../../proto/errors.ts';
+import type { Incident } from '../../../../proto/schema/status-page.ts';
 import type { RouteContext } from '../route.ts';
 
 /** How long all visitors share one answer, so that more visitors do not add load on the servers. */
@@ -9,11 +10,14 @@ const timeoutMs = 3_000;
 export interface AppliedSource {
   /** The JSON of the block, or '' if none is applied. */
   readonly source: string;
-  /** True if no server has answered. `source` is then that of the last answer. */
+  readonly notices: readonly Incident[];
+  /** Changes when `source` or `notices` does. */
+  readonly version: string;
+  /** True if no server has answered. The other fields are then those of the last answer. */
   readonly isStale: boolean;
 }
 
-export const nothingApplied: AppliedSource = { source: '', isStale: false };
+export const nothingApplied: AppliedSource = { source: '', notices: [], version: '', isStale: false };
 
 export class AppliedPageReader {
   #last = nothingApplied;
@@ -31,8 +35,8 @@ export class AppliedPageReader {
 
   async #ask({ rpc, config }: RouteContext): Promise<AppliedSource> {
     try {
-      const { source } = await rpc.call('fleet.statusPage', { node: config().nodeName }, { timeoutMs });
-      this.#last = { source, isStale: false };
+      const answer = await rpc.call('fleet.statusPage', { node: config().nodeName }, { timeoutMs });
+      this.#last = { notices: [], ...answer, version: JSON.stringify(answer), isStale: false };
     } catch (error) {
       if (!isExpected(error)) throw error;
       // A server of release 1.1 lacks the method, and a remote agent may not call it.

@@ -4,21 +4,29 @@
  * has stored, so that an `apply` publishes nothing on a port that the host has opened for another purpose.
  */
 import { ExpectedError, isExpected } from '../../../../proto/errors.ts';
+import { lazyImport } from '../../../../proto/runtime/lazy-import.ts';
 import type { Availability, StatusPage } from '../../../../proto/schema/status-page.ts';
 import { isoTime } from '../../../../proto/text/iso-time.ts';
 import { Calendar } from '../../../../proto/text/period.ts';
 import { type StatusPageConfig, withAppliedPage } from '../../../config/status-page-config.ts';
 import { ResponseCache } from '../consul/response-cache.ts';
 import { type Days, daysSince, readAvailability } from '../events/history.ts';
+import { compress } from '../json/json-body.ts';
 import { type ApiResponse, json } from '../response.ts';
 import { page, rootRoutes } from '../root.ts';
 import { defineRoutes, type RouteContext, type Routes } from '../route.ts';
 import { AppliedPageReader, type AppliedSource, nothingApplied } from './applied-page-reader.ts';
+import { IncidentList } from './incidents.ts';
 
 const daysShown = 90;
 const timeoutMs = 3_000;
 
 const forAnyone = { access: 'anyone', anyHost: true } as const;
+
+const feedType = 'application/atom+xml';
+const feedModule = lazyImport(() => import('./atom-feed.ts'));
+/** How long all subscribers share one feed. */
+const feedSharedMs = 1_000;
 
 export const statusPageRoutes = defineRoutes(() => import('../../../../proto/schema/status-page.ts'), {
   'GET /status': {
@@ -32,23 +40,50 @@ export const statusPageRoutes = defineRoutes(() => import('../../../../proto/sch
       'Returns the data of the public status page, or status 404 if there is none. Only `ports.status_page` serves an applied page.',
     answer: 'statusPage',
     ...forAnyone,
-    handler: (_request, context) => data(context, nothingApplied),
+    handler: async (_request, context) => data(context, await onlyNotices(context)),
+  },
+  'GET /feed.atom': {
+    summary: 'Serves the notices and the planned work of the public status page as an Atom feed.',
+    answer: feedType,
+    ...forAnyone,
+    handler: async (_request, context) => feed(context, await onlyNotices(context)),
   },
 });
 
 /** Returns all routes that one listener on `ports.status_page` serves. */
 export function statusListenerRoutes(): Routes {
-  const reader = new AppliedPageReader();
-  const routeOf = (respond: typeof html | typeof data) => ({
+  const routeOf = (respond: typeof html | typeof data | typeof feed) => ({
     ...forAnyone,
-    handler: async (_request: unknown, context: RouteContext) => respond(context, await reader.read(context)),
+    handler: async (_request: unknown, context: RouteContext) =>
+      respond(context, await sharedBy(context).reader.read(context)),
   });
   return {
     'GET /': routeOf(html),
     'GET /status': routeOf(html),
     'GET /v1/status/page': routeOf(data),
+    'GET /feed.atom': routeOf(feed),
     'GET /ui/assets/{file}': rootRoutes['GET /ui/assets/{file}'],
   };
+}
+
+/** What the visitors of one listener share, so that more visitors do not add load. */
+interface Shared {
+  readonly reader: AppliedPageReader;
+  readonly incidents: IncidentList;
+  feed?: { readonly endMs: number; readonly body: Promise<{ plain: Buffer; gzipped: Buffer }> };
+}
+const listeners = new WeakMap<RouteContext, Shared>();
+
+function sharedBy(context: RouteContext): Shared {
+  if (!listeners.has(context))
+    listeners.set(context, { reader: new AppliedPageReader(), incidents: new IncidentList() });
+  return listeners.get(context)!;
+}
+
+/** On other ports, the page in the agent's files gets the posted notices, but not the applied block. */
+async function onlyNotices(context: RouteContext): Promise<AppliedSource> {
+  requirePage(context, nothingApplied);
+  return { ...(await sharedBy(context).reader.read(context)), source: '' };
 }
 
 /**
@@ -64,13 +99,39 @@ function html(context: RouteContext, applied: AppliedSource) {
 
 async function data(context: RouteContext, applied: AppliedSource): Promise<ApiResponse<StatusPage>> {
   requirePage(context, applied);
-  const { source, isStale } = applied;
+  const { source, version, isStale } = applied;
   const inFiles = context.config().statusPage;
   const cache = caches.get(inFiles ?? context) ?? new ResponseCache(context.clock);
   caches.set(inFiles ?? context, cache);
-  const key = isStale ? 'stale' : source === '' ? 'files' : 'applied';
-  const read = () => readPage(withAppliedPage(inFiles, JSON.parse(source || '{}')), context, isStale);
-  return json<StatusPage>(await cache.get(key, source, read), { 'Cache-Control': 'no-cache' });
+  const key = `${source === '' ? 'files' : 'applied'}${isStale ? ' stale' : ''}`;
+  const read = () => readPage(context, applied);
+  return json<StatusPage>(await cache.get(key, version, read), { 'Cache-Control': 'no-cache' });
+}
+
+async function feed(context: RouteContext, applied: AppliedSource): Promise<ApiResponse> {
+  requirePage(context, applied);
+  const shared = sharedBy(context);
+  const build = async () => {
+    const { atomFeed } = await feedModule();
+    const config = configOf(context, applied);
+    const incidents = await readIncidents(config, context, applied);
+    const plain = Buffer.from(atomFeed(config, incidents, context.clock.wallMs()));
+    return { plain, gzipped: await compress(plain) };
+  };
+  const nowMs = context.clock.nowMs();
+  if (shared.feed === undefined || shared.feed.endMs <= nowMs)
+    shared.feed = { endMs: nowMs + feedSharedMs, body: build() };
+  const headers = { 'Content-Type': `${feedType}; charset=utf-8`, 'Cache-Control': 'no-cache' };
+  return { status: 200, headers, constant: await shared.feed.body };
+}
+
+async function readIncidents(config: StatusPageConfig, context: RouteContext, applied: AppliedSource) {
+  const stored = applied.notices;
+  return sharedBy(context).incidents.build(config, stored, applied.isStale, context.clock.wallMs());
+}
+
+function configOf({ config }: RouteContext, { source }: AppliedSource): StatusPageConfig {
+  return withAppliedPage(config().statusPage, JSON.parse(source || '{}'));
 }
 
 /** Throws NOT_FOUND if it is certain that there is no page. */
@@ -82,15 +143,12 @@ function requirePage({ config }: RouteContext, { source, isStale }: AppliedSourc
   );
 }
 
-async function readPage(
-  config: StatusPageConfig,
-  context: RouteContext,
-  isStale: boolean,
-): Promise<StatusPage> {
+async function readPage(context: RouteContext, applied: AppliedSource): Promise<StatusPage> {
+  const config = configOf(context, applied);
   const nowWallMs = context.clock.wallMs();
   const calendar = new Calendar(config.timezone);
   const days = daysSince(calendar, calendar.dayStart(nowWallMs, 1 - daysShown), nowWallMs);
-  const found = isStale
+  const found = applied.isStale
     ? null
     : await readAll(config, days, context).catch((error: unknown) => {
         // Do not publish the error message, which may contain names and addresses of servers.
@@ -117,12 +175,7 @@ async function readPage(
       Name: group.name,
       Services: group.services.map((entry) => ({ Name: entry.name, ...(found?.get(entry) ?? unknown) })),
     })),
-    Incidents: config.incidents.map(({ title, text, start, end }) => ({
-      Title: title,
-      Text: text,
-      Start: start,
-      End: end,
-    })),
+    Incidents: await readIncidents(config, context, applied),
   };
 }
 

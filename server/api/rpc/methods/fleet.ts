@@ -28,6 +28,7 @@ import { requireOwnNode } from '../caller.ts';
 import { defineMethods, idempotentWrite, leaderRead, localRead, type MethodRequest } from '../method.ts';
 import { prepareNotify } from './apply-notify.ts';
 import { leaderTasksOf, untilStopped } from './context.ts';
+import { publishedNotice } from './customer-notices.ts';
 import { authorOf } from './definitions.ts';
 import {
   changesFor,
@@ -128,7 +129,10 @@ export const fleetMethods = defineMethods(fleetRpc, {
   'fleet.statusPage': {
     access: ({ node }, { caller }) => caller.access().require('node:write', node),
     ...localRead,
-    handle: (_, { consensus }) => ({ source: consensus.fsm.state.appliedStatusPage }),
+    handle: (_, { consensus }) => ({
+      source: consensus.fsm.state.appliedStatusPage,
+      notices: Array.from(consensus.fsm.state.customerNotices.values(), publishedNotice),
+    }),
   },
   'fleet.remove': {
     access: (params, request) =>

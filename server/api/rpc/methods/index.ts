@@ -9,6 +9,7 @@ import { availabilityMethods } from './availability.ts';
 import { catalogMethods } from './catalog.ts';
 import { clusterMethods } from './cluster.ts';
 import { cursorMethods } from './cursors.ts';
+import { customerNoticeMethods } from './customer-notices.ts';
 import { definitionMethods } from './definitions.ts';
 import { enrollmentMethods } from './enrollment.ts';
 import { eventMethods } from './events.ts';
@@ -42,6 +43,7 @@ export const methods: Readonly<Record<RpcMethod, Method>> = {
   ...catalogMethods,
   ...clusterMethods,
   ...cursorMethods,
+  ...customerNoticeMethods,
   ...enrollmentMethods,
   ...eventMethods,
   ...journalMethods,

@@ -21,6 +21,7 @@ import { autopilotTable } from './autopilot.ts';
 import { clockTable } from './clock.ts';
 import { clusterTable } from './cluster.ts';
 import { cursorsTable } from './cursors.ts';
+import { customerNoticesTable } from './customer-notices.ts';
 import { eventsTable } from './events.ts';
 import { idempotencyTable } from './idempotency.ts';
 import { linkKeyTable } from './link-key.ts';
@@ -48,6 +49,7 @@ export const tableList = [
   aclTable,
   enrollmentTable,
   silencesTable,
+  customerNoticesTable,
   acknowledgementsTable,
   outagesTable,
   notifyTable,

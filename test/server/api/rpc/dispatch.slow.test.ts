@@ -100,6 +100,12 @@ const table: { [M in RpcMethod]: [allowed: Who[], params: ParamsOf<M>] } = {
   'agent.results': [servers, { node, checks: [], outputMax: 0 }],
   'agent.runHistory': [servers, member],
   'agent.values': [ownNode, { node, check: 'serfHealth' }],
+  'customerNotice.list': [operators, {}],
+  'customerNotice.put': [
+    operators,
+    { notice: { Title: 'Down', Text: '', Start: 'now', End: '' }, seen: null, by: '' },
+  ],
+  'customerNotice.remove': [operators, { seen: { id: 'a', revision: 1 }, by: '' }],
   'definition.list': [validTokens, { name: '' }],
   'definition.read': [operators, { name: 'blog' }],
   'definition.put': [operators, { kind: 'targets', source: '{}', seen: null, dryRun: true, by: '' }],

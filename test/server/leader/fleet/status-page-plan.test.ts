@@ -7,6 +7,16 @@ test('until the upgrade is finalized, a status page is refused, but pruning stil
   expect(planStatusPage(state, '{}', true).changes).toEqual([]);
 });
 
+test('a time without a zone, which release 1.2 cannot read, needs command level 4', () => {
+  const planAt = (level: number, end: string) => () => {
+    const incidents = [{ title: 'Down', start: '2027-01-01T10:00:00Z', end }];
+    return planStatusPage({ appliedStatusPage: '', level }, JSON.stringify({ incidents }), false);
+  };
+  expect(planAt(3, '2027-01-01 14:15')).toThrow('operator finalize-upgrade');
+  expect(planAt(3, '2027-01-01T14:15:00Z')).not.toThrow();
+  expect(planAt(4, '2027-01-01 14:15')).not.toThrow();
+});
+
 test('an agent of release 1.1, which cannot export the page, does not prune it', () => {
   expect(
     planStatusPage({ appliedStatusPage: '{"title":"Shop"}', level: 3 }, undefined, true).changes,

@@ -27,6 +27,14 @@ export const operatorSettings: readonly CommandBody[] = [
       recurring: null,
     },
   },
+  {
+    kind: 'customerNotice.edit',
+    v: 1,
+    id: 'a',
+    revision: 0,
+    content: { title: 'Orders fail', text: '', startWallMs: 0, endWallMs: null },
+    author: { by: 'ann', token: '', isEditor: true },
+  },
   { kind: 'notify.acknowledge', v: 1, incident: '1a2b3c4d-7', node: '', check: '', by: 'ann' },
   {
     kind: 'acl.policy.put',

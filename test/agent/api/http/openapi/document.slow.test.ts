@@ -55,6 +55,7 @@ test('the JSON of every GET route of a running agent has the documented form, wi
   await agent.request('PUT', '/v1/event/fire/deploy');
   await agent.request('PUT', '/v1/events/cursors/me', { Offset: 1 });
   await agent.request('PUT', '/v1/silences', { Node: 'x', By: 'me', Reason: 'test', For: '1h' });
+  await agent.request('POST', '/v1/status/notices', { Title: 'Orders fail' });
   await agent.request('PUT', '/v1/apply', {
     targets: [{ name: 'blog', checks: [{ id: 'port', tcp: '127.0.0.1:1', interval: '1s' }] }],
     cron_jobs: [{ name: 'backup', every: '24h' }],

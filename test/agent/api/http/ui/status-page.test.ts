@@ -61,23 +61,25 @@ test('ports.status_page serves no other route and no WebSocket, even with a mana
     await response.text();
     if (response.status !== 404 && response.status !== 403) served.push(route);
   }
-  expect(served.sort()).toEqual(['GET /', 'GET /status', 'GET /v1/status/page']);
+  expect(served.sort()).toEqual(['GET /', 'GET /feed.atom', 'GET /status', 'GET /v1/status/page']);
   const socket = new WebSocket(`ws://127.0.0.1:${statusPort}/v1/events/stream?token=${secret}`);
   await expect(once(socket, 'open')).rejects.toThrow('404');
 });
 
 test('a reload publishes an incident note at once, and removes the page', async () => {
   await publish('status_page: {incidents: [{title: Orders fail, start: 2026-01-01T10:00:00+01:00}]}');
-  expect((await harness.request('GET', '/v1/status/page')).json<StatusPage>().Incidents).toEqual([
+  expect((await harness.request('GET', '/v1/status/page')).json<StatusPage>().Incidents).toMatchObject([
     { Title: 'Orders fail', Text: '', Start: '2026-01-01T10:00:00+01:00', End: '' },
   ]);
   await publish('');
-  for (const path of ['/status', '/v1/status/page'])
+  for (const path of ['/status', '/v1/status/page', '/feed.atom'])
     expect((await harness.request('GET', path)).status).toBe(404);
 });
 
 test.each([
-  ['start: 2026-01-01 10:00', /agent\.yaml:4.*start.*must be a time with a zone/],
+  ['start: 2026-02-30 10:00', /agent\.yaml:4.*start.*such as 2027-01-01 14:15/],
+  ['text: Sorry', /agent\.yaml:4.*start.*such as 2027-01-01 14:15/],
+  ['start: 2026-01-02 10:00, end: 2026-01-02 09:00', /end.*must not be before start/],
   ['start: 2026-01-02T10:00:00Z, end: 2026-01-01T10:00:00Z', /end.*must not be before start/],
 ])('an incident with %s is rejected', async (times, message) => {
   await expect(publish(`status_page: {incidents: [{title: Outage, ${times}}]}`)).rejects.toThrow(message);
@@ -115,6 +117,10 @@ test('an applied page needs no reload, is served only on ports.status_page, and 
   const note = (title: string) => `{title: ${title}, start: 2026-01-01T10:00:00Z}`;
   expect(await apply(page.replace('v2', 'v3'), '--dry-run')).toMatch(
     /^\+ status page title\n\+ status page groups\n.*no service "shop-v3": did you mean "shop-v2"/s,
+  );
+  const website = 'targets: [{name: api, checks: [{id: port, interval: 1m, tcp: "api:80"}]}]';
+  expect(await apply(`${page.replace('shop-v2', 'api')}\n${website}`, '--dry-run')).toContain(
+    'there is no service "api": write `node: api`',
   );
   expect(await run('export')).not.toContain('status_page');
   await apply(`${page}\ncron_jobs: [{name: backup, every: 1d}]`);
@@ -178,4 +184,41 @@ test('a paused or removed entry does not change the headline, but maintenance wi
   await expect
     .poll(() => shown('service: payroll', `node: ${Config.NodeName}`))
     .toBe('Maintenance is in progress: maintenance,maintenance');
+});
+
+test('a posted notice is published without its author, survives --prune, and is not overwritten', async () => {
+  await publish('');
+  const send = (method: 'GET' | 'POST' | 'PUT' | 'DELETE', path: string, body?: object) =>
+    harness.request(method, `/v1/status/notices${path}&token=${secret}`, body);
+  expect((await harness.request('POST', '/v1/status/notices', { Title: 'Down' })).status).toBe(403);
+  expect((await send('GET', '?')).json()).toEqual({ HasPage: false, Notices: [] });
+  for (const [Path, body] of [
+    ['Title', { Title: ' ' }],
+    ['Title', { Title: 'a\nb' }],
+    ['Text', { Title: 'Down', Text: 'x'.repeat(5_001) }],
+    ['Start', { Title: 'Down', Start: 'tomorrow' }],
+    ['End', { Title: 'Down', End: '2020-01-01T00:00:00Z' }],
+  ] as const)
+    expect((await send('POST', '?', body)).json()).toMatchObject({ Errors: [{ Path: [Path] }] });
+
+  const id = (await send('POST', '?by=Ada', { Title: 'Orders fail' })).json<string>();
+  await apply('status_page: {incidents: [{title: Upgrade, start: 2999-01-01 22:00}]}', '--prune');
+  const published = (port: number) => expect.poll(() => pageOn(port), { timeout: 10_000 });
+  await published(statusPort).toMatchObject({ Incidents: [{ ID: id }, { Title: 'Upgrade' }] });
+  expect(JSON.stringify(await pageOn(statusPort))).not.toContain('Ada');
+
+  expect((await send('PUT', `/${id}?cas=1&by=Ben`, { Title: 'Orders failed', End: 'now' })).status).toBe(200);
+  expect(await send('PUT', `/${id}?cas=1`, { Title: 'Mine' })).toMatchObject({
+    status: 409,
+    text: 'this notice was changed by Ben in the meantime',
+  });
+  const feed = async () => (await fetch(`http://127.0.0.1:${statusPort}/feed.atom`)).text();
+  await expect.poll(feed, { timeout: 10_000 }).toContain('Resolved: Orders failed');
+  await publish('status_page: {title: Own}');
+  await published(readOnlyPort).toMatchObject({ Incidents: [{ Title: 'Orders failed' }] });
+  await send('DELETE', `/${id}?cas=2&by=Cy`);
+  await published(readOnlyPort).toMatchObject({ Incidents: [] });
+  const events = await run('events', '--kind', 'definitions.applied');
+  for (const line of ['Ada posted', 'Ben ended', 'Cy deleted'])
+    expect(events).toContain(`${line} the notice`);
 });

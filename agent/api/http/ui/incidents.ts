@@ -1,0 +1,50 @@
+/** Builds the list `Incidents` of the status page, from which its feed is made too. */
+import { createHash } from 'node:crypto';
+import type { Incident } from '../../../../proto/schema/status-page.ts';
+import { inPageOrder } from '../../../../proto/text/incident-state.ts';
+import { isoTime } from '../../../../proto/text/iso-time.ts';
+import { Calendar, hasZone } from '../../../../proto/text/period.ts';
+import type { StatusPageConfig } from '../../../config/status-page-config.ts';
+
+export class IncidentList {
+  /**
+   * When each entry of the files got its present content, keyed by that content. A file does not say when it
+   * was changed, so the agent compares each version with the previous one. Null before the first version.
+   */
+  #changedWallMs: Map<string, number> | null = null;
+
+  /** Returns the entries of files and the `stored` ones of the servers, in the order of the page. */
+  build(
+    config: StatusPageConfig,
+    stored: readonly Incident[],
+    isStale: boolean,
+    nowWallMs: number,
+  ): Incident[] {
+    const all = [...this.#fromFiles(config, isStale, nowWallMs), ...stored];
+    return inPageOrder(all, nowWallMs).map((entry) => {
+      // An entry also changes when its start or its end passes.
+      const passed = [entry.Start, entry.End].map(Date.parse).filter((wallMs) => wallMs <= nowWallMs);
+      return { ...entry, Updated: isoTime(Math.max(Date.parse(entry.Updated), ...passed)) };
+    });
+  }
+
+  #fromFiles({ incidents, timezone }: StatusPageConfig, isStale: boolean, nowWallMs: number): Incident[] {
+    const calendar = new Calendar(timezone);
+    const withZone = (time: string) =>
+      time === '' || hasZone(time) ? time : isoTime(calendar.parse(time, nowWallMs));
+    const known = this.#changedWallMs;
+    const changed = new Map<string, number>();
+    const entries = incidents.map(({ title, text, start, end }) => {
+      const entry = { Title: title, Text: text, Start: withZone(start), End: withZone(end) };
+      const content = JSON.stringify(entry);
+      const wallMs =
+        known === null ? Math.min(Date.parse(entry.Start), nowWallMs) : (known.get(content) ?? nowWallMs);
+      changed.set(content, wallMs);
+      const ID = createHash('sha256').update(`${start} ${title}`).digest('hex').slice(0, 32);
+      return { ID, ...entry, Updated: isoTime(wallMs) };
+    });
+    // Before the first answer of a server, the applied entries are missing. They would later look new.
+    if (known !== null || !isStale) this.#changedWallMs = changed;
+    return entries;
+  }
+}

@@ -1,0 +1,128 @@
+/** The form that posts or updates a notice for customers. */
+import { useLayoutEffect, useRef, useState } from 'preact/hooks';
+import type { ApiCustomerNotice, ApiCustomerNotices } from '../../../proto/schema/api/customer-notices.ts';
+import { stateOf } from '../../../proto/text/incident-state.ts';
+import { ApiError, request } from '../data/api.ts';
+import { agentNowWallMs } from '../data/status.ts';
+import { FieldInput } from '../edit/field.tsx';
+import { type Mistakes, mistakesOf } from '../edit/requests.ts';
+import { href, navigate } from '../route.ts';
+import { IncidentCard } from '../status-page/incident.tsx';
+import { noticesPath, saveNotice } from './requests.ts';
+
+const zone = new Intl.DateTimeFormat().resolvedOptions().timeZone;
+const fields = [
+  { label: 'Title', input: 'prose', isRequired: true, hint: 'Such as “Orders fail in the shop”.' },
+  { label: 'Text', input: 'lines', hint: 'Plain text. Write each update above the earlier ones.' },
+  {
+    label: 'Start',
+    input: 'time',
+    hint: `Empty means now, and a later time plans work. Times are in ${zone}.`,
+  },
+  { label: 'End', input: 'time', hint: 'Leave it empty while you do not know the end.' },
+] as const;
+type Label = (typeof fields)[number]['label'];
+
+/** Converts RFC 3339 to the value of a `datetime-local` input. */
+function localTime(time: string): string {
+  const date = new Date(time);
+  return time && new Date(date.getTime() - date.getTimezoneOffset() * 60_000).toISOString().slice(0, 16);
+}
+
+/** `opened` is the notice to update. Without it, the form posts one. */
+export function NoticeForm({ opened }: { opened: ApiCustomerNotice | undefined }) {
+  const [stored, setStored] = useState(opened);
+  const [edits, setEdits] = useState<Partial<Record<Label, string>>>({});
+  const [mistakes, setMistakes] = useState<Mistakes>([]);
+  const [hasConflict, setConflict] = useState(false);
+  const [isBusy, setBusy] = useState(false);
+  const element = useRef<HTMLFormElement>(null);
+  useLayoutEffect(() => {
+    element.current!.querySelector<HTMLElement>('[aria-invalid=true], [role=alert]')?.focus();
+  }, [mistakes, stored]);
+
+  const showNewest = async (error: unknown) => {
+    if (!(error instanceof ApiError) || error.status !== 409) throw error;
+    const newest = (await request<ApiCustomerNotices>(noticesPath)).Notices.find(
+      ({ ID }) => ID === stored?.ID,
+    );
+    if (newest === undefined) throw error;
+    setStored(newest);
+    setConflict(true);
+  };
+  const save = async (event: UIEvent | SubmitEvent, ending: { End?: 'now' } = {}) => {
+    event.preventDefault();
+    if (isBusy) return;
+    // An input with half a date reports an empty value, which would mean now.
+    const incomplete = [...element.current!.querySelectorAll('input')].filter(
+      (each) => each.validity.badInput,
+    );
+    const Message = 'needs both a date and a time';
+    setMistakes(incomplete.map(({ labels }) => ({ Path: [labels![0]!.textContent!], Message })));
+    if (incomplete.length > 0) return;
+    const changes = { ...edits };
+    for (const label of ['Start', 'End'] as const)
+      if (edits[label]) changes[label] = new Date(edits[label]).toJSON() ?? edits[label];
+    if (changes.Start === '') changes.Start = 'now';
+    setBusy(true);
+    await saveNotice({ ...changes, ...ending }, stored)
+      .then(() => navigate(href('notices')), showNewest)
+      .catch((error: unknown) => setMistakes(mistakesOf(error)));
+    setBusy(false);
+  };
+  const mistakeAt = (label?: Label) => mistakes.find(({ Path }) => Path[0] === label)?.Message ?? '';
+  return (
+    // The second click of a double click must not confirm a conflict that the first has found.
+    <form class="definition" ref={element} onSubmit={save} onClickCapture={ignoreSecondClick} noValidate>
+      {fields.map((field) => {
+        const saved = stored?.[field.label] ?? '';
+        return (
+          <FieldInput
+            key={field.label}
+            field={{ ...field, keys: [] }}
+            text={edits[field.label] ?? (field.input === 'time' ? localTime(saved) : saved)}
+            mistake={mistakeAt(field.label)}
+            onInput={(text) => setEdits((others) => ({ ...others, [field.label]: text }))}
+          />
+        );
+      })}
+      <div class="actions">
+        <button type="submit" class="primary">
+          {stored ? 'Save' : 'Post'}
+        </button>
+        {stored && stateOf(stored, agentNowWallMs.value) === 'Ongoing' && (
+          <button type="button" onClick={(event) => save(event, { End: 'now' })}>
+            Save and end now
+          </button>
+        )}
+        <a href={href('notices')}>Cancel</a>
+        <output>{isBusy && 'Saving …'}</output>
+      </div>
+      {mistakeAt() && (
+        <p class="banner bad" role="alert" tabIndex={-1}>
+          {mistakeAt()}
+        </p>
+      )}
+      {hasConflict && stored && (
+        <>
+          <p class="banner warn" role="alert" tabIndex={-1}>
+            <strong>
+              Not saved: {stored.ChangedBy || 'somebody else'} has changed this notice in the meantime.
+            </strong>{' '}
+            Customers now read the version below. If you save again, the fields that you have changed replace
+            it.
+          </p>
+          <ol class="problems">
+            <IncidentCard incident={stored} nowWallMs={agentNowWallMs.value} heading="h2" />
+          </ol>
+        </>
+      )}
+    </form>
+  );
+}
+
+function ignoreSecondClick(event: MouseEvent): void {
+  if (event.detail < 2 || !(event.target instanceof HTMLButtonElement)) return;
+  event.preventDefault();
+  event.stopPropagation();
+}

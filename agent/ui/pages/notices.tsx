@@ -1,0 +1,139 @@
+/** The pages on which an editor posts, updates, ends and deletes the notices for customers. */
+import { useState } from 'preact/hooks';
+import type { ApiCustomerNotice, ApiCustomerNotices } from '../../../proto/schema/api/customer-notices.ts';
+import { inPageOrder, stateOf } from '../../../proto/text/incident-state.ts';
+import { usePolled } from '../data/polled.ts';
+import { mayEdit, rights } from '../data/rights.ts';
+import { agentNowWallMs } from '../data/status.ts';
+import { NoticeForm } from '../notices/form.tsx';
+import { deleteNotice, noticesPath, saveNotice } from '../notices/requests.ts';
+import { At } from '../parts/since.tsx';
+import { href } from '../route.ts';
+import { IncidentCard } from '../status-page/incident.tsx';
+
+const everyMs = 10_000;
+
+/** `id` selects the form: for `new`, or for the notice with that id. Without it, the page has the list. */
+export function Notices({ id }: { id: string | undefined }) {
+  const title = id === undefined ? 'Notices for customers' : `${id === 'new' ? 'Post' : 'Update'} a notice`;
+  return (
+    <>
+      <h1 tabIndex={-1}>{title}</h1>
+      {mayEdit.value ? <Content key={id} id={id} /> : rights.value && <p>Only an editor can do this.</p>}
+    </>
+  );
+}
+
+function Content({ id }: { id: string | undefined }) {
+  const [found, readAgain] = usePolled<ApiCustomerNotices>(noticesPath, everyMs);
+  // The form keeps what was typed if a later read fails, or if a colleague deletes the notice.
+  const [first, setFirst] = useState<ApiCustomerNotices>();
+  if (first === undefined && typeof found === 'object') setFirst(found);
+  const shown = id === undefined ? found : (first ?? found);
+  if (typeof shown !== 'object') return <p role="status">{shown ?? 'Loading …'}</p>;
+  const opened = shown.Notices.find(({ ID }) => ID === id);
+  return (
+    <>
+      {shown.HasPage ? (
+        <p class="quiet">A notice appears on the public status page and in its feed, without your name.</p>
+      ) : (
+        <NoPage />
+      )}
+      {id === undefined && <List notices={shown.Notices} onChange={readAgain} />}
+      {id !== undefined && (opened || id === 'new' ? <NoticeForm opened={opened} /> : <p>It was deleted.</p>)}
+    </>
+  );
+}
+
+function NoPage() {
+  return (
+    <p class="banner warn">
+      <strong>There is no status page, so customers see no notices</strong>, unless another agent has a page
+      in its own files. To make one, an operator adds <code>{'ports: {status_page: 8081}'}</code> to the
+      configuration of an agent, restarts that agent, and runs:
+      <br />
+      <code>echo 'status_page: {'{title: Status}'}' | sudo rollcall apply -</code>
+    </p>
+  );
+}
+
+function List({ notices, onChange }: { notices: readonly ApiCustomerNotice[]; onChange(): void }) {
+  const [deleting, setDeleting] = useState('');
+  const [error, setError] = useState({ of: '', text: '' });
+  const nowWallMs = agentNowWallMs.value;
+  const attempt = async (of: string, work: Promise<unknown>) => {
+    setError({ of, text: '' });
+    await work.catch(({ message }: Error) => setError({ of, text: `That failed: ${message}` }));
+    onChange();
+  };
+  const card = (notice: ApiCustomerNotice) => {
+    const { ID, ChangedBy, Updated } = notice;
+    return (
+      <IncidentCard key={ID} incident={notice} nowWallMs={nowWallMs} heading="h2">
+        <div class="actions">
+          <a class="button" href={href('notices', ID)}>
+            Update
+          </a>
+          {stateOf(notice, nowWallMs) === 'Ongoing' && (
+            <button type="button" onClick={() => attempt(ID, saveNotice({ End: 'now' }, notice))}>
+              End now
+            </button>
+          )}
+          <button
+            type="button"
+            aria-expanded={deleting === ID}
+            onClick={() => setDeleting(deleting === ID ? '' : ID)}
+          >
+            Delete …
+          </button>
+          <span class="quiet">
+            Saved{ChangedBy && ` by ${ChangedBy}`} at <At ms={Date.parse(Updated)} />
+          </span>
+          <output class="bad">{error.of === ID && error.text}</output>
+        </div>
+        {deleting === ID && (
+          <p class="banner bad actions">
+            The notice disappears from the status page. Subscribers of the feed keep what they have received.
+            <button type="button" onClick={() => attempt(ID, deleteNotice(notice))}>
+              Delete the notice
+            </button>
+          </p>
+        )}
+      </IncidentCard>
+    );
+  };
+  return (
+    <>
+      <div class="actions">
+        <a class="button primary" href={href('notices', 'new')}>
+          Post a notice
+        </a>
+      </div>
+      {notices.length > 0 && <ol class="problems">{inPageOrder(notices, nowWallMs).map(card)}</ol>}
+      <p class="quiet">Notices from files and announced maintenance are not listed here.</p>
+    </>
+  );
+}
+
+/** For editors on the overview: the ongoing notices, so that none is forgotten, or else a link to post one. */
+export function NoticeLinks({ hasProblems }: { hasProblems: boolean }) {
+  const [found] = usePolled<ApiCustomerNotices>(noticesPath, everyMs);
+  if (typeof found !== 'object' || !found.HasPage) return null;
+  const ongoing = found.Notices.filter((notice) => stateOf(notice, agentNowWallMs.value) === 'Ongoing');
+  if (ongoing.length > 0) {
+    return (
+      <p class="banner incident">
+        The status page says {ongoing.map(({ Title }) => `“${Title}”`).join(' and ')}.{' '}
+        <a href={href('notices')}>Update or end</a>
+      </p>
+    );
+  }
+  if (!hasProblems) return null;
+  return (
+    <div class="actions">
+      <a class="button" href={href('notices', 'new')}>
+        Post a notice for customers
+      </a>
+    </div>
+  );
+}

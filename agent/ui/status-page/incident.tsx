@@ -1,0 +1,30 @@
+import type { ComponentChildren } from 'preact';
+import type { Incident } from '../../../proto/schema/status-page.ts';
+import { stateOf } from '../../../proto/text/incident-state.ts';
+import { formatDateTime } from '../text/time.ts';
+
+interface Props {
+  readonly incident: Incident;
+  readonly nowWallMs: number;
+  readonly heading: 'h2' | 'h3';
+  readonly children?: ComponentChildren;
+}
+
+/** A notice or planned work, as customers see it. */
+export function IncidentCard({ incident, nowWallMs, heading: Heading, children }: Props) {
+  const { ID, Title, Text, Start, End } = incident;
+  const state = stateOf(incident, nowWallMs);
+  return (
+    <li id={ID} class={state === 'Ongoing' ? 'incident warn' : 'incident'}>
+      <div class="title">
+        <Heading>{Title}</Heading> <b>{state}</b>
+      </div>
+      <div class="since">
+        From {formatDateTime(Date.parse(Start))}
+        {End !== '' && ` to ${formatDateTime(Date.parse(End))}`}
+      </div>
+      <div class="note">{Text}</div>
+      {children}
+    </li>
+  );
+}

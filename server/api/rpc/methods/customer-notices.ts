@@ -1,0 +1,76 @@
+/** RPC methods for the notices that editors post on the status page. */
+import { isOnlyEditor } from '../../../../proto/acl/editor.ts';
+import { ExpectedError } from '../../../../proto/errors.ts';
+import type { ApiFieldErrors } from '../../../../proto/schema/api/definitions.ts';
+import { customerNoticeLevel } from '../../../../proto/schema/constants.ts';
+import { customerNoticesRpc } from '../../../../proto/schema/rpc/customer-notices.ts';
+import type { Incident } from '../../../../proto/schema/status-page.ts';
+import { isoTime } from '../../../../proto/text/iso-time.ts';
+import { makeUuid } from '../../../../proto/text/uuid.ts';
+import { notFinalizedText } from '../../../../proto/version.ts';
+import type { CustomerNotice } from '../../../state/fsm/tables/customer-notices.ts';
+import { defineMethods, leaderRead, type MethodRequest } from '../method.ts';
+import { authorOf } from './definitions.ts';
+import { editors } from './editor-access.ts';
+
+// A second attempt would post the notice twice, or report a conflict with the first one.
+const write = { access: editors, ...leaderRead, idempotency: 'notIdempotent' } as const;
+
+export const customerNoticeMethods = defineMethods(customerNoticesRpc, {
+  'customerNotice.list': {
+    access: editors,
+    ...leaderRead,
+    handle: (_, { consensus }) => ({
+      HasPage: consensus.fsm.state.appliedStatusPage !== '',
+      Notices: Array.from(consensus.fsm.state.customerNotices.values(), (row) => ({
+        ...publishedNotice(row),
+        ChangedBy: row.by,
+        Revision: row.revision,
+      })),
+    }),
+  },
+  'customerNotice.put': {
+    ...write,
+    handle: async ({ notice: { Title: title, Text: text, Start, End }, seen, by }, request) => {
+      const { consensus, context } = request;
+      if (consensus.fsm.state.level < customerNoticeLevel)
+        throw new ExpectedError('BAD_REQUEST', notFinalizedText('posting notices'));
+      const nowWallMs = Math.floor(consensus.now().wallMs);
+      // The form has only minutes, so an end in the same minute must not be before the start.
+      const startWallMs = Start === 'now' ? nowWallMs - (nowWallMs % 60_000) : Date.parse(Start);
+      const endWallMs = End === '' ? null : End === 'now' ? nowWallMs : Date.parse(End);
+      if (endWallMs !== null && endWallMs < startWallMs) {
+        const data: ApiFieldErrors = { Errors: [{ Path: ['End'], Message: 'must not be before the start' }] };
+        throw new ExpectedError('BAD_REQUEST', 'End must not be before Start', { data });
+      }
+      const { id, revision } = seen ?? { id: makeUuid(context.random), revision: 0 };
+      const content = { title, text, startWallMs, endWallMs };
+      await consensus.raftNode.propose({ ...editBy(request, by), id, revision, content });
+      return { id };
+    },
+  },
+  'customerNotice.remove': {
+    ...write,
+    handle: async ({ seen, by }, request) => {
+      await request.consensus.raftNode.propose({ ...editBy(request, by), ...seen, content: null });
+      return {};
+    },
+  },
+});
+
+function editBy(request: MethodRequest, by: string) {
+  const author = { ...authorOf(request, by), isEditor: isOnlyEditor(request.caller.access()) };
+  return { kind: 'customerNotice.edit', v: 1, author } as const;
+}
+
+/** Returns what visitors may see of a notice, which does not include its author. */
+export function publishedNotice(row: CustomerNotice): Incident {
+  return {
+    ID: row.id,
+    Title: row.title,
+    Text: row.text,
+    Start: isoTime(row.startWallMs),
+    End: isoTime(row.endWallMs),
+    Updated: isoTime(row.updatedWallMs),
+  };
+}
