@@ -21,7 +21,7 @@ export interface StatusPageConfig {
       readonly showsTitle?: true;
     }>;
   }>;
-  /** Notes for visitors, newest first. Times are RFC 3339. `end` is '' if it is not known. */
+  /** Notices for visitors. A time without a zone is in `timezone`. `end` is '' if it is not known. */
   readonly incidents: ReadonlyArray<Readonly<Record<'title' | 'text' | 'start' | 'end', string>>>;
 }
 
@@ -44,9 +44,7 @@ export function statusPageOf({
         return { kind, subject, name: name ?? subject, ...(!name && !service && { showsTitle: true }) };
       }),
     })),
-    incidents: incidents
-      .map(({ title, text = '', start, end = '' }) => ({ title, text, start, end }))
-      .sort(newestFirst),
+    incidents: incidents.map(({ title, text = '', start, end = '' }) => ({ title, text, start, end })),
   };
 }
 
@@ -65,15 +63,11 @@ export function withAppliedPage(inFiles: StatusPageConfig | null, block: Applied
     title: block.title ?? inFiles.title,
     timezone: block.timezone ?? inFiles.timezone,
     groups: block.groups === undefined ? inFiles.groups : applied.groups,
-    incidents: [...applied.incidents, ...ownNotes].sort(newestFirst),
+    incidents: [...applied.incidents, ...ownNotes],
   };
 }
 
 export function hasNodeEntry(page: StatusPageConfig | null, name: string): boolean {
   const entries = page?.groups.flatMap(({ services }) => services) ?? [];
   return entries.some(({ kind, subject }) => kind === 'node' && subject === name);
-}
-
-function newestFirst(a: { start: string }, b: { start: string }): number {
-  return Date.parse(b.start) - Date.parse(a.start);
 }
