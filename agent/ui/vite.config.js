@@ -35,7 +35,11 @@ export default defineConfig({
     rollupOptions: {
       input: ['index.html', 'status.html'].map((file) => fileURLToPath(new URL(file, import.meta.url))),
       output: {
-        banner: '/*! Contains Preact and @preact/signals, © 2015-present Jason Miller, MIT License */',
+        banner: ({ moduleIds }) =>
+          '/*! Contains Preact and @preact/signals, © 2015-present Jason Miller, MIT License */' +
+          (moduleIds.some((id) => id.includes('/uplot/'))
+            ? '/*! Contains uPlot, © 2022 Leon Sorokin, MIT License */'
+            : ''),
       },
     },
   },

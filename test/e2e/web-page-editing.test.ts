@@ -116,6 +116,24 @@ describeWithNamespace('editing on the web page', ['chromium'], () => {
     expect(await page.content()).not.toContain(login);
   });
 
+  test('the chart of the website is read with the mouse and the keyboard', async () => {
+    const chart = page.getByRole('slider', { name: 'Response time, 2 hours' });
+    const reading = page.locator('.reading');
+    await page.locator('figcaption', { hasText: 'mean' }).waitFor();
+    await chart.press('End');
+    await reading
+      .getByText(/\d m?s$/)
+      .first()
+      .waitFor();
+    await chart.hover();
+    await reading.getByText('No value').waitFor();
+    await press('1 year');
+    await page.getByRole('slider', { name: 'Response time, 1 year' }).waitFor();
+    await see(/Uptime, 1 year\s*100 %/);
+    await photograph(page, 'chart');
+    expect(await findBarriers(page, 'light')).toEqual([]);
+  });
+
   test('a cron job gets a line for its crontab, and is paused, resumed and removed', async () => {
     await open('/cron-jobs');
     await press('Add a cron job');

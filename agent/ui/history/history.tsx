@@ -2,6 +2,7 @@
  * The last hours, days and weeks of a check, node or service: a bar of its statuses, uptime by day, and its
  * changes.
  */
+import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
 import type { Availability } from '../../../proto/schema/status-page.ts';
 import { outputText } from '../../../proto/text/check-output.ts';
@@ -12,40 +13,50 @@ import { usePolled } from '../data/polled.ts';
 import { useMore } from '../parts/more.tsx';
 import { Output } from '../parts/output.tsx';
 import { Status, toneOf } from '../parts/status.tsx';
-import { daysOfCheck, daysShown, periodOf } from '../text/history.ts';
-import { formatAge, formatTime } from '../text/time.ts';
+import {
+  checkRanges,
+  daysOfCheck,
+  daysShown,
+  periodOf,
+  type Range,
+  ranges,
+  type Timeline,
+} from '../text/history.ts';
+import { formatAge, formatShare, formatTime } from '../text/time.ts';
 import { StatusBar } from './status-bar.tsx';
 import { Uptime } from './uptime.tsx';
 
 const hourMs = 3_600_000;
-const ranges = {
-  '3 hours': 3 * hourMs,
-  '24 hours': 24 * hourMs,
-  '7 days': 168 * hourMs,
-  '30 days': 720 * hourMs,
-};
-type Range = keyof typeof ranges;
-const allDays = `${daysShown * 24}h`;
 const everyMs = 60_000;
 
-/** Polls the history of a check, and loads it again when `version` changes. */
-function useHistory(node: string, check: string, version: unknown) {
-  return usePolled<ApiHistory>(
-    `/v1/events/history?${new URLSearchParams({ node, check, since: allDays })}`,
-    everyMs,
-    version,
-  )[0];
+export function checkHistoryPath(node: string, check: string): string {
+  return `/v1/events/history?${new URLSearchParams({ node, check })}`;
+}
+
+/** Polls the history of the last `hours`, and loads it again when `version` changes. */
+export function useHistory<T extends Availability | ApiHistory>(
+  path: string,
+  hours: number,
+  version: unknown,
+) {
+  const since = `${path.includes('?') ? '&' : '?'}since=${hours}h`;
+  // A chart ends where this history ends, so it is polled as often as the values.
+  return usePolled<T>(path + since, everyMs / 2, version)[0];
 }
 
 export function CheckHistory({ node, check, version }: { node: string; check: string; version: unknown }) {
-  const own = useHistory(node, check, version);
+  const path = checkHistoryPath(node, check);
+  const own = usePolled<ApiHistory>(`${path}&since=${daysShown * 24}h`, everyMs, version)[0];
   return (
     <>
-      <History history={own} good="Passing" />
+      <History path={path} version={version} month={own} offered={checkRanges} good="Passing" />
       {typeof own === 'object' && <Changes history={own} />}
     </>
   );
 }
+
+/** Draws charts for the period that was chosen for the history. */
+type Charts = (range: Range, history: Timeline | undefined) => ComponentChildren;
 
 /** Shows the history of a service or node, based on the same uptime data as the uptime report. */
 export function AvailabilityHistory({
@@ -53,57 +64,103 @@ export function AvailabilityHistory({
   name,
   version,
   isSite = false,
+  charts,
 }: {
   kind: 'service' | 'node';
   name: string;
   version: unknown;
   isSite?: boolean;
+  charts?: Charts;
 }) {
   const timezone = localTimezone();
   const calendar = new Calendar(timezone);
   // Load one extra day, so that the bar covers 30 whole days.
   const since = calendar.date(calendar.dayStart(Date.now(), -daysShown));
-  const path = withParams(`/v1/events/history/${kind}/${encodeURIComponent(name)}`, { since, timezone });
-  return (
-    <History
-      history={usePolled<Availability>(path, everyMs, version)[0]}
-      good={isSite ? 'Reachable' : 'Available'}
-    />
-  );
+  const path = `/v1/events/history/${kind}/${encodeURIComponent(name)}`;
+  const [month] = usePolled<Availability>(withParams(path, { since, timezone }), everyMs, version);
+  const good = isSite ? 'Reachable' : 'Available';
+  return <History path={path} version={version} month={month} offered={ranges} good={good} charts={charts} />;
 }
 
 function History({
-  history,
+  path,
+  version,
+  month,
+  offered,
   good,
+  charts,
 }: {
-  history: Availability | ApiHistory | string | undefined;
+  path: string;
+  version: unknown;
+  month: Availability | ApiHistory | string | undefined;
+  offered: readonly Range[];
   good: string;
+  charts?: Charts | undefined;
 }) {
   const [chosen, setRange] = useState<Range>();
-  if (history === undefined) return <p class="quiet">Loading the history …</p>;
-  if (typeof history === 'string') return <p class="quiet">The history cannot be loaded: {history}</p>;
-  const untilWallMs = Date.parse(history.Until);
+  const lengthMs = (from: string, until: string) => Date.parse(until) - Date.parse(from);
   // Default to the shortest period for a new check, which would fill little of a 24-hour bar.
-  const isNew = untilWallMs - Date.parse(history.Spans[0]?.From ?? history.Until) < ranges['3 hours'];
-  const range = chosen ?? (isNew ? '3 hours' : '24 hours');
-  const period = { fromWallMs: untilWallMs - ranges[range], toWallMs: untilWallMs };
+  const isNew =
+    typeof month === 'object' && lengthMs(month.Spans[0]?.From ?? month.Until, month.Until) < 2 * hourMs;
+  const range = chosen ?? ranges[isNew ? 0 : 1];
+  // Only the servers can compute the uptime of a period, because old days may have only their totals.
+  const found = useHistory(path, range.hours, version);
+  if (month === undefined) return <p class="quiet">Loading the history …</p>;
+  if (typeof month === 'string') {
+    return (
+      <section>
+        <p class="quiet">The history cannot be loaded: {month}</p>
+        {charts?.(range, undefined)}
+      </section>
+    );
+  }
+  // After a choice, `found` is that of the previous period until the answer arrives.
+  const isLoaded =
+    typeof found === 'object' && Math.round(lengthMs(found.Since, found.Until) / hourMs) === range.hours;
+  const history = isLoaded ? found : month;
+  const toWallMs = Date.parse(history.Until);
+  const uptime = isLoaded && found.Uptime !== null ? formatShare(found.Uptime) : '–';
   return (
-    <section class="panel">
+    <section class={charts ? 'panel charted' : 'panel'}>
       <div class="title">
         <h2>History</h2>
-        <fieldset class="choice">
-          <legend class="hidden-text">Period</legend>
-          {(Object.keys(ranges) as Range[]).map((name) => (
-            <button type="button" key={name} aria-pressed={name === range} onClick={() => setRange(name)}>
-              {name}
-            </button>
-          ))}
-        </fieldset>
+        <RangeChoice label="Period" offered={offered} range={range} onChoice={setRange} />
       </div>
-      <StatusBar history={history} period={period} />
+      <p class="measures">
+        <b>
+          {good === 'Passing' ? good : 'Uptime'}, {range.name}
+        </b>
+        {isLoaded && 'Estimated' in found && found.Estimated && 'about '}
+        {uptime}
+      </p>
+      <StatusBar history={history} period={{ fromWallMs: toWallMs - range.hours * hourMs, toWallMs }} />
+      {charts?.(range, history)}
       <h3>{good} by day</h3>
-      <Uptime days={'Days' in history ? history.Days.slice(-daysShown) : daysOfCheck(history, daysShown)} />
+      <Uptime days={'Days' in month ? month.Days.slice(-daysShown) : daysOfCheck(month, daysShown)} />
     </section>
+  );
+}
+
+export function RangeChoice({
+  label,
+  offered,
+  range,
+  onChoice,
+}: {
+  label: string;
+  offered: readonly Range[];
+  range: Range;
+  onChoice: (range: Range) => void;
+}) {
+  return (
+    <fieldset class="choice">
+      <legend class="hidden-text">{label}</legend>
+      {offered.map((each) => (
+        <button type="button" key={each.name} aria-pressed={each === range} onClick={() => onChoice(each)}>
+          {each.name}
+        </button>
+      ))}
+    </fieldset>
   );
 }
 

@@ -10,8 +10,10 @@ export function StatusBar({ history, period }: { history: Timeline; period: Peri
   const spans = history.Spans.map((span) => ({ span, ...periodOf(span, history) })).filter(
     ({ toWallMs }) => toWallMs > period.fromWallMs,
   );
-  // Draw failures last, so that the rectangle of the following status cannot cover a short failure.
-  spans.sort((a, b) => Number(toneOf(a.span.Status) === 'bad') - Number(toneOf(b.span.Status) === 'bad'));
+  // Draw failures last, so that the rectangle of the following status cannot cover a short failure. The same
+  // holds for maintenance.
+  const rank = (status: string) => (toneOf(status) === 'bad' ? 2 : Number(status === 'maintenance'));
+  spans.sort((a, b) => rank(a.span.Status) - rank(b.span.Status));
   const bad = spans.filter(({ span }) => toneOf(span.Status) === 'bad').length;
   const label = bad === 0 ? 'no failure' : `${bad} ${bad === 1 ? 'failure' : 'failures'}`;
   return (
@@ -30,7 +32,7 @@ export function StatusBar({ history, period }: { history: Timeline; period: Peri
           return (
             <rect
               key={`${fromWallMs} ${span.Status}`}
-              class={toneOf(span.Status)}
+              class={span.Status === 'maintenance' ? span.Status : toneOf(span.Status)}
               x={Math.min(x, 1000 - width)}
               width={width}
               height="10"

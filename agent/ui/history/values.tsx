@@ -1,27 +1,81 @@
 /** Charts of what a check has measured: the time of its runs, and the values in its output. */
 
-import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
 import type { ListedCheck } from '../../../proto/schema/lists.ts';
 import { requestTypes } from '../../../proto/schema/network-checks.ts';
+import type { ApiHistory } from '../../api/http/events/history-schemas.ts';
 import type { ApiValue, CheckValues } from '../../api/http/ui/check-values-schemas.ts';
 import { hasRuns } from '../data/lists.ts';
 import { usePolled } from '../data/polled.ts';
-import { type Chart, drawChart, formatValue, height, width } from '../text/chart.ts';
-import { formatTime } from '../text/time.ts';
+import { agentNowWallMs } from '../data/status.ts';
+import { chartOf, formatValue, hasRange } from '../text/chart.ts';
+import { checkRanges, type Range, ranges, type Timeline } from '../text/history.ts';
+import { checkHistoryPath, RangeChoice, useHistory } from './history.tsx';
+import { Plot } from './plot.tsx';
 
 const everyMs = 30_000;
+const responseTime = 'Response time';
 
-/**
- * Shows the measured values of one selectable check at a time, because each check costs a request to its
- * agent.
- */
-export function Values({ checks }: { checks: readonly ListedCheck[] }) {
+interface Props {
+  readonly checks: readonly ListedCheck[];
+}
+
+/** Shows measured values in a section with its own choice of period. */
+export function Values({ checks }: Props) {
+  return checks.length > 0 ? <ValuesSection checks={checks} /> : null;
+}
+
+function ValuesSection({ checks }: Props) {
+  const { check, choice, values, note } = useChosenCheck(checks);
+  const [chosen, setRange] = useState<Range>(ranges[0]);
+  const offered = checkRanges.filter((each) => values.some((value) => hasRange(value, each)));
+  const range = offered.includes(chosen) ? chosen : ranges[0];
+  const found = useHistory<ApiHistory>(checkHistoryPath(check.Node, check.ID), range.hours, check.Since);
+  const history = isOf(check, found) ? found : undefined;
+  if (values.length === 0 && !choice) return null;
+  return (
+    <section>
+      <div class="title">
+        <h2>Measured values</h2>
+        {choice}
+        <RangeChoice label="Period of the values" offered={offered} range={range} onChoice={setRange} />
+      </div>
+      {note}
+      <div class="charts">
+        {values.map((value) => (
+          <ValueChart key={value.Name} check={check} value={value} range={range} history={history} />
+        ))}
+      </div>
+    </section>
+  );
+}
+
+/** Shows the response time of a website or device, or what its other checks measure, within its history. */
+export function TargetValues({ checks, ...period }: Props & { range: Range; history: Timeline | undefined }) {
+  const { check, choice, values, note } = useChosenCheck(checks);
+  // The page of the check also has the duration of its runs.
+  const shown = values.filter(({ Name }, at) => at === 0 || Name !== '' || requestTypes.includes(check.Type));
+  return (
+    <>
+      {choice}
+      {note}
+      {shown.map((value) => (
+        <ValueChart key={value.Name} check={check} value={value} {...period} />
+      ))}
+    </>
+  );
+}
+
+/** Loads the values of one selectable check at a time, because each check costs a request to its agent. */
+function useChosenCheck(checks: readonly ListedCheck[]) {
   const [chosen, setChosen] = useState('');
   const measuring = checks.filter(hasRuns);
   const keyOf = ({ Node, ID }: ListedCheck) => `${Node} ${ID}`;
-  const check = measuring.find((one) => keyOf(one) === chosen) ?? measuring[0] ?? checks[0];
-  if (check === undefined) return null;
+  const check = measuring.find((one) => keyOf(one) === chosen) ?? measuring[0] ?? checks[0]!;
+  const found = useValues(check, check.Since);
+  // What a check has measured matters more than how long that took, so the duration, which has no name, comes
+  // last.
+  const values = isOf(check, found) ? found.Values.toSorted((a, b) => Number(!a.Name) - Number(!b.Name)) : [];
   const choice = measuring.length > 0 && checks.length > 1 && (
     <select
       aria-label="Check"
@@ -35,7 +89,21 @@ export function Values({ checks }: { checks: readonly ListedCheck[] }) {
       ))}
     </select>
   );
-  return <Charts check={check} choice={choice} />;
+  const note =
+    typeof found === 'string' ? (
+      <p class="quiet">The values cannot be loaded: {found}</p>
+    ) : (
+      found?.Values.length === 0 && <p class="quiet">No values yet.</p>
+    );
+  return { check, choice, values, note };
+}
+
+/** After another check was chosen, the answer is that of the previous check until the next one arrives. */
+function isOf<T extends { Node: string; Check: string }>(
+  { Node, ID }: ListedCheck,
+  answer: T | string | undefined,
+): answer is T {
+  return typeof answer === 'object' && answer.Node === Node && answer.Check === ID;
 }
 
 /**
@@ -46,91 +114,53 @@ export function useValues({ Node, ID }: ListedCheck, version?: string): CheckVal
   return usePolled<CheckValues>(path, everyMs, version)[0];
 }
 
-function Charts({ check, choice }: { check: ListedCheck; choice: ComponentChildren }) {
-  const [isLong, setLong] = useState(false);
-  const found = useValues(check);
-  // What a check has measured matters more than how long that took, so the duration, which has no name, comes
-  // last.
-  const values =
-    typeof found === 'object' ? found.Values.toSorted((a, b) => Number(!a.Name) - Number(!b.Name)) : [];
-  if (values.length === 0 && !choice) return null;
-  return (
-    <section>
-      <div class="title">
-        <h2>Measured values</h2>
-        {choice}
-        <fieldset class="choice">
-          <legend class="hidden-text">Period of the values</legend>
-          <button type="button" aria-pressed={!isLong} onClick={() => setLong(false)}>
-            2 hours
-          </button>
-          <button type="button" aria-pressed={isLong} onClick={() => setLong(true)}>
-            24 hours
-          </button>
-        </fieldset>
-      </div>
-      {typeof found === 'string' && <p class="quiet">The values cannot be loaded: {found}</p>}
-      {typeof found === 'object' && values.length === 0 && <p class="quiet">No values yet.</p>}
-      <div class="charts">
-        {values.map((value) => (
-          <ValueChart key={value.Name} name={titleOf(check, value)} value={value} period={isLong ? 1 : 0} />
-        ))}
-      </div>
-    </section>
-  );
-}
-
 function titleOf({ Type }: ListedCheck, { Name }: ApiValue): string {
-  if (Name === '') return requestTypes.includes(Type) ? 'Response time' : 'Duration of a run';
-  if (Type === 'icmp') return 'Response time';
+  if (Name === '') return requestTypes.includes(Type) ? responseTime : 'Duration of a run';
+  if (Type === 'icmp') return responseTime;
   return Type === 'tls' ? 'Days left on the certificate' : Name;
 }
 
-function ValueChart({ name, value, period }: { name: string; value: ApiValue; period: number }) {
-  const { StepSeconds = 60, Points = [] } = value.Periods[period] ?? {};
-  const chart = drawChart(value, Points, StepSeconds);
-  if (chart === null) return null;
-  const format = (number: number) => formatValue(number, value.Unit);
-  const highest = Math.max(...Points.map(([, , , high]) => high));
+function ValueChart({
+  check,
+  value,
+  range,
+  history,
+}: {
+  check: ListedCheck;
+  value: ApiValue;
+  range: Range;
+  history: Timeline | undefined;
+}) {
+  const name = titleOf(check, value);
+  const untilWallMs = history === undefined ? agentNowWallMs.peek() : Date.parse(history.Until);
+  const chart = chartOf(value, range, untilWallMs, { history });
+  const isResponse = name === responseTime;
+  // A failed run has no response time, so `Last` would be from before the failure. The pages show the present
+  // response time in the result of the check.
+  const figures = chart.figures && {
+    ...(!isResponse && check.Status !== 'stale' && { last: value.Last }),
+    mean: chart.figures.mean,
+    lowest: chart.figures.low,
+    highest: chart.figures.high,
+  };
   return (
-    <figure>
-      <figcaption>
-        {name} <strong>{format(value.Last)}</strong> <span class="quiet">highest {format(highest)}</span>
+    <figure class={isResponse ? 'response' : ''}>
+      <figcaption class="measures">
+        <b>{name}</b>
+        {Object.entries(figures ?? {}).map(([title, figure]) => (
+          <span key={title}>
+            {title} <strong>{formatValue(figure, value.Unit)}</strong>
+          </span>
+        ))}
+        {figures === null && <span>No values in this period.</span>}
+        {figures !== null && !hasRange(value, range) && <span>Only the last 24 hours are available.</span>}
       </figcaption>
       <Plot
         chart={chart}
         unit={value.Unit}
-        label={`${name}: last ${format(value.Last)}, highest ${format(highest)}`}
+        label={`${name}, ${range.name}`}
+        outage={check.NodeKind === 'target' ? 'Outage' : 'Failure'}
       />
     </figure>
-  );
-}
-
-/** Draws a chart with its thresholds, period and scale. `label` is for screen readers. */
-export function Plot({ chart, unit, label }: { chart: Chart; unit: string; label: string }) {
-  const format = (number: number) => formatValue(number, unit);
-  return (
-    <>
-      <svg
-        viewBox={`0 0 ${width} ${height}`}
-        preserveAspectRatio="none"
-        class="chart"
-        role="img"
-        aria-label={label}
-      >
-        <path class="area" d={chart.area} />
-        <path class="line" d={chart.line} />
-        {chart.limits.map(({ tone, y, value: limit }) => (
-          <line key={`${tone} ${limit}`} class={tone} x1="0" x2={width} y1={y} y2={y}>
-            <title>{`${tone === 'bad' ? 'critical' : 'warning'} threshold: ${format(limit)}`}</title>
-          </line>
-        ))}
-      </svg>
-      <div class="ends">
-        <span>{formatTime(chart.fromWallMs, chart.toWallMs)}</span>
-        <span>0 to {format(chart.top)}</span>
-        <span>{formatTime(chart.toWallMs, chart.toWallMs)}</span>
-      </div>
-    </>
   );
 }

@@ -7,7 +7,7 @@ import { DefinitionActions } from '../edit/definition.tsx';
 import { FailureStorySection } from '../history/failure.tsx';
 import { AvailabilityHistory } from '../history/history.tsx';
 import { RecordedEvents } from '../history/recorded-events.tsx';
-import { Values } from '../history/values.tsx';
+import { TargetValues, Values } from '../history/values.tsx';
 import { Actions, MaintenanceBanner } from '../parts/actions.tsx';
 import { CheckList } from '../parts/check-list.tsx';
 import { KeyFigures } from '../parts/figures.tsx';
@@ -35,6 +35,8 @@ export function NodePage({ name }: { name: string }) {
   if (found === undefined) return <h1 tabIndex={-1}>{name}</h1>;
   const [node] = found.Rows;
   const version = `${node?.Status} ${node?.Since}`;
+  const isTarget = node?.Kind === 'target';
+  const measuring = checks?.Rows.toSorted((a, b) => resourceRank(a) - resourceRank(b)) ?? [];
   return (
     <>
       <h1 tabIndex={-1}>{name}</h1>
@@ -46,7 +48,17 @@ export function NodePage({ name }: { name: string }) {
       {node?.Remote !== undefined && <RemoteConnection host={name} />}
       {node?.State === 'alive' && node.Kind === 'host' && <Resources host={name} />}
       <ProblemList selection={{ node: name }} />
-      {node?.Kind === 'target' && node.Figures && <KeyFigures figures={node.Figures} />}
+      {isTarget && node.Figures && <KeyFigures figures={node.Figures} isDown={node.Status === 'critical'} />}
+      {isTarget && (
+        <AvailabilityHistory
+          kind="node"
+          name={name}
+          version={version}
+          charts={(range, history) =>
+            measuring.length > 0 && <TargetValues checks={measuring} range={range} history={history} />
+          }
+        />
+      )}
       {node?.State === 'failed' && <FailureStorySection node={name} isFailed />}
       {node?.Kind === 'job' && <Job name={name} version={version} />}
       {node?.Kind === 'site' && (
@@ -64,10 +76,10 @@ export function NodePage({ name }: { name: string }) {
           {pager.buttons(checks.Matching)}
         </section>
       )}
-      {node?.State === 'alive' && node.Kind !== 'job' && (
-        <Values checks={checks?.Rows.toSorted((a, b) => resourceRank(a) - resourceRank(b)) ?? []} />
+      {node?.State === 'alive' && node.Kind !== 'job' && !isTarget && <Values checks={measuring} />}
+      {!isTarget && (
+        <AvailabilityHistory kind="node" name={name} version={version} isSite={node?.Kind === 'site'} />
       )}
-      <AvailabilityHistory kind="node" name={name} version={version} isSite={node?.Kind === 'site'} />
       {node?.Kind === 'target' && <TargetAgents target={name} version={version} />}
       {node?.State !== 'failed' && <FailureStorySection node={name} isFailed={false} />}
       <RecordedEvents params={{ node: name }} />

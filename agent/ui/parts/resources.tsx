@@ -1,9 +1,12 @@
 /** The disks, memory and load of a running host, as its checks of these types have measured them. */
 import type { ListedCheck } from '../../../proto/schema/lists.ts';
 import { useCheckFigures, useList } from '../data/lists.ts';
-import { Plot, useValues } from '../history/values.tsx';
+import { agentNowWallMs } from '../data/status.ts';
+import { Plot } from '../history/plot.tsx';
+import { useValues } from '../history/values.tsx';
 import { checkHref } from '../route.ts';
-import { drawChart } from '../text/chart.ts';
+import { chartOf } from '../text/chart.ts';
+import { ranges } from '../text/history.ts';
 import { type Reading, readingsOf, resourceTitles, resourceTypes, shownCheck } from '../text/resources.ts';
 import { Status } from './status.tsx';
 
@@ -90,7 +93,6 @@ function Shares({ readings }: { readings: readonly Reading[] }) {
 }
 
 function Trend({ title, value }: { title: string; value: Reading['value'] }) {
-  const { Points, StepSeconds } = value.Periods[0]!;
-  const chart = drawChart(value, Points, StepSeconds, value.Unit === '%' ? 100 : 1);
-  return chart && <Plot chart={chart} unit={value.Unit} label={`${title} in the last 2 hours`} />;
+  const chart = chartOf(value, ranges[0], agentNowWallMs.peek(), { topMin: value.Unit === '%' ? 100 : 1 });
+  return <Plot chart={chart} unit={value.Unit} label={`${title}, ${ranges[0].name}`} />;
 }

@@ -1,65 +1,164 @@
-/** Geometry of a chart: values to coordinates, without a library. */
+/** Decides what a chart shows: its values, gaps, scale and shaded times. All times are Unix seconds. */
 import { parseRange } from '../../../proto/text/nagios-range.ts';
 import type { ApiValue } from '../../api/http/ui/check-values-schemas.ts';
+import { periodOf, type Range, type Timeline } from './history.ts';
 
-type Point = ApiValue['Periods'][number]['Points'][number];
+interface Interval {
+  readonly from: number;
+  readonly to: number;
+}
 
-export const width = 1000;
-export const height = 160;
+/** The measurements of one step, such as a minute or a day. */
+export interface Sample extends Interval {
+  /** Where it is drawn: in the middle of the part of its step that lies within the chart. */
+  readonly at: number;
+  readonly low: number;
+  readonly mean: number;
+  readonly high: number;
+}
 
-export interface Chart {
-  /** SVG path of the mean values. The line is interrupted where values are missing. */
-  readonly line: string;
-  /** SVG path of the band between the lowest and the highest value in each time interval. */
-  readonly area: string;
+export interface Shade extends Interval {
+  /** `flapping` is a day with so many outages that the servers keep only their total. */
+  readonly kind: 'outage' | 'flapping' | 'maintenance';
+}
+
+export interface Chart extends Interval {
+  /** The samples, oldest first. Those of one list are joined by a line. */
+  readonly lines: ReadonlyArray<readonly Sample[]>;
+  readonly shades: readonly Shade[];
+  /** Of the whole period; null without samples. */
+  readonly figures: Pick<Sample, 'low' | 'mean' | 'high'> | null;
+  /** The y axis covers at least these values. */
+  readonly bottom: number;
   readonly top: number;
-  readonly fromWallMs: number;
-  readonly toWallMs: number;
-  /** The warning and critical thresholds that lie within the chart, with their y coordinates. */
-  readonly limits: ReadonlyArray<{
-    readonly tone: 'warn' | 'bad';
-    readonly y: number;
-    readonly value: number;
-  }>;
+  /** The warning and critical thresholds that lie within the chart. */
+  readonly limits: ReadonlyArray<{ readonly tone: 'warn' | 'bad'; readonly value: number }>;
+}
+
+const hourSeconds = 3_600;
+const shadeKinds: Readonly<Record<string, Shade['kind']>> = {
+  critical: 'outage',
+  failed: 'outage',
+  stale: 'outage',
+  flapping: 'flapping',
+  maintenance: 'maintenance',
+};
+
+/** Returns the chart of the `range` that ends at `untilWallMs`. Its y axis reaches at least `topMin`. */
+export function chartOf(
+  value: ApiValue,
+  range: Range,
+  untilWallMs: number,
+  { history, topMin = 0 }: { history?: Timeline | undefined; topMin?: number } = {},
+): Chart {
+  const to = untilWallMs / 1_000;
+  const period = { from: to - range.hours * hourSeconds, to };
+  const samples = samplesOf(value, range, period);
+  const shades = history === undefined ? [] : shadesOf(history, period);
+  const figures = figuresOf(samples);
+  const isTime = value.Unit === 's' || value.Unit === 'ms';
+  const highest = Math.min(figures?.high ?? 0, isTime ? spikeLimit(samples) : Number.POSITIVE_INFINITY);
+  const bottom = Math.min(0, figures?.low ?? 0);
+  // Leave out thresholds far above the values, which would flatten the line at the bottom of the chart.
+  const limits = [...endsOf('warn', value.Warning), ...endsOf('bad', value.Critical)].filter(
+    (limit) => limit.value >= bottom && limit.value <= Math.max(topMin, highest * 3),
+  );
+  const top = Math.max(topMin, highest, ...limits.map((limit) => limit.value)) || 1;
+  return { ...period, lines: splitAtGaps(samples, shades), shades, figures, bottom, top, limits };
+}
+
+export function hasRange({ Periods }: ApiValue, range: Range): boolean {
+  return Periods.some(({ StepSeconds }) => StepSeconds === range.stepSeconds);
+}
+
+function samplesOf({ Periods }: ApiValue, { stepSeconds }: Range, period: Interval): Sample[] {
+  const withStep = (step: number) =>
+    (Periods.find(({ StepSeconds }) => StepSeconds === step)?.Points ?? []).flatMap(
+      ([from, low, mean, high]) => {
+        const [start, end] = [Math.max(from, period.from), Math.min(from + step, period.to)];
+        return start < end ? [{ from, to: from + step, at: (start + end) / 2, low, mean, high }] : [];
+      },
+    );
+  const steps = Periods.map(({ StepSeconds }) => StepSeconds).filter((step) => step <= stepSeconds);
+  const own = withStep(Math.max(...steps));
+  // An agent that has crashed, or has taken a check over, lacks older values. The servers have their hours.
+  const firstFrom = own[0]?.from ?? Number.POSITIVE_INFINITY;
+  return [...withStep(hourSeconds).filter(({ to }) => to <= firstFrom), ...own];
+}
+
+function shadesOf(history: Timeline, period: Interval): Shade[] {
+  return history.Spans.flatMap((span) => {
+    const kind = shadeKinds[span.Status];
+    const { fromWallMs, toWallMs } = periodOf(span, history);
+    const [from, to] = [Math.max(period.from, fromWallMs / 1_000), toWallMs / 1_000];
+    return kind !== undefined && to > period.from ? [{ kind, from, to }] : [];
+  });
+}
+
+function figuresOf(samples: readonly Sample[]): Chart['figures'] {
+  if (samples.length === 0) return null;
+  const sum = (part: (sample: Sample) => number) =>
+    samples.reduce((total, sample) => total + part(sample) * (sample.to - sample.from), 0);
+  return {
+    low: Math.min(...samples.map(({ low }) => low)),
+    mean: sum(({ mean }) => mean) / sum(() => 1),
+    high: Math.max(...samples.map(({ high }) => high)),
+  };
 }
 
 /**
- * Computes the geometry of a chart whose y axis reaches at least `topMin`. Returns null if there are no
- * points.
+ * Returns the time above which the chart is cut off, so that a spike does not flatten the rest: twice the
+ * highest mean after the highest 2 % are left out. With means of 100 ms and one of 9 s, that is 200 ms.
  */
-export function drawChart(
-  { Warning, Critical }: ApiValue,
-  points: readonly Point[],
-  stepSeconds: number,
-  topMin = 0,
-): Chart | null {
-  const first = points[0];
-  const last = points.at(-1);
-  if (first === undefined || last === undefined) return null;
-  const thresholds = [...endsOf('warn', Warning), ...endsOf('bad', Critical)];
-  const highest = Math.max(...points.map(([, , , high]) => high));
-  const lowest = Math.min(0, ...points.map(([, low]) => low));
-  // Leave out thresholds far above the values, which would flatten the line at the bottom of the chart.
-  const near = thresholds.filter(({ value }) => value >= lowest && value <= Math.max(topMin, highest * 3));
-  const top = niceTop(Math.max(topMin, highest, ...near.map(({ value }) => value)));
-  const endAt = last[0] + stepSeconds;
-  const x = (at: number) => round(((at + stepSeconds / 2 - first[0]) / (endAt - first[0])) * width);
-  const y = (value: number) => round(height - ((value - lowest) / (top - lowest)) * height);
-  const parts = splitAtMissingPoints(points, stepSeconds).map((part) => widened(part, stepSeconds));
-  return {
-    line: parts.map((part) => path(part.map(([at, , mean]) => [x(at), y(mean)]))).join(''),
-    area: parts
-      .map((part) => {
-        const above = part.map(([at, , , high]) => [x(at), y(high)] as const);
-        const below = part.map(([at, low]) => [x(at), y(low)] as const).reverse();
-        return `${path([...above, ...below])}Z`;
-      })
-      .join(''),
-    top,
-    fromWallMs: first[0] * 1_000,
-    toWallMs: endAt * 1_000,
-    limits: near.map(({ tone, value }) => ({ tone, value, y: y(value) })),
-  };
+function spikeLimit(samples: readonly Sample[]): number {
+  const means = samples.map(({ mean }) => mean).sort((a, b) => b - a);
+  const usual = means.length < 5 ? 0 : means[Math.ceil(means.length / 50)]!;
+  return usual > 0 ? 2 * usual : Number.POSITIVE_INFINITY;
+}
+
+/**
+ * Breaks the line where steps without a value are shaded, or are more than usual for the check. The samples
+ * nearby show what is usual, because the interval can change: a check that runs every 5 minutes has a gap if
+ * two of its minutes are 9 minutes apart.
+ */
+function splitAtGaps(samples: readonly Sample[], shades: readonly Shade[]): Sample[][] {
+  const distances = samples.slice(1).map(({ from }, at) => from - samples[at]!.from);
+  const lines: Sample[][] = [];
+  for (const [at, sample] of samples.entries()) {
+    const before = samples[at - 1];
+    const nearby = distances.slice(Math.max(0, at - 4), at + 3).sort((a, b) => a - b);
+    const usual = nearby[(nearby.length - 1) >> 1] ?? 0;
+    const isGap = (empty: Interval) =>
+      empty.to - empty.from > 1.5 * usual ||
+      (empty.from < empty.to && shades.some((shade) => overlap(shade, empty)));
+    if (before === undefined || isGap({ from: before.to, to: sample.from })) lines.push([]);
+    lines.at(-1)!.push(sample);
+  }
+  return lines;
+}
+
+function overlap(a: Interval, b: Interval): boolean {
+  return a.from < b.to && b.from < a.to;
+}
+
+/** Returns the times at which the arrow keys stop: each sample, and each shaded time without one. */
+export function stopsOf({ lines, shades }: Chart): number[] {
+  const samples = lines.flat();
+  const between = shades
+    .map(({ from, to }) => (from + to) / 2)
+    .filter((at) => !samples.some(({ from, to }) => from <= at && at <= to));
+  return [...samples.map(({ at }) => at), ...between].sort((a, b) => a - b);
+}
+
+/** Returns what a chart shows at a time. What is at most `slack` seconds away counts too. */
+export function readingAt({ lines, shades }: Chart, at: number, slack: number) {
+  const near = { from: at - slack, to: at + slack };
+  const sample = lines
+    .filter((line) => overlap({ from: line[0]!.from, to: line.at(-1)!.to }, near))
+    .flat()
+    .sort((a, b) => Math.abs(a.at - at) - Math.abs(b.at - at))[0];
+  const isShown = (shade: Shade) => overlap(shade, near) || (sample !== undefined && overlap(shade, sample));
+  return { at, sample, shades: shades.filter(isShown) };
 }
 
 function endsOf(tone: 'warn' | 'bad', threshold: string) {
@@ -70,46 +169,11 @@ function endsOf(tone: 'warn' | 'bad', threshold: string) {
   return ends.filter(Number.isFinite).map((value) => ({ tone, value }));
 }
 
-function splitAtMissingPoints(points: readonly Point[], stepSeconds: number): Point[][] {
-  const parts: Point[][] = [];
-  let before = Number.NEGATIVE_INFINITY;
-  for (const point of points) {
-    // Break the line only where more than one data point in a row is missing. A single missing point is
-    // normal for a check that runs every minute.
-    if (point[0] - before > 2 * stepSeconds) parts.push([]);
-    parts.at(-1)!.push(point);
-    before = point[0];
-  }
-  return parts;
-}
-
-/** Turns a single point into a line as wide as its step, so that it is visible. */
-function widened(part: Point[], stepSeconds: number): Point[] {
-  if (part.length > 1) return part;
-  const [at, low, mean, high] = part[0]!;
-  return [-0.5, 0.5].map((side) => [at + side * stepSeconds, low, mean, high]);
-}
-
-/** Builds an SVG path through the points. */
-function path(points: ReadonlyArray<readonly [number, number]>): string {
-  return `M${points.map(([x, y]) => `${x},${y}`).join('L')}`;
-}
-
-/** Rounds the top of the y axis up to 1, 1.5, 2, 3, 5 or 7 times a power of ten. */
-function niceTop(value: number): number {
-  if (value <= 0) return 1;
-  const power = 10 ** Math.floor(Math.log10(value));
-  return (([1, 1.5, 2, 3, 5, 7].find((step) => step * power >= value) ?? 10) as number) * power;
-}
-
-function round(value: number): number {
-  return Math.round(value * 10) / 10;
-}
-
 const byteUnits = /^(B|KB|MB|GB|TB)$/i;
 
 /** Formats a measured value with its unit, such as `12 ms`, `41 GB` or `73 %`. */
 export function formatValue(value: number, unit: string): string {
+  if (unit === 'ms') return formatValue(value / 1_000, 's');
   if (unit === 's' && Math.abs(value) < 1) return `${significant(value * 1_000)} ms`;
   if (byteUnits.test(unit)) {
     const units = ['B', 'KB', 'MB', 'GB', 'TB'];

@@ -11,6 +11,18 @@ type Span = Availability['Spans'][number];
 
 export const daysShown = 30;
 
+/** The periods that a person can choose, each with the step of the measured values that its chart shows. */
+export const ranges = [
+  { name: '2 hours', hours: 2, stepSeconds: 60 },
+  { name: '24 hours', hours: 24, stepSeconds: 600 },
+  { name: '7 days', hours: 7 * 24, stepSeconds: 3_600 },
+  { name: '30 days', hours: 30 * 24, stepSeconds: 3_600 },
+  { name: '1 year', hours: 365 * 24, stepSeconds: 86_400 },
+] as const;
+export type Range = (typeof ranges)[number];
+/** The history of a check comes from the event log, which does not keep a year. */
+export const checkRanges = ranges.filter(({ hours }) => hours <= daysShown * 24);
+
 export interface Period {
   readonly fromWallMs: number;
   readonly toWallMs: number;

@@ -54,6 +54,26 @@ export function formatDateTime(wallMs: number): string {
   return dateTime.format(wallMs);
 }
 
+const clockWithoutSeconds = { hour: '2-digit', minute: '2-digit', hourCycle: 'h23' } as const;
+const minute = new Intl.DateTimeFormat(undefined, clockWithoutSeconds);
+const date = new Intl.DateTimeFormat(undefined, { day: 'numeric', month: 'short' });
+const month = new Intl.DateTimeFormat(undefined, { month: 'short' });
+const utcDay = new Intl.DateTimeFormat(undefined, { dateStyle: 'medium', timeZone: 'UTC' });
+
+/** Formats a tick of a time axis whose ticks are `stepMs` apart: `14:30`, `Nov 22`, `Nov` or `2027`. */
+export function formatTick(wallMs: number, stepMs: number): string {
+  const time = new Date(wallMs);
+  if (stepMs >= 28 * dayMs) return time.getMonth() === 0 ? `${time.getFullYear()}` : month.format(time);
+  return (stepMs >= dayMs || time.getHours() + time.getMinutes() === 0 ? date : minute).format(time);
+}
+
+/** Formats a step of measured values, such as `Sun, Nov 22, 14:00–15:00`. The servers' days are those of UTC. */
+export function formatStep(fromWallMs: number, lengthMs = 0): string {
+  if (lengthMs >= dayMs) return utcDay.format(fromWallMs);
+  const end = lengthMs > minuteMs ? `–${minute.format(fromWallMs + lengthMs)}` : '';
+  return `${day.format(fromWallMs)}, ${minute.format(fromWallMs)}${end}`;
+}
+
 export function formatFull(wallMs: number): string {
   return full.format(wallMs);
 }

@@ -1,31 +1,108 @@
 import { expect, test } from 'vitest';
-import { drawChart, formatValue } from '../../../agent/ui/text/chart.ts';
+import { chartOf, formatValue, readingAt, stopsOf } from '../../../agent/ui/text/chart.ts';
+import { ranges } from '../../../agent/ui/text/history.ts';
 
-const value = { Name: 'used', Unit: '%', Warning: '80', Critical: '9000', Last: 70, Periods: [] };
+const [twoHours, day, , , year] = ranges;
+const untilWallMs = 7_200_000;
 
-test('the line breaks where values are missing, and only near thresholds are drawn', () => {
-  const chart = drawChart(
-    value,
+/** A response time with the same mean in each of these minutes. */
+function timesIn(minutes: readonly number[], meanOf = (_minute: number) => 0.1) {
+  const Points = minutes.map((minute): [number, number, number, number] => {
+    const mean = meanOf(minute);
+    return [minute * 60, mean, mean, mean];
+  });
+  return {
+    Name: '',
+    Unit: 's',
+    Warning: '',
+    Critical: '',
+    Last: 0.1,
+    Periods: [{ StepSeconds: 60, Points }],
+  };
+}
+
+function historyWith(Status: string, fromMinute: number, toMinute: number) {
+  const time = (minute: number) => new Date(minute * 60_000).toISOString();
+  return { Until: time(120), Spans: [{ Status, From: time(fromMinute), To: time(toMinute) }] };
+}
+
+test.each([
+  ['every minute, with one late run', [[0, 1, 3, 4]]],
+  [
+    'every minute, with a pause',
     [
-      [0, 40, 50, 60],
-      [60, 50, 50, 50],
-      [600, 70, 70, 70],
+      [0, 1, 2],
+      [10, 11],
     ],
-    60,
-  )!;
-  expect(chart.line.match(/M/g)).toHaveLength(2);
-  expect(chart).toMatchObject({ top: 100, fromWallMs: 0, toWallMs: 660_000 });
-  expect(chart.limits).toEqual([{ tone: 'warn', value: 80, y: 32 }]);
-  expect(drawChart(value, [], 60)).toBeNull();
+  ],
+  ['every 5 minutes', [[0, 5, 11, 15, 20]]],
+  [
+    'every 5 minutes, with a missing run',
+    [
+      [0, 5, 10],
+      [20, 25],
+    ],
+  ],
+  ['every hour', [[10, 70]]],
+  ['first every 5 minutes, then every minute', [[0, 5, 10, 15, 20, 21, 22, 23, 24, 25, 26, 27]]],
+  ['once', [[7]]],
+])('the lines of a check that ran %s', (_, minutes) => {
+  const { lines } = chartOf(timesIn(minutes.flat()), twoHours, untilWallMs);
+  expect(lines.map((line) => line.map(({ from }) => from / 60))).toEqual(minutes);
 });
 
-test('a single value is a line as wide as its step, and the scale can be fixed', () => {
-  expect(drawChart(value, [[0, 25, 25, 25]], 60, 100)!.line).toBe('M0,120L1000,120');
+test('no line crosses an outage, which the pointer and the keys find', () => {
+  const chart = chartOf(timesIn([10, 70]), twoHours, untilWallMs, {
+    history: historyWith('critical', 30, 40),
+  });
+  expect(chart.lines).toHaveLength(2);
+  expect(stopsOf(chart)).toEqual([630, 2_100, 4_230]);
+  expect(readingAt(chart, 2_100, 10)).toMatchObject({ sample: undefined, shades: [{ kind: 'outage' }] });
+  expect(readingAt(chart, 665, 10)).toMatchObject({ sample: { from: 600 }, shades: [] });
+});
+
+test.each([
+  ['critical', ['outage']],
+  ['flapping', ['flapping']],
+  ['maintenance', ['maintenance']],
+  ['degraded', []],
+  ['', []],
+])('the status "%s" is shaded as %j', (status, kinds) => {
+  const { shades } = chartOf(timesIn([]), twoHours, untilWallMs, { history: historyWith(status, 1, 2) });
+  expect(shades.map(({ kind }) => kind)).toEqual(kinds);
+});
+
+test('a spike is cut off in a chart of times, but counts in the figures', () => {
+  const value = timesIn([0, 1, 2, 3, 4], (minute) => (minute === 2 ? 11 : 1));
+  expect(chartOf(value, twoHours, untilWallMs)).toMatchObject({
+    top: 2,
+    figures: { low: 1, mean: 3, high: 11 },
+  });
+  expect(chartOf({ ...value, Unit: '%' }, twoHours, untilWallMs).top).toBe(11);
+});
+
+test('each period shows its own step, and hours where the agent has no values', () => {
+  const Periods = [86_400, 3_600, 600].map((StepSeconds) => ({
+    StepSeconds,
+    Points: { 86400: [0], 3600: [0, 3_600], 600: [4_200] }[StepSeconds]!.map(
+      (from): [number, number, number, number] => [from, 1, 1, 1],
+    ),
+  }));
+  const stepsIn = (range: typeof day | typeof year) =>
+    chartOf({ ...timesIn([]), Periods }, range, untilWallMs)
+      .lines.flat()
+      .map(({ from, to }) => [from, to]);
+  expect(stepsIn(day)).toEqual([
+    [0, 3_600],
+    [4_200, 4_800],
+  ]);
+  expect(stepsIn(year)).toEqual([[0, 86_400]]);
 });
 
 test.each([
   [0.0123, 's', '12.3 ms'],
   [2, 's', '2 s'],
+  [1500, 'ms', '1.5 s'],
   [41021, 'MB', '41 GB'],
   [73.456, '%', '73.5 %'],
   [12, '', '12'],
@@ -43,7 +120,8 @@ test.each([
   ['~:', []],
   ['20:10', []],
   ['high', []],
+  ['9000', []],
 ])('the threshold %s is drawn at %j', (Warning, lines) => {
-  const { limits } = drawChart({ ...value, Warning }, [[0, 100, 100, 100]], 60)!;
+  const { limits } = chartOf({ ...timesIn([0], () => 100), Warning }, twoHours, untilWallMs);
   expect(limits.map((limit) => limit.value)).toEqual(lines);
 });

@@ -19,7 +19,7 @@ interface Component {
 }
 
 const pinnedNode = readJson(join(repository, 'agent/package/node.json'));
-const librariesOfThePage = ['@preact/signals', '@preact/signals-core', 'preact'];
+const librariesOfThePage = ['@preact/signals', '@preact/signals-core', 'preact', 'uplot'];
 
 let folder = '';
 /** The unpacked tarball. */
