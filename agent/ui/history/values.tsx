@@ -135,10 +135,11 @@ function ValueChart({
   const untilWallMs = history === undefined ? agentNowWallMs.peek() : Date.parse(history.Until);
   const chart = chartOf(value, range, untilWallMs, { history });
   const isResponse = name === responseTime;
-  // A failed run has no response time, so `Last` would be from before the failure. The pages show the present
-  // response time in the result of the check.
+  // A failed run has no duration in the data, so `Last` is then from before the failure.
+  const isLastOld = check.Status === 'stale' || (value.Name === '' && check.Status === 'critical');
   const figures = chart.figures && {
-    ...(!isResponse && check.Status !== 'stale' && { last: value.Last }),
+    // The pages show the present response time elsewhere.
+    ...(!isResponse && !isLastOld && { last: value.Last }),
     mean: chart.figures.mean,
     lowest: chart.figures.low,
     highest: chart.figures.high,

@@ -112,7 +112,7 @@ function figuresOf(samples: readonly Sample[]): Chart['figures'] {
  */
 function spikeLimit(samples: readonly Sample[]): number {
   const means = samples.map(({ mean }) => mean).sort((a, b) => b - a);
-  const usual = means.length < 5 ? 0 : means[Math.ceil(means.length / 50)]!;
+  const usual = means[means.length < 5 ? 0 : Math.ceil(means.length / 50)] ?? 0;
   return usual > 0 ? 2 * usual : Number.POSITIVE_INFINITY;
 }
 
