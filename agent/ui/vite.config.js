@@ -25,7 +25,8 @@ export default defineConfig({
   base: './',
   logLevel: 'warn',
   plugins: [listBundledPackages],
-  esbuild: { jsx: 'automatic', jsxImportSource: 'preact' },
+  // Without `legalComments`, Vite removes the license notices of `banner`.
+  esbuild: { jsx: 'automatic', jsxImportSource: 'preact', legalComments: 'inline' },
   build: {
     outDir: fileURLToPath(new URL('../../dist/agent/ui', import.meta.url)),
     emptyOutDir: true,
