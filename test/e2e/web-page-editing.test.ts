@@ -117,18 +117,36 @@ describeWithNamespace('editing on the web page', ['chromium'], () => {
     expect(await page.content()).not.toContain(login);
   });
 
+  test('the chart of the website is read with the mouse and the keyboard', async () => {
+    const chart = page.getByRole('slider', { name: 'Response time, 2 hours' });
+    const reading = page.locator('.reading');
+    await page.locator('figcaption', { hasText: 'mean' }).waitFor();
+    await chart.press('End');
+    await reading
+      .getByText(/\d m?s$/)
+      .first()
+      .waitFor();
+    await chart.hover();
+    await reading.getByText('No value').waitFor();
+    await press('1 year');
+    await page.getByRole('slider', { name: 'Response time, 1 year' }).waitFor();
+    await see(/Uptime, 1 year\s*100 %/);
+    await photograph(page, 'chart');
+    expect(await findBarriers(page, 'light')).toEqual([]);
+  });
+
   test('a cron job gets a line for its crontab, and is paused, resumed and removed', async () => {
     await open('/cron-jobs');
     await press('Add a cron job');
     await press('Save');
-    await seeMistake('Name');
-    await page.keyboard.type('backup');
+    await seeMistake('Title');
+    await page.keyboard.type('Büro (backup)');
     await field('Schedule').fill('0 3 * * *');
     await press('Save');
     await seeMistake('Time zone');
     await field('Time zone').fill('UTC');
     await press('Copy as YAML');
-    await see('name: backup');
+    await see('name: buro-backup');
     await press('Save');
     const line = await page.getByText(/^0 3 \* \* \* .*mon\.test/).textContent();
     expect((await fetch(agent.url + /\/v1\/ping\/[\w-]+/.exec(line!)![0])).status).toBe(200);
@@ -143,9 +161,68 @@ describeWithNamespace('editing on the web page', ['chromium'], () => {
     await see('Resumed by Ada');
     await page.locator('.lead', { hasText: 'passing' }).waitFor();
     await press('Edit');
+    await field('Title').fill('Backup');
+    await press('Save');
+    await page.getByRole('heading', { name: 'Backup', exact: true }).waitFor();
+    await see(line!);
+    await press('Edit');
     await press('Remove …');
-    await page.getByRole('button', { name: 'Remove backup' }).click();
+    await page.getByRole('button', { name: 'Remove Backup' }).click();
     await see('There are none yet.');
+
+    for (const name of ['cron-job', 'cron-job-2']) {
+      await open('/add/cron-job');
+      await field('Title').fill('日本');
+      await field('Schedule').fill('1d');
+      await press('Save');
+      await page.waitForURL(`**/nodes/${name}`);
+    }
+    await open('/cron-jobs?q=日');
+    await control('日本').nth(1).waitFor();
+  });
+
+  test('a notice is posted, changed by two people, ended and deleted', async () => {
+    await open('');
+    await page.setViewportSize({ width: 1280, height: 900 });
+    await page.getByRole('link', { name: 'Status page', exact: true }).click();
+    await see('There is no status page');
+    await photograph(page, 'notices-without-page');
+    await press('Post a notice');
+    await field('Text').fill('We are investigating.');
+    await press('Post');
+    await seeMistake('Title');
+    await page.keyboard.type('The target group cannot order');
+    await field('End').fill('2020-01-01T10:00');
+    await press('Post');
+    await seeMistake('End');
+    expect(await findBarriers(page, 'dark', 'light')).toEqual([]);
+    await field('End').fill('');
+    await press('Post');
+    await press('Update');
+    await field('Text').fill('The cause is found.');
+
+    const other = await logIn('--editor', 'Ben');
+    await other.goto(page.url());
+    await field('Text', other).fill('The database is full.');
+    await other.getByRole('button', { name: 'Save', exact: true }).click();
+    await see('Saved by Ben', other);
+    await other.close();
+    await press('Save');
+    await see('Ben has changed this notice');
+    await see('The database is full.');
+    await photograph(page, 'notice-conflict');
+    await press('Save');
+    await see('Saved by Ada');
+    await see('The cause is found.');
+    await press('End now');
+    await see('Resolved');
+    await press('Delete …');
+    await photograph(page, 'notices');
+    expect(await findBarriers(page, 'light')).toEqual([]);
+    await press('Delete the notice');
+    await page.getByText('Resolved').waitFor({ state: 'detached' });
+    await open('/events');
+    await see('Ada ended the notice “The target group cannot order”.');
   });
 
   test('weekly maintenance is planned, announced, ended for today, and cancelled', async () => {

@@ -1,7 +1,9 @@
 /** What an editor sees on the page of a website, a device or a cron job. */
+
 import { useEffect, useState } from 'preact/hooks';
 import type { ApiDefinition } from '../../../proto/schema/api/definitions.ts';
 import type { ListedNode } from '../../../proto/schema/lists.ts';
+import { stillPublishedText } from '../../../proto/text/published-nodes.ts';
 import { usePolled } from '../data/polled.ts';
 import { mayOperate } from '../data/rights.ts';
 import { ChangeButton } from '../parts/actions.tsx';
@@ -68,6 +70,7 @@ export function DefinitionActions({ node }: { node: ListedNode }) {
 /** The button below the form of a definition, which asks before it removes. */
 export function RemoveDefinition({ found }: { found: ApiDefinition }) {
   const [isAsking, setAsking] = useState(false);
+  const title = String(found.Definition.title ?? found.Name);
   const remove = () => removeDefinition(found).then(() => navigate(listHref(found.Kind)));
   return (
     <>
@@ -78,10 +81,11 @@ export function RemoveDefinition({ found }: { found: ApiDefinition }) {
       </div>
       {isAsking && (
         <p class="banner bad actions">
-          rollcall will no longer monitor {found.Name}
+          rollcall will no longer monitor {title}
           {found.Kind === 'cron_jobs' && ', and its secret URL will stop working'}.
+          {found.Published && ` Note that ${stillPublishedText(found.Name)}.`}
           <ChangeButton change={remove} isAllowed>
-            Remove {found.Name}
+            Remove {title}
           </ChangeButton>
         </p>
       )}

@@ -7,7 +7,7 @@ import { DefinitionActions } from '../edit/definition.tsx';
 import { FailureStorySection } from '../history/failure.tsx';
 import { AvailabilityHistory } from '../history/history.tsx';
 import { RecordedEvents } from '../history/recorded-events.tsx';
-import { Values } from '../history/values.tsx';
+import { TargetValues, Values } from '../history/values.tsx';
 import { CheckList } from '../parts/check-list.tsx';
 import { KeyFigures } from '../parts/figures.tsx';
 import { Job } from '../parts/job.tsx';
@@ -23,6 +23,7 @@ import { TargetAgents } from '../parts/target-agents.tsx';
 import { serviceHref } from '../route.ts';
 import { ownServices } from '../text/names.ts';
 import { resourceRank } from '../text/resources.ts';
+import { useTabTitle } from '../title.ts';
 
 const checksPerPage = 20;
 
@@ -31,12 +32,16 @@ export function NodePage({ name }: { name: string }) {
   const pager = usePager(checksPerPage);
   const checks = useList('checks', { node: name, ...pager.page });
   useKindInNavigation(found?.Rows[0]?.Kind);
+  const title = found?.Rows[0]?.Title;
+  useTabTitle(title);
   if (found === undefined) return <h1 tabIndex={-1}>{name}</h1>;
   const [node] = found.Rows;
   const version = `${node?.Status} ${node?.Since}`;
+  const isTarget = node?.Kind === 'target';
+  const measuring = checks?.Rows.toSorted((a, b) => resourceRank(a) - resourceRank(b)) ?? [];
   return (
     <>
-      <h1 tabIndex={-1}>{name}</h1>
+      <h1 tabIndex={-1}>{title ?? name}</h1>
       {node === undefined ? (
         <p>There is no host, site, website, device or cron job with this name now.</p>
       ) : (
@@ -45,7 +50,17 @@ export function NodePage({ name }: { name: string }) {
       {node?.Remote !== undefined && <RemoteConnection host={name} />}
       {node?.State === 'alive' && node.Kind === 'host' && <Resources host={name} />}
       <ProblemList selection={{ node: name }} />
-      {node?.Kind === 'target' && node.Figures && <KeyFigures figures={node.Figures} />}
+      {isTarget && node.Figures && <KeyFigures figures={node.Figures} isDown={node.Status === 'critical'} />}
+      {isTarget && (
+        <AvailabilityHistory
+          kind="node"
+          name={name}
+          version={version}
+          charts={(range, history) =>
+            measuring.length > 0 && <TargetValues checks={measuring} range={range} history={history} />
+          }
+        />
+      )}
       {node?.State === 'failed' && <FailureStorySection node={name} isFailed />}
       {node?.Kind === 'job' && <Job name={name} version={version} />}
       {node?.Kind === 'site' && (
@@ -63,10 +78,10 @@ export function NodePage({ name }: { name: string }) {
           {pager.buttons(checks.Matching)}
         </section>
       )}
-      {node?.State === 'alive' && node.Kind !== 'job' && (
-        <Values checks={checks?.Rows.toSorted((a, b) => resourceRank(a) - resourceRank(b)) ?? []} />
+      {node?.State === 'alive' && node.Kind !== 'job' && !isTarget && <Values checks={measuring} />}
+      {!isTarget && (
+        <AvailabilityHistory kind="node" name={name} version={version} isSite={node?.Kind === 'site'} />
       )}
-      <AvailabilityHistory kind="node" name={name} version={version} isSite={node?.Kind === 'site'} />
       {node?.Kind === 'target' && <TargetAgents target={name} version={version} />}
       {node?.State !== 'failed' && <FailureStorySection node={name} isFailed={false} />}
       <RecordedEvents params={{ node: name }} />
@@ -75,13 +90,14 @@ export function NodePage({ name }: { name: string }) {
 }
 
 function Summary({ node }: { node: ListedNode }) {
-  const { State, Address, Meta } = node;
+  const { Name, State, Address, Meta } = node;
   return (
     <>
       <p class="lead">
         <Status status={node.Status} /> {State !== 'alive' && <Since ms={Date.parse(node.Since)} />}
         <span class="quiet">
           {kindTitles[node.Kind]}
+          {node.Title && node.Title !== Name && ` · ${Name}`}
           {Address && ` · ${Address}`}
           {Object.entries(Meta).map(([key, value]) => value && ` · ${key}=${value}`)}
         </span>

@@ -187,8 +187,8 @@ function Silences() {
   );
 }
 
-function describe({ Node, Service, Check, Tag, Labels }: ApiSilence): string {
-  const patterns = Object.entries({ '': Node, service: Service, check: Check, tag: Tag, ...Labels });
+function describe({ Node, Title, Service, Check, Tag, Labels }: ApiSilence): string {
+  const patterns = Object.entries({ '': Title ?? Node, service: Service, check: Check, tag: Tag, ...Labels });
   return patterns
     .filter(([, pattern]) => pattern !== '')
     .map(([name, pattern]) => `${name} ${pattern}`.trim())

@@ -29,9 +29,9 @@ const figures: Columns<Row> = Object.fromEntries(
 
 const columns: Columns<Row> = {
   Kind: ({ Kind }) => kindTitles[Kind],
-  Name: ({ Kind, Name, Removed }) => (
+  Name: ({ Kind, Name, Title, Removed }) => (
     <>
-      <a href={Kind === 'service' ? serviceHref(Name) : nodeHref(Name)}>{Name}</a>
+      <a href={Kind === 'service' ? serviceHref(Name) : nodeHref(Name)}>{Title ?? Name}</a>
       {Removed && <span class="quiet"> (removed)</span>}
     </>
   ),

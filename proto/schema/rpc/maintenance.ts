@@ -4,8 +4,11 @@ import { boundedName } from '../bounded.ts';
 import { subjectKind } from './availability.ts';
 import { call } from './wire.ts';
 
-/** The entries of a status page. Answers name them by their positions in this list. */
-const entries = z.array(z.object({ kind: subjectKind, subject: z.string().max(1_024) })).max(10_000);
+const name = z.string().max(1_024);
+/** The entries of a status page. With `showsTitle`, the title of a node replaces the published `name`. */
+const entries = z
+  .array(z.object({ kind: subjectKind, subject: name, name, showsTitle: z.literal(true).optional() }))
+  .max(10_000);
 
 /** The running or next time of a maintenance that is announced. Times are Unix milliseconds. */
 export interface Announcement {
@@ -15,13 +18,14 @@ export interface Announcement {
   readonly fromWallMs: number;
   readonly untilWallMs: number;
   readonly updatedWallMs: number;
-  readonly entries: readonly number[];
+  /** The published names of the affected entries. */
+  readonly names: readonly string[];
 }
 
 export const maintenanceRpc = {
-  /** Returns the readable entries that maintenance of this node would affect. */
+  /** Returns the published names of the readable entries that maintenance of this node would affect. */
   'maintenance.affected': call(z.object({ node: boundedName, entries })).returns<{
-    entries: readonly number[];
+    names: readonly string[];
   }>(),
   /** Returns the announcements that affect any of the readable entries. */
   'maintenance.announced': call(z.object({ entries })).returns<{ announcements: readonly Announcement[] }>(),

@@ -93,6 +93,8 @@ export interface SilenceStatus extends Silence {
   readonly activeUntilWallMs: number | null;
   /** When the silence next becomes active, or null if it never will again. */
   readonly nextWallMs: number | null;
+  /** In a list: the title of the node that the silence names. */
+  readonly title?: string;
 }
 
 export const silenceRpc = {

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { commandLevels } from '../../../proto/version.ts';
+import { silenceOf } from '../../sim/system/planned-work.ts';
 import { TestCluster, type TestServer, until } from '../cluster.ts';
 import { identityOf } from '../fsm-harness.ts';
 
@@ -242,4 +243,21 @@ test('an old server cannot join a finalized cluster: it stops and says what to i
     code: 'VERSION_TOO_OLD',
     message: expect.stringMatching(/too old for its cluster. Install/),
   });
+});
+
+test('until the finalization, maintenance can be planned only for sites, and not announced', async () => {
+  const cluster = new TestCluster('planned maintenance');
+  const { rpc } = await cluster.grow(1, { commandLevel: 3 });
+  const plan = (match: object, announcement = '') =>
+    until(
+      cluster,
+      rpc.call('silence.put', { ...silenceOf('plan', match), isMaintenance: true, announcement }),
+    );
+  const site = { node: '', labels: { site: 'lisbon' } };
+  await expect(plan({ node: 'api' })).rejects.toThrow('not finalized');
+  await expect(plan(site, 'Back soon')).rejects.toThrow('not finalized');
+  expect(await plan(site)).toMatchObject({ silence: { isMaintenance: true } });
+  const end = (keepsLater: boolean) => until(cluster, rpc.call('silence.remove', { id: 'plan', keepsLater }));
+  await expect(end(true)).rejects.toThrow('not finalized');
+  await end(false);
 });

@@ -77,11 +77,16 @@ test('a job that was due in maintenance has until its next run, and a target beh
 test('an announcement is for the host, its services and what depends on them, until the work ends', async () => {
   const { system, clock, plan } = await startedForPlans();
   await apply(system, {
-    targets: [targetOf(system, 'shop', {}, { depends_on: [{ service: 'db' }] }), targetOf(system, 'blog')],
+    targets: [
+      targetOf(system, 'shop', { title: 'Online shop' }, { depends_on: [{ service: 'db' }] }),
+      targetOf(system, 'blog'),
+    ],
   });
   const entries = [
-    ...['a1', 'a2', 'shop', 'blog'].map((subject) => ({ kind: 'node', subject }) as const),
-    { kind: 'service', subject: 'db' } as const,
+    ...['a1', 'a2', 'shop', 'blog'].map(
+      (subject) => ({ kind: 'node', subject, name: subject, showsTitle: true }) as const,
+    ),
+    { kind: 'service', subject: 'db', name: 'Database' } as const,
   ];
   const announced = async () =>
     (await callLeader(system, 'maintenance.announced', { entries })).announcements;
@@ -89,7 +94,9 @@ test('an announcement is for the host, its services and what depends on them, un
   await plan('a1', { startWallMs: fromWallMs, durationMs: 10_000 }, 'Back soon');
   await plan('blog');
   const times = { fromWallMs, untilWallMs: fromWallMs + 10_000, updatedWallMs: expect.any(Number) };
-  expect(await announced()).toEqual([{ id: 'a1', text: 'Back soon', ...times, entries: [0, 2, 4] }]);
+  expect(await announced()).toEqual([
+    { id: 'a1', text: 'Back soon', ...times, names: ['a1', 'Online shop', 'Database'] },
+  ]);
   await clock.settleFor(21_000);
   expect(await announced()).toEqual([]);
 });

@@ -36,6 +36,7 @@ export const silenceBody = z.strictObject({
 export const silence = z.object({
   ID: text,
   Node: text,
+  Title: text.optional().describe('In a list: the title of `Node`, if it has one.'),
   Service: text,
   Check: text,
   Tag: text,

@@ -184,6 +184,7 @@ function silenceJson({ match, recurring, ...silence }: SilenceStatus): ApiSilenc
   return {
     ID: silence.id,
     Node: match.node,
+    ...(silence.title && { Title: silence.title }),
     Service: match.service,
     Check: match.check,
     Tag: match.tag,

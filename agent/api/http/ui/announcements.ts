@@ -7,13 +7,7 @@ import type { RouteContext } from '../route.ts';
 
 const timeoutMs = 3_000;
 
-function entriesOf({ groups }: StatusPageConfig) {
-  const all = groups.flatMap(({ services }) => services);
-  return {
-    entries: all.map(({ kind, subject }) => ({ kind, subject })),
-    namesOf: (positions: readonly number[]) => [...new Set(positions.map((at) => all[at]!.name))],
-  };
-}
+const entriesOf = ({ groups }: StatusPageConfig) => groups.flatMap(({ services }) => services);
 
 /** Returns the published names of the entries that maintenance of `node` affects, on the page of this agent. */
 export async function entriesAffectedBy(
@@ -21,13 +15,13 @@ export async function entriesAffectedBy(
   { rpc, agentRpc, config }: RouteContext,
 ): Promise<string[]> {
   const { source } = await agentRpc.call('fleet.statusPage', { node: config().nodeName });
-  const { entries, namesOf } = entriesOf(withAppliedPage(config().statusPage, JSON.parse(source || '{}')));
-  return namesOf((await rpc.call('maintenance.affected', { node, entries })).entries);
+  const entries = entriesOf(withAppliedPage(config().statusPage, JSON.parse(source || '{}')));
+  return [...(await rpc.call('maintenance.affected', { node, entries })).names];
 }
 
 /** Returns the running or next time of each announced maintenance, as entries of `Incidents`. */
 export async function announcedIncidents(page: StatusPageConfig, { rpc }: RouteContext) {
-  const { entries, namesOf } = entriesOf(page);
+  const entries = entriesOf(page);
   const { announcements } = await rpc
     .call('maintenance.announced', { entries }, { timeoutMs })
     .catch((error: unknown) => {
@@ -37,7 +31,7 @@ export async function announcedIncidents(page: StatusPageConfig, { rpc }: RouteC
     });
   return announcements.map((each) => ({
     ID: `maintenance-${each.id}`,
-    Title: `Maintenance: ${joinNames(namesOf(each.entries))}`,
+    Title: `Maintenance: ${joinNames(each.names)}`,
     Text: each.text,
     Start: isoTime(each.fromWallMs),
     End: isoTime(each.untilWallMs),

@@ -15,7 +15,7 @@ type Entries = ParamsOf<'maintenance.announced'>['entries'];
 const weekMs = 7 * 24 * 3_600_000;
 
 /**
- * Returns the positions of the readable entries that work on these nodes affects: the nodes, the members of a
+ * Returns the names of the readable entries that work on these nodes affects: the nodes, the members of a
  * site, the services of a host, and the targets and cron jobs that name any of these in `depends_on`.
  */
 export function affectedEntries(
@@ -23,7 +23,7 @@ export function affectedEntries(
   named: readonly string[],
   entries: Entries,
   access: Access,
-): number[] {
+): string[] {
   const { catalog } = state;
   const nodes = named.flatMap((name) => (isSite(catalog.node(name)) ? membersOf(state, name) : name));
   const services = new Set(nodes.flatMap((node) => servicesOn(state, node)));
@@ -38,15 +38,16 @@ export function affectedEntries(
     service: services,
     node: new Set([...nodes, ...dependents.filter((name) => catalog.node(name)?.external)]),
   };
-  return entries.flatMap(({ kind, subject }, at) =>
-    affected[kind].has(subject) && access.readsWhole(kind, subject) ? at : [],
-  );
+  const names = entries
+    .filter(({ kind, subject }) => affected[kind].has(subject) && access.readsWhole(kind, subject))
+    .map(({ subject, name, showsTitle }) => (showsTitle && catalog.node(subject)?.title) || name);
+  return [...new Set(names)];
 }
 
 /** The result is published, so it has neither the reason nor the author of a silence. */
 export function announcementsOf(
   state: Readonly<State>,
-  all: Entries,
+  entries: Entries,
   access: Access,
   nowWallMs: number,
 ): Announcement[] {
@@ -54,19 +55,17 @@ export function announcementsOf(
     const { id, announcement, recurring } = silence;
     const times = announcement && upcomingOccurrence(silence, nowWallMs);
     if (!times) return [];
-    const entries = affectedEntries(state, maintainedNodes(state, silence), all, access);
-    if (entries.length === 0) return [];
+    const names = affectedEntries(state, maintainedNodes(state, silence), entries, access);
+    if (names.length === 0) return [];
     // The next time of a weekly maintenance appears when the previous time ends.
-    const changes = [times.fromWallMs, times.untilWallMs - weekMs].filter(
-      (atWallMs) => atWallMs <= nowWallMs,
-    );
-    const updatedWallMs = Math.max(announcement.atWallMs, ...changes);
+    const listedWallMs = times.untilWallMs - weekMs;
+    const updatedWallMs = Math.max(announcement.atWallMs, listedWallMs <= nowWallMs ? listedWallMs : 0);
     return {
       id: recurring ? `${id}-${times.fromWallMs}` : id,
       text: announcement.text,
       ...times,
       updatedWallMs,
-      entries,
+      names,
     };
   });
 }

@@ -19,7 +19,7 @@ export const maintenanceMethods = defineMethods(maintenanceRpc, {
     access: ({ node }, { caller }) => caller.access().require('node:read', node),
     ...leaderRead,
     handle: ({ node, entries }, { caller, consensus }) => ({
-      entries: affectedEntries(consensus.fsm.state, [node], entries, caller.access()),
+      names: affectedEntries(consensus.fsm.state, [node], entries, caller.access()),
     }),
   },
   'maintenance.announced': {

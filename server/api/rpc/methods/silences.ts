@@ -78,12 +78,17 @@ export const silenceMethods = defineMethods(silenceRpc, {
     access: ({ host }, { caller }) =>
       caller.access().require(host === undefined ? 'operator:read' : 'node:write', host),
     ...leaderRead,
-    handle: ({ host }, { context, consensus }) => {
+    handle: ({ host }, { caller, context, consensus }) => {
       const nowWallMs = context.clock.wallMs();
       return {
         silences: [...consensus.fsm.state.silences.values()]
           .filter((silence) => host === undefined || silence.host === host)
-          .map((silence) => statusOf(silence, nowWallMs)),
+          .map((silence) => {
+            const { node } = silence.match;
+            const title =
+              caller.access().allows('node:read', node) && consensus.fsm.state.catalog.node(node)?.title;
+            return { ...statusOf(silence, nowWallMs), ...(title && { title }) };
+          }),
       };
     },
   },

@@ -221,7 +221,7 @@ function emitPlanChange(
     Kind: 'maintenance.planned',
     Node: /[*?]/.test(pattern) ? '' : pattern,
     Cause: 'operator',
-    Output: `${evidence.By || 'An operator'} ${text} of ${pattern}: ${row.reason}`,
+    Output: `${evidence.By || 'The operator'} ${text} of ${pattern}: ${row.reason}`,
     Evidence: { ID: row.id, ...evidence },
   });
 }
