@@ -31,7 +31,7 @@ export function NodeActions({ node, definition, children }: Props) {
   useEffect(() => void loadSilences(), [node.Status]);
   const subject = {
     node: Name,
-    site: Kind === 'host' ? node.Remote?.Site : node.Meta.site,
+    site: Kind === 'site' ? Name : Kind === 'host' ? node.Remote?.Site : node.Meta.site,
     check: undefined,
   };
   const plans = silences.value.filter(
