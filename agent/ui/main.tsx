@@ -19,6 +19,7 @@ import { NoData } from './pages/no-data.tsx';
 import { NodePage } from './pages/node.tsx';
 import { Notifications } from './pages/notifications.tsx';
 import { Overview } from './pages/overview.tsx';
+import { ReceiverPage } from './pages/receivers.tsx';
 import { Report } from './pages/report.tsx';
 import { ServicePage } from './pages/service.tsx';
 import { Freshness, TroubleBanner } from './parts/freshness.tsx';
@@ -47,6 +48,8 @@ function View() {
   if (list === 'locks') return <Locks />;
   if (list === 'events') return <Events />;
   if (list === 'report') return <Report />;
+  if (list === 'notifications' && name === 'add' && part === undefined) return <ReceiverPage />;
+  if (list === 'notifications' && part === 'edit') return <ReceiverPage key={name} name={name} />;
   if (list === 'notifications') return <Notifications />;
   if (list === 'checks') return <Checks />;
   if (list === '') return <Overview />;

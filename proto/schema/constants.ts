@@ -142,6 +142,8 @@ export const appliedKinds = [...fleetKinds, 'receivers', 'notify', 'status_page'
 export const appliedPageLevel = 3;
 /** The command level from which a definition has an author, and can belong to the web page. */
 export const editingLevel = 3;
+/** The command level from which a receiver can belong to the web page. */
+export const pageReceiversLevel = 4;
 /** The words for one definition of each kind in a sentence. */
 export const fleetKindNames = {
   fleet_checks: 'fleet check',

@@ -42,7 +42,9 @@ export type Admitted<Destination> =
  * What the agent provides for applied rules. `makeReceiver` and `ping` connect only to the addresses that the
  * server allows.
  */
-export interface AppliedNotifyPorts extends Pick<NotifyPorts, 'makeReceiver' | 'ping'> {
+export interface AppliedNotifyPorts extends Pick<NotifyPorts, 'ping'> {
+  /** The receiver hides `secrets` in its results, in addition to the secrets that the agent knows. */
+  makeReceiver(config: ReceiverConfig, secrets?: readonly string[]): Promise<Receiver>;
   /** Returns the paths of the configuration files that have notification rules. */
   files(): readonly string[];
   admit<Destination extends NotifyDestination>(given: Destination): Promise<Admitted<Destination>>;
@@ -120,7 +122,9 @@ export class NotifyRules implements NotifyPorts {
   }
 
   config(): NotifyConfig | null {
-    const config = this.#config ?? this.configInFiles();
+    const [applied, own] = [this.#config, this.configInFiles()];
+    // `page_url` in a file is no rule, so the first applied receiver must not remove the links from messages.
+    const config = applied?.pageUrl === '' && own?.pageUrl ? { ...applied, pageUrl: own.pageUrl } : (applied ?? own);
     return config === null || this.#hasWarningRoute ? config : withoutWarningRoute(config);
   }
 
@@ -243,6 +247,13 @@ export class NotifyRules implements NotifyPorts {
           : made.send(notification, signal);
       },
     };
+  }
+
+  /** Makes a receiver that is not stored, with the limits of an applied one, or says why that is impossible. */
+  async makeUnsaved(config: ReceiverConfig): Promise<Receiver | { readonly reason: string }> {
+    const admitted = await this.#admitInTime(config);
+    if ('reason' in admitted) return admitted;
+    return this.#ports.applied.makeReceiver(admitted.resolved, admitted.secrets);
   }
 
   async ping(url: string): Promise<void> {

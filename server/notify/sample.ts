@@ -1,4 +1,4 @@
-/** The sample notification of `rollcall notify test`, which the leader or the command itself sends. */
+/** The sample notification of `rollcall notify test` and of the web page, which the leader or the command itself sends. */
 import type { Clock } from '../../proto/runtime/host.ts';
 import type { SampleResult } from '../../proto/schema/api/notify.ts';
 import type { ReceiverConfig } from '../../proto/schema/notify/receivers.ts';
@@ -64,7 +64,7 @@ function firingSample(
         check: 'notify-test',
         name: 'Sample',
         status: severity === 'info' ? 'passing' : severity,
-        output: `${by} has sent this with \`rollcall notify test ${receiver}\`. Nothing is wrong.`,
+        output: `${by} has sent this to test the receiver ${receiver}. Nothing is wrong.`,
         sinceWallMs: nowWallMs,
         resolvedWallMs: null,
         labels: {},

@@ -152,6 +152,63 @@ describeWithNamespace('editing on the web page', ['chromium'], () => {
     await see(/passing from server-1/);
   });
 
+  test('an operator tests, adds, changes and removes a receiver, which an editor cannot', async () => {
+    await open('/notifications/add');
+    await see('Only an operator can do this');
+    const editor = page;
+    const added = await editor.request.post(`${agent.url}/v1/definitions`, {
+      headers: { 'X-Consul-Token': await editor.evaluate<string>('localStorage["rollcall-token"]') },
+      data: { Kind: 'receivers', Definition: { name: 'mine', type: 'slack', url: 'https://example.com' } },
+    });
+    expect(added.status()).toBe(403);
+
+    page = await logIn('--operator', 'Olga');
+    const button = (name: string) => page.getByRole('button', { name, exact: true }).click();
+    await open('');
+    await press('Add a receiver');
+    await field('Webhook URL').fill('hooks.slack.com');
+    await press('Save');
+    await seeMistake('Webhook URL');
+    await photograph(page, 'receiver-mistake');
+    await field('Type').selectOption('email');
+    await photograph(page, 'receiver-email');
+    expect(await findBarriers(page, 'dark', 'light')).toEqual([]);
+    await field('Type').selectOption('webhook');
+    await field('URL').fill(`http://${address}`);
+    await press('Test');
+    await see(/not accepted: HTTP 401/);
+    await press('More settings');
+    await field('Authorization header').fill('Bearer open-sesame');
+    await press('Test');
+    await see(/was accepted: HTTP 200/);
+    await photograph(page, 'receiver-test');
+    await press('Save');
+    await see('Saved by Olga');
+
+    await page.getByRole('link', { name: 'Edit webhook' }).click();
+    await field('URL').fill('https://elsewhere.example');
+    await press('Test');
+    await seeMistake('Authorization header');
+    expect(await field('Authorization header').inputValue()).toBe('(hidden)');
+    await field('URL').fill('(hidden)');
+    await field('Timeout').fill('20 seconds');
+    await press('Save');
+    await button('Test webhook');
+    await see(/was accepted: HTTP 200/);
+
+    const file = join(agent.folder, 'notify.yaml');
+    await writeFile(file, `notify: {receivers: [{name: ops, type: slack, url: "http://${address}"}], routes: [{receiver: ops}]}`);
+    expect(await asAdmin('apply', '--prune', file)).toMatchObject({ code: 0 });
+    await see('No route names this receiver');
+    await see('Defined in a file');
+    await button('Remove webhook …');
+    await photograph(page, 'receiver-list');
+    expect(await findBarriers(page, 'dark', 'light')).toEqual([]);
+    await button('Remove webhook');
+    await page.getByText('Saved by Olga').waitFor({ state: 'detached' });
+    await editor.close();
+  });
+
   test('a colleague on call is not offered to edit', async () => {
     const tab = await logIn('--on-call', 'Cy');
     await open('/add/website', tab);

@@ -96,7 +96,7 @@ export function outputBelowTitle(problem: ApiProblem): string {
 export const noReceiver = {
   text: 'Nobody is notified: there is no receiver.',
   advice:
-    'Write one into notify.yaml, such as `notify: {receivers: [{name: ops, type: slack, url: "URL"}]}`, and run `rollcall apply notify.yaml`.',
+    'Add one on the web page, under Notifications. Or write one into notify.yaml, such as `notify: {receivers: [{name: ops, type: slack, url: "URL"}]}`, and run `rollcall apply notify.yaml`.',
 };
 
 /** Says why a remote agent knows no leader. `Error` is why no server responds, or ''. */

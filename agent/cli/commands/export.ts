@@ -1,5 +1,6 @@
 /** `rollcall export`: prints the applied definitions, as a file that `rollcall apply` reads. */
 import { Command } from 'commander';
+import type { EditableKind } from '../../../proto/schema/api/definitions.ts';
 import { fleetKindNames, fleetKinds } from '../../../proto/schema/constants.ts';
 import { joinNames } from '../../../proto/text/join-names.ts';
 import { hasLiteralSecret } from '../../../proto/text/literal-secrets.ts';
@@ -13,7 +14,7 @@ interface Options extends AgentOptions {
   readonly onlyFiles?: boolean;
 }
 
-const editableKinds = ['targets', 'cron_jobs'] as const;
+const editableKinds = ['targets', 'cron_jobs', 'receivers'] as const;
 
 export function command(io: Io): Command {
   return withConnection(new Command())
@@ -21,18 +22,29 @@ export function command(io: Io): Command {
     .action(async (options: Options) => {
       const api = apiOf(options, io);
       const definitions = { ...(await api.json('/v1/apply')) };
-      const ofPage = await namesOfPage(api, options);
-      for (const kind of options.onlyFiles ? editableKinds : [])
-        definitions[kind] = definitions[kind]?.filter((each) => !ofPage.has(nameOf(each)));
-      const comments = editableKinds.flatMap((kind) =>
-        (definitions[kind] ?? []).flatMap((each, at) =>
-          ofPage.has(nameOf(each)) ? [{ path: [kind, at], text: 'Added on the web page.' }] : [],
-        ),
+      const notify: { receivers?: unknown[] } = Object(definitions.notify);
+      const lists = { ...definitions, receivers: notify.receivers };
+      const ofPage = await definitionsOfPage(api, options, notify.receivers !== undefined);
+      const isOfPage = (kind: EditableKind, each: unknown) =>
+        ofPage.some(({ Kind, Name }) => Kind === kind && Name === nameOf(each));
+      const comments = (options.onlyFiles ? [] : editableKinds).flatMap((kind) =>
+        (lists[kind] ?? []).flatMap((each, at) => {
+          const path = kind === 'receivers' ? ['notify', kind, at] : [kind, at];
+          return isOfPage(kind, each) ? [{ path, text: 'Added on the web page.' }] : [];
+        }),
       );
+      for (const kind of options.onlyFiles ? new Set(ofPage.map(({ Kind }) => Kind)) : []) {
+        const ofFiles = (lists[kind] ?? []).filter((each) => !isOfPage(kind, each));
+        if (kind !== 'receivers') definitions[kind] = ofFiles;
+        else if (ofFiles.length > 0) notify.receivers = ofFiles;
+        // An empty list would say that nobody is to be notified.
+        else delete notify.receivers;
+      }
+      if (Object.keys(notify).length === 0) delete definitions.notify;
       await io.print(toYaml(definitions, comments));
-      if (ofPage.size > 0 && !options.onlyFiles)
+      if (ofPage.length > 0 && !options.onlyFiles)
         await io.printError(
-          `note: if you apply this output, your file takes over ${stripControlChars(joinNames([...ofPage]))} from the web page. To avoid that, export with --only-files.\n`,
+          `note: if you apply this output, your file takes over ${stripControlChars(joinNames(ofPage.map(({ Name }) => Name)))} from the web page. To avoid that, export with --only-files.\n`,
         );
       const names = fleetKinds.flatMap((kind) =>
         (definitions[kind] ?? [])
@@ -46,13 +58,16 @@ export function command(io: Io): Command {
     });
 }
 
-async function namesOfPage(api: Api, { onlyFiles }: Options): Promise<Set<string>> {
+async function definitionsOfPage(api: Api, { onlyFiles }: Options, hasReceivers: boolean) {
   try {
-    const all = await api.json('/v1/definitions');
-    return new Set(all.filter(({ Owner }) => Owner === 'page').map(({ Name }) => Name));
+    const nodes = await api.json('/v1/definitions');
+    const receivers = hasReceivers ? await api.json('/v1/definitions', { kind: 'receivers' }) : [];
+    // An agent of release 1.2 ignores `kind`, and lists the nodes again.
+    const all = [...nodes, ...receivers.filter(({ Kind }) => Kind === 'receivers')];
+    return all.filter(({ Owner }) => Owner === 'page');
   } catch (error) {
     // Release 1.1 does not have this route, and the export is complete without it.
-    if (error instanceof HttpError && !onlyFiles) return new Set();
+    if (error instanceof HttpError && !onlyFiles) return [];
     throw error;
   }
 }

@@ -8,7 +8,7 @@ import { withHiddenSecrets } from '../definition-secrets.ts';
 import { parseJson } from '../http-api.ts';
 import { Exit, exitFailed, type Io, stripControlChars } from '../terminal.ts';
 
-const kinds = { target: 'targets', check: 'fleet_checks', 'cron-job': 'cron_jobs' } as const;
+const kinds = { target: 'targets', check: 'fleet_checks', 'cron-job': 'cron_jobs', receiver: 'receivers' } as const;
 
 interface Options extends SharedOptions {
   readonly dryRun?: boolean;
@@ -18,12 +18,12 @@ interface Options extends SharedOptions {
 export function command(io: Io): Command {
   return withAgent(new Command())
     .addArgument(new Argument('<kind>', 'what to remove').choices(Object.keys(kinds)))
-    .argument('<name...>', 'names of websites, devices or cron jobs, or ids of fleet checks')
+    .argument('<name...>', 'names of websites, devices, cron jobs or receivers, or ids of fleet checks')
     .option('--dry-run', 'only show what would be removed')
     .option('--by <name>', 'the author, for the event (default: your user name)')
     .addHelpText(
       'after',
-      '\nTo remove a host, run `rollcall leave` on it, or `rollcall force-leave` if it is off.\nTo remove a receiver or route, delete it from your files and run `rollcall apply --prune`.',
+      '\nTo remove a host, run `rollcall leave` on it, or `rollcall force-leave` if it is off.\nTo remove a route, delete it from your files and run `rollcall apply --prune`.',
     )
     .action(async (word: keyof typeof kinds, names: string[], options: Options) => {
       const api = apiOf(options, io);
@@ -47,5 +47,6 @@ export function command(io: Io): Command {
         await io.print(
           'Also delete the definition from your files, or the next `rollcall apply` adds it again.\n',
         );
+      for (const warning of answer.Warnings) await io.printError(`warning: ${stripControlChars(warning)}\n`);
     });
 }

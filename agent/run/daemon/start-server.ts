@@ -30,8 +30,9 @@ const singleVoterWaitMs = 2_000;
  * Imports the code of the notification receivers, including undici, on demand. A server that sends no
  * notifications then never loads that code.
  */
-async function loadHost(context: ServerContext, refusalOf?: AddressRefusal) {
-  return (await import('./receiver-host.ts')).realReceiverHost(() => context.secrets(), refusalOf);
+async function loadHost(context: ServerContext, refusalOf?: AddressRefusal, secrets: readonly string[] = []) {
+  const { realReceiverHost } = await import('./receiver-host.ts');
+  return realReceiverHost(() => [...context.secrets(), ...secrets], refusalOf);
 }
 
 /** What a server needs from its host besides the disk and the network of `ServerContext`. */
@@ -44,9 +45,9 @@ function realPorts(context: ServerContext, refusalOf?: AddressRefusal): ServerHo
   return {
     loadAuthority,
     testPorts: (target) => testPorts(target, context.config, context.keyring().keys),
-    async makeReceiver(config) {
+    async makeReceiver(config, secrets?: readonly string[]) {
       const { makeReceiver } = await import('../../../server/notify/receivers/index.ts');
-      return makeReceiver(config, await loadHost(context, refusalOf));
+      return makeReceiver(config, await loadHost(context, refusalOf, secrets));
     },
     async ping(url) {
       const { ping } = await import('../../../server/notify/receivers/ping.ts');

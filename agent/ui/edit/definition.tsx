@@ -97,7 +97,7 @@ function Crontab({ job }: { job: ApiDefinition }) {
   );
 }
 
-function LastChange({ of: { ChangedAt, ChangedBy } }: { of: ApiDefinition }) {
+export function LastChange({ of: { ChangedAt, ChangedBy } }: { of: Pick<ApiDefinition, 'ChangedAt' | 'ChangedBy'> }) {
   return (
     <>
       Saved{ChangedBy && ` by ${ChangedBy}`} at <When ms={Date.parse(ChangedAt)} />

@@ -16,13 +16,25 @@ const goDurationError = / \(time: .*\)$/;
 const asSentence = (mistake: string) =>
   mistake.replace(goDurationError, '').replace(/^[a-z]/, (letter) => letter.toUpperCase());
 
+/** With `new-password`, the browser does not fill in the token with which the user logs in to this page. */
+const password = { type: 'password', autocomplete: 'new-password' } as const;
+
 export function FieldInput({ field, text, mistake, onInput }: Props) {
   const id = useId();
+  const isHidden = text.includes('(hidden)');
   const shared = { id, 'aria-invalid': mistake !== '', 'aria-describedby': `${id}-help` };
   return (
     <div class="field">
       <label for={id}>{field.label}</label>
-      {field.isCheckbox ? (
+      {field.choices ? (
+        <select {...shared} value={text} onChange={(event) => onInput(event.currentTarget.value)}>
+          {Object.entries(field.choices).map(([value, label]) => (
+            <option key={value} value={value}>
+              {label}
+            </option>
+          ))}
+        </select>
+      ) : field.isCheckbox ? (
         <input
           {...shared}
           type="checkbox"
@@ -32,6 +44,7 @@ export function FieldInput({ field, text, mistake, onInput }: Props) {
       ) : (
         <input
           {...shared}
+          {...(field.isPassword && !isHidden && password)}
           value={text}
           required={field.isRequired}
           placeholder={field.placeholder}
@@ -50,7 +63,7 @@ export function FieldInput({ field, text, mistake, onInput }: Props) {
       )}
       <small id={`${id}-help`} class="quiet">
         {mistake && <strong class="bad">{asSentence(mistake)}</strong>}
-        {text.includes('(hidden)') && !mistake
+        {isHidden && !mistake
           ? '(hidden) stands for a stored secret. Leave it to keep the secret.'
           : field.hint}
       </small>

@@ -1,4 +1,4 @@
-/** The form that adds or changes a website, a device or a cron job. */
+/** The form that adds or changes a website, a device, a cron job or a receiver. */
 import type { ComponentChildren } from 'preact';
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import type { ApiDefinition } from '../../../proto/schema/api/definitions.ts';
@@ -13,7 +13,8 @@ import { type Edits, fieldAt, textOf, withEdits } from './draft.ts';
 import { FieldInput } from './field.tsx';
 import { type Field, type Form, nameField } from './forms.ts';
 import { listHref } from './links.tsx';
-import { definitionPath, justSaved, type Mistakes, mistakesOf, saveDefinition } from './requests.ts';
+import { definitionPath, justSaved, type Mistakes, mistakesOf, saveDefinition, sendSample } from './requests.ts';
+import { SampleAnswer } from './sample-answer.tsx';
 
 const testTimeoutMs = 70_000;
 
@@ -51,7 +52,7 @@ export function DefinitionForm({ form, opened }: { form: Form; opened?: ApiDefin
   };
   const mergeAfterConflict = async (error: unknown) => {
     if (!stored || !(error instanceof ApiError) || error.status !== 409) throw error;
-    const newest = await request<ApiDefinition>(definitionPath(stored.Name)).catch(() => stored);
+    const newest = await request<ApiDefinition>(definitionPath(stored.Name, form.kind)).catch(() => stored);
     if (newest.Revision === stored.Revision || newest.Owner === 'file') throw error;
     setStored(newest);
     setConflict(<Conflict form={form} before={stored} newest={newest} />);
@@ -59,10 +60,11 @@ export function DefinitionForm({ form, opened }: { form: Form; opened?: ApiDefin
   };
   const save = async () => {
     justSaved.value = await saveDefinition(body, stored);
-    navigate(nodeHref(justSaved.value.Name));
+    navigate(pageOf(justSaved.value));
     return null;
   };
   const test = async () => {
+    if (form.kind === 'receivers') return <SampleAnswer results={await sendSample(draft)} isSaved={false} />;
     const options = { method: 'PUT', body: draft, timeoutMs: testTimeoutMs };
     const answer = await request<ApiTargetTest>('/v1/apply/test', options);
     setMistakes(answer.Errors);
@@ -100,7 +102,7 @@ export function DefinitionForm({ form, opened }: { form: Form; opened?: ApiDefin
         <button type="submit" class="primary" onClick={(event) => event.detail > 1 && event.preventDefault()}>
           Save
         </button>
-        {form.kind === 'targets' && (
+        {form.kind !== 'cron_jobs' && (
           <button type="button" onClick={() => attempt('Testing …', test)}>
             Test
           </button>
@@ -108,7 +110,7 @@ export function DefinitionForm({ form, opened }: { form: Form; opened?: ApiDefin
         <button type="button" onClick={() => attempt('One moment …', copy)}>
           Copy as YAML
         </button>
-        <a href={stored ? nodeHref(stored.Name) : listHref(form.kind)}>Cancel</a>
+        <a href={stored ? pageOf(stored) : listHref(form.kind)}>Cancel</a>
       </div>
       <Outcome version={result}>
         {mistakesAt(undefined).map(({ Path, Message }) => (
@@ -123,6 +125,10 @@ export function DefinitionForm({ form, opened }: { form: Form; opened?: ApiDefin
       </Outcome>
     </form>
   );
+}
+
+function pageOf({ Kind, Name }: ApiDefinition): string {
+  return Kind === 'receivers' ? listHref(Kind) : nodeHref(Name);
 }
 
 function focusFirstMistake(form: HTMLFormElement): void {

@@ -14,6 +14,10 @@ export interface Field {
   readonly suggestions?: readonly string[];
   readonly isRequired?: boolean;
   readonly isCheckbox?: boolean;
+  /** Whether what the user types is shown as dots. */
+  readonly isPassword?: boolean;
+  /** The only possible values, each with its label. */
+  readonly choices?: Readonly<Record<string, string>>;
   /** Whether the field is under "More settings". */
   readonly isAdvanced?: boolean;
   /** A key without which this field is neither shown nor stored. */
@@ -31,10 +35,10 @@ export interface Form {
   readonly fields: readonly Field[];
 }
 
-const number = (text: string) => (/^\d+$/.test(text) ? Number(text) : text);
-const list = (text: string) => text.split(/\s*,\s*/).filter(Boolean);
+export const number = (text: string) => (/^\d+$/.test(text) ? Number(text) : text);
+export const list = (text: string) => text.split(/\s*,\s*/).filter(Boolean);
 /** Also accepts durations as people write them, such as `5 minutes`. */
-const duration = (text: string) =>
+export const duration = (text: string) =>
   text
     .replace(/(?<=\d *)(sec(ond)?|min(ute)?|hour|day)s?\b/gi, (unit) => unit[0]!.toLowerCase())
     .replace(/(?<=\D) +| +(?=\D)/g, '');

@@ -5,6 +5,7 @@ import { kindLists } from '../text/names.ts';
 import { forms } from './forms.ts';
 
 export function listHref(kind: EditableKind): string {
+  if (kind === 'receivers') return href('notifications');
   return href(kindLists[kind === 'targets' ? 'target' : 'job'].page);
 }
 

@@ -1,12 +1,14 @@
-/** The requests that read and change one website, device or cron job. */
+/** The requests that read and change one website, device, cron job or receiver. */
 import { signal } from '@preact/signals';
 import { messageOf } from '../../../proto/errors.ts';
 import type {
   ApiDefinition,
+  ApiDefinitionSummary,
   ApiFieldErrors,
   ApiSavedDefinition,
   EditableKind,
 } from '../../../proto/schema/api/definitions.ts';
+import type { SampleResult } from '../../../proto/schema/api/notify.ts';
 import { ApiError, type Params, request, userKey, withParams } from '../data/api.ts';
 import { root } from '../data/root.ts';
 import type { Definition } from './forms.ts';
@@ -24,11 +26,27 @@ function pathOf(parts: readonly string[], params: Params): string {
 }
 
 function change<T>(method: string, parts: readonly string[], params: Params, body?: unknown): Promise<T> {
-  return request(pathOf(parts, { ...params, by: localStorage.getItem(userKey) ?? '' }), { method, body });
+  return request(pathOf(parts, { ...params, by: author() }), { method, body });
 }
 
-export function definitionPath(name: string): string {
-  return pathOf([name], { base });
+const author = () => localStorage.getItem(userKey) ?? '';
+
+/** A receiver can have the same name as a website. */
+const kindParam = (kind?: EditableKind) => (kind === 'receivers' ? { kind } : {});
+
+export function definitionPath(name: string, kind?: EditableKind): string {
+  return pathOf([name], { base, ...kindParam(kind) });
+}
+
+/** Longer than the 25 s for which the agent waits for the leader. */
+const sampleTimeoutMs = 30_000;
+
+/** Sends a test message to the receiver with this name, or to one that is not saved. */
+export function sendSample(to: string | Definition): Promise<SampleResult[]> {
+  const options = { method: 'PUT', timeoutMs: sampleTimeoutMs };
+  return typeof to === 'string'
+    ? request(withParams('/v1/notify/test', { receiver: to, by: author() }), options)
+    : request(withParams('/v1/notify/test-unsaved', { by: author() }), { ...options, body: to });
 }
 
 /** Adds a definition, or replaces `stored`. Rejects with status 409 if `stored` is out of date. */
@@ -46,8 +64,8 @@ export function setPaused(name: string, enable: boolean): Promise<void> {
   return change('PUT', ['pause', name], { enable });
 }
 
-export function removeDefinition({ Name, Revision }: ApiDefinition): Promise<void> {
-  return change('DELETE', [Name], { cas: Revision });
+export function removeDefinition({ Kind, Name, Revision }: ApiDefinitionSummary): Promise<void> {
+  return change('DELETE', [Name], { cas: Revision, ...kindParam(Kind) });
 }
 
 export function mistakesOf(error: unknown): Mistakes {

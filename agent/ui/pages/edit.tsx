@@ -8,6 +8,7 @@ import { ownedByFile } from '../edit/definition.tsx';
 import { formOf } from '../edit/draft.ts';
 import { DefinitionForm } from '../edit/form.tsx';
 import type { Form } from '../edit/forms.ts';
+import { receiverForm } from '../edit/receiver-forms.ts';
 import { definitionPath } from '../edit/requests.ts';
 
 export function AddPage({ form }: { form: Form }) {
@@ -38,12 +39,13 @@ function ForEditors({ title, children }: { title: string; children: ComponentChi
 }
 
 /** Reads the definition only once, so that saving notices every change that the user has not seen. */
-function StoredForm({ name }: { name: string }) {
+export function StoredForm({ name, kind }: { name: string; kind?: 'receivers' }) {
   const [found, setFound] = useState<ApiDefinition | string>('Loading …');
   useEffect(() => {
-    request<ApiDefinition>(definitionPath(name)).then(setFound, (error: Error) => setFound(error.message));
+    request<ApiDefinition>(definitionPath(name, kind)).then(setFound, (error: Error) => setFound(error.message));
   }, [name]);
   if (typeof found === 'string') return <p>{found}</p>;
   if (found.Owner === 'file') return <p>{ownedByFile}</p>;
-  return <DefinitionForm form={formOf(found.Kind, found.Definition)} opened={found} />;
+  const form = kind ? receiverForm(String(found.Definition.type), false) : formOf(found.Kind, found.Definition);
+  return <DefinitionForm form={form} opened={found} />;
 }

@@ -5,24 +5,18 @@
 import type { ApiNotification, NotifyStatus } from '../../../proto/schema/api/notify.ts';
 import type { ApiSilence } from '../../api/http/notify/silences-schemas.ts';
 import { countText } from '../../api/text/problems.ts';
-import { request } from '../data/api.ts';
 import { usePolled } from '../data/polled.ts';
 import { mayOperate } from '../data/rights.ts';
 import { silences } from '../data/silences.ts';
-import { CopyBox } from '../edit/copy.tsx';
-import { ChangeButton } from '../parts/actions.tsx';
 import { EndSilence } from '../parts/silence-note.tsx';
 import { When } from '../parts/since.tsx';
 import { Status } from '../parts/status.tsx';
 import { href } from '../route.ts';
 import { notificationLines, statusOf } from '../text/notification-lines.ts';
+import { addReceiverHref, ReceiverList } from './receivers.tsx';
 
 const everyMs = 5_000;
 const overviewEveryMs = 30_000;
-
-const firstReceiver = `notify:
-  receivers:
-    - {name: ops, type: slack, url: "https://hooks.slack.com/services/T0000/B0000/XXXX"}`;
 
 export function Notifications() {
   const [status, reload] = usePolled<NotifyStatus>('/v1/notify/status', everyMs);
@@ -50,7 +44,7 @@ export function NotificationBanners({ unrouted }: { unrouted: number }) {
     return (
       <p class="banner warn">
         <strong>Nobody is notified:</strong> there is no receiver, such as Slack or e-mail.{' '}
-        <a href={href('notifications')}>Add a receiver</a>
+        {mayOperate.value ? <a href={addReceiverHref}>Add a receiver</a> : 'An operator can add one.'}
       </p>
     );
   }
@@ -70,52 +64,6 @@ export function NotificationBanners({ unrouted }: { unrouted: number }) {
           Add one to <code>notify.routes</code>. Your first route replaces the default routes, so add one for
           critical problems too.
         </p>
-      )}
-    </>
-  );
-}
-
-function ReceiverList({ status, reload }: { status: NotifyStatus; reload: () => void }) {
-  const { Configured, Receivers } = status;
-  if (!Configured) {
-    return (
-      <>
-        <p class="banner warn">
-          <strong>Nobody is notified:</strong> there is no receiver.
-        </p>
-        <p>
-          On a server, save this as <code>notify.yaml</code>, with the URL of your own Slack webhook:
-        </p>
-        <CopyBox text={firstReceiver} />
-        <p>Then apply the file, and send a test message:</p>
-        <CopyBox text={'sudo rollcall apply notify.yaml\nsudo rollcall notify test ops'} />
-        <p class="quiet">
-          Other types are <code>email</code>, <code>teams</code>, <code>telegram</code>, <code>ntfy</code>,{' '}
-          <code>pagerduty</code> and more.
-        </p>
-      </>
-    );
-  }
-  const failed = Receivers.reduce((sum, { Failed }) => sum + Failed, 0);
-  const retry = () => request('/v1/notify/retry', { method: 'PUT' }).then(reload);
-  return (
-    <>
-      <ul class="checks receivers">
-        {Receivers.map((receiver) => (
-          <li key={receiver.Name} class={!receiver.Reachable ? 'bad' : 'good'}>
-            <div class="what">
-              <Status status={!receiver.Reachable ? 'failed' : 'passing'} short />
-              <span class="name">{receiver.Name}</span>
-              <span class="quiet">
-                {receiver.Delivered} delivered, {receiver.Waiting} waiting, {receiver.Failed} failed
-              </span>
-            </div>
-            {!receiver.Reachable && <div>{receiver.LastError}</div>}
-          </li>
-        ))}
-      </ul>
-      {failed > 0 && mayOperate.value && (
-        <ChangeButton change={retry}>Send the failed ones again</ChangeButton>
       )}
     </>
   );

@@ -1,9 +1,11 @@
-/** Schemas of the routes with which the web page reads and changes one target or cron job. */
+/** Schemas of the routes with which the web page reads and changes one target, cron job or receiver. */
 import { z } from 'zod';
 import { count, text } from './fields.ts';
 import type { JsonOf } from './operation.ts';
 
-export const editableKind = z.enum(['targets', 'cron_jobs']);
+export const editableNodeKind = z.enum(['targets', 'cron_jobs']);
+export type EditableNodeKind = z.infer<typeof editableNodeKind>;
+const editableKind = z.enum([...editableNodeKind.options, 'receivers']);
 export type EditableKind = z.infer<typeof editableKind>;
 
 const entry = z

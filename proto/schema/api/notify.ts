@@ -24,6 +24,8 @@ const receiver = z.object({
   Delivered: count,
   Failed: count,
   LastError: text,
+  Type: text.optional(),
+  Unrouted: z.boolean().optional().describe('True if no route names the receiver.'),
 });
 export type ApiReceiver = JsonOf<typeof receiver>;
 
@@ -38,11 +40,16 @@ export const notifyStatus = z.object({
       'One for each server whose `notify` differs from that of the others, whose files are ignored, or that cannot use an applied receiver.',
     ),
   HeartbeatError: text.describe("Why the leader's last heartbeat failed or was not sent, or ''."),
+  PageRefusal: text.optional().describe("Why the web page cannot add a receiver now, or ''."),
   Lag: count.describe('Number of events that were not looked at yet.'),
   Receivers: z.array(receiver),
   Recent: z.array(notification),
 });
 export type NotifyStatus = JsonOf<typeof notifyStatus>;
+
+export const testedReceiver = z
+  .record(z.string(), z.unknown())
+  .describe('One entry of `notify.receivers`. `(hidden)` stands for a stored secret.');
 
 export const sampleResult = z.object({
   Receiver: text,

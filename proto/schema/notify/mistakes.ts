@@ -62,16 +62,17 @@ function checkRoutes(
       `no route matches ${what}, so nobody would be told: add a route such as ${route}`,
     );
   }
-  const used = [
-    ...routes.flatMap((each) => [...each.receivers, ...(each.escalation?.receivers ?? [])]),
-    ...onQuorumLoss,
-  ];
+  const used = [...receiversIn(routes), ...onQuorumLoss];
   for (const [index, { name }] of receivers.entries()) {
-    if (!used.includes(name))
-      report(
-        'warning',
-        ['receivers', index],
-        `no route names "${name}": it gets no notifications about nodes and checks until you add a route such as {receiver: ${name}}`,
-      );
+    if (!used.includes(name)) report('warning', ['receivers', index], unroutedText(name));
   }
+}
+
+/** Returns the names of the receivers that these routes notify, including escalations. */
+export function receiversIn(routes: NotifyConfig['routes']): string[] {
+  return routes.flatMap((each) => [...each.receivers, ...(each.escalation?.receivers ?? [])]);
+}
+
+export function unroutedText(name: string): string {
+  return `no route names "${name}": it gets no notifications about nodes and checks until you add a route such as {receiver: ${name}}`;
 }

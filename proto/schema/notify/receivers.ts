@@ -241,9 +241,19 @@ const types = [webhook, alertmanager, slack, email, pagerduty, ntfy, telegram, t
 
 export const receiverTypes = types.map((type) => type.shape.type.value);
 
+/** What to write for the chats that have no type of their own. */
+const adviceByType = new Map([
+  ['discord', '. For Discord, use `slack`, and append /slack to the URL'],
+  ['mattermost', '. For Mattermost, use `slack`'],
+]);
+
 export const receiverConfig = z.discriminatedUnion('type', types, {
-  error: (issue) =>
-    issue.code === 'invalid_union' ? `must be one of ${receiverTypes.join(', ')}` : undefined,
+  error: ({ code, input }) => {
+    if (code !== 'invalid_union') return undefined;
+    const { type } = Object(input);
+    const advice = typeof type === 'string' ? adviceByType.get(type.toLowerCase()) : undefined;
+    return `must be one of ${receiverTypes.join(', ')}${advice ?? ''}`;
+  },
 });
 
 /** A valid receiver as in the file, with references to secrets resolved. */

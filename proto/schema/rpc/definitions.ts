@@ -4,12 +4,16 @@
  */
 
 import { z } from 'zod';
-import { type ApiDefinitionSummary, editableKind } from '../api/definitions.ts';
+import { type ApiDefinitionSummary, editableNodeKind } from '../api/definitions.ts';
+import type { SampleResult } from '../api/notify.ts';
+import { appliedNotifyMax } from '../notify/applied.ts';
+import type { FleetChange } from './fleet.ts';
 import { call, type Nothing } from './wire.ts';
 
 const name = z.string().max(512);
 const by = z.string().max(256);
 const seen = z.object({ name, revision: z.number().int().positive() });
+const receiverSource = z.string().max(appliedNotifyMax.length);
 
 export interface ShownDefinition {
   readonly summary: ApiDefinitionSummary;
@@ -29,7 +33,7 @@ export const definitionsRpc = {
   /** `seen` is null for a new definition. The `data` of a BAD_REQUEST can be `ApiFieldErrors`. */
   'definition.put': call(
     z.object({
-      kind: editableKind,
+      kind: editableNodeKind,
       source: z.string().max(1024 * 1024),
       seen: seen.nullable(),
       dryRun: z.boolean(),
@@ -38,4 +42,23 @@ export const definitionsRpc = {
   ).returns<ShownDefinition & { warnings: readonly string[] }>(),
   'definition.remove': call(z.object({ seen, by })).returns<Nothing>(),
   'definition.pause': call(z.object({ name, enable: z.boolean(), by })).returns<Nothing>(),
+};
+
+/** The same for the applied receivers. No result has a secret. Added in 1.3. */
+export const receiversRpc = {
+  'receiver.list': call(z.object({ name })).returns<readonly ApiDefinitionSummary[]>(),
+  'receiver.read': call(z.object({ name })).returns<ShownDefinition>(),
+  /** Needs command level 4. */
+  'receiver.put': call(
+    z.object({ source: receiverSource, seen: seen.nullable(), dryRun: z.boolean(), by }),
+  ).returns<ShownDefinition & { warnings: readonly string[] }>(),
+  'receiver.remove': call(z.object({ seen, by })).returns<Nothing>(),
+  /** As `fleet.remove`: removes receivers whether they belong to the page or to a file. */
+  'receiver.removeNamed': call(
+    z.object({ names: z.array(name).min(1).max(100), dryRun: z.boolean(), by }),
+  ).returns<{ changes: readonly FleetChange[]; warnings: readonly string[]; offset: number }>(),
+  /** Makes the leader send a sample to a receiver that need not be stored. */
+  'receiver.test': call(z.object({ source: receiverSource, by })).returns<{
+    results: readonly SampleResult[];
+  }>(),
 };

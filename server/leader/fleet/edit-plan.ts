@@ -2,7 +2,7 @@
 
 import { ExpectedError } from '../../../proto/errors.ts';
 import type { Work } from '../../../proto/runtime/slices/scheduler.ts';
-import type { ApiFieldErrors, EditableKind } from '../../../proto/schema/api/definitions.ts';
+import type { ApiFieldErrors, EditableNodeKind } from '../../../proto/schema/api/definitions.ts';
 import type { DefinitionProblem } from '../../../proto/schema/definitions/problem.ts';
 import { takenName } from '../../state/fsm/fleet/commands.ts';
 import { editConflict } from '../../state/fsm/fleet/edit-commands.ts';
@@ -45,7 +45,7 @@ export function requireUnchanged(state: Readonly<State>, { name, revision }: See
 /** Plans to store `value`. `seen` is null for a new definition. Throws BAD_REQUEST, see `invalidFields`. */
 export function* planEdit(
   state: Readonly<State>,
-  kind: EditableKind,
+  kind: EditableNodeKind,
   value: unknown,
   seen: Seen | null,
   editor: Editor = null,

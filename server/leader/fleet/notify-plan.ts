@@ -1,7 +1,7 @@
 /**
  * Compares the `notify` block of a `rollcall apply` with the stored block. Each receiver is one definition,
  * and so is each other key, such as `routes`. As with all definitions, only `--prune` removes those that the
- * files lack.
+ * files lack, except the receivers of the web page.
  */
 import { isDeepStrictEqual } from 'node:util';
 import { isRecord } from '../../../proto/encoding/type-guards.ts';
@@ -23,6 +23,7 @@ import { tryParseJson } from '../../../proto/text/try-parse-json.ts';
 import { notFinalizedText } from '../../../proto/version.ts';
 import type { State } from '../../state/fsm/state.ts';
 import { hideSecrets, withStoredSecrets } from './notify-secrets.ts';
+import { takenOverText } from './takeover.ts';
 
 export interface NotifyPlan {
   /** The block to store, or null if the servers are to use their files. */
@@ -38,36 +39,54 @@ export interface NotifyPlan {
  * invalid key.
  */
 export function planNotify(
-  state: Pick<State, 'appliedNotify' | 'level'>,
+  state: Pick<State, 'appliedNotify' | 'pageReceivers' | 'level'>,
   source: string,
   { prune, datacenter }: { prune: boolean; datacenter: string },
 ): NotifyPlan {
   requireFitting(source);
   const stored: NotifySettings = JSON.parse(state.appliedNotify || '{}');
   const submitted = tryParseJson(source);
+  const ofPage = stored.receivers?.filter(({ name }) => state.pageReceivers.has(name)) ?? [];
+  const pageNames = ofPage.map(({ name }) => name);
+  if (submitted === useFiles && ofPage.length > 0)
+    throw invalid(
+      [],
+      `"${useFiles}" would switch off the receivers of the web page. If that is intended, first run \`rollcall remove receiver ${pageNames.join(' ')}\``,
+    );
   if (submitted === useFiles)
     return { block: null, changes: changesOf(stored, {}), unchanged: 0, warnings: [] };
   const given = validated(isRecord(submitted) ? withSecrets(submitted, stored) : submitted);
   const givenParts = partsOf(given);
   if (givenParts.size === 0)
     throw invalid([], `is empty. To remove the applied rules, write \`notify: ${useFiles}\``);
-  const block = prune ? given : validated(merged(stored, given));
-  requireFitting(JSON.stringify(block));
-  if (levelOfKeys('notify', block) > state.level) throw invalid([], notFinalizedText('one of its keys'));
+  const unpruned = ofPage.length > 0 ? { receivers: ofPage } : {};
+  const block = merged(prune ? unpruned : stored, given);
+  requireStorable(block, state.level);
   const warnings: string[] = [];
   reportNotifyMistakes(block, { complete: true, datacenter }, (level, path, message, suggestion) => {
     const text = suggestion ? `${message}; did you mean "${suggestion}"?` : message;
     if (level === 'error') throw invalid(path, text);
     warnings.push(`${formatPath(['notify', ...path])}: ${text}`);
   });
-  const kept = [...partsOf(block).keys()].filter((name) => !givenParts.has(name));
+  const ofPageParts = partsOf(unpruned);
+  const kept = [...partsOf(block).keys()].filter((name) => !givenParts.has(name) && !ofPageParts.has(name));
   if (kept.length > 0 && given.receivers !== undefined)
     warnings.push(
       `the servers keep what was applied earlier and is not in these files: ${joinNames(kept)}. To remove that, apply all your files with --prune`,
     );
-  const changes = changesOf(stored, block);
+  if (prune && given.receivers?.length === 0 && ofPage.length > 0)
+    warnings.push(`--prune keeps the receivers of the web page, which are still notified: ${joinNames(pageNames)}`);
+  const taken = pageNames.filter((name) => given.receivers?.some((each) => each.name === name));
+  if (taken.length > 0) warnings.push(`${joinNames(taken)}: ${takenOverText}`);
+  const changes = changesOf(stored, block, taken);
   const unchanged = givenParts.size - changes.filter(({ after }) => after !== null).length;
   return { block, changes, unchanged, warnings };
+}
+
+/** Throws BAD_REQUEST if the block is invalid, is too large, or needs a higher command level. */
+export function requireStorable(block: NotifySettings, level: number): void {
+  requireFitting(JSON.stringify(validated(block)));
+  if (levelOfKeys('notify', block) > level) throw invalid([], notFinalizedText('one of its keys'));
 }
 
 function invalid(path: Path, text: string): ExpectedError {
@@ -87,18 +106,16 @@ function validated(block: unknown): NotifySettings {
 
 function withSecrets(given: Record<string, unknown>, stored: NotifySettings): object {
   const { receivers, heartbeat } = given;
+  const invalidIn = (...at: Path) => (path: Path, text: string) => invalid([...at, ...path], text);
   const fill = (receiver: unknown, index: number) => {
     const name = plainValueAt(receiver, ['name']);
-    return withStoredSecrets(
-      receiver,
-      stored.receivers?.find((each) => each.name === name),
-      ['receivers', index],
-    );
+    const before = stored.receivers?.find((each) => each.name === name);
+    return withStoredSecrets(receiver, before, invalidIn('receivers', index));
   };
   return {
     ...given,
     ...(Array.isArray(receivers) && { receivers: receivers.map(fill) }),
-    ...(isRecord(heartbeat) && { heartbeat: withStoredSecrets(heartbeat, stored.heartbeat, ['heartbeat']) }),
+    ...(isRecord(heartbeat) && { heartbeat: withStoredSecrets(heartbeat, stored.heartbeat, invalidIn('heartbeat')) }),
   };
 }
 
@@ -128,14 +145,20 @@ export function partsOf(block: NotifySettings) {
   return new Map(parts.map((part) => [`${fleetKindNames[part.kind]} ${part.name}`, part]));
 }
 
-function changesOf(stored: NotifySettings, block: NotifySettings): FleetChange[] {
+/** `ofPage` names receivers of the page that count as changed, even if their settings stay the same. */
+export function changesOf(
+  stored: NotifySettings,
+  block: NotifySettings,
+  ofPage: readonly string[] = [],
+): FleetChange[] {
   const [old, next] = [partsOf(stored), partsOf(block)];
   return [...new Map([...next, ...old])].flatMap(([key, { kind, name }]) => {
     const [before, after] = [old.get(key)?.value, next.get(key)?.value];
-    if (isDeepStrictEqual(before, after)) return [];
+    const wasFromPage = kind === 'receivers' && ofPage.includes(name);
+    if (!wasFromPage && isDeepStrictEqual(before, after)) return [];
     const hasSecrets = kind === 'receivers' || name === 'heartbeat';
     const shown = (value: unknown) =>
       value === undefined ? null : JSON.stringify(hasSecrets ? hideSecrets(value, before) : value);
-    return [{ kind, name, before: shown(before), after: shown(after), hosts: null }];
+    return [{ kind, name, before: shown(before), after: shown(after), hosts: null, ...(wasFromPage && { wasFromPage }) }];
   });
 }

@@ -4,7 +4,6 @@
  */
 import { isDeepStrictEqual } from 'node:util';
 import { isRecord } from '../../../proto/encoding/type-guards.ts';
-import { ExpectedError } from '../../../proto/errors.ts';
 import { hiddenValue, plainValueAt } from '../../../proto/schema/notify/applied.ts';
 import type { NotifySettings } from '../../../proto/schema/notify/settings.ts';
 import { formatPath, type Path } from '../../../proto/text/key-path.ts';
@@ -58,14 +57,12 @@ export function exportedNotify(block: NotifySettings): object {
 }
 
 /**
- * Replaces each `(hidden)` in the receiver or heartbeat at the path `at` with its stored value. Throws
- * BAD_REQUEST if no value is stored, or if the secret would go to another host or program, where the author
- * could read it.
+ * Replaces each `(hidden)` in a receiver or the heartbeat with its stored value. Throws the result of
+ * `invalid` if no value is stored, or if the secret would go to another host or program, where the author
+ * could read it. In the latter case, `path` is the changed key, and `kept` has the paths of the secrets.
  */
-export function withStoredSecrets(given: unknown, stored: unknown, at: Path): unknown {
-  const invalid = (path: Path, text: string) =>
-    new ExpectedError('BAD_REQUEST', `${formatPath(['notify', ...at, ...path])}: ${text}`);
-  const kept: string[] = [];
+export function withStoredSecrets(given: unknown, stored: unknown, invalid: (path: Path, text: string, kept?: readonly Path[]) => Error): unknown {
+  const kept: Path[] = [];
   const filled = mapSecrets(given, (value, path) => {
     if (typeof value !== 'string' || !/\(hidden(?:, changed)?\)/.test(value)) return value;
     if (value !== hiddenValue) throw invalid(path, 'a part of this value is hidden: write the real value');
@@ -75,7 +72,7 @@ export function withStoredSecrets(given: unknown, stored: unknown, at: Path): un
         path,
         `${hiddenValue} keeps a stored secret, but this cluster has none under this name: write the real value`,
       );
-    kept.push(formatPath(path));
+    kept.push(path);
     return secret;
   });
   if (kept.length === 0) return filled;
@@ -86,6 +83,7 @@ export function withStoredSecrets(given: unknown, stored: unknown, at: Path): un
   if (changed === undefined) return filled;
   throw invalid(
     [changed],
-    `this change could send a stored secret to somebody else, so write the real value of ${kept.join(' and ')} too`,
+    `this change could send a stored secret to somebody else, so write the real value of ${kept.map((path) => formatPath(path)).join(' and ')} too`,
+    kept,
   );
 }

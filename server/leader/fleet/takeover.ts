@@ -5,6 +5,8 @@ import type { FleetRow } from '../../state/fsm/fleet/state.ts';
 import type { State } from '../../state/fsm/state.ts';
 import type { Plan } from './plan.ts';
 
+export const takenOverText = 'the web page can no longer change a definition that a file takes over';
+
 function warn(rows: readonly FleetRow[], text: string): string[] {
   return rows.length === 0 ? [] : [`${joinNames(rows.map(({ name }) => name))}: ${text}`];
 }
@@ -12,7 +14,7 @@ function warn(rows: readonly FleetRow[], text: string): string[] {
 export function takeoverWarnings(state: Readonly<State>, { changed }: Plan): string[] {
   const taken = changed.flatMap(({ before }) => (before?.isFromPage ? [before] : []));
   return [
-    ...warn(taken, 'the web page can no longer change a definition that a file takes over'),
+    ...warn(taken, takenOverText),
     ...warn(
       taken.filter(({ name }) => isPaused(state, name)),
       'the pause continues until you run `rollcall maint --disable --node NAME`',

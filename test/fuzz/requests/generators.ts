@@ -575,6 +575,16 @@ export const generators: Readonly<Record<string, readonly Generator[]>> = {
       return request('definition.put', { kind: 'cron_jobs', source, seen, dryRun: false, by: 'ada' });
     },
   ],
+  'fleet.receivers': [
+    (w) => {
+      const name = w.random.pick(['chat', 'pager']);
+      const row = w.state.pageReceivers.get(name);
+      const seen = row === undefined ? null : { name, revision: row.revision };
+      if (seen !== null && w.random.chance(0.3)) return request('receiver.remove', { seen, by: 'ada' });
+      const source = JSON.stringify({ name, type: 'slack', url: 'https://example.com/hook' });
+      return request('receiver.put', { source, seen, dryRun: false, by: 'ada' });
+    },
+  ],
   'fleet.pause': [
     (w) =>
       request('definition.pause', {

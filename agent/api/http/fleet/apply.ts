@@ -69,8 +69,8 @@ export const applyRoutes = defineRoutes(schemas, {
       'Removes single definitions, as `rollcall remove` does. A name that is not stored is skipped, and is reported in `Warnings`.',
     ...forEditors,
     query: {
-      kind: '`fleet_checks`, `targets` or `cron_jobs`.',
-      name: 'Name of a target or cron job, or id of a fleet check. It can be given up to 100 times.',
+      kind: '`fleet_checks`, `targets`, `cron_jobs` or `receivers`.',
+      name: 'Name of a target, cron job or receiver, or id of a fleet check. It can be given up to 100 times.',
       'dry-run': 'Only report what would be removed.',
       by: 'Name of the author, for the event `definitions.applied`.',
     },
@@ -152,7 +152,7 @@ async function apply(request: ApiRequest, { rpc }: RouteContext): Promise<ApiRes
  * The leader checks the level too. But a leader of the previous release would ignore what is new, or call it a
  * mistake.
  */
-async function requireLevel(rpc: RouteContext['rpc'], needed: number, subject: string): Promise<void> {
+export async function requireLevel(rpc: RouteContext['rpc'], needed: number, subject: string): Promise<void> {
   if (needed === 1) return;
   const { level = 1, leaderName } = await rpc.call('status', {});
   if (level >= needed) return;
@@ -162,13 +162,14 @@ async function requireLevel(rpc: RouteContext['rpc'], needed: number, subject: s
 
 async function remove(request: ApiRequest, { rpc }: RouteContext): Promise<ApiResponse<ApiApplyResult>> {
   requireEditing(request.access);
-  const kind = fleetKinds.find((each) => each === request.get('kind'));
+  const kinds = [...fleetKinds, 'receivers'] as const;
+  const kind = kinds.find((each) => each === request.get('kind'));
   if (kind === undefined)
-    throw new ExpectedError('BAD_REQUEST', `Invalid kind: it must be one of ${fleetKinds.join(', ')}`);
+    throw new ExpectedError('BAD_REQUEST', `Invalid kind: it must be one of ${kinds.join(', ')}`);
   const names = request.all('name');
   if (names.length === 0) throw new ExpectedError('BAD_REQUEST', 'Missing name');
-  const params = { kind, names, dryRun: request.flag('dry-run'), by: request.get('by') };
-  const { changes, warnings, offset } = await rpc.call('fleet.remove', params, { timeoutMs });
+  const params = { names, dryRun: request.flag('dry-run'), by: request.get('by') };
+  const { changes, warnings, offset } = await (kind === 'receivers' ? rpc.call('receiver.removeNamed', params, { timeoutMs }) : rpc.call('fleet.remove', { kind, ...params }, { timeoutMs }));
   return json({
     Changes: changes.map(changeJson),
     Unchanged: 0,

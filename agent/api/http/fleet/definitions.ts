@@ -1,4 +1,4 @@
-/** `/v1/definitions`: the routes with which the web page reads and changes one target or cron job. */
+/** `/v1/definitions`: the routes with which the web page reads and changes one target, cron job or receiver. */
 import { editPermissions, requireEditing } from '../../../../proto/acl/editor.ts';
 import { isRecord } from '../../../../proto/encoding/type-guards.ts';
 import { ExpectedError, errorCodeHeader, isExpected } from '../../../../proto/errors.ts';
@@ -8,11 +8,13 @@ import type {
   ApiDefinitionSummary,
   ApiSavedDefinition,
 } from '../../../../proto/schema/api/definitions.ts';
+import { pageReceiversLevel } from '../../../../proto/schema/constants.ts';
 import type { ShownDefinition } from '../../../../proto/schema/rpc/definitions.ts';
 import { decodeJsonBody } from '../body.ts';
 import type { ApiRequest } from '../request.ts';
 import { type ApiResponse, json, text } from '../response.ts';
 import { defineRoutes, type RouteContext } from '../route.ts';
+import { requireLevel } from './apply.ts';
 import { crontabLine } from './crontab-line.ts';
 
 const schemas = lazyImport(() => import('../../../../proto/schema/api/definitions.ts'));
@@ -23,28 +25,29 @@ const forEditors = {
   rights: 'the token needs `editor:write` or `operator:write`.',
 } as const;
 const by = 'Name of the author. For an editor, the name of the token takes precedence.';
+const kind = '`receivers` for applied receivers, which need `operator:write`. Default: targets and cron jobs.';
 const cas = 'Required: the `Revision` that you have read.';
 const base = 'The beginning of the URL in `Crontab`; default: `http://127.0.0.1:8500`.';
 const saveQuery = { 'dry-run': 'Only validate the definition.', base, by };
 
 export const definitionRoutes = defineRoutes(schemas, {
   'GET /v1/definitions': {
-    summary: 'Lists the targets and cron jobs, each with its owner and its last author.',
+    summary: 'Lists the targets and cron jobs, or the receivers, each with its owner and its last author.',
     access: { filtered: ['node:read'] },
-    query: { name: 'Only the definition with this name.' },
+    query: { name: 'Only the definition with this name.', kind },
     answer: 'definitionSummary[]',
     handler: list,
   },
   'GET /v1/definitions/{name}': {
-    summary: 'Returns the definition of a target or cron job.',
+    summary: 'Returns the definition of a target, cron job or receiver. The secrets of a receiver are hidden.',
     ...forEditors,
-    query: { base },
+    query: { base, kind },
     answer: 'definition',
     handler: read,
   },
   'POST /v1/definitions': {
     summary:
-      'Adds a target or cron job that belongs to the web page. Mistakes get status 400 and JSON such as `{"Errors": [{"Path": ["checks", 0, "http"], "Message": "…"}]}`.',
+      'Adds a target, cron job or receiver that belongs to the web page. A receiver needs `operator:write`. Mistakes get status 400 and JSON such as `{"Errors": [{"Path": ["checks", 0, "http"], "Message": "…"}]}`.',
     ...forEditors,
     query: saveQuery,
     body: 'definitionInput',
@@ -63,7 +66,7 @@ export const definitionRoutes = defineRoutes(schemas, {
   'DELETE /v1/definitions/{name}': {
     summary: 'Removes a definition of the web page.',
     ...forEditors,
-    query: { cas, by },
+    query: { cas, by, kind },
     answer: 'boolean',
     handler: remove,
   },
@@ -80,12 +83,20 @@ async function list(
   request: ApiRequest,
   { rpc }: RouteContext,
 ): Promise<ApiResponse<readonly ApiDefinitionSummary[]>> {
-  return json(await rpc.call('definition.list', { name: request.get('name') }));
+  const methods = methodsFor(request);
+  const listed = rpc.call(`${methods}.list`, { name: request.get('name') });
+  return json(
+    await listed.catch((error: unknown) => {
+      // While a server of release 1.2 leads, no receiver belongs to the page, and none can be changed there.
+      if (methods === 'receiver' && isExpected(error, 'PROTOCOL')) return [];
+      throw error;
+    }),
+  );
 }
 
 async function read(request: ApiRequest, { rpc }: RouteContext): Promise<ApiResponse<ApiDefinition>> {
   requireEditing(request.access);
-  const shown = await rpc.call('definition.read', { name: request.required('Missing name') });
+  const shown = await rpc.call(`${methodsFor(request)}.read`, { name: request.required('Missing name') });
   return json(await definitionJson(shown, baseUrlOf(request)));
 }
 
@@ -96,29 +107,44 @@ function saveHandler(readSeen: (request: ApiRequest) => ReturnType<typeof seenOf
     if (data === undefined)
       throw new ExpectedError(
         'BAD_REQUEST',
-        'Invalid body: it must have Kind (targets or cron_jobs) and Definition',
+        'Invalid body: it must have Kind (targets, cron_jobs or receivers) and Definition',
       );
     const baseUrl = baseUrlOf(request);
+    if (data.Kind === 'receivers') await requireLevel(rpc, pageReceiversLevel, 'adding a receiver on the web page');
     try {
-      const saved = await rpc.call('definition.put', {
-        kind: data.Kind,
+      const params = {
         source: JSON.stringify(data.Definition),
         seen: readSeen(request),
         dryRun: request.flag('dry-run'),
         by: request.get('by'),
-      });
+      };
+      const saved = await (data.Kind === 'receivers'
+        ? rpc.call('receiver.put', params)
+        : rpc.call('definition.put', { kind: data.Kind, ...params }));
       return json({ ...(await definitionJson(saved, baseUrl)), Warnings: saved.warnings });
     } catch (error) {
-      if (!isExpected(error, 'BAD_REQUEST') || !isRecord(error.data)) throw error;
-      const headers = { 'Content-Type': 'application/json', [errorCodeHeader]: error.code };
-      return text(400, JSON.stringify(error.data), headers);
+      return fieldErrorsResponse(error);
     }
   };
 }
 
+/** Answers with `ApiFieldErrors` if the error has them, and throws the error otherwise. */
+export function fieldErrorsResponse(error: unknown) {
+  if (!isExpected(error, 'BAD_REQUEST') || !isRecord(error.data)) throw error;
+  const headers = { 'Content-Type': 'application/json', [errorCodeHeader]: error.code };
+  return text(400, JSON.stringify(error.data), headers);
+}
+
+/** Receivers have their own RPC methods, because a receiver and a target can have the same name. */
+function methodsFor(request: ApiRequest): 'definition' | 'receiver' {
+  const given = request.get('kind');
+  if (given === '' || given === 'receivers') return given === '' ? 'definition' : 'receiver';
+  throw new ExpectedError('BAD_REQUEST', 'Invalid kind: it must be receivers, or be left out');
+}
+
 async function remove(request: ApiRequest, { rpc }: RouteContext): Promise<ApiResponse<boolean>> {
   requireEditing(request.access);
-  await rpc.call('definition.remove', { seen: seenOf(request), by: request.get('by') });
+  await rpc.call(`${methodsFor(request)}.remove`, { seen: seenOf(request), by: request.get('by') });
   return json(true);
 }
 
@@ -156,10 +182,11 @@ async function definitionJson(
 ): Promise<ApiDefinition> {
   const definition = JSON.parse(source);
   const path = job === undefined ? '' : `/v1/ping/${job.secret}`;
+  const list = { [summary.Kind]: [definition] };
   return {
     ...summary,
     Definition: definition,
-    YAML: (await yaml()).toYaml({ [summary.Kind]: [definition] }),
+    YAML: (await yaml()).toYaml(summary.Kind === 'receivers' ? { notify: list } : list),
     PingPath: path,
     Crontab: job === undefined ? '' : crontabLine(summary.Name, job.schedule, baseUrl + path),
   };

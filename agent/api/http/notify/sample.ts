@@ -3,6 +3,8 @@
  * servers.
  */
 import { ExpectedError } from '../../../../proto/errors.ts';
+import { decodeJsonBody } from '../body.ts';
+import { fieldErrorsResponse } from '../fleet/definitions.ts';
 import { json } from '../response.ts';
 import { defineRoutes } from '../route.ts';
 
@@ -31,6 +33,20 @@ export const sampleRoutes = defineRoutes(() => import('../../../../proto/schema/
         by: request.get('by'),
       };
       return json((await rpc.call('notify.test', { ...params, severity }, { timeoutMs })).results);
+    },
+  },
+  'PUT /v1/notify/test-unsaved': {
+    summary:
+      'Makes the leader send a sample notification to the receiver in the body, and stores nothing. The rules and errors are those of `POST /v1/definitions`.',
+    access: 'operator:write',
+    query: { by: 'Name of the author, for the text of the sample.' },
+    body: 'testedReceiver',
+    answer: 'sampleResult[]',
+    handler: (request, { rpc }) => {
+      const params = { source: JSON.stringify(decodeJsonBody(request.body)), by: request.get('by') };
+      return rpc
+        .call('receiver.test', params, { timeoutMs })
+        .then(({ results }) => json(results), fieldErrorsResponse);
     },
   },
 });

@@ -68,7 +68,7 @@ export async function prepareNotify(
 }
 
 /** Asks each server what it cannot use, because only that server knows its files and variables. */
-function askServers(block: NotifySettings, { context, consensus }: MethodRequest) {
+export function askServers(block: NotifySettings, { context, consensus }: MethodRequest) {
   const ask = async (id: string) => {
     if (id === context.id) return context.notify.examine(block);
     try {

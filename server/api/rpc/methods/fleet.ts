@@ -15,6 +15,7 @@ import { effectsOf } from '../../../leader/fleet/effects.ts';
 import { findUnknownNames } from '../../../leader/fleet/notify-effects.ts';
 import { exportedNotify } from '../../../leader/fleet/notify-secrets.ts';
 import { commandOf, planApply, planRemoval, storedAuthorOf } from '../../../leader/fleet/plan.ts';
+import { applyKindFor } from '../../../leader/fleet/receiver-plan.ts';
 import { planStatusPage } from '../../../leader/fleet/status-page-plan.ts';
 import { restrictionWarnings, takeoverWarnings, unprunedWarnings } from '../../../leader/fleet/takeover.ts';
 import { costOf } from '../../../leader/rate-limits.ts';
@@ -90,7 +91,7 @@ export const fleetMethods = defineMethods(fleetRpc, {
         fsm.state.level < editingLevel
           ? { kind: 'fleet.put', v: 1, ...command }
           : {
-              kind: 'fleet.apply',
+              ...applyKindFor(notify.changes),
               v: 1,
               ...command,
               author: storedAuthorOf(plan, author),

@@ -24,6 +24,7 @@ import { notifyMethods } from './notify.ts';
 import { operatorMethods } from './operator.ts';
 import { outageMethods } from './outages.ts';
 import { problemMethods } from './problems.ts';
+import { receiverMethods } from './receivers.ts';
 import { remoteMethods } from './remote.ts';
 import { selfMonitoringMethods } from './self-monitoring.ts';
 import { sessionMethods } from './sessions.ts';
@@ -54,6 +55,7 @@ export const methods: Readonly<Record<RpcMethod, Method>> = {
   ...operatorMethods,
   ...outageMethods,
   ...problemMethods,
+  ...receiverMethods,
   ...remoteMethods,
   ...siteCheckMethods,
   ...selfMonitoringMethods,

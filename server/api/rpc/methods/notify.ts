@@ -7,8 +7,13 @@ import {
   notifyRpc,
   type ReceiverStatus,
 } from '../../../../proto/schema/rpc/notify.ts';
+import type { ParamsOf } from '../../../../proto/rpc/rpc.ts';
+import { receiversIn } from '../../../../proto/schema/notify/mistakes.ts';
+import type { ReceiverType } from '../../../../proto/schema/notify/receivers.ts';
 import { isoTime } from '../../../../proto/text/iso-time.ts';
 import { makeUuid } from '../../../../proto/text/uuid.ts';
+import { whyPageCannotAdd } from '../../../leader/fleet/receiver-plan.ts';
+import type { Receiver } from '../../../notify/notification.ts';
 import { explain, knownSubject } from '../../../notify/explain.ts';
 import type { FailedNotice, RecentNotification } from '../../../notify/records.ts';
 import { parseApplied } from '../../../notify/rules.ts';
@@ -18,7 +23,7 @@ import { countEvents } from '../../../state/fsm/offset-gaps.ts';
 import { recordsOf } from '../../../state/fsm/tables/notify.ts';
 import { openWarnings } from '../../../state/fsm/tables/server-warnings.ts';
 import { defineMethods, idempotentWrite, localRead } from '../method.ts';
-import { leaderTasksOf } from './context.ts';
+import { leaderTasksOf, type MethodContext } from './context.ts';
 
 const sampleMsMax = 20_000;
 
@@ -33,61 +38,43 @@ export const notifyMethods = defineMethods(notifyRpc, {
     access: 'operator:write',
     runsOn: 'leader',
     idempotency: 'notIdempotent',
-    handle: async (
-      { receiver: name, by, ...options },
-      { context: { notify, clock, random, name: node } },
-    ) => {
-      const { receivers = [], templates = {}, pageUrl = '', timezone } = notify.config() ?? {};
+    handle: async ({ receiver: name, ...options }, { context }) => {
+      const { receivers = [] } = context.notify.config() ?? {};
       const config = receivers.find((each) => each.name === name);
       if (config === undefined)
         throw new ExpectedError(
           'NOT_FOUND',
           `the servers have no receiver "${name}": ${receiverHint(name, receivers)}`,
         );
-      const ended = new AbortController();
-      const timer = clock.after(sampleMsMax, () => ended.abort());
-      const sample = {
-        ...options,
-        by: by || 'An API client',
-        node,
-        id: makeUuid(random),
-        templates,
-        pageUrl,
-        timezone,
-      };
-      try {
-        return {
-          results: await sendSample(
-            await notify.makeReceiver(config),
-            config.type,
-            sample,
-            clock,
-            ended.signal,
-          ),
-        };
-      } finally {
-        timer.cancel();
-      }
+      return testReceiver(await context.notify.makeReceiver(config), config.type, options, context);
     },
   },
   'GET /v1/notify/status': {
     runsOn: 'leader',
     idempotency: 'read',
-    handle: (_, { context, consensus }) => {
+    handle: async (_, { context, consensus }) => {
+      const ownFiles = await context.notify.examine({});
+      const { receivers = [], routes = [] } = context.notify.config() ?? {};
+      const routed = new Set(receiversIn(routes));
       const { notify, events } = consensus.fsm.state;
       const recent = recordsOf<RecentNotification>(notify, 'recent').sort((a, b) => b.atWallMs - a.atWallMs);
       const { monitor } = leaderTasksOf(context);
       const running = leaderTasksOf(context).notify.core;
       return {
-        Configured: (context.notify.config()?.receivers.length ?? 0) > 0,
+        Configured: receivers.length > 0,
         Applied: context.notify.isApplied,
         Warnings: openWarnings(consensus.fsm.state)
           .filter(({ kind }) => kind === 'config')
           .map(({ output }) => output),
         HeartbeatError: monitor?.heartbeatError() ?? '',
+        PageRefusal: whyPageCannotAdd(consensus.fsm.state, [[context.name, ownFiles]]) ?? '',
         Lag: running === null ? 0 : countEvents(events.gaps, running.offset + 1, events.last),
         Receivers:
-          running?.status().map((each) => receiverJson(each, monitor?.receiverError(each.name))) ?? [],
+          running?.status().map((each) => ({
+            ...receiverJson(each, monitor?.receiverError(each.name)),
+            Type: receivers.find(({ name }) => name === each.name)?.type ?? '',
+            Unrouted: !routed.has(each.name),
+          })) ?? [],
         Recent: recent.map(resultJson),
       };
     },
@@ -121,6 +108,25 @@ export const notifyMethods = defineMethods(notifyRpc, {
     handle: (_, { context }) => ({ Count: leaderTasksOf(context).notify.retryFailed() }),
   },
 });
+
+/** Sends a sample with the texts of the rules in use. */
+export async function testReceiver(
+  receiver: Receiver,
+  type: ReceiverType,
+  { by, ...options }: Omit<ParamsOf<'notify.test'>, 'receiver'>,
+  { notify, clock, random, name: node }: MethodContext,
+) {
+  const { templates = {}, pageUrl = '', timezone } = notify.config() ?? {};
+  const ended = new AbortController();
+  const timer = clock.after(sampleMsMax, () => ended.abort());
+  const id = makeUuid(random);
+  const sample = { ...options, by: by || 'An API client', node, id, templates, pageUrl, timezone };
+  try {
+    return { results: await sendSample(receiver, type, sample, clock, ended.signal) };
+  } finally {
+    timer.cancel();
+  }
+}
 
 function receiverJson(receiver: ReceiverStatus, unusableReason = ''): ApiReceiver {
   return {

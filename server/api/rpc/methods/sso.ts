@@ -141,7 +141,7 @@ function setupOf({ context, consensus }: MethodRequest) {
  * and the provider compares it with the URI of the first step.
  */
 function redirectUriOf({ notify }: MethodContext): string {
-  const page = URL.parse(notify.config()?.pageUrl || notify.configInFiles()?.pageUrl || '');
+  const page = URL.parse(notify.config()?.pageUrl ?? '');
   return page === null ? '' : page.origin + page.pathname.replace(/\/+$/, '') + callbackPath;
 }
 

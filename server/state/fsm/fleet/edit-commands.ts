@@ -1,4 +1,4 @@
-/** The commands with which the web page changes one target or cron job. */
+/** The commands with which the web page changes one target, cron job or receiver. */
 
 import { z } from 'zod';
 import { boundedName, shortenedText } from '../../../../proto/schema/bounded.ts';
@@ -8,11 +8,13 @@ import type { CoreState } from '../core-state.ts';
 import type { EnrollmentState } from '../enrollment/state.ts';
 import { type ApplyResult, reject, unchanged } from '../outcome.ts';
 import { isPause } from '../silences/maintenance.ts';
-import { count } from '../table.ts';
+import { commandList, count } from '../table.ts';
 import {
+  applyFiles,
   applyMaintenance,
   authorFields,
   definitionsBody,
+  filesBody,
   type MaintenanceState,
   storeDefinitions,
   storedAuthor,
@@ -29,7 +31,15 @@ export function editableRow({ fleet }: FleetState, name: string): FleetRow | und
  * revision 0 stands for a new definition, and null for any revision.
  */
 export function editConflict(state: FleetState, name: string, revision: number | null): string | null {
-  const row = editableRow(state, name);
+  return conflictWith(editableRow(state, name), name, revision);
+}
+
+/** As `editConflict`, for the `row` that is stored under the name now. */
+export function conflictWith(
+  row: Pick<FleetRow, 'isFromPage' | 'revision' | 'changed'> | undefined,
+  name: string,
+  revision: number | null,
+): string | null {
   if (row === undefined) return revision === 0 ? null : `"${name}" was removed in the meantime`;
   if (revision === 0) return `the name "${name}" is taken: choose another name`;
   if (!row.isFromPage) return `"${name}" belongs to a file: change that file, and run \`rollcall apply\``;
@@ -54,6 +64,27 @@ export function applyEdit(
   if (conflict !== null) return reject('INDEX_CHANGED', conflict);
   const fieldsOf = authorFields(body.author, change.wallMs);
   return storeDefinitions(change, body, (definition) => ({ ...fieldsOf(definition), isFromPage: true }));
+}
+
+export const receiversBody = filesBody.extend({
+  /** The receivers that the page no longer has, because they are removed or a file takes them over. */
+  fromPage: commandList(boundedName),
+  /** The receivers that this command stores for the page. */
+  toPage: commandList(boundedName),
+});
+
+/** Like `applyFiles`, but also records which receivers belong to the page. */
+export function applyReceivers(
+  change: Change<FleetState & EnrollmentState>,
+  body: z.infer<typeof receiversBody>,
+): ApplyResult<{ event: number }> {
+  const result = applyFiles(change, body);
+  if (!('event' in result)) return result;
+  const { state, index: revision, wallMs } = change;
+  const changed = { by: body.author.by, atWallMs: wallMs };
+  for (const name of body.fromPage) state.pageReceivers.delete(name);
+  for (const name of body.toPage) state.pageReceivers.set(name, { name, revision, changed });
+  return result;
 }
 
 /** A pause is maintenance mode without a time limit. In addition, no run of a paused cron job is expected. */

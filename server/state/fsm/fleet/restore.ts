@@ -42,6 +42,9 @@ export function restoreFleet(
   // A snapshot from before `notify` was first applied must not end all notifications.
   if (saved.appliedNotify !== '') {
     state.appliedNotify = saved.appliedNotify;
+    state.pageReceivers = new Map(
+      [...saved.pageReceivers].map(([name, row]) => [name, { ...row, revision: index }]),
+    );
     state.fleetRevision = index;
   }
   if (saved.appliedStatusPage !== state.appliedStatusPage) {

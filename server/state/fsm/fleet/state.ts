@@ -27,6 +27,12 @@ export const detectionTimes = commandList(
   z.object({ check: boundedCheckId, failureMs: count, recoveryMs: count }),
 );
 
+const lastChange = z.object({ by: z.string(), atWallMs: z.number() });
+
+/** Says that the receiver of this name in `appliedNotify` belongs to the web page. */
+export const pageReceiver = z.object({ name: z.string(), revision: count, changed: lastChange });
+export type PageReceiver = Readonly<z.infer<typeof pageReceiver>>;
+
 export const editorMarks = z.object({
   /** Set if an editor has chosen what the checks request. Agents then run them with an editor's limits. */
   isRestricted: z.literal(true).exactOptional(),
@@ -48,7 +54,7 @@ export const fleetRow = fleetSource.extend({
   isFromPage: z.literal(true).exactOptional(),
   ...editorMarks.shape,
   /** Missing if the definition was stored below command level 3. */
-  changed: z.object({ by: z.string(), atWallMs: z.number() }).exactOptional(),
+  changed: lastChange.exactOptional(),
 });
 export type FleetRow = Readonly<z.infer<typeof fleetRow>>;
 
@@ -135,6 +141,8 @@ export interface FleetState {
   readonly fleet: Record<FleetKind, Map<string, FleetRow>>;
   /** The JSON of the applied `notify` block, or ''. It has secrets, and must never be shown. */
   appliedNotify: string;
+  /** By name. The other receivers in `appliedNotify` belong to files. */
+  pageReceivers: Map<string, PageReceiver>;
   /** The JSON of the applied `status_page` block, or ''. */
   appliedStatusPage: string;
   /** Raft index of the last change of `fleet` or of an applied block; 0 if there was none. */

@@ -3,7 +3,7 @@
  */
 
 import { z } from 'zod';
-import { editingLevel, fleetKinds } from '../../../../proto/schema/constants.ts';
+import { editingLevel, fleetKinds, pageReceiversLevel } from '../../../../proto/schema/constants.ts';
 import { findAppliedError } from '../../../../proto/schema/notify/applied.ts';
 import { appliedPageSchema } from '../../../../proto/schema/status-page-settings.ts';
 import { tryParseJson } from '../../../../proto/text/try-parse-json.ts';
@@ -35,15 +35,16 @@ import {
   cronRemotePingBody,
   cronRemotePingRefusal,
 } from './cron-commands.ts';
-import { applyEdit, applyPause, editBody, pauseBody } from './edit-commands.ts';
+import { applyEdit, applyPause, applyReceivers, editBody, pauseBody, receiversBody } from './edit-commands.ts';
 import { restoreFleet } from './restore.ts';
-import { cronRun, type FleetState, fleetRow, setAgents, setCronRun, workTopics } from './state.ts';
+import { cronRun, type FleetState, fleetRow, pageReceiver, setAgents, setCronRun, workTopics } from './state.ts';
 
 export const fleetTable = defineTable({
   name: 'applied',
   empty: (): FleetState => ({
     fleet: { fleet_checks: new Map(), targets: new Map(), cron_jobs: new Map() },
     appliedNotify: '',
+    pageReceivers: new Map(),
     appliedStatusPage: '',
     fleetRevision: 0,
     targetAgents: new Map(),
@@ -63,6 +64,11 @@ export const fleetTable = defineTable({
       load(state, source) {
         state.appliedNotify = source;
       },
+    },
+    pageReceiver: {
+      schema: pageReceiver,
+      save: ({ pageReceivers }) => pageReceivers.values(),
+      load: ({ pageReceivers }, row) => pageReceivers.set(row.name, row),
     },
     appliedStatusPage: {
       schema: z.string().refine((source) => appliedPageSchema.safeParse(tryParseJson(source)).success),
@@ -105,6 +111,7 @@ export const fleetTable = defineTable({
     'fleet.apply': { level: editingLevel, version: 1, schema: filesBody, apply: applyFiles },
     'fleet.edit': { level: editingLevel, version: 1, schema: editBody, apply: applyEdit },
     'fleet.pause': { level: editingLevel, version: 1, schema: pauseBody, apply: applyPause },
+    'fleet.receivers': { level: pageReceiversLevel, version: 1, schema: receiversBody, apply: applyReceivers },
     'fleet.maintenance': { level: 1, version: 1, schema: maintenanceBody, apply: applyMaintenance },
     'site.closed': { level: 3, version: 1, schema: siteClosedBody, apply: applySiteClosed },
     'targets.assign': { level: 1, version: 1, schema: targetAgentsBody, apply: applyTargetAgents },

@@ -13,6 +13,7 @@ const secret = '11111111-2222-3333-4444-555555555555';
 const harness = new AgentHarness(afterAll);
 let siteUrl = '';
 const site = createServer((request, response) => {
+  if (request.url?.startsWith('/echo')) return void request.pipe(response.writeHead(500));
   if (request.url === '/moved') response.writeHead(302, { Location: `${harness.url}/v1/status/leader` });
   else response.statusCode = request.url === '/down' ? 503 : 200;
   response.end();
@@ -33,6 +34,8 @@ beforeAll(async () => {
   harness.write(`
 acl: {enabled: true, default_policy: deny, tokens: {initial_management: ${secret}}}
 enable_script_checks: true
+applied_checks: {allow: [file]}
+notify: {page_url: "https://mon.example.com"}
 node_meta: {role: web}
 services: [{name: shop}]`);
   await harness.start();
@@ -249,4 +252,50 @@ test('the URL in the crontab line of a new job works until the page removes the 
   expect((await fetch(url)).status).toBe(200);
   await ask('DELETE', `/report?cas=${Revision}`);
   expect((await fetch(url)).status).toBe(404);
+});
+
+test('the test of an unsaved receiver has the limits of an applied one, and shows no secret', async () => {
+  const send = async (keys: object) => {
+    const receiver = { name: 'hook', type: 'webhook', url: `${siteUrl}/echo`, ...keys };
+    return (await harness.request('PUT', '/v1/notify/test-unsaved', receiver, { 'X-Consul-Token': secret })).json();
+  };
+  const refusedAt = (key: string, right: string) => ({
+    Errors: [{ Path: [key], Message: expect.stringContaining(`applied_checks.allow: [${right}]`) }],
+  });
+  expect(await send({ body: `\${env:HOME}` })).toEqual(refusedAt('body', 'env'));
+  expect(await send({ tls_key_file: '/etc/hostname' })).toEqual(refusedAt('tls_key_file', 'key_files'));
+  expect(await send({ url: `${harness.url}/v1/kv/x` })).toEqual(refusedAt('url', 'agent_api'));
+  expect(await send({ url: harness.url.replace('127.0.0.1', 'localhost') })).toMatchObject([
+    { Delivered: false, Answer: expect.stringContaining('agent_api') },
+  ]);
+  const file = join(harness.folder, 'long-secret');
+  writeFileSync(file, 'SEKRET4'.repeat(100));
+  expect(await send({ body: { link: `\${url}`, value: `\${file:${file}}` } })).toMatchObject([
+    { Answer: 'HTTP 500: {"link":"https://mon.example.com","value":"(hidden)"}' },
+  ]);
+});
+
+test('a receiver of the page is in no answer with its secret, is exported, and is removed by a command', async () => {
+  const Definition = { name: 'shop', type: 'webhook', url: `${siteUrl}/echo/SEKRET5`, body: { link: `\${url}` } };
+  const body = { Kind: 'receivers', Definition };
+  const answers = [
+    await ask('POST', '?dry-run', body),
+    await ask('POST', '?by=eve', body),
+    await ask('GET', '/shop?kind=receivers'),
+  ].map((answer) => answer.json<ApiDefinition>());
+  for (const answer of answers) expect(answer.YAML).toMatch(/^notify:\n +receivers:\n.*url: \(hidden\)/s);
+  expect(JSON.stringify(answers)).not.toContain('SEKRET5');
+  // The server's own `page_url` still applies.
+  expect((await run('notify', 'test', 'shop')).out).toContain('{"link":"https://mon.example.com"}');
+  expect((await run('export')).out).toMatch(/# Added on the web page.\n +- name: shop\n +type: webhook/);
+  const { out } = await run('export', '--only-files');
+  expect(out).toContain('name: shop');
+  expect(out).not.toContain('receivers');
+  expect((await apply(out, '--prune')).out).toContain('No differences');
+  expect(await run('remove', 'receiver', 'shop', '--by', 'ann')).toMatchObject({
+    out: 'Removed receiver shop.\n',
+    error: expect.stringContaining('nobody is notified'),
+  });
+  const events = (await run('events', '--kind', 'definitions.applied')).out;
+  expect(events).toMatch(/eve added receiver shop on the web page.*ann removed receiver shop/s);
 });

@@ -143,14 +143,16 @@ function filled(): FsmHarness {
   harness.define({ targets: [{ name: 'blog', checks: [{ id: 'port', tcp: 'blog:80', interval: '5s' }] }] });
   harness.define({ cron_jobs: [{ name: 'backup', every: '24h' }] });
   harness.commit({
-    kind: 'fleet.apply',
+    kind: 'fleet.receivers',
+    fromPage: [],
+    toPage: ['ops'],
     v: 1,
     author: { by: 'ann', marks: [] },
     after: harness.fsm.state.fleetRevision,
     datacenter: 'dc1',
     put: [],
     remove: [],
-    notify: JSON.stringify({ heartbeat: { url: 'https://example.com' } }),
+    notify: JSON.stringify({ receivers: [{ name: 'ops', type: 'slack', url: 'https://example.com' }] }),
     statusPage: JSON.stringify({ title: 'Status' }),
     event: { Output: '', Evidence: null },
   });

@@ -1,0 +1,122 @@
+/** RPC methods with which an operator reads, tests and changes single receivers. No result has a secret. */
+import { ExpectedError } from '../../../../proto/errors.ts';
+import type { ApiDefinitionSummary } from '../../../../proto/schema/api/definitions.ts';
+import type { ReceiverConfig } from '../../../../proto/schema/notify/settings.ts';
+import { receiversRpc, type ShownDefinition } from '../../../../proto/schema/rpc/definitions.ts';
+import { isoTime } from '../../../../proto/text/iso-time.ts';
+import { tryParseJson } from '../../../../proto/text/try-parse-json.ts';
+import { hideSecrets } from '../../../leader/fleet/notify-secrets.ts';
+import {
+  appliedBlock,
+  appliedReceiver,
+  parseReceiver,
+  planReceiver,
+  planReceiverRemoval,
+  receiverCommand,
+  requireSameReceiver,
+  unusable,
+} from '../../../leader/fleet/receiver-plan.ts';
+import type { State } from '../../../state/fsm/state.ts';
+import { defineMethods, leaderRead, type MethodRequest } from '../method.ts';
+import { askServers } from './apply-notify.ts';
+import { authorOf } from './definitions.ts';
+import { testReceiver } from './notify.ts';
+
+const read = { access: 'operator:write', ...leaderRead } as const;
+// A second attempt would report a conflict with the first one, or send a second sample.
+const write = { ...read, idempotency: 'notIdempotent' } as const;
+
+export const receiverMethods = defineMethods(receiversRpc, {
+  'receiver.list': {
+    ...read,
+    handle: ({ name }, { consensus: { fsm } }) =>
+      (appliedBlock(fsm.state).receivers ?? [])
+        .filter((each) => name === '' || each.name === name)
+        .map((each) => summaryOf(fsm.state, each.name)),
+  },
+  'receiver.read': {
+    ...read,
+    handle: ({ name }, { consensus: { fsm } }) => {
+      const receiver = appliedReceiver(fsm.state, name);
+      if (receiver !== undefined) return shown(fsm.state, receiver);
+      throw new ExpectedError('NOT_FOUND', `there is no applied receiver ${JSON.stringify(name)}`);
+    },
+  },
+  'receiver.put': {
+    ...write,
+    handle: async ({ source, seen, dryRun, by }, request) => {
+      const { fsm } = request.consensus;
+      // A conflict comes first, because it can be the reason why a hidden secret cannot be kept.
+      if (seen !== null) requireSameReceiver(fsm.state, seen);
+      const receiver = parseReceiver(fsm.state, tryParseJson(source));
+      const answers = await askServers({ receivers: [receiver] }, request);
+      const plan = planReceiver(fsm.state, receiver, seen, answers);
+      if (!dryRun) await propose(plan, by, true, request);
+      return { ...shown(fsm.state, receiver), warnings: plan.warnings };
+    },
+  },
+  'receiver.remove': {
+    ...write,
+    handle: async ({ seen, by }, request) => {
+      const { fsm } = request.consensus;
+      const answers = await askServers({}, request);
+      requireSameReceiver(fsm.state, seen);
+      await propose(planReceiverRemoval(fsm.state, [seen.name], answers), by, true, request);
+      return {};
+    },
+  },
+  'receiver.removeNamed': {
+    ...write,
+    handle: async ({ names, dryRun, by }, request) => {
+      const answers = await askServers({}, request);
+      const plan = planReceiverRemoval(request.consensus.fsm.state, [...new Set(names)], answers);
+      const { changes, warnings } = plan;
+      const offset = dryRun || changes.length === 0 ? 0 : await propose(plan, by, false, request);
+      return { changes, warnings, offset };
+    },
+  },
+  'receiver.test': {
+    ...write,
+    handle: async ({ source, by }, request) => {
+      const { context, consensus } = request;
+      const config = parseReceiver(consensus.fsm.state, tryParseJson(source));
+      const receiver = await context.notify.makeUnsaved(config);
+      if ('reason' in receiver) throw unusable(config, context.name, receiver.reason);
+      // PagerDuty would keep the incident open, and escalate it.
+      const resolve = config.type === 'pagerduty';
+      const sample = { severity: 'warning', resolve, by: authorOf(request, by).by } as const;
+      return testReceiver(receiver, config.type, sample, context);
+    },
+  },
+});
+
+/** Returns the offset of the event. The plan must be of the present state. */
+async function propose(
+  plan: ReturnType<typeof planReceiver>,
+  by: string,
+  isOnPage: boolean,
+  request: MethodRequest,
+): Promise<number> {
+  const { fsm, raftNode } = request.consensus;
+  const where = { datacenter: request.context.datacenter, isOnPage };
+  request.authorize();
+  return (await raftNode.propose(receiverCommand(fsm.state, plan, authorOf(request, by), where))).event;
+}
+
+function summaryOf({ pageReceivers, fleetRevision }: Readonly<State>, name: string): ApiDefinitionSummary {
+  const ofPage = pageReceivers.get(name);
+  return {
+    Kind: 'receivers',
+    Name: name,
+    Owner: ofPage ? 'page' : 'file',
+    Revision: ofPage?.revision ?? fleetRevision,
+    Paused: false,
+    Restricted: false,
+    ChangedBy: ofPage?.changed.by ?? '',
+    ChangedAt: isoTime(ofPage?.changed.atWallMs ?? null),
+  };
+}
+
+function shown(state: Readonly<State>, receiver: ReceiverConfig): ShownDefinition {
+  return { summary: summaryOf(state, receiver.name), source: JSON.stringify(hideSecrets(receiver)) };
+}
