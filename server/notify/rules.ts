@@ -124,7 +124,8 @@ export class NotifyRules implements NotifyPorts {
   config(): NotifyConfig | null {
     const [applied, own] = [this.#config, this.configInFiles()];
     // `page_url` in a file is no rule, so the first applied receiver must not remove the links from messages.
-    const config = applied?.pageUrl === '' && own?.pageUrl ? { ...applied, pageUrl: own.pageUrl } : (applied ?? own);
+    const config =
+      applied?.pageUrl === '' && own?.pageUrl ? { ...applied, pageUrl: own.pageUrl } : (applied ?? own);
     return config === null || this.#hasWarningRoute ? config : withoutWarningRoute(config);
   }
 

@@ -164,7 +164,7 @@ describeWithNamespace('editing on the web page', ['chromium'], () => {
     });
     expect(added.status()).toBe(403);
 
-    page = await logIn('--operator', 'Olga');
+    page = await logIn('--policy-name=global-management', 'Olga');
     const button = (name: string) => page.getByRole('button', { name, exact: true }).click();
     await open('');
     await press('Add a receiver');
@@ -199,7 +199,10 @@ describeWithNamespace('editing on the web page', ['chromium'], () => {
     await see(/was accepted: HTTP 200/);
 
     const file = join(agent.folder, 'notify.yaml');
-    await writeFile(file, `notify: {receivers: [{name: ops, type: slack, url: "http://${address}"}], routes: [{receiver: ops}]}`);
+    await writeFile(
+      file,
+      `notify: {receivers: [{name: ops, type: slack, url: "http://${address}"}], routes: [{receiver: ops}]}`,
+    );
     expect(await asAdmin('apply', '--prune', file)).toMatchObject({ code: 0 });
     await see('No route names this receiver');
     await see('Defined in a file');

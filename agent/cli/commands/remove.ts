@@ -8,7 +8,12 @@ import { withHiddenSecrets } from '../definition-secrets.ts';
 import { parseJson } from '../http-api.ts';
 import { Exit, exitFailed, type Io, stripControlChars } from '../terminal.ts';
 
-const kinds = { target: 'targets', check: 'fleet_checks', 'cron-job': 'cron_jobs', receiver: 'receivers' } as const;
+const kinds = {
+  target: 'targets',
+  check: 'fleet_checks',
+  'cron-job': 'cron_jobs',
+  receiver: 'receivers',
+} as const;
 
 interface Options extends SharedOptions {
   readonly dryRun?: boolean;

@@ -72,7 +72,10 @@ const answers: ReadonlyArray<readonly [pattern: string, answer: string]> = [
     'Find the id: rollcall silence list\nThen: rollcall silence remove ID',
   ],
   [`(?:${removal} (?:host|node|member)s?|(?:host|node|member)s? ${removal})${name}`, removeHost],
-  [`(?:${removal} (?:receiver|contact)s?|(?:receiver|contact)s? ${removal})${name}`, 'Use: rollcall remove receiver NAME'],
+  [
+    `(?:${removal} (?:receiver|contact)s?|(?:receiver|contact)s? ${removal})${name}`,
+    'Use: rollcall remove receiver NAME',
+  ],
   [
     `(?:${removal} ${notifyPart}|${notifyPart} ${removal})\\b.*`,
     'Delete it under `notify` in your files, and preview the change: rollcall apply --prune --dry-run FOLDER\nThen run that command without --dry-run. FOLDER must have all your files, because --prune removes what they lack.\nIf `notify` is in the configuration of the servers, change it on each server, and there run: rollcall reload',
@@ -82,7 +85,10 @@ const answers: ReadonlyArray<readonly [pattern: string, answer: string]> = [
     'Change `notify` in your file, and run: rollcall apply FILE',
   ],
   ['leave (?<name>\\S+)', removeHost],
-  [`${removal}${name}`, `${removeHost}\nFor what was applied: rollcall remove target|check|cron-job|receiver NAME`],
+  [
+    `${removal}${name}`,
+    `${removeHost}\nFor what was applied: rollcall remove target|check|cron-job|receiver NAME`,
+  ],
   [`(?:${addition} (?:host|node|server)|(?:host|node|member)s? ${addition})\\b.*`, addHost],
   [`(?:(?:check|target|service|cron|job)\\S* )?${addition}\\b.*`, define],
   [

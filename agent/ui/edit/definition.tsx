@@ -97,7 +97,11 @@ function Crontab({ job }: { job: ApiDefinition }) {
   );
 }
 
-export function LastChange({ of: { ChangedAt, ChangedBy } }: { of: Pick<ApiDefinition, 'ChangedAt' | 'ChangedBy'> }) {
+export function LastChange({
+  of: { ChangedAt, ChangedBy },
+}: {
+  of: Pick<ApiDefinition, 'ChangedAt' | 'ChangedBy'>;
+}) {
   return (
     <>
       Saved{ChangedBy && ` by ${ChangedBy}`} at <When ms={Date.parse(ChangedAt)} />

@@ -17,7 +17,7 @@ const asSentence = (mistake: string) =>
   mistake.replace(goDurationError, '').replace(/^[a-z]/, (letter) => letter.toUpperCase());
 
 /** With `new-password`, the browser does not fill in the token with which the user logs in to this page. */
-const password = { type: 'password', autocomplete: 'new-password' } as const;
+const password: object = { type: 'password', autocomplete: 'new-password' };
 
 export function FieldInput({ field, text, mistake, onInput }: Props) {
   const id = useId();

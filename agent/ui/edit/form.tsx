@@ -13,7 +13,14 @@ import { compoundMistakes, type Edits, fieldAt, textOf, withEdits } from './draf
 import { FieldInput } from './field.tsx';
 import { type Field, type Form, nameField } from './forms.ts';
 import { listHref } from './links.tsx';
-import { definitionPath, justSaved, type Mistakes, mistakesOf, saveDefinition, sendSample } from './requests.ts';
+import {
+  definitionPath,
+  justSaved,
+  type Mistakes,
+  mistakesOf,
+  saveDefinition,
+  sendSample,
+} from './requests.ts';
 import { SampleAnswer } from './sample-answer.tsx';
 
 const testTimeoutMs = 70_000;

@@ -1,16 +1,29 @@
 /** The fields of the form for each type of receiver. The servers validate the values. */
-import type { ReceiverType } from '../../../proto/schema/notify/receivers.ts';
 import { duration, type Field, type Form, list, number } from './forms.ts';
 
-const required = (label: string, key: string, hint: string): Field => ({ label, keys: [key], hint, isRequired: true });
-const advanced = (label: string, key: string, hint = ''): Field => ({ label, keys: [key], hint, isAdvanced: true });
+const required = (label: string, key: string, hint: string): Field => ({
+  label,
+  keys: [key],
+  hint,
+  isRequired: true,
+});
+const advanced = (label: string, key: string, hint = ''): Field => ({
+  label,
+  keys: [key],
+  hint,
+  isAdvanced: true,
+});
 
 const name: Field = {
   ...required('Name', 'name', 'Appears in lists and routes, and cannot be changed later.'),
   parse: (text) => text.replace(/\s+/g, '-'),
 };
 
-const authorization = advanced('Authorization header', 'headers.Authorization', 'Such as Bearer followed by a token.');
+const authorization = advanced(
+  'Authorization header',
+  'headers.Authorization',
+  'Such as Bearer followed by a token.',
+);
 
 const connection: readonly Field[] = [
   { ...advanced('Timeout', 'timeout'), placeholder: '10s', parse: duration },
@@ -21,7 +34,7 @@ const connection: readonly Field[] = [
 const withSlackPath = (url: string) =>
   url.replace(/^(https:\/\/[\w.]*discord(?:app)?\.com\/api\/webhooks\/\d+\/[\w-]+)\/?(?=\?|$)/, '$1/slack');
 
-const types: Record<Exclude<ReceiverType, 'exec'>, { title: string; fields: readonly Field[] }> = {
+const types: Record<string, { title: string; fields: readonly Field[] }> = {
   slack: {
     title: 'Slack, Discord or Mattermost',
     fields: [
@@ -43,7 +56,11 @@ const types: Record<Exclude<ReceiverType, 'exec'>, { title: string; fields: read
     fields: [
       { ...required('To', 'to', 'One address, or several with commas between them.'), parse: list },
       required('From', 'from', 'An address from which the mail server lets you send.'),
-      required('Mail server', 'server', 'Such as smtp.example.com. Append the port, as in :465, unless it is 587.'),
+      required(
+        'Mail server',
+        'server',
+        'Such as smtp.example.com. Append the port, as in :465, unless it is 587.',
+      ),
       { label: 'User', keys: ['username'], hint: 'Leave it empty if the mail server needs no login.' },
       { label: 'Password', keys: ['password'], hint: 'Gmail needs an app password.', isPassword: true },
       {
@@ -61,7 +78,11 @@ const types: Record<Exclude<ReceiverType, 'exec'>, { title: string; fields: read
   teams: {
     title: 'Microsoft Teams',
     fields: [
-      required('Workflow URL', 'url', 'Of a workflow with the trigger “When a Teams webhook request is received”.'),
+      required(
+        'Workflow URL',
+        'url',
+        'Of a workflow with the trigger “When a Teams webhook request is received”.',
+      ),
     ],
   },
   telegram: {
@@ -98,7 +119,11 @@ const types: Record<Exclude<ReceiverType, 'exec'>, { title: string; fields: read
     title: 'Alertmanager',
     fields: [
       {
-        ...required('URLs', 'urls', 'Such as http://alertmanager-1:9093. List all members of a cluster, with commas.'),
+        ...required(
+          'URLs',
+          'urls',
+          'Such as http://alertmanager-1:9093. List all members of a cluster, with commas.',
+        ),
         parse: list,
       },
       authorization,
@@ -123,7 +148,7 @@ export const typeField: Field = {
 
 /** A new receiver is named after its type. A type that this page does not know gets only the shared fields. */
 export function receiverForm(type: string, isNew: boolean): Form {
-  const own = Object.entries(types).find(([each]) => each === type)?.[1].fields ?? [];
+  const own = types[type]?.fields ?? [];
   const fields = [...own, ...(isNew ? [name] : []), ...connection];
   return { noun: 'receiver', kind: 'receivers', initial: { name: type, type }, fields };
 }

@@ -42,10 +42,14 @@ function ForEditors({ title, children }: { title: string; children: ComponentChi
 export function StoredForm({ name, kind }: { name: string; kind?: 'receivers' }) {
   const [found, setFound] = useState<ApiDefinition | string>('Loading …');
   useEffect(() => {
-    request<ApiDefinition>(definitionPath(name, kind)).then(setFound, (error: Error) => setFound(error.message));
+    request<ApiDefinition>(definitionPath(name, kind)).then(setFound, (error: Error) =>
+      setFound(error.message),
+    );
   }, [name]);
   if (typeof found === 'string') return <p>{found}</p>;
   if (found.Owner === 'file') return <p>{ownedByFile}</p>;
-  const form = kind ? receiverForm(String(found.Definition.type), false) : formOf(found.Kind, found.Definition);
+  const form = kind
+    ? receiverForm(String(found.Definition.type), false)
+    : formOf(found.Kind, found.Definition);
   return <DefinitionForm form={form} opened={found} />;
 }

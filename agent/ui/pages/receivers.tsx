@@ -27,7 +27,9 @@ export function ReceiverPage({ name }: { name?: string | undefined }) {
   return (
     <>
       <h1 tabIndex={-1}>{name === undefined ? 'Add a receiver' : `Edit the receiver ${name}`}</h1>
-      {mayOperate.value ? form : rights.value && <p>Only an operator can do this, at the page's main address.</p>}
+      {mayOperate.value
+        ? form
+        : rights.value && <p>Only an operator can do this, at the page's main address.</p>}
     </>
   );
 }
@@ -36,7 +38,9 @@ function NewReceiver() {
   const [type, setType] = useState('slack');
   const [status] = usePolled<NotifyStatus>('/v1/notify/status', everyMs);
   if (typeof status === 'object' && status.PageRefusal) {
-    const parts = status.PageRefusal.split('`').map((part, at) => (at % 2 ? <code key={at}>{part}</code> : part));
+    const parts = status.PageRefusal.split('`').map((part, at) =>
+      at % 2 ? <code key={at}>{part}</code> : part,
+    );
     return <p class="banner warn">You cannot add a receiver here yet: {parts}.</p>;
   }
   return (
@@ -126,8 +130,8 @@ function Cards({ receivers, actionsOf }: CardsProps) {
           {!Reachable && <div>{LastError}</div>}
           {Unrouted && (
             <p>
-              No route names this receiver, so it is not told when a website, host or check fails. Add its name
-              to <code>notify.routes</code> in your files.
+              No route names this receiver, so it is not told when a website, host or check fails. Add its
+              name to <code>notify.routes</code> in your files.
             </p>
           )}
           {actionsOf?.(Name)}

@@ -23,7 +23,8 @@ import { tryParseJson } from '../../../proto/text/try-parse-json.ts';
 import { notFinalizedText } from '../../../proto/version.ts';
 import type { State } from '../../state/fsm/state.ts';
 import { hideSecrets, withStoredSecrets } from './notify-secrets.ts';
-import { takenOverText } from './takeover.ts';
+
+export const takenOverText = 'the web page can no longer change a definition that a file takes over';
 
 export interface NotifyPlan {
   /** The block to store, or null if the servers are to use their files. */
@@ -75,7 +76,9 @@ export function planNotify(
       `the servers keep what was applied earlier and is not in these files: ${joinNames(kept)}. To remove that, apply all your files with --prune`,
     );
   if (prune && given.receivers?.length === 0 && ofPage.length > 0)
-    warnings.push(`--prune keeps the receivers of the web page, which are still notified: ${joinNames(pageNames)}`);
+    warnings.push(
+      `--prune keeps the receivers of the web page, which are still notified: ${joinNames(pageNames)}`,
+    );
   const taken = pageNames.filter((name) => given.receivers?.some((each) => each.name === name));
   if (taken.length > 0) warnings.push(`${joinNames(taken)}: ${takenOverText}`);
   const changes = changesOf(stored, block, taken);
@@ -106,7 +109,10 @@ function validated(block: unknown): NotifySettings {
 
 function withSecrets(given: Record<string, unknown>, stored: NotifySettings): object {
   const { receivers, heartbeat } = given;
-  const invalidIn = (...at: Path) => (path: Path, text: string) => invalid([...at, ...path], text);
+  const invalidIn =
+    (...at: Path) =>
+    (path: Path, text: string) =>
+      invalid([...at, ...path], text);
   const fill = (receiver: unknown, index: number) => {
     const name = plainValueAt(receiver, ['name']);
     const before = stored.receivers?.find((each) => each.name === name);
@@ -115,7 +121,9 @@ function withSecrets(given: Record<string, unknown>, stored: NotifySettings): ob
   return {
     ...given,
     ...(Array.isArray(receivers) && { receivers: receivers.map(fill) }),
-    ...(isRecord(heartbeat) && { heartbeat: withStoredSecrets(heartbeat, stored.heartbeat, invalidIn('heartbeat')) }),
+    ...(isRecord(heartbeat) && {
+      heartbeat: withStoredSecrets(heartbeat, stored.heartbeat, invalidIn('heartbeat')),
+    }),
   };
 }
 
@@ -159,6 +167,15 @@ export function changesOf(
     const hasSecrets = kind === 'receivers' || name === 'heartbeat';
     const shown = (value: unknown) =>
       value === undefined ? null : JSON.stringify(hasSecrets ? hideSecrets(value, before) : value);
-    return [{ kind, name, before: shown(before), after: shown(after), hosts: null, ...(wasFromPage && { wasFromPage }) }];
+    return [
+      {
+        kind,
+        name,
+        before: shown(before),
+        after: shown(after),
+        hosts: null,
+        ...(wasFromPage && { wasFromPage }),
+      },
+    ];
   });
 }

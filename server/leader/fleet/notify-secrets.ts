@@ -61,7 +61,11 @@ export function exportedNotify(block: NotifySettings): object {
  * `invalid` if no value is stored, or if the secret would go to another host or program, where the author
  * could read it. In the latter case, `path` is the changed key, and `kept` has the paths of the secrets.
  */
-export function withStoredSecrets(given: unknown, stored: unknown, invalid: (path: Path, text: string, kept?: readonly Path[]) => Error): unknown {
+export function withStoredSecrets(
+  given: unknown,
+  stored: unknown,
+  invalid: (path: Path, text: string, kept?: readonly Path[]) => Error,
+): unknown {
   const kept: Path[] = [];
   const filled = mapSecrets(given, (value, path) => {
     if (typeof value !== 'string' || !/\(hidden(?:, changed)?\)/.test(value)) return value;

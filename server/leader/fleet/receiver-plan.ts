@@ -67,7 +67,10 @@ export function unusable(receiver: ReceiverConfig, server: string, reason: strin
 /** Throws INDEX_CHANGED if the page may not change the receiver that it has read. */
 export function requireSameReceiver(state: Readonly<State>, { name, revision }: Seen): void {
   const ofPage = state.pageReceivers.get(name);
-  const row = appliedReceiver(state, name) && { revision: 0, ...(ofPage && { ...ofPage, isFromPage: true as const }) };
+  const row = appliedReceiver(state, name) && {
+    revision: 0,
+    ...(ofPage && { ...ofPage, isFromPage: true as const }),
+  };
   const conflict = conflictWith(row, name, revision);
   if (conflict !== null) throw new ExpectedError('INDEX_CHANGED', conflict);
 }
@@ -130,7 +133,10 @@ export function planReceiverRemoval(
   const stored = appliedBlock(state);
   const { receivers = [], ...others } = stored;
   const { routes, onQuorumLoss } = notifyConfigOf(others);
-  for (const [key, used] of [['routes', receiversIn(routes)], ['on_quorum_loss', onQuorumLoss]] as const) {
+  for (const [key, used] of [
+    ['routes', receiversIn(routes)],
+    ['on_quorum_loss', onQuorumLoss],
+  ] as const) {
     const name = names.find((each) => used.includes(each));
     if (name === undefined) continue;
     const text = `notify.${key} names the receiver "${name}": first remove the name there, and apply that file`;

@@ -3,9 +3,8 @@ import { joinNames } from '../../../proto/text/join-names.ts';
 import { isPaused } from '../../state/fsm/fleet/edit-commands.ts';
 import type { FleetRow } from '../../state/fsm/fleet/state.ts';
 import type { State } from '../../state/fsm/state.ts';
+import { takenOverText } from './notify-plan.ts';
 import type { Plan } from './plan.ts';
-
-export const takenOverText = 'the web page can no longer change a definition that a file takes over';
 
 function warn(rows: readonly FleetRow[], text: string): string[] {
   return rows.length === 0 ? [] : [`${joinNames(rows.map(({ name }) => name))}: ${text}`];

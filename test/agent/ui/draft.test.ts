@@ -8,7 +8,7 @@ import {
   withEdits,
 } from '../../../agent/ui/edit/draft.ts';
 import { forms } from '../../../agent/ui/edit/forms.ts';
-import { parseFleetDefinition } from '../../../proto/schema/definitions/fleet.ts';
+import { type FleetKind, parseFleetDefinition } from '../../../proto/schema/definitions/fleet.ts';
 
 const check = (keys: object) => ({ checks: [keys] });
 
@@ -57,7 +57,7 @@ test.each<[string, Edits, object]>([
   const form = forms.get(page)!;
   const definition = withEdits(form, form.initial, edits);
   expect(definition).toMatchObject(expected);
-  expect(parseFleetDefinition(form.kind, definition)).toMatchObject({ ok: true, warnings: [] });
+  expect(parseFleetDefinition(form.kind as FleetKind, definition)).toMatchObject({ ok: true, warnings: [] });
   expect(formOf(form.kind, definition)).toBe(form);
 });
 

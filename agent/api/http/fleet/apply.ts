@@ -169,7 +169,9 @@ async function remove(request: ApiRequest, { rpc }: RouteContext): Promise<ApiRe
   const names = request.all('name');
   if (names.length === 0) throw new ExpectedError('BAD_REQUEST', 'Missing name');
   const params = { names, dryRun: request.flag('dry-run'), by: request.get('by') };
-  const { changes, warnings, offset } = await (kind === 'receivers' ? rpc.call('receiver.removeNamed', params, { timeoutMs }) : rpc.call('fleet.remove', { kind, ...params }, { timeoutMs }));
+  const { changes, warnings, offset } = await (kind === 'receivers'
+    ? rpc.call('receiver.removeNamed', params, { timeoutMs })
+    : rpc.call('fleet.remove', { kind, ...params }, { timeoutMs }));
   return json({
     Changes: changes.map(changeJson),
     Unchanged: 0,

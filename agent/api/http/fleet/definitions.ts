@@ -25,7 +25,8 @@ const forEditors = {
   rights: 'the token needs `editor:write` or `operator:write`.',
 } as const;
 const by = 'Name of the author. For an editor, the name of the token takes precedence.';
-const kind = '`receivers` for applied receivers, which need `operator:write`. Default: targets and cron jobs.';
+const kind =
+  '`receivers` for applied receivers, which need `operator:write`. Default: targets and cron jobs.';
 const cas = 'Required: the `Revision` that you have read.';
 const base = 'The beginning of the URL in `Crontab`; default: `http://127.0.0.1:8500`.';
 const saveQuery = { 'dry-run': 'Only validate the definition.', base, by };
@@ -39,7 +40,8 @@ export const definitionRoutes = defineRoutes(schemas, {
     handler: list,
   },
   'GET /v1/definitions/{name}': {
-    summary: 'Returns the definition of a target, cron job or receiver. The secrets of a receiver are hidden.',
+    summary:
+      'Returns the definition of a target, cron job or receiver. The secrets of a receiver are hidden.',
     ...forEditors,
     query: { base, kind },
     answer: 'definition',
@@ -110,7 +112,8 @@ function saveHandler(readSeen: (request: ApiRequest) => ReturnType<typeof seenOf
         'Invalid body: it must have Kind (targets, cron_jobs or receivers) and Definition',
       );
     const baseUrl = baseUrlOf(request);
-    if (data.Kind === 'receivers') await requireLevel(rpc, pageReceiversLevel, 'adding a receiver on the web page');
+    if (data.Kind === 'receivers')
+      await requireLevel(rpc, pageReceiversLevel, 'adding a receiver on the web page');
     try {
       const params = {
         source: JSON.stringify(data.Definition),

@@ -1,20 +1,20 @@
 /** Notifications: what was delivered, what waits, and what failed. */
 import { canReadService } from '../../../../proto/acl/event-access.ts';
 import { ExpectedError } from '../../../../proto/errors.ts';
+import type { ParamsOf } from '../../../../proto/rpc/rpc.ts';
 import type { ApiNotification, ApiReceiver } from '../../../../proto/schema/api/notify.ts';
+import { receiversIn } from '../../../../proto/schema/notify/mistakes.ts';
+import type { ReceiverType } from '../../../../proto/schema/notify/receivers.ts';
 import {
   type NotificationResult,
   notifyRpc,
   type ReceiverStatus,
 } from '../../../../proto/schema/rpc/notify.ts';
-import type { ParamsOf } from '../../../../proto/rpc/rpc.ts';
-import { receiversIn } from '../../../../proto/schema/notify/mistakes.ts';
-import type { ReceiverType } from '../../../../proto/schema/notify/receivers.ts';
 import { isoTime } from '../../../../proto/text/iso-time.ts';
 import { makeUuid } from '../../../../proto/text/uuid.ts';
 import { whyPageCannotAdd } from '../../../leader/fleet/receiver-plan.ts';
-import type { Receiver } from '../../../notify/notification.ts';
 import { explain, knownSubject } from '../../../notify/explain.ts';
+import type { Receiver } from '../../../notify/notification.ts';
 import type { FailedNotice, RecentNotification } from '../../../notify/records.ts';
 import { parseApplied } from '../../../notify/rules.ts';
 import { receiverHint, sendSample } from '../../../notify/sample.ts';

@@ -35,9 +35,24 @@ import {
   cronRemotePingBody,
   cronRemotePingRefusal,
 } from './cron-commands.ts';
-import { applyEdit, applyPause, applyReceivers, editBody, pauseBody, receiversBody } from './edit-commands.ts';
+import {
+  applyEdit,
+  applyPause,
+  applyReceivers,
+  editBody,
+  pauseBody,
+  receiversBody,
+} from './edit-commands.ts';
 import { restoreFleet } from './restore.ts';
-import { cronRun, type FleetState, fleetRow, pageReceiver, setAgents, setCronRun, workTopics } from './state.ts';
+import {
+  cronRun,
+  type FleetState,
+  fleetRow,
+  pageReceiver,
+  setAgents,
+  setCronRun,
+  workTopics,
+} from './state.ts';
 
 export const fleetTable = defineTable({
   name: 'applied',
@@ -111,7 +126,12 @@ export const fleetTable = defineTable({
     'fleet.apply': { level: editingLevel, version: 1, schema: filesBody, apply: applyFiles },
     'fleet.edit': { level: editingLevel, version: 1, schema: editBody, apply: applyEdit },
     'fleet.pause': { level: editingLevel, version: 1, schema: pauseBody, apply: applyPause },
-    'fleet.receivers': { level: pageReceiversLevel, version: 1, schema: receiversBody, apply: applyReceivers },
+    'fleet.receivers': {
+      level: pageReceiversLevel,
+      version: 1,
+      schema: receiversBody,
+      apply: applyReceivers,
+    },
     'fleet.maintenance': { level: 1, version: 1, schema: maintenanceBody, apply: applyMaintenance },
     'site.closed': { level: 3, version: 1, schema: siteClosedBody, apply: applySiteClosed },
     'targets.assign': { level: 1, version: 1, schema: targetAgentsBody, apply: applyTargetAgents },

@@ -257,7 +257,9 @@ test('the URL in the crontab line of a new job works until the page removes the 
 test('the test of an unsaved receiver has the limits of an applied one, and shows no secret', async () => {
   const send = async (keys: object) => {
     const receiver = { name: 'hook', type: 'webhook', url: `${siteUrl}/echo`, ...keys };
-    return (await harness.request('PUT', '/v1/notify/test-unsaved', receiver, { 'X-Consul-Token': secret })).json();
+    return (
+      await harness.request('PUT', '/v1/notify/test-unsaved', receiver, { 'X-Consul-Token': secret })
+    ).json();
   };
   const refusedAt = (key: string, right: string) => ({
     Errors: [{ Path: [key], Message: expect.stringContaining(`applied_checks.allow: [${right}]`) }],
@@ -276,7 +278,12 @@ test('the test of an unsaved receiver has the limits of an applied one, and show
 });
 
 test('a receiver of the page is in no answer with its secret, is exported, and is removed by a command', async () => {
-  const Definition = { name: 'shop', type: 'webhook', url: `${siteUrl}/echo/SEKRET5`, body: { link: `\${url}` } };
+  const Definition = {
+    name: 'shop',
+    type: 'webhook',
+    url: `${siteUrl}/echo/SEKRET5`,
+    body: { link: `\${url}` },
+  };
   const body = { Kind: 'receivers', Definition };
   const answers = [
     await ask('POST', '?dry-run', body),

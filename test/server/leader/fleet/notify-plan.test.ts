@@ -28,7 +28,10 @@ const stored = {
   heartbeat: { url },
 };
 const plan = (given: unknown, prune = false, appliedNotify = JSON.stringify(stored)) =>
-  planNotify({ appliedNotify, pageReceivers: new Map(), level: 1 }, JSON.stringify(given), { prune, datacenter: 'dc1' });
+  planNotify({ appliedNotify, pageReceivers: new Map(), level: 1 }, JSON.stringify(given), {
+    prune,
+    datacenter: 'dc1',
+  });
 const exported = exportedNotify(plan(stored).block!) as typeof stored;
 const edited = (name: string, change: object) => ({
   receivers: [{ ...exported.receivers.find((each) => each.name === name), ...change }],

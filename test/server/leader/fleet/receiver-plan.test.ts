@@ -64,7 +64,9 @@ test('the page adds a receiver beside those of files, and --prune keeps it', () 
   expect(cluster.apply({ receivers: [ops], timezone: 'UTC' }).warnings).toEqual([]);
   cluster.apply({ routes: [{ receiver: 'chat' }] }, true);
   expect(appliedBlock(cluster.state)).toEqual({ receivers: [chat], routes: [{ receiver: 'chat' }] });
-  expect(cluster.apply({ receivers: [] }, true).warnings).toEqual([expect.stringMatching(/still notified: chat/)]);
+  expect(cluster.apply({ receivers: [] }, true).warnings).toEqual([
+    expect.stringMatching(/still notified: chat/),
+  ]);
   expect(() => cluster.apply('files')).toThrow('rollcall remove receiver chat');
 });
 
@@ -74,7 +76,9 @@ test('a file takes a receiver over even without a difference, and the page can t
   const seen = cluster.state.pageReceivers.get('chat')!;
   cluster.save(chat);
   expect(() => cluster.save(chat, seen)).toThrow('was changed by eve');
-  expect(cluster.apply({ receivers: [{ ...chat, url: '(hidden)' }] }).changes).toMatchObject([{ wasFromPage: true }]);
+  expect(cluster.apply({ receivers: [{ ...chat, url: '(hidden)' }] }).changes).toMatchObject([
+    { wasFromPage: true },
+  ]);
   expect(() => cluster.save(chat, seen)).toThrow('belongs to a file');
   expect(() => cluster.save(chat)).toThrow('name: is already in use');
   cluster.apply({ receivers: [ops] }, true);
@@ -89,7 +93,9 @@ test.each([
   const cluster = new Cluster();
   cluster.answers.push(['s2', { ...noFiles, ...findings }]);
   expect(() => cluster.save(chat)).toThrow(/on s2, .* would switch them off.*rollcall apply FILE/);
-  expect(planReceiverRemoval(cluster.state, ['ops'], cluster.answers).warnings[0]).toContain('rollcall reload');
+  expect(planReceiverRemoval(cluster.state, ['ops'], cluster.answers).warnings[0]).toContain(
+    'rollcall reload',
+  );
   cluster.apply({ receivers: [ops] });
   cluster.save(chat);
   cluster.remove('ops', 'chat');
@@ -148,7 +154,7 @@ test('a restore brings back the receivers with their owners, and outdates open f
   const cluster = new Cluster();
   cluster.save(chat);
   const seen = cluster.state.pageReceivers.get('chat')!;
-  const records = encode(recordsIn(1, encode(viewState(cluster.state).records), 1));
+  const records = encode(recordsIn(1, encode(viewState(cluster.state).records), 4));
   cluster.apply({ receivers: [chat] });
   cluster.save(ops);
   cluster.harness.commit({ kind: 'restore.begin', v: 1, id: 'r' });
