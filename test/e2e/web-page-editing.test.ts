@@ -180,7 +180,7 @@ describeWithNamespace('editing on the web page', ['chromium'], () => {
     await press('Test');
     await see(/not accepted: HTTP 401/);
     await press('More settings');
-    await field('Authorization header').fill('Bearer open-sesame');
+    await field('Authorization header').fill(login);
     await press('Test');
     await see(/was accepted: HTTP 200/);
     await photograph(page, 'receiver-test');

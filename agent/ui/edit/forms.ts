@@ -133,7 +133,7 @@ const website: Form = {
       label: 'User',
       hint: 'If the browser asks for a user and a password (basic authentication).',
     },
-    { ...login, label: 'Password', hint: 'Once it is saved, only operators can read it.' },
+    { ...login, label: 'Password', isPassword: true, hint: 'Once it is saved, only operators can read it.' },
     {
       ...login,
       label: 'Authorization header',
