@@ -120,7 +120,7 @@ export async function testReceiver(
   const ended = new AbortController();
   const timer = clock.after(sampleMsMax, () => ended.abort());
   const id = makeUuid(random);
-  const sample = { ...options, by: by || 'An operator', node, id, templates, pageUrl, timezone };
+  const sample = { ...options, by: by || 'The operator', node, id, templates, pageUrl, timezone };
   try {
     return { results: await sendSample(receiver, type, sample, clock, ended.signal) };
   } finally {
