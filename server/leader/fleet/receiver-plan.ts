@@ -61,7 +61,10 @@ export function unusable(receiver: ReceiverConfig, server: string, reason: strin
   );
   // Without such a key, only the address can need a right.
   const [key = 'urls' in receiver ? 'urls' : 'url', ...others] = keys;
-  return invalidAt(others.length === 0 ? [key] : [], `the server ${server} cannot use this receiver, because ${reason}`);
+  return invalidAt(
+    others.length === 0 ? [key] : [],
+    `the server ${server} cannot use this receiver, because ${reason}`,
+  );
 }
 
 /** Throws INDEX_CHANGED if the page may not change the receiver that it has read. */

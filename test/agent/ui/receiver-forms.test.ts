@@ -25,10 +25,16 @@ test.each(receiverTypes.filter((type) => type !== 'exec'))('the form makes a val
 
 test.each([
   ['https://discord.com/api/webhooks/12/a-b_c', 'https://discord.com/api/webhooks/12/a-b_c/slack'],
-  ['https://discord.com/api/webhooks/12/abc?thread_id=3', 'https://discord.com/api/webhooks/12/abc/slack?thread_id=3'],
+  [
+    'https://discord.com/api/webhooks/12/abc?thread_id=3',
+    'https://discord.com/api/webhooks/12/abc/slack?thread_id=3',
+  ],
   ['https://discord.com/api/webhooks/12/abc/slack', 'https://discord.com/api/webhooks/12/abc/slack'],
   [url, url],
 ])('the URL %s is saved as %s, and keys without a field stay', (given, saved) => {
   const stored = { name: 'chat', type: 'slack', url: '(hidden)', headers: { 'X-A': '(hidden)' } };
-  expect(withEdits(receiverForm('slack', false), stored, { 'Webhook URL': given })).toEqual({ ...stored, url: saved });
+  expect(withEdits(receiverForm('slack', false), stored, { 'Webhook URL': given })).toEqual({
+    ...stored,
+    url: saved,
+  });
 });
