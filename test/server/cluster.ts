@@ -7,6 +7,7 @@ import { DataFolder } from '../../proto/runtime/store/data-dir.ts';
 import type { HealthEvent } from '../../proto/schema/event.ts';
 import type { Authority } from '../../server/authority.ts';
 import type { NotifyPorts } from '../../server/notify/notify-task.ts';
+import type { AppliedNotifyPorts } from '../../server/notify/rules.ts';
 import type { Consensus } from '../../server/raft/consensus/consensus.ts';
 import { Server, type ServerConfig, type ServerTransport, type TransportHost } from '../../server/server.ts';
 import { VirtualClock } from '../sim/machine/clock.ts';
@@ -28,6 +29,8 @@ export class TestCluster {
   readonly servers: TestServer[] = [];
   /** Called with the clock of each server process. Default: no notifications. */
   notify: ((process: Clock) => NotifyPorts) | undefined;
+  /** Without it, the servers can use no applied receiver. */
+  appliedNotify: AppliedNotifyPorts | undefined;
   /** Default: the servers enroll no hosts. */
   authority: Authority | undefined;
   /** Of all servers. Default: nothing is logged. */
@@ -242,6 +245,7 @@ export class TestServer {
       logger: this.#cluster.logger,
       transport: (host) => this.#transport(host, process),
       ...(this.#cluster.notify !== undefined && { notify: this.#cluster.notify(process) }),
+      ...(this.#cluster.appliedNotify && { appliedNotify: this.#cluster.appliedNotify }),
       authority: this.#cluster.authority,
       defer: queueMicrotask,
       onHalt: (error) => {

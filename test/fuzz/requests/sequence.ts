@@ -179,6 +179,12 @@ class Sequence {
   async #start(receivers: TestReceivers): Promise<void> {
     const cluster = this.#cluster;
     cluster.notify = () => receivers;
+    cluster.appliedNotify = {
+      files: () => [],
+      admit: async (resolved) => ({ resolved, secrets: [] }),
+      makeReceiver: (config) => receivers.makeReceiver(config),
+      ping: (url) => receivers.ping(url),
+    };
     cluster.logger = { ...cluster.logger, error: (text) => this.fail('the log', text) };
     cluster.authority = {
       ...{
