@@ -17,9 +17,11 @@ export interface StatusPageConfig {
       readonly kind: 'service' | 'node';
       readonly subject: string;
       readonly name: string;
+      /** Set for a node without a published name. If the node has a title, the page shows that. */
+      readonly showsTitle?: true;
     }>;
   }>;
-  /** Notes for visitors, newest first. Times are RFC 3339. `end` is '' if it is not known. */
+  /** Notices for visitors. A time without a zone is in `timezone`. `end` is '' if it is not known. */
   readonly incidents: ReadonlyArray<Readonly<Record<'title' | 'text' | 'start' | 'end', string>>>;
 }
 
@@ -38,12 +40,11 @@ export function statusPageOf({
       name,
       services: services.map(({ service, node, name }) => {
         const subject = service ?? node!;
-        return { kind: service === undefined ? 'node' : 'service', subject, name: name ?? subject };
+        const kind = service === undefined ? 'node' : 'service';
+        return { kind, subject, name: name ?? subject, ...(!name && !service && { showsTitle: true }) };
       }),
     })),
-    incidents: incidents
-      .map(({ title, text = '', start, end = '' }) => ({ title, text, start, end }))
-      .sort(newestFirst),
+    incidents: incidents.map(({ title, text = '', start, end = '' }) => ({ title, text, start, end })),
   };
 }
 
@@ -62,10 +63,11 @@ export function withAppliedPage(inFiles: StatusPageConfig | null, block: Applied
     title: block.title ?? inFiles.title,
     timezone: block.timezone ?? inFiles.timezone,
     groups: block.groups === undefined ? inFiles.groups : applied.groups,
-    incidents: [...applied.incidents, ...ownNotes].sort(newestFirst),
+    incidents: [...applied.incidents, ...ownNotes],
   };
 }
 
-function newestFirst(a: { start: string }, b: { start: string }): number {
-  return Date.parse(b.start) - Date.parse(a.start);
+export function hasNodeEntry(page: StatusPageConfig | null, name: string): boolean {
+  const entries = page?.groups.flatMap(({ services }) => services) ?? [];
+  return entries.some(({ kind, subject }) => kind === 'node' && subject === name);
 }

@@ -2,8 +2,9 @@
  * Compares the `status_page` of a `rollcall apply` with the stored block. Each key is one definition, so a
  * file with only the notes leaves the groups as they are, unless it is applied with `--prune`.
  */
+
 import { ExpectedError } from '../../../proto/errors.ts';
-import { appliedPageLevel } from '../../../proto/schema/constants.ts';
+import { appliedPageLevel, customerNoticeLevel } from '../../../proto/schema/constants.ts';
 import { parseUntrusted } from '../../../proto/schema/parse-untrusted.ts';
 import type { FleetChange } from '../../../proto/schema/rpc/fleet.ts';
 import {
@@ -12,9 +13,12 @@ import {
   appliedPageSchema,
 } from '../../../proto/schema/status-page-settings.ts';
 import { formatPath, type Path } from '../../../proto/text/key-path.ts';
+import { publishesNode, stillPublishedText } from '../../../proto/text/published-nodes.ts';
+import { hasZone } from '../../../proto/text/period.ts';
 import { tryParseJson } from '../../../proto/text/try-parse-json.ts';
 import { notFinalizedText } from '../../../proto/version.ts';
 import type { State } from '../../state/fsm/state.ts';
+import type { Plan } from './plan.ts';
 
 export interface StatusPagePlan {
   /** The JSON to store, or '' if no key is left. */
@@ -46,6 +50,9 @@ export function planStatusPage(
   });
   if (changes.length > 0 && state.level < appliedPageLevel)
     throw new ExpectedError('BAD_REQUEST', notFinalizedText('applying status_page'));
+  const hasZones = (given.incidents ?? []).every(({ start, end = start }) => hasZone(start) && hasZone(end));
+  if (!hasZones && state.level < customerNoticeLevel)
+    throw invalid(['incidents'], notFinalizedText('a time without a zone'));
   return {
     source: Object.keys(block).length === 0 ? '' : fitting(JSON.stringify(block)),
     changes,
@@ -54,6 +61,14 @@ export function planStatusPage(
       .flatMap(({ services }) => services)
       .map(({ service, node }) => (service === undefined ? ['node', node!] : ['service', service])),
   };
+}
+
+/** Returns a warning for each removed target or cron job that the block with the JSON `source` still names. */
+export function stillPublishedWarnings(source: string, { removed }: Plan): string[] {
+  const page: AppliedPage = JSON.parse(source || '{}');
+  const isNamed = ({ kind, name }: Plan['removed'][number]) =>
+    kind !== 'fleet_checks' && publishesNode(page, name);
+  return removed.filter(isNamed).map(({ name }) => stillPublishedText(name));
 }
 
 function fitting(json: string): string {

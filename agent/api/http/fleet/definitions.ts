@@ -10,6 +10,7 @@ import type {
 } from '../../../../proto/schema/api/definitions.ts';
 import { pageReceiversLevel } from '../../../../proto/schema/constants.ts';
 import type { ShownDefinition } from '../../../../proto/schema/rpc/definitions.ts';
+import { hasNodeEntry } from '../../../config/status-page-config.ts';
 import { decodeJsonBody } from '../body.ts';
 import type { ApiRequest } from '../request.ts';
 import { type ApiResponse, json, text } from '../response.ts';
@@ -96,14 +97,17 @@ async function list(
   );
 }
 
-async function read(request: ApiRequest, { rpc }: RouteContext): Promise<ApiResponse<ApiDefinition>> {
+async function read(request: ApiRequest, { rpc, config }: RouteContext): Promise<ApiResponse<ApiDefinition>> {
   requireEditing(request.access);
   const shown = await rpc.call(`${methodsFor(request)}.read`, { name: request.required('Missing name') });
-  return json(await definitionJson(shown, baseUrlOf(request)));
+  return json(await definitionJson(shown, baseUrlOf(request), config));
 }
 
 function saveHandler(readSeen: (request: ApiRequest) => ReturnType<typeof seenOf> | null) {
-  return async (request: ApiRequest, { rpc }: RouteContext): Promise<ApiResponse<ApiSavedDefinition>> => {
+  return async (
+    request: ApiRequest,
+    { rpc, config }: RouteContext,
+  ): Promise<ApiResponse<ApiSavedDefinition>> => {
     requireEditing(request.access);
     const { data } = (await schemas()).definitionInput.safeParse(decodeJsonBody(request.body));
     if (data === undefined)
@@ -124,7 +128,7 @@ function saveHandler(readSeen: (request: ApiRequest) => ReturnType<typeof seenOf
       const saved = await (data.Kind === 'receivers'
         ? rpc.call('receiver.put', params)
         : rpc.call('definition.put', { kind: data.Kind, ...params }));
-      return json({ ...(await definitionJson(saved, baseUrl)), Warnings: saved.warnings });
+      return json({ ...(await definitionJson(saved, baseUrl, config)), Warnings: saved.warnings });
     } catch (error) {
       return fieldErrorsResponse(error);
     }
@@ -180,8 +184,9 @@ function baseUrlOf(request: ApiRequest): string {
 }
 
 async function definitionJson(
-  { summary, source, job }: ShownDefinition,
+  { summary, source, job, isPublished }: ShownDefinition,
   baseUrl: string,
+  config: RouteContext['config'],
 ): Promise<ApiDefinition> {
   const definition = JSON.parse(source);
   const path = job === undefined ? '' : `/v1/ping/${job.secret}`;
@@ -192,5 +197,6 @@ async function definitionJson(
     YAML: (await yaml()).toYaml(summary.Kind === 'receivers' ? { notify: list } : list),
     PingPath: path,
     Crontab: job === undefined ? '' : crontabLine(summary.Name, job.schedule, baseUrl + path),
+    Published: isPublished || (summary.Kind !== 'receivers' && hasNodeEntry(config().statusPage, summary.Name)),
   };
 }

@@ -306,3 +306,13 @@ test('a receiver of the page is in no answer with its secret, is exported, and i
   const events = (await run('events', '--kind', 'definitions.applied')).out;
   expect(events).toMatch(/eve added receiver shop on the web page.*ann removed receiver shop/s);
 });
+
+test('remove warns if the status page names the cron job', async () => {
+  await apply(`
+cron_jobs: [{name: public, title: Büro, every: 1h}]
+status_page: {groups: [{name: All, services: [{node: public}]}]}`);
+  expect((await ask('GET', '/public')).json()).toMatchObject({ Published: true });
+  expect((await run('remove', 'cron-job', 'public')).error).toContain(
+    'warning: the status page names public',
+  );
+});
