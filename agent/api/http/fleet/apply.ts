@@ -180,7 +180,9 @@ async function remove(
     : rpc.call('fleet.remove', { kind, ...params }, { timeoutMs }));
   // The servers know only the applied status page.
   const ofOwnPage = changes
-    .filter(({ name }) => (kind === 'targets' || kind === 'cron_jobs') && hasNodeEntry(config().statusPage, name))
+    .filter(
+      ({ name }) => (kind === 'targets' || kind === 'cron_jobs') && hasNodeEntry(config().statusPage, name),
+    )
     .map(({ name }) => stillPublishedText(name));
   return json({
     Changes: changes.map(changeJson),

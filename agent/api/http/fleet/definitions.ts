@@ -197,6 +197,7 @@ async function definitionJson(
     YAML: (await yaml()).toYaml(summary.Kind === 'receivers' ? { notify: list } : list),
     PingPath: path,
     Crontab: job === undefined ? '' : crontabLine(summary.Name, job.schedule, baseUrl + path),
-    Published: isPublished || (summary.Kind !== 'receivers' && hasNodeEntry(config().statusPage, summary.Name)),
+    Published:
+      isPublished || (summary.Kind !== 'receivers' && hasNodeEntry(config().statusPage, summary.Name)),
   };
 }
