@@ -432,6 +432,7 @@ export class Server {
     this.#stopGossip();
     const consensus = this.#consensus;
     if (consensus?.raftNode.isLeader) await this.#giveUpLeadership(consensus);
+    await this.#leaderTasks?.responseTimes.save();
     this.#stopping.abort();
     this.#leaderTasks?.stop();
     this.#monitor?.alarm.stop();
@@ -443,6 +444,7 @@ export class Server {
   /** Leaves the Raft configuration. Rejects with QUORUM when too few servers would remain. */
   async leave(): Promise<void> {
     if (this.#consensus === null) return;
+    await this.#leaderTasks?.responseTimes.save();
     this.#leftMs = this.#ports.clock.nowMs();
     try {
       await this.localRpc().call('server.leave', { nodeId: this.id });
@@ -770,6 +772,8 @@ export class Server {
   }
 
   async #giveUpLeadership({ raftNode }: Consensus): Promise<void> {
+    // The other servers may be stopping too, and then there is no next leader.
+    await this.#leaderTasks?.responseTimes.save();
     try {
       await transferLeadership(raftNode, this.#ports.clock);
     } catch (error) {

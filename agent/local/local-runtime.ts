@@ -25,6 +25,7 @@ import type { SavedMaintenance } from './maintenance.ts';
 import { PersistedValues } from './persisted-values.ts';
 import { type ApiRegistrations, Registrations } from './registrations.ts';
 import { JournalReplay, reconcileCheckStates } from './restore-state.ts';
+import { readValues, writeValues } from './value-file.ts';
 
 /**
  * How often the check states are saved. A crash loses the success and failure counts since the last save. It
@@ -79,6 +80,7 @@ export class LocalRuntime {
   readonly journal: Journal;
   readonly state: LocalState;
   readonly services: LocalServices;
+  readonly #ports: LocalRuntimePorts;
   readonly #clock: Clock;
   readonly #rows: StoredValue<PersistedRows>;
   readonly #states: StoredValue<readonly SavedCheck[]>;
@@ -98,6 +100,7 @@ export class LocalRuntime {
     const registrations = new Registrations(store.value<ApiRegistrations>('registrations'));
     this.store = store;
     this.journal = journal;
+    this.#ports = ports;
     this.#clock = clock;
     this.#rows = rows;
     this.#logger = logger;
@@ -165,7 +168,9 @@ export class LocalRuntime {
         `the journal was corrupt, so changes of services and checks that this agent had not yet sent to the servers are lost: ${journal.damage.reason}`,
       );
     }
-    return new LocalRuntime(ports, { store, rows, journal, found: replay.rows(journal.id) });
+    const runtime = new LocalRuntime(ports, { store, rows, journal, found: replay.rows(journal.id) });
+    runtime.services.values.restore(await readValues(ports));
+    return runtime;
   }
 
   record(draft: JournalDraft): void {
@@ -230,7 +235,10 @@ export class LocalRuntime {
     this.#extraSave?.cancel();
     this.#save();
     await this.journal.close();
-    await this.store.close();
+    await Promise.all([
+      this.store.close(),
+      writeValues(this.#ports, this.#keepsResults ? this.services.values.save() : []),
+    ]);
   }
 
   #warnOfLostChanges(count: number): void {

@@ -1,5 +1,5 @@
 /** Takes the figures that the web page shows from the newest run of a check. */
-import type { CheckView } from '../../checks/reports.ts';
+import type { CheckView, RunReport } from '../../checks/reports.ts';
 import { dayMs } from '../../checks/types/certificate-expiry.ts';
 import { unixMsMax } from '../../proto/schema/limits.ts';
 import { requestTypes } from '../../proto/schema/network-checks.ts';
@@ -13,7 +13,7 @@ export function figuresOf(view: CheckView | undefined): Figures {
   const isCurrent = view !== undefined && view.status !== 'stale';
   return {
     intervalMs: view === undefined ? null : intervalOf(view),
-    responseMs: isCurrent ? responseOf(view) : null,
+    responseMs: isCurrent ? responseOf(view.definition, view.lastResult, view.durationMs) : null,
     certificateEndWallMs: isCurrent ? certificateEndOf(view) : null,
     usedPercent: isCurrent ? usageOf(view) : null,
   };
@@ -25,7 +25,25 @@ function intervalOf({ definition, failures }: CheckView): number | null {
   return hasOtherInterval ? null : definition.intervalMs || null;
 }
 
-function responseOf({ definition: { spec }, lastResult, durationMs }: CheckView): number | null {
+/** Whether a run has failed, so that its duration says nothing about the speed of what it checks. */
+export function hasFailed({ status, cannotCheck }: RunReport['result']): boolean {
+  return status === 'critical' || cannotCheck === true;
+}
+
+/** Returns the response time that a run adds to the charts, or null. */
+export function chartedResponseMs({
+  definition,
+  result,
+  durationMs,
+}: Omit<RunReport, 'startDelayMs'>): number | null {
+  return hasFailed(result) ? null : responseOf(definition, result, durationMs);
+}
+
+function responseOf(
+  { spec }: CheckView['definition'],
+  lastResult: CheckView['lastResult'],
+  durationMs: number | null,
+): number | null {
   if (spec.type === 'icmp') return lastResult?.metrics?.[0]?.value ?? null;
   const latencyMs = lastResult?.details?.latencyMs;
   if (typeof latencyMs === 'number') return latencyMs;

@@ -1,7 +1,7 @@
 /**
  * Keeps one day of measurements of this agent's checks, for charts: the duration of each run, and the metrics
- * in its output. The history is only in memory, so a restart of the agent clears it. One series takes 3 KB,
- * and all together take at most 1.6 MB.
+ * in its output. The history is in memory, and `value-file.ts` carries it over an orderly restart. One series
+ * takes 4.2 KB.
  */
 
 import { LRUCache } from 'lru-cache';
@@ -9,14 +9,18 @@ import type { Metric } from '../../checks/perfdata.ts';
 import type { RunReport } from '../../checks/reports.ts';
 import type { ValueSeries } from '../../proto/rpc/rpc.ts';
 import type { Clock } from '../../proto/runtime/host.ts';
+import { networkTypes } from '../../proto/schema/network-checks.ts';
 import { violatesRange } from '../../proto/text/nagios-range.ts';
+import { chartedResponseMs, hasFailed } from './result-figures.ts';
 
 /**
  * Maximum number of time series per check: one for the run duration, and one for each metric. Further metrics
  * are not kept.
  */
 const valuesPerCheckMax = 20;
-const valuesMax = 500;
+/** The checks of targets have their own limit, so that they cannot displace the checks of this host. */
+const valuesMax = { host: 500, targets: 10_000 } as const;
+type Owner = keyof typeof valuesMax;
 /**
  * How long a series must have gone without a measurement before a new series may replace it in a full cache.
  * Without this rule, the series of an agent with too many checks would keep evicting each other, and none
@@ -44,34 +48,70 @@ interface Value {
   measuredWallMs: number;
 }
 
+export interface SavedSeries extends Omit<Value, 'rings'> {
+  readonly owner: Owner;
+  readonly rings: readonly SavedRing[];
+}
+
+interface SavedRing {
+  readonly newest: number;
+  /** Floats of 32 bits in the byte order of this host. */
+  readonly numbers: Uint8Array;
+}
+
 export class ValueHistory {
   readonly #clock: Pick<Clock, 'wallMs'>;
   /** All series, keyed by check id and metric name. */
-  readonly #values = new LRUCache<string, Value>({ max: valuesMax });
+  readonly #values = { host: newCache(valuesMax.host), targets: newCache(valuesMax.targets) };
   /** When the least recently used series was measured, as of the last search for it. */
-  #oldestWallMs = Number.NEGATIVE_INFINITY;
+  readonly #oldestWallMs = { host: Number.NEGATIVE_INFINITY, targets: Number.NEGATIVE_INFINITY };
 
   constructor(clock: Pick<Clock, 'wallMs'>) {
     this.#clock = clock;
   }
 
-  record({ definition, result, durationMs }: Pick<RunReport, 'definition' | 'result' | 'durationMs'>): void {
+  record(report: Omit<RunReport, 'startDelayMs'>, owner: Owner = 'host'): void {
+    const { definition, result } = report;
+    const { type } = definition.spec;
+    // A failed request has no response time. Other values count, such as the days left on a certificate.
+    const isTimed = !networkTypes.includes(type) || !hasFailed(result);
+    if (!isTimed && type === 'icmp') return;
+    const durationMs = (type === 'icmp' ? null : chartedResponseMs(report)) ?? report.durationMs;
     const duration = { name: '', value: durationMs / 1_000, unit: 's', warning: '', critical: '' };
-    for (const metric of [duration, ...(result.metrics ?? []).slice(0, valuesPerCheckMax - 1)]) {
-      this.#add(definition.id, metric, result.status);
+    if (isTimed) this.#add(owner, definition.id, duration, result.status);
+    for (const metric of (result.metrics ?? []).slice(0, valuesPerCheckMax - 1)) {
+      this.#add(owner, definition.id, metric, result.status);
+    }
+  }
+
+  /** Returns all series, the least recently measured first. */
+  save(): SavedSeries[] {
+    return (['host', 'targets'] as const).flatMap((owner) =>
+      [...this.#values[owner].values()]
+        .reverse()
+        .map((value) => ({ ...value, owner, rings: value.rings.map((ring) => ring.save()) })),
+    );
+  }
+
+  restore(saved: readonly SavedSeries[]): void {
+    for (const { owner, rings, ...value } of saved) {
+      const restored = resolutions.map(({ stepMs, steps }, at) => new Ring(stepMs, steps, rings[at]));
+      this.#values[owner].set(`${value.check}\n${value.name}`, { ...value, rings: restored });
     }
   }
 
   #add(
+    owner: Owner,
     check: string,
     { name, value, unit, warning, critical }: Omit<Metric, 'min' | 'max'>,
     status: string,
   ): void {
     const key = `${check}\n${name}`;
     const wallMs = this.#clock.wallMs();
-    if (!this.#values.has(key) && !this.#hasRoom(wallMs)) return;
+    const values = this.#values[owner];
+    if (!values.has(key) && !this.#hasRoom(owner, wallMs)) return;
     const latest = { unit, warning, critical, last: value };
-    const known = this.#values.get(key) ?? {
+    const known = values.get(key) ?? {
       check,
       name,
       latest,
@@ -86,22 +126,23 @@ export class ValueHistory {
       (status !== 'critical' && violatesRange(value, critical));
     known.latest = latest;
     known.measuredWallMs = wallMs;
-    this.#values.set(key, known);
+    values.set(key, known);
     for (const ring of known.rings) ring.add(wallMs, value);
   }
 
-  #hasRoom(wallMs: number): boolean {
-    if (this.#values.size < valuesMax) return true;
-    const isOldestUnused = () => Math.abs(wallMs - this.#oldestWallMs) >= unusedMsMin;
+  #hasRoom(owner: Owner, wallMs: number): boolean {
+    const values = this.#values[owner];
+    if (values.size < valuesMax[owner]) return true;
+    const isOldestUnused = () => Math.abs(wallMs - this.#oldestWallMs[owner]) >= unusedMsMin;
     // An agent with thousands of checks asks in most runs, so search only if the answer may have changed.
-    if (isOldestUnused()) this.#oldestWallMs = this.#values.rvalues().next().value!.measuredWallMs;
+    if (isOldestUnused()) this.#oldestWallMs[owner] = values.rvalues().next().value!.measuredWallMs;
     return isOldestUnused();
   }
 
   /** Returns the 20 most recently measured series of a check. The run duration has the name `''`. */
   of(check: string): ValueSeries[] {
     const nowWallMs = this.#clock.wallMs();
-    return [...this.#values.values()]
+    return [...this.#values.host.values(), ...this.#values.targets.values()]
       .reverse()
       .filter((value) => value.check === check)
       .slice(-valuesPerCheckMax)
@@ -109,9 +150,14 @@ export class ValueHistory {
         name,
         ...latest,
         ...(hasWrongThresholds && { warning: '', critical: '' }),
-        periods: rings.map((ring) => ({ stepMs: ring.stepMs, points: ring.points(nowWallMs) })),
+        periods: rings.map((ring) => ring.period(nowWallMs)),
       }));
   }
+}
+
+/** With `max`, the cache would allocate its full size on every agent. */
+function newCache(maxSize: number): LRUCache<string, Value> {
+  return new LRUCache({ maxSize, sizeCalculation: () => 1 });
 }
 
 /**
@@ -126,10 +172,17 @@ class Ring {
   /** Number of the newest step, counted from 1970. */
   #newest = 0;
 
-  constructor(stepMs: number, steps: number) {
+  constructor(stepMs: number, steps: number, saved?: SavedRing) {
     this.stepMs = stepMs;
     this.#steps = steps;
     this.#numbers = new Float32Array(4 * steps);
+    if (saved?.numbers.length !== this.#numbers.byteLength) return;
+    new Uint8Array(this.#numbers.buffer).set(saved.numbers);
+    this.#newest = saved.newest;
+  }
+
+  save(): SavedRing {
+    return { newest: this.#newest, numbers: new Uint8Array(this.#numbers.buffer) };
   }
 
   add(wallMs: number, value: number): void {
@@ -150,15 +203,18 @@ class Ring {
   }
 
   /** Returns one point per step, oldest first. Steps without a value are left out. */
-  points(nowWallMs: number): Array<readonly [atWallMs: number, low: number, mean: number, high: number]> {
+  period(nowWallMs: number): ValueSeries['periods'][number] {
     const now = Math.floor(nowWallMs / this.stepMs);
     const points: Array<readonly [number, number, number, number]> = [];
+    const counts: number[] = [];
     for (let step = Math.max(0, now - this.#steps + 1); step <= Math.min(now, this.#newest); step++) {
       if (step <= this.#newest - this.#steps) continue;
       const at = 4 * (step % this.#steps);
       const [count = 0, low = 0, sum = 0, high = 0] = this.#numbers.subarray(at, at + 4);
-      if (count > 0) points.push([step * this.stepMs, low, sum / count, high]);
+      if (count === 0) continue;
+      points.push([step * this.stepMs, low, sum / count, high]);
+      counts.push(count);
     }
-    return points;
+    return { stepMs: this.stepMs, points, counts };
   }
 }

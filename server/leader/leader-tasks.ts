@@ -45,6 +45,7 @@ import { type LeaderMonitor, startLeaderMonitor } from './self-monitoring/leader
 import { SessionExpiry } from './session-expiry.ts';
 import { SiteLeases } from './site-checks/leases.ts';
 import { TargetMonitor } from './targets/monitor.ts';
+import { ResponseTimes } from './targets/response-times.ts';
 
 export interface LeaderTasksLimits {
   readonly liveness?: Partial<LivenessLimits>;
@@ -121,6 +122,7 @@ export class LeaderTasks {
   readonly lostHistory: LostHistory;
   readonly notify: NotifyTask;
   readonly rateLimits: RateLimits;
+  readonly responseTimes: ResponseTimes;
   readonly sizeLimit: SizeLimit;
   readonly storeBytesMax: number;
   /** When this server began to take part in its cluster, on the monotonic clock. */
@@ -231,6 +233,7 @@ export class LeaderTasks {
     const { rowsMax, bytesMax, servicesMax } = nodeLimits;
     this.sizeLimit = { rowsMax, bytesMax, servicesMax };
     this.rateLimits = new RateLimits(leader, nodeLimits);
+    this.responseTimes = new ResponseTimes({ ...leader, localRpc: options.localRpc });
     this.cursors = new CursorLeases(leader);
     this.lostHistory = new LostHistory({
       ...leader,
@@ -290,6 +293,8 @@ export class LeaderTasks {
     if (leader !== null) this.#firstLeaderMs = Math.min(this.#firstLeaderMs, this.#options.clock.nowMs());
     if (role === 'leader' && term === this.#leading?.term) return;
     this.stop();
+    // What this server has collected as the leader goes to the new leader.
+    if (leader !== null && role !== 'leader') void this.responseTimes.save();
     if (role !== 'leader') return;
     const controller = new AbortController();
     // Turn off the warning that Node.js prints for more than ten listeners, because each leader task adds a
@@ -357,7 +362,8 @@ export class LeaderTasks {
       this.sessions = new SessionExpiry(this.#leader, signal);
       this.siteLeases = new SiteLeases({ ...this.#leader, localRpc: this.#options.localRpc }, signal);
       const { agentMonitor, autopilot, cursors, notify } = this;
-      for (const task of [agentMonitor, autopilot, cursors, this.rateLimits]) task.start(signal);
+      for (const task of [agentMonitor, autopilot, cursors, this.rateLimits, this.responseTimes])
+        task.start(signal);
       // The first command after a boot records the unconfirmed stop. Without that record, a wrong clock would
       // end silences.
       const { isAfterBoot } = wallClock;

@@ -16,6 +16,7 @@ import type { StoredWork } from '../../agent/local/fleet/fleet-work.ts';
 import type { PersistedRows } from '../../agent/local/local-state.ts';
 import type { SavedMaintenance } from '../../agent/local/maintenance.ts';
 import type { ApiRegistrations } from '../../agent/local/registrations.ts';
+import type { SavedSeries } from '../../agent/local/value-history.ts';
 import type { SavedCheck } from '../../checks/saved-check.ts';
 import type * as exchange from '../../proto/enrollment/exchange.ts';
 import type { PacketMessage, SerfStructMessage, StreamMessage } from '../../proto/gossip/messages.ts';
@@ -82,6 +83,7 @@ export interface Formats extends RaftCommands, RpcMethods {
   'file local/rows.state.json': PersistedRows;
   'file local/run-history.json': SavedRun;
   'file local/servers.state.json': readonly KnownServer[];
+  'file local/values.bin': readonly SavedSeries[];
   'file meta.json': Meta & {
     restoring?: true | null;
     clusterIdentity?: ClusterIdentity;

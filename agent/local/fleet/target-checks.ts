@@ -16,6 +16,8 @@ import { Notifier, sleep } from '../../../proto/runtime/tasks/notifier.ts';
 import { reportedLengthMax, targetCheckId } from '../../../proto/schema/constants.ts';
 import type { CheckDefinition } from '../../../proto/schema/definitions.ts';
 import type { TargetResult } from '../../../proto/schema/rpc/fleet.ts';
+import { chartedResponseMs } from '../result-figures.ts';
+import { UnsentTimes } from './unsent-times.ts';
 
 /**
  * How often the agent reports its check results to the leader, even if nothing has changed. After three
@@ -93,6 +95,7 @@ export class TargetChecks {
   #assigned: Parameters<TargetChecks['set']> | null = null;
   /** No result is older than this time on the monotonic clock. */
   #resultsSinceMs: number;
+  readonly #times: UnsentTimes;
   #isUrgent = false;
   #discardsOutput = false;
 
@@ -100,6 +103,7 @@ export class TargetChecks {
     const { node, clock, checkTypes } = ports;
     this.#ports = ports;
     this.#changes = new Notifier(clock);
+    this.#times = new UnsentTimes(clock);
     this.#resultsSinceMs = clock.nowMs();
     const onChange = ({ definition, to }: { definition: CheckDefinition; to: string }) => {
       if (to === 'stale') this.#update(definition.id);
@@ -107,6 +111,8 @@ export class TargetChecks {
     const onRun = (report: RunReport) => {
       ports.onRun(report);
       const { definition, result } = report;
+      const [known, responseMs] = [this.#results.get(definition.id), chartedResponseMs(report)];
+      if (known !== undefined && responseMs !== null) this.#times.add(known.target, known.check, responseMs);
       if (result.mayBeTargetFault)
         this.#unknownRuns.set(definition, (this.#unknownRuns.get(definition) ?? 0) + 1);
       else this.#unknownRuns.delete(definition);
@@ -158,7 +164,8 @@ export class TargetChecks {
    */
   async report(signal: AbortSignal, link?: SlowLink): Promise<void> {
     const { node, nodeId, runId, clock } = this.#ports;
-    for (let sequence = 1; !signal.aborted; ) {
+    let sequence = 1;
+    while (!signal.aborted) {
       if (this.#unsent !== null && !this.#isUrgent)
         await this.#changes.wait(this.#results.size === 0 ? 3_600_000 : (link?.reportMs ?? reportMs), signal);
       await sleep(clock, gatherMs, signal);
@@ -180,7 +187,7 @@ export class TargetChecks {
           const report = { node, nodeId, runId, sequence: sequence++, isComplete, results: some, ...more };
           await this.#send(report);
           isComplete = false;
-        } while (results.length > 0 && !signal.aborted);
+        } while ((results.length > 0 || this.#times.isFull) && !signal.aborted);
       } catch (error) {
         if (!isExpected(error)) throw error;
         // Resend all results after an error, unless this agent has no checks of targets left. In that case no
@@ -189,6 +196,13 @@ export class TargetChecks {
         await sleep(clock, retryMs, signal);
       }
     }
+    // The agent is stopping. It sends its last response times, but does not wait for the answer.
+    if (this.#times.next() === undefined) return;
+    await this.#send({ node, nodeId, runId, sequence, isComplete: false, results: [] }).catch(
+      (error: unknown) => {
+        if (!isExpected(error)) throw error;
+      },
+    );
   }
 
   /**
@@ -211,7 +225,10 @@ export class TargetChecks {
 
   async #send(report: ParamsOf<'targets.report'>): Promise<void> {
     const { rpc, onIndex } = this.#ports;
-    const { wantsAll, index } = await rpc().call('targets.report', report, { timeoutMs: reportMs });
+    const times = this.#times.next();
+    const params = { ...report, ...(times && { times }) };
+    const { wantsAll, index } = await rpc().call('targets.report', params, { timeoutMs: reportMs });
+    if (times) this.#times.confirm(times);
     if (wantsAll) this.#unsent = null;
     onIndex(index);
   }

@@ -101,7 +101,7 @@ export async function openLocal(context: AgentContext, servers: () => Servers): 
     policy: config.appliedChecks,
     outputLimits,
     stored: local.store.value('applied'),
-    onRun: (report) => local.services.values.record(report),
+    onRun: (report) => local.services.values.record(report, 'targets'),
     setFleetChecks: (checks) => local.services.setFleetChecks(checks),
   });
   running.onStop(() => fleet.stop());

@@ -32,6 +32,7 @@ function isPoint(point: unknown): boolean {
 const points = z.custom<ValueSeries['periods'][number]['points']>(
   (list) => Array.isArray(list) && list.length <= pointsMax && list.every(isPoint),
 );
+const counts = listOf(z.number().min(1), pointsMax).optional();
 const label = shortenedTo(nameLengthMax);
 const valueSeries = z.object({
   name: label,
@@ -39,7 +40,7 @@ const valueSeries = z.object({
   warning: label,
   critical: label,
   last: z.number(),
-  periods: listOf(z.object({ stepMs: z.int().min(1_000), points }), 4),
+  periods: listOf(z.object({ stepMs: z.int().min(1_000), points, counts }), 4),
 });
 
 const outputs = z

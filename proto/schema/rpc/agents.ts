@@ -25,6 +25,8 @@ export interface ValueSeries {
      * the mean and the highest value.
      */
     readonly points: ReadonlyArray<readonly [atWallMs: number, low: number, mean: number, high: number]>;
+    /** The number of measurements in each point, by which a server weights several agents. Added in 1.3. */
+    readonly counts?: readonly number[] | undefined;
   }>;
 }
 
@@ -101,7 +103,8 @@ export const agentRpc = {
   }>(),
   /**
    * Returns the values that a check has measured within the last day. The call is forwarded to the check's
-   * agent, like `agent.output`.
+   * agent, like `agent.output`. For a target, the leader combines the answers of its agents, and adds the
+   * response times by the hour and by the day.
    */
   'agent.values': call(z.object({ node, check: id })).returns<{ values: readonly ValueSeries[] }>(),
   /**

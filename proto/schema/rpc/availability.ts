@@ -4,6 +4,7 @@
 import { z } from 'zod';
 import { availabilityDays } from '../constants.ts';
 import { type ReportKind, reportKinds } from '../node-kind.ts';
+import { responseTimesRpc } from './response-times.ts';
 import { call } from './wire.ts';
 
 export const subjectKind = z.enum(['service', 'node']);
@@ -129,4 +130,5 @@ export interface ReportAnswer {
 export const availabilityRpc = {
   'availability.read': call(availabilityQuery).returns<AvailabilityAnswer>(),
   'availability.report': call(reportQuery).returns<ReportAnswer>(),
+  ...responseTimesRpc,
 };

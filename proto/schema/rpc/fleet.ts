@@ -8,6 +8,7 @@ import { fleetRoutes } from '../../rpc/forwarded-routes.ts';
 import { type appliedKinds, checkStatuses, fleetKinds, reportedLengthMax } from '../constants.ts';
 import type { FleetCheckDefinition, FleetKind } from '../definitions/fleet.ts';
 import type { DefinitionProblem } from '../definitions/problem.ts';
+import { reportedTimes } from '../limits.ts';
 import type { TestResult } from './agents.ts';
 import { rpcOfRoutes } from './forwarded.ts';
 import { call, type Nothing, noParams, stream } from './wire.ts';
@@ -60,6 +61,17 @@ const targetResult = z.object({
   output: z.string().max(reportedLengthMax),
 });
 export type TargetResult = z.infer<typeof targetResult>;
+
+/** The target, the id of the check, the age of the run, and its response time, both in milliseconds. */
+const timedRun = z.tuple([
+  name,
+  z.string().max(1_024),
+  count.max(reportedTimes.ageMsMax),
+  z
+    .number()
+    .min(0)
+    .max(2 ** 32),
+]);
 
 export interface AssignedTarget {
   readonly name: string;
@@ -205,6 +217,11 @@ export const fleetRpc = {
       /** Set if the results did not fit into one request, and the next request continues this report. */
       hasMore: z.boolean().optional(),
       results: z.array(targetResult).max(fleetDefinitionsMax.targets),
+      /**
+       * The response times of successful runs. They are numbered within `runId`, beginning here with `first`,
+       * so that the leader can ignore those that it already has. Added in 1.3.
+       */
+      times: z.object({ first: count, runs: z.array(timedRun).max(reportedTimes.countMax) }).optional(),
     }),
   ).returns<{ wantsAll: boolean; index: number }>(),
   /** Runs the checks of a target once on the agent `node`, unless it has `errors`. Stores nothing. Added in 1.2. */

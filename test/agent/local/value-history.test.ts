@@ -1,10 +1,16 @@
 import { expect, test } from 'vitest';
+import { readValues, writeValues } from '../../../agent/local/value-file.ts';
 import { ValueHistory } from '../../../agent/local/value-history.ts';
 import type { Metric } from '../../../checks/perfdata.ts';
 import type { RunReport } from '../../../checks/reports.ts';
+import { writeFileAtomically } from '../../../proto/runtime/store/atomic-file.ts';
+import { SimDisk } from '../../sim/machine/disk.ts';
+import { SeededRandom } from '../../sim/machine/random.ts';
 
 const startMs = Date.UTC(2026, 11, 21);
 const minuteMs = 60_000;
+
+const definitionOf = (id: string, type = 'script') => ({ id, spec: { type } }) as RunReport['definition'];
 
 function historyAt(wallMs: number) {
   const clock = { nowMs: wallMs };
@@ -20,7 +26,7 @@ function historyAt(wallMs: number) {
     }));
     const status = metrics.some(({ value }) => value >= 80) ? 'warning' : 'passing';
     const result = { status, output: '', metrics: full } as const;
-    history.record({ definition: { id } as RunReport['definition'], result, durationMs });
+    history.record({ definition: definitionOf(id), result, durationMs });
   };
   return { clock, history, run };
 }
@@ -41,6 +47,7 @@ test('each step has the lowest, the mean and the highest value', () => {
       [startMs, 40, 45, 50],
       [startMs + 3 * minuteMs, 90, 90, 90],
     ],
+    counts: [2, 1],
   });
   expect(day!.points).toEqual([[startMs, 40, 60, 90]]);
 });
@@ -88,7 +95,7 @@ test('thresholds that have contradicted the status are left out until they chang
   const { history } = historyAt(startMs);
   const shown = (status: RunReport['result']['status'], value: number, warning: string) => {
     const metrics = [{ name: '/', value, unit: 'GB', warning, critical: '', min: 0, max: null }];
-    const definition = { id: 'disk' } as RunReport['definition'];
+    const definition = definitionOf('disk');
     history.record({ definition, result: { status, output: '', metrics }, durationMs: 1 });
     return history.of('disk')[1]!.warning;
   };
@@ -98,4 +105,50 @@ test('thresholds that have contradicted the status are left out until they chang
   expect(shown('passing', 200, '200')).toBe('200');
   expect(shown('passing', 5, '10:')).toBe('');
   expect(shown('passing', 5, '@1:9')).toBe('');
+});
+
+test.each([
+  ['http', 'warning', ['', 'value']],
+  ['http', 'critical', ['value']],
+  ['tcp', 'critical', ['value']],
+  ['tls', 'critical', ['value']],
+  ['icmp', 'passing', ['', 'value']],
+  ['icmp', 'critical', []],
+  ['script', 'critical', ['', 'value']],
+] as const)('a %s check that is %s adds to the series %j', (type, status, names) => {
+  const { history } = historyAt(startMs);
+  const metrics = [{ name: 'value', value: 3, unit: '', warning: '', critical: '', min: 0, max: null }];
+  const result = { status, output: '', metrics };
+  history.record({ definition: definitionOf('c', type), result, durationMs: 10_000 });
+  expect(history.of('c').map(({ name }) => name)).toEqual(names);
+});
+
+test('each of 2,000 targets has its series, and the checks of the host keep theirs', () => {
+  const { history, run } = historyAt(startMs);
+  const ids = Array.from({ length: 2_000 }, (_, at) => `target-${at}/http`);
+  const result = { status: 'passing', output: '' } as const;
+  for (const id of ids)
+    history.record({ definition: definitionOf(id, 'http'), result, durationMs: 5 }, 'targets');
+  run('disk', 1);
+  expect(['disk', ids[0]!, ids.at(-1)!].map((id) => history.of(id).length)).toEqual([1, 1, 1]);
+});
+
+test('the values continue after a restart, and a damaged file is ignored', async () => {
+  const [disk, warnings] = [new SimDisk({ random: new SeededRandom('values') }), [] as string[]];
+  await disk.makeFolder('/local');
+  const logger = { warn: (text: string) => warnings.push(text) };
+  const ports = { disk, folder: { part: () => '/local' } as never, logger: logger as never };
+  expect([await readValues(ports), warnings]).toEqual([[], []]);
+  const [before, after] = [historyAt(startMs), historyAt(startMs + 3 * minuteMs)];
+  before.run('disk', 100, [{ name: 'used', value: 40 }]);
+  await writeValues(ports, before.history.save());
+  after.history.restore(await readValues(ports));
+  before.clock.nowMs = after.clock.nowMs;
+  for (const { run } of [before, after]) run('disk', 300, [{ name: 'used', value: 50 }]);
+  expect(after.history.of('disk')).toEqual(before.history.of('disk'));
+
+  const bytes = Uint8Array.from((await disk.readFile('/local/values.bin'))!).fill(0x55, 500, 501);
+  await writeFileAtomically(disk, '/local/values.bin', bytes);
+  expect(await readValues(ports)).toEqual([]);
+  expect(warnings).toEqual([expect.stringMatching(/values.bin.*checksum is wrong/)]);
 });

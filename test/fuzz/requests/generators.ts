@@ -38,6 +38,7 @@ export const leaderCommands = [
     'level.raise',
     'clock.step',
     'availability.gap',
+    'responseTimes.add',
     'enrollment.init',
     'enrollment.admit',
     'notify.save',
@@ -245,6 +246,7 @@ function targetReport(w: World): Request {
     sequence: 1,
     isComplete: true,
     results,
+    times: { first: 0, runs: [['router', 'port', 500, 12.5]] },
   });
 }
 

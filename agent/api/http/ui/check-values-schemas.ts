@@ -8,10 +8,14 @@ const values = z.object({
   Unit: text,
   Warning: text,
   Critical: text,
-  Last: z.number().describe('The newest measurement.'),
+  Last: z.number().describe('The newest measurement. A failed run has no response time.'),
   Periods: z.array(
     z.object({
-      StepSeconds: z.number(),
+      StepSeconds: z
+        .number()
+        .describe(
+          '60 for 2 hours, and 600 for 24 hours. The response time of a target also has 3600 for 35 days, and 86400 for 400 days in UTC.',
+        ),
       Points: z
         .array(z.tuple([z.number(), z.number(), z.number(), z.number()]))
         .describe('Start in Unix seconds; the lowest, the mean and the highest value.'),

@@ -1,6 +1,6 @@
 /**
- * `/v1/health/values/NODE?check=ID`: what a check has measured within the last day. Only the agent that runs
- * the check has these values.
+ * `/v1/health/values/NODE?check=ID`: what a check has measured. The agent that runs the check has the values
+ * of the last day, and the servers have the older response times of targets.
  */
 
 import { requireCheckRead } from '../../../../proto/acl/check-access.ts';
@@ -13,7 +13,8 @@ import type { ApiValue, CheckValues } from './check-values-schemas.ts';
 
 export const checkValueRoutes = defineRoutes(() => import('./check-values-schemas.ts'), {
   'GET /v1/health/values/{node}': {
-    summary: 'Returns the values that a check has measured in the last 24 hours, such as its response times.',
+    summary:
+      'Returns the values that a check has measured in the last 24 hours, and the response times of a target for 400 days.',
     access: { inHandler: ['node:read', 'service:read'] },
     rights:
       'the token needs `node:read` for the node. For a check of a service, it also needs `service:read` for that service. For a check that is not registered, it needs `service:read` for all services.',
@@ -24,8 +25,8 @@ export const checkValueRoutes = defineRoutes(() => import('./check-values-schema
 });
 
 /**
- * Returns the measured values of a check. Rejects with NOT_FOUND if the node's agent is not connected to a
- * server.
+ * Returns the measured values of a check. Rejects with NOT_FOUND if only an agent has them, and that agent is
+ * not connected to a server.
  */
 async function values(
   request: ApiRequest,

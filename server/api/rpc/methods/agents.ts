@@ -7,7 +7,6 @@
 import { requireRemoteMaintenance } from '../../../../proto/acl/on-call.ts';
 import { type ErrorCode, ExpectedError, isExpected } from '../../../../proto/errors.ts';
 import type { RpcCalls } from '../../../../proto/rpc/rpc.ts';
-import { targetCheckId } from '../../../../proto/schema/constants.ts';
 import { agentRpc } from '../../../../proto/schema/rpc/agents.ts';
 import type { AgentConnection } from '../../../host.ts';
 import { isClosed } from '../../../state/fsm/fleet/commands.ts';
@@ -16,6 +15,7 @@ import { defineMethods, localRead, type MethodRequest } from '../method.ts';
 import { linkDelayMs } from '../slow-links.ts';
 import { requireChecksRead } from './check-access.ts';
 import { consensusOf, type MethodContext } from './context.ts';
+import { targetValues } from './target-values.ts';
 
 type AgentMethod =
   | 'agent.output'
@@ -79,14 +79,14 @@ export const agentMethods = defineMethods(agentRpc, {
   },
   'agent.values': {
     access: ({ node, check }, request) => requireChecksRead(node, [check], request),
-    ...localRead,
-    handle: ({ node, check }, request) => {
-      // If the node is a target (a host or URL without an agent, which other agents check), ask the first
-      // agent that is assigned to check it.
-      const [agent] = request.consensus.fsm.state.targetAgents.get(node) ?? [];
-      const params =
-        agent === undefined ? { node, check } : { node: agent, check: targetCheckId(node, check) };
-      return passOn('agent.values', params, request);
+    // Only the leader has the response times of a target from the last hour.
+    runsOn: (params, request) =>
+      isTarget(params, request) && request.consensus.raftNode.softState.leader !== null ? 'leader' : 'any',
+    idempotency: 'read',
+    handle: async (params, request) => {
+      if (!isTarget(params, request)) return passOn('agent.values', params, request);
+      const ask = (ofAgent: typeof params) => askAgent('agent.values', ofAgent, request.context);
+      return { values: await targetValues(params, request, ask) };
     },
   },
   'agent.runHistory': {
@@ -262,6 +262,10 @@ async function firstOf<Answer>(asked: ReadonlyArray<Promise<Answer>>, node: stri
     const withCode = (code: ErrorCode) => reasons.find((reason) => isExpected(reason, code));
     throw bug ?? withCode('AGENT_ERROR') ?? withCode('TIMEOUT') ?? noConnection(node);
   }
+}
+
+function isTarget({ node }: AgentName, { consensus }: MethodRequest): boolean {
+  return consensus.fsm.state.fleet.targets.has(node);
 }
 
 function isFleetNode(

@@ -1,4 +1,4 @@
-/** RPC methods that read the recorded availability (uptime) of nodes and services. */
+/** RPC methods that read the recorded availability (uptime) of nodes and services, and store response times. */
 
 import { runSliced, runStep } from '../../../../proto/runtime/slices/scheduler.ts';
 import { hasOnlyChecks } from '../../../../proto/schema/node-kind.ts';
@@ -7,7 +7,7 @@ import { readAvailability, readReport } from '../../../state/fsm/availability/re
 import { trackOf } from '../../../state/fsm/availability/state.ts';
 import { isPause } from '../../../state/fsm/silences/maintenance.ts';
 import type { State } from '../../../state/fsm/state.ts';
-import { defineMethods, type MethodRequest } from '../method.ts';
+import { defineMethods, idempotentWrite, type MethodRequest } from '../method.ts';
 
 /**
  * Runs a method on the leader, whose clock the recorded times are based on. Without a leader, any server
@@ -54,6 +54,14 @@ export const availabilityMethods = defineMethods(availabilityRpc, {
         readReport(() => [consensus.fsm.state, consensus.now()], query, access),
         'reads',
       );
+    },
+  },
+  'responseTimes.add': {
+    access: 'servers',
+    ...idempotentWrite,
+    handle: async (batch, { consensus }) => {
+      await consensus.raftNode.propose({ kind: 'responseTimes.add', v: 1, ...batch });
+      return {};
     },
   },
 });

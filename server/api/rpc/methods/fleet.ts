@@ -209,6 +209,7 @@ export const fleetMethods = defineMethods(fleetRpc, {
         { kind: 'targets', node: report.node },
         { events: changes.length, bytes: 0 },
       );
+      leaderTasksOf(request.context).responseTimes.receive(report);
       return {
         wantsAll: !monitorOf(request).receive({ ...report, results }),
         index: workIndex(state, report.node),

@@ -43,6 +43,7 @@ async function* save(
   signal: AbortSignal,
 ): AsyncGenerator<Save['item'], void, undefined> {
   const { raftNode, snapshotter } = consensus;
+  await context.leaderTasks()?.responseTimes.save();
   const { header, view, index, time } = await startRead(context.clock, () => ({
     ...snapshotter.capture(),
     index: clientIndex(consensus.fsm.state),

@@ -4,6 +4,7 @@
  */
 
 import { aclTable } from '../acl/table.ts';
+import { responseTimesTable } from '../availability/response-times.ts';
 import { availabilityTable } from '../availability/table.ts';
 import { maintenanceLimitsTable } from '../catalog/maintenance-limits.ts';
 import { nodeExitsTable } from '../catalog/node-exits.ts';
@@ -63,5 +64,6 @@ export const tableList = [
   // This table comes after the problems table, which decides whether a removed node is expected back.
   maintenanceLimitsTable,
   availabilityTable,
+  responseTimesTable,
   restoreTable,
 ] as const;

@@ -131,6 +131,7 @@ const table: { [M in RpcMethod]: [allowed: Who[], params: ParamsOf<M>] } = {
       dayStartsWallMs: [],
     },
   ],
+  'responseTimes.add': [servers, { batchId: 'b', entries: [] }],
   'bootstrap.status': [servers, {}],
   'bootstrap.take': [servers, clusterIdentity],
   'catalog.indexes': [validTokens, { query: { of: 'nodes' }, after: 0 }],

@@ -163,6 +163,8 @@ function filled(): FsmHarness {
     durationMs: 60_000,
   });
   harness.commit({ kind: 'targets.assign', v: 1, moves: [['blog', ['db-1']]] });
+  const times = { atWallMs: 0, count: 1, lowMs: 5, meanMs: 5, highMs: 5, lastMs: 5, agents: ['db-1'] };
+  harness.commit({ kind: 'responseTimes.add', v: 1, batchId: 'b', entries: [{ id: 'blog/port', ...times }] });
   harness.fsm.state.failingDependents.set('blog', { nodes: ['internet'], services: [], recoveryMs: 20_000 });
   // The session would end in a restore while its node is away.
   harness.fsm.state.restarts.set('db-3', {
@@ -294,6 +296,7 @@ test('a restore brings back the rows of every table that is restored, and raises
     'targetAgents',
     'forgottenTracks',
     'failingDependent',
+    'timesBatchId',
     'restoring',
     'staged',
     'stagedKey',
