@@ -47,17 +47,18 @@ export class ResponseTimes {
 
   /** Adds the times in a report, if they are new and the agent is assigned to their target. */
   receive({ node, runId, times }: Pick<ParamsOf<'targets.report'>, 'node' | 'runId' | 'times'>): void {
-    const { level, agentTargets, catalog } = this.#ports.state();
-    const assigned = agentTargets.get(node);
-    if (times === undefined || assigned === undefined || level < responseTimesLevel) return;
+    const { level, targetAgents, responseTimes, catalog } = this.#ports.state();
+    if (times === undefined || level < responseTimesLevel) return;
     const known = this.#reported.get(node);
     const next = known?.runId === runId ? Math.max(known.next, times.first) : times.first;
     this.#reported.set(node, { runId, next: Math.max(next, times.first + times.runs.length) });
     const nowWallMs = this.#ports.clock.wallMs();
     for (const [target, check, ageMs, ms] of times.runs.slice(next - times.first)) {
-      if (!assigned.has(target) || catalog.check(target, check) === undefined) continue;
-      const atWallMs = Math.max(0, Math.floor((nowWallMs - ageMs) / byHour.stepMs)) * byHour.stepMs;
       const id = targetCheckId(target, check);
+      // After a restart, the only agent of a target runs its checks before the leader has assigned them again.
+      const agents = targetAgents.get(target) ?? responseTimes.get(id)?.agents;
+      if (!agents?.includes(node) || catalog.check(target, check) === undefined) continue;
+      const atWallMs = Math.max(0, Math.floor((nowWallMs - ageMs) / byHour.stepMs)) * byHour.stepMs;
       const run = { atWallMs, count: 1, lowMs: ms, meanMs: ms, highMs: ms };
       const hours = this.#collected.get(id) ?? [];
       const hour = hours.find((each) => each.atWallMs === atWallMs);
@@ -89,8 +90,7 @@ export class ResponseTimes {
 
   async #save(): Promise<void> {
     const { id, clock, logger, state, localRpc } = this.#ports;
-    for (const node of this.#reported.keys())
-      if (!state().agentTargets.has(node)) this.#reported.delete(node);
+    for (const node of this.#reported.keys()) if (!state().catalog.node(node)) this.#reported.delete(node);
     const entries = [...this.#collected.values()].flat();
     this.#collected.clear();
     while (entries.length > 0) {
