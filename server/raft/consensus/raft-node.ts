@@ -536,7 +536,7 @@ export class RaftNode {
       this.#proposals.applied(entry, result && withKeys(result, { eventCount: caused.length }));
     }
     this.#barriers.applied(fsm.state.index);
-    snapshotter.applied(committed);
+    snapshotter.applied(committed, applied);
   }
 
   #publish(applied: readonly Applied[]): void {

@@ -12,7 +12,7 @@ import type { Rpc } from '../../../proto/rpc/rpc.ts';
 import type { Logger } from '../../../proto/runtime/logger.ts';
 import type { SnapshotHeader } from '../../../proto/runtime/store/snapshot-file.ts';
 import type { EventLog } from '../../events/event-log.ts';
-import type { Fsm } from '../../state/fsm/fsm.ts';
+import type { Applied, Fsm } from '../../state/fsm/fsm.ts';
 import { captureState, encodeState, StateBuilder, type StateView } from '../../state/fsm/snapshot.ts';
 import type { State } from '../../state/fsm/state.ts';
 import { decodeMembership, type IndexedMembership } from '../core/membership.ts';
@@ -62,6 +62,12 @@ const defaults: SnapshotLimits = { entriesMax: 16_384, bytesMax: 64 * 1024 * 102
  */
 const scalesFrom = { entriesMax: 16 * 1024 * 1024, bytesMax: 128 * 1024 * 1024 };
 
+/**
+ * How many times the bytes of a batch of response times count. Each of its short entries copies a row of 12 KB,
+ * so a server that starts would need over 10 seconds to apply 64 MiB of such batches.
+ */
+const timesWeight = 10;
+
 /** Size and timeout of one `snapshot.read` response. */
 const chunkBytes = 256 * 1024;
 const chunkTimeoutMs = 30_000;
@@ -98,9 +104,9 @@ export class Snapshotter {
   }
 
   /** Counts the entries that were just applied, and takes a snapshot when a limit is reached. */
-  applied(entries: readonly Entry[]): void {
-    for (const entry of entries) {
-      this.#bytes += entry.data.length;
+  applied(entries: readonly Entry[], results: ReadonlyArray<Pick<Applied, 'result'>> = []): void {
+    for (const [at, entry] of entries.entries()) {
+      this.#bytes += entry.data.length * (results[at]?.result?.kind === 'responseTimes.add' ? timesWeight : 1);
       if (entry.kind !== 'membership') continue;
       this.#membership = { index: entry.index, membership: decodeMembership(entry.data) };
     }

@@ -105,18 +105,21 @@ fleet_checks:
 
 test('one agent checks a target, which has evidence, measured values and maintenance like any node', async () => {
   await apply(
-    `targets: [{name: blog, checks: [{id: home, http: "${siteUrl}/down", interval: 1s}]}]`,
+    `targets: [{name: blog, checks: [{id: home, http: "${siteUrl}/down", interval: 1s}, {id: port, tcp: "${new URL(siteUrl).host}", interval: 1s}]}]`,
     '--prune',
   );
   await outputOf('targets').toMatch(/^blog +home +critical +web-1$/m);
+  await outputOf('targets').toMatch(/ port +passing +web-1$/m);
   expect((await run('why', 'blog')).out).toMatch(
     /^blog\/home became critical at .*\n {2}web-1: critical: 503/,
   );
   expect((await run('problems')).out).toContain('1 of 1 host alive');
-  const values = await harness.request('GET', '/v1/health/values/blog?check=home', undefined, {
-    'X-Consul-Token': secret,
-  });
-  expect(values.json<{ Values: unknown[] }>().Values).toHaveLength(1);
+  const valuesOf = async (check: string) => {
+    const path = `/v1/health/values/blog?check=${check}`;
+    return (await harness.request('GET', path, undefined, { 'X-Consul-Token': secret })).json<{ Values: unknown[] }>().Values;
+  };
+  expect(await valuesOf('home')).toEqual([]);
+  expect(await valuesOf('port')).toMatchObject([{ Periods: [60, 600, 3_600, 86_400].map((StepSeconds) => ({ StepSeconds })) }]);
   expect((await run('ack', 'blog')).code).toBe(0);
   await outputOf('events', '--kind', 'incident.acknowledged', '--format', 'json').toMatch(
     /"blog".*"home".*"AccessorID":"[\da-f-]{36}"/,

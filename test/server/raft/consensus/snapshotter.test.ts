@@ -147,3 +147,16 @@ test('a fetch fails when the leader has replaced the snapshot', async () => {
 function membershipMeta() {
   return { membership: membership.membership, membershipIndex: membership.index };
 }
+
+test.each([
+  ['kv.write', 0],
+  ['responseTimes.add', 1],
+])('a tenth of the limit in entries of %s causes %i snapshots', async (kind, count) => {
+  const harness = new FsmHarness();
+  harness.alive('web-1');
+  const { snapshotter } = await make(harness.fsm, undefined, { bytesMax: 1_000 });
+  const entry = { index: 1, term: 1, kind: 'command', data: new Uint8Array(100) } as const;
+  snapshotter.applied([entry], [{ result: { kind } as never }]);
+  await snapshotter.stop();
+  expect(calls.filter((call) => call.startsWith('compact'))).toHaveLength(count);
+});
