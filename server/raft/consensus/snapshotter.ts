@@ -106,7 +106,8 @@ export class Snapshotter {
   /** Counts the entries that were just applied, and takes a snapshot when a limit is reached. */
   applied(entries: readonly Entry[], results: ReadonlyArray<Pick<Applied, 'result'>> = []): void {
     for (const [at, entry] of entries.entries()) {
-      this.#bytes += entry.data.length * (results[at]?.result?.kind === 'responseTimes.add' ? timesWeight : 1);
+      this.#bytes +=
+        entry.data.length * (results[at]?.result?.kind === 'responseTimes.add' ? timesWeight : 1);
       if (entry.kind !== 'membership') continue;
       this.#membership = { index: entry.index, membership: decodeMembership(entry.data) };
     }

@@ -116,10 +116,14 @@ test('one agent checks a target, which has evidence, measured values and mainten
   expect((await run('problems')).out).toContain('1 of 1 host alive');
   const valuesOf = async (check: string) => {
     const path = `/v1/health/values/blog?check=${check}`;
-    return (await harness.request('GET', path, undefined, { 'X-Consul-Token': secret })).json<{ Values: unknown[] }>().Values;
+    return (await harness.request('GET', path, undefined, { 'X-Consul-Token': secret })).json<{
+      Values: unknown[];
+    }>().Values;
   };
   expect(await valuesOf('home')).toEqual([]);
-  expect(await valuesOf('port')).toMatchObject([{ Periods: [60, 600, 3_600, 86_400].map((StepSeconds) => ({ StepSeconds })) }]);
+  expect(await valuesOf('port')).toMatchObject([
+    { Periods: [60, 600, 3_600, 86_400].map((StepSeconds) => ({ StepSeconds })) },
+  ]);
   expect((await run('ack', 'blog')).code).toBe(0);
   await outputOf('events', '--kind', 'incident.acknowledged', '--format', 'json').toMatch(
     /"blog".*"home".*"AccessorID":"[\da-f-]{36}"/,
