@@ -3,6 +3,7 @@ import { readValues, writeValues } from '../../../agent/local/value-file.ts';
 import { ValueHistory } from '../../../agent/local/value-history.ts';
 import type { Metric } from '../../../checks/perfdata.ts';
 import type { RunReport } from '../../../checks/reports.ts';
+import type { Disk } from '../../../proto/runtime/host.ts';
 import { writeFileAtomically } from '../../../proto/runtime/store/atomic-file.ts';
 import { SimDisk } from '../../sim/machine/disk.ts';
 import { SeededRandom } from '../../sim/machine/random.ts';
@@ -134,7 +135,8 @@ test('each of 2,000 targets has its series, and the checks of the host keep thei
 });
 
 test('the values continue after a restart, and a damaged file is ignored', async () => {
-  const [disk, warnings] = [new SimDisk({ random: new SeededRandom('values') }), [] as string[]];
+  const disk: Disk = new SimDisk({ random: new SeededRandom('values') });
+  const warnings: string[] = [];
   await disk.makeFolder('/local');
   const logger = { warn: (text: string) => warnings.push(text) };
   const ports = { disk, folder: { part: () => '/local' } as never, logger: logger as never };
