@@ -25,7 +25,8 @@ export default defineConfig({
   base: './',
   logLevel: 'warn',
   plugins: [listBundledPackages],
-  esbuild: { jsx: 'automatic', jsxImportSource: 'preact' },
+  // Without `legalComments`, Vite removes the license notices of `banner`.
+  esbuild: { jsx: 'automatic', jsxImportSource: 'preact', legalComments: 'inline' },
   build: {
     outDir: fileURLToPath(new URL('../../dist/agent/ui', import.meta.url)),
     emptyOutDir: true,
@@ -35,7 +36,11 @@ export default defineConfig({
     rollupOptions: {
       input: ['index.html', 'status.html'].map((file) => fileURLToPath(new URL(file, import.meta.url))),
       output: {
-        banner: '/*! Contains Preact and @preact/signals, © 2015-present Jason Miller, MIT License */',
+        banner: ({ moduleIds }) =>
+          '/*! Contains Preact and @preact/signals, © 2015-present Jason Miller, MIT License */' +
+          (moduleIds.some((id) => id.includes('/uplot/'))
+            ? '/*! Contains uPlot, © 2022 Leon Sorokin, MIT License */'
+            : ''),
       },
     },
   },
