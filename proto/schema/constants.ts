@@ -151,6 +151,8 @@ export const customerNoticeLevel = 4;
 export const customerNoticeLimits = { count: 50, titleLength: 200, textLength: 5_000 } as const;
 /** The command level from which a definition has an author, and can belong to the web page. */
 export const editingLevel = 3;
+/** The command level from which a receiver can belong to the web page. */
+export const pageReceiversLevel = 4;
 /** The words for one definition of each kind in a sentence. */
 export const fleetKindNames = {
   fleet_checks: 'fleet check',

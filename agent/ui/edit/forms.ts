@@ -17,6 +17,10 @@ export interface Field {
   readonly suggestions?: readonly string[];
   readonly isRequired?: boolean;
   readonly isCheckbox?: boolean;
+  /** Whether what the user types is shown as dots. */
+  readonly isPassword?: boolean;
+  /** The only possible values, each with its label. */
+  readonly choices?: Readonly<Record<string, string>>;
   /** Whether the field is under "More settings". */
   readonly isAdvanced?: boolean;
   /** A key without which this field is neither shown nor stored. */
@@ -36,8 +40,8 @@ export interface Form {
   readonly fields: readonly Field[];
 }
 
-const number = (text: string) => (/^\d+$/.test(text) ? Number(text) : text);
-const list = (text: string) => text.split(/\s*,\s*/).filter(Boolean);
+export const number = (text: string) => (/^\d+$/.test(text) ? Number(text) : text);
+export const list = (text: string) => text.split(/\s*,\s*/).filter(Boolean);
 /** Also accepts durations as people write them, such as `5 minutes`. */
 export const duration = (text: string) =>
   text
@@ -139,7 +143,7 @@ const website: Form = {
       label: 'User',
       hint: 'If the browser asks for a user and a password (basic authentication).',
     },
-    { ...login, label: 'Password', hint: 'Once it is saved, only operators can read it.' },
+    { ...login, label: 'Password', isPassword: true, hint: 'Once it is saved, only operators can read it.' },
     {
       ...login,
       label: 'Authorization header',

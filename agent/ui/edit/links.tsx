@@ -9,6 +9,7 @@ import { forms } from './forms.ts';
 export const applyKeys: Partial<Record<NodeKind, EditableKind>> = { target: 'targets', job: 'cron_jobs' };
 
 export function listHref(kind: EditableKind): string {
+  if (kind === 'receivers') return href('notifications');
   return href(kindLists[kind === 'targets' ? 'target' : 'job'].page);
 }
 

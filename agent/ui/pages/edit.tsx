@@ -10,6 +10,7 @@ import { ownedByFile, RemoveDefinition } from '../edit/definition.tsx';
 import { formOf } from '../edit/draft.ts';
 import { DefinitionForm } from '../edit/form.tsx';
 import type { Form } from '../edit/forms.ts';
+import { receiverForm } from '../edit/receiver-forms.ts';
 import { definitionPath } from '../edit/requests.ts';
 import { useTabTitle } from '../title.ts';
 
@@ -43,17 +44,22 @@ function ForEditors({ title, children }: { title: string; children: ComponentChi
 }
 
 /** Reads the definition only once, so that saving notices every change that the user has not seen. */
-function StoredForm({ name }: { name: string }) {
+export function StoredForm({ name, kind }: { name: string; kind?: 'receivers' }) {
   const [found, setFound] = useState<ApiDefinition | string>('Loading …');
   useEffect(() => {
-    request<ApiDefinition>(definitionPath(name)).then(setFound, (error: Error) => setFound(error.message));
+    request<ApiDefinition>(definitionPath(name, kind)).then(setFound, (error: Error) =>
+      setFound(error.message),
+    );
   }, [name]);
   if (typeof found === 'string') return <p>{found}</p>;
   if (found.Owner === 'file') return <p>{ownedByFile}</p>;
+  const form = kind
+    ? receiverForm(String(found.Definition.type), false)
+    : formOf(found.Kind, found.Definition);
   return (
     <>
-      <DefinitionForm form={formOf(found.Kind, found.Definition)} opened={found} />
-      <RemoveDefinition found={found} />
+      <DefinitionForm form={form} opened={found} />
+      {!kind && <RemoveDefinition found={found} />}
     </>
   );
 }

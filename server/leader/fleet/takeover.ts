@@ -3,6 +3,7 @@ import { joinNames } from '../../../proto/text/join-names.ts';
 import { isPaused } from '../../state/fsm/fleet/edit-commands.ts';
 import type { FleetRow } from '../../state/fsm/fleet/state.ts';
 import type { State } from '../../state/fsm/state.ts';
+import { takenOverText } from './notify-plan.ts';
 import type { Plan } from './plan.ts';
 
 function warn(rows: readonly FleetRow[], text: string): string[] {
@@ -12,7 +13,7 @@ function warn(rows: readonly FleetRow[], text: string): string[] {
 export function takeoverWarnings(state: Readonly<State>, { changed }: Plan): string[] {
   const taken = changed.flatMap(({ before }) => (before?.isFromPage ? [before] : []));
   return [
-    ...warn(taken, 'the web page can no longer change a definition that a file takes over'),
+    ...warn(taken, takenOverText),
     ...warn(
       taken.filter(({ name }) => isPaused(state, name)),
       'the pause continues until you run `rollcall maint --disable --node NAME`',

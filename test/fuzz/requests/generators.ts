@@ -38,6 +38,7 @@ export const leaderCommands = [
     'level.raise',
     'clock.step',
     'availability.gap',
+    'responseTimes.add',
     'enrollment.init',
     'enrollment.admit',
     'notify.save',
@@ -248,6 +249,7 @@ function targetReport(w: World): Request {
     sequence: 1,
     isComplete: true,
     results,
+    times: { first: 0, runs: [['router', 'port', 500, 12.5]] },
   });
 }
 
@@ -584,6 +586,16 @@ export const generators: Readonly<Record<string, readonly Generator[]>> = {
       if (seen !== null && w.random.chance(0.3)) return request('definition.remove', { seen, by: 'ada' });
       const source = JSON.stringify({ name, every: w.random.pick(['1m', '1h']) });
       return request('definition.put', { kind: 'cron_jobs', source, seen, dryRun: false, by: 'ada' });
+    },
+  ],
+  'fleet.receivers': [
+    (w) => {
+      const name = w.random.pick(['chat', 'pager']);
+      const row = w.state.pageReceivers.get(name);
+      const seen = row === undefined ? null : { name, revision: row.revision };
+      if (seen !== null && w.random.chance(0.3)) return request('receiver.remove', { seen, by: 'ada' });
+      const source = JSON.stringify({ name, type: 'slack', url: 'https://example.com/hook' });
+      return request('receiver.put', { source, seen, dryRun: false, by: 'ada' });
     },
   ],
   'customerNotice.edit': [

@@ -143,14 +143,16 @@ function filled(): FsmHarness {
   harness.define({ targets: [{ name: 'blog', checks: [{ id: 'port', tcp: 'blog:80', interval: '5s' }] }] });
   harness.define({ cron_jobs: [{ name: 'backup', every: '24h' }] });
   harness.commit({
-    kind: 'fleet.apply',
+    kind: 'fleet.receivers',
+    fromPage: [],
+    toPage: ['ops'],
     v: 1,
     author: { by: 'ann', marks: [] },
     after: harness.fsm.state.fleetRevision,
     datacenter: 'dc1',
     put: [],
     remove: [],
-    notify: JSON.stringify({ heartbeat: { url: 'https://example.com' } }),
+    notify: JSON.stringify({ receivers: [{ name: 'ops', type: 'slack', url: 'https://example.com' }] }),
     statusPage: JSON.stringify({ title: 'Status' }),
     event: { Output: '', Evidence: null },
   });
@@ -163,6 +165,8 @@ function filled(): FsmHarness {
     durationMs: 60_000,
   });
   harness.commit({ kind: 'targets.assign', v: 1, moves: [['blog', ['db-1']]] });
+  const times = { atWallMs: 0, count: 1, lowMs: 5, meanMs: 5, highMs: 5, lastMs: 5, agents: ['db-1'] };
+  harness.commit({ kind: 'responseTimes.add', v: 1, batchId: 'b', entries: [{ id: 'blog/port', ...times }] });
   harness.fsm.state.failingDependents.set('blog', { nodes: ['internet'], services: [], recoveryMs: 20_000 });
   // The session would end in a restore while its node is away.
   harness.fsm.state.restarts.set('db-3', {
@@ -294,6 +298,7 @@ test('a restore brings back the rows of every table that is restored, and raises
     'targetAgents',
     'forgottenTracks',
     'failingDependent',
+    'timesBatchId',
     'restoring',
     'staged',
     'stagedKey',
