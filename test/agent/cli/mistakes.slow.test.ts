@@ -55,7 +55,7 @@ test.each([
   [job('cron: "0 3 * * *", tz: UTC'), 'did you mean "timezone"?'],
   [job('every: 1h, command: backup.sh'), 'let the job report to the URL'],
   [job('every: 1h, channels: "*"'), 'notify.routes on the servers'],
-  [job('every: 1h, colour: red'), 'the keys here are name, meta,'],
+  [job('every: 1h, colour: red'), 'the keys here are name, title, meta,'],
   [target('', 'ping: 192.0.2.1'), 'did you mean "icmp"?'],
   [target('', 'url: "http://a/"'), 'did you mean "http"?'],
   [target('', 'hostname: a'), 'tcp: HOST:PORT'],
