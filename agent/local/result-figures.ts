@@ -13,7 +13,7 @@ export function figuresOf(view: CheckView | undefined): Figures {
   const isCurrent = view !== undefined && view.status !== 'stale';
   return {
     intervalMs: view === undefined ? null : intervalOf(view),
-    responseMs: isCurrent ? responseOf(view.definition, view.lastResult, view.durationMs) : null,
+    responseMs: isCurrent ? responseMsOf({ ...view, result: view.lastResult }) : null,
     certificateEndWallMs: isCurrent ? certificateEndOf(view) : null,
     usedPercent: isCurrent ? usageOf(view) : null,
   };
@@ -30,25 +30,17 @@ export function hasFailed({ status, cannotCheck }: RunReport['result']): boolean
   return status === 'critical' || cannotCheck === true;
 }
 
-/** Returns the response time that a run adds to the charts, or null. */
-export function chartedResponseMs({
-  definition,
+/** Returns the response time of a run in milliseconds, or null if the run has failed or was no request. */
+export function responseMsOf({
+  definition: { spec },
   result,
   durationMs,
-}: Omit<RunReport, 'startDelayMs'>): number | null {
-  return hasFailed(result) ? null : responseOf(definition, result, durationMs);
-}
-
-function responseOf(
-  { spec }: CheckView['definition'],
-  lastResult: CheckView['lastResult'],
-  durationMs: number | null,
-): number | null {
-  if (spec.type === 'icmp') return lastResult?.metrics?.[0]?.value ?? null;
-  const latencyMs = lastResult?.details?.latencyMs;
+}: Pick<CheckView, 'definition' | 'durationMs'> & { result: CheckView['lastResult'] }): number | null {
+  if (!result || hasFailed(result)) return null;
+  if (spec.type === 'icmp') return result.metrics?.[0]?.value ?? null;
+  const latencyMs = result.details?.latencyMs;
   if (typeof latencyMs === 'number') return latencyMs;
-  // The time until a refused connection or a timeout is no response time.
-  return requestTypes.includes(spec.type) && lastResult?.status !== 'critical' ? durationMs : null;
+  return requestTypes.includes(spec.type) ? durationMs : null;
 }
 
 function certificateEndOf({ definition: { spec }, lastResult, resultWallMs }: CheckView): number | null {

@@ -11,7 +11,7 @@ import type { ValueSeries } from '../../proto/rpc/rpc.ts';
 import type { Clock } from '../../proto/runtime/host.ts';
 import { networkTypes } from '../../proto/schema/network-checks.ts';
 import { violatesRange } from '../../proto/text/nagios-range.ts';
-import { chartedResponseMs, hasFailed } from './result-figures.ts';
+import { hasFailed, responseMsOf } from './result-figures.ts';
 
 /**
  * Maximum number of time series per check: one for the run duration, and one for each metric. Further metrics
@@ -76,7 +76,7 @@ export class ValueHistory {
     // A failed request has no response time. Other values count, such as the days left on a certificate.
     const isTimed = !networkTypes.includes(type) || !hasFailed(result);
     if (!isTimed && type === 'icmp') return;
-    const durationMs = (type === 'icmp' ? null : chartedResponseMs(report)) ?? report.durationMs;
+    const durationMs = (type === 'icmp' ? null : responseMsOf(report)) ?? report.durationMs;
     const duration = { name: '', value: durationMs / 1_000, unit: 's', warning: '', critical: '' };
     if (isTimed) this.#add(owner, definition.id, duration, result.status);
     for (const metric of (result.metrics ?? []).slice(0, valuesPerCheckMax - 1)) {

@@ -16,7 +16,7 @@ import { Notifier, sleep } from '../../../proto/runtime/tasks/notifier.ts';
 import { reportedLengthMax, targetCheckId } from '../../../proto/schema/constants.ts';
 import type { CheckDefinition } from '../../../proto/schema/definitions.ts';
 import type { TargetResult } from '../../../proto/schema/rpc/fleet.ts';
-import { chartedResponseMs } from '../result-figures.ts';
+import { responseMsOf } from '../result-figures.ts';
 import { UnsentTimes } from './unsent-times.ts';
 
 /**
@@ -111,7 +111,7 @@ export class TargetChecks {
     const onRun = (report: RunReport) => {
       ports.onRun(report);
       const { definition, result } = report;
-      const [known, responseMs] = [this.#results.get(definition.id), chartedResponseMs(report)];
+      const [known, responseMs] = [this.#results.get(definition.id), responseMsOf(report)];
       if (known !== undefined && responseMs !== null) this.#times.add(known.target, known.check, responseMs);
       if (result.mayBeTargetFault)
         this.#unknownRuns.set(definition, (this.#unknownRuns.get(definition) ?? 0) + 1);

@@ -49,14 +49,8 @@ export function withEdits({ fields, kind }: Form, base: Definition, edits: Edits
   const fallback =
     kind === 'targets' ? nameFor(textOf(fields[0]!, definition)) : definition.title ? 'cron-job' : '';
   const name = nameForTitle(String(definition.title ?? '')) || fallback;
-  const draft = { name, ...definition };
-  // Without a title, a name that is taken means that the same address is added twice.
-  if (definition.title && !definition.name) mayBeNumbered.add(draft);
-  return draft;
+  return { name, ...definition };
 }
-
-/** The drafts whose name nobody has typed. If that name is taken, `shop` may become `shop-2`. */
-export const mayBeNumbered = new WeakSet<Definition>();
 
 /** Returns `api-prod` for `API (prod)`, and '' for a title that is mostly in another script. */
 function nameForTitle(title: string): string {

@@ -4,7 +4,7 @@ import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import type { ApiDefinition } from '../../../proto/schema/api/definitions.ts';
 import { causeOf } from '../../../proto/text/check-output.ts';
 import type { ApiTargetTest } from '../../api/http/fleet/apply-schemas.ts';
-import { ApiError, request } from '../data/api.ts';
+import { ApiError, type Params, request } from '../data/api.ts';
 import { Output } from '../parts/output.tsx';
 import { Status } from '../parts/status.tsx';
 import { navigate, nodeHref } from '../route.ts';
@@ -14,11 +14,12 @@ import { FieldInput } from './field.tsx';
 import { type Field, type Form, nameField } from './forms.ts';
 import { listHref } from './links.tsx';
 import {
+  addDefinition,
   definitionPath,
   justSaved,
   type Mistakes,
   mistakesOf,
-  saveDefinition,
+  replaceDefinition,
   sendSample,
 } from './requests.ts';
 import { SampleAnswer } from './sample-answer.tsx';
@@ -69,8 +70,12 @@ export function DefinitionForm({ form, opened }: { form: Form; opened?: ApiDefin
     setConflict(<Conflict form={form} before={stored} newest={newest} />);
     return null;
   };
+  // Two things may have the same title. Without a title, a name that is taken means that an address is added twice.
+  const mayNumber = 'title' in draft && !edits[nameField.label]?.trim();
+  const send = (params: Params = {}) =>
+    stored ? replaceDefinition(body, stored, params) : addDefinition(body, mayNumber, params);
   const save = async () => {
-    justSaved.value = await saveDefinition(body, stored);
+    justSaved.value = await send();
     navigate(pageOf(justSaved.value));
     return null;
   };
@@ -81,9 +86,7 @@ export function DefinitionForm({ form, opened }: { form: Form; opened?: ApiDefin
     setMistakes(answer.Errors);
     return answer.Checks.map((check) => <TestResult key={check.CheckID} node={answer.Node} check={check} />);
   };
-  const copy = async () => (
-    <CopyBox text={(await saveDefinition(body, stored, { 'dry-run': true })).YAML} copiesAtOnce />
-  );
+  const copy = async () => <CopyBox text={(await send({ 'dry-run': true })).YAML} copiesAtOnce />;
 
   const mistakesAt = (field?: Field) => mistakes.filter(({ Path }) => fieldAt(fields, Path, draft) === field);
   const input = (field: Field) => (

@@ -11,7 +11,6 @@ import type {
 import type { SampleResult } from '../../../proto/schema/api/notify.ts';
 import { ApiError, type Params, request, userKey, withParams } from '../data/api.ts';
 import { root } from '../data/root.ts';
-import { mayBeNumbered } from './draft.ts';
 import type { Definition } from './forms.ts';
 
 export type Mistakes = ApiFieldErrors['Errors'];
@@ -50,29 +49,33 @@ export function sendSample(to: string | Definition): Promise<SampleResult[]> {
     : request(withParams('/v1/notify/test-unsaved', { by: author() }), { ...options, body: to });
 }
 
-/** Adds a definition, or replaces `stored`. Rejects with status 409 if `stored` is out of date. */
-export function saveDefinition(
-  body: { Kind: EditableKind; Definition: Definition },
-  stored: ApiDefinition | undefined,
-  params: Params = {},
+type Body = { readonly Kind: EditableKind; readonly Definition: Definition };
+
+/** Rejects with status 409 if `stored` is out of date. */
+export function replaceDefinition(
+  body: Body,
+  stored: ApiDefinition,
+  params: Params,
 ): Promise<ApiSavedDefinition> {
-  return stored === undefined
-    ? add(body, { ...params, base })
-    : change('PUT', [stored.Name], { ...params, base, cas: stored.Revision }, body);
+  return change('PUT', [stored.Name], { ...params, base, cas: stored.Revision }, body);
 }
 
 const nameNumberMax = 100;
 
-/** Two things may have the same title. So if a name that was derived is taken, the next number is tried. */
-async function add(body: { Definition: Definition }, params: Params): Promise<ApiSavedDefinition> {
+/** With `mayNumber`, a name that is taken gets the next free number, so that `shop` becomes `shop-2`. */
+export async function addDefinition(
+  body: Body,
+  mayNumber: boolean,
+  params: Params,
+): Promise<ApiSavedDefinition> {
   const draft = body.Definition;
   for (let number = 1; ; number++) {
     const name = number === 1 ? draft.name : `${draft.name}-${number}`;
     try {
-      return await change('POST', [], params, { ...body, Definition: { ...draft, name } });
+      return await change('POST', [], { ...params, base }, { ...body, Definition: { ...draft, name } });
     } catch (error) {
       const isTaken = mistakesOf(error).some(({ Path }) => Path[0] === 'name');
-      if (!isTaken || !mayBeNumbered.has(draft) || number === nameNumberMax) throw error;
+      if (!isTaken || !mayNumber || number === nameNumberMax) throw error;
     }
   }
 }

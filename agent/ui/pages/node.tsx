@@ -50,7 +50,7 @@ export function NodePage({ name }: { name: string }) {
       {node?.Remote !== undefined && <RemoteConnection host={name} />}
       {node?.State === 'alive' && node.Kind === 'host' && <Resources host={name} />}
       <ProblemList selection={{ node: name }} />
-      {isTarget && node.Figures && <KeyFigures figures={node.Figures} isDown={node.Status === 'critical'} />}
+      {isTarget && node.Figures && <KeyFigures figures={node.Figures} />}
       {isTarget && (
         <AvailabilityHistory
           kind="node"

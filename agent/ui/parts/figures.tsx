@@ -51,16 +51,9 @@ export function Checked({ figures: { Time, IntervalSeconds } }: { figures: Check
 }
 
 /** The figures at the top of the page of a website or device. */
-export function KeyFigures({
-  figures: { ResponseMs, History, CertificateEnd },
-  isDown,
-}: {
-  figures: NodeFigures;
-  isDown: boolean;
-}) {
+export function KeyFigures({ figures: { ResponseMs, History, CertificateEnd } }: { figures: NodeFigures }) {
   const shown = Object.entries({
-    // The time of an error page is no response time.
-    'Response time': !isDown && responseText(ResponseMs),
+    'Response time': responseText(ResponseMs),
     'Uptime, 30 days': uptimeText(History),
     Certificate: CertificateEnd && <Certificate end={CertificateEnd} />,
   }).filter(([, figure]) => figure);

@@ -13,8 +13,8 @@ import {
   appliedPageSchema,
 } from '../../../proto/schema/status-page-settings.ts';
 import { formatPath, type Path } from '../../../proto/text/key-path.ts';
-import { publishesNode, stillPublishedText } from '../../../proto/text/published-nodes.ts';
 import { hasZone } from '../../../proto/text/period.ts';
+import { publishesNode, stillPublishedText } from '../../../proto/text/published-nodes.ts';
 import { tryParseJson } from '../../../proto/text/try-parse-json.ts';
 import { notFinalizedText } from '../../../proto/version.ts';
 import type { State } from '../../state/fsm/state.ts';

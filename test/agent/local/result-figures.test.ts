@@ -12,6 +12,7 @@ test.each([
     { responseMs: 54, certificateEndWallMs: 9 },
   ],
   ['http', 'critical', {}, {}],
+  ['http', 'critical', { details: { latencyMs: 54 } }, {}],
   ['tcp', 'passing', {}, { responseMs: 70 }],
   ['tcp', 'critical', {}, {}],
   ['icmp', 'passing', { metrics: [{ value: 0.4 }] }, { responseMs: 0.4 }],
