@@ -342,7 +342,13 @@ function cleaned(rawPath: string): string {
 }
 
 function errorResponse(error: ExpectedError): ApiResponse {
-  const { code, status, message } = error;
+  const { code, status, message, data } = error;
+  // A form shows each of these mistakes at its field.
+  if (code === 'BAD_REQUEST' && 'Errors' in Object(data))
+    return text(status, JSON.stringify(data), {
+      'Content-Type': 'application/json',
+      [errorCodeHeader]: code,
+    });
   const seconds = Math.ceil((retryAfterMsOf(error) ?? 1_000) / 1_000);
   return text(status, message, {
     [errorCodeHeader]: code,

@@ -81,7 +81,8 @@ export function DefinitionForm({ form, opened }: { form: Form; opened?: ApiDefin
   };
   const test = async () => {
     if (form.kind === 'receivers') return <SampleAnswer results={await sendSample(draft)} isSaved={false} />;
-    const options = { method: 'PUT', body: draft, timeoutMs: testTimeoutMs };
+    // The title has no effect on the test, and a leader of release 1.2 does not know the key.
+    const options = { method: 'PUT', body: { ...draft, title: undefined }, timeoutMs: testTimeoutMs };
     const answer = await request<ApiTargetTest>('/v1/apply/test', options);
     setMistakes(answer.Errors);
     return answer.Checks.map((check) => <TestResult key={check.CheckID} node={answer.Node} check={check} />);

@@ -156,11 +156,15 @@ async function apply(request: ApiRequest, { rpc }: RouteContext): Promise<ApiRes
  * mistake.
  */
 export async function requireLevel(rpc: RouteContext['rpc'], needed: number, subject: string): Promise<void> {
-  if (needed === 1) return;
+  if (!(await hasLevel(rpc, needed))) throw new ExpectedError('BAD_REQUEST', notFinalizedText(subject));
+}
+
+/** Whether the cluster has reached this command level. Rejects with NO_LEADER if that is not known. */
+export async function hasLevel(rpc: RouteContext['rpc'], needed: number): Promise<boolean> {
+  if (needed === 1) return true;
   const { level = 1, leaderName } = await rpc.call('status', {});
-  if (level >= needed) return;
-  if (leaderName === '') throw new ExpectedError('NO_LEADER');
-  throw new ExpectedError('BAD_REQUEST', notFinalizedText(subject));
+  if (level < needed && leaderName === '') throw new ExpectedError('NO_LEADER');
+  return level >= needed;
 }
 
 async function remove(

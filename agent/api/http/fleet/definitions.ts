@@ -1,7 +1,6 @@
 /** `/v1/definitions`: the routes with which the web page reads and changes one target, cron job or receiver. */
 import { editPermissions, requireEditing } from '../../../../proto/acl/editor.ts';
-import { isRecord } from '../../../../proto/encoding/type-guards.ts';
-import { ExpectedError, errorCodeHeader, isExpected } from '../../../../proto/errors.ts';
+import { ExpectedError, isExpected } from '../../../../proto/errors.ts';
 import { lazyImport } from '../../../../proto/runtime/lazy-import.ts';
 import type {
   ApiDefinition,
@@ -9,27 +8,30 @@ import type {
   ApiSavedDefinition,
 } from '../../../../proto/schema/api/definitions.ts';
 import { pageReceiversLevel } from '../../../../proto/schema/constants.ts';
+import { levelOfKeys } from '../../../../proto/schema/definitions/key-levels.ts';
 import type { ShownDefinition } from '../../../../proto/schema/rpc/definitions.ts';
+import { notFinalizedText } from '../../../../proto/version.ts';
 import { hasNodeEntry } from '../../../config/status-page-config.ts';
 import { decodeJsonBody } from '../body.ts';
 import type { ApiRequest } from '../request.ts';
-import { type ApiResponse, json, text } from '../response.ts';
+import { type ApiResponse, json } from '../response.ts';
 import { defineRoutes, type RouteContext } from '../route.ts';
-import { requireLevel } from './apply.ts';
+import { hasLevel, requireLevel } from './apply.ts';
 import { crontabLine } from './crontab-line.ts';
 
 const schemas = lazyImport(() => import('../../../../proto/schema/api/definitions.ts'));
 const yaml = lazyImport(() => import('../../../config/yaml-text.ts'));
 
-const forEditors = {
+export const forEditors = {
   access: { inHandler: editPermissions },
   rights: 'the token needs `editor:write` or `operator:write`.',
 } as const;
-const by = 'Name of the author. For an editor, the name of the token takes precedence.';
+export const by = 'Name of the author. For an editor, the name of the token takes precedence.';
 const kind =
   '`receivers` for applied receivers, which need `operator:write`. Default: targets and cron jobs.';
-const cas = 'Required: the `Revision` that you have read.';
+export const cas = 'Required: the `Revision` that you have read.';
 const base = 'The beginning of the URL in `Crontab`; default: `http://127.0.0.1:8500`.';
+const untitledText = `The title was left out, because ${notFinalizedText('a title')}`;
 const saveQuery = { 'dry-run': 'Only validate the definition.', base, by };
 
 export const definitionRoutes = defineRoutes(schemas, {
@@ -118,28 +120,21 @@ function saveHandler(readSeen: (request: ApiRequest) => ReturnType<typeof seenOf
     const baseUrl = baseUrlOf(request);
     if (data.Kind === 'receivers')
       await requireLevel(rpc, pageReceiversLevel, 'adding a receiver on the web page');
-    try {
-      const params = {
-        source: JSON.stringify(data.Definition),
-        seen: readSeen(request),
-        dryRun: request.flag('dry-run'),
-        by: request.get('by'),
-      };
-      const saved = await (data.Kind === 'receivers'
-        ? rpc.call('receiver.put', params)
-        : rpc.call('definition.put', { kind: data.Kind, ...params }));
-      return json({ ...(await definitionJson(saved, baseUrl, config)), Warnings: saved.warnings });
-    } catch (error) {
-      return fieldErrorsResponse(error);
-    }
+    // The form has a title, and must work during an upgrade too.
+    const { title, ...untitled } = data.Definition;
+    const keepsTitle = await hasLevel(rpc, levelOfKeys('targets', { title }));
+    const params = {
+      source: JSON.stringify(keepsTitle ? data.Definition : untitled),
+      seen: readSeen(request),
+      dryRun: request.flag('dry-run'),
+      by: request.get('by'),
+    };
+    const saved = await (data.Kind === 'receivers'
+      ? rpc.call('receiver.put', params)
+      : rpc.call('definition.put', { kind: data.Kind, ...params }));
+    const Warnings = [...saved.warnings, ...(keepsTitle ? [] : [untitledText])];
+    return json({ ...(await definitionJson(saved, baseUrl, config)), Warnings });
   };
-}
-
-/** Answers with `ApiFieldErrors` if the error has them, and throws the error otherwise. */
-export function fieldErrorsResponse(error: unknown) {
-  if (!isExpected(error, 'BAD_REQUEST') || !isRecord(error.data)) throw error;
-  const headers = { 'Content-Type': 'application/json', [errorCodeHeader]: error.code };
-  return text(400, JSON.stringify(error.data), headers);
 }
 
 /** Receivers have their own RPC methods, because a receiver and a target can have the same name. */
@@ -164,14 +159,11 @@ async function pause(request: ApiRequest, { rpc }: RouteContext): Promise<ApiRes
   return json(true);
 }
 
-function seenOf(request: ApiRequest) {
+export function seenOf(request: ApiRequest) {
   const name = request.required('Missing name');
   const revision = request.count('cas', 1);
   if (revision !== null) return { name, revision };
-  throw new ExpectedError(
-    'BAD_REQUEST',
-    'Missing cas: send the Revision of the definition that you have read',
-  );
+  throw new ExpectedError('BAD_REQUEST', 'Missing cas: send the Revision that you have read');
 }
 
 /** The URL becomes part of a shell command, so it may have no character that needs quotes. */

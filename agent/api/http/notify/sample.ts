@@ -4,7 +4,6 @@
  */
 import { ExpectedError } from '../../../../proto/errors.ts';
 import { decodeJsonBody } from '../body.ts';
-import { fieldErrorsResponse } from '../fleet/definitions.ts';
 import { json } from '../response.ts';
 import { defineRoutes } from '../route.ts';
 
@@ -42,11 +41,9 @@ export const sampleRoutes = defineRoutes(() => import('../../../../proto/schema/
     query: { by: 'Name of the author, for the text of the sample.' },
     body: 'testedReceiver',
     answer: 'sampleResult[]',
-    handler: (request, { rpc }) => {
+    handler: async (request, { rpc }) => {
       const params = { source: JSON.stringify(decodeJsonBody(request.body)), by: request.get('by') };
-      return rpc
-        .call('receiver.test', params, { timeoutMs })
-        .then(({ results }) => json(results), fieldErrorsResponse);
+      return json((await rpc.call('receiver.test', params, { timeoutMs })).results);
     },
   },
 });

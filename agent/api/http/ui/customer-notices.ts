@@ -1,22 +1,16 @@
 /** `/v1/status/notices`: the routes with which editors post notices for customers on the status page. */
-import { editPermissions, requireEditing } from '../../../../proto/acl/editor.ts';
-import { isRecord } from '../../../../proto/encoding/type-guards.ts';
-import { ExpectedError, errorCodeHeader, isExpected } from '../../../../proto/errors.ts';
+import { requireEditing } from '../../../../proto/acl/editor.ts';
+import { ExpectedError } from '../../../../proto/errors.ts';
 import { lazyImport } from '../../../../proto/runtime/lazy-import.ts';
-import { notFinalizedText } from '../../../../proto/version.ts';
+import { customerNoticeLevel } from '../../../../proto/schema/constants.ts';
 import { decodeJsonBody } from '../body.ts';
+import { requireLevel } from '../fleet/apply.ts';
+import { by, cas, forEditors, seenOf } from '../fleet/definitions.ts';
 import type { ApiRequest } from '../request.ts';
-import { type ApiResponse, json, text } from '../response.ts';
+import { type ApiResponse, json } from '../response.ts';
 import { defineRoutes, type RouteContext } from '../route.ts';
 
 const schemas = lazyImport(() => import('../../../../proto/schema/api/customer-notices.ts'));
-
-const forEditors = {
-  access: { inHandler: editPermissions },
-  rights: 'the token needs `editor:write` or `operator:write`.',
-} as const;
-const by = 'Name of the author. For an editor, the name of the token takes precedence.';
-const cas = 'Required: the `Revision` that you have read.';
 
 export const customerNoticeRoutes = defineRoutes(schemas, {
   'GET /v1/status/notices': {
@@ -24,8 +18,8 @@ export const customerNoticeRoutes = defineRoutes(schemas, {
     ...forEditors,
     answer: 'customerNotices',
     handler: async (request: ApiRequest, { rpc, config }: RouteContext) => {
-      requireEditing(request.access);
-      const { HasPage, Notices } = await rpc.call('customerNotice.list', {}).catch(explainOldServer);
+      await requireNotices(request, rpc);
+      const { HasPage, Notices } = await rpc.call('customerNotice.list', {});
       return json({ HasPage: HasPage || config().statusPage !== null, Notices });
     },
   },
@@ -44,7 +38,7 @@ export const customerNoticeRoutes = defineRoutes(schemas, {
     query: { cas, by },
     body: 'noticeInput',
     answer: 'text',
-    handler: saveHandler(seenOf),
+    handler: saveHandler(seenNotice),
   },
   'DELETE /v1/status/notices/{id}': {
     summary: 'Deletes a notice.',
@@ -52,45 +46,32 @@ export const customerNoticeRoutes = defineRoutes(schemas, {
     query: { cas, by },
     answer: 'boolean',
     handler: async (request: ApiRequest, { rpc }: RouteContext) => {
-      requireEditing(request.access);
-      await rpc.call('customerNotice.remove', { seen: seenOf(request), by: request.get('by') });
+      await requireNotices(request, rpc);
+      await rpc.call('customerNotice.remove', { seen: seenNotice(request), by: request.get('by') });
       return json(true);
     },
   },
 });
 
-function saveHandler(readSeen: (request: ApiRequest) => ReturnType<typeof seenOf> | null) {
+function saveHandler(readSeen: (request: ApiRequest) => ReturnType<typeof seenNotice> | null) {
   return async (request: ApiRequest, { rpc }: RouteContext): Promise<ApiResponse<string>> => {
-    requireEditing(request.access);
+    await requireNotices(request, rpc);
     const { data: notice, error } = (await schemas()).noticeInput.safeParse(decodeJsonBody(request.body));
-    if (notice === undefined)
-      return mistakes({
-        Errors: error.issues.map(({ path, message }) => ({ Path: path, Message: message })),
-      });
-    try {
-      const params = { notice, seen: readSeen(request), by: request.get('by') };
-      return json((await rpc.call('customerNotice.put', params)).id);
-    } catch (error) {
-      if (isExpected(error, 'BAD_REQUEST') && isRecord(error.data)) return mistakes(error.data);
-      return explainOldServer(error);
+    if (notice === undefined) {
+      const Errors = error.issues.map(({ path, message }) => ({ Path: path, Message: message }));
+      throw new ExpectedError('BAD_REQUEST', 'Invalid notice', { data: { Errors } });
     }
+    const params = { notice, seen: readSeen(request), by: request.get('by') };
+    return json((await rpc.call('customerNotice.put', params)).id);
   };
 }
 
-function mistakes(body: object): ApiResponse {
-  const headers = { 'Content-Type': 'application/json', [errorCodeHeader]: 'BAD_REQUEST' };
-  return text(400, JSON.stringify(body), headers);
+function requireNotices(request: ApiRequest, rpc: RouteContext['rpc']): Promise<void> {
+  requireEditing(request.access);
+  return requireLevel(rpc, customerNoticeLevel, 'posting notices');
 }
 
-/** A server of release 1.2 lacks the methods. */
-function explainOldServer(error: unknown): never {
-  if (!isExpected(error, 'PROTOCOL')) throw error;
-  throw new ExpectedError('BAD_REQUEST', notFinalizedText('posting notices'));
-}
-
-function seenOf(request: ApiRequest) {
-  const id = request.required('Missing ID');
-  const revision = request.count('cas', 1);
-  if (revision !== null) return { id, revision };
-  throw new ExpectedError('BAD_REQUEST', 'Missing cas: send the Revision of the notice that you have read');
+function seenNotice(request: ApiRequest) {
+  const { name: id, revision } = seenOf(request);
+  return { id, revision };
 }

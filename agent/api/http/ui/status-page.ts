@@ -71,6 +71,8 @@ export function statusListenerRoutes(): Routes {
 interface Shared {
   readonly reader: AppliedPageReader;
   readonly incidents: IncidentList;
+  /** The titles of the last answer, by node, so that the page shows no internal name while there is no leader. */
+  titles?: ReadonlyMap<string, string>;
   feed?: { readonly endMs: number; readonly body: Promise<{ plain: Buffer; gzipped: Buffer }> };
 }
 const listeners = new WeakMap<RouteContext, Shared>();
@@ -174,7 +176,10 @@ async function readPage(context: RouteContext, applied: AppliedSource): Promise<
     Stale: found === null,
     Groups: config.groups.map((group) => ({
       Name: group.name,
-      Services: group.services.map((entry) => ({ Name: entry.name, ...(found?.get(entry) ?? unknown) })),
+      Services: group.services.map((entry) => ({
+        Name: (entry.showsTitle && sharedBy(context).titles?.get(entry.subject)) || entry.name,
+        ...(found?.get(entry) ?? unknown),
+      })),
     })),
     Incidents: await readIncidents(config, context, applied),
   };
@@ -184,13 +189,17 @@ async function readPage(context: RouteContext, applied: AppliedSource): Promise<
  * Reads the uptime data of every service and node on the status page, keyed by their entries in the
  * configuration. Returns null if there is no leader, because the current status is then unknown.
  */
-async function readAll({ groups }: StatusPageConfig, days: Days, { rpc }: RouteContext) {
+async function readAll({ groups }: StatusPageConfig, days: Days, context: RouteContext) {
+  const { rpc } = context;
   if ((await rpc.call('status', {}, { timeoutMs })).leaderName === '') return null;
-  const found = new Map<object, Availability & { Name?: string }>();
+  const found = new Map<object, Availability>();
+  const titles = new Map<string, string>();
   // Read one entry at a time, so that the server can do other work in between.
   for (const entry of groups.flatMap(({ services }) => services)) {
     const { title, ...availability } = await readAvailability(rpc, entry.kind, entry.subject, days);
-    found.set(entry, { ...availability, ...(entry.showsTitle && title && { Name: title }) });
+    found.set(entry, availability);
+    if (title) titles.set(entry.subject, title);
   }
+  sharedBy(context).titles = titles;
   return found;
 }

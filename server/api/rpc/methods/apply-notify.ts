@@ -13,8 +13,9 @@ import {
   findUnrouted,
   serverWarningsOf,
 } from '../../../leader/fleet/notify-effects.ts';
-import { type NotifyPlan, planNotify } from '../../../leader/fleet/notify-plan.ts';
+import { type NotifyPlan, partsOf, planNotify } from '../../../leader/fleet/notify-plan.ts';
 import type { Plan } from '../../../leader/fleet/plan.ts';
+import { appliedBlock } from '../../../leader/fleet/receiver-plan.ts';
 import { listOpenProblemsInSteps } from '../../../state/fsm/problems/list.ts';
 import type { MethodRequest } from '../method.ts';
 
@@ -34,7 +35,7 @@ export async function prepareNotify(
   const { state } = consensus.fsm;
   if (source === undefined) {
     const kept = `the files have no notify, so --prune keeps the applied receivers and routes. To remove them, apply \`notify: ${useFiles}\``;
-    const warnings = prune && state.appliedNotify !== '' ? [kept] : [];
+    const warnings = prune && partsOf(appliedBlock(state)).size > state.pageReceivers.size ? [kept] : [];
     const routes = notify.config()?.routes ?? [];
     warnings.push(
       ...(await runSliced(clock, findUnrouted(state, others, { routes, nodes: [], datacenter }))),

@@ -1,13 +1,9 @@
 /** RPC methods for the notices that editors post on the status page. */
-import { isOnlyEditor } from '../../../../proto/acl/editor.ts';
-import { ExpectedError } from '../../../../proto/errors.ts';
-import type { ApiFieldErrors } from '../../../../proto/schema/api/definitions.ts';
-import { customerNoticeLevel } from '../../../../proto/schema/constants.ts';
 import { customerNoticesRpc } from '../../../../proto/schema/rpc/customer-notices.ts';
 import type { Incident } from '../../../../proto/schema/status-page.ts';
 import { isoTime } from '../../../../proto/text/iso-time.ts';
 import { makeUuid } from '../../../../proto/text/uuid.ts';
-import { notFinalizedText } from '../../../../proto/version.ts';
+import { invalidFields } from '../../../leader/fleet/edit-plan.ts';
 import type { CustomerNotice } from '../../../state/fsm/tables/customer-notices.ts';
 import { defineMethods, leaderRead, type MethodRequest } from '../method.ts';
 import { authorOf } from './definitions.ts';
@@ -33,16 +29,12 @@ export const customerNoticeMethods = defineMethods(customerNoticesRpc, {
     ...write,
     handle: async ({ notice: { Title: title, Text: text, Start, End }, seen, by }, request) => {
       const { consensus, context } = request;
-      if (consensus.fsm.state.level < customerNoticeLevel)
-        throw new ExpectedError('BAD_REQUEST', notFinalizedText('posting notices'));
       const nowWallMs = Math.floor(consensus.now().wallMs);
       // The form has only minutes, so an end in the same minute must not be before the start.
       const startWallMs = Start === 'now' ? nowWallMs - (nowWallMs % 60_000) : Date.parse(Start);
       const endWallMs = End === '' ? null : End === 'now' ? nowWallMs : Date.parse(End);
-      if (endWallMs !== null && endWallMs < startWallMs) {
-        const data: ApiFieldErrors = { Errors: [{ Path: ['End'], Message: 'must not be before the start' }] };
-        throw new ExpectedError('BAD_REQUEST', 'End must not be before Start', { data });
-      }
+      if (endWallMs !== null && endWallMs < startWallMs)
+        throw invalidFields([{ path: ['End'], message: 'must not be before the start' }]);
       const { id, revision } = seen ?? { id: makeUuid(context.random), revision: 0 };
       const content = { title, text, startWallMs, endWallMs };
       await consensus.raftNode.propose({ ...editBy(request, by), id, revision, content });
@@ -59,8 +51,7 @@ export const customerNoticeMethods = defineMethods(customerNoticesRpc, {
 });
 
 function editBy(request: MethodRequest, by: string) {
-  const author = { ...authorOf(request, by), isEditor: isOnlyEditor(request.caller.access()) };
-  return { kind: 'customerNotice.edit', v: 1, author } as const;
+  return { kind: 'customerNotice.edit', v: 1, author: authorOf(request, by) } as const;
 }
 
 /** Returns what visitors may see of a notice, which does not include its author. */

@@ -103,7 +103,7 @@ export const definitionMethods = defineMethods(definitionsRpc, {
  * Returns who makes a change. `by` is the name that the client has sent. Only an operator can put that name
  * in place of the one that belongs to the token.
  */
-export function authorOf({ caller, consensus }: MethodRequest, by: string): Author {
+export function authorOf({ caller, consensus }: MethodRequest, by: string): Required<Author> {
   const access = caller.access();
   const { acl } = consensus.fsm.state;
   const token = access.accessorId;

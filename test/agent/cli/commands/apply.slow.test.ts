@@ -305,7 +305,10 @@ test('a receiver of the page is in no answer with its secret, is exported, and i
   const { out } = await run('export', '--only-files');
   expect(out).toContain('name: shop');
   expect(out).not.toContain('receivers');
-  expect((await apply(out, '--prune')).out).toContain('No differences');
+  expect(await apply(out, '--prune')).toMatchObject({
+    out: expect.stringContaining('No differences'),
+    error: expect.not.stringContaining('notify: files'),
+  });
   expect(await run('remove', 'receiver', 'shop', '--by', 'ann')).toMatchObject({
     out: 'Removed receiver shop.\n',
     error: expect.stringContaining('nobody is notified'),

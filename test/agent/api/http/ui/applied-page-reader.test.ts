@@ -15,7 +15,7 @@ test.each([
   const reader = new AppliedPageReader();
   const read = () => reader.read(context as unknown as RouteContext);
   await Promise.all([read(), read()]);
-  expect(await read()).toEqual({ source, isStale: false });
+  expect(await read()).toMatchObject({ source, isStale: false });
   nowMs = 1_000;
-  expect(await read()).toEqual(expected);
+  expect(await read()).toMatchObject(expected);
 });
