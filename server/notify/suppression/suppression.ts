@@ -65,7 +65,7 @@ function silenceOfService(
   const silence = plannedOf(state, namedOf(problem), nowWallMs);
   if (silence === null)
     return problem.causes.length === 0 && problem.ended === null
-      ? silenceOfSites(state, problem, nowWallMs, inputs)
+      ? (silenceOfSites(state, problem, nowWallMs, inputs) ?? planOfHosts(state, problem, inputs))
       : null;
   // A silence that needs no tag or label covers all instances, so thousands of them need not be read.
   const byName = { ...namedOf(problem), tags: [], labels: {}, datacenter: '' };
@@ -78,7 +78,7 @@ function silenceOfService(
 
 /**
  * A service has no causes while its instances are shut down or wait for their first results, as when a shop
- * closes or opens. It is then silenced if each of these instances is in a silenced site or in planned maintenance.
+ * closes or opens. It is then silenced if the sites of all these instances are.
  */
 function silenceOfSites(
   state: Readonly<State>,
@@ -86,7 +86,7 @@ function silenceOfSites(
   nowWallMs: number,
   inputs?: Inputs,
 ): Suppression | null {
-  if (state.catalog.lookups.nodeSite.counts().length === 0 && state.silences.size === 0) return null;
+  if (state.catalog.lookups.nodeSite.counts().length === 0) return null;
   inputs?.services.add(problem.serviceName);
   let found: Suppression | null = null;
   const stopped = [...state.absentNodes].flatMap(([node, { instances }]) =>
@@ -95,13 +95,35 @@ function silenceOfSites(
       .map(({ subject }) => ({ ...subject, site: siteOf(state, node) })),
   );
   for (const instance of [...instanceSubjects(state, problem, ['down']), ...stopped]) {
-    found =
-      instance.site || runningPlan(state, instance.node)
-        ? plannedOf(state, namedOf(instance), nowWallMs)
-        : null;
+    found = instance.site ? plannedOf(state, namedOf(instance), nowWallMs) : null;
     if (found === null) break;
   }
   return found;
+}
+
+/** Like `silenceOfSites`, if the hosts of all lacking instances are in planned maintenance. */
+function planOfHosts(state: Readonly<State>, problem: Problem, inputs?: Inputs): Suppression | null {
+  const { catalog, absentNodes, removedInstances, maintenanceLimits } = state;
+  const { serviceName } = problem;
+  inputs?.services.add(serviceName);
+  // A host joins with only `serfHealth`. Its services follow, and the problem lists them a moment later.
+  const isReturning = (node: string) => {
+    const row = catalog.node(node);
+    if (!runningPlan(state, node) || row?.state !== 'alive' || row.external) return false;
+    if (catalog.servicesOf(node).length === 0) return catalog.sizeOf(node).rows <= 1;
+    return (
+      !problem.nodes?.includes(node) && catalog.servicesOf(node).some(({ name }) => name === serviceName)
+    );
+  };
+  const hosts = [
+    ...Array.from(catalog.discovery.of(serviceName)?.down ?? [], ({ row }) => row.node),
+    ...[...absentNodes].flatMap(([node, { services }]) => (services.includes(serviceName) ? node : [])),
+    ...(removedInstances.get(serviceName)?.hosts ?? []).map(({ node }) => node),
+    ...[...maintenanceLimits.keys()].filter(isReturning),
+  ];
+  if (hosts.length === 0 || !hosts.every((node) => runningPlan(state, node))) return null;
+  for (const node of hosts) inputs?.nodes.add(node);
+  return { kind: 'maintenance', reason: runningPlan(state, hosts[0]!)?.reason ?? '' };
 }
 
 /**

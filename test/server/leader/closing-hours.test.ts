@@ -20,3 +20,15 @@ test.each([
   for (const atMs of [fromMs - 1, untilMs - 1])
     expect(upcomingOccurrence(nights, atMs)).toEqual({ fromWallMs: fromMs, untilWallMs: untilMs });
 });
+
+test.each([
+  ['0 1 * * 0', 1, '2027-03-28T01:00+01:00', '2027-03-28T03:00+02:00'],
+  ['30 1 * * 0', 1, '2027-03-28T01:30+01:00', '2027-03-28T03:30+02:00'],
+  ['0 1 * * 0', 2, '2027-03-28T01:00+01:00', '2027-03-28T03:00+02:00'],
+  ['0 1 * * 0', 2, '2027-10-31T01:00+02:00', '2027-10-31T03:00+01:00'],
+])('maintenance at "%s" for %i h lasts from %s until %s', (cron, hours, from, until) => {
+  const weekly = { ...nights, durationMs: hours * 3_600_000, recurring: { ...nights.recurring!, cron } };
+  const [fromWallMs, untilWallMs] = [Date.parse(from), Date.parse(until)];
+  for (const atMs of [fromWallMs - 1, untilWallMs - 1])
+    expect(upcomingOccurrence(weekly, atMs)).toEqual({ fromWallMs, untilWallMs });
+});

@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest';
 import { apply, callLeader, targetOf } from './applying.ts';
-import { minuteMs } from './clock-scenario.ts';
+import { about, minuteMs } from './clock-scenario.ts';
 import { startedForPlans } from './planned-maintenance.ts';
+import { checkOf } from './planned-work.ts';
 
 test.each(['loses power', 'is shut down', 'fails and is shut down'])(
   'a host that %s in planned maintenance is notified only at the end',
@@ -99,4 +100,45 @@ test('an announcement is for the host, its services and what depends on them, un
   ]);
   await clock.settleFor(21_000);
   expect(await announced()).toEqual([]);
+});
+
+/** The file of a host with an instance of the service `db`, whose check connects to `device`. */
+const withInstance = (device: string, service = {}, check = {}) => ({
+  services: [{ name: 'db', checks: [checkOf(device, check)], ...service }],
+});
+
+test.each(['returns', 'stays off'])(
+  'a service that needs both its instances is not notified in the maintenance of a host that %s',
+  async (how) => {
+    const { clock, host, plan, told } = await startedForPlans({
+      a1: withInstance('db', { min_passing: 2 }),
+      a2: withInstance('app', { min_passing: 2 }),
+    });
+    await plan('a1', { durationMs: 2 * minuteMs });
+    await clock.settleFor(10_000);
+    host.shutDown();
+    await clock.settleFor(minuteMs);
+    if (how === 'returns') host.start();
+    await clock.settleFor(70_000);
+    expect(told()).toEqual(how === 'returns' ? {} : { 'service db': about(2 * minuteMs) });
+  },
+);
+
+test('a healthy instance in maintenance keeps its service up while the other instance is down', async () => {
+  const { clock, devices, plan, recorded } = await startedForPlans({ a2: withInstance('app') });
+  await plan('a1');
+  devices.set('app', false);
+  await clock.settleFor(70_000);
+  expect(await recorded()).toMatchObject({ a1: { maintenance: 6 }, db: { down: 0 } });
+});
+
+test('an instance that fails and is deregistered in maintenance is down only from the end', async () => {
+  const { clock, devices, plan, recorded, told } = await startedForPlans({
+    a1: withInstance('db', {}, { deregister_critical_service_after: '1m' }),
+  });
+  await plan('a1', { durationMs: 2 * minuteMs });
+  devices.set('db', false);
+  await clock.settleFor(150_000);
+  expect(told()).toEqual({ 'service db': about(2 * minuteMs) });
+  expect(await recorded()).toMatchObject({ db: { down: 3 } });
 });

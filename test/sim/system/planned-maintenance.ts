@@ -3,8 +3,8 @@ import { callLeader } from './applying.ts';
 import { minuteMs } from './clock-scenario.ts';
 import { silenceOf, started } from './planned-work.ts';
 
-export async function startedForPlans() {
-  const context = await started();
+export async function startedForPlans(files: Record<string, object> = {}) {
+  const context = await started(files);
   const { system, clock } = context;
   const sinceWallMs = clock.wallMs();
   const plan = (node: string, more: Partial<SilenceDraft> = {}, announcement = '') =>

@@ -58,7 +58,7 @@ export function announcementsOf(
     const names = affectedEntries(state, maintainedNodes(state, silence), entries, access);
     if (names.length === 0) return [];
     // The next time of a weekly maintenance appears when the previous time ends.
-    const listedWallMs = times.untilWallMs - weekMs;
+    const listedWallMs = recurring ? times.untilWallMs - weekMs : 0;
     const updatedWallMs = Math.max(announcement.atWallMs, listedWallMs <= nowWallMs ? listedWallMs : 0);
     return {
       id: recurring ? `${id}-${times.fromWallMs}` : id,

@@ -6,7 +6,13 @@ import { targetCheckId } from '../../../../proto/schema/constants.ts';
 import { valueSeriesMax } from '../../../../proto/schema/limits.ts';
 import { responseSeriesOf } from '../../../../proto/schema/network-checks.ts';
 import { recentAgents } from '../../../state/fsm/availability/response-times.ts';
-import { bucketsOf, byDay, byHour } from '../../../state/fsm/availability/time-buckets.ts';
+import {
+  type Bucket,
+  bucketsOf,
+  byDay,
+  byHour,
+  merged,
+} from '../../../state/fsm/availability/time-buckets.ts';
 import type { MethodRequest } from '../method.ts';
 
 type Period = ValueSeries['periods'][number];
@@ -75,19 +81,13 @@ function combined(all: readonly ValueSeries[]): Map<string, ValueSeries> {
 }
 
 function combinedPeriod(stepMs: number, periods: readonly Period[]): Period {
-  const steps = new Map<number, { count: number; low: number; sum: number; high: number }>();
+  const steps = new Map<number, Bucket>();
   for (const { points, counts } of periods.filter((period) => period.stepMs === stepMs)) {
-    for (const [index, [atWallMs, low, mean, high]] of points.entries()) {
-      const count = counts?.[index] ?? 1;
-      const known = steps.get(atWallMs) ?? { count: 0, low, sum: 0, high };
-      steps.set(atWallMs, {
-        count: known.count + count,
-        low: Math.min(known.low, low),
-        sum: known.sum + mean * count,
-        high: Math.max(known.high, high),
-      });
+    for (const [index, [atWallMs, lowMs, meanMs, highMs]] of points.entries()) {
+      const bucket = { atWallMs, count: counts?.[index] ?? 1, lowMs, meanMs, highMs };
+      steps.set(atWallMs, steps.has(atWallMs) ? merged(steps.get(atWallMs)!, bucket) : bucket);
     }
   }
-  const points = [...steps].map(([at, { count, low, sum, high }]) => [at, low, sum / count, high] as const);
+  const points = [...steps].map(([at, { lowMs, meanMs, highMs }]) => [at, lowMs, meanMs, highMs] as const);
   return { stepMs, points: points.sort((a, b) => a[0] - b[0]) };
 }

@@ -8,7 +8,7 @@ import type { HealthEvent } from '../../../../proto/schema/event.ts';
 import type { CatalogChanges } from '../../catalog/catalog.ts';
 import { forgetCauses } from '../causes/declared.ts';
 import type { Change } from '../change.ts';
-import { isDownAfterRemoval } from '../problems/removed-instances.ts';
+import { isDownAfterRemoval, registeredCount } from '../problems/removed-instances.ts';
 import type { AbsentNode, ProblemsState } from '../problems/state.ts';
 import { isAbsentInMaintenance, runningPlan, siteMaintenanceReason } from '../silences/maintenance.ts';
 import { isShutDown, siteOf } from '../site-members.ts';
@@ -46,11 +46,17 @@ export function recordChanges(change: RecordChange, { nodes, services }: Catalog
   forgetCauses(change.state);
   recordRemovals(change, services);
   // A service can stop counting as down without a change in the catalog, for example through `rollcall
-  // retire`. Such a service is not in `services`, so look at all services whose failed instances were
-  // deregistered.
+  // retire` or planned maintenance. Such a service is not in `services`, so look at all services whose failed
+  // instances were deregistered.
   const { countedRemovals, removedInstances } = change.state;
-  if (countedRemovals.size !== removedInstances.size) recordRemovals(change, [...countedRemovals.keys()]);
+  if (countedRemovals.size !== removedInstances.size || change.events.some(isOfPlan))
+    recordRemovals(change, [...countedRemovals.keys()]);
   for (const name of services) recordMinimum(change, name);
+}
+
+/** Whether the event begins or ends the planned maintenance of a node, which has no check. */
+function isOfPlan({ Kind, Check }: HealthEvent): boolean {
+  return Check === '' && (Kind === 'maintenance.started' || Kind === 'maintenance.ended');
 }
 
 /** Records the health of the nodes that a command has changed, and of the targets that depend on them. */
@@ -62,16 +68,15 @@ function recordNodes(
   const outsideCatalog: string[] = [];
   const newest = new Map<string, HealthEvent>();
   for (const event of change.events) {
-    const { Kind, Node, Check, Cause } = event;
+    const { Kind, Node, Cause } = event;
     const exit = newest.get(Node);
     if (Cause === 'late' && (Kind === 'node.recovered' || Kind === 'node.joined') && exit !== undefined)
       recordAbsence(change, event, Date.parse(exit.ObservedAt));
     // When a node that has already left is retired (no longer expected back), or its maintenance ends, the
     // catalog does not change. The loop over the changed `nodes` below would miss that node, so record it
-    // here. The same holds for planned maintenance, which has no check.
-    const isPlanned = Check === '' && (Kind === 'maintenance.started' || Kind === 'maintenance.ended');
+    // here. The same holds for planned maintenance.
     if (
-      isPlanned ||
+      isOfPlan(event) ||
       Kind === 'node.retired' ||
       (Kind === 'maintenance.ended' && change.state.absentNodes.has(Node))
     ) {
@@ -137,11 +142,13 @@ export function recordNode(change: RecordChange, node: string, observedWallMs: n
     found = known?.parts.map((part) => whileAbsent(absentNodes.get(node)!, part)) ?? [
       { ...wholeNode, health: 'failed' },
     ];
-  if (
-    runningPlan(change.state, node) !== undefined ||
-    (row !== undefined && siteMaintenanceReason(change.state, siteOf(change.state, node)) !== undefined)
-  )
+  // Planned maintenance leaves a healthy instance in DNS, where it keeps its service up if the others fail.
+  const keepsServiceUp = ({ service, health }: PartHealth) =>
+    health === 'up' && registeredCount(change.state, service) > 1;
+  if (row !== undefined && siteMaintenanceReason(change.state, siteOf(change.state, node)) !== undefined)
     found = found.map((part) => ({ ...part, health: 'maintenance' }));
+  else if (runningPlan(change.state, node) !== undefined)
+    found = found.map((part) => (keepsServiceUp(part) ? part : { ...part, health: 'maintenance' }));
   else if (isShutDown(change.catalog, node)) found = [{ ...wholeNode, health: 'unknown' }];
   if (row?.appliedAs === 'targets' && found.length > 0) {
     found = found.with(0, { ...wholeNode, health: recordParents(change, node, found[0]!.health) });

@@ -8,6 +8,7 @@
 import { startPeriodDefaultMs, stoppingMs } from '../../../../proto/schema/constants.ts';
 import type { HealthEvent } from '../../../../proto/schema/event.ts';
 import { dataSize } from '../../catalog/data-size.ts';
+import { type Limits, runningPlan } from '../silences/maintenance.ts';
 import { peakWith } from './instance-peak.ts';
 import { momentOf } from './lifecycle.ts';
 import { isCrashLoop, isStarting } from './start-period.ts';
@@ -120,10 +121,13 @@ export function removedCount(state: RemovalState, name: string): number {
 
 /**
  * Whether a service still counts as down because its failed instances were deregistered and it has not
- * recovered since. Returns false while all instances that the service should have are in maintenance.
+ * recovered since. Returns false while all instances that the service should have are in maintenance, or the
+ * hosts of the deregistered instances are in planned maintenance.
  */
-export function isDownAfterRemoval({ catalog, removedInstances }: RemovalState, name: string): boolean {
-  return (removedInstances.get(name)?.expected ?? 0) > (catalog.discovery.of(name)?.maintenance.size ?? 0);
+export function isDownAfterRemoval(state: RemovalState & Limits, name: string): boolean {
+  const { expected = 0, hosts = [] } = state.removedInstances.get(name) ?? {};
+  if (hosts.length > 0 && hosts.every(({ node }) => runningPlan(state, node))) return false;
+  return expected > (state.catalog.discovery.of(name)?.maintenance.size ?? 0);
 }
 
 export function registeredCount({ catalog }: RemovalState, name: string): number {

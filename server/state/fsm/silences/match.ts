@@ -101,7 +101,10 @@ function occurrenceAt(silence: Silence, nowWallMs: number): Occurrence | null {
     begunWallMs <= nowWallMs &&
     begunWallMs < (recurring.endWallMs ?? Infinity)
   ) {
-    const endWallMs = begunWallMs + durationMs + setBackMs(begunWallMs, begunWallMs + durationMs);
+    const elapsedWallMs = begunWallMs + durationMs;
+    const localWallMs = elapsedWallMs + setBackMs(begunWallMs, elapsedWallMs);
+    // If the clocks skip the local time of the end, as for 01:00 to 02:00 in spring, the full length counts.
+    const endWallMs = setBackMs(localWallMs, elapsedWallMs) < 0 ? elapsedWallMs : localWallMs;
     if (endWallMs > nowWallMs) return { fromWallMs: begunWallMs, untilWallMs: endWallMs };
     begunWallMs = next(begunWallMs);
   }
