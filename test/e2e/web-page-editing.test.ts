@@ -152,13 +152,13 @@ describeWithNamespace('editing on the web page', ['chromium'], () => {
     expect((await fetch(agent.url + /\/v1\/ping\/[\w-]+/.exec(line!)![0])).status).toBe(200);
     await press('Maintenance …');
     await field('Pause until I resume').check();
-    await press('Start maintenance');
+    await press('Pause');
     await see('Paused by Ada');
     await photograph(page, 'edit-job');
     expect(await findBarriers(page, 'light')).toEqual([]);
     expect(await control('End maintenance').count()).toBe(0);
     await press('Resume');
-    await see('Resumed by Ada');
+    await see('was resumed by Ada');
     await page.locator('.lead', { hasText: 'passing' }).waitFor();
     await press('Edit');
     await field('Title').fill('Backup');

@@ -28,7 +28,7 @@ import {
   timeOf,
 } from '../text/event-lines.ts';
 import { serviceTitle } from '../text/names.ts';
-import { formatAge, formatDateTime } from '../text/time.ts';
+import { formatAge, formatStep } from '../text/time.ts';
 
 /** The status whose icon is shown for an event that has no `To`. */
 const statusOfKind: Partial<Record<HealthEvent['Kind'], string>> = {
@@ -123,6 +123,8 @@ function sentenceOf(found: FoundEvent): ComponentChild[] {
   const subject = Check !== '' ? [node, ': ', check] : Node !== '' ? node : service || 'the servers';
   const heldBack = event.Suppressed ? ` Notifications were held back (${event.Suppressed}).` : '';
   const isTie = Check === builtInChecks.disagreement.id;
+  if (Kind.startsWith('maintenance.') && /^(Paused|Resumed) (by|on the web page)/.test(output))
+    return [node, ` was ${output.charAt(0).toLowerCase()}${output.slice(1)}.`];
   // The switch has no default, so that the compiler asks for a sentence when a kind of event is added.
   switch (Kind) {
     case 'alert.opened':
@@ -165,7 +167,7 @@ function sentenceOf(found: FoundEvent): ComponentChild[] {
     case 'maintenance.planned': {
       const [before, ...after] = output.split(` of ${Node}: `);
       const rest = after.length > 0 && [' of ', node, `: ${after.join(` of ${Node}: `)}`];
-      return [before, rest, Start && ` (from ${formatDateTime(Date.parse(Start))})`];
+      return [before, rest, Start && ` (from ${formatStep(Date.parse(Start))})`];
     }
     case 'maintenance.started':
       return ['Maintenance of ', maintained, ` started: ${output}`];

@@ -24,7 +24,7 @@ import {
 } from '../text/history.ts';
 import { formatAge, formatShare, formatTime } from '../text/time.ts';
 import { StatusBar } from './status-bar.tsx';
-import { Uptime } from './uptime.tsx';
+import { DayBoxes } from './uptime.tsx';
 
 const hourMs = 3_600_000;
 const everyMs = 60_000;
@@ -135,8 +135,10 @@ function History({
       </p>
       <StatusBar history={history} period={{ fromWallMs: toWallMs - range.hours * hourMs, toWallMs }} />
       {charts?.(range, history)}
-      <h3>{good} by day</h3>
-      <Uptime days={'Days' in month ? month.Days.slice(-daysShown) : daysOfCheck(month, daysShown)} />
+      <h3>
+        {good} by day, last {daysShown} days
+      </h3>
+      <DayBoxes days={'Days' in month ? month.Days.slice(-daysShown) : daysOfCheck(month, daysShown)} />
     </section>
   );
 }

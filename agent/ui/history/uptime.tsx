@@ -2,17 +2,23 @@
 import { type Day, uptimeOf } from '../text/history.ts';
 import { formatAge, formatDate, formatShare } from '../text/time.ts';
 
+export function DayBoxes({ days }: { days: readonly Day[] }) {
+  return (
+    <ol class={days.length > 31 ? 'days many' : 'days'}>
+      {days.map((day) => (
+        <li key={day.Date} class={toneOfDay(day)}>
+          <span class="tip">{describeDay(day)}</span>
+        </li>
+      ))}
+    </ol>
+  );
+}
+
 /** Shows the uptime of `days`, which must be ordered oldest first and end with today. */
 export function Uptime({ days }: { days: readonly Day[] }) {
   return (
     <>
-      <ol class={days.length > 31 ? 'days many' : 'days'}>
-        {days.map((day) => (
-          <li key={day.Date} class={toneOfDay(day)}>
-            <span class="tip">{describeDay(day)}</span>
-          </li>
-        ))}
-      </ol>
+      <DayBoxes days={days} />
       <p class="uptime">
         <span>
           {days.length} days: {shareText(days)}

@@ -35,7 +35,14 @@ function Content({ id }: { id: string | undefined }) {
   return (
     <>
       {shown.HasPage ? (
-        <p class="quiet">A notice appears on the public status page and in its feed, without your name.</p>
+        <p class="quiet">
+          A notice appears on the public status page and in its feed, without your name.{' '}
+          {shown.Port > 0 && (
+            <a href={`http://${location.hostname}:${shown.Port}/`}>
+              Open the status page (port {shown.Port} of this agent)
+            </a>
+          )}
+        </p>
       ) : (
         <NoPage />
       )}
@@ -110,7 +117,10 @@ function List({ notices, onChange }: { notices: readonly ApiCustomerNotice[]; on
         </a>
       </div>
       {notices.length > 0 && <ol class="problems">{inPageOrder(notices, nowWallMs).map(card)}</ol>}
-      <p class="quiet">Notices from files and announced maintenance are not listed here.</p>
+      <p class="quiet">
+        Notices from files are not listed here. Announced maintenance is under{' '}
+        <a href={href('notifications')}>Notifications</a>.
+      </p>
     </>
   );
 }

@@ -96,7 +96,7 @@ function Silences() {
   const shown = silences.value.filter(({ ActiveUntil, Next }) => ActiveUntil !== '' || Next !== '');
   return (
     <section>
-      <h2>Silences</h2>
+      <h2>Silences and planned maintenance</h2>
       {shown.length === 0 && (
         <p class="quiet">
           There are none. The page of each host, website, cron job, service and check has a button for it.

@@ -118,9 +118,12 @@ function Cards({ receivers, actionsOf }: CardsProps) {
   return (
     <ul class="checks receivers">
       {receivers.map(({ Name, Type, Reachable, Unrouted, Delivered, Waiting, Failed, LastError }) => (
-        <li key={Name} class={!Reachable ? 'bad' : Unrouted ? 'warn' : 'good'}>
+        <li key={Name} class={!Reachable ? 'bad' : Unrouted ? 'warn' : Delivered > 0 ? 'good' : ''}>
           <div class="what">
-            <Status status={!Reachable ? 'failed' : Unrouted ? 'warning' : 'passing'} short />
+            <Status
+              status={!Reachable ? 'failed' : Unrouted ? 'warning' : Delivered > 0 ? 'passing' : 'pending'}
+              short
+            />
             <span class="name">{Name}</span>
             <span class="quiet">
               {Type && Type !== Name && `${Type} · `}

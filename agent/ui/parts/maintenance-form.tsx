@@ -19,9 +19,11 @@ type Way = keyof typeof timedWays | 'endless';
 
 const pause = {
   label: 'Pause until I resume',
-  effect: 'No messages, and the uptime does not fall. The status page shows “Not monitored”.',
+  effect:
+    'No messages, and the uptime does not fall. If it is on the status page, it shows as “Not monitored”.',
 };
-const usualEffect = 'No messages, and the uptime does not fall. The status page shows “Maintenance”.';
+const usualEffect =
+  'No messages, and the uptime does not fall. If it is on the status page, it shows as “Maintenance”.';
 /** Maintenance without an end is maintenance mode, which differs between the kinds of nodes. */
 const endless = {
   target: pause,
@@ -171,7 +173,9 @@ export function MaintenanceForm({ node, startEndless, onDone }: Props) {
         )}
       <NameField />
       <button type="submit" class="primary">
-        {way === 'later' || way === 'weekly' ? 'Plan maintenance' : 'Start maintenance'}
+        {way === 'endless' && endless[node.Kind] === pause
+          ? 'Pause'
+          : `${way === 'later' || way === 'weekly' ? 'Plan' : 'Start'} maintenance`}
       </button>
       <output class="outcome bad">{mistake.field === '' && mistake.text}</output>
     </form>

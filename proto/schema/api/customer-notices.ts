@@ -46,6 +46,7 @@ export type ApiCustomerNotice = JsonOf<typeof customerNotice>;
 
 export const customerNotices = z.object({
   HasPage: z.boolean().describe('Whether a status page is applied, or is in the files of this agent.'),
+  Port: count.describe("This agent's `ports.status_page`, or 0."),
   Notices: z.array(customerNotice),
 });
 export type ApiCustomerNotices = JsonOf<typeof customerNotices>;

@@ -26,7 +26,8 @@ export const customerNoticeRoutes = defineRoutes(schemas, {
     handler: async (request: ApiRequest, { rpc, config }: RouteContext) => {
       requireEditing(request.access);
       const { HasPage, Notices } = await rpc.call('customerNotice.list', {}).catch(explainOldServer);
-      return json({ HasPage: HasPage || config().statusPage !== null, Notices });
+      const { statusPage, ports } = config();
+      return json({ HasPage: HasPage || statusPage !== null, Port: Math.max(0, ports.statusPage), Notices });
     },
   },
   'POST /v1/status/notices': {
