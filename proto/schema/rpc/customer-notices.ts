@@ -11,7 +11,7 @@ const seen = z.object({ id: z.string().max(64), revision: z.number().int().posit
 
 export const customerNoticesRpc = {
   /** `HasPage` is only about the applied page. */
-  'customerNotice.list': call(noParams).returns<ApiCustomerNotices>(),
+  'customerNotice.list': call(noParams).returns<Omit<ApiCustomerNotices, 'Port'>>(),
   /** `seen` is null for a new notice. The `data` of a BAD_REQUEST can be `ApiFieldErrors`. */
   'customerNotice.put': call(z.object({ notice: noticeInput, seen: seen.nullable(), by })).returns<{
     id: string;

@@ -191,7 +191,7 @@ test('a posted notice is published without its author, survives --prune, and is 
   const send = (method: 'GET' | 'POST' | 'PUT' | 'DELETE', path: string, body?: object) =>
     harness.request(method, `/v1/status/notices${path}&token=${secret}`, body);
   expect((await harness.request('POST', '/v1/status/notices', { Title: 'Down' })).status).toBe(403);
-  expect((await send('GET', '?')).json()).toEqual({ HasPage: false, Port: 0, Notices: [] });
+  expect((await send('GET', '?')).json()).toEqual({ HasPage: false, Port: statusPort, Notices: [] });
   for (const [Path, body] of [
     ['Title', { Title: ' ' }],
     ['Title', { Title: 'a\nb' }],
