@@ -29,6 +29,7 @@ test('invalid parameters of any method give an expected error', async () => {
     'fleet.list',
     'cron.secrets',
     'cursor.list',
+    'customerNotice.list',
     'server.health',
     'autopilot.config',
     'leader.time',
