@@ -26,6 +26,17 @@ export function recordOf(state: CheckState, nowMs: number): CheckRecord {
 }
 
 /**
+ * Returns a hash of what the next runs of the checks would not bring back after a crash. The counts matter
+ * only while the status has not yet followed the result.
+ */
+export function lastingPartOf(checks: readonly SavedCheck[]): string {
+  const hash = createHash('sha256');
+  for (const { output, resultWallMs, statusForMs, successes, failures, ...lasting } of checks)
+    hash.update(JSON.stringify([lasting, lasting.result !== lasting.status && [successes, failures]]));
+  return hash.digest('hex');
+}
+
+/**
  * Rebuilds a check's state from its saved form. If the definition has changed, the check keeps its status
  * until the next result, but its counts of successes and failures start over.
  */

@@ -5,7 +5,7 @@
 
 import { basename } from 'node:path';
 import { CheckRunner } from '../../checks/runner.ts';
-import type { SavedCheck } from '../../checks/saved-check.ts';
+import { lastingPartOf, type SavedCheck } from '../../checks/saved-check.ts';
 import { ttlGraceMsMax } from '../../checks/ttl-deadline.ts';
 import type { CheckTypes } from '../../checks/types/check-type.ts';
 import type { Clock, Disk, Random, StoredValue, Timer } from '../../proto/runtime/host.ts';
@@ -33,6 +33,8 @@ import { readValues, writeValues } from './value-file.ts';
  * changes for the servers.
  */
 const saveMs = 15_000;
+/** The same while only outputs and times change, which the next run of each check replaces anyway. */
+const idleSaveMs = 30 * 60_000;
 /** Minimum time between two additional saves for the reports of TTL checks. */
 const extraSaveMs = 1_000;
 /**
@@ -54,6 +56,8 @@ const adviceByFile: Readonly<Record<string, string>> = {
 export interface LocalRuntimePorts {
   readonly config: AgentConfig;
   readonly disk: Disk;
+  /** See `AgentHost.directDisk`. */
+  readonly directDisk?: Disk | undefined;
   readonly folder: DataFolder;
   readonly clock: Clock;
   readonly random: Random;
@@ -94,6 +98,8 @@ export class LocalRuntime {
   #rowsVersion = '';
   #extraSave: Timer | null = null;
   #nextExtraSaveMs = 0;
+  #nextIdleSaveMs = 0;
+  #savedPart = '';
 
   constructor(ports: LocalRuntimePorts, { store, rows, journal, found }: Opened) {
     const { config, clock, checkTypes, logger } = ports;
@@ -218,7 +224,10 @@ export class LocalRuntime {
     this.journal.onLossDelivered = ({ count }) => this.#warnOfLostChanges(count);
     // Save that the TTL checks run again, and which grace times have begun, in case the agent crashes soon.
     if (this.#states.read()?.some(({ ttl }) => ttl !== undefined)) this.#saveSoon();
-    void every({ clock: this.#clock, signal: this.#stopping.signal, intervalMs: saveMs }, () => this.#save());
+    void every(
+      { clock: this.#clock, signal: this.#stopping.signal, intervalMs: saveMs },
+      () => void this.#saveUnlessIdle(),
+    );
   }
 
   /** Applies a reloaded configuration and returns the changes. */
@@ -256,13 +265,33 @@ export class LocalRuntime {
     });
   }
 
+  async #saveUnlessIdle(): Promise<void> {
+    const isIdle =
+      !this.#ports.config.server &&
+      this.#clock.nowMs() < this.#nextIdleSaveMs &&
+      this.#version() === this.#rowsVersion &&
+      lastingPartOf(this.services.runner.save()) === this.#savedPart;
+    if (isIdle && (await this.#looksWritable().catch(() => false))) return;
+    if (!this.#stopping.signal.aborted) this.#save();
+  }
+
+  /** Looks for a full or read-only disk without writing to it. The save that follows reports the problem. */
+  async #looksWritable(): Promise<boolean> {
+    const { folder, directDisk: disk = this.#ports.disk } = this.#ports;
+    await (await disk.open(`${folder.part('local')}/checks.state.json`)).close();
+    return (await disk.space?.(folder.path))?.freeBytes !== 0;
+  }
+
+  /** The journal's revision rises with every change of a service or check. */
+  #version(): string {
+    return `${this.journal.id} ${this.journal.lastRevision} ${this.#keepsResults}`;
+  }
+
   #save(): void {
     const { id: journalId, lastRevision: revision } = this.journal;
-    // The journal's revision rises with every change of a service or check. If the revision is the same as at
-    // the last save, there is nothing new to write.
-    const version = `${journalId} ${revision} ${this.#keepsResults}`;
-    if (version !== this.#rowsVersion) {
-      this.#rowsVersion = version;
+    this.#nextIdleSaveMs = this.#clock.nowMs() + idleSaveMs;
+    if (this.#version() !== this.#rowsVersion) {
+      this.#rowsVersion = this.#version();
       this.#rows.write({
         services: this.#keepsResults ? this.state.ownServices() : [],
         checks: this.#keepsResults ? this.state.ownChecks() : [],
@@ -270,6 +299,8 @@ export class LocalRuntime {
         revision,
       });
     }
-    this.#states.write(this.#keepsResults ? this.services.runner.save() : []);
+    const states = this.#keepsResults ? this.services.runner.save() : [];
+    this.#savedPart = lastingPartOf(states);
+    this.#states.write(states);
   }
 }

@@ -258,6 +258,11 @@ export class LeaderTasks {
     return this.#liveness;
   }
 
+  /** See `Liveness.missingAbsences`. */
+  missingAbsences(report: Parameters<Liveness['missingAbsences']>[0]) {
+    return this.liveness().missingAbsences(report, this.#remote);
+  }
+
   /**
    * Marks a node as alive because its agent has called with the right to this name and id. `accessorId` names
    * the token of the call. Rejects with BUSY if the agent has just left.

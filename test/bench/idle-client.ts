@@ -1,39 +1,35 @@
 /**
- * Measures the memory and CPU time of idle client agents that run the checks of the packages
- * (agent/package/etc/checks.yaml), with the Node.js flags of the service. The memory is VmRSS, and includes
- * child processes that stay alive. The CPU time includes the programs that the checks run, and leaves out the
- * first tenth of the duration.
+ * Measures an idle client agent and an idle remote agent: private memory (RssAnon), CPU time, disk writes,
+ * syncs and traffic. Both are enrolled, run the checks of the packages (agent/package/etc/checks.yaml), and
+ * have the flags and variables of the service. This needs Linux, root, iproute2 and strace.
  *
- *     npm run build && node dist/test/bench/idle-client.js [options] [CHECKOUT ...]
+ *     npm run build && unshare --net node dist/test/bench/idle-client.js [options] [CHECKOUT]
  *
- *     CHECKOUT      another built checkout to compare with. It runs at the same time, with its own server and packaged checks.
- *     --minutes 20  duration
- *     --agents 3    client agents of each checkout; their median is printed
- *     --speed 1     divides the intervals of the checks and of the watchdog. With 15, four minutes have as many runs as an hour.
+ *     CHECKOUT      another built checkout to compare with. It runs at the same time, with its own server.
+ *     --minutes 65  duration
+ *     --every 5     minutes between two reports. The rates leave out the time before the first report.
+ *
+ * The CPU time includes the programs that the checks run. The writes are `write_bytes` of /proc/PID/io, which
+ * leaves out the journal of the file system. The traffic has both directions, with Ethernet headers. The
+ * syncs are those of a second agent, because strace costs CPU time.
  *
  * Use the Node.js of the packages (agent/package/node.json). On a host without systemd, a script stands in
  * for `systemctl`. It lists 300 units, and the list changes in about one run of five.
  */
-import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { execFile, execSync } from 'node:child_process';
+import { copyFileSync, existsSync, mkdirSync, readFileSync, readlinkSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
-import { fileURLToPath } from 'node:url';
-import { parseArgs } from 'node:util';
-import { childrenCpuMs, cpuMs, machineLine, median, rssMiB } from './support/figures.ts';
-import { temporaryFolder } from './support/program.ts';
-import { type FleetAgent, ServerFleet } from './support/server-fleet.ts';
+import { parseArgs, promisify } from 'node:util';
+import { mallocEnvOfService, nodeFlagsOf, ownCheckout } from './service-flags.ts';
+import { childrenCpuMs, cpuMs, machineLine, privateMiB } from './support/figures.ts';
+import { Program, temporaryFolder, until } from './support/program.ts';
 
-const text = (value: string) => ({ type: 'string', default: value }) as const;
 const { values, positionals } = parseArgs({
-  options: { minutes: text('20'), agents: text('3'), speed: text('1') },
+  options: { minutes: { type: 'string', default: '65' }, every: { type: 'string', default: '5' } },
   allowPositionals: true,
 });
-const packagedChecks = 'agent/package/etc/checks.yaml';
-/** This file runs from `test/bench` and, compiled, from `dist/test/bench`. */
-const ownCheckout = ['../..', '../../..']
-  .map((path) => fileURLToPath(new URL(path, import.meta.url)))
-  .find((path) => existsSync(join(path, packagedChecks)))!;
-const samples = 10;
+const dayMs = 86_400_000;
 
 /**
  * Writes a script into `folder` that prints what `systemctl` prints on a server with 300 units, 30 of them
@@ -75,75 +71,150 @@ function installSystemctl(folder: string): void {
   writeFileSync(join(folder, 'systemctl'), script, { mode: 0o755 });
 }
 
-async function start(checkout: string, net: number) {
-  const config = join(temporaryFolder(), 'checks.yaml');
-  const checks = readFileSync(join(checkout, packagedChecks), 'utf8').replaceAll(
-    /interval: (\d+)([sm])\b/g,
-    (_, count: string, unit: string) =>
-      `interval: ${Math.round((Number(count) * (unit === 'm' ? 60_000 : 1_000)) / Number(values.speed))}ms`,
-  );
-  writeFileSync(config, checks);
-  const fleet = await ServerFleet.start(net, 1, [], join(checkout, 'dist/agent/cli/main.js'));
-  const clients: FleetAgent[] = [];
-  while (clients.length < Number(values.agents))
-    clients.push(await fleet.startAgent(`client-${clients.length + 1}`, ['--config', config]));
-  return { checkout, fleet, clients };
-}
-
-function childrenOf(pid: number): number[] {
-  return readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8').split(' ').filter(Boolean).map(Number);
-}
-
-/** The memory of an agent, and of those child processes that live for more than a second. */
-async function totalMiB({ pid }: FleetAgent): Promise<number> {
-  const before = childrenOf(pid);
-  await pause(1_000);
-  const lasting = childrenOf(pid).filter((child) => before.includes(child));
-  return lasting.reduce((sum, child) => sum + rssMiB(child), rssMiB(pid));
-}
-
 const hasSystemd = existsSync('/run/systemd/system');
 const programs = temporaryFolder();
 if (!hasSystemd) installSystemctl(programs);
-// The environment of the systemd unit. Because of its watchdog, an agent starts `systemd-notify` every 30 s.
 writeFileSync(join(programs, 'systemd-notify'), '#!/bin/sh\n', { mode: 0o755 });
-Object.assign(process.env, {
-  PATH: `${programs}:${process.env.PATH}`,
-  UV_THREADPOOL_SIZE: '5',
-  NOTIFY_SOCKET: join(programs, 'unused'),
-  WATCHDOG_USEC: `${120e6 / Number(values.speed)}`,
-});
-const checkouts = [ownCheckout, ...positionals].map((path) => resolve(path));
-const groups = await Promise.all(checkouts.map((checkout, at) => start(checkout, 60 + at)));
+if (execSync('ip -o link').toString().trim().includes('\n')) throw new Error('run this with `unshare --net`');
+execSync('ip link set lo up && echo 1 >/proc/sys/net/ipv4/ip_forward');
+let hostCount = 0;
+
+/** Makes a host with its own folders and address. An agent gets a network interface that counts its traffic. */
+async function addHost(checkout: string, isServer: boolean) {
+  const number = ++hostCount;
+  const [home, address] = [temporaryFolder(), `10.53.${number}.2`];
+  const node = [
+    process.execPath,
+    ...nodeFlagsOf(isServer, checkout),
+    join(checkout, 'dist/agent/cli/main.js'),
+  ];
+  if (isServer) execSync(`ip address add ${address} dev lo`);
+  else {
+    const { pid } = new Program('unshare', ['--net', 'sleep', 'infinity']);
+    const isApart = () => readlinkSync(`/proc/${pid}/ns/net`) !== readlinkSync('/proc/self/ns/net');
+    await until('the network namespace exists', async () => isApart() || undefined);
+    execSync(`ip link add v${number} up type veth peer eth0 netns ${pid}
+      ip address add 10.53.${number}.1/24 dev v${number}
+      nsenter -t ${pid} -n sh -ec 'ip link set lo up; ip link set eth0 up; ip address add ${address}/24 dev eth0
+        ip route add default via 10.53.${number}.1'`);
+    node.unshift('nsenter', '-t', `${pid}`, '-n');
+  }
+  const runtime = join(temporaryFolder('/dev/shm'), 'rollcall');
+  for (const folder of [runtime, `${home}/etc`]) mkdirSync(folder);
+  const client = isServer ? address : '127.0.0.1';
+  const env = { PATH: `${programs}:${process.env.PATH}`, HOME: home, ROLLCALL_HTTP_ADDR: client };
+  const run = async (...args: string[]) =>
+    (await promisify(execFile)(node[0]!, [...node.slice(1), ...args], { env })).stdout;
+  const folders = ['--config', `${home}/etc`, '--data-dir', `${home}/data`];
+  return {
+    name: `host-${number}`,
+    home,
+    address,
+    run,
+    setUp: (...args: string[]) => run(...args, ...folders, '--node', `host-${number}`, '--client', client),
+    // Because of the watchdog of the systemd unit, an agent starts `systemd-notify` every 30 s.
+    start: () =>
+      new Program(node[0]!, [...node.slice(1), 'agent', '--config', `${home}/etc`, '--log-level', 'error'], {
+        ...env,
+        ...mallocEnvOfService(checkout),
+        UV_THREADPOOL_SIZE: '5',
+        RUNTIME_DIRECTORY: runtime,
+        NOTIFY_SOCKET: join(programs, 'unused'),
+        WATCHDOG_USEC: '120000000',
+      }).pid,
+  };
+}
+
+/** Counts the syncs in the output of strace, including the writes to files that were opened with O_DSYNC. */
+function syncsIn(trace: string): number {
+  const isDurable = new Map<string, boolean>();
+  let count = 0;
+  for (const line of readFileSync(trace, 'utf8').split('\n')) {
+    const opened = /openat\(.*?"(.*?)"/.exec(line)?.[1];
+    if (opened !== undefined) isDurable.set(opened, line.includes('O_DSYNC'));
+    if (/ f(data)?sync\(/.test(line) || isDurable.get(/pwrite64\(\d+<(.*?)>/.exec(line)?.[1] ?? '')) count++;
+  }
+  return count;
+}
+
+async function startCluster(checkout: string) {
+  const server = await addHost(checkout, true);
+  const { address, home } = server;
+  await server.setUp('init', '--bind', address);
+  const remote = `remote: { advertise_url: "https://${address}:8443" }`;
+  writeFileSync(
+    `${home}/etc/remote.yaml`,
+    `ports: { remote: 8443 }\naddresses: { remote: ${address} }\n${remote}\n`,
+  );
+  server.start();
+  const startAgent = async (role: string) => {
+    const host = await addHost(checkout, false);
+    const created = await until(
+      'a join token',
+      () => server.run('join-token', 'create', '--role', role),
+      120_000,
+    );
+    await host.setUp(
+      'enroll',
+      /rollcall1-\S+/.exec(created)![0],
+      ...(role === 'client' ? ['--bind', host.address] : []),
+    );
+    copyFileSync(join(checkout, 'agent/package/etc/checks.yaml'), `${host.home}/etc/checks.yaml`);
+    return { ...host, pid: host.start() };
+  };
+  const agents = [];
+  for (const role of ['client', 'remote']) {
+    const [{ pid, name }, traced] = [await startAgent(role), await startAgent(role)];
+    const trace = `${traced.home}/trace`;
+    const calls = 'trace=openat,pwrite64,fsync,fdatasync';
+    new Program('strace', ['-fqy', '-b', 'execve', '-e', calls, '-o', trace, '-p', `${traced.pid}`]);
+    agents.push({ title: `${role} agent of ${checkout}`, name, pid, trace });
+  }
+  const headers = { 'X-Consul-Token': readFileSync(`${home}/etc/operator.token`, 'utf8').trim() };
+  const checksOf = async (name: string) =>
+    (await (await fetch(`http://${address}:8500/v1/health/node/${name}`, { headers })).json()) as Record<
+      string,
+      string
+    >[];
+  return agents.map((agent) => ({ ...agent, checks: () => checksOf(agent.name) }));
+}
+
+/** Returns the counters of an agent, each scaled so that its growth in a day has the unit in `units`. */
+function countersOf({ pid, trace }: { pid: number; trace: string }): number[] {
+  const written = Number(/^write_bytes: (\d+)/m.exec(readFileSync(`/proc/${pid}/io`, 'utf8'))![1]);
+  const traffic = /eth0:\s*(.*)/.exec(readFileSync(`/proc/${pid}/net/dev`, 'utf8'))![1]!.split(/\s+/);
+  const bytes = Number(traffic[0]) + Number(traffic[8]);
+  return [(cpuMs(pid) + childrenCpuMs(pid)) / 1_000, written / 1e6, syncsIn(trace), (30 * bytes) / 1e6];
+}
+const units = ['MiB', 's of CPU time a day', 'MB written a day', 'syncs a day', 'MB of traffic a month'];
+
+const checkouts = [ownCheckout, ...positionals.slice(0, 1)].map((path) => resolve(path));
+const [own = [], other = []] = await Promise.all(checkouts.map(startCluster));
+const agents = [...own, ...other];
 console.log(`${hasSystemd ? 'real systemd' : 'stand-in for systemctl'}; ${machineLine()}`);
-const cpuMsOfGroups = () =>
-  groups.map(
-    ({ clients }) =>
-      clients.reduce((sum, { pid }) => sum + cpuMs(pid) + childrenCpuMs(pid), 0) / clients.length,
-  );
-let cpuMsAtStart: number[] = [];
-for (let sample = 1; sample <= samples; sample++) {
-  await pause((Number(values.minutes) * 60_000) / samples - 1_000);
-  const [own = 0, ...others] = await Promise.all(
-    groups.map(async ({ clients }) => median(await Promise.all(clients.map(totalMiB)))),
-  );
-  if (sample === 1) cpuMsAtStart = cpuMsOfGroups();
-  const compared = others.map(
-    (other, at) => `; ${positionals[at]} ${other.toFixed(1)} MiB, ratio ${(own / other).toFixed(3)}`,
-  );
-  const minutes = (Number(values.minutes) * sample) / samples;
-  console.log(`after ${minutes.toFixed(1)} minutes: ${own.toFixed(1)} MiB${compared.join('')}`);
+const every = Number(values.every);
+let first: { atMs: number; counters: number[][] } | undefined;
+for (let minutes = every; minutes <= Number(values.minutes); minutes += every) {
+  await pause(every * 60_000);
+  const now = { atMs: performance.now(), counters: agents.map(countersOf) };
+  first ??= now;
+  const { atMs, counters } = first;
+  const figures = agents.map(({ pid }, at) => {
+    const rates = now.counters[at]!.map(
+      (count, n) => ((count - counters[at]![n]!) * dayMs) / (now.atMs - atMs),
+    );
+    return [privateMiB(pid), ...(now === first ? [] : rates)];
+  });
+  console.log(`after ${minutes} minutes:`);
+  for (const [at, { title }] of agents.entries()) {
+    const base = figures[at + own.length];
+    const ratio = (figure: number, n: number) => (base ? ` (${(figure / base[n]!).toFixed(3)}×)` : '');
+    const texts = figures[at]!.map((figure, n) => `${figure.toFixed(1)} ${units[n]}${ratio(figure, n)}`);
+    console.log(`  ${title}: ${texts.join(', ')}`);
+  }
 }
-const [ownMs = 0, ...othersMs] = cpuMsOfGroups().map((ms, at) => ms - cpuMsAtStart[at]!);
-const comparedCpu = othersMs.map(
-  (ms, at) => `; ${positionals[at]} ${ms.toFixed(0)} ms, ratio ${(ownMs / ms).toFixed(3)}`,
-);
-console.log(`CPU time of one agent: ${ownMs.toFixed(0)} ms${comparedCpu.join('')}`);
-// A check that could not run would need less memory, so show what the checks have found.
-for (const { checkout, fleet, clients } of groups) {
-  const checks =
-    await clients[0]!.get<Record<string, { Status: string; Output: string }>>('/v1/agent/checks');
-  for (const [id, { Status, Output }] of Object.entries(checks ?? {}))
-    console.log(`${checkout}: ${id} is ${Status}: ${Output}`);
-  await fleet.stop();
-}
+// An agent that is not connected, or whose checks cannot run, would be cheaper.
+for (const { title, checks } of agents)
+  for (const { CheckID, Status, Output } of await checks())
+    console.log(`${title}: ${CheckID} is ${Status}: ${Output}`);
+process.exit(0);

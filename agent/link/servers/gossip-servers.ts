@@ -87,9 +87,11 @@ export class GossipServers implements ServerSource<ServerConnection> {
     const servers = this.#ports.servers();
     this.#reachable = servers;
     // If at least half of the servers seem to have failed, this agent may be the one that is cut off, and the
-    // servers may consider it failed.
-    if (servers.length < before.length && 2 * servers.length <= this.#ports.savedServers().length)
+    // servers may consider it failed. Or the servers have lost their quorum.
+    if (servers.length < before.length && 2 * servers.length <= this.#ports.savedServers().length) {
       this.standby.keep();
+      this.#probe?.doubt();
+    }
     const hasNew = servers.some((server) => !before.map(addressOf).includes(addressOf(server)));
     if (hasNew) this.link.noteNewServer();
     const { connection } = this.link;

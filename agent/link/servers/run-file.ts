@@ -1,33 +1,66 @@
 /**
- * The file of `run-history.ts`. When a save fails, for example on a full disk, the file keeps saying that the
- * agent ran until some earlier time and did not stop. The next run would take that for a crash. So a failed
- * save renames the file, which needs no free space, and the new name tells the next run that the content is
- * outdated.
+ * The files of `run-history.ts`. Every save goes to a copy that outlasts the process, but not a boot. The
+ * file in the data directory gets every save too, except while the agent is idle: the servers' last contact
+ * then dates a power cut, and a save every ten minutes spares SD cards.
+ *
+ * When a save fails, for example on a full disk, the file keeps saying that the agent ran until some earlier
+ * time and did not stop. The next run would take that for a crash. So a failed save renames the file, which
+ * needs no free space, and the new name tells the next run that the content is outdated.
  */
 import type { Disk } from '../../../proto/runtime/host.ts';
-import { readJson, writeJsonAtomically } from '../../../proto/runtime/store/atomic-file.ts';
+import { overwriteJson, readJson, writeJsonAtomically } from '../../../proto/runtime/store/atomic-file.ts';
 import { verifiedContent, withChecksum } from '../../../proto/runtime/store/json-checksum.ts';
+import type { SavedRun } from './run-history.ts';
 
-export interface RunFile<Run> {
-  /** What the previous run saved last; null if there is no file, or the file is damaged. */
-  readonly found: { readonly run: Run; readonly isOutdated: boolean } | null;
-  /**
-   * Saves the record of this run of the agent. Resolves when the record is on disk, when the write has
-   * failed, or when the disk hangs. Never rejects, because other parts of the agent report a failing disk.
-   */
-  save(run: Run): Promise<void>;
+const idleIntervalMs = 600_000;
+
+/** A folder whose files outlast the process. A boot may delete them. */
+export interface RuntimeFolder {
+  readonly disk: Disk;
+  readonly path: string;
 }
 
-/** Reads the file in `folder`. Never rejects. */
-export async function openRunFile<Run extends object>(disk: Disk, folder: string): Promise<RunFile<Run>> {
+export interface RunFile {
+  /** What the previous run saved last; null if there is no file, or the file is damaged. */
+  readonly found: { readonly run: SavedRun; readonly isOutdated: boolean } | null;
+  /**
+   * Saves the record of this run of the agent. Unless `isIdle`, resolves when the record is on disk, when the
+   * write has failed, or when the disk hangs. Never rejects, because other parts of the agent report a
+   * failing disk.
+   */
+  save(run: SavedRun, isIdle: boolean): Promise<void>;
+}
+
+async function read(disk: Disk, path: string): Promise<SavedRun | undefined> {
+  return verifiedContent(await readJson(disk, path).catch(() => undefined)) as SavedRun | undefined;
+}
+
+/** Reads the file in `folder`, and its copy. Without `runtime`, every save goes to disk. Never rejects. */
+export async function openRunFile(disk: Disk, folder: string, runtime?: RuntimeFolder): Promise<RunFile> {
   const path = `${folder}/run-history.json`;
   const outdatedPath = `${folder}/run-history.outdated.json`;
-  const read = async (from: string) =>
-    verifiedContent(await readJson(disk, from).catch(() => undefined)) as Run | undefined;
-  const [current, outdated] = [await read(path), await read(outdatedPath)];
-  const run = current ?? outdated;
+  const copyPath = `${runtime?.path}/run-history.recent.json`;
+  const [current, outdated] = [await read(disk, path), await read(disk, outdatedPath)];
+  const copy = runtime && (await read(runtime.disk, copyPath));
+  const isCopyNewer = copy && current && copy.bootId === current.bootId && copy.savedMs >= current.savedMs;
+  const run = isCopyNewer ? copy : (current ?? outdated);
   let hasOutdatedFile = outdated !== undefined;
-  const write = async (next: Run) => {
+  /** Until this time, the file on disk says that it may be out of date. */
+  let idleUntilMs = Number.NEGATIVE_INFINITY;
+  const write = async (next: SavedRun, isIdle: boolean) => {
+    try {
+      if (runtime) await overwriteJson(runtime.disk, copyPath, withChecksum(next), { create: true });
+      if (runtime && isIdle) {
+        if (next.savedMs < idleUntilMs) return;
+        const idle: SavedRun = { ...next, nextSaveMs: idleIntervalMs };
+        await overwriteJson(disk, path, withChecksum(idle), { durable: true });
+        idleUntilMs = next.savedMs + idleIntervalMs;
+        return;
+      }
+    } catch {
+      // Replace the file instead, as an agent does that is not idle.
+    }
+    idleUntilMs = Number.NEGATIVE_INFINITY;
     try {
       await writeJsonAtomically(disk, path, withChecksum(next));
     } catch {
@@ -42,8 +75,8 @@ export async function openRunFile<Run extends object>(disk: Disk, folder: string
   let writing = Promise.resolve();
   return {
     found: run === undefined ? null : { run, isOutdated: current === undefined },
-    save: (next) => {
-      writing = writing.then(() => write(next)).catch(() => {});
+    save: (next, isIdle) => {
+      writing = writing.then(() => write(next, isIdle)).catch(() => {});
       return disk.unlessHanging?.(writing) ?? writing;
     },
   };

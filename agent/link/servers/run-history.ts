@@ -40,13 +40,15 @@ export interface SavedRun {
   readonly serversTime?: ServersTime;
   /** Null while the agent runs, and therefore also after a crash. */
   readonly end: RunEnd | null;
+  /** Set by an idle agent, which may have run for this long after `savedMs`. */
+  readonly nextSaveMs?: number;
   readonly recordedForMs: number;
   readonly gaps: ReadonlyArray<Downtime & { readonly isUnsent: boolean }>;
 }
 
 export interface RunHistoryOptions {
   readonly clock: Clock;
-  readonly file: RunFile<SavedRun>;
+  readonly file: RunFile;
   readonly node: string;
   readonly nodeId: string;
   /** The id that the kernel chose when the host booted; null if the system has none. */
@@ -125,6 +127,7 @@ export class RunHistory {
   #askTimeMs = Number.NEGATIVE_INFINITY;
   readonly #askTimeBackoff = new Backoff({ firstMs: saveIntervalMs, maxMs: askTimeMsMax });
   #ending: Promise<void> | null = null;
+  #hasLeader = () => false;
   /**
    * The time between the previous run of the agent and this run, if it had to be measured with the wall
    * clock; otherwise null. `run` is the last save of the previous run. Kept until the downtime has been
@@ -157,9 +160,11 @@ export class RunHistory {
 
   /**
    * Reports long downtimes until the run ends. A downtime stays in the file, and is sent again, until a
-   * leader has accepted it.
+   * leader has accepted it. `hasLeader` says whether the agent is in contact with a server that has a
+   * leader. Such a leader can date a power cut, so the agent then writes to its disk only rarely.
    */
-  startReports(rpc: Pick<Rpc, 'call'>): void {
+  startReports(rpc: Pick<Rpc, 'call'>, hasLeader = () => false): void {
+    this.#hasLeader = hasLeader;
     const { clock } = this.#options;
     const { signal } = this.#stopping;
     void every({ clock, signal, intervalMs: saveIntervalMs, firstMs: 0 }, () => this.#send(rpc));
@@ -214,7 +219,7 @@ export class RunHistory {
   }
 
   /** Takes over the downtimes of the previous run, and adds the downtime between that run and this run. */
-  #continue({ run, isOutdated }: NonNullable<RunFile<SavedRun>['found']>): void {
+  #continue({ run, isOutdated }: NonNullable<RunFile['found']>): void {
     const { clock, bootId, bootedMs = 0, previousKill } = this.#options;
     const nowMs = clock.nowMs();
     const hasBooted = bootId === null || run.bootId === null ? null : bootId !== run.bootId;
@@ -228,6 +233,7 @@ export class RunHistory {
     else
       this.#downtimes = run.gaps.map(({ fromAgoMs, untilAgoMs, ranForMs: _, ...downtime }) => ({
         ...downtime,
+        isStartKnown: downtime.isStartKnown || downtime.startWithinMs !== undefined,
         fromMs: fromMs - fromAgoMs,
         untilMs: fromMs - untilAgoMs,
       }));
@@ -240,6 +246,7 @@ export class RunHistory {
       reason,
       kill: reason === 'agent_killed' ? previousKill : null,
       isStartKnown: !isOutdated && elapsedMs >= 0,
+      startWithinMs: run.nextSaveMs,
       ...(hasBooted === true && { hasBooted, uptimeMs: Math.max(0, Math.round(nowMs - bootedMs)) }),
       isUnsent: hasBooted === true || elapsedMs >= reportedMsMin[state],
     };
@@ -318,11 +325,13 @@ export class RunHistory {
   }
 
   #withAges(own: OwnDowntime): Downtime {
-    const { fromMs, untilMs, isUnsent: _, ...downtime } = own;
+    const { fromMs, untilMs, isUnsent: _, startWithinMs, ...downtime } = own;
     const nowMs = this.#options.clock.nowMs();
     const nextMs = this.#downtimes[this.#downtimes.indexOf(own) + 1]?.fromMs ?? nowMs;
     return {
       ...downtime,
+      // A leader of version 1.2 ignores `startWithinMs`, and must not take `fromAgoMs` for the start.
+      ...(downtime.isStartKnown && startWithinMs !== undefined && { isStartKnown: false, startWithinMs }),
       fromAgoMs: Math.round(nowMs - fromMs),
       untilAgoMs: Math.round(nowMs - untilMs),
       ranForMs: Math.max(0, Math.round(nextMs - untilMs)),
@@ -346,11 +355,14 @@ export class RunHistory {
   /** The interval counts from the start of a save, because that is the time in the file. */
   async #keepSaving(): Promise<void> {
     const { signal } = this.#stopping;
-    while (!signal.aborted)
-      await Promise.all([this.#save(null), sleep(this.#options.clock, saveIntervalMs, signal)]);
+    while (!signal.aborted) {
+      const isIdle =
+        this.#hasLeader() && !this.#wasClockSet() && !this.#downtimes.some(({ isUnsent }) => isUnsent);
+      await Promise.all([this.#save(null, isIdle), sleep(this.#options.clock, saveIntervalMs, signal)]);
+    }
   }
 
-  #save(end: RunEnd | null): Promise<void> {
+  #save(end: RunEnd | null, isIdle = false): Promise<void> {
     const { clock, file, node, nodeId, bootId } = this.#options;
     this.#followClockStep();
     if (this.#wasClockSet()) {
@@ -360,7 +372,7 @@ export class RunHistory {
     }
     this.#savedOffsetMs = clock.wallMs() - clock.nowMs();
     const servers = this.#serversClock;
-    return file.save({
+    const run: SavedRun = {
       node,
       nodeId,
       bootId,
@@ -372,7 +384,8 @@ export class RunHistory {
       end,
       recordedForMs: clock.nowMs() - this.#recordedSinceMs,
       gaps: this.#downtimes.map((downtime) => ({ ...this.#withAges(downtime), isUnsent: downtime.isUnsent })),
-    });
+    };
+    return file.save(run, isIdle);
   }
 
   async #send(rpc: Pick<Rpc, 'call'>): Promise<void> {

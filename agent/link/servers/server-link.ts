@@ -99,6 +99,11 @@ export class ServerLink<Connection extends ServerConnection = ServerConnection> 
     return this.#current?.connection;
   }
 
+  /** Whether a server answers, and has a leader as far as the agent knows. */
+  get hasLeader(): boolean {
+    return this.#current?.monitor.health === 'good';
+  }
+
   /** Connects without a delay, unless a connection answers. From then on, the link reconnects by itself. */
   connectNow(): void {
     if (this.#current !== undefined && this.#current.monitor.health !== 'silent') return;

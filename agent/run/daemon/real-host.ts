@@ -7,7 +7,7 @@ import { createHash } from 'node:crypto';
 import { uptime } from 'node:os';
 import { resolve } from 'node:path';
 import { readBootId } from '../../../checks/host/host-facts.ts';
-import { prefixOf } from '../../../checks/host/image.ts';
+import { isInImage, prefixOf } from '../../../checks/host/image.ts';
 import { realCheckHost } from '../../../checks/host/real-check-host.ts';
 import { isExpected } from '../../../proto/errors.ts';
 import { tcp } from '../../../proto/rpc/tcp.ts';
@@ -27,6 +27,7 @@ import type { AgentConfig } from '../../config/agent-config.ts';
 import { startGossip } from '../../gossip/runtime/gossip-client.ts';
 import { folderLock } from '../host/folder-lock.ts';
 import { makeDataDirPrivate } from '../host/private-data-dir.ts';
+import { openSharedMemoryFolder } from '../host/runtime-folder.ts';
 import { measureSuspends } from '../host/suspended-time.ts';
 import type { AgentHost } from '../start/context.ts';
 import { findHostLimits } from './find-limits.ts';
@@ -78,7 +79,10 @@ export async function openHost(
     enrollmentDialer: remoteNetwork,
     suspendedMs: measureSuspends(clock, () => uptime() * 1_000),
     checkHost,
-    ...(disk instanceof FallbackDisk && { directDisk: new RealDisk() }),
+    ...(disk instanceof FallbackDisk && {
+      directDisk: new RealDisk(),
+      runtimeFolder: findRuntimeFolder(folder),
+    }),
     bootId: await readBootId(prefixOf(config.hostRoot)),
     previousKill,
     limits: await findHostLimits(),
@@ -90,6 +94,17 @@ export async function openHost(
     defer: setImmediate,
   };
   return { host, folder };
+}
+
+/**
+ * A container loses /run and /dev/shm when it restarts, so the image uses the data directory. The file needs
+ * no sync there, and the kernel writes it to disk about twice a minute.
+ */
+function findRuntimeFolder(folder: DataFolder): AgentHost['runtimeFolder'] {
+  const path = isInImage()
+    ? folder.part('local')
+    : (runtimeFolder() ?? openSharedMemoryFolder(`rollcall-${processOwnerId(folder)}`));
+  return path === null ? undefined : { disk: new RealDisk(), path };
 }
 
 /** Finds out how the previous process ended, and prepares the same answer for the next process. */

@@ -9,8 +9,8 @@ import type { HttpGossip } from '../../api/http/context.ts';
 import type { AgentConfig } from '../../config/agent-config.ts';
 import type { EmbeddedServer } from '../../link/servers/embedded-server.ts';
 import type { NodeIdCheck } from '../../link/servers/node-id-check.ts';
-import type { RunFile } from '../../link/servers/run-file.ts';
-import { RunHistory, type SavedRun } from '../../link/servers/run-history.ts';
+import { openRunFile, type RunFile } from '../../link/servers/run-file.ts';
+import { RunHistory } from '../../link/servers/run-history.ts';
 import type { ServerLink } from '../../link/servers/server-link.ts';
 import type { SlowLink } from '../../local/fleet/target-checks.ts';
 import type { RunningAgent } from '../doctor/cluster.ts';
@@ -57,6 +57,12 @@ export interface Cluster {
   diagnose(agent: RunningAgent): Promise<Diagnosis>;
 }
 
+/** Reads the record of the previous run. A server keeps no copy, because its own times must stay exact. */
+export function readLastRun({ config, host, folder }: AgentContext): Promise<RunFile> {
+  const runtime = config.server || host.bootId == null ? undefined : host.runtimeFolder;
+  return openRunFile(host.directDisk ?? host.disk, folder.part('local'), runtime);
+}
+
 /** Records from now on when this agent runs. Call it when the cluster can notice the agent. */
 export function beginRun(
   {
@@ -64,7 +70,7 @@ export function beginRun(
     identity: { node, nodeId },
     running,
   }: AgentContext,
-  file: RunFile<SavedRun>,
+  file: RunFile,
 ): RunHistory {
   const history = new RunHistory({ clock, file, node, nodeId, bootId, bootedMs, previousKill });
   // When the agent stops with an error, save that fact without waiting for the write. The disk may be the

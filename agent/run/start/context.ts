@@ -19,6 +19,7 @@ import type { EnrollmentDialer } from '../../link/enrollment/connect-remote.ts';
 import type { OwnCertificate } from '../../link/enrollment/renewal.ts';
 import { agentIdentity } from '../../link/journal/agent-identity.ts';
 import type { StartServer } from '../../link/servers/embedded-server.ts';
+import type { RuntimeFolder } from '../../link/servers/run-file.ts';
 import type { AgentLogger } from '../../logger.ts';
 import { KnownSecrets } from './known-secrets.ts';
 import { Refusals } from './refusals.ts';
@@ -33,6 +34,8 @@ export interface AgentHost {
    * The real disk, whose writes fail when it is full, if `disk` then continues in memory. Default: `disk`.
    */
   readonly directDisk?: Disk;
+  /** Where the agent notes every few seconds that it runs. Default: the data directory, with syncs. */
+  readonly runtimeFolder?: RuntimeFolder | undefined;
   /** The id that the kernel chose when the host booted. Null or missing if the system has no such id. */
   readonly bootId?: string | null;
   /** When the host booted, on its monotonic clock. Default: 0. */

@@ -17,12 +17,11 @@ import type { EmbeddedServer, ListeningServer } from '../../link/servers/embedde
 import type { KnownServer } from '../../link/servers/known-servers.ts';
 import { otherDatacenterReason, SavedServers } from '../../link/servers/known-servers.ts';
 import { OwnNodeId } from '../../link/servers/own-node-id.ts';
-import { openRunFile } from '../../link/servers/run-file.ts';
-import type { RunHistory, SavedRun } from '../../link/servers/run-history.ts';
+import type { RunHistory } from '../../link/servers/run-history.ts';
 import { GossipThreadMessages } from '../../local/gossip-messages.ts';
 import { NameTakenError } from '../../startup-errors.ts';
 import { announceFailure } from './announce-failure.ts';
-import { beginRun } from './cluster.ts';
+import { beginRun, readLastRun } from './cluster.ts';
 import type { AgentContext, AgentHost, AgentOptions } from './context.ts';
 import { GossipEvents } from './gossip-events.ts';
 import { knowsServer } from './knows-server.ts';
@@ -102,7 +101,7 @@ export async function startGossipParts(
     },
     onNameConflict: (node) => messages.reportSecondAgent(node),
   });
-  const runFile = await openRunFile<SavedRun>(host.directDisk ?? disk, folder.part('local'));
+  const runFile = await readLastRun(context);
   let runHistory: RunHistory | null = null;
   const handlers = makeAgentRpcHandlers(nodeName, local.services, nodeId.check, {
     token,

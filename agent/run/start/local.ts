@@ -57,6 +57,7 @@ export async function openLocal(context: AgentContext, servers: () => Servers): 
   const local: LocalRuntime = await LocalRuntime.open({
     config,
     disk,
+    directDisk: host.directDisk,
     clock,
     random,
     suspendedMs: host.suspendedMs,

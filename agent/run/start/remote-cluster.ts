@@ -13,12 +13,10 @@ import { LinkHistory } from '../../link/remote/link-history.ts';
 import { monitorPauses } from '../../link/remote/pauses.ts';
 import { RemoteServers } from '../../link/remote/remote-servers.ts';
 import { inUse, NodeIdCheck } from '../../link/servers/node-id-check.ts';
-import { openRunFile } from '../../link/servers/run-file.ts';
-import type { SavedRun } from '../../link/servers/run-history.ts';
 import type { ServerConnection } from '../../link/servers/server-source.ts';
 import { reportSecondAgent } from '../../local/name-conflict.ts';
 import { diagnoseAgent } from '../doctor/diagnose-agent.ts';
-import { adoptCluster, beginRun, type Cluster } from './cluster.ts';
+import { adoptCluster, beginRun, type Cluster, readLastRun } from './cluster.ts';
 import type { AgentContext } from './context.ts';
 import type { LocalParts } from './local.ts';
 import { readmission } from './readmission.ts';
@@ -40,7 +38,7 @@ export async function startRemoteCluster(context: AgentContext, parts: LocalPart
   const { clock, random, remoteNetwork } = host;
   const { node, nodeId } = identity;
   assert(config.remote !== null && remoteNetwork !== undefined, 'a remote agent has URLs and a network');
-  const runFile = await openRunFile<SavedRun>(host.directDisk ?? host.disk, folder.part('local'));
+  const runFile = await readLastRun(context);
   const token = () => agentTokens?.current().agent;
   const { calls } = makeAgentRpcHandlers(
     node,
@@ -147,7 +145,7 @@ export async function startRemoteCluster(context: AgentContext, parts: LocalPart
     stopping.signal,
   );
   link.connectNow();
-  runHistory.startReports(link);
+  runHistory.startReports(link, () => link.hasLeader);
 
   return {
     rpc: link,

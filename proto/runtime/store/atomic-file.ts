@@ -1,5 +1,5 @@
-/** Replaces small files atomically. */
-import type { Disk } from '../host.ts';
+/** Replaces small files. */
+import type { Disk, OpenOptions } from '../host.ts';
 
 /**
  * Replaces a file so that after a crash it has either the old or the new content. The content may be given in
@@ -33,6 +33,24 @@ export async function writeFileAtomically(
 export async function readJson(disk: Disk, path: string): Promise<unknown> {
   const bytes = await disk.readFile(path);
   return bytes === undefined ? undefined : JSON.parse(Buffer.from(bytes).toString('utf8'));
+}
+
+/**
+ * Overwrites a JSON file in place, which costs one block and no change of the folder. A power cut can damage
+ * the file, so `value` needs a checksum. Rejects with the error of the disk.
+ */
+export async function overwriteJson(
+  disk: Disk,
+  path: string,
+  value: unknown,
+  options: OpenOptions,
+): Promise<void> {
+  const file = await disk.open(path, options);
+  try {
+    await file.write(0, Buffer.from(JSON.stringify(value).padEnd(await file.size())));
+  } finally {
+    await file.close();
+  }
 }
 
 export async function writeJsonAtomically(disk: Disk, path: string, value: unknown): Promise<void> {

@@ -64,9 +64,11 @@ const downtime = z
       .nullable(),
     /**
      * False if the downtime may have begun at any time after `fromAgoMs`, because the agent could not write
-     * to its disk.
+     * to its disk, or was idle and wrote only rarely.
      */
     isStartKnown: z.boolean(),
+    /** Set if the agent was idle. The downtime began at most this long after `fromAgoMs`. */
+    startWithinMs: count.optional(),
     /**
      * True if the host is known to have booted during the downtime. The agent can know that even without a
      * `reason`.

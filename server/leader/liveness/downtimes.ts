@@ -49,6 +49,8 @@ const heardInDowntimeMs = 10_000;
  * fails.
  */
 const contactToFailureMs = 25_000;
+/** A running agent notices within this time that the servers are gone, and then keeps an exact record. */
+const serversMissedMs = 30_000;
 
 /**
  * How much longer than gossip the servers may need to notice that this host is gone or back. Elections can
@@ -76,6 +78,39 @@ function boundsOf({ catalog }: Log, node: string, absence: Absence, wallMs: numb
 }
 
 /**
+ * Dates the start of a downtime before which the agent was idle, and had saved its record up to ten minutes
+ * earlier. The start is `contactWallMs`, the last contact with the servers. If the servers went down together
+ * with the host, the start is the time at which they lost their leader. Returns null if neither is known.
+ */
+function dateByServers(
+  log: Log,
+  downtime: Downtime,
+  wallMs: number,
+  contactWallMs?: number,
+): Downtime | null {
+  const { fromAgoMs, untilAgoMs, uptimeMs = 0, startWithinMs } = downtime;
+  if (startWithinMs === undefined) return downtime;
+  const [savedWallMs, returnedWallMs] = [wallMs - fromAgoMs, wallMs - untilAgoMs];
+  const bootedWallMs = uptimeMs < fromAgoMs - untilAgoMs ? returnedWallMs - uptimeMs : returnedWallMs;
+  const lost = log.leaderless.find(
+    ([lostWallMs, electedWallMs]) =>
+      lostWallMs < returnedWallMs &&
+      electedWallMs >= Math.min(bootedWallMs, Math.max(lostWallMs, savedWallMs) + serversMissedMs),
+  );
+  const startWallMs = contactWallMs ?? lost?.[0];
+  if (startWallMs === undefined) return null;
+  // The record is older than an idle agent lets it become, so it is from a backup or a read-only disk.
+  if (startWallMs > savedWallMs + startWithinMs + heardInDowntimeMs) return downtime;
+  return startingAt(downtime, wallMs - startWallMs);
+}
+
+/** Moves the start of a downtime to a later time within the downtime. */
+function startingAt(downtime: Downtime, agoMs: number): Downtime {
+  const fromAgoMs = Math.round(Math.min(downtime.fromAgoMs, Math.max(downtime.untilAgoMs, agoMs)));
+  return { ...downtime, fromAgoMs, isStartKnown: true };
+}
+
+/**
  * Says why a returning node was gone, and for how long. Returns null when that is not certain, such as for a
  * host that was first cut off by the network and then rebooted. `wallMs` is the time at which the leader
  * received the report.
@@ -90,7 +125,10 @@ export function explainReturn(
   if (absence == null) return null;
   const exitAgoMs = wallMs - absence.goneWallMs;
   const { endAgoMs, startAgoMs } = boundsOf(log, node, absence, wallMs);
-  const overlapping = gaps.filter(({ untilAgoMs }) => untilAgoMs <= endAgoMs);
+  const reported = gaps.filter(({ untilAgoMs }) => untilAgoMs <= endAgoMs);
+  const dated = reported.map((downtime) => dateByServers(log, downtime, wallMs, absence.contactWallMs));
+  // Without a date, the logged failure is near enough to tell the reason, but not the duration.
+  const overlapping = reported.map((downtime, at) => dated[at] ?? startingAt(downtime, endAgoMs));
   if (overlapping.length === 0) {
     const isCertain = exitAgoMs >= 0 && recordedForMs > endAgoMs;
     if (!isCertain) return null;
@@ -121,7 +159,7 @@ export function explainReturn(
   const isReasonWrong =
     merged.some((downtime) => contradicts(downtime, first)) || hasHostOutlivedAgent(absence, first, wallMs);
   const evidence = evidenceOf(isReasonWrong ? { ...whole, reason: null, kill: null } : whole);
-  const isWhole = first.fromAgoMs >= startAgoMs;
+  const isWhole = first.fromAgoMs >= startAgoMs && dated.includes(first);
   if (isWhole && mayStateDurations(log, wallMs) && !wasHeardDuring(absence, first, wallMs)) return evidence;
   const { AbsentMs: _, ...reason } = evidence;
   return reason.Absence === undefined ? null : reason;
@@ -181,15 +219,18 @@ function contradicts(later: Downtime, first: Downtime): boolean {
 /**
  * Returns the command that logs a time in which the agent of an alive node did not run. Returns null if the
  * event log already has that absence, if the absence ended before the node joined or is too short for a
- * remote host, or if the reported times are not credible.
+ * remote host, or if the reported times are not credible. `contactWallMs` is the last contact before the
+ * downtime, if the leader knows that.
  */
 export function absenceCommand(
   log: Log,
   row: NodeRow,
-  downtime: Downtime,
+  reported: Downtime,
   wallMs: number,
+  contactWallMs?: number,
 ): CommandBody | null {
   const { name: node, id: nodeId, remote } = row;
+  const downtime = dateByServers(log, reported, wallMs, contactWallMs) ?? reported;
   // A remote host may be silent for `remote.failed_after`. A boot or an orderly stop is logged however short
   // it was.
   const isShort = downtime.fromAgoMs - downtime.untilAgoMs < (remote?.failedAfterMs ?? 0);
@@ -211,8 +252,12 @@ export function absenceCommand(
   const wasLeaderless = log.leaderless.some(
     ([fromWallMs, untilWallMs]) => fromWallMs <= returnedWallMs && untilWallMs >= returnedWallMs - noticedMs,
   );
-  return wasLeaderless || downtime.hasBooted
-    ? { ...command, goneWallMs: returnedWallMs, evidence: null }
+  // An idle agent still knows that its host has crashed.
+  const { reason, startWithinMs = -1, hasBooted } = downtime;
+  const isReasonKnown =
+    hasBooted && reason !== null && returnedWallMs - goneWallMs <= startWithinMs + noticedMs;
+  return wasLeaderless || hasBooted
+    ? { ...command, goneWallMs: returnedWallMs, evidence: isReasonKnown ? { Absence: reason } : null }
     : null;
 }
 

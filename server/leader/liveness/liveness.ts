@@ -35,6 +35,7 @@ import { NodeTracker } from './node-tracker.ts';
 import { isOwnLeave, observationOf } from './observation.ts';
 import { PingRounds } from './ping-rounds.ts';
 import { Reachability } from './reachability.ts';
+import type { RemoteLiveness } from './remote/remote-liveness.ts';
 import { decide, isReplaced } from './rules.ts';
 import { verify } from './verify.ts';
 
@@ -127,7 +128,10 @@ export class Liveness {
    * Takes the times in which an agent did not run, and returns the commands that log those that the event log
    * lacks. Throws BUSY if the leader cannot compare them yet. The agent then repeats its report.
    */
-  missingAbsences({ node, nodeId, gaps, leaderWallMs }: ParamsOf<'liveness.reportGaps'>): CommandBody[] {
+  missingAbsences(
+    { node, nodeId, gaps, leaderWallMs }: ParamsOf<'liveness.reportGaps'>,
+    remote?: Pick<RemoteLiveness, 'contactBeforeWallMs'> | null,
+  ): CommandBody[] {
     const { clock, state, isElectionLogged } = this.#context;
     const row = state().catalog.node(node);
     if (row?.id !== nodeId || row.state !== 'alive' || !isElectionLogged())
@@ -138,7 +142,16 @@ export class Liveness {
     // not be recognized, and be logged again.
     if (leaderWallMs !== undefined && Math.abs(clock.wallMs() - leaderWallMs) > reportTransitMs)
       throw new ExpectedError('BUSY', 'the report of the agent has taken too long to reach the leader');
-    return gaps.flatMap((downtime) => absenceCommand(state(), row, downtime, clock.wallMs()) ?? []);
+    return gaps.flatMap(
+      (downtime) =>
+        absenceCommand(
+          state(),
+          row,
+          downtime,
+          clock.wallMs(),
+          remote?.contactBeforeWallMs(node, downtime.untilAgoMs),
+        ) ?? [],
+    );
   }
 
   /**

@@ -4,17 +4,16 @@
  * command count as leaderless.
  */
 import type { Clock, Disk } from '../../../proto/runtime/host.ts';
-import { readJson } from '../../../proto/runtime/store/atomic-file.ts';
+import { overwriteJson, readJson } from '../../../proto/runtime/store/atomic-file.ts';
 import { verifiedContent, withChecksum } from '../../../proto/runtime/store/json-checksum.ts';
 import { every } from '../../../proto/runtime/tasks/tasks.ts';
 import type { BootOffset } from './wall-clock.ts';
 
 const intervalMs = 1_000;
-const saveEveryMs = 10_000;
+/** The saved time also dates the failure of hosts that have lost power together with the servers. */
+const saveEveryMs = 5_000;
 /** If a timer of this process fires this much too late, the process was paused. */
 const pauseMsMin = 5_000;
-/** Size to which the file's content is always padded, so that one write overwrites all of it. */
-const fileBytes = 512;
 
 export interface LeaderMoment {
   /**
@@ -85,14 +84,11 @@ export class LastLeader {
   }
 
   /**
-   * Writes the file without fsync, and ignores errors. An outdated or damaged file only makes more time count
-   * as unknown in the uptime history, and other code reports a failing disk.
+   * Writes the file, and ignores errors. An outdated or damaged file only makes more time count as
+   * leaderless, and other code reports a failing disk.
    */
   async #save(): Promise<void> {
-    const text = JSON.stringify(withChecksum({ logId: this.#logId, moment: this.#moment }));
-    try {
-      const file = await this.#disk.open(this.#path, { create: true });
-      await file.write(0, Buffer.from(text.padEnd(fileBytes))).finally(() => file.close());
-    } catch {}
+    const content = withChecksum({ logId: this.#logId, moment: this.#moment });
+    await overwriteJson(this.#disk, this.#path, content, { create: true, durable: true }).catch(() => {});
   }
 }

@@ -23,6 +23,8 @@ export interface AgentPortsOptions {
   readonly host: SimHost;
   readonly process: VirtualProcess;
   readonly disk: Disk;
+  /** Keeps its files until the host boots. */
+  readonly memory: Disk;
   readonly random: SeededRandom;
   readonly network: VirtualNetwork;
   /** The agent has opened its gossip port, so other members can reach it. */
@@ -46,6 +48,7 @@ export function agentPorts(options: AgentPortsOptions): AgentHost {
     clock: process,
     random,
     disk,
+    runtimeFolder: { disk: options.memory, path: '/run/rollcall' },
     bootId: `${host.name} ${host.boots}`,
     bootedMs: host.bootedMs,
     network: tcp.ofProcess(host, process),

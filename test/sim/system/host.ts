@@ -13,6 +13,7 @@ import { takeNewNodeId } from '../../../agent/run/daemon/new-node-id.ts';
 import { type ServerHostPorts, startServer } from '../../../agent/run/daemon/start-server.ts';
 import type { AgentHost } from '../../../agent/run/start/context.ts';
 import { isExpected } from '../../../proto/errors.ts';
+import { MemoryDisk } from '../../../proto/runtime/disk/memory-disk.ts';
 import type { Clock, Disk, Endpoint } from '../../../proto/runtime/host.ts';
 import { DataFolder } from '../../../proto/runtime/store/data-dir.ts';
 import { parseCheckDefinition } from '../../../proto/schema/definitions.ts';
@@ -90,6 +91,8 @@ export class SystemHost {
   #isDraining = false;
   /** `host.boots` at the last start of the agent. */
   #boots = 0;
+  /** The files in /run, which a boot deletes. */
+  #memory = new MemoryDisk();
   #apiEnd = new AbortController();
 
   constructor(ports: SystemHostPorts) {
@@ -132,7 +135,10 @@ export class SystemHost {
 
   start(): void {
     const process = this.host.boot();
-    if (this.host.boots !== this.#boots) this.history.booted();
+    if (this.host.boots !== this.#boots) {
+      this.history.booted();
+      this.#memory = new MemoryDisk();
+    }
     this.#boots = this.host.boots;
     this.#stopping = false;
     this.isReady = false;
@@ -306,7 +312,17 @@ export class SystemHost {
     const isListening = (to: Endpoint) =>
       to.host === this.host.site ? this.#isListening(to.port) : this.#ports.devices.accepts(this, to.host);
     const canTry = (to: Endpoint) => to.host === this.host.site || !this.#ports.devices.unable.has(this);
-    const ports = agentPorts({ ...this.#ports, process, disk, random, isListening, canTry, onApi, onGossip });
+    const ports = agentPorts({
+      ...this.#ports,
+      process,
+      disk,
+      memory: this.#memory,
+      random,
+      isListening,
+      canTry,
+      onApi,
+      onGossip,
+    });
     try {
       const agent = await startAgent({
         config: this.#config(),

@@ -59,7 +59,7 @@ export const livenessMethods = defineMethods(livenessRpc, {
       })),
     }),
     handle: async (params, request) => {
-      const commands = leaderTasksOf(request.context).liveness().missingAbsences(params);
+      const commands = leaderTasksOf(request.context).missingAbsences(params);
       for (const command of commands) await proposeForNode(request, params.node, command, 2);
       return {};
     },

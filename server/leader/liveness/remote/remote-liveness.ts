@@ -12,6 +12,7 @@ import { isRemoteHost, type NodeRow, type RemoteRow } from '../../../../proto/sc
 import type { AgentIdentity } from '../../../../proto/schema/journal.ts';
 import { isCordoned } from '../../../../proto/schema/kubernetes-nodes.ts';
 import type { RemoteContact } from '../../../../proto/schema/rpc/liveness.ts';
+import { reportTransitMs } from '../../../state/fsm/catalog/node-exits.ts';
 import { identityRefusal } from '../../../state/fsm/catalog/nodes.ts';
 import type { CommandBody } from '../../../state/fsm/command.ts';
 import type { Presence } from '../../presence.ts';
@@ -138,6 +139,15 @@ export class RemoteLiveness implements Presence {
   /** See `allowedMs`. */
   #busyWith(nowMs: number): number {
     return this.#lateReturns.areMany(nowMs) ? this.#trackers.size : 0;
+  }
+
+  /** Returns the last contact with a remote host before its agent started `startAgoMs` ago, if that is known. */
+  contactBeforeWallMs(node: string, startAgoMs: number): number | undefined {
+    const { clock } = this.#context;
+    const startMs = clock.nowMs() - startAgoMs;
+    const silence = this.#trackers.get(node)?.silence;
+    if (!silence || silence.fromMs > startMs || silence.untilMs < startMs - reportTransitMs) return undefined;
+    return clock.wallMs() - (clock.nowMs() - silence.fromMs);
   }
 
   async #round(): Promise<void> {

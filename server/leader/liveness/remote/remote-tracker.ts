@@ -37,6 +37,8 @@ export class RemoteTracker {
   contact: { readonly server: string; readonly atMs: number } | null = null;
   /** Whether no server can have heard the agent after `contact`. Valid while the host is in doubt. */
   isLastContactKnown = false;
+  /** The contacts before and after the last doubt that has ended, on the monotonic clock. */
+  silence: { readonly fromMs: number; readonly untilMs: number } | null = null;
   /** When the agent said that it leaves, if this leader has logged that. */
   leftMs: number | null = null;
   /**
@@ -79,11 +81,13 @@ export class RemoteTracker {
   noteReply(server: string, { contactAgoMs }: RemoteContact, nowMs: number, monotonicMs: number): void {
     if (contactAgoMs === undefined) return;
     const atMs = monotonicMs - contactAgoMs;
+    const fromMs = this.isLastContactKnown ? this.contact?.atMs : undefined;
     if (atMs > (this.contact?.atMs ?? never)) this.contact = { server, atMs };
     this.#heardMs = Math.max(this.#heardMs, nowMs - contactAgoMs);
     if (!this.isInDoubt || this.heardAgoMs(nowMs) >= doubtAfterMs(this.row)) return;
     this.#countFromMs = null;
     this.#returnedMs = this.#heardMs;
+    this.silence = fromMs === undefined ? null : { fromMs, untilMs: atMs };
   }
 
   /**

@@ -1,10 +1,6 @@
 import { beforeEach, expect, test } from 'vitest';
 import { openRunFile } from '../../../../agent/link/servers/run-file.ts';
-import {
-  RunHistory,
-  type RunHistoryOptions,
-  type SavedRun,
-} from '../../../../agent/link/servers/run-history.ts';
+import { RunHistory, type RunHistoryOptions } from '../../../../agent/link/servers/run-history.ts';
 import { ExpectedError } from '../../../../proto/errors.ts';
 import type { Rpc } from '../../../../proto/rpc/rpc.ts';
 import type { Downtime } from '../../../../proto/schema/rpc/liveness.ts';
@@ -38,7 +34,7 @@ async function start(options: Partial<RunHistoryOptions> = {}, wallAheadMs = 0):
   const bootMs = options.bootId === undefined ? 0 : clock.nowMs();
   const history = new RunHistory({
     clock: { nowMs: () => own.nowMs() - bootMs, wallMs: () => own.wallMs(), after: own.after.bind(own) },
-    file: await openRunFile<SavedRun>(disk, 'local'),
+    file: await openRunFile(disk, 'local'),
     ...{ node: 'web', nodeId: 'id', bootId: 'first', previousKill: null, ...options },
   });
   const call = async (_method: string, { gaps = [] }: { gaps?: Downtime[] }) => {
