@@ -94,6 +94,7 @@ function dateByServers(
   const bootedWallMs = uptimeMs < fromAgoMs - untilAgoMs ? returnedWallMs - uptimeMs : returnedWallMs;
   const lost = log.leaderless.find(
     ([lostWallMs, electedWallMs]) =>
+      lostWallMs > savedWallMs - serversMissedMs &&
       lostWallMs < returnedWallMs &&
       electedWallMs >= Math.min(bootedWallMs, Math.max(lostWallMs, savedWallMs) + serversMissedMs),
   );
@@ -126,7 +127,9 @@ export function explainReturn(
   const exitAgoMs = wallMs - absence.goneWallMs;
   const { endAgoMs, startAgoMs } = boundsOf(log, node, absence, wallMs);
   const reported = gaps.filter(({ untilAgoMs }) => untilAgoMs <= endAgoMs);
-  const dated = reported.map((downtime) => dateByServers(log, downtime, wallMs, absence.contactWallMs));
+  // The servers keep no last contact for a closed connection, but they notice a closed port within seconds.
+  const { refusedWallMs, contactWallMs = refusedWallMs && wallMs - endAgoMs } = absence;
+  const dated = reported.map((downtime) => dateByServers(log, downtime, wallMs, contactWallMs));
   // Without a date, the logged failure is near enough to tell the reason, but not the duration.
   const overlapping = reported.map((downtime, at) => dated[at] ?? startingAt(downtime, endAgoMs));
   if (overlapping.length === 0) {
@@ -253,7 +256,7 @@ export function absenceCommand(
     ([fromWallMs, untilWallMs]) => fromWallMs <= returnedWallMs && untilWallMs >= returnedWallMs - noticedMs,
   );
   // An idle agent still knows that its host has crashed.
-  const { reason, startWithinMs = -1, hasBooted } = downtime;
+  const { reason, startWithinMs = Number.NEGATIVE_INFINITY, hasBooted } = downtime;
   const isReasonKnown =
     hasBooted && reason !== null && returnedWallMs - goneWallMs <= startWithinMs + noticedMs;
   return wasLeaderless || hasBooted

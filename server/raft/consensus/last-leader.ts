@@ -3,6 +3,7 @@
  * its Raft log, so without the file, a restart of all servers would make the whole time since the last
  * command count as leaderless.
  */
+import { dirname } from 'node:path';
 import type { Clock, Disk } from '../../../proto/runtime/host.ts';
 import { overwriteJson, readJson } from '../../../proto/runtime/store/atomic-file.ts';
 import { verifiedContent, withChecksum } from '../../../proto/runtime/store/json-checksum.ts';
@@ -30,6 +31,7 @@ export class LastLeader {
   readonly #disk: Disk;
   readonly #path: string;
   readonly #logId: string;
+  #isNameDurable = false;
   #moment: LeaderMoment = { wallMs: 0, clusterMs: 0, bootOffset: null };
   /** The last pause of this process, for example by SIGSTOP, on the monotonic clock. */
   pause: { readonly fromMs: number; readonly untilMs: number } | null = null;
@@ -89,6 +91,10 @@ export class LastLeader {
    */
   async #save(): Promise<void> {
     const content = withChecksum({ logId: this.#logId, moment: this.#moment });
-    await overwriteJson(this.#disk, this.#path, content, { create: true, durable: true }).catch(() => {});
+    try {
+      await overwriteJson(this.#disk, this.#path, content, { create: true, durable: true });
+      if (!this.#isNameDurable) await this.#disk.syncFolder(dirname(this.#path));
+      this.#isNameDurable = true;
+    } catch {}
   }
 }

@@ -26,7 +26,8 @@ test.each([
   expect(observer.logged(/^node\./)).toEqual(['node.failed r1', 'node.recovered r1']);
   expect(observer.event('node.recovered r1').Evidence).toEqual({
     Absence: 'host_crashed',
-    AbsentMs: between(89_000, 97_000),
+    // The time counts from the last contact, which is up to 10 s before the power cut.
+    AbsentMs: between(89_000, 102_000),
   });
   expect(observer.told()).toEqual(['firing r1', 'resolved r1']);
   expect(observer.message('resolved r1').text).toMatch(/lost power/);

@@ -264,6 +264,47 @@ test.each([3_000, 600_000])('a power cut of all hosts for %i ms is logged with i
   if (offMs > 60_000) expect(recoveryDurations(system)).toEqual(new Set(['10 min']));
 });
 
+test('after nine idle minutes, a kill and a power cut are dated within seconds, also without servers', async () => {
+  const { system, clock } = await start();
+  const [killed, crashed, later] = system.clients;
+  await clock.settleFor(540_000);
+  killed!.end('kill');
+  crashed!.end('power');
+  await clock.settleFor(40_000);
+  for (const host of [killed!, crashed!]) host.start();
+  await clock.settleFor(400_000);
+  const near = (ms: number) => expect.closeTo(ms + 2_500, -4);
+  expect(returnsOf(system)).toEqual({
+    a1: { Absence: 'agent_killed', AbsentMs: near(40_000) },
+    a2: { Absence: 'host_crashed', AbsentMs: near(40_000) },
+  });
+  // One host outlasts the quorum by a minute.
+  const others = system.hosts.filter((host) => host !== later && host !== system.servers[0]);
+  for (const host of others) host.end('power');
+  await clock.settleFor(60_000);
+  later!.end('power');
+  await clock.settleFor(30_000);
+  for (const host of [...others, later!]) host.start();
+  await clock.settleFor(150_000);
+  expect(returnsOf(system)).toMatchObject({
+    a3: { Absence: 'host_crashed', AbsentMs: near(30_000) },
+    a4: { Absence: 'host_crashed', AbsentMs: near(90_000) },
+  });
+  expect(system.violations.list).toEqual([]);
+});
+
+test('an idle client agent makes at most 8 writes an hour', async () => {
+  const system = await WholeSystem.create({ seed: 'idle', servers: 1, agents: 1 });
+  system.start();
+  await system.clock.settleFor(60_000);
+  const names: string[] = [];
+  system.clients[0]!.host.disk.onOperation = ({ name }) => names.push(name);
+  await system.clock.settleFor(3_600_000);
+  // Six durable writes of the run history, and two saves of the check states.
+  expect(names.filter((name) => name === 'write').length).toBeLessThanOrEqual(8);
+  expect(names.filter((name) => name.startsWith('sync')).length).toBeLessThanOrEqual(4);
+});
+
 test('a host that boots long after the others tells the whole length of the power cut', async () => {
   const { system, clock, exitsOfClients } = await start();
   const [late] = system.clients;
@@ -334,7 +375,8 @@ test('a clock that is set to a wrong time after a boot does not make the power c
   await clock.settleFor(3_000);
   client.host.shiftWallClock(60_000);
   await clock.settleFor(20_000);
-  expect(returnsOf(system)).toEqual({ a1: { Absence: 'host_crashed', AbsentMs: expect.closeTo(2_500, -3) } });
+  // No server has noticed this power cut, so nothing tells its length.
+  expect(returnsOf(system)).toEqual({ a1: { Absence: 'host_crashed' } });
 });
 
 test.each(['after the boot', 'while the host is off'])(

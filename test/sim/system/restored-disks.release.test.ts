@@ -339,7 +339,10 @@ test.each(['a client agent', 'a follower', 'the leader'])(
     expect([system.violations.list, host.history.compare(events, clock.nowMs())]).toEqual([[], '']);
     // The image says that the host has been gone since the image was taken. The event log must not repeat
     // that.
-    expect(events.findLast(({ Kind }) => Kind === 'node.recovered')).toMatchObject({ Evidence: null });
+    // The image of an idle client agent looks the same as its disk after a power cut.
+    expect(events.findLast(({ Kind }) => Kind === 'node.recovered')!.Evidence).toEqual(
+      host.isServer ? null : { Absence: 'host_crashed' },
+    );
     expect(system.subscribers.map(({ gaps }) => gaps)).toEqual([0, 0, 0]);
   },
 );

@@ -3,6 +3,7 @@ import { openRunFile } from '../../../../agent/link/servers/run-file.ts';
 import { RunHistory, type RunHistoryOptions } from '../../../../agent/link/servers/run-history.ts';
 import { ExpectedError } from '../../../../proto/errors.ts';
 import type { Rpc } from '../../../../proto/rpc/rpc.ts';
+import { MemoryDisk } from '../../../../proto/runtime/disk/memory-disk.ts';
 import type { Downtime } from '../../../../proto/schema/rpc/liveness.ts';
 import { VirtualClock } from '../../../sim/machine/clock.ts';
 import { SimDisk } from '../../../sim/machine/disk.ts';
@@ -16,6 +17,7 @@ let hasLeader: boolean;
 let leaderAheadMs: number;
 let leaderSteps: number;
 let sent: Downtime[];
+let memory: MemoryDisk | undefined;
 
 beforeEach(() => {
   clock = new VirtualClock();
@@ -24,6 +26,7 @@ beforeEach(() => {
   leaderAheadMs = 0;
   leaderSteps = 0;
   sent = [];
+  memory = undefined;
 });
 
 /** With `bootId`, the host has just booted, so its monotonic clock starts at 0. */
@@ -34,7 +37,7 @@ async function start(options: Partial<RunHistoryOptions> = {}, wallAheadMs = 0):
   const bootMs = options.bootId === undefined ? 0 : clock.nowMs();
   const history = new RunHistory({
     clock: { nowMs: () => own.nowMs() - bootMs, wallMs: () => own.wallMs(), after: own.after.bind(own) },
-    file: await openRunFile(disk, 'local'),
+    file: await openRunFile(disk, 'local', memory && { disk: memory, path: 'run' }),
     ...{ node: 'web', nodeId: 'id', bootId: 'first', previousKill: null, ...options },
   });
   const call = async (_method: string, { gaps = [] }: { gaps?: Downtime[] }) => {
@@ -42,7 +45,7 @@ async function start(options: Partial<RunHistoryOptions> = {}, wallAheadMs = 0):
     sent.push(...gaps);
     return { wallMs: clock.wallMs() + leaderAheadMs, steps: leaderSteps };
   };
-  history.startReports({ call } as unknown as Rpc);
+  history.startReports({ call } as unknown as Rpc, () => hasLeader);
   await clock.settleFor(22_000);
   return history;
 }
@@ -70,6 +73,24 @@ test.each([
   await stayDown(60_000);
   await start(next);
   expect(sent.map(summaryOf)).toEqual([summary]);
+});
+
+test.each([
+  ['a kill', true, 'failed agent_killed 62000', undefined],
+  ['a power cut', true, 'failed host_crashed 377000', 600_000],
+  ['a power cut', false, 'failed host_crashed 62000', undefined],
+])('after %s of an idle agent (leader: %s), it reports "%s"', async (end, isLed, summary, startWithinMs) => {
+  memory = new MemoryDisk();
+  await start();
+  hasLeader = isLed;
+  await clock.settleFor(900_000);
+  await stayDown(60_000);
+  hasLeader = true;
+  if (end === 'a power cut') memory = new MemoryDisk();
+  await start(end === 'a kill' ? {} : { bootId: 'second' });
+  expect(sent.map(summaryOf)).toEqual([summary]);
+  // A leader of version 1.2 reads only `isStartKnown`.
+  expect([sent[0]!.startWithinMs, sent[0]!.isStartKnown]).toEqual([startWithinMs, !startWithinMs]);
 });
 
 test('a quick restart is recorded with its signal, but not reported, even if the wall clock was set', async () => {
