@@ -25,7 +25,7 @@ export const targetMutants: readonly Mutant[] = [
     bug: 'an agent that is alive in gossip, but does not report, is not replaced',
     test,
     file: 'server/leader/targets/reports.ts',
-    from: 'if (assigned.has(node)) this.#silent.add(node);',
+    from: 'if (isSilent && assigned.has(node)) this.#silent.add(node);',
     to: '',
   },
 ];

@@ -62,6 +62,8 @@ export class Reports {
   refusalChanges = 0;
   /** The value of `refusalChanges` for which the leader has last assigned agents. */
   plannedRefusalChanges = 0;
+  /** Counter that rises whenever a result is stored or discarded. A check that keeps passing sends none. */
+  resultChanges = 0;
 
   /**
    * Stores an agent's report. Returns false if the report contains only changes and an earlier report is
@@ -77,6 +79,7 @@ export class Reports {
     const all = isComplete ? new Map<string, TargetResult>() : known!.results;
     if (all.size + results.length > 2 * fleetDefinitionsMax.targets) return false;
     for (const result of results) all.set(targetCheckId(result.target, result.check), result);
+    if (isComplete || results.length > 0 || known?.earlier) this.resultChanges += 1;
     const earlier = isComplete ? known?.results : known?.earlier;
     this.#reporters.set(node, {
       runId,
@@ -165,10 +168,11 @@ export class Reports {
       reporter.silentMs += passedMs;
       const row = rowOf(node);
       // A remote host that has failed can stay assigned, but its results no longer count.
-      if (isOutOfReach(row)) this.#reporters.delete(node);
-      if (reporter.silentMs < reportTimeoutMs(row)) continue;
+      const isSilent = reporter.silentMs >= reportTimeoutMs(row);
+      if (!isSilent && !isOutOfReach(row)) continue;
       this.#reporters.delete(node);
-      if (assigned.has(node)) this.#silent.add(node);
+      if (reporter.results.size > 0) this.resultChanges += 1;
+      if (isSilent && assigned.has(node)) this.#silent.add(node);
     }
     for (const node of this.#silent) if (rowOf(node) === undefined) this.#silent.delete(node);
   }

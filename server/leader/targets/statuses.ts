@@ -79,6 +79,11 @@ export class TargetStatuses {
    * deleted as soon as the check may be updated again.
    */
   readonly #reasonWrittenMs = new Map<string, number>();
+  /**
+   * The targets that pass for all their agents and in the catalog. No timer runs for such a target, so it is
+   * compared again only when the state or a result has changed, which changes `inputs`.
+   */
+  #passing = { inputs: '', rows: new Set<FleetRow>() };
 
   constructor(leader: Leader, reports: Reports) {
     this.#leader = leader;
@@ -98,8 +103,14 @@ export class TargetStatuses {
     const before = this.#since;
     const since = new Map<string, number>();
     const lastedMs = (key: string) => nowMs - since.set(key, before.get(key) ?? nowMs).get(key)!;
+    const inputs = `${this.#leader.state().index} ${this.#reports.resultChanges}`;
+    if (inputs !== this.#passing.inputs) this.#passing = { inputs, rows: new Set() };
     yield* forEachSliced(rows, (row) => {
-      if (row.kind === 'targets') this.#compareTarget(row, nowMs, lastedMs, updates);
+      if (row.kind === 'targets' && !this.#passing.rows.has(row)) {
+        const { length } = updates;
+        this.#compareTarget(row, nowMs, lastedMs, updates);
+        if (updates.length === length && this.#passesEverywhere(row)) this.#passing.rows.add(row);
+      }
       this.#compareName(row, updates);
     });
     this.#since = since;
@@ -197,6 +208,15 @@ export class TargetStatuses {
       update({ check: disagreement.id, status: 'warning', output }, this.#views(row, ties[0]!));
     } else if (warning !== undefined && ties.length === 0)
       update({ check: disagreement.id, status: '', output: '' }, null);
+  }
+
+  #passesEverywhere(row: FleetRow): boolean {
+    const passes = (result: { status: string } | undefined) => result?.status === 'passing';
+    return (
+      this.#agents(row).length > 0 &&
+      !this.#lost.has(row.name) &&
+      this.#ownChecks(row).every((check) => passes(check) && this.#results(row, check.id).every(passes))
+    );
   }
 
   /** Returns whether a tie may improve the status of this check; see `Voters`. */
