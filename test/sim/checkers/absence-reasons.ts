@@ -10,7 +10,7 @@ import {
   type Absence,
   isNodeState,
   type NodeHistory,
-  saveIntervalMs,
+  earlyMsOf,
   timesOf,
   verdictMs,
 } from './node-history.ts';
@@ -58,7 +58,8 @@ export function wrongReason(history: NodeHistory, events: readonly HealthEvent[]
           : absences.some((first, at) =>
               absences.slice(at).some((last) => fits(evidence, first, last, history)),
             );
-    if (!isTrue || (AbsentMs === undefined && isClear))
+    const mayLackDuration = Absence === 'host_crashed' && absences[0]?.isClient;
+    if (!isTrue || (AbsentMs === undefined && isClear && !mayLackDuration))
       return `event ${event.Offset} says ${JSON.stringify(evidence)} about ${history.name}, but its absences were ${JSON.stringify(absences)}`;
   }
   return '';
@@ -83,7 +84,7 @@ function fits(
   { cutOff }: NodeHistory,
 ): boolean {
   const excessMs = AbsentMs - (last.untilMs - first.fromMs);
-  const earlyMs = first.cause === 'kill' ? saveIntervalMs + first.saveMs : 0;
+  const earlyMs = first.cause === 'kill' ? earlyMsOf(first) : 0;
   // No single reason is true for several absences with different causes.
   // A host that was already cut off when its agent ended was also gone for two causes.
   const hasSeveralCauses = first !== last || cutOff.covers(first.fromMs, first.fromMs);

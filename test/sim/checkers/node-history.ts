@@ -6,6 +6,7 @@
  * Everything that may be missing is listed in README.md of this folder, and in docs/reference/event-log.md,
  * "What the log may leave out".
  */
+import { keepaliveMs } from '../../../proto/rpc/keepalive.ts';
 import type { AbsenceEvidence } from '../../../proto/schema/absence.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
 import { wallStartMs } from '../machine/clock.ts';
@@ -25,6 +26,8 @@ export interface Absence extends Period {
    * complete.
    */
   readonly saveMs: number;
+  /** Set for an agent that is not a server. If its host boots, the servers date the end of the agent. */
+  readonly isClient?: boolean;
 }
 
 /**
@@ -40,7 +43,14 @@ const detectedMs = { failed: 20_000, left: 5_000 } as const;
 /** The same for an agent that was killed, and that has reported the gap after its next start. */
 const killedMs = 8_000;
 /** A crash is dated by the agent's last save, which can be this long before the crash. */
-export const saveIntervalMs = 5_100;
+const saveIntervalMs = 5_100;
+/** The last contact with a client agent can be two intervals of the keepalive before its crash. */
+const contactMs = 2 * keepaliveMs + 100;
+
+/** How much too early a crash may be dated. */
+export function earlyMsOf({ isClient, hasBooted, saveMs }: Absence): number {
+  return (isClient && hasBooted ? contactMs : saveIntervalMs) + saveMs;
+}
 /**
  * A leader whose host has a wrong clock uses the time that it got over the network, which is not exact to the
  * millisecond.
@@ -91,13 +101,14 @@ export class NodeHistory {
     this.name = name;
   }
 
-  left(cause: Absence['cause'], nowMs: number, saveMs = 0): void {
+  left(cause: Absence['cause'], nowMs: number, saveMs = 0, isClient = false): void {
     if (this.absences.at(-1)?.untilMs === Number.POSITIVE_INFINITY) return;
     const kind = cause === 'stop' ? 'left' : 'failed';
     this.absences.push({
       kind,
       cause,
       saveMs,
+      isClient,
       hasBooted: false,
       fromMs: nowMs,
       untilMs: Number.POSITIVE_INFINITY,
@@ -308,7 +319,7 @@ function isAbsentDuring(events: readonly HealthEvent[], { fromMs, untilMs }: Per
 export function explains(period: Period | Absence, event: HealthEvent): boolean {
   const { untilMs } = period;
   const isCrash = 'cause' in period && period.cause === 'kill' && event.Cause === 'late';
-  const fromMs = period.fromMs - (isCrash ? saveIntervalMs + period.saveMs : 0);
+  const fromMs = period.fromMs - (isCrash ? earlyMsOf(period) : 0);
   return timesOf(event).some((atMs) => fromMs <= atMs + clockErrorMs && atMs <= untilMs + verdictMs);
 }
 
