@@ -35,14 +35,25 @@ async function read(disk: Disk, path: string): Promise<SavedRun | undefined> {
   return verifiedContent(await readJson(disk, path).catch(() => undefined)) as SavedRun | undefined;
 }
 
-/** Reads the file in `folder`, and its copy. Without `runtime`, every save goes to disk. Never rejects. */
-export async function openRunFile(disk: Disk, folder: string, runtime?: RuntimeFolder): Promise<RunFile> {
+/**
+ * Reads the file in `folder`, and its copy if that is from the present boot: a power cut may have lost the
+ * last saves of an older copy. Without `runtime`, every save goes to disk. Never rejects.
+ */
+export async function openRunFile(
+  disk: Disk,
+  folder: string,
+  runtime?: RuntimeFolder & { readonly bootId: string },
+): Promise<RunFile> {
   const path = `${folder}/run-history.json`;
   const outdatedPath = `${folder}/run-history.outdated.json`;
   const copyPath = `${runtime?.path}/run-history.recent.json`;
   const [current, outdated] = [await read(disk, path), await read(disk, outdatedPath)];
   const copy = runtime && (await read(runtime.disk, copyPath));
-  const isCopyNewer = copy && current && copy.bootId === current.bootId && copy.savedMs >= current.savedMs;
+  const isCopyNewer =
+    copy &&
+    current &&
+    [copy, current].every(({ bootId }) => bootId === runtime.bootId) &&
+    copy.savedMs >= current.savedMs;
   const run = isCopyNewer ? copy : (current ?? outdated);
   let hasOutdatedFile = outdated !== undefined;
   /** Until this time, the file on disk says that it may be out of date. */

@@ -59,7 +59,8 @@ export interface Cluster {
 
 /** Reads the record of the previous run. A server keeps no copy, because its own times must stay exact. */
 export function readLastRun({ config, host, folder }: AgentContext): Promise<RunFile> {
-  const runtime = config.server || host.bootId == null ? undefined : host.runtimeFolder;
+  const { bootId, runtimeFolder } = host;
+  const runtime = runtimeFolder && bootId && !config.server ? { ...runtimeFolder, bootId } : undefined;
   return openRunFile(host.directDisk ?? host.disk, folder.part('local'), runtime);
 }
 

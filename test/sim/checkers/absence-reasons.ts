@@ -8,9 +8,9 @@ import type { AbsenceEvidence, AbsenceReason } from '../../../proto/schema/absen
 import type { HealthEvent } from '../../../proto/schema/event.ts';
 import {
   type Absence,
+  earlyMsOf,
   isNodeState,
   type NodeHistory,
-  earlyMsOf,
   timesOf,
   verdictMs,
 } from './node-history.ts';

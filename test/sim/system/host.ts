@@ -197,7 +197,8 @@ export class SystemHost {
     else this.host.crash('all');
     // A save flushes the file and its folder.
     const saveMs = 2 * this.host.disk.slowFlushMs;
-    if (!this.#stopping || this.#isDraining) this.history.left('kill', this.#ports.clock.nowMs(), saveMs, !this.isServer);
+    if (!this.#stopping || this.#isDraining)
+      this.history.left('kill', this.#ports.clock.nowMs(), saveMs, !this.isServer);
   }
 
   /** Returns a copy of the disk, as a snapshot of the virtual machine makes it. */

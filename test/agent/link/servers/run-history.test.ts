@@ -1,6 +1,6 @@
 import { beforeEach, expect, test } from 'vitest';
 import { openRunFile } from '../../../../agent/link/servers/run-file.ts';
-import { RunHistory, type RunHistoryOptions } from '../../../../agent/link/servers/run-history.ts';
+import { RunHistory, type RunHistoryOptions, type SavedRun } from '../../../../agent/link/servers/run-history.ts';
 import { ExpectedError } from '../../../../proto/errors.ts';
 import type { Rpc } from '../../../../proto/rpc/rpc.ts';
 import { MemoryDisk } from '../../../../proto/runtime/disk/memory-disk.ts';
@@ -37,7 +37,11 @@ async function start(options: Partial<RunHistoryOptions> = {}, wallAheadMs = 0):
   const bootMs = options.bootId === undefined ? 0 : clock.nowMs();
   const history = new RunHistory({
     clock: { nowMs: () => own.nowMs() - bootMs, wallMs: () => own.wallMs(), after: own.after.bind(own) },
-    file: await openRunFile(disk, 'local', memory && { disk: memory, path: 'run' }),
+    file: await openRunFile(
+      disk,
+      'local',
+      memory && { disk: memory, path: 'run', bootId: options.bootId ?? 'first' },
+    ),
     ...{ node: 'web', nodeId: 'id', bootId: 'first', previousKill: null, ...options },
   });
   const call = async (_method: string, { gaps = [] }: { gaps?: Downtime[] }) => {
@@ -86,7 +90,6 @@ test.each([
   await clock.settleFor(900_000);
   await stayDown(60_000);
   hasLeader = true;
-  if (end === 'a power cut') memory = new MemoryDisk();
   await start(end === 'a kill' ? {} : { bootId: 'second' });
   expect(sent.map(summaryOf)).toEqual([summary]);
   // A leader of version 1.2 reads only `isStartKnown`.
