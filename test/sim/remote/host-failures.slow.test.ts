@@ -33,6 +33,20 @@ test.each([
   expect(observer.message('resolved r1').text).toMatch(/lost power/);
 });
 
+test('the last contact dates a power cut of an idle host that is too short for a failure', async () => {
+  const { cluster, observer, run } = await started({ servers: 1, hosts: { r1: {} } });
+  await run(5 * minuteMs);
+  cluster.host('r1').end('power');
+  await run(35_000);
+  cluster.host('r1').start();
+  await run(20_000);
+  expect(observer.logged(/^node\./)).toEqual(['node.failed r1', 'node.recovered r1']);
+  expect(observer.event('node.recovered r1').Evidence).toEqual({
+    Absence: 'host_crashed',
+    AbsentMs: between(35_000, 46_000),
+  });
+});
+
 test.each(['the same', 'another'])(
   'a host that returns to %s server says why it was gone, while the proxy keeps its old connection open',
   async (which) => {

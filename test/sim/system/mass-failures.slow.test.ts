@@ -53,6 +53,7 @@ test('the time that the servers need to notice a second failure of a host counts
   const [first, second] = sent
     .filter(({ kind }) => kind === 'resolved')
     .map(({ title }) => Number(/after (\d+) s/.exec(title)![1]));
-  // An agent knows only to some seconds when it lost power.
-  expect(Math.abs(second! - first!)).toBeLessThanOrEqual(3);
+  // The last contact dates each power cut up to 10 s too early.
+  expect(Math.min(first!, second!)).toBeGreaterThanOrEqual(20);
+  expect(Math.max(first!, second!)).toBeLessThanOrEqual(30);
 });
