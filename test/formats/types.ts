@@ -10,7 +10,7 @@ import type { SavedRotation } from '../../agent/gossip/runtime/key-rotation.ts';
 import type { InvitationList } from '../../agent/link/enrollment/invitations.ts';
 import type { JournalHeader } from '../../agent/link/journal/journal-file.ts';
 import type { KnownServer } from '../../agent/link/servers/known-servers.ts';
-import type { SavedRun } from '../../agent/link/servers/run-history.ts';
+import type { SavedRun } from '../../agent/link/servers/run-file.ts';
 import type { SavedCronReports } from '../../agent/local/fleet/cron-reports.ts';
 import type { StoredWork } from '../../agent/local/fleet/fleet-work.ts';
 import type { PersistedRows } from '../../agent/local/local-state.ts';

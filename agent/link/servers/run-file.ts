@@ -7,10 +7,43 @@
  * time and did not stop. The next run would take that for a crash. So a failed save renames the file, which
  * needs no free space, and the new name tells the next run that the content is outdated.
  */
+import type { ResultOf } from '../../../proto/rpc/rpc.ts';
 import type { Disk } from '../../../proto/runtime/host.ts';
 import { overwriteJson, readJson, writeJsonAtomically } from '../../../proto/runtime/store/atomic-file.ts';
 import { verifiedContent, withChecksum } from '../../../proto/runtime/store/json-checksum.ts';
-import type { SavedRun } from './run-history.ts';
+import type { Downtime } from '../../../proto/schema/rpc/liveness.ts';
+
+/**
+ * How a run ended: the agent left the cluster, stopped in order without leaving, or exited because of an
+ * error.
+ */
+export type RunEnd = 'left' | 'stopped' | 'error';
+
+export type ServersTime = Omit<ResultOf<'leader.time'>, 'isUnconfirmed'>;
+
+/** The content of the file. All ages count from the moment of `savedMs`. */
+export interface SavedRun {
+  readonly node: string;
+  readonly nodeId: string;
+  readonly bootId: string | null;
+  /**
+   * The last moment at which the agent is known to have run, on both clocks. The monotonic clock restarts at
+   * a boot.
+   */
+  readonly savedMs: number;
+  readonly savedWallMs: number;
+  /**
+   * The same moment on the clock of the servers, as `leader.time` describes it. Not set if this run does not
+   * know their time.
+   */
+  readonly serversTime?: ServersTime;
+  /** Null while the agent runs, and therefore also after a crash. */
+  readonly end: RunEnd | null;
+  /** Set by an idle agent, which may have run for this long after `savedMs`. */
+  readonly nextSaveMs?: number;
+  readonly recordedForMs: number;
+  readonly gaps: ReadonlyArray<Downtime & { readonly isUnsent: boolean }>;
+}
 
 const idleIntervalMs = 600_000;
 

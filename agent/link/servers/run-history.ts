@@ -12,39 +12,7 @@ import { Backoff, every } from '../../../proto/runtime/tasks/tasks.ts';
 import type { AbsenceReason, ProcessKill } from '../../../proto/schema/absence.ts';
 import { clockSetMs } from '../../../proto/schema/constants.ts';
 import type { Downtime, RunReport } from '../../../proto/schema/rpc/liveness.ts';
-import type { RunFile } from './run-file.ts';
-
-/**
- * How a run ended: the agent left the cluster, stopped in order without leaving, or exited because of an
- * error.
- */
-export type RunEnd = 'left' | 'stopped' | 'error';
-
-type ServersTime = Omit<ResultOf<'leader.time'>, 'isUnconfirmed'>;
-
-/** The content of the file. All ages count from the moment of `savedMs`. */
-export interface SavedRun {
-  readonly node: string;
-  readonly nodeId: string;
-  readonly bootId: string | null;
-  /**
-   * The last moment at which the agent is known to have run, on both clocks. The monotonic clock restarts at
-   * a boot.
-   */
-  readonly savedMs: number;
-  readonly savedWallMs: number;
-  /**
-   * The same moment on the clock of the servers, as `leader.time` describes it. Not set if this run does not
-   * know their time.
-   */
-  readonly serversTime?: ServersTime;
-  /** Null while the agent runs, and therefore also after a crash. */
-  readonly end: RunEnd | null;
-  /** Set by an idle agent, which may have run for this long after `savedMs`. */
-  readonly nextSaveMs?: number;
-  readonly recordedForMs: number;
-  readonly gaps: ReadonlyArray<Downtime & { readonly isUnsent: boolean }>;
-}
+import type { RunEnd, RunFile, SavedRun, ServersTime } from './run-file.ts';
 
 export interface RunHistoryOptions {
   readonly clock: Clock;

@@ -1,10 +1,6 @@
 import { beforeEach, expect, test } from 'vitest';
-import { openRunFile } from '../../../../agent/link/servers/run-file.ts';
-import {
-  RunHistory,
-  type RunHistoryOptions,
-  type SavedRun,
-} from '../../../../agent/link/servers/run-history.ts';
+import { openRunFile, type SavedRun } from '../../../../agent/link/servers/run-file.ts';
+import { RunHistory, type RunHistoryOptions } from '../../../../agent/link/servers/run-history.ts';
 import { ExpectedError } from '../../../../proto/errors.ts';
 import type { Rpc } from '../../../../proto/rpc/rpc.ts';
 import { MemoryDisk } from '../../../../proto/runtime/disk/memory-disk.ts';
