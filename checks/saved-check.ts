@@ -27,12 +27,15 @@ export function recordOf(state: CheckState, nowMs: number): CheckRecord {
 
 /**
  * Returns a hash of what the next runs of the checks would not bring back after a crash. The counts matter
- * only while the status has not yet followed the result.
+ * only while the status has not yet followed the result. A check with `cron` does not run at the start, so it
+ * would become stale without the time of its last result.
  */
-export function lastingPartOf(checks: readonly SavedCheck[]): string {
+export function lastingPartOf(checks: readonly SavedCheck[], hasCron: (id: string) => boolean): string {
   const hash = createHash('sha256');
-  for (const { output, resultWallMs, statusForMs, successes, failures, ...lasting } of checks)
-    hash.update(JSON.stringify([lasting, lasting.result !== lasting.status && [successes, failures]]));
+  for (const { output, resultWallMs, statusForMs, successes, failures, ...lasting } of checks) {
+    const counts = lasting.result !== lasting.status && [successes, failures];
+    hash.update(JSON.stringify([lasting, counts, hasCron(lasting.id) && resultWallMs]));
+  }
   return hash.digest('hex');
 }
 

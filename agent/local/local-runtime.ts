@@ -100,6 +100,7 @@ export class LocalRuntime {
   #nextExtraSaveMs = 0;
   #nextIdleSaveMs = 0;
   #savedPart = '';
+  readonly #hasCron = (id: string) => Boolean(this.services.runner.view(id)?.definition.cron);
 
   constructor(ports: LocalRuntimePorts, { store, rows, journal, found }: Opened) {
     const { config, clock, checkTypes, logger } = ports;
@@ -270,7 +271,7 @@ export class LocalRuntime {
       !this.#ports.config.server &&
       this.#clock.nowMs() < this.#nextIdleSaveMs &&
       this.#version() === this.#rowsVersion &&
-      lastingPartOf(this.services.runner.save()) === this.#savedPart;
+      lastingPartOf(this.services.runner.save(), this.#hasCron) === this.#savedPart;
     if (isIdle && (await this.#looksWritable().catch(() => false))) return;
     if (!this.#stopping.signal.aborted) this.#save();
   }
@@ -300,7 +301,7 @@ export class LocalRuntime {
       });
     }
     const states = this.#keepsResults ? this.services.runner.save() : [];
-    this.#savedPart = lastingPartOf(states);
+    this.#savedPart = lastingPartOf(states, this.#hasCron);
     this.#states.write(states);
   }
 }

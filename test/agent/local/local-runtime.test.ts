@@ -230,6 +230,18 @@ test('only the newest refused records are kept', async () => {
   expect([value.length, value.at(-1).reason]).toEqual([16, '40']);
 });
 
+test('a check with `cron` that has run on time does not become stale after a crash', async () => {
+  const files = [define({ id: 'report', tcp: '127.0.0.1:1', cron: '*/5 * * * *' })];
+  const host = new Host();
+  await host.start(files);
+  await host.clock.settleFor(26 * 60_000);
+  await host.acknowledge();
+  host.crash();
+  await host.start(files);
+  await host.clock.settleFor(60_000);
+  expect(host.row('report')!.status).toBe('passing');
+});
+
 test('unchanged services and checks are not written again', async () => {
   const host = new Host();
   await host.start();
