@@ -10,10 +10,12 @@
  */
 import { ExpectedError, isExpected } from '../../../proto/errors.ts';
 import type { HistorySummary, RaftMessage, ServerId, ServerSummary } from '../../../proto/raft/raft.ts';
+import { dialTimeoutMs } from '../../../proto/rpc/client.ts';
 import type { ServerHello } from '../../../proto/rpc/handshake/handshake.ts';
 import type { Rpc } from '../../../proto/rpc/rpc.ts';
 import type { Clock } from '../../../proto/runtime/host.ts';
 import type { Logger } from '../../../proto/runtime/logger.ts';
+import { sleep } from '../../../proto/runtime/tasks/notifier.ts';
 import { every } from '../../../proto/runtime/tasks/tasks.ts';
 import { clientIndex } from '../../state/fsm/tables/skipped-indexes.ts';
 import type { Consensus } from './consensus.ts';
@@ -286,11 +288,21 @@ export class HistoryGuard {
   #stop(reason: string, servers: readonly ServerId[] = []): void {
     if (this.#isStopped) return;
     this.#isStopped = true;
-    const { consensus, rpc, onOutdated } = this.#ports;
+    const { consensus, onOutdated } = this.#ports;
     const ownId = consensus.raftNode.status().id;
     const others = [...new Set(servers)].filter((id) => id !== ownId);
-    const reports = others.map((id) => reportLost(rpc(id), clientIndex(consensus.fsm.state)));
-    onOutdated(new ExpectedError('DISK_OUTDATED', reason), Promise.all(reports));
+    onOutdated(new ExpectedError('DISK_OUTDATED', reason), this.#reportOwnIndex(others));
+  }
+
+  /** Tries for some seconds, because a connection attempt from before the network's return must fail first. */
+  async #reportOwnIndex(servers: readonly ServerId[]): Promise<void> {
+    const { clock, consensus, rpc } = this.#ports;
+    const endMs = clock.nowMs() + dialTimeoutMs + 2 * reportMsMax;
+    const report = (id: ServerId) => reportLost(rpc(id), clientIndex(consensus.fsm.state));
+    while (servers.length > 0 && clock.nowMs() < endMs) {
+      if ((await Promise.all(servers.map(report))).includes(true)) return;
+      await sleep(clock, askEveryMs);
+    }
   }
 }
 
