@@ -6,17 +6,18 @@ export const issuesMax = 100;
 
 /**
  * Validates a value like `schema.safeParse`, but reports only the first `issuesMax` errors. With
- * `abortEarly`, a list or object is not read beyond its first value of a wrong type. If the validation itself
- * throws, this returns a failed result instead of throwing.
+ * `abortEarly`, a list or object is not read beyond its first value of a wrong type. With `jitless`, zod
+ * generates no code for objects. If the validation itself throws, this returns a failed result instead of
+ * throwing.
  */
 export function parseUntrusted<Schema extends z.ZodType>(
   schema: Schema,
   value: unknown,
-  { abortEarly = false } = {},
+  { abortEarly = false, jitless = false } = {},
 ): z.ZodSafeParseResult<z.output<Schema>> {
   try {
     // This is what `safeParse` does, which has no option to limit the errors.
-    const context = { async: false, abortEarly };
+    const context = { async: false, abortEarly, jitless };
     const parsed = schema._zod.run({ value, issues: [] }, context) as z.core.ParsePayload<z.output<Schema>>;
     if (parsed.issues.length === 0) return { success: true, data: parsed.value };
     const issues = parsed.issues

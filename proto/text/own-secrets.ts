@@ -25,20 +25,26 @@ export function hasSecretForm(text: string): boolean {
   return text.startsWith(prefix) && /^[\da-f-]{36}$/.test(text);
 }
 
+/** The forms of secrets, as regular expressions. A `label` comes before the secret, and is not hidden. */
+const forms = [
+  // A secret from `makeSecret`, as plain text and in base64.
+  { start: prefix, rest: String.raw`[\da-f]{2}-[\da-f-]{1,27}` },
+  { start: btoa(prefix), rest: String.raw`[\w+/-]{1,40}` },
+  // A join token.
+  { start: 'rollcall1-', rest: String.raw`(?:client|server)-[\w-]{40,}` },
+  // The query of the link that acknowledges an incident, with its signature.
+  { label: String.raw`/v1/notify/ack\?`, rest: String.raw`[^\s"'<>]+` },
+  // The lines of a private key in PEM format, such as that of the CA. Line breaks may be escaped.
+  { label: '-----BEGIN [A-Z ]{0,10}PRIVATE KEY-----', rest: String.raw`(?:[\sA-Z\d+/=]|\\[nr/]){1,8192}` },
+];
+
 /**
  * Global regular expression that matches every secret that rollcall generates, even if its end is cut off.
  */
 export const ownSecrets = new RegExp(
-  [
-    // A secret from `makeSecret`, as plain text and in base64.
-    String.raw`${prefix}[\da-f]{2}-[\da-f-]{1,27}`,
-    String.raw`${btoa(prefix)}[\w+/-]{1,40}`,
-    // A join token.
-    String.raw`rollcall1-(?:client|server)-[\w-]{40,}`,
-    // The query of the link that acknowledges an incident, with its signature.
-    String.raw`(?<=/v1/notify/ack\?)[^\s"'<>]+`,
-    // The lines of a private key in PEM format, such as that of the CA. Line breaks may be escaped.
-    String.raw`(?<=-----BEGIN [A-Z ]{0,10}PRIVATE KEY-----)(?:[\sA-Z\d+/=]|\\[nr/]){1,8192}`,
-  ].join('|'),
+  forms.map(({ start, label, rest }) => (start ?? `(?<=${label})`) + rest).join('|'),
   'gi',
 );
+
+/** Matches every text in which `ownSecrets` has a match. It is much faster, because it never looks behind. */
+export const ownSecretStarts = new RegExp(forms.map(({ start, label }) => start ?? label).join('|'), 'i');

@@ -2,7 +2,7 @@
  * Hides secrets in text that comes from outside. The output of a check or the answer of a receiver may echo
  * the credentials that were sent with the request.
  */
-import { ownSecrets } from './own-secrets.ts';
+import { ownSecretStarts, ownSecrets } from './own-secrets.ts';
 
 const replacement = '(hidden)';
 /** Minimum length of a secret that is hidden. Shorter values would occur by chance in most texts. */
@@ -75,7 +75,8 @@ function foldCase(text: string): string {
 
 function find(text: string, wanted: readonly string[], encodings: number): Range[] {
   const folded = wanted.length === 0 ? '' : foldCase(text);
-  const ranges = matchesOf(text, ownSecrets).map(
+  const own = ownSecretStarts.test(text) ? [...text.matchAll(ownSecrets)] : [];
+  const ranges = own.map(
     ({ index, 0: found }): Range => [index, index + found.length],
   );
   for (const form of wanted) {

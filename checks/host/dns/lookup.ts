@@ -9,7 +9,6 @@
 
 import dns from 'node:dns';
 import os from 'node:os';
-import { setTimeout } from 'node:timers/promises';
 import type { Endpoint } from '../../../proto/runtime/host.ts';
 import { hostClock } from '../../../proto/runtime/host-clock.ts';
 import type { LightAbortSignal } from '../../../proto/runtime/tasks/light-abort.ts';
@@ -112,9 +111,6 @@ export function hostLookup(files: LookupFiles = hostFiles, nameServerPort = 53):
   };
 }
 
-/** Resolves after `delayMs`. The timer does not keep the process alive. */
-const after = (delayMs: number) => setTimeout(delayMs, undefined, { ref: false });
-
 function normalize(name: string): string {
   return name.toLowerCase().replace(/\.$/, '');
 }
@@ -211,8 +207,10 @@ async function addressesOf(resolver: dns.promises.Resolver, name: string): Promi
   };
   const queries = [query(4), query(6)];
   const settled = Promise.allSettled(queries);
-  const oneFound = Promise.any(queries).then(() => after(otherFamilyMs));
-  await Promise.race([settled, oneFound.catch(() => settled)]);
+  await Promise.any(queries).then(
+    () => orNullAfter(clock, otherFamilyMs, settled),
+    () => {},
+  );
   if (found.length > 0) return found;
   const errors = (await settled).flatMap((result) => (result.status === 'rejected' ? [result.reason] : []));
   // If one query failed and the other just found no records, report the failure, because it is the more

@@ -2,7 +2,7 @@
  * Queries name servers. As in glibc, the next server is queried when a server fails or does not respond, and
  * the answer of an earlier server has priority. Unlike glibc, this module sends the next query after one
  * second instead of five, and accepts late answers.
- * Each query uses its own c-ares resolver with a single server. A shared resolver would shorten its timeout
+ * Each query has a c-ares resolver to itself, with a single server. A shared resolver would shorten its timeout
  * to a few times the latency that it has measured, and would ignore the answer to a query that it has already
  * repeated.
  */
@@ -17,6 +17,7 @@ import { sleep } from '../../../proto/runtime/tasks/notifier.ts';
 import { formatAddress } from '../../../proto/text/address.ts';
 import { findOpenFileError } from '../../open-file-limits.ts';
 import { type Attempt, firstSuccess } from '../network/first-success.ts';
+import { unchangedMs } from './resolver-files.ts';
 
 /** The answer of a name server. */
 export interface Answer<Found> {
@@ -145,13 +146,28 @@ export function isNegative(code: string): boolean {
   return code === 'ENOTFOUND' || code === 'ENODATA' || code === 'EBADNAME';
 }
 
+/**
+ * Resolvers that no query uses. They are used again, because each holds memory outside the heap until a full
+ * garbage collection. An idle resolver has no server, so that c-ares forgets the latency and the answers.
+ */
+const idleResolvers: Array<{ resolver: dns.promises.Resolver; createdAtMs: number }> = [];
+const idleResolversMax = 64;
+
+function takeResolver() {
+  const idle = idleResolvers.pop();
+  // c-ares reads options of resolv.conf, such as `use-vc`, only when a resolver is created.
+  if (idle !== undefined && performance.now() - idle.createdAtMs < unchangedMs) return idle;
+  const resolver = new dns.promises.Resolver({ timeout: resolverTimeoutMs, tries: 1 });
+  return { resolver, createdAtMs: performance.now() };
+}
+
 async function queryOnce<Found>(
   server: Endpoint,
   name: string,
   query: Query<Found>,
   signal: LightAbortSignal,
 ): Promise<Answer<Found>> {
-  const resolver = new dns.promises.Resolver({ timeout: resolverTimeoutMs, tries: 1 });
+  const { resolver, createdAtMs } = takeResolver();
   resolver.setServers([formatAddress(server)]);
   const cancel = () => resolver.cancel();
   signal.addEventListener('abort', cancel, { once: true });
@@ -167,5 +183,7 @@ async function queryOnce<Found>(
   } finally {
     signal.removeEventListener('abort', cancel);
     resolver.cancel();
+    resolver.setServers([]);
+    if (idleResolvers.length < idleResolversMax) idleResolvers.push({ resolver, createdAtMs });
   }
 }

@@ -116,6 +116,9 @@ function linesOf(text: string, comment: RegExp): string[][] {
     .map((line) => line.split(/\s+/));
 }
 
+/** Time for which a file is assumed to be unchanged. Without it, each run of a check would call `stat` six times. */
+export const unchangedMs = 5_000;
+
 /**
  * Returns a function that returns the parsed file, and reads the file again only when it has changed. A
  * missing or unreadable file counts as empty. If the process is out of file descriptors, the function rejects
@@ -127,6 +130,7 @@ export function cachedFile<Content>(
   read: (path: string, encoding: 'utf8') => Promise<string> = readFile,
 ): () => Promise<Content> {
   let cached: { readonly stamp: string; readonly content: Content } | null = null;
+  let comparedAtMs = 0;
   const current = sharePending(async () => {
     const stamp = await stat(path).then(
       ({ mtimeMs, size, ino }) => `${mtimeMs} ${size} ${ino}`,
@@ -135,10 +139,12 @@ export function cachedFile<Content>(
     if (cached?.stamp !== stamp) {
       cached = { stamp, content: parse(await read(path, 'utf8').catch(emptyUnlessShortage)) };
     }
+    comparedAtMs = performance.now();
     return cached.content;
   });
   // Checks that start together share one call of `stat`.
-  return () => current(path);
+  return async () =>
+ cached !== null && performance.now() - comparedAtMs < unchangedMs ? cached.content : current(path);
 }
 
 function emptyUnlessShortage(error: unknown): string {

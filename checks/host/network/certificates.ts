@@ -1,10 +1,11 @@
 /** Expiry of the certificates that a TLS server presents. */
 import { X509Certificate } from 'node:crypto';
-import type { DetailedPeerCertificate, TLSSocket } from 'node:tls';
+import type { PeerCertificate, TLSSocket } from 'node:tls';
 import { LRUCache } from 'lru-cache';
 import type { CertificateFacts } from '../../../proto/runtime/check-host.ts';
 import type { LightAbortSignal } from '../../../proto/runtime/tasks/light-abort.ts';
 import type { TlsSettings } from '../../../proto/schema/definitions.ts';
+import { peerCertificateOf } from './connect.ts';
 import { rethrowAsLocal } from './tls-options.ts';
 import { trustedCertificates } from './trusted-cas.ts';
 
@@ -28,19 +29,25 @@ export async function certificateOf(
   tls: TlsSettings,
   signal: LightAbortSignal,
 ): Promise<CertificateFacts | null> {
-  const [own, ...chain] = linkedChainOf(socket);
-  if (own === undefined) return null;
+  const [presented, ...authorities] = linkedChainOf(socket);
+  if (presented === undefined) return null;
   const trusted = await trustedCertificates(tls, signal).catch(rethrowAsLocal);
+  const isInCaFile = (certificate: { fingerprint256: string }) =>
+    trusted.some(({ fingerprint256 }) => fingerprint256 === certificate.fingerprint256);
+  // Usually the server's own certificate is the first in its chain to expire. No other chain can then stay
+  // valid longer, so skip the search for other chains, which parses certificates and verifies signatures.
+  const facts = factsOf(presented, false);
+  const outlastsOwn = authorities.every(
+    ({ valid_from, valid_to }) =>
+      Date.parse(valid_from) <= Date.now() && Date.parse(valid_to) >= facts.validToWallMs,
+  );
+  if (outlastsOwn && (!socket.authorized || authorities.some(isInCaFile))) return facts;
+  const own = new X509Certificate(presented.raw);
+  const chain = authorities.map(({ raw }) => new X509Certificate(raw));
   // Do not end the chain at the server's own certificate, even if the CA file contains a copy of it. OpenSSL
   // also prefers a chain to a trusted issuer.
-  const isTrusted = (certificate: X509Certificate) =>
-    certificate !== own &&
-    trusted.some(({ fingerprint256 }) => fingerprint256 === certificate.fingerprint256);
-  const onLinkedChain = firstToExpireOnBestPath(own, [...chain, ...trusted], isTrusted);
-  // Usually the server's own certificate is the first in its chain to expire. No other chain can then stay
-  // valid longer, so skip the search for other chains.
-  const outlastsOwn = chain.every((authority) => endOf(authority) >= endOf(own));
-  if (onLinkedChain === own || (!socket.authorized && outlastsOwn)) return factsOf(own, false);
+  const isTrusted = (certificate: X509Certificate) => certificate !== own && isInCaFile(certificate);
+  if (firstToExpireOnBestPath(own, [...chain, ...trusted], isTrusted) === own) return facts;
   const sent = [...chain, ...sentAuthoritiesOf(socket, [own, ...chain])];
   const isLast = (certificate: X509Certificate) =>
     certificate.checkIssued(certificate) || !sent.some((issuer) => hasIssued(issuer, certificate));
@@ -48,7 +55,7 @@ export async function certificateOf(
     firstToExpireOnBestPath(own, [...sent, ...trusted], isTrusted) ??
     firstToExpireOnBestPath(own, sent, isLast) ??
     own;
-  return factsOf(first, first !== own);
+  return first === own ? facts : factsOf(first.toLegacyObject(), true);
 }
 
 /**
@@ -56,7 +63,7 @@ export async function certificateOf(
  * load the trusted authorities, so it is cheap enough for every request.
  */
 export function ownCertificateOf(socket: TLSSocket): CertificateFacts | null {
-  const own = socket.getPeerCertificate();
+  const own = socket.authorized ? peerCertificateOf(socket) : socket.getPeerCertificate();
   if (own?.valid_to === undefined) return null;
   return {
     subject: String(own.subject?.CN ?? ''),
@@ -122,11 +129,11 @@ function endOf({ validTo }: X509Certificate): number {
  * Returns one chain of the server. It begins with the server's own certificate, and continues with the first
  * issuer that Node.js finds for each certificate.
  */
-function linkedChainOf(socket: TLSSocket): X509Certificate[] {
-  const chain: X509Certificate[] = [];
-  let next: DetailedPeerCertificate | undefined = socket.getPeerCertificate(true);
+function linkedChainOf(socket: TLSSocket): PeerCertificate[] {
+  const chain: PeerCertificate[] = [];
+  let next = peerCertificateOf(socket);
   while (next?.raw !== undefined && chain.length < certificatesMax) {
-    chain.push(new X509Certificate(next.raw));
+    chain.push(next);
     // Stop at a root certificate, which is its own issuer.
     next = next.issuerCertificate === next ? undefined : next.issuerCertificate;
   }
@@ -163,11 +170,11 @@ function sentAuthoritiesOf(socket: TLSSocket, linkedChain: readonly X509Certific
   return sent;
 }
 
-function factsOf(certificate: X509Certificate, isAuthority: boolean): CertificateFacts {
+function factsOf(certificate: PeerCertificate, isAuthority: boolean): CertificateFacts {
   return {
     subject: nameOf(certificate),
-    validFromWallMs: Date.parse(certificate.validFrom),
-    validToWallMs: endOf(certificate),
+    validFromWallMs: Date.parse(certificate.valid_from),
+    validToWallMs: Date.parse(certificate.valid_to),
     isAuthority,
   };
 }
@@ -176,9 +183,11 @@ function factsOf(certificate: X509Certificate, isAuthority: boolean): Certificat
  * Returns the certificate's common name. Without one, it returns the first alternative name or the last part
  * of the subject. The subject can be missing altogether, as in the profile `tlsserver` of Let's Encrypt.
  */
-function nameOf({ subject = '', subjectAltName, serialNumber }: X509Certificate): string {
-  const parts = subject.split('\n');
+function nameOf({ subject, subjectaltname, serialNumber }: PeerCertificate): string {
+  // A part that occurs several times in the subject is an array.
   const name =
-    parts.find((text) => text.startsWith('CN=')) ?? subjectAltName?.split(', ')[0] ?? parts.at(-1)!;
-  return name.replace(/^[^=:]*[=:]/, '') || `serial number ${serialNumber}`;
+    [subject?.CN].flat()[0] ??
+    subjectaltname?.split(', ')[0]!.replace(/^[^:]*:/, '') ??
+    Object.values(subject ?? {}).flat().at(-1);
+  return name || `serial number ${serialNumber}`;
 }

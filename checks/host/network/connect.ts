@@ -47,8 +47,30 @@ export function startTls(
   options: tls.ConnectionOptions,
   signal: LightAbortSignal,
 ): Promise<tls.TLSSocket> {
-  const secured = ready(tls.connect({ ...options, socket }), 'secureConnect', signal);
+  const secured = ready(connectTls({ ...options, socket }), 'secureConnect', signal);
   return withTimeoutText('TLS handshake timeout', signal, secured);
+}
+
+/** The certificates that Node.js has converted to objects in order to verify the name, by open connection. */
+const converted = new WeakMap<tls.TLSSocket, tls.PeerCertificate>();
+
+function connectTls(options: tls.ConnectionOptions): tls.TLSSocket {
+  const socket: tls.TLSSocket = tls.connect({
+    ...options,
+    checkServerIdentity: (name, certificate) => {
+      converted.set(socket, certificate);
+      return tls.checkServerIdentity(name, certificate);
+    },
+  });
+  return socket.once('close', () => converted.delete(socket));
+}
+
+/**
+ * Returns the same as `socket.getPeerCertificate(true)`, which takes about a millisecond. Node.js has already
+ * made that call, unless the chain is not trusted.
+ */
+export function peerCertificateOf(socket: tls.TLSSocket): tls.DetailedPeerCertificate | undefined {
+  return (converted.get(socket) as tls.DetailedPeerCertificate | undefined) ?? socket.getPeerCertificate(true);
 }
 
 /** Longest time to wait for a server to close its side of a TLS connection. */

@@ -93,7 +93,10 @@ export function decode<Schema extends z.ZodType>(
   const named = reader.read(schema, value);
   const { problems, faulty } = reader;
   const spelt = (path: Path) => findInInput(reader, schema, value, path).path;
-  const parsed = parseUntrusted(schema, named, options);
+  // zod would generate one function for the many keys of a check. V8 needs up to 30 MiB to optimize that
+  // function, and malloc keeps the memory.
+  const parse = () => parseUntrusted(schema, named, { ...options, jitless: true });
+  const parsed = parse();
   for (const issue of parsed.error?.issues ?? []) {
     const path = issue.path as Path;
     problems.push(fromIssue(issue, findInInput(reader, schema, value, path), valueAt(named, path)));
@@ -112,7 +115,7 @@ export function decode<Schema extends z.ZodType>(
     }
   }
   return {
-    raw: parsed.success ? parsed.data : parseUntrusted(schema, named, options).data,
+    raw: parsed.success ? parsed.data : parse().data,
     problems,
     spelt,
     isFaulty: (path) => faulty.size > 0 && faulty.has(JSON.stringify(spelt(path))),

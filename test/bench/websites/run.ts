@@ -80,7 +80,7 @@ async function startRollcall(name: string, urls: readonly string[], port: number
   );
   if (values.profile !== undefined)
     script = script.replace(
-      '$role_flags --disable-sigusr1',
+      /\$role_flags( --disable-sigusr1)?/,
       `$role_flags --import ${fileOf('../changes/profiler.js')}`,
     );
   mkdirSync(join(home, 'bin'), { recursive: true });
