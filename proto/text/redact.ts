@@ -76,9 +76,7 @@ function foldCase(text: string): string {
 function find(text: string, wanted: readonly string[], encodings: number): Range[] {
   const folded = wanted.length === 0 ? '' : foldCase(text);
   const own = ownSecretStarts.test(text) ? [...text.matchAll(ownSecrets)] : [];
-  const ranges = own.map(
-    ({ index, 0: found }): Range => [index, index + found.length],
-  );
+  const ranges = own.map(({ index, 0: found }): Range => [index, index + found.length]);
   for (const form of wanted) {
     for (let at = folded.indexOf(form); at !== -1; at = folded.indexOf(form, at + form.length)) {
       const end = at + form.length;

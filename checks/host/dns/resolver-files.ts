@@ -144,7 +144,7 @@ export function cachedFile<Content>(
   });
   // Checks that start together share one call of `stat`.
   return async () =>
- cached !== null && performance.now() - comparedAtMs < unchangedMs ? cached.content : current(path);
+    cached !== null && performance.now() - comparedAtMs < unchangedMs ? cached.content : current(path);
 }
 
 function emptyUnlessShortage(error: unknown): string {

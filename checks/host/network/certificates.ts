@@ -187,7 +187,9 @@ function nameOf({ subject, subjectaltname, serialNumber }: PeerCertificate): str
   // A part that occurs several times in the subject is an array.
   const name =
     [subject?.CN].flat()[0] ??
-    subjectaltname?.split(', ')[0]!.replace(/^[^:]*:/, '') ??
-    Object.values(subject ?? {}).flat().at(-1);
+    subjectaltname?.split(', ')[0]?.replace(/^[^:]*:/, '') ??
+    Object.values(subject ?? {})
+      .flat()
+      .at(-1);
   return name || `serial number ${serialNumber}`;
 }

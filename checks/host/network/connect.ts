@@ -70,7 +70,9 @@ function connectTls(options: tls.ConnectionOptions): tls.TLSSocket {
  * made that call, unless the chain is not trusted.
  */
 export function peerCertificateOf(socket: tls.TLSSocket): tls.DetailedPeerCertificate | undefined {
-  return (converted.get(socket) as tls.DetailedPeerCertificate | undefined) ?? socket.getPeerCertificate(true);
+  return (
+    (converted.get(socket) as tls.DetailedPeerCertificate | undefined) ?? socket.getPeerCertificate(true)
+  );
 }
 
 /** Longest time to wait for a server to close its side of a TLS connection. */

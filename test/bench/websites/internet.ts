@@ -38,7 +38,7 @@ export function startInternet(folder: string, programs: readonly string[], http2
   write('resolv.conf', `nameserver ${address}\n`);
   write('index.html.gz', gzipSync(page()));
   write('index.html', page());
-  run(`ip link set lo up; ip address add ${address}/32 dev lo
+  run(`ip link set lo up; ip address replace ${address}/32 dev lo
     mount --bind resolv.conf /etc/resolv.conf; mount --bind bundle.pem /etc/ssl/certs/ca-certificates.crt`);
 
   const nginx = `daemon off; master_process off; pid ${folder}/nginx.pid; events { worker_connections 4096; }

@@ -48,12 +48,22 @@ test('addresses and names in the hosts file need no name server', async () => {
   expect(await addresses('localhost', await closedPort())).toEqual(['::1', '127.0.0.1']);
 });
 
-test('the next lookup uses a changed hosts file', async () => {
+test('a changed hosts file is used after five seconds', async () => {
+  vi.useFakeTimers({ toFake: ['performance'] });
   write({ hosts: '192.0.2.1 web\n' });
   const lookup = hostLookup(files);
   expect(await lookup('web', running)).toEqual([{ address: '192.0.2.1', family: 4 }]);
   write({ hosts: '192.0.2.22 web\n' });
+  vi.advanceTimersByTime(5_000);
   expect(await lookup('web', running)).toEqual([{ address: '192.0.2.22', family: 4 }]);
+});
+
+test('each lookup asks the name server again, although the last answer is still valid', async () => {
+  write({ resolvConf: 'nameserver 127.0.0.1\n' });
+  let address = '';
+  const port = await nameServers((question) => (question === 'web.test A' ? [address] : []));
+  for (address of ['192.0.2.1', '192.0.2.2', '192.0.2.3'])
+    expect(await addresses('web.test', port)).toEqual([address]);
 });
 
 test('the search list comes first for names with few dots', () => {
