@@ -3,18 +3,18 @@
  * its Raft log, so without the file, a restart of all servers would make the whole time since the last
  * command count as leaderless.
  */
+import { dirname } from 'node:path';
 import type { Clock, Disk } from '../../../proto/runtime/host.ts';
-import { readJson } from '../../../proto/runtime/store/atomic-file.ts';
+import { overwriteJson, readJson } from '../../../proto/runtime/store/atomic-file.ts';
 import { verifiedContent, withChecksum } from '../../../proto/runtime/store/json-checksum.ts';
 import { every } from '../../../proto/runtime/tasks/tasks.ts';
 import type { BootOffset } from './wall-clock.ts';
 
 const intervalMs = 1_000;
-const saveEveryMs = 10_000;
+/** The saved time also dates the failure of hosts that have lost power together with the servers. */
+const saveEveryMs = 5_000;
 /** If a timer of this process fires this much too late, the process was paused. */
 const pauseMsMin = 5_000;
-/** Size to which the file's content is always padded, so that one write overwrites all of it. */
-const fileBytes = 512;
 
 export interface LeaderMoment {
   /**
@@ -31,6 +31,7 @@ export class LastLeader {
   readonly #disk: Disk;
   readonly #path: string;
   readonly #logId: string;
+  #isNameDurable = false;
   #moment: LeaderMoment = { wallMs: 0, clusterMs: 0, bootOffset: null };
   /** The last pause of this process, for example by SIGSTOP, on the monotonic clock. */
   pause: { readonly fromMs: number; readonly untilMs: number } | null = null;
@@ -85,14 +86,15 @@ export class LastLeader {
   }
 
   /**
-   * Writes the file without fsync, and ignores errors. An outdated or damaged file only makes more time count
-   * as unknown in the uptime history, and other code reports a failing disk.
+   * Writes the file, and ignores errors. An outdated or damaged file only makes more time count as
+   * leaderless, and other code reports a failing disk.
    */
   async #save(): Promise<void> {
-    const text = JSON.stringify(withChecksum({ logId: this.#logId, moment: this.#moment }));
+    const content = withChecksum({ logId: this.#logId, moment: this.#moment });
     try {
-      const file = await this.#disk.open(this.#path, { create: true });
-      await file.write(0, Buffer.from(text.padEnd(fileBytes))).finally(() => file.close());
+      await overwriteJson(this.#disk, this.#path, content, { create: true, durable: true });
+      if (!this.#isNameDurable) await this.#disk.syncFolder(dirname(this.#path));
+      this.#isNameDurable = true;
     } catch {}
   }
 }

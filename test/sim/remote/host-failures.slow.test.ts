@@ -26,10 +26,25 @@ test.each([
   expect(observer.logged(/^node\./)).toEqual(['node.failed r1', 'node.recovered r1']);
   expect(observer.event('node.recovered r1').Evidence).toEqual({
     Absence: 'host_crashed',
-    AbsentMs: between(89_000, 97_000),
+    // The time counts from the last contact, which is up to 10 s before the power cut.
+    AbsentMs: between(89_000, 102_000),
   });
   expect(observer.told()).toEqual(['firing r1', 'resolved r1']);
   expect(observer.message('resolved r1').text).toMatch(/lost power/);
+});
+
+test('the last contact dates a power cut of an idle host that is too short for a failure', async () => {
+  const { cluster, observer, run } = await started({ servers: 1, hosts: { r1: {} } });
+  await run(5 * minuteMs);
+  cluster.host('r1').end('power');
+  await run(35_000);
+  cluster.host('r1').start();
+  await run(20_000);
+  expect(observer.logged(/^node\./)).toEqual(['node.failed r1', 'node.recovered r1']);
+  expect(observer.event('node.recovered r1').Evidence).toEqual({
+    Absence: 'host_crashed',
+    AbsentMs: between(35_000, 46_000),
+  });
 });
 
 test.each(['the same', 'another'])(
