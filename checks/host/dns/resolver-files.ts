@@ -116,7 +116,7 @@ function linesOf(text: string, comment: RegExp): string[][] {
     .map((line) => line.split(/\s+/));
 }
 
-/** Time for which a file is assumed to be unchanged. Without it, each run of a check would call `stat` six times. */
+/** Time for which a file is assumed to be unchanged, so that not every run of a check calls `stat`. */
 export const unchangedMs = 5_000;
 
 /**

@@ -63,6 +63,7 @@ export async function certificateOf(
  * load the trusted authorities, so it is cheap enough for every request.
  */
 export function ownCertificateOf(socket: TLSSocket): CertificateFacts | null {
+  // Without a verified chain, `peerCertificateOf` may have to convert the authorities too.
   const own = socket.authorized ? peerCertificateOf(socket) : socket.getPeerCertificate();
   if (own?.valid_to === undefined) return null;
   return {

@@ -33,9 +33,10 @@ function readerFor(signal?: LightAbortSignal): PemReader {
 const contexts = new LRUCache<tls.SecureContext, readonly unknown[]>({ max: 32 });
 
 /**
- * Returns the TLS context for these settings. The files are read on every run, so that a renewed certificate
- * is used at once. `preferred` is the kind of key to ask for first; by default OpenSSL's order applies. If
- * `signal` fires while a file system hangs, this rejects with an error that names the mount.
+ * Returns the TLS context for these settings. The files that they name are read on every run, so that a
+ * renewed certificate is used at once. `preferred` is the kind of key to ask for first; by default OpenSSL's
+ * order applies. If `signal` fires while a file system hangs, this rejects with an error that names the
+ * mount.
  */
 export async function secureContext(
   settings: TlsSettings,
