@@ -100,6 +100,8 @@ export class LocalRuntime {
   #nextExtraSaveMs = 0;
   #nextIdleSaveMs = 0;
   #savedPart = '';
+  /** Stays true while the disk hangs. The next save then reports that disk. */
+  #isProbing = false;
   readonly #hasCron = (id: string) => Boolean(this.services.runner.view(id)?.definition.cron);
 
   constructor(ports: LocalRuntimePorts, { store, rows, journal, found }: Opened) {
@@ -269,10 +271,16 @@ export class LocalRuntime {
   async #saveUnlessIdle(): Promise<void> {
     const isIdle =
       !this.#ports.config.server &&
+      !this.#isProbing &&
       this.#clock.nowMs() < this.#nextIdleSaveMs &&
       this.#version() === this.#rowsVersion &&
       lastingPartOf(this.services.runner.save(), this.#hasCron) === this.#savedPart;
-    if (isIdle && (await this.#looksWritable().catch(() => false))) return;
+    if (isIdle) {
+      this.#isProbing = true;
+      const isWritable = await this.#looksWritable().catch(() => false);
+      this.#isProbing = false;
+      if (isWritable) return;
+    }
     if (!this.#stopping.signal.aborted) this.#save();
   }
 
