@@ -1,13 +1,19 @@
 /**
  * Converts configuration files, including Consul's, to YAML with the same meaning. The endpoints in files of
- * the monitoring tool Gatus become rollcall targets, that is, nodes without an agent that other agents check.
+ * Gatus and the monitors in a database of Uptime Kuma become a file for `rollcall apply`.
  */
+
+import { hostname } from 'node:os';
 import { basename, extname } from 'node:path';
 import { isDuration, nameOf, unwrap } from '../../proto/schema/definitions/decode.ts';
 import { checkInput, serviceInput } from '../../proto/schema/definitions.ts';
 import { durationFromNanoseconds, formatDuration } from '../../proto/text/duration.ts';
+import { localTimezone } from '../../proto/text/period.ts';
 import { convertGatus } from './gatus/convert.ts';
 import { readGatusFiles } from './gatus/files.ts';
+import { convertKuma } from './kuma/convert.ts';
+import { findDatabase, readDatabase } from './kuma/database.ts';
+import { Unconvertible } from './kuma/values.ts';
 import { readTree } from './load.ts';
 import { type Problem, Problems } from './problems.ts';
 import { type ConfigFile, readConfigFiles } from './sources/files.ts';
@@ -23,7 +29,7 @@ export interface ConvertedFile {
 export interface Conversion {
   readonly files: readonly ConvertedFile[];
   readonly problems: readonly Problem[];
-  /** Sentences that summarize the conversion. Only present for files of Gatus. */
+  /** Lines that summarize the conversion. Only present for Gatus and Uptime Kuma. */
   readonly summary?: readonly string[];
 }
 
@@ -33,6 +39,8 @@ export interface Conversion {
  * `rollcall validate` finds them. A folder of Gatus files becomes a single file.
  */
 export async function convertFiles(path: string): Promise<Conversion> {
+  const database = await findDatabase(path);
+  if (database !== null) return convertDatabase(database);
   const problems = new Problems();
   const inputs = await readConfigFiles([path], problems);
   const gatus = await readGatusFiles(path, inputs, problems);
@@ -52,7 +60,20 @@ export async function convertFiles(path: string): Promise<Conversion> {
   return { files, problems: problems.sorted(inputs.map((input) => input.path)) };
 }
 
-function yamlName({ path }: ConfigFile): string {
+async function convertDatabase(path: string): Promise<Conversion> {
+  try {
+    const host = { name: hostname(), timezone: localTimezone(), nowWallMs: Date.now() };
+    const { text, summary } = convertKuma(await readDatabase(path), host);
+    return { files: [{ name: yamlName({ path }), text }], problems: [], summary };
+  } catch (error) {
+    if (!(error instanceof Unconvertible)) throw error;
+    const problems = new Problems();
+    problems.error(placeOfSource(path), [], error.message);
+    return { files: [], problems: problems.sorted([]) };
+  }
+}
+
+function yamlName({ path }: Pick<ConfigFile, 'path'>): string {
   return `${basename(path, extname(path))}.yaml`;
 }
 

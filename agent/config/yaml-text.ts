@@ -1,4 +1,4 @@
-import { Document, type Node, Scalar, type ToStringOptions, visit } from 'yaml';
+import { Document, isDocument, isScalar, type Node, Scalar, type ToStringOptions, visit } from 'yaml';
 import { escapeControlChars } from '../../proto/text/control-chars.ts';
 
 /** A comment on the line above the value at `path`, which must exist. */
@@ -14,11 +14,22 @@ export function toYaml(value: unknown, comments: readonly YamlComment[] = []): s
   return yamlText(document);
 }
 
+/** Formats a value or a document with each list of scalars on one line, as people would write it. */
+export function toCompactYaml(value: unknown): string {
+  const document = isDocument(value) ? value : new Document(value, { aliasDuplicateObjects: false });
+  visit(document, {
+    Seq(_, node) {
+      node.flow = node.items.every(isScalar);
+    },
+  });
+  return yamlText(document, { flowCollectionPadding: false });
+}
+
 /**
  * Formats a YAML document without folding long lines. Strings with control characters are double-quoted,
  * because commands print such characters as escapes, and YAML reads escapes only in double quotes.
  */
-export function yamlText(document: Document, options: ToStringOptions = {}): string {
+function yamlText(document: Document, options: ToStringOptions = {}): string {
   visit(document, {
     Scalar(_, node) {
       if (typeof node.value === 'string' && escapeControlChars(node.value) !== node.value)

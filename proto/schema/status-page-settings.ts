@@ -5,6 +5,7 @@ import { isTimezone } from './notify/hours.ts';
 
 /** Maximum length of the applied block as JSON, in characters. */
 export const appliedPageLengthMax = 256 * 1024;
+export const pageSizeMax = { groups: 20, entries: 50, noticeLength: 10_000 } as const;
 
 const name = z.string().min(1).max(200);
 const utc = new Calendar('UTC');
@@ -46,14 +47,14 @@ const group = z.strictObject({
   services: z
     .array(service)
     .min(1)
-    .max(50)
+    .max(pageSizeMax.entries)
     .describe('Services and nodes of the group, in the order of the page.'),
 });
 
 const incident = z
   .strictObject({
     title: name.describe('Heading of the notice.'),
-    text: z.string().max(10_000).optional().describe('Plain text; line breaks are kept.'),
+    text: z.string().max(pageSizeMax.noticeLength).optional().describe('Plain text; line breaks are kept.'),
     start: time.describe(
       "Start of the problem or work, such as `2027-01-01 14:15`; required. A time without a zone is in the page's `timezone`. A time in the future announces planned work.",
     ),
@@ -74,7 +75,7 @@ export const statusPageSchema = z
       .describe(
         'Time zone in which the days on the status page begin and end, and of times without a zone in `incidents`; default: the time zone of this host.',
       ),
-    groups: z.array(group).max(20).describe('Groups of published services.'),
+    groups: z.array(group).max(pageSizeMax.groups).describe('Groups of published services.'),
     incidents: z.array(incident).max(100).describe('Notices for visitors about problems and planned work.'),
     cron_reports: z
       .boolean()

@@ -38,9 +38,9 @@ export function command(io: Io): Command {
   config
     .command('convert')
     .description(
-      'Convert configuration files, also those of Consul in HCL and JSON, to YAML, and those of Gatus to targets.',
+      'Convert the HCL and JSON files of Consul, the files of Gatus, or the database of Uptime Kuma to YAML.',
     )
-    .argument('<path>', 'configuration file, or directory of them')
+    .argument('<path>', 'configuration file, directory of them, or kuma.db')
     .option('-o, --output <directory>', 'write NAME.yaml for each file; default: print the only file')
     .action(async (path: string, { output }: { readonly output?: string }) => {
       const { files, problems, summary = [] } = await convertFiles(path);

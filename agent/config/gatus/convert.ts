@@ -3,7 +3,7 @@
  * cannot be translated produces a warning, and a comment in the new file.
  */
 
-import { Document, isScalar, visit, type YAMLSeq } from 'yaml';
+import { Document, type YAMLSeq } from 'yaml';
 import { replaceControlChars } from '../../../proto/text/control-chars.ts';
 import type { Problems } from '../problems.ts';
 import {
@@ -14,11 +14,11 @@ import {
   toPlain,
   valueAt,
 } from '../sources/source-tree.ts';
-import { yamlText } from '../yaml-text.ts';
+import { uniqueNames } from '../unique-names.ts';
+import { toCompactYaml } from '../yaml-text.ts';
 import type { DefaultAlerts } from './alerts.ts';
 import { type Translation, translateEndpoint, translateExternalEndpoint } from './endpoint.ts';
 import type { GatusFile } from './files.ts';
-import { uniqueNames } from './names.ts';
 import { type Alert, alertSchema } from './schema.ts';
 
 const guide = 'docs/how-to/moving-from-gatus.md';
@@ -157,11 +157,6 @@ function toYaml(items: readonly Item[], header: readonly string[]): string {
     if (!document.has(list)) document.set(list, document.createNode([]));
     (document.get(list) as YAMLSeq).add(node);
   }
-  visit(document, {
-    Seq(_, node) {
-      node.flow = node.items.every(isScalar);
-    },
-  });
   document.commentBefore = comment(header);
-  return yamlText(document, { flowCollectionPadding: false });
+  return toCompactYaml(document);
 }

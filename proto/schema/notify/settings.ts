@@ -3,7 +3,7 @@
  * the receivers are in `receivers.ts`.
  */
 import { z } from 'zod';
-import { durationRule, parseDuration } from '../../text/duration.ts';
+import { durationRule, formatDuration, parseDuration } from '../../text/duration.ts';
 import { builtInChecks } from '../built-in-checks.ts';
 import { withheldLabels } from '../refused-check.ts';
 import { isTimezone, parseTimeRange, parseWeekdays, type RouteHours } from './hours.ts';
@@ -276,7 +276,7 @@ export const notifySchema = z
   })
   .partial();
 export type NotifySettings = z.infer<typeof notifySchema>;
-type Route = z.infer<typeof route>;
+export type Route = z.infer<typeof route>;
 
 /** Converts already validated `notify` settings to a `NotifyConfig`, and fills in the defaults. */
 export function notifyConfigOf(settings: NotifySettings): NotifyConfig {
@@ -313,29 +313,49 @@ export function withoutWarningRoute(config: NotifyConfig): NotifyConfig {
 /** Returns the routes that apply if none are configured. docs/reference/notifications.md prints them. */
 function defaultRoutesTo(
   receivers: readonly ReceiverConfig[],
-  warningsAfterMs: number | 'never' = 15 * 60_000,
+  warningsAfterMs?: number | 'never',
 ): RouteConfig[] {
   const all = receivers.map(({ name }) => name);
-  const routes = [...alertRoutesTo(all), claimedNamesRouteTo(all)];
-  if (warningsAfterMs === 'never') return routes;
+  return [criticalRouteTo(all), ...warningRoutesTo(receivers, warningsAfterMs)].map(routeOf);
+}
+
+/** Returns the default routes for warnings, as they are written in a file. */
+export function warningRoutesTo(
+  receivers: readonly ReceiverConfig[],
+  warningsAfterMs: number | 'never' = 15 * 60_000,
+): Route[] {
+  const all = receivers.map(({ name }) => name);
+  const routes = [...urgentWarningRoutesTo(all), claimedNamesRouteTo(all)];
   // A warning must not wake anybody up.
   const receiver = receivers.filter(({ type }) => type !== 'pagerduty').map(({ name }) => name);
+  if (warningsAfterMs === 'never') return routes;
   // Hosts run the same check up to a minute apart. The message waits for them during the last minute of the
   // 15, so that one fault on many hosts is one message.
-  const groupWaitMs = warningsAfterMs >= 5 * 60_000 ? 60_000 : 5_000;
-  const route = routeOf({ receiver, match: { severity: 'warning' }, group: 'check', repeat: '168h' });
-  return [...routes, { ...route, delayMs: Math.max(0, warningsAfterMs - groupWaitMs), groupWaitMs }];
+  const group_wait = warningsAfterMs >= 5 * 60_000 ? '1m' : '5s';
+  const delay = formatDuration(Math.max(0, warningsAfterMs - ms(group_wait)));
+  return [
+    ...routes,
+    { receiver, match: { severity: 'warning' }, delay, group: 'check', group_wait, repeat: '168h' },
+  ];
 }
 
 /** Returns the default routes that send at once. They also decide which problems have `alert.*` events. */
 export function alertRoutesTo(all: string[]): RouteConfig[] {
+  return [criticalRouteTo(all), ...urgentWarningRoutesTo(all)].map(routeOf);
+}
+
+function criticalRouteTo(all: string[]): Route {
+  return { receiver: all, match: { severity: 'critical' } };
+}
+
+function urgentWarningRoutesTo(all: string[]): Route[] {
   // These warnings mean that failures were lost, are not stored, or arrive late.
   const check = [builtInChecks.data.id, builtInChecks.sizeLimit.id, builtInChecks.rateLimit.id];
   return [
-    ...originalRoutesTo(all),
-    routeOf({ receiver: all, match: { check }, group: 'check' }),
+    ...originalWarningRoutesTo(all),
+    { receiver: all, match: { check }, group: 'check' },
     // An upgrade or an enrollment can withhold a check, and then nobody reads the warning of `apply`.
-    routeOf({ receiver: all, match: { labels: withheldLabels }, group: 'check' }),
+    { receiver: all, match: { labels: withheldLabels }, group: 'check' },
   ];
 }
 
@@ -345,13 +365,14 @@ export function alertRoutesTo(all: string[]): RouteConfig[] {
  */
 export function comparedRoutesOf(config: NotifyConfig): readonly RouteConfig[] {
   const all = config.receivers.map(({ name }) => name);
-  return config.hasDefaultRoutes ? [...originalRoutesTo(all), claimedNamesRouteTo(all)] : config.routes;
+  return config.hasDefaultRoutes
+    ? [criticalRouteTo(all), ...originalWarningRoutesTo(all), claimedNamesRouteTo(all)].map(routeOf)
+    : config.routes;
 }
 
-/** Returns the default routes of release 1.1. Add new ones to `alertRoutesTo` or `defaultRoutesTo`. */
-function originalRoutesTo(all: string[]): RouteConfig[] {
+/** Returns the default routes for warnings of release 1.1. Add new ones to the callers. */
+function originalWarningRoutesTo(all: string[]): Route[] {
   return [
-    { receiver: all, match: { severity: 'critical' as const } },
     // `_agent_sync` is only a warning, but while an agent cannot sync, the servers do not learn of its
     // critical checks. Group these warnings, because often many hosts are affected at once.
     { receiver: all, match: { check: builtInChecks.sync.id }, group: 'check' },
@@ -364,7 +385,7 @@ function originalRoutesTo(all: string[]): RouteConfig[] {
     { receiver: all, match: { check: builtInChecks.disagreement.id }, group: 'check' },
     // The checks of a refused service are not monitored. One wrong join token affects many hosts.
     { receiver: all, match: { check: builtInChecks.serviceRefused.id }, group: 'check' },
-  ].map(routeOf);
+  ];
 }
 
 /**
@@ -372,9 +393,9 @@ function originalRoutesTo(all: string[]): RouteConfig[] {
  * all healthy hosts, so these warnings are grouped. The event log cannot group alerts, and therefore lacks
  * this route.
  */
-function claimedNamesRouteTo(all: string[]): RouteConfig {
+function claimedNamesRouteTo(all: string[]): Route {
   const match = { check: builtInChecks.nameConflict.id, labels: { source: 'gossip' } };
-  return routeOf({ receiver: all, match, group: 'check' });
+  return { receiver: all, match, group: 'check' };
 }
 
 function routeOf(given: Route): RouteConfig {

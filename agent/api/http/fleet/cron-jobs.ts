@@ -1,6 +1,6 @@
 /**
  * The secret ping URLs to which cron jobs report. The ping URLs use the paths and responses of
- * Healthchecks.io.
+ * Healthchecks.io, and also accept the parameters of Uptime Kuma's push URLs.
  */
 
 import type { Readable } from 'node:stream';
@@ -27,6 +27,7 @@ import { defineRoutes, noSchemas, type Route, type RouteContext } from '../route
 const readBytesMax = reportedLengthMax + 8_192;
 /** Limits the size of a report that the agent keeps before anybody has verified its token. */
 const tokenLengthMax = 256;
+const parameters = ['rid', 'job', 'delay_ms', 'status', 'msg', 'ping'];
 
 function pingRoute(isPost: boolean): Route<never> {
   return {
@@ -41,7 +42,7 @@ function pingRoute(isPost: boolean): Route<never> {
 
 const pingDescription = {
   summary:
-    'Reports a successful run of the cron job to which this secret belongs. To report something else, add to the path: `/start` for the start of a run, `/fail` for a failure, or an exit code such as `/3`. The optional parameter `rid` is an id of the run. With the optional parameter `job`, the report is refused unless the job has that name. A repeated report can say with `delay_ms` how many milliseconds ago it was due. Status 202 means that the servers have not stored the report yet, and that the agent will forward it to them later.',
+    'Reports a successful run of the cron job to which this secret belongs. To report something else, add to the path: `/start` for the start of a run, `/fail` for a failure, or an exit code such as `/3`. The optional parameter `rid` is an id of the run. With the optional parameter `job`, the report is refused unless the job has that name. A repeated report can say with `delay_ms` how many milliseconds ago it was due. As in Uptime Kuma, a `status` other than `up` reports a failure, and `msg` is the output; `ping` is ignored. Status 202 means that the servers have not stored the report yet, and that the agent will forward it to them later.',
   answer: 'text/plain',
 } as const;
 
@@ -152,14 +153,15 @@ async function submit(
   last: string,
   report: Omit<CronReport, 'signal' | 'body' | 'runId'>,
 ): Promise<ApiResponse> {
-  const signal = signalOf(last);
+  const signal = signalOf(last, request.query);
   const runId = runIdOf(request.query);
   const delayMs = request.count('delay_ms', 0) ?? 0;
   if (delayMs > reportDelayMsMax)
     throw new ExpectedError('BAD_REQUEST', `delay_ms must be at most ${reportDelayMsMax}, which is one day`);
   // Hide secrets in the body: the log of a script run with `set -x` contains the job's URL, and maybe other
   // secrets.
-  const body = await endOf(request.stream!, redactor([report.secret, report.token ?? '', ...secrets()]));
+  const redact = redactor([report.secret, report.token ?? '', ...secrets()]);
+  const body = await endOf(request.stream!, request.query.get('msg') ?? '', redact);
   const outcome = await cronReports.submit({ ...report, signal, body, runId }, delayMs);
   return outcome === 'recorded'
     ? text(200, 'OK')
@@ -168,12 +170,11 @@ async function submit(
 
 /**
  * Returns the run id (the query parameter `rid`) of a cron job's report, or ''. Throws BAD_REQUEST for any
- * other parameter but `job` and `delay_ms`. Other tools report a failure with a parameter, such as
- * `success=false` in Gatus and `status=down` in Uptime Kuma, and ignoring that parameter would record the
- * failure as a success.
+ * unknown parameter. Other tools report a failure with a parameter, such as `success=false` in Gatus, and
+ * ignoring that parameter would record the failure as a success.
  */
 function runIdOf(query: URLSearchParams): string {
-  const unknown = [...query.keys()].find((key) => !['rid', 'job', 'delay_ms'].includes(key));
+  const unknown = [...query.keys()].find((key) => !parameters.includes(key));
   if (unknown !== undefined) {
     const message = `the URL of a cron job has no parameter ${JSON.stringify(unknown.slice(0, 64))}, so the report was not recorded: add /fail to the URL to report a failure, and send text as the body`;
     throw new ExpectedError('BAD_REQUEST', message);
@@ -187,7 +188,10 @@ function runIdOf(query: URLSearchParams): string {
   );
 }
 
-function signalOf(last: string): ParamsOf<'cron.ping'>['signal'] {
+function signalOf(last: string, query: URLSearchParams): ParamsOf<'cron.ping'>['signal'] {
+  // As in Uptime Kuma, every status but `up` is a failure, even `UP` or `ok`.
+  const isDown = query.getAll('status').some((status) => status !== '' && status !== 'up');
+  if (isDown && /^0{0,3}$/.test(last)) return 'fail';
   if (last === '') return 'success';
   if (last === 'start' || last === 'fail' || last === 'log') return last;
   if (/^\d{1,3}$/.test(last) && Number(last) <= 255) return Number(last);
@@ -197,9 +201,10 @@ function signalOf(last: string): ParamsOf<'cron.ping'>['signal'] {
 
 /**
  * Reads the body of a cron job's ping and returns the last part, with secrets hidden. A job may send its
- * whole log, and the error is usually at the end. A ping is never refused for its size.
+ * whole log, and the error is usually at the end. A ping is never refused for its size. `message` is added
+ * as the last line.
  */
-async function endOf(body: Readable, redact: Redact): Promise<string> {
+async function endOf(body: Readable, message: string, redact: Redact): Promise<string> {
   let kept = Buffer.alloc(0);
   try {
     // Anybody can send this body without a token, so free each chunk at once.
@@ -216,5 +221,6 @@ async function endOf(body: Readable, redact: Redact): Promise<string> {
     throw new ExpectedError('CONNECTION_LOST');
   }
   const redacted = redact(kept.toString('utf8'), kept.length === readBytesMax ? /^/g : undefined);
-  return Buffer.from(redacted).subarray(-reportedLengthMax).toString('utf8');
+  const output = [redacted, redact(message)].filter(Boolean).join('\n');
+  return Buffer.from(output).subarray(-reportedLengthMax).toString('utf8');
 }

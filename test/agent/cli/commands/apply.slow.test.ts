@@ -156,7 +156,6 @@ test('the URL of a cron job needs no token, takes a log of any size, and ends wi
   ]);
   for (const query of [
     '?success=false&error=disk+full',
-    '?status=down',
     '?rid=a&rid=b',
     '?rid=',
     '?delay_ms=-1',
@@ -178,6 +177,23 @@ test('the URL of a cron job needs no token, takes a log of any size, and ends wi
   await apply('cron_jobs: []', '--prune');
   expect((await run('report', '--kind', 'job')).out).toMatch(/^Cron job +Uptime .*\nbackup \(removed\) /m);
   expect(await status('')).toBe(404);
+});
+
+test('the URL of a cron job takes the parameters of Uptime Kuma', async () => {
+  await apply('cron_jobs: [{name: import, every: 1h}]', '--prune');
+  const url = (await run('cron-jobs', 'import')).out.trim();
+  for (const [end, Status, output] of [
+    ['?status=up&msg=OK&ping=', 'passing', /OK$/],
+    ['?status=down&msg=disk+full&ping=12', 'critical', /disk full$/],
+    [`?status=&msg=${url}`, 'passing', /ping\/\W/],
+    ['/0?status=UP', 'critical', /fail/],
+    ['/3?status=up', 'critical', /exit code 3/],
+  ] as const) {
+    expect((await fetch(url + end)).status).toBe(200);
+    const [job] = JSON.parse((await run('cron-jobs', '--format', 'json')).out);
+    expect(job).toMatchObject({ Status, Output: expect.stringMatching(output) });
+  }
+  await apply('cron_jobs: []', '--prune');
 });
 
 test.each([

@@ -4,7 +4,7 @@ import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { readFleetFiles } from '../../../../agent/config/definitions/fleet-files.ts';
-import { uniqueNames } from '../../../../agent/config/gatus/names.ts';
+import { uniqueNames } from '../../../../agent/config/unique-names.ts';
 import { blocksOf, read } from '../../../docs/documents.ts';
 import { rollcall } from '../../cli/harness.ts';
 

@@ -1,7 +1,4 @@
-/**
- * Chooses a valid, unique node name for each Gatus endpoint. In Gatus, names are free text and unique only
- * within a group.
- */
+/** Chooses valid, unique names for what is converted from Gatus and Uptime Kuma, whose names are free text. */
 
 /**
  * Maximum length of a generated name. It leaves room to append a number within the 128 characters of a node
@@ -11,7 +8,7 @@ const charsMax = 120;
 
 interface Named {
   readonly name: string;
-  readonly group: string;
+  readonly group?: string;
 }
 
 /**
@@ -23,8 +20,8 @@ export function uniqueNames(endpoints: readonly Named[]): string[] {
   for (const { name } of endpoints) counts.set(slugOf(name), (counts.get(slugOf(name)) ?? 0) + 1);
   const taken = new Set<string>();
   const nextNumbers = new Map<string, number>();
-  return endpoints.map(({ name, group }) => {
-    const base = counts.get(slugOf(name)) === 1 ? slugOf(name) : slugOf(`${group} ${name}`);
+  return endpoints.map(({ name, group = '' }) => {
+    const base = slugOf(counts.get(slugOf(name)) === 1 ? name : `${group} ${name}`) || 'endpoint';
     let unique = base;
     while (taken.has(unique)) {
       const number = nextNumbers.get(base) ?? 2;
@@ -36,9 +33,9 @@ export function uniqueNames(endpoints: readonly Named[]): string[] {
   });
 }
 
-/** Converts free text to a node name. For example, `Café (EU)` becomes `cafe-eu`. */
-function slugOf(text: string): string {
+/** Converts free text to a node name. For example, `Café (EU)` becomes `cafe-eu`, and `Сайт` becomes ''. */
+export function slugOf(text: string): string {
   const plain = text.normalize('NFKD').replace(/\p{M}/gu, '').toLowerCase();
-  const words = plain.match(/[a-z0-9]+(?:[._][a-z0-9]+)*/g) ?? ['endpoint'];
+  const words = plain.match(/[a-z0-9]+(?:[._][a-z0-9]+)*/g) ?? [];
   return words.join('-').slice(0, charsMax);
 }

@@ -1,0 +1,142 @@
+/**
+ * Converts the settings of Uptime Kuma to one file for `rollcall apply`. What is up in Kuma must not become
+ * critical, and what is down must, unless the summary says otherwise.
+ */
+import { fleetKinds } from '../../../proto/schema/constants.ts';
+import { isTimezone } from '../../../proto/schema/notify/hours.ts';
+import { isLoopback } from '../../../proto/text/address.ts';
+import { tryParseJson } from '../../../proto/text/try-parse-json.ts';
+import { toCompactYaml } from '../yaml-text.ts';
+import { maintenanceCommands } from './maintenance.ts';
+import { type ConvertedMonitor, convertMonitors } from './monitors.ts';
+import { type ConvertedReceiver, convertReceivers } from './receivers.ts';
+import { routesOf } from './routes.ts';
+import type { Kuma } from './schema.ts';
+import { statusPageOf } from './status-page.ts';
+import { type Converted, type Keys, line, Unconvertible } from './values.ts';
+
+/** The host on which the command runs. */
+export interface ThisHost {
+  readonly name: string;
+  /** Used if Kuma has no time zone of its own. */
+  readonly timezone: string;
+  readonly nowWallMs: number;
+}
+
+const walAdvice = 'a copy of kuma.db without kuma.db-wal lacks the recent changes';
+
+/**
+ * Returns the file, and the lines of a summary, which the file repeats as comments. Throws `Unconvertible` if
+ * Kuma has no monitors.
+ */
+export function convertKuma(kuma: Kuma, host: ThisHost): { text: string; summary: string[] } {
+  if (kuma.monitor.length === 0) throw new Unconvertible(`has no monitors; ${walAdvice}`);
+  const setting = (name: string) =>
+    String(tryParseJson(kuma.setting.find(({ key }) => key === name)?.value ?? ''));
+  const timezone = isTimezone(setting('serverTimezone')) ? setting('serverTimezone') : host.timezone;
+  const allMonitors = convertMonitors(kuma, host.name);
+  const allReceivers = convertReceivers(kuma);
+  const monitors = allMonitors.filter(({ keys, isPaused }) => keys !== null && !isPaused);
+  const paused = allMonitors.filter(({ keys, isPaused }) => keys !== null && isPaused);
+  const receivers = allReceivers.filter(({ keys }) => keys !== null);
+  const routes = routesOf(kuma, monitors, receivers);
+  const pageNotes: string[] = [];
+  const nodes = monitors.filter(({ kind }) => kind !== 'fleet_checks');
+  const page = statusPageOf(kuma, nodes, setting('entryPage'), (text) => pageNotes.push(text));
+  const leftOut = allMonitors.filter(({ keys }) => keys === null);
+  const groupCount = kuma.monitor.length - allMonitors.length;
+  const summary = [
+    ...section('Monitors that are left out:', notesOf(leftOut)),
+    ...section('Monitors that are converted, but need your attention:', notesOf(monitors)),
+    ...section(
+      'Paused monitors, which are comments in the file:',
+      paused.map(({ title }) => `"${title}"`),
+    ),
+    ...section('Notifications that are left out:', notesOf(allReceivers.filter(({ keys }) => keys === null))),
+    ...section('Notifications that are converted, but need your attention:', notesOf(receivers)),
+    ...section('Status page:', pageNotes),
+    ...section(
+      'Maintenance is not in the file. Run these commands after rollcall apply:',
+      maintenanceCommands(kuma, monitors, timezone, host.nowWallMs),
+    ),
+    ...section('In general:', generalNotes(monitors, receivers)),
+    `Monitors: ${kuma.monitor.length} in Uptime Kuma, ${monitors.length} converted, ${leftOut.length} left out, ${paused.length} paused` +
+      (groupCount === 0 ? '.' : `, and ${groupCount} of the type Group, now the label "group".`),
+    `Notifications: ${receivers.length} of ${allReceivers.length} converted.`,
+    `Compare these numbers with Kuma, because ${walAdvice}.`,
+  ];
+  const notify = { timezone, receivers: receivers.map(({ keys }) => keys), routes };
+  const blocks = [
+    prefixed(
+      '# ',
+      ['Converted from Uptime Kuma. This file contains its passwords and tokens.', '', ...summary, ''].join(
+        '\n',
+      ),
+    ),
+    ...fleetKinds.map((kind) =>
+      listText(
+        kind,
+        [...monitors, ...paused].filter((each) => each.kind === kind),
+      ),
+    ),
+    receivers.length > 0 && toCompactYaml({ notify }),
+    page && toCompactYaml({ status_page: { timezone, ...page } }),
+  ];
+  return { text: blocks.filter(Boolean).join('\n'), summary };
+}
+
+function section(heading: string, texts: readonly string[]): string[] {
+  return texts.length === 0 ? [] : [heading, ...texts.map((text) => `  ${line(text, Infinity)}`), ''];
+}
+
+function notesOf(items: readonly Converted[]): string[] {
+  return items.flatMap(({ title, name, keys, notes }) =>
+    notes.map((note) => `"${title}"${keys === null ? '' : ` (${name})`}: ${note}`),
+  );
+}
+
+/** Returns the differences that depend on the websites and hosts, and cannot be seen in the database. */
+function generalNotes(
+  monitors: readonly ConvertedMonitor[],
+  receivers: readonly ConvertedReceiver[],
+): string[] {
+  const checks = monitors.flatMap(({ keys }) => (keys!.checks ?? []) as Keys[]);
+  const rows = monitors.map(({ withGroups }) => withGroups[0]);
+  const hosts = checks.map(({ http, tcp, tls, icmp }) => {
+    const url = String(http ?? `tcp://${tcp ?? tls ?? icmp ?? ''}`);
+    return URL.canParse(url) ? new URL(url).hostname : '';
+  });
+  const local = new Set(
+    hosts.filter((host) => isLoopback(host) || /^[\w-]+$|\.docker\.internal$/.test(host)),
+  );
+  const apprise = receivers.filter(({ keys }) => keys!.type === 'apprise').map(({ title }) => `"${title}"`);
+  return [
+    local.size > 0 &&
+      `These addresses may work only on the host or in the Docker network of Kuma: ${[...local].join(', ')}. Replace them, or choose the checking agents with from.select.`,
+    checks.some(({ http }) => http) &&
+      'rollcall keeps no cookies between redirects, and reads only the first MiB of a page. If a website fails for that reason, check another URL of it.',
+    rows.some(({ type }) => type === 'json-query') &&
+      'A JSON path needs an index for each list, also where Kuma needs none. If a check says that $.items.state is missing, write $.items[0].state.',
+    rows.some((row) => row.domain_expiry_notification) &&
+      'rollcall warns before a certificate expires, but not before a domain does. Turn on the reminders of your registrar.',
+    apprise.length > 0 &&
+      `For ${apprise.join(', ')}, install the program apprise on each server, run "rollcall enroll --allow apprise" there, and restart the agent.`,
+    receivers.length === 0 && 'The file has no receiver, so nobody is notified. Add one on the web page.',
+  ].filter((text) => text !== false);
+}
+
+function listText(kind: string, monitors: readonly ConvertedMonitor[]): string {
+  if (monitors.length === 0) return '';
+  const items = monitors.map(({ keys, notes, isPaused }) => {
+    const comments = [...(isPaused ? ['Paused in Uptime Kuma.'] : []), ...notes];
+    const start = comments.map((text) => `  # ${line(text, Infinity)}\n`).join('');
+    return start + prefixed(isPaused ? '  # ' : '  ', toCompactYaml([keys]));
+  });
+  // `rollcall apply` refuses a key without items.
+  return `${monitors.every(({ isPaused }) => isPaused) ? '# ' : ''}${kind}:\n${items.join('')}`;
+}
+
+/** Puts the prefix before each line of a text that ends with a line break. */
+function prefixed(prefix: string, text: string): string {
+  return text.replace(/[^\n]*\n/g, (each) => (each === '\n' ? prefix.trimEnd() : prefix) + each);
+}

@@ -1,0 +1,64 @@
+/** Writes the commands that plan Kuma's maintenance again, because a file for `rollcall apply` cannot hold it. */
+import { isTimezone } from '../../../proto/schema/notify/hours.ts';
+import { parseCron } from '../../../proto/text/cron.ts';
+import { Calendar } from '../../../proto/text/period.ts';
+import { quoted } from '../../link/enrollment/advice.ts';
+import { type ConvertedMonitor, membersOf } from './monitors.ts';
+import type { Kuma } from './schema.ts';
+import { duration, line } from './values.ts';
+
+type Maintenance = Kuma['maintenance'][number];
+
+/** Returns lines for a shell, for each maintenance that is active and has not ended at `nowWallMs`. */
+export function maintenanceCommands(
+  kuma: Kuma,
+  monitors: readonly ConvertedMonitor[],
+  serverTimezone: string,
+  nowWallMs: number,
+): string[] {
+  return kuma.maintenance.flatMap((plan) => {
+    if (!plan.active) return [];
+    const links = kuma.monitor_maintenance.filter(({ maintenance_id }) => maintenance_id === plan.id);
+    const members = new Set(links.flatMap(({ monitor_id }) => membersOf(monitor_id, monitors)));
+    const timezone = plan.timezone !== '' && isTimezone(plan.timezone) ? plan.timezone : serverTimezone;
+    return commandsOf({ ...plan, timezone }, [...members], nowWallMs);
+  });
+}
+
+function commandsOf(plan: Maintenance, members: readonly ConvertedMonitor[], nowWallMs: number): string[] {
+  const { strategy, timezone } = plan;
+  const title = line(plan.title) || 'Maintenance';
+  const command = (...words: string[]) => ['rollcall', ...words, '--reason', title].map(quoted).join(' ');
+  const byHand = (names: string[]) =>
+    names.length === 0
+      ? []
+      : [`# "${title}" has no equivalent for ${names.join(', ')}: see rollcall silence add --help`];
+  const nodes = members.filter(({ kind }) => kind !== 'fleet_checks').map(({ name }) => name);
+  const checks = members.filter(({ kind }) => kind === 'fleet_checks').map(({ name }) => name);
+  if (strategy === 'manual')
+    return [...nodes.map((node) => command('maint', '--enable', '--node', node)), ...byHand(checks)];
+
+  const calendar = new Calendar(timezone);
+  const startWallMs = Math.max(calendar.parse(plan.start_date, 0) ?? 0, nowWallMs);
+  const endWallMs = calendar.parse(plan.end_date, 0);
+  if (endWallMs !== null && endWallMs <= startWallMs) return [];
+  const cron = plan.cron.replace(/\s+/g, ' ');
+  const skipsDays = strategy === 'recurring-interval' && plan.interval_day > 1;
+  const when = startWallMs > nowWallMs ? ['--start', timeText(startWallMs)] : [];
+  if (strategy === 'single' && endWallMs !== null)
+    when.push('--for', duration(Math.ceil((endWallMs - startWallMs) / 1_000)));
+  else if (skipsDays || !parseCron(cron, timezone).ok) return byHand([...nodes, ...checks]);
+  else {
+    when.push('--cron', cron, '--timezone', timezone, '--for', duration(plan.duration));
+    if (endWallMs !== null) when.push('--end', timeText(endWallMs));
+  }
+  const silence = (option: string, names: string[], ...more: string[]) =>
+    names.length === 0
+      ? []
+      : [command('silence', 'add', ...more, ...names.flatMap((name) => [option, name]), ...when)];
+  return [...silence('--node', nodes, '--maintenance'), ...silence('--check', checks)];
+}
+
+function timeText(wallMs: number): string {
+  return new Date(wallMs).toISOString().replace('.000', '');
+}

@@ -1,0 +1,168 @@
+/** Converts Kuma's notifications to receivers. */
+import addressparser from 'nodemailer/lib/addressparser';
+import { receiverConfig } from '../../../proto/schema/notify/receivers.ts';
+import { formatAddress } from '../../../proto/text/address.ts';
+import { tryParseJson } from '../../../proto/text/try-parse-json.ts';
+import { slugOf, uniqueNames } from '../unique-names.ts';
+import type { Kuma } from './schema.ts';
+import {
+  basicAuth,
+  type Converted,
+  headersOf,
+  type Keys,
+  type Note,
+  tryConvert,
+  Unconvertible,
+  urlOf,
+} from './values.ts';
+
+export interface ConvertedReceiver extends Converted {
+  readonly id: number;
+  readonly isDefault: boolean;
+}
+
+/** The settings of a notification as texts. Those that are empty or switched off are missing. */
+type Config = Partial<Record<string, string>>;
+
+export function convertReceivers({ notification }: Kuma): ConvertedReceiver[] {
+  const names = uniqueNames(
+    notification.map(({ id, name }) => ({
+      name: slugOf(name.replaceAll('.', ' ')).slice(0, 56) || `notification-${id}`,
+    })),
+  );
+  return notification.map(({ id, name: title, is_default, config }, index) => {
+    const name = names[index]!;
+    const given = Object.entries(Object(tryParseJson(config))).filter(([, value]) => value || value === 0);
+    const texts = Object.fromEntries(given.map(([key, value]) => [key, String(value)]));
+    const result = tryConvert((note) => ({ name, ...receiverKeys(texts, note) }), findError);
+    return { id, title, name, isDefault: is_default === 1, ...result };
+  });
+}
+
+function findError(keys: Keys): string | null {
+  const issue = receiverConfig.safeParse(keys).error?.issues[0];
+  return issue === undefined ? null : `${issue.path.join('.')} ${issue.message}`;
+}
+
+function receiverKeys(config: Config, note: Note): Keys {
+  if (config.slackchannelnotify || config.discordPrefixMessage)
+    note('Messages mention nobody. Turn on notifications for all messages of that channel.');
+  switch (config.type) {
+    case 'slack':
+      return { type: 'slack', url: config.slackwebhookURL, channel: config.slackchannel };
+    case 'mattermost':
+      return {
+        type: 'slack',
+        url: config.mattermostWebhookUrl,
+        channel: config.mattermostchannel?.toLowerCase(),
+      };
+    case 'rocket.chat':
+      return { type: 'slack', url: config.rocketwebhookURL, channel: config.rocketchannel };
+    case 'discord':
+      return { type: 'slack', url: discordUrl(config) };
+    case 'teams':
+      return { type: 'teams', url: config.webhookUrl };
+    case 'PagerDuty':
+      return {
+        type: 'pagerduty',
+        routing_key: config.pagerdutyIntegrationKey,
+        url: config.pagerdutyIntegrationUrl,
+      };
+    case 'telegram':
+      return {
+        type: 'telegram',
+        token: config.telegramBotToken,
+        chat_id: config.telegramChatID?.trim(),
+        message_thread_id: Number(config.telegramMessageThreadID) || undefined,
+        url: config.telegramServerUrl,
+      };
+    case 'ntfy':
+      return ntfyKeys(config);
+    case 'smtp':
+      return emailKeys(config, note);
+    case 'webhook':
+      note(
+        "It gets a POST request with the JSON of rollcall, which differs from Kuma's request. Adapt the endpoint, or set body (docs/reference/receivers.md).",
+      );
+      return {
+        type: 'webhook',
+        url: config.webhookURL,
+        headers: config.webhookAdditionalHeaders && headersOf(config.webhookAdditionalHeaders),
+      };
+    default:
+      return { type: 'apprise', url: appriseUrl(config, note) };
+  }
+}
+
+function discordUrl({ discordWebhookUrl = '', discordChannelType, threadId = '' }: Config): string {
+  if (discordChannelType === 'createNewForumPost')
+    throw new Unconvertible('rollcall creates no forum posts. Add a receiver for a channel or a thread.');
+  const url = urlOf(discordWebhookUrl);
+  url.pathname = url.pathname.replace(/\/?$/, '/slack');
+  if (discordChannelType === 'postToThread') url.searchParams.set('thread_id', threadId);
+  return url.href;
+}
+
+function ntfyKeys({
+  ntfyserverurl = '',
+  ntfytopic = '',
+  ntfyAuthenticationMethod: method,
+  ...config
+}: Config): Keys {
+  const Authorization = basicAuth(config.ntfyusername ?? '', config.ntfypassword ?? '');
+  return {
+    type: 'ntfy',
+    url: `${ntfyserverurl.replace(/\/$/, '')}/${ntfytopic}`,
+    ...(method === 'accessToken' && { token: config.ntfyaccesstoken }),
+    ...(method === 'usernamePassword' && { headers: { Authorization } }),
+  };
+}
+
+function emailKeys(config: Config, note: Note): Keys {
+  const addresses = (...lists: Array<string | undefined>) =>
+    addressparser(lists.join(','), { flatten: true }).flatMap(({ address }) => address || []);
+  if (config.smtpBCC)
+    note('All recipients see the addresses of BCC. To hide them, give them their own receiver.');
+  if (config.smtpDkimDomain) note('rollcall adds no DKIM signature. Let the mail server sign the mail.');
+  const upgrade = config.smtpPassword ? 'starttls' : 'optional';
+  return {
+    type: 'email',
+    server: formatAddress({ host: config.smtpHost ?? '', port: Number(config.smtpPort ?? 587) }),
+    tls: config.smtpSecure ? 'implicit' : config.smtpIgnoreSTARTTLS ? 'off' : upgrade,
+    tls_skip_verify: config.smtpIgnoreTLSError && true,
+    username: config.smtpUsername,
+    password: config.smtpPassword,
+    from: addresses(config.smtpFrom, config.smtpUsername)[0],
+    to: addresses(config.smtpTo, config.smtpCC, config.smtpBCC),
+  };
+}
+
+function appriseUrl(config: Config, note: Note): string | undefined {
+  /** Encodes a setting for the path of a URL, with one segment for each item of a list. */
+  const part = (key: string) => (config[key]?.match(/[^\s,]+/g) ?? []).map(encodeURIComponent).join('/');
+  /** Replaces `http` in the URL of a server, so that `https://host/` becomes `gotifys://host`. */
+  const server = (scheme: string, url = '') => urlOf(url).href.replace(/^http/, scheme).replace(/\/$/, '');
+  switch (config.type) {
+    case 'apprise':
+      return config.appriseURL?.trim();
+    case 'gotify':
+      return `${server('gotify', config.gotifyserverurl)}/${part('gotifyapplicationToken')}?priority=${part('gotifyPriority') || 8}`;
+    case 'pushover':
+      return `pover://${part('pushoveruserkey')}@${part('pushoverapptoken')}/${part('pushoverdevice')}?priority=${part('pushoverpriority') || 0}&sound=${part('pushoversounds') || 'pushover'}`;
+    case 'pushbullet':
+      return `pbul://${part('pushbulletAccessToken')}`;
+    case 'signal':
+      return `${server('signal', config.signalURL?.replace(/\/v2\/send$/, ''))}/${part('signalNumber')}/${part('signalRecipients')}`;
+    case 'GoogleChat':
+      return config.googleChatWebhookURL;
+    case 'matrix':
+      note(
+        'Apprise 1.2 of Debian 12 cannot use a token for Matrix. Install a newer one, or put USER:PASSWORD into the URL.',
+      );
+      return `${server('matrix', config.homeserverUrl).replace('//', `//${part('accessToken')}@`)}/${part('internalRoomId')}`;
+    default:
+      throw new Unconvertible(
+        `Notifications of the type ${config.type} are not converted. Add a receiver of the type apprise or webhook (docs/reference/receivers.md).`,
+      );
+  }
+}

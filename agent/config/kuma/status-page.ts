@@ -1,0 +1,65 @@
+/** Converts a status page of Kuma to the block `status_page`. */
+import { type AppliedPage, pageSizeMax } from '../../../proto/schema/status-page-settings.ts';
+import { type ConvertedMonitor, membersOf } from './monitors.ts';
+import type { Kuma } from './schema.ts';
+import { freeText, line, type Note } from './values.ts';
+
+const byWeight = (one: { weight: number }, other: { weight: number }) => one.weight - other.weight;
+
+/**
+ * Converts the page that Kuma's setting `entryPage` names, or else the first page. `nodes` are the targets and
+ * cron jobs in the file.
+ */
+export function statusPageOf(
+  kuma: Kuma,
+  nodes: readonly ConvertedMonitor[],
+  entryPage: string,
+  note: Note,
+): AppliedPage | undefined {
+  const page = kuma.status_page.find(({ slug }) => entryPage === `statusPage-${slug}`) ?? kuma.status_page[0];
+  if (page === undefined) return undefined;
+  note(
+    `"${page.title}" is converted without its logo, description and past incidents. To publish it, set ports.status_page (docs/how-to/show-uptime-and-metrics.md).`,
+  );
+  for (const { title } of kuma.status_page.filter((other) => other !== page))
+    note(`"${title}" is left out, because rollcall has one status page. Add its groups to status_page.`);
+  const groups: NonNullable<AppliedPage['groups']> = [];
+  for (const { id, name } of kuma.group.filter((each) => each.status_page_id === page.id).sort(byWeight)) {
+    const entries = kuma.monitor_group.filter(({ group_id }) => group_id === id).sort(byWeight);
+    const members = new Set(entries.flatMap(({ monitor_id }) => publishedFor(monitor_id, kuma, nodes, note)));
+    const services = [...members].map((member) => ({ node: member.name }));
+    while (services.length > 0)
+      groups.push({ name: line(name) || 'Services', services: services.splice(0, pageSizeMax.entries) });
+  }
+  for (const { name } of groups.splice(pageSizeMax.groups))
+    note(
+      `"${name}" is left out, because a page has at most ${pageSizeMax.groups} groups. Combine some groups.`,
+    );
+  const incidents = kuma.incident
+    .filter(({ status_page_id, pin, active }) => status_page_id === page.id && pin && active)
+    .map(({ title, content, created_date }) => ({
+      title: line(title) || 'Incident',
+      text: freeText(content, pageSizeMax.noticeLength),
+      start: `${created_date.replace(' ', 'T')}Z`,
+    }));
+  for (const { title } of incidents)
+    note(`The notice "${title}" stays until you run: echo 'status_page: {incidents: []}' | rollcall apply -`);
+  return { title: line(page.title) || 'Status', groups, ...(incidents.length > 0 && { incidents }) };
+}
+
+function publishedFor(
+  id: number,
+  kuma: Kuma,
+  nodes: readonly ConvertedMonitor[],
+  note: Note,
+): ConvertedMonitor[] {
+  const { name, type } = kuma.monitor.find((monitor) => monitor.id === id) ?? {};
+  const members = membersOf(id, nodes);
+  if (members.length === 0)
+    note(`"${name}" is not shown, because the file has no target or cron job for it.`);
+  else if (type === 'group')
+    note(
+      `In place of the group "${name}", visitors see the title of each of its monitors. Remove the private ones from status_page.`,
+    );
+  return members;
+}

@@ -1,0 +1,218 @@
+import { describe, expect, test } from 'vitest';
+import { parse } from 'yaml';
+import { convertKuma } from '../../../../agent/config/kuma/convert.ts';
+import { type Kuma, kumaSchema } from '../../../../agent/config/kuma/schema.ts';
+import { reportNotifyMistakes } from '../../../../proto/schema/notify/mistakes.ts';
+import { notifyConfigOf, notifySchema, type Severity } from '../../../../proto/schema/notify/settings.ts';
+import { recipientsOf } from '../../../../server/notify/routing.ts';
+
+type Tables = { [Name in keyof Kuma]?: Array<Partial<Kuma[Name][number]>> };
+
+const newMonitor = {
+  name: 'Shop',
+  type: 'http',
+  url: 'https://shop.example/',
+  active: 1,
+  interval: 60,
+  maxredirects: 10,
+  accepted_statuscodes_json: '["200-299"]',
+};
+
+/** The rows of each table get the ids 1, 2 and so on. */
+function convert({ monitor = [{}], ...others }: Tables) {
+  const tables = Object.entries({ monitor: monitor.map((row) => ({ ...newMonitor, ...row })), ...others });
+  const withIds = tables.map(([name, rows]) => [name, rows.map((row, index) => ({ id: index + 1, ...row }))]);
+  const host = { name: 'nas', timezone: 'Europe/Lisbon', nowWallMs: Date.parse('2027-07-01T12:00Z') };
+  const { text, summary } = convertKuma(kumaSchema.parse(Object.fromEntries(withIds)), host);
+  return { text, file: parse(text), summary: summary.join('\n') };
+}
+
+const notification = (name: string, config: object = { type: 'slack', slackwebhookURL: 'https://chat.example/x' }) => ({
+  name,
+  config: JSON.stringify(config),
+});
+const links = (...pairs: Array<[number, number]>) =>
+  pairs.map(([monitor_id, notification_id]) => ({ monitor_id, notification_id }));
+
+describe('monitors', () => {
+  test('a monitor keeps its title, tags and retries', () => {
+    const { file } = convert({
+      monitor: [{ name: 'Büro (EU)', maxretries: 2, retry_interval: 20, timeout: 2.4 }],
+      tag: [{ name: 'Team' }, { name: '24/7' }, { name: 'datacenter' }, { name: 'Сайт' }],
+      monitor_tag: [1, 1, 2, 3, 4].map((tag_id, at) => ({ monitor_id: 1, tag_id, value: ['dev', 'ops', '', 'fra', ''][at]! })),
+    });
+    expect(file.targets).toMatchObject([
+      {
+        name: 'buro-eu',
+        title: 'Büro (EU)',
+        labels: { team: 'dev ops', tag_24_7: 'true', tag_datacenter: 'fra', tag_4: 'Сайт' },
+        checks: [{ interval: '1m', timeout: '2.4s', failures_before_critical: 3, retry_interval: '20s' }],
+      },
+    ]);
+  });
+
+  test('names are unique, and leave the names of hosts free', () => {
+    const { file } = convert({
+      monitor: [{}, { name: 'shop' }, { name: 'Сайт' }, { name: 'NAS' }, { name: 'web-1', type: 'ping', hostname: 'web-1' }],
+    });
+    expect(file.targets).toMatchObject(['shop', 'shop-2', 'monitor-3', 'nas-2', 'web-1-ping'].map((name) => ({ name })));
+  });
+
+  test('a push monitor becomes a cron job whose grace is the time of its retries', () => {
+    const { file } = convert({
+      monitor: [0, 2].map((maxretries) => ({ type: 'push', interval: 3_600, maxretries, retry_interval: 300 })),
+    });
+    expect(file.cron_jobs).toMatchObject([{ every: '1h', grace: '1m' }, { every: '1h', grace: '10m' }]);
+  });
+
+  test.each([
+    [{ type: 'postgres', database_connection_string: 'postgres://ada:se/cr#et@db.example/shop' }, 'db.example:5432'],
+    [{ type: 'redis', database_connection_string: 'redis://:secret@[2001:db8::1]:7000' }, '[2001:db8::1]:7000'],
+    [{ type: 'sqlserver', database_connection_string: 'Server=db.example,1444;Password=secret' }, 'db.example:1444'],
+    [{ type: 'mqtt', hostname: 'mqtts://broker.example', port: 8884 }, 'broker.example:8884'],
+    [{ type: 'websocket-upgrade', url: 'wss://chat.example/socket' }, 'chat.example:443'],
+  ])('of %o only the port is checked, and the summary says so', (monitor, tcp) => {
+    const { file, text, summary } = convert({ monitor: [monitor] });
+    expect(file.targets[0].checks).toEqual([{ id: 'tcp', tcp, interval: '1m' }]);
+    expect(summary).toContain(`"Shop" (shop): Only the port ${tcp} is checked`);
+    expect(text).not.toContain('secret');
+  });
+
+  test.each([
+    [{ upside_down: 1 }, 'Upside Down'],
+    [{ type: 'push', upside_down: 1 }, 'Upside Down'],
+    [{ auth_method: 'oauth2-cc' }, 'OAuth2'],
+    [{ type: 'steam' }, 'no check of the type steam'],
+    [{ type: 'mysql', database_connection_string: 'mysql://db.example' }, 'block a host'],
+    [{ headers: '{' }, 'not a JSON object'],
+    [{ proxy_id: 1 }, 'SOCKS'],
+  ])('%o is left out, with the reason', (monitor, reason) => {
+    const proxy = [{ active: 1, protocol: 'socks5', host: 'proxy', port: 1080 }];
+    const { file, summary } = convert({ monitor: [monitor, { name: 'other' }], proxy });
+    expect(file).toEqual({ targets: [expect.objectContaining({ name: 'other' })] });
+    expect(summary).toMatch(new RegExp(`left out:\n  "Shop": .*${reason}`));
+  });
+
+  test('a paused monitor is a comment that works once the comment signs are removed', () => {
+    const description = 'one\n\ntwo\rthree\u2028four';
+    const { file, text } = convert({ monitor: [{}, { active: 0, description }, { active: 0, type: 'push' }] });
+    expect(file).toEqual({ targets: [expect.objectContaining({ name: 'shop' })] });
+    const resumed = parse(text.split('# cron_jobs')[0]!.replace(/^ {2}# (?!Paused)/gm, '  '));
+    expect(resumed.targets[1].checks[0].notes).toBe(description);
+  });
+
+  test('no imported text becomes a reference', () => {
+    const mark = `\${env:HOME} \${file:/etc/hostname}`;
+    const { file, text, summary } = convert({
+      monitor: [
+        { name: `${mark}\nkey: value`, description: mark },
+        { headers: JSON.stringify({ Key: mark }) },
+        { url: `https://shop.example/?${mark}`, active: 0 },
+      ],
+      tag: [{ name: mark }],
+      monitor_tag: [{ monitor_id: 1, tag_id: 1, value: mark }],
+      notification: [notification(mark, { type: 'webhook', webhookURL: `https://hook.example/?${mark}` })],
+      status_page: [{ title: mark }],
+      incident: [{ status_page_id: 1, pin: 1, active: 1, title: mark, content: mark }],
+    });
+    expect(text).not.toContain('${');
+    expect(Object.keys(file)).toEqual(['targets', 'status_page']);
+    expect(summary.match(/would be read as a reference/g)).toHaveLength(3);
+  });
+});
+
+describe('routes', () => {
+  /** Returns who is told of a problem, after it has checked that `apply` accepts the routes. */
+  function toldOf(tables: Tables, node: string, check = 'http', severity: Severity = 'critical') {
+    const settings = notifySchema.parse(convert(tables).file.notify);
+    reportNotifyMistakes(settings, { complete: true, datacenter: 'dc1' }, (_, __, text) => expect.fail(text));
+    const empty = { service: '', serviceName: '', checkName: '', datacenter: '', tags: [], labels: {}, meta: {} };
+    return recipientsOf(notifyConfigOf(settings).routes, { ...empty, node, check }, severity).map(
+      ({ receiver, route }) => (route.repeatMs ? `${receiver} every ${route.repeatMs / 60_000} min` : receiver),
+    );
+  }
+  const pager = notification('pager', { type: 'PagerDuty', pagerdutyIntegrationKey: 'a'.repeat(32) });
+  const tables: Tables = {
+    monitor: [
+      { type: 'group' },
+      { name: 'child', parent: 1, resend_interval: 30 },
+      { name: 'quiet' },
+      { name: 'by-sms' },
+      { name: 'db', type: 'docker', docker_container: 'db' },
+    ],
+    notification: [{ ...notification('ops'), is_default: 1 }, notification('dev'), pager, notification('sms', { type: 'smsc' })],
+    monitor_notification: links([1, 3], [2, 2], [4, 4], [5, 2]),
+  };
+
+  test('there are none if all monitors have the same notifications', () => {
+    const { file, summary } = convert({ ...tables, monitor: [{}, {}, { active: 0 }], monitor_notification: links([1, 1], [2, 1]) });
+    expect(file.notify.routes).toBeUndefined();
+    expect(summary).toContain('"dev" (dev): No converted monitor uses it, but it gets all failures');
+  });
+
+  test('a monitor has its own notifications and those of its group', () => {
+    expect(toldOf(tables, 'child')).toEqual(['dev every 30 min', 'pager']);
+    expect(toldOf(tables, 'nas', 'db-container')).toEqual(['dev']);
+    expect(toldOf(tables, 'quiet')).toEqual([]);
+  });
+
+  test('the default notifications, or else all, get whatever else fails', () => {
+    expect([toldOf(tables, 'nas', ''), toldOf(tables, 'added-later'), toldOf(tables, 'by-sms')]).toEqual([['ops'], ['ops'], ['ops']]);
+    expect(toldOf({ ...tables, notification: [notification('ops'), pager] }, 'nas', '')).toEqual(['ops', 'pager']);
+  });
+
+  test('warnings are sent as without routes', () => {
+    expect(toldOf(tables, 'nas', 'disk', 'warning')).toEqual(['ops every 10080 min', 'dev every 10080 min']);
+    expect(toldOf(tables, 'nas', '_agent_sync', 'warning')).toContain('pager');
+    expect(toldOf({ ...tables, notification: [pager] }, 'nas', 'disk', 'warning')).toEqual([]);
+  });
+});
+
+test.each([
+  [
+    { type: 'discord', discordWebhookUrl: 'https://chat.example/1/x', discordChannelType: 'postToThread', threadId: 7 },
+    { type: 'slack', url: 'https://chat.example/1/x/slack?thread_id=7' },
+  ],
+  [
+    { type: 'smtp', smtpHost: 'mail', smtpPort: 25, smtpSecure: false, smtpFrom: 'k@example.com', smtpTo: '"Doe, J" <j@example.com>', smtpCC: 'c@example.com' },
+    { type: 'email', server: 'mail:25', tls: 'optional', from: 'k@example.com', to: ['j@example.com', 'c@example.com'] },
+  ],
+  [
+    { type: 'gotify', gotifyserverurl: 'https://push.example/gotify/', gotifyapplicationToken: 'A.b', gotifyPriority: 8 },
+    { type: 'apprise', url: 'gotifys://push.example/gotify/A.b?priority=8' },
+  ],
+])('the notification %o becomes a receiver', (config, receiver) => {
+  expect(convert({ notification: [notification('On call', config)] }).file.notify.receivers).toEqual([
+    { name: 'on-call', ...receiver },
+  ]);
+});
+
+test('the status page keeps its order, and shows the monitors of a group', () => {
+  const { file } = convert({
+    monitor: [{}, { type: 'group' }, { name: 'child', parent: 2 }, { active: 0 }],
+    status_page: [{ title: 'Internal' }, { title: 'Public', slug: 'public' }],
+    setting: [{ key: 'entryPage', value: '"statusPage-public"' }],
+    group: [{ name: 'Web', status_page_id: 2 }, { name: 'Empty', status_page_id: 2 }],
+    monitor_group: [1, 2, 4].map((monitor_id) => ({ monitor_id, group_id: 1, weight: -monitor_id })),
+  });
+  const groups = [{ name: 'Web', services: [{ node: 'child' }, { node: 'shop' }] }];
+  expect(file.status_page).toEqual({ title: 'Public', timezone: 'Europe/Lisbon', groups });
+});
+
+test('maintenance that has not ended becomes commands, with the times of its zone', () => {
+  const { summary } = convert({
+    maintenance: ['06-30', '07-01', '07-02'].map((day) => ({
+      title: "Ada's move",
+      active: 1,
+      strategy: 'single',
+      timezone: 'SAME_AS_SERVER',
+      start_date: `2027-${day}T08:00`,
+      end_date: `2027-${day} 18:00:00`,
+    })),
+    monitor_maintenance: [1, 2, 3].map((maintenance_id) => ({ monitor_id: 1, maintenance_id })),
+  });
+  expect(summary.match(/(?<=rollcall silence add --maintenance --node shop ).*/g)).toEqual([
+    "--for 5h --reason 'Ada'\\''s move'",
+    "--start 2027-07-02T07:00:00Z --for 10h --reason 'Ada'\\''s move'",
+  ]);
+});
