@@ -15,6 +15,7 @@ const uses = {
   env: 'takes a value from the environment',
   link_local: 'connects to a link-local or cloud metadata address',
   agent_api: 'connects to the HTTP API of the agent',
+  apprise: 'sends through the program apprise',
 } as const;
 
 export type FleetRight = keyof typeof uses;

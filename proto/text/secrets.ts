@@ -94,6 +94,7 @@ export function hostInPassword(url: string): string[] {
 
 /** The settings of a receiver or of the heartbeat. */
 export interface Destination {
+  readonly type?: string;
   readonly url?: string | undefined;
   readonly urls?: readonly string[];
   readonly headers?: Readonly<Record<string, string>> | undefined;
@@ -109,8 +110,10 @@ export interface Destination {
  * including the output of checks.
  */
 export function secretsOf(destination: Destination): string[] {
-  const { urls = [], args = [], headers = {}, env = {}, username, password } = destination;
+  const { type, url, urls = [], args = [], headers = {}, env = {}, username, password } = destination;
   return [
+    // Any part of an Apprise URL can be a token, even the host.
+    ...(type === 'apprise' && url ? [url] : []),
     ...[destination, urls, headers, env].flatMap((values) => credentialsIn(Object.entries(values))),
     ...credentialsInArgs(args),
     // Also hide the credentials in the base64 form in which SMTP's AUTH PLAIN sends them.

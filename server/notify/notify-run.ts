@@ -59,6 +59,7 @@ const toPeople: ReadonlySet<ReceiverConfig['type']> = new Set([
   'ntfy',
   'telegram',
   'teams',
+  'apprise',
 ]);
 const waitingForPeopleMax = 50;
 const waitingForProgramsMax = 10_000;

@@ -84,6 +84,7 @@ async function usesOfText(key: string, text: string, env: Io['env']): Promise<Fo
       name: name!,
     }));
   if (certificateKey.test(key)) return [{ kind: 'file', name: text }];
+  if (key === 'type' && text === 'apprise') return [{ kind: 'program', name: text, isOnlyNamed: true }];
   if (key === 'args[0]') return usesOfProgram(text, env);
   if (key === 'args' || key === 'handler') return usesOfArgument(text, env);
   if (key === 'server') return localServer(text, 587);

@@ -49,6 +49,7 @@ interface NotifySettings {
  * for the user.
  */
 const laterFailures: Readonly<Record<string, string>> = {
+  apprise: 'apprise also reports success after a redirect, as from HTTP to HTTPS, that has lost the message',
   email: 'a mail server can accept a mail and bounce it later, as Exim does without a smarthost',
   teams: 'a workflow accepts a request before it runs, and shows errors only in its run history',
 };

@@ -26,6 +26,8 @@ const grants: Readonly<Record<FleetRight, string>> = {
   env: 'send any environment variable of the agent to another host',
   link_local: 'connect to link-local addresses, where a cloud hands out the credentials of this host',
   agent_api: 'connect to the HTTP API of this agent',
+  apprise:
+    'let the program apprise connect to any address, and use any file that the agent can read as a template or key',
 };
 
 /** The rights that need the socket of Docker or Podman. */

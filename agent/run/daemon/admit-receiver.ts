@@ -10,9 +10,14 @@ import { endpointOf } from '../../../checks/host/network/http-connect.ts';
 import { isDirectlyAccessible } from '../../../checks/host/path-access.ts';
 import { defaultPath, interpreters } from '../../../checks/script/verify-program.ts';
 import { type FleetPolicy, refusalOf } from '../../../proto/schema/fleet-rights.ts';
-import { destinationRights, type NotifyDestination } from '../../../proto/schema/notify/applied.ts';
+import {
+  destinationRights,
+  isApprise,
+  type NotifyDestination,
+} from '../../../proto/schema/notify/applied.ts';
 import { receiverConfig } from '../../../proto/schema/notify/receivers.ts';
 import { notifySchema } from '../../../proto/schema/notify/settings.ts';
+import { missingAppriseText } from '../../../proto/text/missing-apprise.ts';
 import { redactor } from '../../../proto/text/redact.ts';
 import { secretsOf, type Destination as WithUrls } from '../../../proto/text/secrets.ts';
 import type { Admitted } from '../../../server/notify/rules.ts';
@@ -32,8 +37,12 @@ export async function admitDestination<Destination extends NotifyDestination>(
   policy: FleetPolicy,
   apiPorts: ReadonlySet<number>,
 ): Promise<Admitted<Destination>> {
-  const reason = receiverRefusal(policy, destinationRights(given));
-  if (reason !== null) return { reason };
+  // A new server lacks both the right and the program, so name both at once.
+  const reasons = [
+    receiverRefusal(policy, destinationRights(given)),
+    isApprise(given) && (await programFault('apprise')) !== null && missingAppriseText(process.env),
+  ].filter(Boolean);
+  if (reasons.length > 0) return { reason: reasons.join(', and ') };
   const filled = await resolveOnThisHost(given);
   if ('reason' in filled) return filled;
   const schema = 'name' in given ? receiverConfig : notifySchema.shape.heartbeat;
@@ -43,8 +52,8 @@ export async function admitDestination<Destination extends NotifyDestination>(
     return { reason: `its ${issue.path.join('.')} is not valid with the values of this server` };
   const resolved = filled.value as Destination;
   // Every connection is checked too. Checking the IP addresses in the URLs now lets `rollcall apply` warn at
-  // once.
-  const { url, urls = url === undefined ? [] : [url] }: WithUrls = resolved;
+  // once. Apprise connects by itself, so its right covers all addresses.
+  const { url, urls = url === undefined || isApprise(given) ? [] : [url] }: WithUrls = resolved;
   const needed = urls.flatMap((text) => {
     const { host, port } = endpointOf(new URL(text));
     return isIP(host) === 0 ? [] : rightsFor(host, port, apiPorts);
@@ -61,10 +70,8 @@ async function unusableFile(destination: NotifyDestination): Promise<string | nu
   const { args: [program, script = ''] = [], env }: WithUrls = destination;
   const files = Object.entries(destination).filter(([key, path]) => key.endsWith('_file') && path !== '');
   if (program !== undefined) {
-    const folders = program.includes('/') ? [''] : (env?.PATH ?? process.env.PATH ?? defaultPath).split(':');
-    const faults = await Promise.all(folders.map((folder) => faultOf(resolve(folder, program), 'run')));
-    if (!faults.includes(null))
-      return `its program ${program} ${faults.find((each) => each !== missing) ?? missing}`;
+    const fault = await programFault(program, env?.PATH);
+    if (fault !== null) return `its program ${program} ${fault}`;
     // Without an extension, `node /opt/page` may run page.js, or the package in that directory.
     if (interpreters.test(basename(program)) && isAbsolute(script) && extname(script) !== '')
       files.push(['script', script]);
@@ -75,6 +82,12 @@ async function unusableFile(destination: NotifyDestination): Promise<string | nu
     if (fault !== null && !(key === 'script' && fault === directory)) return `its ${key} ${fault}`;
   }
   return null;
+}
+
+async function programFault(program: string, path = process.env.PATH ?? defaultPath): Promise<string | null> {
+  const folders = program.includes('/') ? [''] : path.split(':');
+  const faults = await Promise.all(folders.map((folder) => faultOf(resolve(folder, program), 'run')));
+  return faults.includes(null) ? null : (faults.find((each) => each !== missing) ?? missing);
 }
 
 const missing = 'does not exist';

@@ -25,8 +25,10 @@ const authorization = advanced(
   'Such as Bearer followed by a token.',
 );
 
+const timeout: Field = { ...advanced('Timeout', 'timeout'), placeholder: '10s', parse: duration };
+
 const connection: readonly Field[] = [
-  { ...advanced('Timeout', 'timeout'), placeholder: '10s', parse: duration },
+  timeout,
   { ...advanced('Accept an invalid certificate', 'tls_skip_verify'), isCheckbox: true, parse: () => true },
 ];
 
@@ -34,7 +36,7 @@ const connection: readonly Field[] = [
 const withSlackPath = (url: string) =>
   url.replace(/^(https:\/\/[\w.]*discord(?:app)?\.com\/api\/webhooks\/\d+\/[\w-]+)\/?(?=\?|$)/, '$1/slack');
 
-const types: Record<string, { title: string; fields: readonly Field[] }> = {
+const types: Record<string, { title: string; fields: readonly Field[]; connection?: readonly Field[] }> = {
   slack: {
     title: 'Slack, Discord or Mattermost',
     fields: [
@@ -129,6 +131,17 @@ const types: Record<string, { title: string; fields: readonly Field[] }> = {
       authorization,
     ],
   },
+  apprise: {
+    title: 'Gotify, Pushover, Matrix, SMS and others (Apprise)',
+    fields: [
+      required(
+        'Apprise URL',
+        'url',
+        'Such as gotifys://push.example.com/TOKEN or pover://USER@TOKEN. The servers need the program apprise, and “apprise --details” lists its URLs.',
+      ),
+    ],
+    connection: [{ ...timeout, placeholder: '30s' }],
+  },
   webhook: {
     title: 'Webhook',
     fields: [
@@ -149,6 +162,6 @@ export const typeField: Field = {
 /** A new receiver is named after its type. A type that this page does not know gets only the shared fields. */
 export function receiverForm(type: string, isNew: boolean): Form {
   const own = types[type]?.fields ?? [];
-  const fields = [...own, ...(isNew ? [name] : []), ...connection];
+  const fields = [...own, ...(isNew ? [name] : []), ...(types[type]?.connection ?? connection)];
   return { noun: 'receiver', kind: 'receivers', initial: { name: type, type }, fields };
 }

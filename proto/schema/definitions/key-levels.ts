@@ -24,6 +24,7 @@ export const keyLevels: Record<string, number> = {
   'targets.from.site': 3,
   'targets.from.select.site': 3,
   'notify.warnings_after': 4,
+  'notify.receivers.type=apprise': 4,
   'targets.title': 4,
   'cron_jobs.title': 4,
   'check.bond': 4,

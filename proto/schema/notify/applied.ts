@@ -59,6 +59,10 @@ export function destinationsOf({ receivers = [], heartbeat }: NotifySettings): N
   return heartbeat === undefined ? receivers : [...receivers, heartbeat];
 }
 
+export function isApprise(destination: NotifyDestination): boolean {
+  return 'type' in destination && destination.type === 'apprise';
+}
+
 /** Returns `the receiver NAME` or `the heartbeat`. */
 export function destinationName(destination: NotifyDestination | { readonly name: string }): string {
   return 'name' in destination ? `the receiver ${destination.name}` : 'the heartbeat';
@@ -71,6 +75,7 @@ export function destinationRights(destination: NotifyDestination): FleetRight[] 
   const namesFile = Object.entries(destination).some(([key, value]) => key.endsWith('_file') && value !== '');
   return [
     ...('args' in destination ? (['programs'] as const) : []),
+    ...(isApprise(destination) ? (['apprise'] as const) : []),
     ...(namesFile ? (['key_files'] as const) : []),
     ...referencesIn(JSON.stringify(destination)),
   ];

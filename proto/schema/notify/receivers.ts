@@ -69,7 +69,9 @@ const common = {
     .describe('Name of the receiver, by which routes refer to it.'),
   timeout: timeout
     .optional()
-    .describe('How long one attempt to deliver a notification may take. Default: 10s.'),
+    .describe(
+      'How long one attempt to deliver a notification may take. Default: 10s, and 30s for `apprise`.',
+    ),
 };
 
 /** Keys of receivers that get HTTP requests. */
@@ -222,6 +224,16 @@ const teams = z.strictObject({
   url: url.describe('URL of a workflow with the trigger "When a Teams webhook request is received".'),
 });
 
+const apprise = z.strictObject({
+  ...common,
+  type: z.literal('apprise'),
+  // With several URLs, Apprise reports success even if it does not understand one of them.
+  url: text(
+    (value) => /^[a-z\d]+:\/\//i.test(value) && !/\p{Cc}|[\s,][a-z\d]+:\/\//iu.test(value),
+    'must be one Apprise URL, such as gotifys://push.example.com/TOKEN; each further URL needs its own receiver',
+  ).describe('One URL in the format of Apprise, such as gotifys://push.example.com/TOKEN.'),
+});
+
 const exec = z.strictObject({
   ...common,
   type: z.literal('exec'),
@@ -237,7 +249,7 @@ const exec = z.strictObject({
     .describe('Environment variables to set.'),
 });
 
-const types = [webhook, alertmanager, slack, email, pagerduty, ntfy, telegram, teams, exec] as const;
+const types = [webhook, alertmanager, slack, email, pagerduty, ntfy, telegram, teams, apprise, exec] as const;
 
 export const receiverTypes = types.map((type) => type.shape.type.value);
 

@@ -57,7 +57,7 @@ export function parseReceiver(state: Readonly<State>, given: unknown): ReceiverC
 /** Returns the error for a receiver that a server refuses. It is at the key that needs a right, if that is clear. */
 export function unusable(receiver: ReceiverConfig, server: string, reason: string): ExpectedError {
   const keys = Object.entries(receiver).flatMap(([key, value]) =>
-    destinationRights({ [key]: value } as ReceiverConfig).length > 0 ? [key] : [],
+    key !== 'type' && destinationRights({ [key]: value } as ReceiverConfig).length > 0 ? [key] : [],
   );
   // Without such a key, only the address can need a right.
   const [key = 'urls' in receiver ? 'urls' : 'url', ...others] = keys;

@@ -6,7 +6,7 @@ import { oneLine } from './common/one-line.ts';
 import { timeoutMsOf } from './common/settings.ts';
 import type { MakeReceiver } from './host.ts';
 
-const killAfterMs = 2_000;
+export const killAfterMs = 2_000;
 /**
  * Maximum number of bytes that are read from the program's output. Error messages show far less, but a secret
  * in the output can only be recognized and hidden if it was read completely.
@@ -38,7 +38,7 @@ export const exec: MakeReceiver<'exec'> = (config, ports) => ({
   },
 });
 
-function failure(
+export function failure(
   {
     startError,
     timedOut,
@@ -53,9 +53,12 @@ function failure(
   return exitCode === null ? `was killed by ${signal}` : `exited with code ${exitCode}`;
 }
 
-function environment(all: Readonly<Record<string, string | undefined>>): Record<string, string> {
+export function environment(
+  all: Readonly<Record<string, string | undefined>>,
+  further: readonly string[] = [],
+): Record<string, string> {
   const env: Record<string, string> = { PATH: defaultPath };
-  for (const name of inheritedVariables) {
+  for (const name of [...inheritedVariables, ...further]) {
     const value = all[name];
     if (value !== undefined) env[name] = value;
   }

@@ -3,6 +3,7 @@ import { messageOf } from '../../../proto/errors.ts';
 import type { ReceiverConfig, ReceiverType } from '../../../proto/schema/notify/receivers.ts';
 import type { DeliveryResult, Receiver } from '../notification.ts';
 import { alertmanager } from './alertmanager.ts';
+import { apprise } from './apprise.ts';
 import { email } from './email.ts';
 import { exec } from './exec.ts';
 import { type MakeReceiver, type ReceiverContext, type ReceiverHost, receiverContext } from './host.ts';
@@ -24,6 +25,7 @@ const makers: { readonly [Type in ReceiverType]: MakeReceiver<Type> } = {
   ntfy,
   telegram,
   teams,
+  apprise,
   exec,
 };
 

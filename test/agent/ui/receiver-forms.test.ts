@@ -12,15 +12,17 @@ const typed: Record<string, Edits> = {
   ntfy: { 'Topic URL': url, 'Access token': 't' },
   pagerduty: { 'Integration key': 'a'.repeat(32), 'URL of the Events API': url },
   alertmanager: { URLs: `${url}, ${url}`, 'Authorization header': 'Bearer t' },
+  apprise: { 'Apprise URL': 'pover://user@token' },
   webhook: { URL: url, Body: `{"text": "\${title}"}`, 'Signing secret': 'a'.repeat(32) },
 };
 
 test.each(receiverTypes.filter((type) => type !== 'exec'))('the form makes a valid %s receiver', (type) => {
   const form = receiverForm(type, true);
-  const edits = { ...typed[type], Timeout: '5 seconds', 'Accept an invalid certificate': 'true' };
+  const tls = { 'Accept an invalid certificate': 'true' };
+  const edits = { ...typed[type], Timeout: '5 seconds', ...(type !== 'apprise' && tls) };
   expect(typeField.choices).toHaveProperty(type);
   expect(form.fields.map(({ label }) => label)).toEqual(expect.arrayContaining(Object.keys(edits)));
-  expect(receiverConfig.safeParse(withEdits(form, form.initial, edits)).error).toBeUndefined();
+  expect(receiverConfig.safeParse(withEdits(form, form.initial, { ...edits, ...tls })).error).toBeUndefined();
 });
 
 test.each([

@@ -44,7 +44,11 @@ export async function prepareNotify(
   }
   const plan = planNotify(state, source, { prune, datacenter });
   const current = notify.config();
-  const ofServers = serverWarningsOf(plan.block, current, await askServers(plan.block ?? {}, request));
+  // If the applied receivers all stay as they are, it is not this change that makes them unusable.
+  const keepsReceivers =
+    notify.isApplied && !plan.changes.some(({ kind, before }) => kind === 'receivers' && before !== null);
+  const replaced = current && keepsReceivers ? { ...current, receivers: [] } : current;
+  const ofServers = serverWarningsOf(plan.block, replaced, await askServers(plan.block ?? {}, request));
   const after = (plan.block === null ? notify.configInFiles() : notifyConfigOf(plan.block))?.routes ?? [];
   const access = caller.access();
   function* steps() {

@@ -17,7 +17,7 @@ export interface Message {
 }
 
 export interface HttpOptions {
-  readonly config: Exclude<ReceiverConfig, { type: 'email' | 'exec' }>;
+  readonly config: Exclude<ReceiverConfig, { type: 'email' | 'apprise' | 'exec' }>;
   readonly ports: ReceiverContext;
   readonly signal: AbortSignal;
   /**

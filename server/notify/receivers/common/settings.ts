@@ -3,11 +3,10 @@ import type { TlsSettings } from '../../../../proto/schema/definitions.ts';
 import type { ReceiverConfig } from '../../../../proto/schema/notify/receivers.ts';
 import { parseDuration } from '../../../../proto/text/duration.ts';
 
-const timeoutDefault = '10s';
-
 /** Returns the timeout of one attempt as it is written in the configuration, such as `10s`. */
-export function timeoutTextOf({ timeout = timeoutDefault }: ReceiverConfig): string {
-  return timeout;
+export function timeoutTextOf({ type, timeout }: ReceiverConfig): string {
+  // Apprise needs about a second of CPU time to start, and several requests for some services.
+  return timeout ?? (type === 'apprise' ? '30s' : '10s');
 }
 
 /** Returns the timeout of one delivery attempt in milliseconds. */
@@ -17,7 +16,7 @@ export function timeoutMsOf(config: ReceiverConfig): number {
   return parsed.ms;
 }
 
-export function tlsSettingsOf(config: Exclude<ReceiverConfig, { type: 'exec' }>): TlsSettings {
+export function tlsSettingsOf(config: Exclude<ReceiverConfig, { type: 'apprise' | 'exec' }>): TlsSettings {
   return {
     serverName: config.tls_server_name ?? '',
     skipVerify: config.tls_skip_verify ?? false,

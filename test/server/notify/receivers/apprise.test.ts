@@ -1,0 +1,65 @@
+/** `test/interop/apprise.test.ts` uses the real program. */
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { afterEach, beforeEach, expect, test, vi } from 'vitest';
+import { admitDestination } from '../../../../agent/run/daemon/admit-receiver.ts';
+import { receiverConfig } from '../../../../proto/schema/notify/receivers.ts';
+import { requireStorable } from '../../../../server/leader/fleet/notify-plan.ts';
+import { firing, send } from './notifications.ts';
+
+// `new URL` refuses this URL.
+const phone = { name: 'phone', type: 'apprise', url: 'tgram://1:T0KEN/2' } as const;
+const admit = (...allow: string[]) => admitDestination(phone, { enabled: true, allow }, new Set());
+let folder: string;
+const install = (script: string) =>
+  writeFileSync(`${folder}/apprise`, `#!/bin/sh\n${script}`, { mode: 0o755 });
+
+beforeEach(() => {
+  folder = mkdtempSync(`${tmpdir()}/apprise-`);
+  vi.stubEnv('PATH', folder);
+});
+
+afterEach(() => {
+  vi.unstubAllEnvs();
+  rmSync(folder, { recursive: true });
+});
+
+test('the URL is only in the environment of the program, and its output is not shown', async () => {
+  vi.stubEnv('OTHER_SECRET', 'secret');
+  install(`echo "$*|$APPRISE_URLS|$OTHER_SECRET" >${folder}/call; echo @@@; exit 1`);
+  const result = await send(phone, { ...firing, title: '-a\0b' });
+  expect(readFileSync(`${folder}/call`, 'utf8')).toBe(
+    `--notification-type=failure --title=-a b|${phone.url}|\n`,
+  );
+  expect(result).toEqual({
+    kind: 'retry',
+    reason: expect.stringMatching(/^apprise exited with code 1[^@]*$/),
+  });
+});
+
+test('a server names the commands for the right and the program that it lacks', async () => {
+  const saying = (text: RegExp) => ({ reason: expect.stringMatching(text) });
+  expect(await admit()).toEqual(saying(/enroll --allow apprise.*apt-get install apprise/));
+  expect(await admit('apprise')).toEqual(saying(/^the program.*apt-get install apprise/));
+  vi.stubEnv('ROLLCALL_IMAGE', '1');
+  expect(await send(phone)).toMatchObject(saying(/build an image/));
+  install('');
+  expect(await admit('programs')).toEqual(saying(/enroll --allow apprise` sets it\)$/));
+  expect(await admit('apprise')).toEqual({ resolved: phone, secrets: [phone.url] });
+});
+
+test.each([
+  ['mailto://u:p@example.com?to=a@b,c@d&from=On call', true],
+  ['pover://user@token?url=https://example.com', true],
+  ['gotify://a/b,gotify://c/d', false],
+  ['gotify://a/b gotify://c/d', false],
+  ['gotify://a/b\n', false],
+  ['example.com/token', false],
+])('%j is one URL: %s', (url, isValid) => {
+  expect(receiverConfig.safeParse({ ...phone, url }).success).toBe(isValid);
+});
+
+test('the type is not stored while a server could go back to 1.2', () => {
+  expect(() => requireStorable({ receivers: [phone] }, 3)).toThrow('finalize');
+  expect(() => requireStorable({ receivers: [phone] }, 4)).not.toThrow();
+});
