@@ -163,12 +163,13 @@ function compareJson(expected: JsonExpectation, value: unknown): string | null {
   return range === null ? null : `${is}, expected ${range}`;
 }
 
-function missedRange({ min, max, below }: JsonExpectation, value: unknown): string | null {
-  if ((min ?? max ?? below) === undefined) return null;
+function missedRange({ min, max, above, below }: JsonExpectation, value: unknown): string | null {
+  if ((min ?? max ?? above ?? below) === undefined) return null;
   // Many APIs put large and decimal numbers in strings.
   const number = typeof value === 'string' && /^-?\d+(?:\.\d+)?$/.test(value) ? Number(value) : value;
   if (typeof number !== 'number') return 'a number';
   if (min !== undefined && number < min) return `at least ${min}`;
+  if (above !== undefined && number <= above) return `more than ${above}`;
   if (below !== undefined && number >= below) return `less than ${below}`;
   return max !== undefined && number > max ? `at most ${max}` : null;
 }

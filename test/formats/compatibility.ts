@@ -81,6 +81,6 @@ function isNewRequiredKey(line: string, oldLines: readonly string[]): boolean {
  */
 function namesInKeyLevels(subject: string, line: string): string[] {
   const [, path = '', value = ''] = /^(\S*): "?(.*?)"?$/.exec(line) ?? [];
-  const keys = [subject, ...(path.match(/(?<=\.)\w+/g) ?? [])];
+  const keys = [subject, ...(path.match(/(?<=\.)[\w*]+/g) ?? [])];
   return [...keys.map((_, at) => keys.slice(0, at + 1).join('.')).slice(1), `${keys.join('.')}=${value}`];
 }

@@ -115,6 +115,8 @@ function generalNotes(
       `These addresses may work only on the host or in the Docker network of Kuma: ${[...local].join(', ')}. Replace them, or choose the checking agents with from.select.`,
     checks.some(({ http }) => http) &&
       'rollcall keeps no cookies between redirects, and reads only the first MiB of a page. If a website fails for that reason, check another URL of it.',
+    rows.some(({ type, keyword }) => type === 'keyword' && /[^\w .-]/.test(keyword)) &&
+      'If a keyword is in a JSON response, write it with the escapes that the server sends, such as \\u00fc or \\/.',
     rows.some(({ type }) => type === 'json-query') &&
       'A JSON path needs an index for each list, also where Kuma needs none. If a check says that $.items.state is missing, write $.items[0].state.',
     rows.some((row) => row.domain_expiry_notification) &&

@@ -41,7 +41,7 @@ export function httpKeys(monitor: Monitor, note: Note, kuma: Kuma): Keys {
     method: method === 'GET' ? undefined : method,
     // The monitor's own headers win, also in another case.
     header: Object.fromEntries(new Map(headers.map((header) => [header[0].toLowerCase(), header])).values()),
-    body: hasBody ? monitor.body : undefined,
+    body: hasBody ? bodyOf(monitor) : undefined,
     disable_redirects: maxredirects === 0 || undefined,
     tls_skip_verify: monitor.ignore_tls === 1 || undefined,
     proxy: proxyOf(monitor, kuma),
@@ -52,6 +52,11 @@ export function httpKeys(monitor: Monitor, note: Note, kuma: Kuma): Keys {
       ...(monitor.type === 'json-query' && jsonAssertion(monitor, note, kuma)),
     },
   };
+}
+
+/** Kuma stores JSON with indentation, but sends it without. */
+function bodyOf({ body, http_body_encoding }: Monitor): string {
+  return http_body_encoding in contentTypes ? body : (JSON.stringify(tryParseJson(body)) ?? body);
 }
 
 function authorizationOf(monitor: Monitor): string | undefined {
@@ -111,6 +116,10 @@ function jsonAssertion(monitor: Monitor, note: Note, kuma: Kuma): Keys {
     note('The retries also apply to a wrong value. To be told at once, remove failures_before_critical.');
   if (path === '$') {
     // For this path, Kuma also accepts a body that is not JSON.
+    if (operator === '==' || operator === '!=')
+      note(
+        'Unlike in Kuma, a line break or space around the body is ignored. Check that the expected text is right.',
+      );
     const bodies = [expected, JSON.stringify(expected)];
     if (operator === '==') return { body_equals: bodies };
     if (operator === '!=') return { body_not_equals: bodies };
@@ -121,7 +130,8 @@ function jsonAssertion(monitor: Monitor, note: Note, kuma: Kuma): Keys {
 
 /** Converts a JSONata expression that has only names and indexes. Returns null for any other expression. */
 function jsonPathOf(expression: string): string | null {
-  const path = expression.trim().replace(/^(?!\$)(?=.)/, '$.') || '$';
+  // A text in quotes is a name only as part of a longer path.
+  const path = expression.trim().replace(/^(?!\$|["'][^"']*["']$)(?=.)/, '$.') || '$';
   const isPlain = /^\$(?:\.[\p{L}_][\p{L}\p{N}_]*|\.([`"'])[^`"'\\]+\1|\[\d+\])*$/u.test(path);
   return isPlain ? path.replace(/\.([`"'])(.+?)\1/g, '["$2"]') : null;
 }
@@ -135,8 +145,7 @@ function jsonConditionOf(operator: string, expected: string): Keys | null {
   if (operator === '!=') return { none_of: values, exists: true };
   if (operator === 'contains')
     return expected.includes('*') ? null : { pattern: `*${expected}*`, exists: true };
+  const key = { '<': 'below', '<=': 'max', '>=': 'min', '>': 'above' }[operator];
   const limit = Number(expected.trim() || Number.NaN);
-  if (!Number.isFinite(limit)) return null;
-  const above = { min: limit, none_of: [expected, limit] };
-  return { '<': { below: limit }, '<=': { max: limit }, '>=': { min: limit }, '>': above }[operator] ?? null;
+  return key !== undefined && Number.isFinite(limit) ? { [key]: limit } : null;
 }

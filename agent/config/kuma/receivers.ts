@@ -148,7 +148,8 @@ function appriseUrl(config: Config, note: Note): string | undefined {
     case 'gotify':
       return `${server('gotify', config.gotifyserverurl)}/${part('gotifyapplicationToken')}?priority=${part('gotifyPriority') || 8}`;
     case 'pushover':
-      return `pover://${part('pushoveruserkey')}@${part('pushoverapptoken')}/${part('pushoverdevice')}?priority=${part('pushoverpriority') || 0}&sound=${part('pushoversounds') || 'pushover'}`;
+      // Apprise 1.2 refuses the whole URL if the sound is `vibrate`.
+      return `pover://${part('pushoveruserkey')}@${part('pushoverapptoken')}/${part('pushoverdevice')}?priority=${part('pushoverpriority') || 0}&sound=${part('pushoversounds').replace('vibrate', '') || 'pushover'}`;
     case 'pushbullet':
       return `pbul://${part('pushbulletAccessToken')}`;
     case 'signal':
@@ -157,9 +158,10 @@ function appriseUrl(config: Config, note: Note): string | undefined {
       return config.googleChatWebhookURL;
     case 'matrix':
       note(
-        'Apprise 1.2 of Debian 12 cannot use a token for Matrix. Install a newer one, or put USER:PASSWORD into the URL.',
+        'Apprise 1.2 of Debian 12 cannot use a token for Matrix. Install a newer one, or use matrixs://USER:PASSWORD@HOST/ROOM.',
       );
-      return `${server('matrix', config.homeserverUrl).replace('//', `//${part('accessToken')}@`)}/${part('internalRoomId')}`;
+      // Apprise 1.2 would take a token before the host for the name of a user.
+      return `${server('matrix', config.homeserverUrl)}/${part('internalRoomId')}?token=${part('accessToken')}`;
     default:
       throw new Unconvertible(
         `Notifications of the type ${config.type} are not converted. Add a receiver of the type apprise or webhook (docs/reference/receivers.md).`,

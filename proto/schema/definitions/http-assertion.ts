@@ -16,6 +16,7 @@ const expectation = z.union(
       not: scalar.optional().describe('Forbidden value.'),
       min: z.number().optional().describe('Lowest allowed number.'),
       max: z.number().optional().describe('Highest allowed number.'),
+      above: z.number().optional().describe('The number has to be greater than this.'),
       below: z.number().optional().describe('The number has to be less than this.'),
       one_of: z.array(scalar).min(1).optional().describe('Allowed values.'),
       none_of: z
@@ -34,7 +35,8 @@ const expectation = z.union(
     }),
   ],
   {
-    error: 'must be a value, or a map with equals, not, min, max, below, one_of, none_of, pattern or exists',
+    error:
+      'must be a value, or a map with equals, not, min, max, above, below, one_of, none_of, pattern or exists',
   },
 );
 

@@ -27,6 +27,7 @@ export const keyLevels: Record<string, number> = {
   'notify.receivers.type=apprise': 4,
   'targets.title': 4,
   'cron_jobs.title': 4,
+  'check.assert.json.*.above': 4,
   'check.bond': 4,
   'check.replaces_default=host-bonds': 4,
 };
@@ -52,7 +53,8 @@ function namesNewKind(check: unknown): boolean {
   );
 }
 
-/** Returns the values that these objects have under the key. A list counts as its items. */
+/** Returns the values that these objects have under the key. A list counts as its items, and `*` is any key. */
 function valuesOfKey(objects: unknown[], key: string): unknown[] {
+  if (key === '*') return objects.filter(isRecord).flatMap(Object.values);
   return objects.flatMap((object) => (isRecord(object) && object[key] !== undefined ? object[key] : []));
 }

@@ -51,6 +51,7 @@ test.each([
   [{ json: { 'queue[0].depth': { min: 8 } } }, 'critical: queue[0].depth is 7, expected at least 8'],
   [{ json: { status: { max: 5 } } }, 'critical: status is "green", expected a number'],
   [{ json: { status: { not: 'green' } } }, 'critical: status is "green", expected another value'],
+  [{ json: { 'queue[0].depth': { above: 7 } } }, 'critical: queue[0].depth is 7, expected more than 7'],
   [{ json: { 'queue[0].depth': { below: 7 } } }, 'critical: queue[0].depth is 7, expected less than 7'],
   [{ json: { status: { one_of: ['a', 1] } } }, 'critical: status is "green", expected "a" or 1'],
   [{ json: { nope: { none_of: [1], min: 0 } } }, 'critical: nope is missing'],

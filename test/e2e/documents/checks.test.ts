@@ -3,8 +3,10 @@
  * The tests share one cluster, and run in order.
  */
 import { once } from 'node:events';
+import { writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { afterAll, expect, test } from 'vitest';
+import { DatabaseSync, kumaFixture } from '../../agent/config/kuma/fixtures.ts';
 import { read } from '../../docs/documents.ts';
 import { type EnrolledWalkthrough, GuideCluster } from '../../docs/enrolled-walkthrough.ts';
 import { describeWithPeers } from '../../peers.ts';
@@ -42,6 +44,7 @@ async function startCluster(cluster: GuideCluster) {
     'server-1:8081': `127.0.0.1:${publicPort}`,
     8081: publicPort,
     8502: readOnlyPort,
+    '/opt/uptime-kuma/data/': '',
     SESSION_ID: '00000000-0000-4000-8000-000000000000',
   });
   const web = await cluster.enroll('web-1', 'client', { "'JOB_URL'": '"$(cat job.url)"' });
@@ -90,6 +93,19 @@ async function runNightlyJob(server: EnrolledWalkthrough, web: EnrolledWalkthrou
     [server, 'Find the holder and take its lock'],
   );
   expect(web.host.read('runs')).toBe('run');
+}
+
+/** Keeps a website, a push monitor and Slack, so that no request leaves this machine. */
+async function moveFromKuma(server: EnrolledWalkthrough): Promise<void> {
+  const path = server.save('kuma.db', '');
+  writeFileSync(path, kumaFixture('company'));
+  const database = new DatabaseSync(path);
+  database.exec(
+    server.localized(`DELETE FROM monitor WHERE id NOT IN (1, 26); UPDATE monitor SET url = 'https://shop.example.com';
+      DELETE FROM notification WHERE id > 1;
+      UPDATE notification SET config = json_set(config, '$.slackwebhookURL', 'https://hooks.slack.com/kuma')`),
+  );
+  await server.follow(guide('moving-from-uptime-kuma.md')).finally(() => database.close());
 }
 
 /**
@@ -153,10 +169,13 @@ describeWithPeers('guides to checks', ['curl', 'jq', 'check_disk'], () => {
     'moving-from-consul-or-serf.md#moving-from-consul',
     'moving-from-gatus.md',
     'moving-from-nagios.md',
-    'moving-from-uptime-kuma.md',
     'moving-from-healthchecks.md',
     'moving-from-consul-or-serf.md#moving-from-serf',
   ])('%s works on a server', (name) => server.follow(guide(name)));
+
+  test.skipIf(DatabaseSync === undefined)('a database of Uptime Kuma is converted and applied', () =>
+    moveFromKuma(server),
+  );
 
   test('the read-only port shows the nodes once the anonymous token may read them', () =>
     openReadOnlyPort(server, readOnlyPort));

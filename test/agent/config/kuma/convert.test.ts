@@ -2,6 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { convertKuma } from '../../../../agent/config/kuma/convert.ts';
 import { type Kuma, kumaSchema } from '../../../../agent/config/kuma/schema.ts';
+import { levelOfDefinition } from '../../../../proto/schema/definitions/fleet.ts';
 import { reportNotifyMistakes } from '../../../../proto/schema/notify/mistakes.ts';
 import { notifyConfigOf, notifySchema, type Severity } from '../../../../proto/schema/notify/settings.ts';
 import { recipientsOf } from '../../../../server/notify/routing.ts';
@@ -27,7 +28,10 @@ function convert({ monitor = [{}], ...others }: Tables) {
   return { text, file: parse(text), summary: summary.join('\n') };
 }
 
-const notification = (name: string, config: object = { type: 'slack', slackwebhookURL: 'https://chat.example/x' }) => ({
+const notification = (
+  name: string,
+  config: object = { type: 'slack', slackwebhookURL: 'https://chat.example/x' },
+) => ({
   name,
   config: JSON.stringify(config),
 });
@@ -39,7 +43,11 @@ describe('monitors', () => {
     const { file } = convert({
       monitor: [{ name: 'Büro (EU)', maxretries: 2, retry_interval: 20, timeout: 2.4 }],
       tag: [{ name: 'Team' }, { name: '24/7' }, { name: 'datacenter' }, { name: 'Сайт' }],
-      monitor_tag: [1, 1, 2, 3, 4].map((tag_id, at) => ({ monitor_id: 1, tag_id, value: ['dev', 'ops', '', 'fra', ''][at]! })),
+      monitor_tag: [1, 1, 2, 3, 4].map((tag_id, at) => ({
+        monitor_id: 1,
+        tag_id,
+        value: ['dev', 'ops', '', 'fra', ''][at]!,
+      })),
     });
     expect(file.targets).toMatchObject([
       {
@@ -53,22 +61,56 @@ describe('monitors', () => {
 
   test('names are unique, and leave the names of hosts free', () => {
     const { file } = convert({
-      monitor: [{}, { name: 'shop' }, { name: 'Сайт' }, { name: 'NAS' }, { name: 'web-1', type: 'ping', hostname: 'web-1' }],
+      monitor: [
+        {},
+        { name: 'shop' },
+        { name: 'Сайт' },
+        { name: 'NAS' },
+        { name: 'web-1', type: 'ping', hostname: 'web-1' },
+      ],
     });
-    expect(file.targets).toMatchObject(['shop', 'shop-2', 'monitor-3', 'nas-2', 'web-1-ping'].map((name) => ({ name })));
+    expect(file.targets).toMatchObject(
+      ['shop', 'shop-2', 'monitor-3', 'nas-2', 'web-1-ping'].map((name) => ({ name })),
+    );
+  });
+
+  test('the operator > becomes a key that agents of version 1.2 must not get', () => {
+    const [target] = convert({
+      monitor: [{ type: 'json-query', json_path: 'a', json_path_operator: '>', expected_value: '0' }],
+    }).file.targets;
+    const { checks } = target;
+    expect(checks[0].assert.json).toEqual({ '$.a': { above: 0 } });
+    expect(levelOfDefinition('targets', { name: 'shop', checks })).toBe(4);
   });
 
   test('a push monitor becomes a cron job whose grace is the time of its retries', () => {
     const { file } = convert({
-      monitor: [0, 2].map((maxretries) => ({ type: 'push', interval: 3_600, maxretries, retry_interval: 300 })),
+      monitor: [0, 2].map((maxretries) => ({
+        type: 'push',
+        interval: 3_600,
+        maxretries,
+        retry_interval: 300,
+      })),
     });
-    expect(file.cron_jobs).toMatchObject([{ every: '1h', grace: '1m' }, { every: '1h', grace: '10m' }]);
+    expect(file.cron_jobs).toMatchObject([
+      { every: '1h', grace: '1m' },
+      { every: '1h', grace: '10m' },
+    ]);
   });
 
   test.each([
-    [{ type: 'postgres', database_connection_string: 'postgres://ada:se/cr#et@db.example/shop' }, 'db.example:5432'],
-    [{ type: 'redis', database_connection_string: 'redis://:secret@[2001:db8::1]:7000' }, '[2001:db8::1]:7000'],
-    [{ type: 'sqlserver', database_connection_string: 'Server=db.example,1444;Password=secret' }, 'db.example:1444'],
+    [
+      { type: 'postgres', database_connection_string: 'postgres://ada:se/cr#et@db.example/shop' },
+      'db.example:5432',
+    ],
+    [
+      { type: 'redis', database_connection_string: 'redis://:secret@[2001:db8::1]:7000' },
+      '[2001:db8::1]:7000',
+    ],
+    [
+      { type: 'sqlserver', database_connection_string: 'Server=db.example,1444;Password=secret' },
+      'db.example:1444',
+    ],
     [{ type: 'mqtt', hostname: 'mqtts://broker.example', port: 8884 }, 'broker.example:8884'],
     [{ type: 'websocket-upgrade', url: 'wss://chat.example/socket' }, 'chat.example:443'],
   ])('of %o only the port is checked, and the summary says so', (monitor, tcp) => {
@@ -95,7 +137,9 @@ describe('monitors', () => {
 
   test('a paused monitor is a comment that works once the comment signs are removed', () => {
     const description = 'one\n\ntwo\rthree\u2028four';
-    const { file, text } = convert({ monitor: [{}, { active: 0, description }, { active: 0, type: 'push' }] });
+    const { file, text } = convert({
+      monitor: [{}, { active: 0, description }, { active: 0, type: 'push' }],
+    });
     expect(file).toEqual({ targets: [expect.objectContaining({ name: 'shop' })] });
     const resumed = parse(text.split('# cron_jobs')[0]!.replace(/^ {2}# (?!Paused)/gm, '  '));
     expect(resumed.targets[1].checks[0].notes).toBe(description);
@@ -126,9 +170,18 @@ describe('routes', () => {
   function toldOf(tables: Tables, node: string, check = 'http', severity: Severity = 'critical') {
     const settings = notifySchema.parse(convert(tables).file.notify);
     reportNotifyMistakes(settings, { complete: true, datacenter: 'dc1' }, (_, __, text) => expect.fail(text));
-    const empty = { service: '', serviceName: '', checkName: '', datacenter: '', tags: [], labels: {}, meta: {} };
+    const empty = {
+      service: '',
+      serviceName: '',
+      checkName: '',
+      datacenter: '',
+      tags: [],
+      labels: {},
+      meta: {},
+    };
     return recipientsOf(notifyConfigOf(settings).routes, { ...empty, node, check }, severity).map(
-      ({ receiver, route }) => (route.repeatMs ? `${receiver} every ${route.repeatMs / 60_000} min` : receiver),
+      ({ receiver, route }) =>
+        route.repeatMs ? `${receiver} every ${route.repeatMs / 60_000} min` : receiver,
     );
   }
   const pager = notification('pager', { type: 'PagerDuty', pagerdutyIntegrationKey: 'a'.repeat(32) });
@@ -140,12 +193,21 @@ describe('routes', () => {
       { name: 'by-sms' },
       { name: 'db', type: 'docker', docker_container: 'db' },
     ],
-    notification: [{ ...notification('ops'), is_default: 1 }, notification('dev'), pager, notification('sms', { type: 'smsc' })],
+    notification: [
+      { ...notification('ops'), is_default: 1 },
+      notification('dev'),
+      pager,
+      notification('sms', { type: 'smsc' }),
+    ],
     monitor_notification: links([1, 3], [2, 2], [4, 4], [5, 2]),
   };
 
   test('there are none if all monitors have the same notifications', () => {
-    const { file, summary } = convert({ ...tables, monitor: [{}, {}, { active: 0 }], monitor_notification: links([1, 1], [2, 1]) });
+    const { file, summary } = convert({
+      ...tables,
+      monitor: [{}, {}, { active: 0 }],
+      monitor_notification: links([1, 1], [2, 1]),
+    });
     expect(file.notify.routes).toBeUndefined();
     expect(summary).toContain('"dev" (dev): No converted monitor uses it, but it gets all failures');
   });
@@ -157,8 +219,15 @@ describe('routes', () => {
   });
 
   test('the default notifications, or else all, get whatever else fails', () => {
-    expect([toldOf(tables, 'nas', ''), toldOf(tables, 'added-later'), toldOf(tables, 'by-sms')]).toEqual([['ops'], ['ops'], ['ops']]);
-    expect(toldOf({ ...tables, notification: [notification('ops'), pager] }, 'nas', '')).toEqual(['ops', 'pager']);
+    expect([toldOf(tables, 'nas', ''), toldOf(tables, 'added-later'), toldOf(tables, 'by-sms')]).toEqual([
+      ['ops'],
+      ['ops'],
+      ['ops'],
+    ]);
+    expect(toldOf({ ...tables, notification: [notification('ops'), pager] }, 'nas', '')).toEqual([
+      'ops',
+      'pager',
+    ]);
   });
 
   test('warnings are sent as without routes', () => {
@@ -170,15 +239,39 @@ describe('routes', () => {
 
 test.each([
   [
-    { type: 'discord', discordWebhookUrl: 'https://chat.example/1/x', discordChannelType: 'postToThread', threadId: 7 },
+    {
+      type: 'discord',
+      discordWebhookUrl: 'https://chat.example/1/x',
+      discordChannelType: 'postToThread',
+      threadId: 7,
+    },
     { type: 'slack', url: 'https://chat.example/1/x/slack?thread_id=7' },
   ],
   [
-    { type: 'smtp', smtpHost: 'mail', smtpPort: 25, smtpSecure: false, smtpFrom: 'k@example.com', smtpTo: '"Doe, J" <j@example.com>', smtpCC: 'c@example.com' },
-    { type: 'email', server: 'mail:25', tls: 'optional', from: 'k@example.com', to: ['j@example.com', 'c@example.com'] },
+    {
+      type: 'smtp',
+      smtpHost: 'mail',
+      smtpPort: 25,
+      smtpSecure: false,
+      smtpFrom: 'k@example.com',
+      smtpTo: '"Doe, J" <j@example.com>',
+      smtpCC: 'c@example.com',
+    },
+    {
+      type: 'email',
+      server: 'mail:25',
+      tls: 'optional',
+      from: 'k@example.com',
+      to: ['j@example.com', 'c@example.com'],
+    },
   ],
   [
-    { type: 'gotify', gotifyserverurl: 'https://push.example/gotify/', gotifyapplicationToken: 'A.b', gotifyPriority: 8 },
+    {
+      type: 'gotify',
+      gotifyserverurl: 'https://push.example/gotify/',
+      gotifyapplicationToken: 'A.b',
+      gotifyPriority: 8,
+    },
     { type: 'apprise', url: 'gotifys://push.example/gotify/A.b?priority=8' },
   ],
 ])('the notification %o becomes a receiver', (config, receiver) => {
@@ -192,7 +285,10 @@ test('the status page keeps its order, and shows the monitors of a group', () =>
     monitor: [{}, { type: 'group' }, { name: 'child', parent: 2 }, { active: 0 }],
     status_page: [{ title: 'Internal' }, { title: 'Public', slug: 'public' }],
     setting: [{ key: 'entryPage', value: '"statusPage-public"' }],
-    group: [{ name: 'Web', status_page_id: 2 }, { name: 'Empty', status_page_id: 2 }],
+    group: [
+      { name: 'Web', status_page_id: 2 },
+      { name: 'Empty', status_page_id: 2 },
+    ],
     monitor_group: [1, 2, 4].map((monitor_id) => ({ monitor_id, group_id: 1, weight: -monitor_id })),
   });
   const groups = [{ name: 'Web', services: [{ node: 'child' }, { node: 'shop' }] }];

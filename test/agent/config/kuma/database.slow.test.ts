@@ -3,17 +3,14 @@ import { once } from 'node:events';
 import { mkdtempSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import type { AddressInfo } from 'node:net';
 import { dirname, join } from 'node:path';
-import { gunzipSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { parse } from 'yaml';
 import { AgentHarness } from '../../agent-harness.ts';
 import { rollcall } from '../../cli/harness.ts';
+import { DatabaseSync, kumaFixture } from './fixtures.ts';
 import { website } from './website.ts';
 
-const { DatabaseSync } = Object(process.getBuiltinModule('node:sqlite'));
 const harness = new AgentHarness(afterAll);
-const fixture = (name: string) =>
-  gunzipSync(readFileSync(new URL(`../../../fixtures/kuma/${name}.db.gz`, import.meta.url)));
 const convert = (path: string) => rollcall(['config', 'convert', path]);
 const run = (...argv: string[]) => rollcall([...argv, '--http-addr', harness.url]);
 
@@ -34,7 +31,7 @@ test('a Node.js without node:sqlite gets an explanation', async () => {
   const spy = vi.spyOn(process, 'getBuiltinModule');
   spy.mockImplementation((name) => (name === 'node:sqlite' ? undefined : getBuiltinModule(name)));
   onTestFinished(() => spy.mockRestore());
-  expect(await convert(save(fixture('company')))).toMatchObject({
+  expect(await convert(save(kumaFixture('company')))).toMatchObject({
     code: 1,
     error: expect.stringMatching(/kuma\.db: error: .* lacks node:sqlite\. Use Node\.js 22/),
   });
@@ -50,14 +47,16 @@ describe.skipIf(DatabaseSync === undefined)('on a Node.js with node:sqlite', () 
   });
 
   test('the folder of a stopped Kuma stays as it is', async () => {
-    const path = save(fixture('company'));
-    expect((await convert(dirname(path))).error).toContain('30 in Uptime Kuma, 27 converted, 1 left out, 1 paused');
+    const path = save(kumaFixture('company'));
+    expect((await convert(dirname(path))).error).toContain(
+      '30 in Uptime Kuma, 27 converted, 1 left out, 1 paused',
+    );
     expect(readdirSync(dirname(path))).toEqual(['kuma.db']);
-    expect(readFileSync(path).equals(fixture('company'))).toBe(true);
+    expect(readFileSync(path).equals(kumaFixture('company'))).toBe(true);
   });
 
   test('while Kuma writes, its committed changes in the -wal file are read', async () => {
-    const path = save(fixture('company'), 'any-name');
+    const path = save(kumaFixture('company'), 'any-name');
     open(path).exec(`PRAGMA journal_mode = WAL; UPDATE monitor SET name = 'Committed' WHERE id = 1;
       BEGIN; UPDATE monitor SET name = 'Unfinished'`);
     expect(parse((await convert(path)).out).targets[0].title).toBe('Committed');
@@ -65,8 +64,8 @@ describe.skipIf(DatabaseSync === undefined)('on a Node.js with node:sqlite', () 
   });
 
   test.each([
-    ['cut off', () => fixture('company').subarray(0, 100_000), 'is damaged'],
-    ['partly overwritten', () => fixture('company').fill(0, 100_000, 200_000), 'is damaged'],
+    ['cut off', () => kumaFixture('company').subarray(0, 100_000), 'is damaged'],
+    ['partly overwritten', () => kumaFixture('company').fill(0, 100_000, 200_000), 'is damaged'],
     ['text', () => 'This is no database.\n'.repeat(99), 'is no SQLite database'],
     ['empty', () => '', 'is not a database of Uptime Kuma'],
   ])('a file that is %s gets an error', async (_, content, message) => {
@@ -81,7 +80,7 @@ describe.skipIf(DatabaseSync === undefined)('on a Node.js with node:sqlite', () 
   });
 
   test('each monitor gets the verdict of Kuma, unless the command says otherwise', async () => {
-    const path = save(fixture('verdicts'));
+    const path = save(kumaFixture('verdicts'));
     const { out, error } = await convert(path);
     const { port } = website.address() as AddressInfo;
     const text = out.replaceAll(':18080', `:${port}`).replaceAll('interval: 1m', 'interval: 5s');
@@ -89,24 +88,41 @@ describe.skipIf(DatabaseSync === undefined)('on a Node.js with node:sqlite', () 
     const rows: Array<{ name: string; status: number }> = open(path)
       .prepare('SELECT DISTINCT name, status FROM monitor JOIN heartbeat ON monitor_id = monitor.id')
       .all();
-    const isUp = new Map(rows.map(({ name, status }) => [name.replace('\n', ' ').replaceAll('${', '$ {').trim(), status === 1]));
+    const isUp = new Map(
+      rows.map(({ name, status }) => [name.replace('\n', ' ').replaceAll('${', '$ {').trim(), status === 1]),
+    );
     const targets: Array<{ name: string; title: string }> = parse(out).targets;
     const unlisted = targets.filter(({ name }) => !error.includes(`(${name}):`));
-    expect(unlisted.length).toBeGreaterThan(130);
+    expect(unlisted.length).toBeGreaterThan(120);
     const differing = async () => {
       const { out: lines } = await run('checks');
       const has = (status: string, name: string) => new RegExp(`^${status} +${name} `, 'm').test(lines);
-      return unlisted.flatMap(({ name, title }) => (has(isUp.get(title) ? 'passing' : 'critical', name) ? [] : title));
+      return unlisted.flatMap(({ name, title }) =>
+        has(isUp.get(title) ? 'passing' : 'critical', name) ? [] : title,
+      );
     };
-    await expect.poll(differing, { interval: 500 }).toEqual([]);
+    // The database does not show these differences, so the command mentions them without naming a monitor.
+    await expect
+      .poll(differing, { interval: 500 })
+      .toEqual([
+        '{"s":"B\\u00fcro"} has Büro',
+        '{"s":"B\\u00fcro"} lacks Büro',
+        '{"s":"a\\/b"} has a/b',
+        '{"s":"a\\/b"} lacks a/b',
+        '[{"s":1}]: s == 1',
+        '{"a":[{"s":1}]}: a.s == 1',
+      ]);
+    expect(error).toMatch(/escapes that the server sends.*needs an index for each list/s);
   });
 
   test('apply accepts the file, and the agent accepts the commands for the maintenance', async () => {
-    const { out, error } = await convert(save(fixture('company')));
+    const { out, error } = await convert(save(kumaFixture('company')));
     expect(error).toContain('Notifications: 9 of 9 converted');
     expect(error).not.toContain('invented');
     // No request may leave this machine.
-    const text = out.replaceAll('    checks:', '    from: {select: {node: nobody}}\n$&').replace(/^notify:.*?\n\n/ms, '');
+    const text = out
+      .replaceAll('    checks:', '    from: {select: {node: nobody}}\n$&')
+      .replace(/^notify:.*?\n\n/ms, '');
     expect(await run('apply', '--dry-run', save(out, 'kuma.yaml'))).toMatchObject({ code: 0 });
     expect(await run('apply', '--prune', save(text, 'kuma.yaml'))).toMatchObject({ code: 0 });
     for (const command of error.match(/(?<=^ {2}rollcall )(silence|maint) .*/gm)!) {
