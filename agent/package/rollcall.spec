@@ -26,6 +26,7 @@ Requires(post): /usr/sbin/useradd
 Requires(post): /usr/bin/getent
 Requires(post): coreutils
 Recommends: iputils
+Suggests: apprise
 
 %description
 Agents detect failed hosts by gossip and run checks. Servers write every
