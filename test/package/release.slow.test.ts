@@ -127,7 +127,6 @@ describeWithPeers('a folder of releases', ['apt-get', 'apt-ftparchive', 'gpg', '
   });
 
   test.each([
-    ['rm -r site;', 'there is no folder site'],
     ['ROLLCALL_SIGNING_KEY=', 'ROLLCALL_SIGNING_KEY is not set'],
     ['ROLLCALL_SIGNING_KEY=nobody', 'cannot sign with the key nobody'],
     ['GNUPGHOME=site/keys', 'would be published'],

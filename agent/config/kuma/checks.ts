@@ -49,7 +49,7 @@ export function checkKeys(monitor: Monitor, note: Note, kuma: Kuma): Keys {
       return snmpKeys(monitor, note);
     case 'docker':
       note(
-        'A container that somebody has stopped passes. On its host, run: rollcall enroll --allow containers',
+        'A container that somebody has stopped passes. On its host, run "rollcall enroll --allow containers" and restart the agent.',
       );
       return { container: monitor.docker_container };
     case 'system-service':
@@ -94,12 +94,16 @@ function onlyPortKeys(type: string, address: string, note: Note, givenPort = 0):
   );
   const port = givenPort || Number(url.port) || defaultPorts[url.protocol];
   if (!port || !url.hostname)
-    throw new Unconvertible(`Its address has no host and port. Instead, ${useScript}.`);
+    throw new Unconvertible(`rollcall cannot tell its host and port. Instead, ${useScript}.`);
   if (type === 'mysql' && !isLoopback(url.hostname)) {
     throw new Unconvertible(
       `rollcall could check only the port, and MySQL and MariaDB block a host after 100 connections without a login. Instead, ${useScript}.`,
     );
   }
+  if (type === 'mysql')
+    note(
+      'If Docker publishes this port, set skip_name_resolve in the database. Otherwise the checks make it block all clients.',
+    );
   const tcp = addressOf(url.hostname, port);
   note(
     `Only the port ${tcp} is checked, so it passes even if every request fails. For a full check, ${useScript}.`,

@@ -13,7 +13,7 @@ import { type ConvertedReceiver, convertReceivers } from './receivers.ts';
 import { routesOf } from './routes.ts';
 import type { Kuma } from './schema.ts';
 import { statusPageOf } from './status-page.ts';
-import { type Converted, type Keys, line, Unconvertible } from './values.ts';
+import { type Converted, hostsIn, type Keys, line, Unconvertible } from './values.ts';
 
 /** The host on which the command runs. */
 export interface ThisHost {
@@ -23,7 +23,7 @@ export interface ThisHost {
   readonly nowWallMs: number;
 }
 
-const walAdvice = 'a copy of kuma.db without kuma.db-wal lacks the recent changes';
+const walAdvice = 'kuma.db without kuma.db-wal lacks the recent changes';
 
 /**
  * Returns the file, and the lines of a summary, which the file repeats as comments. Throws `Unconvertible` if
@@ -63,7 +63,7 @@ export function convertKuma(kuma: Kuma, host: ThisHost): { text: string; summary
     `Monitors: ${kuma.monitor.length} in Uptime Kuma, ${monitors.length} converted, ${leftOut.length} left out, ${paused.length} paused` +
       (groupCount === 0 ? '.' : `, and ${groupCount} of the type Group, now the label "group".`),
     `Notifications: ${receivers.length} of ${allReceivers.length} converted.`,
-    `Compare these numbers with Kuma, because ${walAdvice}.`,
+    `If this is a copy, compare the numbers with Kuma: ${walAdvice}.`,
   ];
   const notify = { timezone, receivers: receivers.map(({ keys }) => keys), routes };
   const blocks = [
@@ -89,10 +89,12 @@ function section(heading: string, texts: readonly string[]): string[] {
   return texts.length === 0 ? [] : [heading, ...texts.map((text) => `  ${line(text, Infinity)}`), ''];
 }
 
+/** Returns each note once, after the names of all items that have it. */
 function notesOf(items: readonly Converted[]): string[] {
-  return items.flatMap(({ title, name, keys, notes }) =>
-    notes.map((note) => `"${title}"${keys === null ? '' : ` (${name})`}: ${note}`),
-  );
+  return [...new Set(items.flatMap(({ notes }) => notes))].map((note) => {
+    const owners = items.filter(({ notes }) => notes.includes(note));
+    return `${owners.map(({ title, name, keys }) => `"${title}"${keys ? ` (${name})` : ''}`).join(', ')}: ${note}`;
+  });
 }
 
 /** Returns the differences that depend on the websites and hosts, and cannot be seen in the database. */
@@ -102,17 +104,12 @@ function generalNotes(
 ): string[] {
   const checks = monitors.flatMap(({ keys }) => (keys!.checks ?? []) as Keys[]);
   const rows = monitors.map(({ withGroups }) => withGroups[0]);
-  const hosts = checks.map(({ http, tcp, tls, icmp }) => {
-    const url = String(http ?? `tcp://${tcp ?? tls ?? icmp ?? ''}`);
-    return URL.canParse(url) ? new URL(url).hostname : '';
-  });
-  const local = new Set(
-    hosts.filter((host) => isLoopback(host) || /^[\w-]+$|\.docker\.internal$/.test(host)),
-  );
   const apprise = receivers.filter(({ keys }) => keys!.type === 'apprise').map(({ title }) => `"${title}"`);
   return [
-    local.size > 0 &&
-      `These addresses may work only on the host or in the Docker network of Kuma: ${[...local].join(', ')}. Replace them, or choose the checking agents with from.select.`,
+    checks.flatMap(hostsIn).some(isLoopback) &&
+      'Some monitors have a loopback address. If you have several agents, name the host of Kuma in from.select of these targets.',
+    checks.some(({ http, tls }) => tls || /^https/i.test(String(http))) &&
+      'If you have made Kuma trust your own certificate authority, add its certificate to the CA bundle of each host.',
     checks.some(({ http }) => http) &&
       'rollcall keeps no cookies between redirects, and reads only the first MiB of a page. If a website fails for that reason, check another URL of it.',
     rows.some(({ type, keyword }) => type === 'keyword' && /[^\w .-]/.test(keyword)) &&
@@ -123,6 +120,8 @@ function generalNotes(
       'rollcall warns before a certificate expires, but not before a domain does. Turn on the reminders of your registrar.',
     apprise.length > 0 &&
       `For ${apprise.join(', ')}, install the program apprise on each server, run "rollcall enroll --allow apprise" there, and restart the agent.`,
+    receivers.length > 0 &&
+      "All receivers also get warnings, as of a certificate that expires or a disk that fills up. At least Kuma's default notifications, or else all, get the failures of hosts and of what you add later.",
     receivers.length === 0 && 'The file has no receiver, so nobody is notified. Add one on the web page.',
   ].filter((text) => text !== false);
 }

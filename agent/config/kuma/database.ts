@@ -20,7 +20,7 @@ const sqliteHeader = 'SQLite format 3';
 /** SQLITE_CORRUPT and SQLITE_NOTADB. */
 const damagedCodes = [11, 26];
 const damaged =
-  'is damaged, or is no SQLite database. Name the file in the data folder of Uptime Kuma itself, or make a new copy with: sqlite3 kuma.db ".backup copy.db"';
+  'is damaged, or is no SQLite database. If it is a copy, use the original in the data folder of Uptime Kuma. Otherwise try: sqlite3 kuma.db .recover | sqlite3 repaired.db';
 
 /** The history can have millions of rows, and only the last result of each monitor is needed. */
 const lastHeartbeats = `SELECT * FROM heartbeat WHERE id IN
@@ -29,11 +29,15 @@ const lastHeartbeats = `SELECT * FROM heartbeat WHERE id IN
 /** Returns the database that `path` names, also if it is Kuma's data folder, or null for any other path. */
 export async function findDatabase(path: string): Promise<string | null> {
   const stats = await stat(path).catch(() => null);
-  if (stats?.isDirectory()) return existsSync(join(path, 'kuma.db')) ? join(path, 'kuma.db') : null;
+  if (stats?.isDirectory())
+    return ['kuma.db', 'db-config.json'].some((name) => existsSync(join(path, name)))
+      ? join(path, 'kuma.db')
+      : null;
+  if (/\.(db|sqlite3?)$/.test(path)) return path;
   // A pipe can be read only once.
   if (!stats?.isFile()) return null;
   const start = await text(createReadStream(path, { end: sqliteHeader.length - 1 })).catch(() => '');
-  return start === sqliteHeader || /\.(db|sqlite3?)$/.test(path) ? path : null;
+  return start === sqliteHeader ? path : null;
 }
 
 /** Reads the settings of Kuma, also while Kuma runs. Throws `Unconvertible` with a sentence about the file. */
@@ -56,6 +60,10 @@ export async function readDatabase(path: string): Promise<Kuma> {
     return readTables(database);
   } catch (error) {
     if (error instanceof Unconvertible) throw error;
+    if (Object(error).code === 'ENOENT')
+      throw new Unconvertible(
+        'does not exist. If Uptime Kuma uses MariaDB, its monitors cannot be converted',
+      );
     const isDamaged = damagedCodes.includes(Object(error).errcode & 0xff);
     throw new Unconvertible(isDamaged ? damaged : `cannot be read: ${messageOf(error)}`);
   } finally {

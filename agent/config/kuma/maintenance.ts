@@ -32,7 +32,7 @@ function commandsOf(plan: Maintenance, members: readonly ConvertedMonitor[], now
   const byHand = (names: string[]) =>
     names.length === 0
       ? []
-      : [`# "${title}" has no equivalent for ${names.join(', ')}: see rollcall silence add --help`];
+      : [`# "${title}" is not converted for ${names.join(', ')}. Plan it with: rollcall silence add`];
   const nodes = members.filter(({ kind }) => kind !== 'fleet_checks').map(({ name }) => name);
   const checks = members.filter(({ kind }) => kind === 'fleet_checks').map(({ name }) => name);
   if (strategy === 'manual')

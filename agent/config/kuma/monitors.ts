@@ -1,5 +1,6 @@
 /** Converts Kuma's monitors to targets, cron jobs, and fleet checks for what only its own host can check. */
 import { type FleetKind, parseFleetDefinition } from '../../../proto/schema/definitions/fleet.ts';
+import { isLoopback } from '../../../proto/text/address.ts';
 import { findTitleError, titleLengthMax } from '../../../proto/text/node-title.ts';
 import { formatPath } from '../sources/source-tree.ts';
 import { slugOf, uniqueNames } from '../unique-names.ts';
@@ -39,7 +40,7 @@ export function convertMonitors(kuma: Kuma, host: string): ConvertedMonitor[] {
   const monitors = kuma.monitor.filter(({ type, upside_down }) => type !== 'group' || upside_down);
   const slugs = monitors.map(({ id, name, type }) => {
     const [slug, ending = ''] = [slugOf(name) || `monitor-${id}`, nameEndings[type]];
-    return slug.includes(ending) ? slug : `${slug}-${ending}`;
+    return ending === '' || slug.split('-').includes(ending) ? slug : `${slug}-${ending}`;
   });
   const [, ...names] = uniqueNames([host, ...slugs].map((name) => ({ name })));
   return monitors.map((monitor, index) => {
@@ -96,7 +97,7 @@ function definitionOf(
   const retrySeconds = monitor.retry_interval || interval;
   if (kind === 'cron_jobs') {
     note(
-      `It is pending until it reports or is late. Give the job its new URL from: rollcall cron-jobs ${name}`,
+      'It is pending at first, and critical if its next run does not report to its new URL. Print that URL with: rollcall cron-jobs NAME',
     );
     if (maxretries > 0)
       note('A report with status=down is critical at once. To keep the retries, report only successes.');
@@ -114,8 +115,11 @@ function definitionOf(
   };
   if (kind === 'targets') return { name, title, labels, checks: [{ id: Object.keys(check)[0], ...check }] };
   const docker = kuma.docker_host.find(({ id }) => monitor.type === 'docker' && id === monitor.docker_host);
-  const node = docker?.docker_type === 'tcp' ? urlOf(docker.docker_daemon).hostname : host;
-  note(`The agent "${node}" checks it. If it runs on another host, correct select.node in the file.`);
+  const daemon = docker?.docker_type === 'tcp' ? urlOf(docker.docker_daemon).hostname : 'localhost';
+  const node = isLoopback(daemon) || daemon.endsWith('.docker.internal') ? host : daemon;
+  note(
+    `It is checked only if its host has an agent with the name "${node}". Otherwise correct select.node in the file.`,
+  );
   return { id: name, name: title, labels, select: { node }, ...check };
 }
 

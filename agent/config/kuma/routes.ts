@@ -33,13 +33,13 @@ export function routesOf(
   for (const { id, notes } of receivers) {
     if (!monitors.some(({ told }) => told.has(id)))
       notes.push(
-        `No converted monitor uses it, but it gets ${isSame ? 'all failures' : 'warnings'}. Remove it if it is not needed.`,
+        `No converted monitor uses it, but it gets ${isSame ? 'all failures' : 'other messages'}. If it is not needed, delete it in Kuma and convert again.`,
       );
   }
   for (const { told, notes } of monitors) {
     if (isSame && [...told.values()].some(Boolean))
       notes.push(
-        'Its notification is not resent. For reminders, add routes with repeat (docs/reference/notifications.md).',
+        'Its notification is not resent. For reminders, copy the default routes from docs/reference/notifications.md, and add repeat.',
       );
     if (!isSame && told.size === 0)
       notes.push(

@@ -56,7 +56,9 @@ function publishedFor(
   const { name, type } = kuma.monitor.find((monitor) => monitor.id === id) ?? {};
   const members = membersOf(id, nodes);
   if (members.length === 0)
-    note(`"${name}" is not shown, because the file has no target or cron job for it.`);
+    note(
+      `"${name}" is not shown, because it is paused, left out, or a container or unit. To show it, add a target for it.`,
+    );
   else if (type === 'group')
     note(
       `In place of the group "${name}", visitors see the title of each of its monitors. Remove the private ones from status_page.`,

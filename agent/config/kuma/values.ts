@@ -39,12 +39,31 @@ export function tryConvert(
       referencesIn(json).length > 0
         ? 'a text in them would be read as a reference to a file or variable'
         : findError(keys);
+    if ([keys, ...((keys.checks ?? []) as Keys[])].flatMap(hostsIn).some(mayBeDockerName))
+      notes.push(
+        'If its host name is that of a container, rollcall cannot resolve it. Publish the port, and use the address of the Docker host.',
+      );
     if (error === null) return { keys, notes };
     return { keys: null, notes: [`rollcall cannot use its settings: ${error}. Add it by hand.`] };
   } catch (error) {
     if (!(error instanceof Unconvertible)) throw error;
     return { keys: null, notes: [error.message] };
   }
+}
+
+/** Returns the hosts to which a check or a receiver connects. */
+export function hostsIn({ http, tcp, tls, icmp, snmp, dns_server, proxy, server, url }: Keys): string[] {
+  // A mail receiver has no address in `tls`. In other URLs of Apprise, a token stands in place of the host.
+  const serverUrl = /^(http|gotify|signal|matrix)s?:/.test(String(url)) && url;
+  return [http, tcp, server ?? tls, icmp, snmp, dns_server, proxy, serverUrl]
+    .filter((address) => typeof address === 'string')
+    .map((address) => (address.includes('://') ? address : `tcp://${address}`))
+    .flatMap((address) => (URL.canParse(address) ? new URL(address).hostname : []));
+}
+
+/** Whether the name may resolve only in the Docker network of Kuma, such as `redis`. */
+function mayBeDockerName(host: string): boolean {
+  return /^(?!localhost$)[\w-]+$|\.docker\.internal$/.test(host);
 }
 
 /** Shortens a text that only people read, and puts a space into `${`, so that the text is no reference. */

@@ -145,6 +145,25 @@ describe('monitors', () => {
     expect(resumed.targets[1].checks[0].notes).toBe(description);
   });
 
+  test('the summary lists what may have the name of a container', () => {
+    const { summary } = convert({
+      monitor: [
+        {},
+        { url: 'http://localhost/' },
+        { name: 'a', url: 'http://app:3000/' },
+        { name: 'b', type: 'port', hostname: 'redis', port: 6379 },
+      ],
+      notification: [
+        notification('c', { type: 'gotify', gotifyserverurl: 'http://gotify' }),
+        notification('d', { type: 'pushbullet', pushbulletAccessToken: 'token' }),
+      ],
+    });
+    expect(summary.match(/".*(?=: If its host name is that of a container)/g)).toEqual([
+      '"a" (a), "b" (b)',
+      '"c" (c)',
+    ]);
+  });
+
   test('no imported text becomes a reference', () => {
     const mark = `\${env:HOME} \${file:/etc/hostname}`;
     const { file, text, summary } = convert({
@@ -161,7 +180,7 @@ describe('monitors', () => {
     });
     expect(text).not.toContain('${');
     expect(Object.keys(file)).toEqual(['targets', 'status_page']);
-    expect(summary.match(/would be read as a reference/g)).toHaveLength(3);
+    expect(summary).toMatch(/"Shop", "Shop": .*would be read as a reference/);
   });
 });
 
@@ -209,7 +228,9 @@ describe('routes', () => {
       monitor_notification: links([1, 1], [2, 1]),
     });
     expect(file.notify.routes).toBeUndefined();
-    expect(summary).toContain('"dev" (dev): No converted monitor uses it, but it gets all failures');
+    expect(summary).toContain(
+      '"dev" (dev), "pager" (pager): No converted monitor uses it, but it gets all failures',
+    );
   });
 
   test('a monitor has its own notifications and those of its group', () => {

@@ -73,6 +73,15 @@ describe.skipIf(DatabaseSync === undefined)('on a Node.js with node:sqlite', () 
     expect(await convert(save(content()))).toMatchObject({ code: 1, out: '', error });
   });
 
+  test('the data folder of a Kuma with MariaDB gets an error', async () => {
+    const folder = dirname(save('{"type": "mariadb"}', 'db-config.json'));
+    expect(await convert(folder)).toMatchObject({
+      code: 1,
+      out: '',
+      error: expect.stringContaining('MariaDB'),
+    });
+  });
+
   test("another program's database gets an error", async () => {
     const path = save('');
     open(path).exec('CREATE TABLE monitor (inches INTEGER)');
@@ -92,7 +101,7 @@ describe.skipIf(DatabaseSync === undefined)('on a Node.js with node:sqlite', () 
       rows.map(({ name, status }) => [name.replace('\n', ' ').replaceAll('${', '$ {').trim(), status === 1]),
     );
     const targets: Array<{ name: string; title: string }> = parse(out).targets;
-    const unlisted = targets.filter(({ name }) => !error.includes(`(${name}):`));
+    const unlisted = targets.filter(({ name }) => !error.includes(`" (${name})`));
     expect(unlisted.length).toBeGreaterThan(120);
     const differing = async () => {
       const { out: lines } = await run('checks');
