@@ -151,7 +151,7 @@ export const customerNoticeLevel = 4;
 export const customerNoticeLimits = { count: 50, titleLength: 200, textLength: 5_000 } as const;
 /** The command level from which a definition has an author, and can belong to the web page. */
 export const editingLevel = 3;
-/** The command level from which a receiver can belong to the web page. */
+/** The command level from which a receiver can belong to the web page, and `apply --for-page` works. */
 export const pageReceiversLevel = 4;
 /** The words for one definition of each kind in a sentence. */
 export const fleetKindNames = {

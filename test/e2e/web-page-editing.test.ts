@@ -332,6 +332,69 @@ status_page: {groups: [{name: Web, services: [{node: api, name: Orders}]}]}`,
     await editor.close();
   });
 
+  test('what a file gives to the page loses nothing in the form, and gives an editor no new rights', async () => {
+    const http = `http://${address}`;
+    const header = { Authorization: [login], 'X-Key': 'k3y' };
+    const assert = { status: ['200-299', '401'], body: [`$\${a}`, ' b'], json: { a: { min: 9, not: 9 } } };
+    const times = { interval: '90s', timeout: '2.4s', retry_interval: '20s' };
+    const get = { id: 'get', http, header, assert, ...times, notes: 'One\nTwo' };
+    const post = { ...get, id: 'post', method: 'POST', body: '{\n}', disable_redirects: true, proxy: http };
+    const dns = { id: 'dns', dns: 'a.test', dns_type: 'MX', ...times };
+    const api = { name: 'k-api', title: 'API', labels: { city: 'Bonn, Kiel' }, checks: [post, dns] };
+    const hook = {
+      name: 'hook',
+      type: 'webhook',
+      url: http,
+      headers: { authorization: login },
+      body: { a: 1 },
+    };
+    const phone = { name: 'phone', type: 'apprise', url: `gotify://${address}/T0KEN` };
+    const targets = [api, { name: 'k-dns', checks: [dns] }, { name: 'k-shop', checks: [get] }];
+    const file = join(agent.folder, 'imported.json');
+    await writeFile(file, JSON.stringify({ targets, notify: { receivers: [hook, phone] } }));
+
+    page = await logIn('--editor', 'Di');
+    await open('');
+    const token = await page.evaluate<string>('localStorage["rollcall-token"]');
+    const refused = await rollcall(['apply', '--for-page', file, '--http-addr', agent.url, '--token', token]);
+    expect(refused.error).toContain('operator:write');
+    const applied = await asAdmin('apply', '--for-page', file);
+    expect(applied.out).toContain('+ target k-api, for the web page');
+    expect(applied.error).toContain('rollcall enroll --allow apprise');
+
+    const edit = async (name: string, edits: Record<string, string>, outcome: string | RegExp) => {
+      await open(`/nodes/${name}/edit`);
+      await press('More settings');
+      for (const [label, text] of Object.entries(edits)) await field(label).fill(text);
+      await press('Save');
+      await see(outcome);
+    };
+    await edit('k-api', { Title: 'Mine' }, /only an operator can change/);
+    await edit('k-shop', { URL: 'elsewhere.example' }, /needs its secret again/i);
+    await edit('k-shop', { Title: 'Shop' }, 'Saved by Di');
+    await edit('k-dns', { 'DNS name': 'b.test' }, 'Saved by Di');
+    await page.close();
+    page = await logIn('--policy-name=global-management', 'Otto');
+    await edit('k-api', { Labels: 'city=Bonn, Kiel, tier=1', Notes: 'One\nThree' }, 'Saved by Otto');
+    await open('/notifications');
+    await page.getByRole('link', { name: 'Edit hook' }).click();
+    await press('More settings');
+    await field('Timeout').fill('20s');
+    await press('Save');
+    await see('Saved by Otto');
+    await photograph(page, 'imported-receivers');
+
+    const edited = [
+      { ...api, labels: { ...api.labels, tier: '1' }, checks: [{ ...post, notes: 'One\nThree' }, dns] },
+      { name: 'k-dns', checks: [{ ...dns, dns: 'b.test' }] },
+      { name: 'k-shop', title: 'Shop', checks: [get] },
+    ];
+    const receivers = [{ ...hook, timeout: '20s' }, phone];
+    await writeFile(file, JSON.stringify({ targets: edited, notify: { receivers } }));
+    expect((await asAdmin('apply', '--for-page', file)).out).toBe('No differences (5 unchanged).\n');
+    expect(applied.out + applied.error + (await asAdmin('export')).out + agent.log).not.toContain('T0KEN');
+  });
+
   test('a colleague on call is not offered to edit', async () => {
     const tab = await logIn('--on-call', 'Cy');
     await open('/add/website', tab);

@@ -18,6 +18,7 @@ import { Exit, exitFailed, exitUsage, type Io, stripControlChars } from '../term
 interface Options extends SharedOptions {
   readonly dryRun?: boolean;
   readonly prune?: boolean;
+  readonly forPage?: boolean;
   readonly by?: string;
 }
 
@@ -28,7 +29,8 @@ export function command(io: Io): Command {
   return withAgent(new Command())
     .argument('<path...>', 'files, or directories of .yaml, .yml and .json files; - reads standard input')
     .option('--dry-run', 'only show the differences and the hosts that they affect')
-    .option('--prune', 'remove what these files do not have, unless the web page added it')
+    .option('--prune', 'remove what these files do not have, unless the web page owns it')
+    .option('--for-page', 'give the targets, cron jobs and receivers to the web page')
     .option('--by <name>', 'the author, for the event (default: your user name)')
     .action(async (paths: string[], options: Options) => {
       if (paths.indexOf('-') !== paths.lastIndexOf('-'))
@@ -55,8 +57,9 @@ export function command(io: Io): Command {
         prune: options.prune ? '' : undefined,
         by: options.by ?? (await authorName(api, io)),
       };
+      const path = options.forPage ? '/v1/apply/for-page' : '/v1/apply';
       const answer = parseJson<ApiApplyResult>(
-        await api.put('/v1/apply', query, JSON.stringify(definitions)).catch((error: unknown) => {
+        await api.put(path, query, JSON.stringify(definitions)).catch((error: unknown) => {
           if (error instanceof Error) error.message = locate(error.message);
           throw error;
         }),
@@ -78,10 +81,10 @@ const signs = { add: '+', change: '~', remove: '-' };
 
 function linesOf(change: Change): string[] {
   const { Action, Kind, Name, Before, After, Hosts } = change;
-  const title = `${signs[Action]} ${fleetKindNames[Kind]} ${Name}${Hosts === null ? '' : `, ${affectedText(Action, Hosts)}`}`;
+  const title = `${signs[Action]} ${fleetKindNames[Kind]} ${Name}${Hosts === null ? '' : `, ${affectedText(Action, Hosts)}`}${ownerText(change)}`;
   if (Action !== 'change') return [title];
   return [
-    change.FromPage ? `${title}: the file takes it over from the web page` : title,
+    title,
     ...differences(
       Before,
       After,
@@ -89,6 +92,12 @@ function linesOf(change: Change): string[] {
       changeHider(change),
     ),
   ];
+}
+
+function ownerText({ Action, FromPage, ForPage }: Change): string {
+  if (Action === 'remove' || FromPage === ForPage) return '';
+  if (FromPage) return ': the file takes it over from the web page';
+  return Action === 'add' ? ', for the web page' : ': the web page takes it over from a file';
 }
 
 function reroutedLines(

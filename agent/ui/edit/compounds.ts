@@ -45,8 +45,9 @@ export const jsonAssertion: Compound = {
     return first ? { 'JSON path': first[0], 'JSON value': expectationText(first[1]) } : {};
   },
   join({ 'JSON path': path = '', 'JSON value': text = '' }, stored) {
-    const first = path.trim() === '' ? [] : [[path.trim(), expectationOf(text.trim())]];
-    return Object.fromEntries([...first, ...Object.entries(stored ?? {}).slice(1)]);
+    const [first, ...others] = Object.entries(stored ?? {});
+    const expected = first && text === expectationText(first[1]) ? first[1] : expectationOf(text.trim());
+    return Object.fromEntries(path.trim() === '' ? others : [[path.trim(), expected], ...others]);
   },
   mistakes: ({ 'JSON path': path = '', 'JSON value': text }) =>
     path.trim() === '' && text ? { 'JSON path': 'must not be empty if there is a JSON value' } : {},

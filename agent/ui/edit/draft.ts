@@ -6,7 +6,15 @@
 import { isRecord } from '../../../proto/encoding/type-guards.ts';
 import type { EditableKind } from '../../../proto/schema/api/definitions.ts';
 import { foldedText } from '../../../proto/text/node-title.ts';
-import { type Definition, type Field, type Form, forms, otherTarget } from './forms.ts';
+import {
+  addressForms,
+  type Definition,
+  type Field,
+  type Form,
+  forms,
+  itemsOf,
+  otherTarget,
+} from './forms.ts';
 
 /** What the user has typed, by the label of the field. */
 export type Edits = Readonly<Record<string, string>>;
@@ -14,7 +22,7 @@ export type Edits = Readonly<Record<string, string>>;
 export function formOf(kind: EditableKind, definition: Definition): Form {
   const fits = (form: Form) =>
     form.kind === kind && (kind === 'cron_jobs' || textOf(form.fields[0]!, definition) !== '');
-  return [...forms.values()].find(fits) ?? otherTarget;
+  return [...forms.values(), ...addressForms].find(fits) ?? otherTarget;
 }
 
 function valueIn({ keys }: Field, definition: Definition): unknown {
@@ -26,7 +34,7 @@ function valueIn({ keys }: Field, definition: Definition): unknown {
 export function textOf(field: Field, definition: Definition): string {
   const value = valueIn(field, definition);
   if (field.compound) return field.compound.split(value)[field.label] ?? '';
-  return (isRecord(value) ? Object.entries(value).map((pair) => pair.join('=')) : [value].flat()).join(', ');
+  return itemsOf(value).join(', ');
 }
 
 /** Applies the edits to a copy of `base`. Without a name, the title gives one, or else the address. */
@@ -34,16 +42,18 @@ export function withEdits({ fields, kind }: Form, base: Definition, edits: Edits
   const definition = structuredClone(base);
   for (const field of fields) {
     const { label, keys, needs, keyFor, parse = String, compound } = field;
-    const text = needs && !(needs in definition) ? '' : edits[label]?.trim();
-    if (text === undefined) continue;
+    const isUnused = needs !== undefined && !(needs in definition);
+    const text = isUnused ? '' : edits[label]?.trim();
+    // The text of a field may say less than the stored value, so an edit that was undone writes nothing.
+    if (text === undefined || (isUnused ? !(needs in base) : edits[label] === textOf(field, base))) continue;
+    const stored = valueIn(field, base);
     if (compound) {
-      const stored = valueIn(field, base);
       setAt(definition, keys[0]!.split('.'), compound.join({ ...compound.split(stored), ...edits }, stored));
       continue;
     }
     for (const key of keys) {
       const isSet = text !== '' && key === (keyFor?.(text) ?? key);
-      setAt(definition, key.split('.'), isSet ? parse(text) : undefined);
+      setAt(definition, key.split('.'), isSet ? parse(text, stored) : undefined);
     }
   }
   const fallback =

@@ -1,4 +1,4 @@
-import { useId } from 'preact/hooks';
+import { useId, useRef } from 'preact/hooks';
 import type { Field } from './forms.ts';
 
 interface Props {
@@ -22,6 +22,9 @@ const password: object = { type: 'password', autocomplete: 'new-password' };
 export function FieldInput({ field, text, mistake, onInput }: Props) {
   const id = useId();
   const isHidden = text.includes('(hidden)');
+  // An `input` would remove the line breaks of a stored text.
+  const hasLines = useRef(field.input === 'lines');
+  hasLines.current ||= text.includes('\n');
   const shared = { id, 'aria-invalid': mistake !== '', 'aria-describedby': `${id}-help` };
   return (
     <div class="field">
@@ -41,7 +44,7 @@ export function FieldInput({ field, text, mistake, onInput }: Props) {
           checked={text === 'true'}
           onInput={(event) => onInput(event.currentTarget.checked ? 'true' : '')}
         />
-      ) : field.input === 'lines' ? (
+      ) : hasLines.current ? (
         <textarea {...shared} rows={6} value={text} onInput={(event) => onInput(event.currentTarget.value)} />
       ) : (
         <input

@@ -1,4 +1,5 @@
 /** The fields of the forms for websites, devices and cron jobs. The servers validate the values. */
+import { isRecord } from '../../../proto/encoding/type-guards.ts';
 import type { EditableKind } from '../../../proto/schema/api/definitions.ts';
 import { authorization, type Compound, jsonAssertion } from './compounds.ts';
 
@@ -27,8 +28,8 @@ export interface Field {
   readonly needs?: string;
   /** Chooses among several `keys`. */
   keyFor?(text: string): string;
-  /** Converts a text that is not empty to its value. Default: the text itself. */
-  parse?(text: string): unknown;
+  /** Converts a text that is not empty to its value, which replaces `stored`. Default: the text itself. */
+  parse?(text: string, stored: unknown): unknown;
   /** Set if several fields make up the value at their key. */
   readonly compound?: Compound;
 }
@@ -41,7 +42,30 @@ export interface Form {
 }
 
 export const number = (text: string) => (/^\d+$/.test(text) ? Number(text) : text);
-export const list = (text: string) => text.split(/\s*,\s*/).filter(Boolean);
+
+/** Returns the parts of a value that its field shows with commas between them. */
+export function itemsOf(value: unknown): string[] {
+  return isRecord(value)
+    ? Object.entries(value).map((pair) => pair.join('='))
+    : [value ?? []].flat().map(String);
+}
+
+/** Splits a text at its commas, except those inside an item of the `stored` value. */
+export function list(text: string, stored?: unknown): string[] {
+  const known = itemsOf(stored).sort((a, b) => b.length - a.length);
+  const items: string[] = [];
+  for (let rest = `${text},`; rest !== ''; ) {
+    const kept = known.find((each) => rest.startsWith(`${each},`));
+    const item = kept ?? rest.slice(0, rest.indexOf(','));
+    items.push(kept ?? item.trim());
+    rest = rest.slice(item.length + 1).trimStart();
+  }
+  return items.filter(Boolean);
+}
+
+/** Only a file can make a list of texts, because a text that a person types may contain a comma. */
+const textOrList = (text: string, stored: unknown) =>
+  itemsOf(stored).length > 1 ? list(text, stored) : text;
 /** Also accepts durations as people write them, such as `5 minutes`. */
 export const duration = (text: string) =>
   text
@@ -76,7 +100,8 @@ const labels: Field = {
   keys: ['labels'],
   hint: 'Such as team=shop, tier=1. Labels can decide who is notified.',
   isAdvanced: true,
-  parse: (text) => Object.fromEntries(list(text).map((pair) => [...pair.split(/\s*[=:]\s*(.*)/), ''])),
+  parse: (text, stored) =>
+    Object.fromEntries(list(text, stored).map((pair) => [...pair.split(/\s*[=:]\s*(.*)/), ''])),
 };
 
 const targetFields: readonly Field[] = [
@@ -121,8 +146,13 @@ const website: Form = {
     },
     title,
     interval,
-    { label: 'Text that the page must contain', keys: ['checks.0.assert.body'] },
-    { label: 'Text that the page must not contain', keys: ['checks.0.assert.body_not'], isAdvanced: true },
+    { label: 'Text that the page must contain', keys: ['checks.0.assert.body'], parse: textOrList },
+    {
+      label: 'Text that the page must not contain',
+      keys: ['checks.0.assert.body_not'],
+      isAdvanced: true,
+      parse: textOrList,
+    },
     { ...json, label: 'JSON path', hint: 'If the answer is JSON: such as status, or checks[0].state.' },
     {
       ...json,
@@ -229,5 +259,18 @@ export const forms: ReadonlyMap<string, Form> = new Map([
   ['cron-job', cronJob],
 ]);
 
-/** For a target with another type of check, which only the HTTP API can add. */
+/** For a target with another type of check, which only `apply --for-page` and the HTTP API can add. */
 export const otherTarget: Form = { ...device, fields: [title, interval, ...targetFields] };
+
+/** For those of the other types that have an address. */
+export const addressForms = Object.entries({
+  dns: 'DNS name',
+  tls: 'TLS address',
+  grpc: 'gRPC address',
+  snmp: 'SNMP address',
+}).map(
+  ([type, label]): Form => ({
+    ...otherTarget,
+    fields: [{ label, keys: [`checks.0.${type}`], isRequired: true }, ...otherTarget.fields],
+  }),
+);

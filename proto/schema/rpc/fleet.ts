@@ -113,6 +113,8 @@ export interface FleetChange {
   readonly after: string | null;
   /** Set if the definition belonged to the web page before the change. */
   readonly wasFromPage?: boolean;
+  /** Set if `apply --for-page` stores the definition for the web page. */
+  readonly isForPage?: boolean;
   /**
    * The hosts that run a fleet check before or after the change, and those of them that run it only
    * afterwards (`gaining`) or only before (`losing`). Null for other kinds of definitions.
@@ -155,6 +157,8 @@ export const fleetRpc = {
        * `notify` and `statusPage`.
        */
       isOnlyNotify: z.boolean().optional(),
+      /** Gives the definitions to the web page. Sent only from command level 4, when no server ignores it. */
+      isForPage: z.boolean().optional(),
       prune: z.boolean(),
       dryRun: z.boolean(),
       by: z.string().max(256),

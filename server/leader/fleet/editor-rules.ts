@@ -33,8 +33,9 @@ export interface Submitted<Kind extends FleetKind> {
   /** The JSON to store. It has the kept secrets, and must not be shown to an editor. */
   readonly source: string;
   readonly before: FleetRow | undefined;
-  /** Whether a file already has this definition, so that nothing needs to be stored. */
+  /** Whether the intended owner already has this definition, so that nothing needs to be stored. */
   readonly isUnchanged: boolean;
+  readonly isForPage: boolean;
   readonly marks: EditorMarks;
 }
 
@@ -44,6 +45,7 @@ export function parseSubmitted<Kind extends FleetKind>(
   kind: Kind,
   given: unknown,
   editor: Editor,
+  isForPage = false,
 ): ParsedDefinition<Submitted<Kind>> {
   const name = entryOf(given, 'name')[1];
   const stored = valueIn(typeof name === 'string' ? state.fleet[kind].get(name) : undefined);
@@ -55,7 +57,8 @@ export function parseSubmitted<Kind extends FleetKind>(
   const before = state.fleet[kind].get(definition.name);
   // A secret that an editor writes out always counts as new. Otherwise the answer would confirm a guess.
   const isComparable = before !== undefined && (editor === null || !hasVisibleSecret(given));
-  const isUnchanged = isComparable && !before.isFromPage && isDeepStrictEqual(valueIn(before), value);
+  const isUnchanged =
+    isComparable && (before.isFromPage === true) === isForPage && isDeepStrictEqual(valueIn(before), value);
   if (editor !== null && !isUnchanged) {
     const refused = findForbidden(value, definition);
     const reason = before && whyProtected(before, 'address' in definition ? definition.address : '');
@@ -71,7 +74,7 @@ export function parseSubmitted<Kind extends FleetKind>(
     kind === 'targets' && isRestricted ? (restricted(definition as Target) as typeof definition) : definition;
   return {
     ...parsed,
-    definition: { definition: marked, source: JSON.stringify(value), before, isUnchanged, marks },
+    definition: { definition: marked, source: JSON.stringify(value), before, isUnchanged, isForPage, marks },
   };
 }
 

@@ -54,7 +54,7 @@ export function* effectsOf(
     return { ...hostList([...before, ...gaining]), gaining: hostList(gaining), losing: hostList(losing) };
   };
   const changes: FleetChange[] = [];
-  for (const { kind, source, definition, before } of plan.changed) {
+  for (const { kind, source, definition, before, isForPage } of plan.changed) {
     const hosts = kind === 'fleet_checks' ? affected(before, definition) : null;
     changes.push({
       kind,
@@ -63,6 +63,7 @@ export function* effectsOf(
       after: source,
       hosts,
       ...(before?.isFromPage && { wasFromPage: true }),
+      ...(isForPage && { isForPage }),
     });
     yield;
   }

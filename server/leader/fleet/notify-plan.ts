@@ -26,6 +26,8 @@ import { hideSecrets, withStoredSecrets } from './notify-secrets.ts';
 
 export const takenOverText = 'the web page can no longer change a definition that a file takes over';
 
+export const pageCanEdit = (receiverType: unknown) => receiverType !== 'exec';
+
 export interface NotifyPlan {
   /** The block to store, or null if the servers are to use their files. */
   readonly block: NotifySettings | null;
@@ -42,7 +44,7 @@ export interface NotifyPlan {
 export function planNotify(
   state: Pick<State, 'appliedNotify' | 'pageReceivers' | 'level'>,
   source: string,
-  { prune, datacenter }: { prune: boolean; datacenter: string },
+  { prune, datacenter, isForPage = false }: { prune: boolean; datacenter: string; isForPage?: boolean },
 ): NotifyPlan {
   requireFitting(source);
   const stored: NotifySettings = JSON.parse(state.appliedNotify || '{}');
@@ -79,9 +81,12 @@ export function planNotify(
     warnings.push(
       `--prune keeps the receivers of the web page, which are still notified: ${joinNames(pageNames)}`,
     );
-  const taken = pageNames.filter((name) => given.receivers?.some((each) => each.name === name));
+  const { receivers = [] } = given;
+  const toPage = receivers.flatMap(({ name, type }) => (isForPage && pageCanEdit(type) ? [name] : []));
+  const givenOfPage = pageNames.filter((name) => receivers.some((each) => each.name === name));
+  const taken = givenOfPage.filter((name) => !toPage.includes(name));
   if (taken.length > 0) warnings.push(`${joinNames(taken)}: ${takenOverText}`);
-  const changes = changesOf(stored, block, taken);
+  const changes = changesOf(stored, block, givenOfPage, toPage);
   const unchanged = givenParts.size - changes.filter(({ after }) => after !== null).length;
   return { block, changes, unchanged, warnings };
 }
@@ -153,17 +158,22 @@ export function partsOf(block: NotifySettings) {
   return new Map(parts.map((part) => [`${fleetKindNames[part.kind]} ${part.name}`, part]));
 }
 
-/** `ofPage` names receivers of the page that count as changed, even if their settings stay the same. */
+/**
+ * `ofPage` names the given receivers that belong to the page, and `toPage` those that `--for-page` stores. A
+ * receiver in only one of the lists counts as changed, even if its settings stay the same.
+ */
 export function changesOf(
   stored: NotifySettings,
   block: NotifySettings,
   ofPage: readonly string[] = [],
+  toPage: readonly string[] = [],
 ): FleetChange[] {
   const [old, next] = [partsOf(stored), partsOf(block)];
   return [...new Map([...next, ...old])].flatMap(([key, { kind, name }]) => {
     const [before, after] = [old.get(key)?.value, next.get(key)?.value];
     const wasFromPage = kind === 'receivers' && ofPage.includes(name);
-    if (!wasFromPage && isDeepStrictEqual(before, after)) return [];
+    const isForPage = kind === 'receivers' && toPage.includes(name);
+    if (wasFromPage === isForPage && isDeepStrictEqual(before, after)) return [];
     const hasSecrets = kind === 'receivers' || name === 'heartbeat';
     const shown = (value: unknown) =>
       value === undefined ? null : JSON.stringify(hasSecrets ? hideSecrets(value, before) : value);
@@ -175,6 +185,7 @@ export function changesOf(
         after: shown(after),
         hosts: null,
         ...(wasFromPage && { wasFromPage }),
+        ...(isForPage && { isForPage }),
       },
     ];
   });

@@ -46,7 +46,7 @@ export interface Plan {
    */
   readonly after: number;
   readonly given: readonly Given[];
-  /** The definitions in `given` that are new, differ from the stored ones, or replace those of the web page. */
+  /** The definitions in `given` that are new, differ from the stored ones, or get another owner. */
   readonly changed: readonly Given[];
   readonly removed: readonly FleetRow[];
 }
@@ -60,13 +60,15 @@ export function* planApply(
   sources: readonly FleetSource[],
   prune: boolean,
   editor: Editor = null,
+  isForPage = false,
 ): Work<Plan> {
   const after = state.fleetRevision;
   const given = new Map<string, Given>();
   const counts = { fleet_checks: 0, targets: 0, cron_jobs: 0 };
   for (const { kind, source } of sources) {
     const at = `${kind}[${counts[kind]++}]`;
-    const result = parseSubmitted(state, kind, tryParseJson(source) ?? null, editor);
+    const value = tryParseJson(source) ?? null;
+    const result = parseSubmitted(state, kind, value, editor, isForPage && kind !== 'fleet_checks');
     if (!result.ok) {
       const { path, message } = result.errors[0]!;
       throw invalid(`${[at, ...path].join('.')}: ${message}`);

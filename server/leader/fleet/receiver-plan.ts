@@ -22,7 +22,7 @@ import { conflictWith } from '../../state/fsm/fleet/edit-commands.ts';
 import type { State } from '../../state/fsm/state.ts';
 import { invalidFields, type Seen } from './edit-plan.ts';
 import { serverWarningsOf } from './notify-effects.ts';
-import { changesOf, type NotifyPlan, requireStorable } from './notify-plan.ts';
+import { changesOf, type NotifyPlan, pageCanEdit, requireStorable } from './notify-plan.ts';
 import { withStoredSecrets } from './notify-secrets.ts';
 import { type Author, commandOf } from './plan.ts';
 
@@ -43,7 +43,7 @@ export function appliedReceiver(state: Readonly<State>, name: unknown): Receiver
 /** Validates a receiver of the page, and puts its hidden secrets back. Throws as `invalidFields`. */
 export function parseReceiver(state: Readonly<State>, given: unknown): ReceiverConfig {
   if (!isRecord(given)) throw invalidAt([], 'must be a map');
-  if (given.type === 'exec') throw invalidAt(['type'], 'a receiver that runs a program must be in a file');
+  if (!pageCanEdit(given.type)) throw invalidAt(['type'], 'a receiver that runs a program must be in a file');
   const receiver = withStoredSecrets(given, appliedReceiver(state, given.name), (path, text, kept) => {
     if (kept === undefined) return invalidAt(path, text);
     const message = `needs its secret again, because your change of "${path[0]}" could send the secret to somebody else`;
@@ -142,7 +142,7 @@ export function planReceiverRemoval(
   ] as const) {
     const name = names.find((each) => used.includes(each));
     if (name === undefined) continue;
-    const text = `notify.${key} names the receiver "${name}": first remove the name there, and apply that file`;
+    const text = `notify.${key} names the receiver "${name}": first remove the name there, and apply that file. \`rollcall export --only-files\` prints such a file`;
     throw new ExpectedError('BAD_REQUEST', text);
   }
   const hasFileRules = serverWithRules(answers) !== undefined;
@@ -168,12 +168,15 @@ function receiverChanges(state: Readonly<State>, block: NotifySettings, names: r
   return changesOf(appliedBlock(state), block, ofPage).filter(({ kind }) => kind === 'receivers');
 }
 
-/** Chooses the Raft command for these changes of `notify`. `toPage` names the receivers that the page gets. */
-export function applyKindFor(changes: readonly FleetChange[], toPage: readonly string[] = []) {
-  const fromPage = changes.flatMap(({ name, wasFromPage }) => (wasFromPage ? [name] : []));
-  return fromPage.length + toPage.length === 0
+/** Chooses the Raft command for these changes, and says which owners change. */
+export function applyKindFor(changes: readonly FleetChange[]) {
+  const receivers = changes.filter(({ kind }) => kind === 'receivers');
+  const fromPage = receivers.flatMap(({ name, wasFromPage }) => (wasFromPage ? [name] : []));
+  const toPage = receivers.flatMap(({ name, isForPage }) => (isForPage ? [name] : []));
+  const isForPage = changes.some((each) => each.isForPage);
+  return fromPage.length === 0 && !isForPage
     ? ({ kind: 'fleet.apply' } as const)
-    : ({ kind: 'fleet.receivers', fromPage, toPage } as const);
+    : ({ kind: 'fleet.receivers', fromPage, toPage, isForPage } as const);
 }
 
 /** Returns the Raft command for a plan that was made from `state`. */
@@ -185,9 +188,8 @@ export function receiverCommand(
 ) {
   const nothingElse = { after: state.fleetRevision, given: [], changed: [], removed: [] };
   const { event, ...command } = commandOf(nothingElse, author, datacenter, plan);
-  const toPage = plan.changes.flatMap(({ name, after }) => (after === null ? [] : [name]));
   return {
-    ...applyKindFor(plan.changes, toPage),
+    ...applyKindFor(plan.changes.map((each) => ({ ...each, isForPage: each.after !== null }))),
     v: 1,
     ...command,
     event: isOnPage ? { ...event, Output: `${event.Output} on the web page` } : event,

@@ -1,17 +1,19 @@
 /** Tells the author how a change affects the definitions that others have stored. */
+import type { FleetChange } from '../../../proto/schema/rpc/fleet.ts';
 import { joinNames } from '../../../proto/text/join-names.ts';
 import { isPaused } from '../../state/fsm/fleet/edit-commands.ts';
-import type { FleetRow } from '../../state/fsm/fleet/state.ts';
 import type { State } from '../../state/fsm/state.ts';
 import { takenOverText } from './notify-plan.ts';
 import type { Plan } from './plan.ts';
 
-function warn(rows: readonly FleetRow[], text: string): string[] {
+function warn(rows: ReadonlyArray<{ name: string }>, text: string): string[] {
   return rows.length === 0 ? [] : [`${joinNames(rows.map(({ name }) => name))}: ${text}`];
 }
 
 export function takeoverWarnings(state: Readonly<State>, { changed }: Plan): string[] {
-  const taken = changed.flatMap(({ before }) => (before?.isFromPage ? [before] : []));
+  const taken = changed.flatMap(({ before, isForPage }) =>
+    before?.isFromPage && !isForPage ? [before] : [],
+  );
   return [
     ...warn(taken, takenOverText),
     ...warn(
@@ -19,6 +21,14 @@ export function takeoverWarnings(state: Readonly<State>, { changed }: Plan): str
       'the pause continues until you run `rollcall maint --disable --node NAME`',
     ),
   ];
+}
+
+/** A second `apply --for-page` may undo what people have edited since the first. */
+export function replacementWarnings(changes: readonly FleetChange[]): string[] {
+  return warn(
+    changes.filter(({ wasFromPage, isForPage }) => wasFromPage && isForPage),
+    'the file replaces the version of the web page, including any edits made there',
+  );
 }
 
 export function restrictionWarnings({ changed }: Plan): string[] {

@@ -99,6 +99,16 @@ test.each(['', 'ok', 'true', '1.10', '"ok"', '{"max":100}'])(
   },
 );
 
+test.each<[object, Edits, object]>([
+  [{ body: ['a, b', 'c'] }, { 'Text that the page must contain': 'a, b, d' }, { body: ['a, b', 'd'] }],
+  [{ body: 'a' }, { 'Text that the page must contain': 'a, b' }, { body: 'a, b' }],
+  [{ body: ' a ' }, { 'Text that the page must contain': ' a ' }, { body: ' a ' }],
+  [{ json: { a: 3 } }, { 'JSON path': 'b' }, { json: { b: 3 } }],
+])('the assertion %j of a file, edited with %j, is %j', (before, edits, after) => {
+  const edited = withEdits(forms.get('website')!, check({ assert: before }), edits);
+  expect(edited.checks).toEqual([{ assert: after }]);
+});
+
 test('an edit of the JSON path keeps the other paths', () => {
   const stored = {
     name: 'a',

@@ -589,6 +589,14 @@ export const generators: Readonly<Record<string, readonly Generator[]>> = {
     },
   ],
   'fleet.receivers': [
+    (w) =>
+      request('fleet.put', {
+        definitions: [{ kind: 'cron_jobs', source: { name: 'backup', every: '1m', labels: labels(w) } }],
+        isForPage: true,
+        prune: false,
+        dryRun: false,
+        by: 'ada',
+      }),
     (w) => {
       const name = w.random.pick(['chat', 'pager']);
       const row = w.state.pageReceivers.get(name);

@@ -67,6 +67,7 @@ const change = z.object({
   Before: z.unknown().describe('The stored definition, or null.'),
   After: z.unknown(),
   FromPage: z.boolean().optional().describe('Set if the definition belonged to the web page until now.'),
+  ForPage: z.boolean().optional().describe('Set if the definition is stored for the web page.'),
   Hosts: hostList
     .extend({
       Gaining: hostList.describe('The hosts that get the check.'),

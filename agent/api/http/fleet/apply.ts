@@ -7,7 +7,7 @@ import type { IncomingMessage } from 'node:http';
 import { editPermissions, requireEditing } from '../../../../proto/acl/editor.ts';
 import { ExpectedError } from '../../../../proto/errors.ts';
 import { lazyImport } from '../../../../proto/runtime/lazy-import.ts';
-import { appliedPageLevel, fleetKinds } from '../../../../proto/schema/constants.ts';
+import { appliedPageLevel, fleetKinds, pageReceiversLevel } from '../../../../proto/schema/constants.ts';
 import { levelOfKeys } from '../../../../proto/schema/definitions/key-levels.ts';
 import type { FleetChange, HostList } from '../../../../proto/schema/rpc/fleet.ts';
 import { stillPublishedText } from '../../../../proto/text/published-nodes.ts';
@@ -44,21 +44,33 @@ const forEditors = {
   rights: 'the token needs `operator:write`, or `editor:write` for targets and cron jobs.',
 } as const;
 
+const applying = {
+  query: {
+    'dry-run': 'Only report what would change.',
+    prune:
+      'Remove the stored definitions that the body does not have, except those of the web page. A body without `notify` keeps the applied `notify`.',
+    by: 'Name of the author, which is recorded in the event `definitions.applied`.',
+  },
+  body: 'definitions',
+  answer: 'applied',
+  streams: true,
+} as const;
+
 export const applyRoutes = defineRoutes(schemas, {
   'PUT /v1/apply': {
     summary:
       'Stores definitions on the servers, as `rollcall apply` does. A definition describes a fleet check (a check that many hosts run), a target (a website or device without an agent), a cron job, a receiver of notifications, another key of `notify`, or a key of `status_page`. Either all definitions of the request are stored, or none.',
     ...forEditors,
-    query: {
-      'dry-run': 'Only report what would change.',
-      prune:
-        'Remove the stored definitions that the body does not have, except those of the web page. A body without `notify` keeps the applied `notify`.',
-      by: 'Name of the author, which is recorded in the event `definitions.applied`.',
-    },
-    body: 'definitions',
-    answer: 'applied',
-    handler: apply,
-    streams: true,
+    ...applying,
+    handler: (request, context) => apply(request, context, false),
+  },
+  // An agent of release 1.2 would ignore a parameter, and store the definitions for a file.
+  'PUT /v1/apply/for-page': {
+    summary:
+      'Like `PUT /v1/apply`, but gives the targets, cron jobs and receivers to the web page, as `rollcall apply --for-page` does.',
+    access: 'operator:write',
+    ...applying,
+    handler: (request, context) => apply(request, context, true),
   },
   'GET /v1/apply': {
     summary:
@@ -106,7 +118,11 @@ async function test(request: ApiRequest, { rpc }: RouteContext): Promise<ApiResp
   });
 }
 
-async function apply(request: ApiRequest, { rpc }: RouteContext): Promise<ApiResponse<ApiApplyResult>> {
+async function apply(
+  request: ApiRequest,
+  { rpc }: RouteContext,
+  isForPage: boolean,
+): Promise<ApiResponse<ApiApplyResult>> {
   requireEditing(request.access);
   const bytes = await readBody(request.stream as IncomingMessage, bodyBytesMax);
   const body = (await schemas()).parseDefinitions(decodeJsonBody(bytes, bodyValuesMax));
@@ -119,6 +135,7 @@ async function apply(request: ApiRequest, { rpc }: RouteContext): Promise<ApiRes
     const text = 'prune without any list would remove everything: if that is intended, write `targets: []`';
     throw new ExpectedError('BAD_REQUEST', text);
   }
+  if (isForPage) await requireLevel(rpc, pageReceiversLevel, 'applying for the web page');
   if (body.status_page !== undefined) await requireLevel(rpc, appliedPageLevel, 'applying status_page');
   await requireLevel(rpc, levelOfKeys('notify', body.notify), 'a key of notify');
   // The status page is pruned together with the targets that it shows.
@@ -128,6 +145,7 @@ async function apply(request: ApiRequest, { rpc }: RouteContext): Promise<ApiRes
     ...(body.notify !== undefined && { notify: JSON.stringify(body.notify) }),
     ...(page !== undefined && { statusPage: JSON.stringify(page) }),
     ...(hasNoList && { isOnlyNotify: true }),
+    ...(isForPage && { isForPage }),
     prune,
     dryRun,
     by: request.get('by'),
@@ -206,6 +224,7 @@ function changeJson({
   after,
   hosts,
   wasFromPage,
+  isForPage,
 }: FleetChange): ApiApplyResult['Changes'][number] {
   return {
     Action: before === null ? 'add' : after === null ? 'remove' : 'change',
@@ -214,6 +233,7 @@ function changeJson({
     Before: JSON.parse(before ?? 'null'),
     After: JSON.parse(after ?? 'null'),
     ...(wasFromPage && { FromPage: true }),
+    ...(isForPage && { ForPage: true }),
     Hosts: hosts && {
       ...hostsJson(hosts),
       Gaining: hostsJson(hosts.gaining),

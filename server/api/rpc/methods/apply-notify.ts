@@ -1,4 +1,5 @@
 /** The part of the RPC method `fleet.put` that handles `notify`. */
+import { isDeepStrictEqual } from 'node:util';
 import { canReadService } from '../../../../proto/acl/event-access.ts';
 import { isExpected } from '../../../../proto/errors.ts';
 import type { ParamsOf } from '../../../../proto/rpc/rpc.ts';
@@ -26,7 +27,7 @@ const examineTimeoutMs = 3_000;
  * rules.
  */
 export async function prepareNotify(
-  { notify: source, prune }: ParamsOf<'fleet.put'>,
+  { notify: source, prune, isForPage = false }: ParamsOf<'fleet.put'>,
   others: Plan,
   request: MethodRequest,
 ): Promise<NotifyPlan & { rerouted: Rerouted }> {
@@ -42,11 +43,14 @@ export async function prepareNotify(
     );
     return { block: null, changes: [], unchanged: 0, warnings, rerouted: { count: 0, problems: [] } };
   }
-  const plan = planNotify(state, source, { prune, datacenter });
+  const plan = planNotify(state, source, { prune, datacenter, isForPage });
   const current = notify.config();
   // If the applied receivers all stay as they are, it is not this change that makes them unusable.
   const keepsReceivers =
-    notify.isApplied && !plan.changes.some(({ kind, before }) => kind === 'receivers' && before !== null);
+    notify.isApplied &&
+    current?.receivers.every((old) =>
+      plan.block?.receivers?.some((each) => each.name === old.name && isDeepStrictEqual(each, old)),
+    );
   const replaced = current && keepsReceivers ? { ...current, receivers: [] } : current;
   const ofServers = serverWarningsOf(plan.block, replaced, await askServers(plan.block ?? {}, request));
   const after = (plan.block === null ? notify.configInFiles() : notifyConfigOf(plan.block))?.routes ?? [];

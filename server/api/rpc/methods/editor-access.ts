@@ -23,14 +23,19 @@ export function editorOf({ caller, consensus }: MethodRequest): Editor {
 }
 
 /**
- * Throws PERMISSION_DENIED if an editor applies more than targets and cron jobs. With `prune`, an empty status
- * page stands for files that have none.
+ * Throws PERMISSION_DENIED if an editor applies more than targets and cron jobs, or applies for the web page.
+ * With `prune`, an empty status page stands for files that have none.
  */
 export function requireApplying(
-  { definitions, notify, statusPage = '{}' }: ParamsOf<'fleet.put'>,
+  { definitions, notify, statusPage = '{}', isForPage }: ParamsOf<'fleet.put'>,
   { caller }: MethodRequest,
 ): void {
-  if (notify !== undefined || statusPage !== '{}' || definitions.some(({ kind }) => kind === 'fleet_checks'))
+  if (
+    isForPage ||
+    notify !== undefined ||
+    statusPage !== '{}' ||
+    definitions.some(({ kind }) => kind === 'fleet_checks')
+  )
     caller.access().require('operator:write');
 }
 

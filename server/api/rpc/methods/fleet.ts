@@ -18,7 +18,12 @@ import { exportedNotify } from '../../../leader/fleet/notify-secrets.ts';
 import { commandOf, planApply, planRemoval, storedAuthorOf } from '../../../leader/fleet/plan.ts';
 import { applyKindFor } from '../../../leader/fleet/receiver-plan.ts';
 import { planStatusPage, stillPublishedWarnings } from '../../../leader/fleet/status-page-plan.ts';
-import { restrictionWarnings, takeoverWarnings, unprunedWarnings } from '../../../leader/fleet/takeover.ts';
+import {
+  replacementWarnings,
+  restrictionWarnings,
+  takeoverWarnings,
+  unprunedWarnings,
+} from '../../../leader/fleet/takeover.ts';
 import { costOf } from '../../../leader/rate-limits.ts';
 import { metaOf } from '../../../state/fsm/catalog/host-fields.ts';
 import { agentNodes, parsedOrNull } from '../../../state/fsm/fleet/definitions.ts';
@@ -67,7 +72,7 @@ export const fleetMethods = defineMethods(fleetRpc, {
       const editor = editorOf(request);
       const plan = await runSliced(
         context.clock,
-        planApply(fsm.state, definitions, prune && !params.isOnlyNotify, editor),
+        planApply(fsm.state, definitions, prune && !params.isOnlyNotify, editor, params.isForPage),
       );
       const { changes, warnings } = await runSliced(context.clock, effectsOf(fsm.state, plan));
       const page = planStatusPage(fsm.state, editor === null ? params.statusPage : undefined, prune);
@@ -81,6 +86,7 @@ export const fleetMethods = defineMethods(fleetRpc, {
         changes: [...(await changesFor(editor, changes, request)), ...notify.changes, ...page.changes],
         warnings: [
           ...takeoverWarnings(fsm.state, plan),
+          ...replacementWarnings([...changes, ...notify.changes]),
           ...restrictionWarnings(plan),
           ...(prune && editor !== null ? unprunedWarnings(fsm.state, plan) : []),
           ...warnings,
@@ -98,7 +104,7 @@ export const fleetMethods = defineMethods(fleetRpc, {
         fsm.state.level < editingLevel
           ? { kind: 'fleet.put', v: 1, ...command }
           : {
-              ...applyKindFor(notify.changes),
+              ...applyKindFor(answer.changes),
               v: 1,
               ...command,
               author: storedAuthorOf(plan, author),

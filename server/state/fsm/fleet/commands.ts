@@ -106,11 +106,16 @@ export const filesBody = definitionsBody.extend({
 
 type Origin = (definition: Named) => Pick<FleetRow, 'isFromPage' | 'isRestricted' | 'creator' | 'changed'>;
 
-export function authorFields({ by, marks }: z.infer<typeof storedAuthor>, atWallMs: number): Origin {
+export function authorFields(
+  { by, marks }: z.infer<typeof storedAuthor>,
+  atWallMs: number,
+  isFromPage: boolean,
+): Origin {
   const byName = new Map(marks);
   return ({ kind, name }) => ({
     ...(kind !== 'fleet_checks' && byName.get(name)),
     changed: { by, atWallMs },
+    ...(kind !== 'fleet_checks' && isFromPage && { isFromPage }),
   });
 }
 
@@ -180,10 +185,11 @@ export function storeDefinitions(
 export function applyFiles(
   change: Change<FleetState & EnrollmentState>,
   body: z.infer<typeof filesBody>,
+  isForPage = false,
 ): ApplyResult<{ event: number }> {
   const { state, wallMs } = change;
   if (state.fleetRevision !== body.after) return changedMeanwhile;
-  const result = storeDefinitions(change, body, authorFields(body.author, wallMs));
+  const result = storeDefinitions(change, body, authorFields(body.author, wallMs, isForPage));
   if ('event' in result) state.appliedStatusPage = body.statusPage ?? state.appliedStatusPage;
   return result;
 }

@@ -62,8 +62,7 @@ export function applyEdit(
 ): ApplyResult<{ event: number }> {
   const conflict = editConflict(change.state, body.name, body.revision);
   if (conflict !== null) return reject('INDEX_CHANGED', conflict);
-  const fieldsOf = authorFields(body.author, change.wallMs);
-  return storeDefinitions(change, body, (definition) => ({ ...fieldsOf(definition), isFromPage: true }));
+  return storeDefinitions(change, body, authorFields(body.author, change.wallMs, true));
 }
 
 export const receiversBody = filesBody.extend({
@@ -71,14 +70,16 @@ export const receiversBody = filesBody.extend({
   fromPage: commandList(boundedName),
   /** The receivers that this command stores for the page. */
   toPage: commandList(boundedName),
+  /** Whether the targets and cron jobs in `put` belong to the page. */
+  isForPage: z.boolean().exactOptional(),
 });
 
-/** Like `applyFiles`, but also records which receivers belong to the page. */
+/** Like `applyFiles`, but also records which definitions belong to the page. */
 export function applyReceivers(
   change: Change<FleetState & EnrollmentState>,
   body: z.infer<typeof receiversBody>,
 ): ApplyResult<{ event: number }> {
-  const result = applyFiles(change, body);
+  const result = applyFiles(change, body, body.isForPage);
   if (!('event' in result)) return result;
   const { state, index: revision, wallMs } = change;
   const changed = { by: body.author.by, atWallMs: wallMs };
