@@ -87,10 +87,11 @@ function markOf(path: Path, outer: FileKey['secret']): FileKey['secret'] {
 
 /**
  * Hides passwords in URLs. In the URLs of notification receivers it hides the whole path, which often
- * contains a token.
+ * contains a token. In a URL of Apprise, even the host can be a token.
  */
 function withoutSecrets(text: string, [top, ...path]: Path): string {
   if (top === 'notify' && /^urls?$/.test(String(path.findLast((step) => typeof step === 'string')))) {
+    if (!/^https?:/i.test(text)) return hidden;
     return text.replace(/^(https?:\/\/)(?:[^/]*@)?([^/]*)\/.+$/i, `$1$2/${hidden}`);
   }
   return hideUrlPasswords(text);

@@ -86,6 +86,8 @@ async function unusableFile(destination: NotifyDestination): Promise<string | nu
 
 async function programFault(program: string, path = process.env.PATH ?? defaultPath): Promise<string | null> {
   const folders = program.includes('/') ? [''] : path.split(':');
+  // Searching all folders can exceed the time limit on a busy host, so first look where packages install.
+  if (folders.includes('/usr/bin') && (await faultOf(`/usr/bin/${program}`, 'run')) === null) return null;
   const faults = await Promise.all(folders.map((folder) => faultOf(resolve(folder, program), 'run')));
   return faults.includes(null) ? null : (faults.find((each) => each !== missing) ?? missing);
 }

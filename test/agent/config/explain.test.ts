@@ -60,6 +60,7 @@ test('explain hides tokens in the URLs of receivers', () => {
   receivers:
     - {name: ops, type: slack, url: "https://hooks.slack.com/services/T0/B0/abc"}
     - {name: am, type: alertmanager, urls: ["http://am-1:9093"], password: x}
+    - {name: phone, type: apprise, url: "pover://user@token"}
 `;
   const shown = explain(parseConfigText('a.yaml', text, new Problems())!).map(({ key, value }) => [
     key,
@@ -70,6 +71,7 @@ test('explain hides tokens in the URLs of receivers', () => {
     'notify.receivers[0].url': 'https://hooks.slack.com/(hidden)',
     'notify.receivers[1].urls[0]': 'http://am-1:9093',
     'notify.receivers[1].password': '(hidden)',
+    'notify.receivers[2].url': '(hidden)',
   });
 });
 
