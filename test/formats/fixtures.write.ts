@@ -100,11 +100,17 @@ async function fill(server: EnrolledHost, number: number): Promise<void> {
   );
   const definitions = {
     fleet_checks: [{ id: `disk-${number}`, disk: '/', interval: '1h' }],
-    targets: [{ name: `blog-${number}`, checks: [{ id: 'port', tcp: '127.0.0.1:1', interval: '1h' }] }],
+    targets: [
+      {
+        name: `blog-${number}`,
+        title: `Blog ${number}`,
+        checks: [{ id: 'port', tcp: '127.0.0.1:1', interval: '1h' }],
+      },
+    ],
     cron_jobs: [{ name: `backup-${number}`, every: '24h' }],
   };
   writeFileSync(`${server.home}/fleet.json`, JSON.stringify(definitions));
-  await run(server, 'apply', `${server.home}/fleet.json`);
+  await run(server, 'apply', '--for-page', `${server.home}/fleet.json`);
 }
 
 /**
