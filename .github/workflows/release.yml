@@ -37,5 +37,8 @@ jobs:
           ROLLCALL_SECRET_KEY: ${{ secrets.ROLLCALL_SECRET_KEY }}
       - uses: actions/upload-pages-artifact@v4
         with:
+          name: pages-${{ github.run_attempt }}
           path: ${{ runner.temp }}/site
       - uses: actions/deploy-pages@v4
+        with:
+          artifact_name: pages-${{ github.run_attempt }}

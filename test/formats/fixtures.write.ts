@@ -107,10 +107,15 @@ async function fill(server: EnrolledHost, number: number): Promise<void> {
         checks: [{ id: 'port', tcp: '127.0.0.1:1', interval: '1h' }],
       },
     ],
+  };
+  const ofPage = {
     cron_jobs: [{ name: `backup-${number}`, every: '24h' }],
+    notify: { receivers: [{ name: `hook-${number}`, type: 'webhook', url: 'http://127.0.0.1:1/' }] },
   };
   writeFileSync(`${server.home}/fleet.json`, JSON.stringify(definitions));
-  await run(server, 'apply', '--for-page', `${server.home}/fleet.json`);
+  writeFileSync(`${server.home}/page.json`, JSON.stringify(ofPage));
+  await run(server, 'apply', `${server.home}/fleet.json`);
+  await run(server, 'apply', '--for-page', `${server.home}/page.json`);
 }
 
 /**

@@ -107,7 +107,7 @@ function generalNotes(
   const apprise = receivers.filter(({ keys }) => keys!.type === 'apprise').map(({ title }) => `"${title}"`);
   return [
     checks.flatMap(hostsIn).some(isLoopback) &&
-      'Some monitors have a loopback address. If you have several agents, name the host of Kuma in from.select of these targets.',
+      'If you have several agents, name the host of Kuma in from.select of each target that checks localhost or 127.0.0.1.',
     checks.some(({ http, tls }) => tls || /^https/i.test(String(http))) &&
       'If you have made Kuma trust your own certificate authority, add its certificate to the CA bundle of each host.',
     checks.some(({ http }) => http) &&
@@ -121,7 +121,7 @@ function generalNotes(
     apprise.length > 0 &&
       `For ${apprise.join(', ')}, install the program apprise on each server, run "rollcall enroll --allow apprise" there, and restart the agent.`,
     receivers.length > 0 &&
-      "All receivers also get warnings, as of a certificate that expires or a disk that fills up. At least Kuma's default notifications, or else all, get the failures of hosts and of what you add later.",
+      "All receivers but PagerDuty also get warnings, for example about a certificate. Failures of hosts, and of what you add later, go to Kuma's default notifications, or to all if there are none or the file has no routes.",
     receivers.length === 0 && 'The file has no receiver, so nobody is notified. Add one on the web page.',
   ].filter((text) => text !== false);
 }

@@ -62,7 +62,7 @@ export async function readDatabase(path: string): Promise<Kuma> {
     if (error instanceof Unconvertible) throw error;
     if (Object(error).code === 'ENOENT')
       throw new Unconvertible(
-        'does not exist. If Uptime Kuma uses MariaDB, its monitors cannot be converted',
+        'does not exist. Check the path. A Kuma that uses MariaDB has no such file, and cannot be converted',
       );
     const isDamaged = damagedCodes.includes(Object(error).errcode & 0xff);
     throw new Unconvertible(isDamaged ? damaged : `cannot be read: ${messageOf(error)}`);

@@ -158,7 +158,7 @@ function appriseUrl(config: Config, note: Note): string | undefined {
       return config.googleChatWebhookURL;
     case 'matrix':
       note(
-        'Apprise 1.2 of Debian 12 cannot use a token for Matrix. Install a newer one, or use matrixs://USER:PASSWORD@HOST/ROOM.',
+        'Apprise 1.2 of Debian 12 cannot use a token for Matrix. Install a newer one (docs/reference/receivers.md).',
       );
       // Apprise 1.2 would take a token before the host for the name of a user.
       return `${server('matrix', config.homeserverUrl)}/${part('internalRoomId')}?token=${part('accessToken')}`;

@@ -41,7 +41,7 @@ export function tryConvert(
         : findError(keys);
     if ([keys, ...((keys.checks ?? []) as Keys[])].flatMap(hostsIn).some(mayBeDockerName))
       notes.push(
-        'If its host name is that of a container, rollcall cannot resolve it. Publish the port, and use the address of the Docker host.',
+        'If its host name exists only inside Docker, rollcall cannot resolve it. Publish the port, and use the address of the Docker host.',
       );
     if (error === null) return { keys, notes };
     return { keys: null, notes: [`rollcall cannot use its settings: ${error}. Add it by hand.`] };

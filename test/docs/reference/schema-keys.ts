@@ -74,7 +74,7 @@ function variantKeys(variants: readonly Schema[], path: string): Key[] {
 function typesText(names: readonly string[], all: readonly string[]): string {
   const others = all.filter((name) => !names.includes(name));
   return others.length < names.length
-    ? `For all types except ${others.join(' and ')}`
+    ? `For all types except ${new Intl.ListFormat('en-GB').format(others)}`
     : `For ${names.join(' and ')}`;
 }
 

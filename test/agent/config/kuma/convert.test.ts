@@ -158,7 +158,7 @@ describe('monitors', () => {
         notification('d', { type: 'pushbullet', pushbulletAccessToken: 'token' }),
       ],
     });
-    expect(summary.match(/".*(?=: If its host name is that of a container)/g)).toEqual([
+    expect(summary.match(/".*(?=: If its host name exists only inside Docker)/g)).toEqual([
       '"a" (a), "b" (b)',
       '"c" (c)',
     ]);
