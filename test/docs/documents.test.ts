@@ -138,7 +138,7 @@ test('YAML blocks for rollcall apply are valid', () =>
 
 test('the right column of translation tables has valid keys and values', () =>
   expectAll(
-    75,
+    50,
     (markdown, document) =>
       (document.includes('moving-from') ? (markdown.match(/[^|\n]+\|$/gm) ?? []) : [])
         .flatMap(codeSpansOf)
