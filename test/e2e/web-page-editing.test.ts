@@ -370,6 +370,8 @@ status_page: {groups: [{name: Web, services: [{node: api, name: Orders}]}]}`,
       await see(outcome);
     };
     await edit('k-api', { Title: 'Mine' }, /only an operator can change/);
+    await see(/have no field here.* method, body/);
+    await photograph(page, 'imported-website');
     await edit('k-shop', { URL: 'elsewhere.example' }, /needs its secret again/i);
     await edit('k-shop', { Title: 'Shop' }, 'Saved by Di');
     await edit('k-dns', { 'DNS name': 'b.test' }, 'Saved by Di');

@@ -104,7 +104,6 @@ function generalNotes(
 ): string[] {
   const checks = monitors.flatMap(({ keys }) => (keys!.checks ?? []) as Keys[]);
   const rows = monitors.map(({ withGroups }) => withGroups[0]);
-  const apprise = receivers.filter(({ keys }) => keys!.type === 'apprise').map(({ title }) => `"${title}"`);
   return [
     checks.flatMap(hostsIn).some(isLoopback) &&
       'If you have several agents, name the host of Kuma in from.select of each target that checks localhost or 127.0.0.1.',
@@ -118,8 +117,6 @@ function generalNotes(
       'A JSON path needs an index for each list, also where Kuma needs none. If a check says that $.items.state is missing, write $.items[0].state.',
     rows.some((row) => row.domain_expiry_notification) &&
       'rollcall warns before a certificate expires, but not before a domain does. Turn on the reminders of your registrar.',
-    apprise.length > 0 &&
-      `For ${apprise.join(', ')}, install the program apprise on each server, run "rollcall enroll --allow apprise" there, and restart the agent.`,
     receivers.length > 0 &&
       "All receivers but PagerDuty also get warnings, for example about a certificate. Failures of hosts, and of what you add later, go to Kuma's default notifications, or to all if there are none or the file has no routes.",
     receivers.length === 0 && 'The file has no receiver, so nobody is notified. Add one on the web page.',

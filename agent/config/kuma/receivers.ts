@@ -90,6 +90,9 @@ function receiverKeys(config: Config, note: Note): Keys {
         headers: config.webhookAdditionalHeaders && headersOf(config.webhookAdditionalHeaders),
       };
     default:
+      note(
+        'It needs the program Apprise. On each server, run "apt-get install apprise" and "rollcall enroll --allow apprise", and restart the agent.',
+      );
       return { type: 'apprise', url: appriseUrl(config, note) };
   }
 }

@@ -19,7 +19,7 @@ export function statusPageOf(
   const page = kuma.status_page.find(({ slug }) => entryPage === `statusPage-${slug}`) ?? kuma.status_page[0];
   if (page === undefined) return undefined;
   note(
-    `"${page.title}" is converted without its logo, description and past incidents. To publish it, set ports.status_page (docs/how-to/show-uptime-and-metrics.md).`,
+    `"${page.title}" is converted without its logo, description, past incidents and announcements of maintenance. To serve it, put "ports: {status_page: 8081}" into a file in /etc/rollcall.d, and restart the agent.`,
   );
   for (const { title } of kuma.status_page.filter((other) => other !== page))
     note(`"${title}" is left out, because rollcall has one status page. Add its groups to status_page.`);
@@ -43,7 +43,9 @@ export function statusPageOf(
       start: `${created_date.replace(' ', 'T')}Z`,
     }));
   for (const { title } of incidents)
-    note(`The notice "${title}" stays until you run: echo 'status_page: {incidents: []}' | rollcall apply -`);
+    note(
+      `The notice "${title}" stays until you run: echo 'status_page: {incidents: []}' | sudo rollcall apply -`,
+    );
   return { title: line(page.title) || 'Status', groups, ...(incidents.length > 0 && { incidents }) };
 }
 

@@ -37,6 +37,18 @@ export function textOf(field: Field, definition: Definition): string {
   return itemsOf(value).join(', ');
 }
 
+/** Returns the keys of a definition for which the form has no field, such as `method` and `header.X-Api-Key`. */
+export function keysWithoutField({ fields }: Form, definition: Definition): string[] {
+  const shown = ['name', 'type', 'checks.0.id', ...fields.flatMap(({ keys }) => keys)];
+  const keysIn = (value: unknown, prefix: string): string[] =>
+    Object.entries(Object(value)).flatMap(([key, inner]) => {
+      const path = prefix + key;
+      if (shown.includes(path)) return [];
+      return shown.some((each) => each.startsWith(`${path}.`)) ? keysIn(inner, `${path}.`) : path;
+    });
+  return keysIn(definition, '').map((path) => path.replace('checks.0.', ''));
+}
+
 /** Applies the edits to a copy of `base`. Without a name, the title gives one, or else the address. */
 export function withEdits({ fields, kind }: Form, base: Definition, edits: Edits): Definition {
   const definition = structuredClone(base);

@@ -9,7 +9,7 @@ import { Output } from '../parts/output.tsx';
 import { Status } from '../parts/status.tsx';
 import { navigate, nodeHref } from '../route.ts';
 import { CopyBox } from './copy.tsx';
-import { compoundMistakes, type Edits, fieldAt, textOf, withEdits } from './draft.ts';
+import { compoundMistakes, type Edits, fieldAt, keysWithoutField, textOf, withEdits } from './draft.ts';
 import { FieldInput } from './field.tsx';
 import { type Field, type Form, nameField } from './forms.ts';
 import { listHref } from './links.tsx';
@@ -39,6 +39,7 @@ export function DefinitionForm({ form, opened }: { form: Form; opened?: ApiDefin
 
   const base = stored?.Definition ?? form.initial;
   const draft = withEdits(form, base, edits);
+  const keptKeys = stored ? keysWithoutField(form, base) : [];
   const body = { Kind: form.kind, Definition: draft };
   const fields = form.fields.filter(
     ({ label, needs }) => (!needs || needs in draft) && !(stored && label === nameField.label),
@@ -112,6 +113,12 @@ export function DefinitionForm({ form, opened }: { form: Form; opened?: ApiDefin
         <summary>More settings</summary>
         {fields.filter((field) => field.isAdvanced).map(input)}
       </details>
+      {keptKeys.length > 0 && (
+        <p class="quiet">
+          These settings have no field here, and stay as they are: {keptKeys.join(', ')}. To change them, copy
+          the YAML into a file, and run <code>rollcall apply --for-page FILE</code>.
+        </p>
+      )}
       <div class="actions">
         {/* The second click of a double click must not confirm a conflict that the first has found. */}
         <button type="submit" class="primary" onClick={(event) => event.detail > 1 && event.preventDefault()}>

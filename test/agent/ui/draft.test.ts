@@ -4,6 +4,7 @@ import {
   type Edits,
   fieldAt,
   formOf,
+  keysWithoutField,
   textOf,
   withEdits,
 } from '../../../agent/ui/edit/draft.ts';
@@ -144,4 +145,11 @@ test.each([
 ])('a mistake at %j belongs to the field %s', (path, label) => {
   const draft = check({ header: { Authorization: ['Bearer x'] } });
   expect(fieldAt(forms.get('website')!.fields, path, draft)?.label).toBe(label);
+});
+
+test('the form names the keys that it does not show', () => {
+  const check = { id: 'a', http: 'https://a/', method: 'POST', header: { Authorization: 'x', 'X-Key': 'y' } };
+  const target = { name: 'a', labels: { team: 'a' }, checks: [check, { id: 'b' }] };
+  expect(keysWithoutField(formOf('targets', target), target)).toEqual(['method', 'header.X-Key', 'checks.1']);
+  for (const form of forms.values()) expect(keysWithoutField(form, form.initial)).toEqual([]);
 });
