@@ -37,6 +37,7 @@ let load: Load | undefined;
 afterAll(() => load?.stop());
 /** The number of events before the upgrade. */
 let eventsBefore = 0;
+let heardBefore: string[] = [];
 
 /** The operator's copy of examples/ansible. */
 const folder = mkdtempSync(`${tmpdir()}/ansible-`);
@@ -119,6 +120,11 @@ step('without a new version, it starts the stopped server', async () => {
 
 step('the playbook upgrades one host after the other, the servers first', async () => {
   await waitUntilHealthy(servers, [rpmHost]);
+  // On a busy machine, the two steps before take so long that the stopped server is rightly reported.
+  await expect
+    .poll(() => webhook.heard)
+    .toBeOneOf([[], ['firing server-3 _server_voter', 'resolved server-3 _server_voter']]);
+  heardBefore = [...webhook.heard];
   eventsBefore = (await eventLog(server1)).length;
   await subscriber.start(server1);
   load = new Load(servers);
@@ -145,7 +151,7 @@ step('after the finalization, no event is lost or doubled, and nobody was paged'
   await waitUntilHealthy(servers, [rpmHost]);
   const events = await load!.stopAndVerify(servers, subscriber);
   expect(failuresIn(events.slice(eventsBefore))).toEqual([]);
-  expect(webhook.heard).toEqual([]);
+  expect(webhook.heard).toEqual(heardBefore);
 });
 
 step('a server that goes back too late stops once, and changes no data', async () => {
