@@ -91,7 +91,7 @@ function receiverKeys(config: Config, note: Note): Keys {
       };
     default:
       note(
-        'It needs the program Apprise. On each server, run "apt-get install apprise" and "rollcall enroll --allow apprise", and restart the agent.',
+        'It needs the program Apprise. On each server, run "sudo apt-get install apprise" and "sudo rollcall enroll --allow apprise", and restart the agent.',
       );
       return { type: 'apprise', url: appriseUrl(config, note) };
   }
@@ -161,7 +161,7 @@ function appriseUrl(config: Config, note: Note): string | undefined {
       return config.googleChatWebhookURL;
     case 'matrix':
       note(
-        'Apprise 1.2 of Debian 12 cannot use a token for Matrix. Install a newer one (docs/reference/receivers.md).',
+        'Apprise 1.2 of Debian 12 cannot use a token for Matrix. Install a newer one instead (docs/reference/receivers.md).',
       );
       // Apprise 1.2 would take a token before the host for the name of a user.
       return `${server('matrix', config.homeserverUrl)}/${part('internalRoomId')}?token=${part('accessToken')}`;

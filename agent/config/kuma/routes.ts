@@ -33,7 +33,7 @@ export function routesOf(
   for (const { id, notes } of receivers) {
     if (!monitors.some(({ told }) => told.has(id)))
       notes.push(
-        `No converted monitor uses it, but it gets ${isSame ? 'all failures' : 'other messages'}. If it is not needed, remove its name everywhere in the file.`,
+        `No converted monitor uses it, but it gets ${isSame ? 'all failures' : 'other messages'}. If it is not needed, remove it and its routes from the file.`,
       );
   }
   for (const { told, notes } of monitors) {

@@ -19,7 +19,7 @@ export function statusPageOf(
   const page = kuma.status_page.find(({ slug }) => entryPage === `statusPage-${slug}`) ?? kuma.status_page[0];
   if (page === undefined) return undefined;
   note(
-    `"${page.title}" is converted without its logo, description, past incidents and announcements of maintenance. To serve it, put "ports: {status_page: 8081}" into a file in /etc/rollcall.d, and restart the agent.`,
+    `"${page.title}" is converted without its logo, description, past incidents and announcements of maintenance. To publish it, put "{ports: {status_page: 8081}, addresses: {status_page: 0.0.0.0}}" into /etc/rollcall.d/status-port.yaml, and restart the agent.`,
   );
   for (const { title } of kuma.status_page.filter((other) => other !== page))
     note(`"${title}" is left out, because rollcall has one status page. Add its groups to status_page.`);

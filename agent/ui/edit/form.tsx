@@ -115,8 +115,8 @@ export function DefinitionForm({ form, opened }: { form: Form; opened?: ApiDefin
       </details>
       {keptKeys.length > 0 && (
         <p class="quiet">
-          These settings have no field here, and stay as they are: {keptKeys.join(', ')}. To change them, copy
-          the YAML into a file, and run <code>rollcall apply --for-page FILE</code>.
+          These settings have no field here, and stay as they are: {keptKeys.join(', ')}. An operator can
+          change them with “Copy as YAML” and <code>rollcall apply --for-page FILE</code>.
         </p>
       )}
       <div class="actions">
