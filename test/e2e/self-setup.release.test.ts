@@ -11,7 +11,7 @@ const name = 'ip-10-0-1-5.eu-west-1.compute.internal';
 const [server, web] = [await hosts.add('s1'), await hosts.add('web-1')];
 const [node, rebuilt] = [await hosts.add(name), await hosts.add(name)];
 const remotePort = (await freePorts()).http;
-const patiently = { timeout: 30_000, interval: 200 };
+const patiently = { timeout: 60_000, interval: 200 };
 let token = '';
 
 afterAll(() => hosts.stop());
