@@ -55,7 +55,7 @@ const folderOf: Readonly<Record<string, RegExp>> = {
   'net-snmp': /^checks\/snmp\//,
   jose: /^server\/api\/acl\//,
   'openid-client': /^server\/api\/acl\/sso\/provider\.ts$/,
-  nodemailer: /^server\/notify\/receivers\//,
+  nodemailer: /^server\/notify\/receivers\/|^agent\/config\/kuma\/receivers\.ts$/,
   'sorted-btree': /^server\/state\/fsm\/kv\//,
   ws: /^(agent\/api\/http|proto\/remote)\//,
 };

@@ -16,6 +16,7 @@ import { hostRandom } from '../../../proto/runtime/host-random.ts';
 import type { Backup } from '../../../proto/runtime/store/backup-file.ts';
 import { DataFolder } from '../../../proto/runtime/store/data-dir.ts';
 import { formatAddress } from '../../../proto/text/address.ts';
+import { quoted } from '../../../proto/text/shell-word.ts';
 import {
   requireFreeName,
   restoreCluster,
@@ -27,7 +28,6 @@ import { addressToSave, savedAddressPath } from '../../config/address/saved-addr
 import { type EnrollmentPlan, planEnrollment } from '../../config/enrollment-file.ts';
 import type { AgentFlags } from '../../config/sources/flags.ts';
 import { keyringPathIn, ringOf, saveKeyring } from '../../gossip/runtime/keyring-file.ts';
-import { quoted } from '../../link/enrollment/advice.ts';
 import { pinnedCa, readGreeting } from '../../link/enrollment/connect.ts';
 import { type InvitationList, invitingMs } from '../../link/enrollment/invitations.ts';
 import { loadAuthority } from '../../run/daemon/authority.ts';

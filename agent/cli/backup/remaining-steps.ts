@@ -5,8 +5,8 @@
 import { existsSync } from 'node:fs';
 import { isAbsolute } from 'node:path';
 import type { Backup } from '../../../proto/runtime/store/backup-file.ts';
+import { quoted } from '../../../proto/text/shell-word.ts';
 import type { State } from '../../../server/state/fsm/state.ts';
-import { quoted } from '../../link/enrollment/advice.ts';
 import { type Io, stripControlChars } from '../terminal.ts';
 import { environmentOfAgent } from '../validate/as-service.ts';
 import { restoredPath } from './file-plan.ts';

@@ -7,8 +7,8 @@ import type { HealthEvent } from '../../../proto/schema/event.ts';
 import type { LocalRecord } from '../../../proto/schema/local-event.ts';
 import { parseWarnAfter } from '../../../proto/schema/warn-after.ts';
 import { storedCheckId } from '../../../proto/text/plain-words.ts';
+import { quoted } from '../../../proto/text/shell-word.ts';
 import type { Client, GapRecord, PositionRecord } from '../../api/client/index.ts';
-import { quoted } from '../../link/enrollment/advice.ts';
 import { apiOf, collect, durationMs, type SharedOptions, wholeNumber, withAgent } from '../common-options.ts';
 import {
   makeClient,

@@ -5,8 +5,8 @@
  */
 
 import type { Command, CommanderError } from 'commander';
+import { quoted } from '../../../proto/text/shell-word.ts';
 import { suggest } from '../../../proto/text/suggest.ts';
-import { quoted } from '../../link/enrollment/advice.ts';
 import { connectionGroup } from '../common-options.ts';
 import { runsProgram } from './argument-rules.ts';
 

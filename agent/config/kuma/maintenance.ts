@@ -2,7 +2,7 @@
 import { isTimezone } from '../../../proto/schema/notify/hours.ts';
 import { parseCron } from '../../../proto/text/cron.ts';
 import { Calendar } from '../../../proto/text/period.ts';
-import { quoted } from '../../link/enrollment/advice.ts';
+import { quoted } from '../../../proto/text/shell-word.ts';
 import { type ConvertedMonitor, membersOf } from './monitors.ts';
 import type { Kuma } from './schema.ts';
 import { duration, line } from './values.ts';

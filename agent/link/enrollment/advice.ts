@@ -5,6 +5,7 @@
 import { dirname, join } from 'node:path';
 import type { RejoinRefusal } from '../../../proto/enrollment/exchange.ts';
 import type { Role } from '../../../proto/enrollment/join-token.ts';
+import { quoted } from '../../../proto/text/shell-word.ts';
 import type { AgentConfig } from '../../config/agent-config.ts';
 import { adminTokenNames, enrollmentFileName } from '../../config/enrollment-paths.ts';
 
@@ -103,9 +104,4 @@ export function outdatedServerAdvice(
  */
 function deleteCommand(dataDir: string, ...files: string[]): string {
   return `sh -c ${quoted(['rm -rf', `${quoted(dataDir)}/*`, ...files.map(quoted)].join(' '))}`;
-}
-
-/** Quotes a word for the shell, if needed. */
-export function quoted(word: string): string {
-  return /^[\w./:@+-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
 }
