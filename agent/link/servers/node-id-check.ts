@@ -87,6 +87,8 @@ export class NodeIdCheck {
   /** The claim of this agent that waits for its answer. */
   #pending: NodeIdClaim | null = null;
   #confirmed = false;
+  /** Whether `confirm` has had to wait for other servers. */
+  hasWaited = false;
   /**
    * Instance id (a random id per process) of the agent that was last reported to `onCopy` for having this
    * node id.
@@ -248,6 +250,7 @@ export class NodeIdCheck {
       if (this.#stop.signal.aborted) throw new ExpectedError('STOPPING');
       if ((await this.askServers(addresses())) >= others) this.#confirmed = true;
       else {
+        this.hasWaited = true;
         onWait();
         await sleep(this.#ports.clock, confirmIntervalMs, this.#stop.signal);
       }

@@ -70,9 +70,14 @@ export function startRejoin(context: AgentContext, parts: GossipParts, link: Ser
     logger,
     gossip,
     isCutOff,
-    // At its first start, a server has no Raft configuration for a moment.
-    isOnlyServer: () =>
-      server !== null && (server.raftStatus().num_peers ?? config.bootstrapExpect - 1) === 0,
+    isOnlyServer: () => {
+      if (server === null) return false;
+      const peers = server.raftStatus().num_peers;
+      // Raft does not run for a moment at the first start, and while the server waits for the other voters.
+      return peers === undefined
+        ? config.bootstrapExpect === 1 && !parts.nodeId.check.hasWaited
+        : peers === 0;
+    },
     serversInGossip: () => serversInGossip(context, parts),
     confirmedServers: () => confirmedServers(context, parts),
     readServers: () => readServerList(disk, config),
