@@ -91,7 +91,9 @@ test('the version, the term and the newest offset need a token', async () => {
     expect(await status(token)).toMatchObject({ Leader: 'web-1', Version: '', Term: 0, LastOffset: 0 });
   const { Version, Term, LastOffset } = await status(root);
   expect([Version, Term > 0, LastOffset > 0]).toEqual([programVersion, true, true]);
-  expect((await get('/v1/openapi.json', '')).text).not.toContain(programVersion);
+  // An OID in the description of SNMP checks ends in 1.3.0.
+  const withoutOids = (await get('/v1/openapi.json', '')).text.replace(/1\.3\.6\.1[.\d]+/g, '');
+  expect(withoutOids).not.toContain(programVersion);
 });
 
 test('measured values need the rights to the node and to the service of the check', async () => {
