@@ -1,6 +1,6 @@
 /** Compares an HTTP response to the `assert` key of a check. */
 
-import { ownValue } from '../../proto/encoding/type-guards.ts';
+import { isRecord, ownValue } from '../../proto/encoding/type-guards.ts';
 import type { CertificateFacts, HttpResponse } from '../../proto/runtime/check-host.ts';
 import type { HttpAssertion, JsonExpectation } from '../../proto/schema/definitions.ts';
 import { matchesStars } from '../../proto/text/glob.ts';
@@ -82,15 +82,29 @@ function headerFailures({ headers }: HttpAssertion, response: HttpResponse): Fai
 function bodyFailures({ bodyContains, bodyLacks }: HttpAssertion, response: HttpResponse): Failure[] {
   if (bodyContains.length + bodyLacks.length === 0) return [];
   const body = bodyText(response);
+  const compact = compactJson(body);
+  const contains = (text: string) => body.includes(text) || compact?.includes(text);
   const isTooLong = response.body.length > bodyAssertedBytesMax;
-  const missing = bodyContains.filter((text) => !body.includes(text));
-  const unwanted = bodyLacks.filter((text) => body.includes(text));
+  const missing = bodyContains.filter((text) => !contains(text));
+  const unwanted = bodyLacks.filter(contains);
   return [
     ...missing.map((text) => failure(`body lacks "${text}"${isTooLong ? `; ${tooLong}` : ''}`)),
     ...unwanted.map((text) => failure(`body contains "${text}"`)),
     // Warn, because the unwanted text may be in the part of the body that was not read.
     ...(isTooLong && bodyLacks.length > 0 ? [{ status: 'warning', text: tooLong } as const] : []),
   ];
+}
+
+/**
+ * Rewrites JSON without the spaces and escapes that differ between servers: `{"city": "K\u00f6ln"}` becomes
+ * `{"city":"Köln"}`. Returns null for any other body, and for JSON that is nested too deeply to be written.
+ */
+function compactJson(body: string): string | null {
+  try {
+    return JSON.stringify(JSON.parse(body));
+  } catch {
+    return null;
+  }
 }
 
 function wholeBodyFailures(assertion: HttpAssertion, response: HttpResponse): Failure[] {
@@ -122,21 +136,22 @@ function jsonFailures({ json }: HttpAssertion, response: HttpResponse): Failure[
   const root = tryParseJson(bodyText(response));
   if (root === undefined) return [failure('body is not JSON')];
   return json.flatMap((expected) => {
-    const value = valueAt(root, expected.path);
-    const difference = value === undefined ? compareMissing(expected) : compareJson(expected, value);
+    let values: unknown[] = [root];
+    for (const key of expected.path) values = values.flatMap((value) => valuesUnder(value, key));
+    let difference = values.length === 0 ? compareMissing(expected) : null;
+    for (const value of values) difference ??= compareJson(expected, value);
     return difference === null ? [] : [failure(`${expected.text} ${difference}`)];
   });
 }
 
-function valueAt(root: unknown, path: JsonExpectation['path']): unknown {
-  let value = root;
-  for (const key of path) {
-    if (typeof value === 'string' && key === 'length') value = [...value].length;
-    else if (typeof value !== 'object' || value === null) return undefined;
-    else if (Object.hasOwn(value, key)) value = (value as Record<string | number, unknown>)[key];
-    else value = key === 'length' ? Object.keys(value).length : undefined;
-  }
-  return value;
+/** Follows one step of a path. A name after a list stands for that key in each item that has it. */
+function valuesUnder(value: unknown, key: string | number): unknown[] {
+  if (typeof value === 'string' && key === 'length') return [[...value].length];
+  if (typeof value !== 'object' || value === null) return [];
+  if (Object.hasOwn(value, key)) return [(value as Record<string | number, unknown>)[key]];
+  if (key === 'length') return [Object.keys(value).length];
+  if (!Array.isArray(value) || typeof key === 'number') return [];
+  return value.filter((item) => isRecord(item) && Object.hasOwn(item, key)).map((item) => item[key]);
 }
 
 function compareMissing({ path, text, exists, noneOf, ...others }: JsonExpectation): string | null {

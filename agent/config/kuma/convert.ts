@@ -103,7 +103,6 @@ function generalNotes(
   receivers: readonly ConvertedReceiver[],
 ): string[] {
   const checks = monitors.flatMap(({ keys }) => (keys!.checks ?? []) as Keys[]);
-  const rows = monitors.map(({ withGroups }) => withGroups[0]);
   return [
     checks.flatMap(hostsIn).some(isLoopback) &&
       'If you have several agents, name the host of Kuma in from.select of each target that checks localhost or 127.0.0.1.',
@@ -111,11 +110,7 @@ function generalNotes(
       'If you have made Kuma trust your own certificate authority, add its certificate to the CA bundle of each host.',
     checks.some(({ http }) => http) &&
       'rollcall keeps no cookies between redirects, and reads only the first MiB of a page. If a website fails for that reason, check another URL of it.',
-    rows.some(({ type, keyword }) => type === 'keyword' && /[^\w .-]/.test(keyword)) &&
-      'If a keyword is in a JSON response, write it with the escapes that the server sends, such as \\u00fc or \\/.',
-    rows.some(({ type }) => type === 'json-query') &&
-      'A JSON path needs an index for each list, also where Kuma needs none. If a check says that $.items.state is missing, write $.items[0].state.',
-    rows.some((row) => row.domain_expiry_notification) &&
+    monitors.some(({ withGroups }) => withGroups[0].domain_expiry_notification) &&
       'rollcall warns before a certificate expires, but not before a domain does. Turn on the reminders of your registrar.',
     receivers.length > 0 &&
       "All receivers but PagerDuty also get warnings, for example about a certificate. Failures of hosts, and of what you add later, go to Kuma's default notifications, or to all if there are none or the file has no routes.",

@@ -87,9 +87,9 @@ function proxyOf(monitor: Monitor, kuma: Kuma): string | undefined {
 }
 
 function keywordAssertion({ keyword, invert_keyword }: Monitor, note: Note): Keys {
-  if (/"\s*[:,\]}]|[:,[{]\s*"/.test(keyword))
+  if (/"\s+[:,\]}]|"[:,]\s|[:,[{]\s+"|\\[u/]/.test(keyword))
     note(
-      'Kuma removes the spaces from a JSON response before it looks for the keyword, and rollcall does not. Write the keyword as the server sends it, or use assert.json.',
+      'Kuma never finds this keyword in a JSON response, because Kuma first removes the spaces and escapes. rollcall can find it. Check that the keyword is right.',
     );
   return { [invert_keyword ? 'body_not' : 'body']: keyword };
 }
@@ -105,10 +105,11 @@ function jsonAssertion(monitor: Monitor, note: Note, kuma: Kuma): Keys {
     );
     return {};
   }
-  const last = kuma.heartbeat.find(({ monitor_id }) => monitor_id === monitor.id);
-  // Only these queries can pass here without a single value.
-  const acceptsLists = operator === '!=' || operator === 'contains' || path.endsWith('.length');
-  if (acceptsLists && last?.msg.startsWith('Error evaluating JSON query'))
+  const last = kuma.heartbeat.find(({ monitor_id }) => monitor_id === monitor.id)?.msg ?? '';
+  // Without a single value, only these queries can pass here. "the array" is how Kuma reports several values.
+  const mayPass =
+    operator === '!=' || operator === 'contains' || path.endsWith('.length') || last.includes('the array');
+  if (mayPass && last.startsWith('Error evaluating JSON query'))
     note(
       'It is down in Kuma, whose query finds no single value, but a list or an object can pass here. Correct the path.',
     );

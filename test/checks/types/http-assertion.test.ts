@@ -86,6 +86,37 @@ test('a body that is not JSON, and a response without a certificate, fail their 
   ]);
 });
 
+test.each([
+  ['{"city": "K\\u00f6ln"}', 'Köln'],
+  ['{"path":"a\\/b"}', 'a/b'],
+  ['{\n  "status": "UP"\n}', '"status":"UP"'],
+  ['{\n  "status": "UP"\n}', '"status": "UP"'],
+])('the JSON body %j contains %j', (json, text) => {
+  const body = Buffer.from(json);
+  expect(failures({ body: text }, { body })).toEqual([]);
+  expect(failures({ body_not: text }, { body })).toEqual([`critical: body contains "${text}"`]);
+});
+
+test('a page that is not JSON keeps its spaces and escapes', () => {
+  const body = Buffer.from('<script>show({"city": "K\\u00f6ln"})</script>');
+  expect(failures({ body_not: ['Köln', '"city":"'] }, { body })).toEqual([]);
+});
+
+test.each([
+  [[{ state: 'up' }], 'up', []],
+  [[{ state: 'up' }, { name: 'spare' }, { state: 'up' }], 'up', []],
+  [[{ state: 'up' }, { state: 'down' }, { state: 'gone' }], 'up', ['is "down", expected "up"']],
+  [[{ state: 'up' }, { state: 'down' }], { not: 'down' }, ['is "down", expected another value']],
+  [[{ state: 'up' }, { state: 'up' }], { exists: false }, ['is "up", expected no value']],
+  [[{ name: 'spare' }, 'state', null], 'up', ['is missing']],
+  [[], 'up', ['is missing']],
+])('a path without an index is compared in each item of %j with %j', (items, expected, texts) => {
+  const body = Buffer.from(JSON.stringify({ items }));
+  expect(failures({ json: { 'items.state': expected } }, { body })).toEqual(
+    texts.map((text) => `critical: items.state ${text}`),
+  );
+});
+
 test('all failed assertions are listed', () => {
   expect(failures({ status: 201, body: 'x', latency: { warning: '1ms' } })).toHaveLength(3);
 });

@@ -83,6 +83,27 @@ describe('monitors', () => {
     expect(levelOfDefinition('targets', { name: 'shop', checks })).toBe(4);
   });
 
+  test.each([
+    ['"status": "UP"', true],
+    ['K\\u00f6ln', true],
+    ['"status":"all good"', false],
+    ['Köln', false],
+  ])('the keyword %s is listed as one that Kuma never finds in JSON: %s', (keyword, isListed) => {
+    const { summary } = convert({ monitor: [{ type: 'keyword', keyword }] });
+    expect(summary.includes('"Shop" (shop): Kuma never finds this keyword')).toBe(isListed);
+  });
+
+  test.each([
+    ['JSON query returned the array ["up","up"], but a primitive value is required', true],
+    ['Empty or undefined response', false],
+  ])('a query that is down with "%s" is listed as one that can pass: %s', (error, isListed) => {
+    const { summary } = convert({
+      monitor: [{ type: 'json-query', json_path: 'items.state', expected_value: 'up' }],
+      heartbeat: [{ monitor_id: 1, msg: `Error evaluating JSON query: ${error}.` }],
+    });
+    expect(summary.includes('"Shop" (shop): It is down in Kuma')).toBe(isListed);
+  });
+
   test('a push monitor becomes a cron job whose grace is the time of its retries', () => {
     const { file } = convert({
       monitor: [0, 2].map((maxretries) => ({

@@ -110,18 +110,7 @@ describe.skipIf(DatabaseSync === undefined)('on a Node.js with node:sqlite', () 
         has(isUp.get(title) ? 'passing' : 'critical', name) ? [] : title,
       );
     };
-    // The database does not show these differences, so the command mentions them without naming a monitor.
-    await expect
-      .poll(differing, { interval: 500 })
-      .toEqual([
-        '{"s":"B\\u00fcro"} has Büro',
-        '{"s":"B\\u00fcro"} lacks Büro',
-        '{"s":"a\\/b"} has a/b',
-        '{"s":"a\\/b"} lacks a/b',
-        '[{"s":1}]: s == 1',
-        '{"a":[{"s":1}]}: a.s == 1',
-      ]);
-    expect(error).toMatch(/escapes that the server sends.*needs an index for each list/s);
+    await expect.poll(differing, { interval: 500 }).toEqual([]);
   });
 
   test('apply accepts the file, and the agent accepts the commands for the maintenance', async () => {
