@@ -137,20 +137,22 @@ function jsonFailures({ json }: HttpAssertion, response: HttpResponse): Failure[
   if (root === undefined) return [failure('body is not JSON')];
   return json.flatMap((expected) => {
     let values: unknown[] = [root];
-    for (const key of expected.path) values = values.flatMap((value) => valuesUnder(value, key));
+    // An API that answers with either a list or `{"error": …}` may well have that key in the items of the list.
+    const entersLists = expected.exists !== false;
+    for (const key of expected.path) values = values.flatMap((value) => valuesUnder(value, key, entersLists));
     let difference = values.length === 0 ? compareMissing(expected) : null;
     for (const value of values) difference ??= compareJson(expected, value);
     return difference === null ? [] : [failure(`${expected.text} ${difference}`)];
   });
 }
 
-/** Follows one step of a path. A name after a list stands for that key in each item that has it. */
-function valuesUnder(value: unknown, key: string | number): unknown[] {
+/** Follows one step of a path. With `entersLists`, a name after a list means that key in each item that has it. */
+function valuesUnder(value: unknown, key: string | number, entersLists: boolean): unknown[] {
   if (typeof value === 'string' && key === 'length') return [[...value].length];
   if (typeof value !== 'object' || value === null) return [];
   if (Object.hasOwn(value, key)) return [(value as Record<string | number, unknown>)[key]];
   if (key === 'length') return [Object.keys(value).length];
-  if (!Array.isArray(value) || typeof key === 'number') return [];
+  if (!entersLists || !Array.isArray(value) || typeof key === 'number') return [];
   return value.filter((item) => isRecord(item) && Object.hasOwn(item, key)).map((item) => item[key]);
 }
 

@@ -103,6 +103,7 @@ function generalNotes(
   receivers: readonly ConvertedReceiver[],
 ): string[] {
   const checks = monitors.flatMap(({ keys }) => (keys!.checks ?? []) as Keys[]);
+  const rows = monitors.map(({ withGroups }) => withGroups[0]);
   return [
     checks.flatMap(hostsIn).some(isLoopback) &&
       'If you have several agents, name the host of Kuma in from.select of each target that checks localhost or 127.0.0.1.',
@@ -110,7 +111,9 @@ function generalNotes(
       'If you have made Kuma trust your own certificate authority, add its certificate to the CA bundle of each host.',
     checks.some(({ http }) => http) &&
       'rollcall keeps no cookies between redirects, and reads only the first MiB of a page. If a website fails for that reason, check another URL of it.',
-    monitors.some(({ withGroups }) => withGroups[0].domain_expiry_notification) &&
+    rows.some(({ type, json_path }) => type === 'json-query' && json_path.includes('[0]')) &&
+      'Kuma accepts [0] after a value that is not a list. If a check says that such a JSON path is missing, remove the [0].',
+    rows.some((row) => row.domain_expiry_notification) &&
       'rollcall warns before a certificate expires, but not before a domain does. Turn on the reminders of your registrar.',
     receivers.length > 0 &&
       "All receivers but PagerDuty also get warnings, for example about a certificate. Failures of hosts, and of what you add later, go to Kuma's default notifications, or to all if there are none or the file has no routes.",

@@ -106,9 +106,9 @@ function jsonAssertion(monitor: Monitor, note: Note, kuma: Kuma): Keys {
     return {};
   }
   const last = kuma.heartbeat.find(({ monitor_id }) => monitor_id === monitor.id)?.msg ?? '';
-  // Without a single value, only these queries can pass here. "the array" is how Kuma reports several values.
-  const mayPass =
-    operator === '!=' || operator === 'contains' || path.endsWith('.length') || last.includes('the array');
+  // Kuma 2.0 reports several values as an object, and later versions as an array.
+  const foundSeveral = /the array|of type object/.test(last);
+  const mayPass = foundSeveral || operator === '!=' || operator === 'contains' || path.endsWith('.length');
   if (mayPass && last.startsWith('Error evaluating JSON query'))
     note(
       'It is down in Kuma, whose query finds no single value, but a list or an object can pass here. Correct the path.',

@@ -107,7 +107,6 @@ test.each([
   [[{ state: 'up' }, { name: 'spare' }, { state: 'up' }], 'up', []],
   [[{ state: 'up' }, { state: 'down' }, { state: 'gone' }], 'up', ['is "down", expected "up"']],
   [[{ state: 'up' }, { state: 'down' }], { not: 'down' }, ['is "down", expected another value']],
-  [[{ state: 'up' }, { state: 'up' }], { exists: false }, ['is "up", expected no value']],
   [[{ name: 'spare' }, 'state', null], 'up', ['is missing']],
   [[], 'up', ['is missing']],
 ])('a path without an index is compared in each item of %j with %j', (items, expected, texts) => {
@@ -115,6 +114,13 @@ test.each([
   expect(failures({ json: { 'items.state': expected } }, { body })).toEqual(
     texts.map((text) => `critical: items.state ${text}`),
   );
+});
+
+test('exists: false forbids a key of the response, and not of the items in a list', () => {
+  const withBody = (json: string) =>
+    failures({ json: { message: { exists: false } } }, { body: Buffer.from(json) });
+  expect(withBody('[{"message":"hello"}]')).toEqual([]);
+  expect(withBody('{"message":"no database"}')).toHaveLength(1);
 });
 
 test('all failed assertions are listed', () => {

@@ -95,6 +95,7 @@ describe('monitors', () => {
 
   test.each([
     ['JSON query returned the array ["up","up"], but a primitive value is required', true],
+    ['The post-JSON query evaluated response from the server is of type object', true],
     ['Empty or undefined response', false],
   ])('a query that is down with "%s" is listed as one that can pass: %s', (error, isListed) => {
     const { summary } = convert({
