@@ -4,6 +4,7 @@
  * otherwise because the heartbeat stops.
  */
 
+import type { ReceiverStatus } from '../../../proto/rpc/rpc.ts';
 import { runSliced } from '../../../proto/runtime/slices/scheduler.ts';
 import { every } from '../../../proto/runtime/tasks/tasks.ts';
 import { destinationName } from '../../../proto/schema/notify/applied.ts';
@@ -37,8 +38,11 @@ export interface LeaderMonitor {
   readonly delivery: Delivery;
   /** Returns a sentence that says why the heartbeat does not arrive, or ''. */
   heartbeatError(): string;
-  /** Returns why none of the servers that answer can use this applied receiver, or ''. */
-  receiverError(name: string): string;
+  /**
+   * Adds the failures that the queue of a receiver does not see: no server can use the applied receiver, or it
+   * has not accepted a warning about the servers.
+   */
+  withFailures(status: ReceiverStatus): ReceiverStatus;
 }
 
 /**
@@ -56,11 +60,7 @@ export function startLeaderMonitor(
   const delivery = new Delivery(leader, probes);
   const sender = new WarningSender(leader, delivery, signal);
   const context = { leader, probes, delivery, notifyTask };
-  // Log the open configuration warnings again, so that if this leader has no receivers, its own log says why
-  // nobody is notified.
-  for (const { kind, output } of openWarnings(leader.state())) {
-    if (kind === 'config') leader.logger.warn(output);
-  }
+  const inherited = new Set(openWarnings(leader.state()).map(({ output }) => output));
   void probes.run(signal);
   let heartbeatError = '';
   const report = (error: string) => {
@@ -77,19 +77,29 @@ export function startLeaderMonitor(
     await recordCursorWaits(leader, cursors);
     const ofSubscribers = findSubscriberWarnings(leader, cursors, leader.clock.nowMs() - startMs);
     const ofMembers = findMemberWarning(leader, leader.clock.nowMs() - startMs);
-    await recordWarnings(leader, [...findWarnings(context), ...ofLimits, ...ofSubscribers, ...ofMembers]);
+    const ofServers = findWarnings(context);
+    // Log the configuration warnings of earlier terms that still apply, so that if this leader has no receivers,
+    // its own log says why nobody is notified.
+    for (const { kind, output } of ofServers) {
+      if (kind === 'config' && inherited.delete(output)) leader.logger.warn(output);
+    }
+    await recordWarnings(leader, [...ofServers, ...ofLimits, ...ofSubscribers, ...ofMembers]);
     sender.run();
     const announcements = warningAnnouncements(leader.state(), leader.clock.wallMs());
     if (announcements.length > 0)
       await leader.propose({ kind: 'notify.save', v: 1, put: [], remove: [], announcements });
   });
-  const receiverError = (name: string) => {
-    const reasons = [...probes.results.values()]
+  const withFailures = (status: ReceiverStatus) => {
+    const { name, waiting } = status;
+    const [reason = '', ...others] = [...probes.results.values()]
       .flatMap(({ appliedNotify }) => appliedNotify ?? [])
       .map(({ refused }) => new Map(refused).get(destinationName({ name })) ?? '');
-    return reasons.includes('') ? '' : (reasons[0] ?? '');
+    if (reason !== '' && !others.includes('')) return { ...status, reachable: false, lastError: reason };
+    const failure = delivery.health.get(name)?.lastFailure;
+    if (!failure || waiting > 0) return status;
+    return { ...status, reachable: failure.kind === 'rejected', lastError: failure.reason };
   };
-  return { delivery, heartbeatError: () => heartbeatError, receiverError };
+  return { delivery, heartbeatError: () => heartbeatError, withFailures };
 }
 
 async function recordWarnings(leader: LeaderContext, found: readonly WarningDraft[]): Promise<void> {

@@ -71,7 +71,7 @@ export const notifyMethods = defineMethods(notifyRpc, {
         Lag: running === null ? 0 : countEvents(events.gaps, running.offset + 1, events.last),
         Receivers:
           running?.status().map((each) => ({
-            ...receiverJson(each, monitor?.receiverError(each.name)),
+            ...receiverJson(monitor?.withFailures(each) ?? each),
             Type: receivers.find(({ name }) => name === each.name)?.type ?? '',
             Unrouted: !routed.has(each.name),
           })) ?? [],
@@ -128,16 +128,16 @@ export async function testReceiver(
   }
 }
 
-function receiverJson(receiver: ReceiverStatus, unusableReason = ''): ApiReceiver {
+function receiverJson(receiver: ReceiverStatus): ApiReceiver {
   return {
     Name: receiver.name,
-    Reachable: receiver.reachable && unusableReason === '',
+    Reachable: receiver.reachable,
     Waiting: receiver.waiting,
     OldestWaiting: receiver.oldestWallMs === null ? '' : isoTime(receiver.oldestWallMs),
     OpenIncidents: receiver.openIncidents,
     Delivered: receiver.delivered,
     Failed: receiver.failed,
-    LastError: unusableReason || receiver.lastError,
+    LastError: receiver.lastError,
   };
 }
 

@@ -61,6 +61,26 @@ test('a follower that differs is shown at once, and notified only if that lasts'
   expect(told()).toEqual(['ops firing 1: s3/_server_config', 'ops resolved 2: s3/_server_config']);
 });
 
+test.each([
+  ['logs a warning again that still applies', {}, 1],
+  ['does not log a warning that the restart has fixed', usual, 0],
+])('after a restart, the leader %s', async (_, settings, count) => {
+  const cluster = new TestCluster('config');
+  const lines: string[] = [];
+  cluster.logger = { ...cluster.logger, warn: (line) => void lines.push(line) };
+  const logged = () => lines.splice(0).filter((line) => line.includes('no receivers'));
+  const atStart = [usual, usual, {}, usual, usual, settings];
+  cluster.notify = () => new TestReceivers(atStart.shift()!);
+  await cluster.grow(3);
+  await cluster.settle(15_000);
+  expect(logged()).toHaveLength(1);
+  for (const server of cluster.servers) server.crash();
+  for (const server of cluster.servers) await server.start();
+  cluster.updateGossip();
+  await cluster.settle(30_000);
+  expect(logged()).toHaveLength(count);
+});
+
 test('a configuration without routes has the digests that release 1.1.0 computes', () => {
   const config = notifyConfigOf({
     receivers: [{ name: 'ops', type: 'webhook', url: 'https://example.com' }],
