@@ -25,12 +25,12 @@ import { ProgressProbes } from './progress-probes.ts';
 import { findSubscriberWarnings, recordCursorWaits } from './subscriber-warnings.ts';
 import { findMemberWarning } from './unknown-members.ts';
 import { plannedForWarning, warningAnnouncements } from './warning-events.ts';
-import { WarningSender } from './warning-sender.ts';
+import { retryPauseMs, WarningSender } from './warning-sender.ts';
 
 const intervalMs = 2_500;
 /**
- * A receiver's last failed delivery is forgotten after this long without a new attempt, provided that no
- * notification is queued for the receiver.
+ * A receiver's last failed delivery is forgotten if no new attempt has followed this long after it was due,
+ * provided that no notification is queued for the receiver.
  */
 const forgetMs = 120_000;
 
@@ -97,7 +97,9 @@ export function startLeaderMonitor(
     if (reason !== '' && !others.includes('')) return { ...status, reachable: false, lastError: reason };
     const failure = delivery.health.get(name)?.lastFailure;
     if (!failure || waiting > 0) return status;
-    return { ...status, reachable: failure.kind === 'rejected', lastError: failure.reason };
+    const isLasting = findOpenWarning(leader.state(), { kind: 'delivery', subject: name }) !== undefined;
+    const reachable = status.reachable && !(isLasting && failure.kind === 'retry');
+    return { ...status, reachable, lastError: failure.reason };
   };
   return { delivery, heartbeatError: () => heartbeatError, withFailures };
 }
@@ -123,7 +125,8 @@ async function recordWarnings(leader: LeaderContext, found: readonly WarningDraf
 
 function forgetOldFailures({ leader, delivery, notifyTask }: MonitorContext): void {
   for (const [name, { lastMs, lastFailure }] of delivery.health) {
-    const isOld = lastFailure !== null && leader.clock.nowMs() - lastMs > forgetMs;
+    const pauseMs = lastFailure?.kind === 'retry' ? retryPauseMs(lastFailure) : 0;
+    const isOld = lastFailure !== null && leader.clock.nowMs() - lastMs > pauseMs + forgetMs;
     if (isOld && !notifyTask.mayHaveWaiting(name)) delivery.forget(name);
   }
 }

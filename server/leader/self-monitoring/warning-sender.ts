@@ -5,7 +5,7 @@
 import { isExpected, messageOf } from '../../../proto/errors.ts';
 import { sleep } from '../../../proto/runtime/tasks/notifier.ts';
 import type { NotifyConfig, ReceiverConfig } from '../../../proto/schema/notify/settings.ts';
-import type { Alert, Notification, Receiver } from '../../notify/notification.ts';
+import type { Alert, DeliveryResult, Notification, Receiver } from '../../notify/notification.ts';
 import type { Delivery } from '../../notify/senders/delivery.ts';
 import { notificationOf } from '../../notify/text/render.ts';
 import { namesOf, severityOf } from '../../state/fsm/problems/servers.ts';
@@ -21,6 +21,11 @@ const rejectedRetryMs = 60_000;
  */
 const configDelayMs = 300_000;
 const unauthorizedRetryMs = 120_000;
+
+/** Returns how long the sender waits before it sends a warning again that a receiver has not accepted. */
+export function retryPauseMs({ afterMs, unauthorized }: Extract<DeliveryResult, { kind: 'retry' }>): number {
+  return afterMs ?? (unauthorized ? unauthorizedRetryMs : retryMs);
+}
 
 /** Whether the warning has not lasted long enough to be notified at `wallMs` (Unix milliseconds). */
 export function isTooShort({ kind, sinceWallMs, endedWallMs }: ServerWarning, wallMs: number): boolean {
@@ -84,7 +89,7 @@ export class WarningSender {
       const number = isOpen ? 1 : sent + 1;
       const result = await receiver.send(this.#notificationOf(warning, name, number, config), this.#signal);
       if (result.kind === 'retry') {
-        pauseMs = result.afterMs ?? (result.unauthorized ? unauthorizedRetryMs : retryMs);
+        pauseMs = retryPauseMs(result);
         // After a failure, stop sending to this receiver until the retry. The exception is a mail that was
         // only deferred for some recipients, because the other recipients should still get the next warning.
         if (result.accepted === undefined) break;

@@ -1,5 +1,4 @@
 import { expect, test } from 'vitest';
-import { callLeader } from '../../../sim/system/applying.ts';
 import { startSystem } from '../../leader/self-monitoring/system.ts';
 
 test('when no server reaches a receiver, the others are told once, also across a change of leader', async () => {
@@ -24,23 +23,4 @@ test('the heartbeat stops while no receiver can be reached', async () => {
   expect(await hasHeartbeat()).toBe(false);
   repair();
   expect(await hasHeartbeat()).toBe(true);
-});
-
-test('the status shows why a receiver fails that has only got warnings about the servers', async () => {
-  const { system, wait, setShop } = await startSystem(1, { routes: [{ receiver: 'steady' }] });
-  const unsteady = async () => {
-    const { Receivers } = await callLeader(system, 'GET /v1/notify/status', { param: '', query: '' });
-    return Receivers.find(({ Name }) => Name === 'unsteady');
-  };
-  const repair = system.receivers.block(system.servers);
-  setShop(false);
-  await wait(200);
-  expect(await unsteady()).toMatchObject({
-    Waiting: 0,
-    Reachable: false,
-    LastError: expect.stringMatching(/./),
-  });
-  repair();
-  await wait(100);
-  expect(await unsteady()).toMatchObject({ Reachable: true, LastError: '' });
 });

@@ -122,3 +122,34 @@ test('a new leader keeps the heartbeat off until a receiver that rejects everyth
   await cluster.settle(80_000);
   expect(receivers.pings).not.toEqual([]);
 });
+
+test.each([
+  ['is unreachable', { reason: 'connection refused' }],
+  ['has a revoked token', { reason: 'HTTP 401', unauthorized: true }],
+  ['asks for a long pause', { reason: 'HTTP 429', afterMs: 300_000 }],
+] as const)(
+  'a receiver that gets only warnings about the servers and %s is reported once',
+  async (_, failure) => {
+    const receivers = [webhook('ops'), webhook('spare'), webhook('chat')];
+    const started = await startServers(1, (made) =>
+      made.configure({ receivers, routes: [{ receiver: 'ops' }] }),
+    );
+    const { cluster, leader, receivers: made } = started;
+    const spare = async () =>
+      (await until(cluster, leader.rpc.call('GET /v1/notify/status', forwarded()))).Receivers[1];
+    const aboutSpare = () =>
+      made.received.filter(({ receiver, text }) => receiver === 'chat' && text.includes('receiver spare'));
+    const { answer } = made;
+    made.answer = (each) => (each.receiver === 'chat' ? answer(each) : { kind: 'retry', ...failure });
+    await until(
+      cluster,
+      leader.rpc.call('catalog.write', { body: setCheck('web', 'critical'), idempotencyKey: null }),
+    );
+    await cluster.settle(900_000);
+    expect(aboutSpare()).toHaveLength(1);
+    expect(await spare()).toMatchObject({ Waiting: 0, Reachable: false, LastError: failure.reason });
+    made.answer = answer;
+    await cluster.settle(310_000);
+    expect(await spare()).toMatchObject({ Reachable: true, LastError: '' });
+  },
+);
