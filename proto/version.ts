@@ -1,7 +1,7 @@
 /** Version of the program and of its Raft commands. */
 
 /** The version of rollcall. It must equal the version in package.json, which a test checks. */
-export const programVersion = '1.3.0';
+export const programVersion = '1.4.0-rc.1';
 
 /**
  * The Consul version that rollcall reports, and whose API and gossip it implements. Tools check this version:
@@ -19,7 +19,7 @@ export const consulRevision = `rollcall-${programVersion}`;
  * everything above it. The cluster's level rises when an upgrade is finalized, so until then servers can go
  * back to the previous release. See docs/internals/formats.md.
  */
-export const commandLevels: { readonly supported: number } = { supported: 4 };
+export const commandLevels: { readonly supported: number } = { supported: 5 };
 
 /**
  * Compares two versions for sorting, oldest first. A prerelease such as `1.0.0-rc.2` is older than `1.0.0`.

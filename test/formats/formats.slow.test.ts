@@ -14,17 +14,7 @@ import { ownRelease, pathIn, releasesWith } from './releases.ts';
  * Changes since the previous release that break a rule and are still safe, each as the failing test prints
  * it, without the advice in parentheses. Give the reason in a comment. Empty this list after a release.
  */
-const acceptedChanges: readonly string[] = [
-  // The leader refuses a definition with a title below command level 4.
-  'Raft command fleet.apply: + .put[].node?.title?: string',
-  'Raft command fleet.edit: + .put[].node?.title?: string',
-  // Release 1.2 ignores this key, and so does this release below command level 4. From then on, the key only
-  // adds `Evidence` to the events of maintenance.
-  'Raft command fleet.maintenance: + .accessorId?: string',
-  'Raft command fleet.put: + .put[].node?.title?: string',
-  'Raft command journal: + .records[]<kind=check.put>.accessorId?: string',
-  'Raft command journal: + .records[]<kind=check.remove>.accessorId?: string',
-];
+const acceptedChanges: readonly string[] = [];
 
 const releases = releasesWith('formats.txt');
 const descriptionOf = (release: string) =>
