@@ -1,6 +1,7 @@
 /** All checks of this agent: adds, replaces and removes them, and limits how many run at the same time. */
 
 import type { CheckDefinition } from '../proto/schema/definitions.ts';
+import type { RecheckResult } from '../proto/schema/rpc/agents.ts';
 import { ConcurrencyLimiter, type ConcurrencyLimits } from './concurrency-limiter.ts';
 import type { ChangeCause, CheckView, RunReport } from './reports.ts';
 import { fingerprintOf, type SavedCheck } from './saved-check.ts';
@@ -115,6 +116,18 @@ export class CheckRunner {
    */
   async runNow(id: string): Promise<CheckResult | null> {
     return this.#checks.get(id)?.runNow() ?? null;
+  }
+
+  /**
+   * Starts a run of a check, unless the last call for that check has had the same `request`. An item is run by
+   * the check with its pattern. Returns null if there is no such check.
+   */
+  recheck(id: string, request: number): RecheckResult | null {
+    const check = this.#checks.get(id);
+    if (check === undefined) return null;
+    const { itemOf = id, timeoutMs } = check.definition;
+    const isRunning = this.#checks.get(itemOf)?.recheck(request) ?? false;
+    return { isRunning, status: check.view().status, timeoutMs };
   }
 
   /**

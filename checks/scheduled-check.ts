@@ -95,6 +95,8 @@ export class ScheduledCheck {
   #startedAtMs = 0;
   #recheckUntilMs = Number.NEGATIVE_INFINITY;
   #stopped = false;
+  /** The newest request of the leader for a new result. */
+  #asked: { readonly request: number; isRunning: boolean } | null = null;
   /** How many quick repeats may still follow. Null once the check has been anything but critical after a run. */
   #repeatsLeft: number | null;
   #repeatAtMs = Number.POSITIVE_INFINITY;
@@ -222,6 +224,28 @@ export class ScheduledCheck {
     return this.#loop?.runNow() ?? null;
   }
 
+  /** Starts a run for a new `request`. Returns whether the status may still be from before that request. */
+  recheck(request: number): boolean {
+    if (this.#asked?.request === request) return this.#asked.isRunning;
+    const asked = { request, isRunning: true };
+    this.#asked = asked;
+    void this.#runUntilDecided().finally(() => {
+      asked.isRunning = false;
+    });
+    return true;
+  }
+
+  /** One good result does not end a failure if `success_before_passing` is above 1. */
+  async #runUntilDecided(): Promise<void> {
+    const isImproving = (check: ScheduledCheck) =>
+      check.#isFailing() && check.#state.result !== 'critical' && check.#state.result !== check.#state.status;
+    this.#loop?.distrustRun(false);
+    for (let runs = 0; runs < this.definition.successBeforePassing; runs++) {
+      await this.runNow();
+      if (![this, ...this.#host.itemsOf(this.definition.id)].some(isImproving)) return;
+    }
+  }
+
   setStatus(status: ResultStatus, output: string, cause: ChangeCause): void {
     this.#ttl?.recordReport(this.#host.clock.nowMs());
     this.#apply(immediate, status, truncateTtlOutput(output, this.#outputBytesMax()), cause);
@@ -286,7 +310,9 @@ export class ScheduledCheck {
   #apply(thresholds: StatusThresholds, status: ResultStatus, output: string, cause: ChangeCause): void {
     const result = { status, output: this.#host.outputLimits().discard ? '' : output };
     this.#restored = false;
-    if (status === 'passing') this.#isRestarting = false;
+    // A check that was a warning before the restart has started when it is a warning again.
+    if (status === 'passing' || (status === 'warning' && this.#state.status === status))
+      this.#isRestarting = false;
     this.#setState(applyResult(this.#state, thresholds, result, this.#now()), cause);
   }
 

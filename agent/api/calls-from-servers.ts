@@ -25,6 +25,8 @@ interface CallbackPorts {
   token(): string | undefined;
   /** Returns the state of a check that this agent runs for a target. */
   targetCheck(id: string): CheckView | undefined;
+  /** Like `LocalServices.recheck`, for the checks that this agent runs for a target or for its site. */
+  recheckForOthers: LocalServices['recheck'];
   testChecks: FleetWork['test'];
   /** Null until gossip has started. */
   runHistory(): Pick<RunHistory, 'report'> | null;
@@ -38,10 +40,18 @@ export function makeAgentRpcHandlers(
   node: string,
   local: Pick<
     LocalServices,
-    'checks' | 'runner' | 'values' | 'runCheck' | 'setMaintenance' | 'services' | 'saved' | 'siteChecks'
+    | 'checks'
+    | 'runner'
+    | 'values'
+    | 'runCheck'
+    | 'recheck'
+    | 'setMaintenance'
+    | 'services'
+    | 'saved'
+    | 'siteChecks'
   >,
   nodeId: Pick<NodeIdCheck, 'answer'>,
-  { token, targetCheck, testChecks, runHistory, gossip, notePauses }: CallbackPorts,
+  { token, targetCheck, recheckForOthers, testChecks, runHistory, gossip, notePauses }: CallbackPorts,
 ): Handlers {
   return {
     calls: {
@@ -72,6 +82,13 @@ export function makeAgentRpcHandlers(
       'agent.run': async (params, peer) => {
         checkRequest(node, params.node, peer);
         return runCheck(local, params.check);
+      },
+      'agent.recheck': async (params, peer) => {
+        checkRequest(node, params.node, peer);
+        const results = params.checks.map(
+          ({ id, request }) => local.recheck(id, request) ?? recheckForOthers(id, request),
+        );
+        return { results };
       },
       'agent.test': async (params, peer) => {
         checkRequest(node, params.node, peer);

@@ -1,20 +1,22 @@
 /**
- * Sends a new output to the servers when a disk, unit or container keeps failing for another reason. For
- * example, an unhealthy container can be exited after a reboot. Its status stays critical, so its problem
- * would otherwise keep the first reason.
+ * Sends the servers a new output of a check that keeps failing, so that lists and reminders say what is wrong now.
+ * Another reason is sent soon: an unhealthy container can be exited after a reboot, and a website that was slow
+ * can have a certificate that expires. Another number, or another text of a script, is sent every 15 minutes.
  */
 import type { CheckRunner } from '../../checks/runner.ts';
 import type { Clock } from '../../proto/runtime/host.ts';
+import { outputAgeMsMax } from '../../proto/schema/constants.ts';
 import type { CheckDefinition } from '../../proto/schema/definitions.ts';
+import { findingsOf } from '../../proto/text/findings.ts';
 import type { LocalState } from './local-state.ts';
 
+/** The types whose whole output is a reason. */
 const checkTypes: ReadonlySet<string> = new Set(['disk', 'os_service', 'container', 'kubernetes', 'bond']);
 /**
- * The pause between two updates of one failure doubles, because the output of a crash loop can change in
+ * The pause between two new reasons of one failure doubles, because the output of a crash loop can change in
  * every run.
  */
 const firstPauseMs = 10_000;
-const pauseMsMax = 15 * 60_000;
 
 export class FailureOutputs {
   readonly #clock: Pick<Clock, 'nowMs'>;
@@ -28,27 +30,26 @@ export class FailureOutputs {
     this.#runner = runner;
   }
 
-  /** Call this after each run of a check. */
-  update(definition: CheckDefinition): void {
-    if (!checkTypes.has(definition.spec.type)) return;
+  /** Call this after each result of a check. With `isUrgent`, any new output is sent at once. */
+  update(definition: CheckDefinition, isUrgent = false): void {
     const row = this.#state.check(definition.id);
     if (row?.status !== 'critical' && row?.status !== 'warning') {
       this.#lastUpdates.delete(definition);
       return;
     }
-    const view = this.#runner.view(row.id);
-    if (view?.result !== row.status || withoutNumbers(view.output) === withoutNumbers(row.output)) return;
     const atMs = this.#clock.nowMs();
-    const last = this.#lastUpdates.get(definition);
-    if (last !== undefined && atMs - last.atMs < last.pauseMs) return;
-    this.#lastUpdates.set(definition, {
-      atMs,
-      pauseMs: last ? Math.min(pauseMsMax, 2 * last.pauseMs) : firstPauseMs,
-    });
+    const last = this.#lastUpdates.get(definition) ?? { atMs, pauseMs: 0 };
+    this.#lastUpdates.set(definition, last);
+    const view = this.#runner.view(row.id);
+    if (view?.result !== row.status || view.output === row.output) return;
+    const reasonIn = (output: string) => {
+      if (checkTypes.has(row.type)) return output.replaceAll(/[\d.]+/g, '');
+      return row.status === 'warning' ? findingsOf(row.type, output).join() : '';
+    };
+    const isNewReason = reasonIn(view.output) !== reasonIn(row.output);
+    if (!isUrgent && atMs - last.atMs < (isNewReason ? last.pauseMs : outputAgeMsMax)) return;
+    const pauseMs = isNewReason ? Math.min(outputAgeMsMax, 2 * last.pauseMs || firstPauseMs) : 0;
+    this.#lastUpdates.set(definition, { atMs, pauseMs });
     this.#state.changeOutput(row.id, row.status, view.output);
   }
-}
-
-function withoutNumbers(output: string): string {
-  return output.replaceAll(/[\d.]+/g, '');
 }

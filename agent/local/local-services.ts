@@ -12,6 +12,7 @@ import type { OwnCheck, OwnService } from '../../proto/schema/catalog.ts';
 import { withLabels } from '../../proto/schema/check-labels.ts';
 import { isRestrictedInApi } from '../../proto/schema/definitions/runs-programs.ts';
 import type { CheckDefinition, ServiceDefinition } from '../../proto/schema/definitions.ts';
+import type { RecheckResult } from '../../proto/schema/rpc/agents.ts';
 import type { CatalogStatus } from '../../proto/schema/rpc/journal.ts';
 import type { AgentConfig } from '../config/agent-config.ts';
 import { type DefinitionChange, diffDefinitions, type Registered } from '../config/reload/config-diff.ts';
@@ -74,6 +75,7 @@ export class LocalServices {
   readonly #removals: ServiceRemovals;
   readonly #maintenance: Maintenance;
   readonly #items: ItemChecks;
+  readonly #failureOutputs: FailureOutputs;
   /**
    * The fleet checks (checks distributed with `rollcall apply`) that are meant for this host, keyed by id.
    * This includes fleet checks that a local check overrides.
@@ -103,10 +105,10 @@ export class LocalServices {
       (report) => {
         this.values.record(report);
         this.#items.receive(report);
-        failureOutputs.update(report.definition);
+        this.#failureOutputs.update(report.definition);
       },
     );
-    const failureOutputs = new FailureOutputs(ports.clock, ports.state, this.runner);
+    this.#failureOutputs = new FailureOutputs(ports.clock, ports.state, this.runner);
     this.#items = new ItemChecks({
       state: ports.state,
       runner: this.runner,
@@ -360,6 +362,13 @@ export class LocalServices {
     return { result, durationMs: after.durationMs ?? 0, from: before.status, to };
   }
 
+  /** See `CheckRunner.recheck`. The servers get the new output too, because they are about to send a message. */
+  recheck(id: string, request: number): RecheckResult | null {
+    const result = this.runner.recheck(id, request);
+    if (result?.isRunning === false) this.#failureOutputs.update(this.runner.view(id)!.definition, true);
+    return result;
+  }
+
   /** Sets the status that an API client reports for a TTL check. */
   updateTtl(id: string, status: 'passing' | 'warning' | 'critical', output: string): TtlUpdateResult {
     const definition = this.#ports.registrations.check(id);
@@ -368,6 +377,7 @@ export class LocalServices {
     const before = this.runner.view(id);
     const lastWallMs = (before?.restored ? null : before?.resultWallMs) ?? Number.NEGATIVE_INFINITY;
     this.runner.setStatus(id, status, output, 'ttl');
+    this.#failureOutputs.update(definition);
     this.#ports.onTtlReport?.(Math.abs(this.#ports.clock.wallMs() - lastWallMs));
     return 'updated';
   }

@@ -1,7 +1,7 @@
 /**
  * Holds this host's services and checks as they should appear in the catalog. Each change is appended to the
  * journal, the on-disk queue of changes to send to the servers. A result with the same status does not count
- * as a change, even if its output differs; `failure-outputs.ts` has the one exception.
+ * as a change, even if its output differs; `failure-outputs.ts` has the exception.
  */
 
 import { isDeepStrictEqual } from 'node:util';

@@ -40,3 +40,14 @@ export function severitySinceWallMs(problem: Problem, severity = problem.severit
   const isCriticalCheck = severity === 'critical' && problem.kind === 'check';
   return (isCriticalCheck ? problem.criticalSinceWallMs : null) ?? problem.sinceWallMs;
 }
+
+/**
+ * Returns for how many milliseconds a problem has had this severity or a worse one. All waits and limits read
+ * this time, so that a warning before an outage shortens none of them.
+ */
+export function lastedMs(
+  problem: Pick<Problem, 'severity' | 'failingMs' | 'criticalMs'>,
+  severity = problem.severity,
+): number {
+  return severity === 'critical' ? problem.criticalMs : problem.failingMs;
+}

@@ -93,6 +93,14 @@ export function readTie(output: string): Record<'worse' | 'better' | 'silent', s
   return { worse, better, silent };
 }
 
+/** Returns the failed assertions and a status that is no success, or null if the output has no response. */
+export function failuresOfResponse(output: string): string[] | null {
+  const found = statusLine.exec(output);
+  if (found === null) return null;
+  const failures = output.slice(0, found.index).split('\n').slice(0, -1);
+  return found[2]!.startsWith('2') ? failures : [...failures, 'the status is no success'];
+}
+
 /** Reads the output of an HTTP check: a line for each failed assertion, the status, and the body. */
 function readResponse(text: string): ReadableOutput | null {
   const found = statusLine.exec(text);

@@ -242,6 +242,7 @@ export class LeaderTasks {
     this.notify = new NotifyTask(
       {
         ...leader,
+        localRpc: options.localRpc,
         hasComparedAll: (node) => this.agentMonitor.hasComparedAll(node),
         onSuppressionChange: (node) => this.rateLimits.countSuppression(node),
       },

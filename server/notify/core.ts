@@ -26,7 +26,7 @@ import { withCurrentNames } from './renamed-receivers.ts';
 import { eventLogReceiver, eventLogRoutes } from './subscribers/alert-events.ts';
 import { isBeforeLoss } from './suppression/lost-history.ts';
 
-export interface CoreOptions extends DeliveriesOptions, Pick<ReconcileInput, 'isConfirmed'> {
+export interface CoreOptions extends DeliveriesOptions, Pick<ReconcileInput, 'isConfirmed' | 'isRechecked'> {
   readonly config: Pick<NotifyConfig, 'routes' | 'outage'>;
 }
 
@@ -180,14 +180,15 @@ export class NotifyCore {
   }
 
   *#reconcile(now: Now): Steps {
-    const { config, logId, isConfirmed } = this.#options;
+    const { config, logId, isConfirmed, isRechecked } = this.#options;
     const state = this.#options.state();
     const previous = {
       atClusterMs: this.#reconciledClusterMs,
       offset: this.#offset,
       sequence: this.deliveries.sequence,
     };
-    const input = { state, config, receivers: this.#receivers, logId, now, previous, isConfirmed };
+    const receivers = this.#receivers;
+    const input = { state, config, receivers, logId, now, previous, isConfirmed, isRechecked };
     const changes = this.#feed.take(state);
     if (changes === null) {
       this.#feed = new ChangeFeed(state);

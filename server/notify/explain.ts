@@ -20,7 +20,7 @@ import { behind, cutOffWith, waitOf } from '../state/fsm/causes/graph.ts';
 import { isCausedBy } from '../state/fsm/causes/held-back.ts';
 import { missingInstances } from '../state/fsm/problems/missing-instances.ts';
 import { nodesOf } from '../state/fsm/problems/services.ts';
-import { durationsOf, isFailing } from '../state/fsm/problems/state.ts';
+import { durationsOf, isFailing, type ProblemRow } from '../state/fsm/problems/state.ts';
 import { serviceSubject, subjectOf } from '../state/fsm/problems/subject.ts';
 import { namedOf } from '../state/fsm/silences/planned-suppression.ts';
 import { withSite } from '../state/fsm/site-members.ts';
@@ -58,7 +58,9 @@ export function* notificationsOf(
   const routing = config?.receivers.length ? config : { routes: [], outage: outageDefaults };
   const { incident, progress, flap } = notifiedOf(state.notify);
   const isConfirmed = ({ id }: Problem) => progress.get(id)?.suppressedBy !== 'unconfirmed';
-  const input = { state, config: routing, receivers: [], logId: '', now, previous, isConfirmed };
+  // The leader ends the suppression in the record when a check has its new result.
+  const isRechecked = () => false;
+  const input = { state, config: routing, receivers: [], logId: '', now, previous, isConfirmed, isRechecked };
   const copies = [...progress.values()].flatMap(({ ended }) => ended ?? []);
   const failed = recordsOf<FailedNotice>(state.notify, 'failed').map(({ notice }) => notice);
   const undelivered = new Set(
@@ -231,9 +233,9 @@ export function explain(
     });
   });
   const problem = state.problems.get(node)?.get(subject.check);
-  const failingMs = problem && isFailing(problem) ? durationsOf(problem, state.clusterMs).failingMs : 0;
+  const criticalMs = problem && isCritical(problem) ? durationsOf(problem, state.clusterMs).criticalMs : 0;
   const named = { ...subject, name: subject.checkName };
-  const suppression = suppressedBy(state, named, wallMs, undefined, failingMs);
+  const suppression = suppressedBy(state, named, wallMs, undefined, criticalMs);
   return {
     Node: node,
     Check: check,
@@ -244,6 +246,10 @@ export function explain(
     Receivers: receivers,
     ServiceReceivers: serviceReceivers(state, routes, subject, wallMs),
   };
+}
+
+function isCritical(row: ProblemRow): boolean {
+  return isFailing(row) && row.status !== 'warning';
 }
 
 /**
@@ -262,7 +268,7 @@ function withBehind(
   const isSooner = (each: Recipient) => activeRecipient(all, each.receiver, wallMs) === each;
   const held = behind(state, subject)
     .flatMap(({ node, check }) => state.problems.get(node)?.get(check) ?? [])
-    .filter((row) => isFailing(row) && row.status !== 'warning')
+    .filter(isCritical)
     .filter((row) => suppressedBy(state, namedOf(row.subject), wallMs) === null)
     .flatMap((row) => recipientsOf(routes, withSite(state, row.subject), 'critical'));
   return [...inherited.filter(isSooner), ...own, ...inherited, ...held];

@@ -19,6 +19,7 @@ import { unknownReceiver } from './deliveries.ts';
 import type { Receiver } from './notification.ts';
 import type { Now } from './now.ts';
 import type { Attempt } from './outbox.ts';
+import { type RecheckPorts, Rechecks } from './rechecks.ts';
 import type { ReceiverTraits } from './reconcile/types.ts';
 import { destinationOf } from './renamed-receivers.ts';
 import { notificationOf } from './text/render.ts';
@@ -26,6 +27,8 @@ import { WrittenMembers } from './written-members.ts';
 
 export interface NotifyRunPorts {
   readonly clock: Clock;
+  /** Reaches the agents. Without it, no check is run again after maintenance. */
+  readonly localRpc?: RecheckPorts['localRpc'];
   readonly random: Pick<Random, 'unit'>;
   readonly logger: Logger;
   readonly events: Pick<EventLog, 'logId' | 'onAppend'>;
@@ -181,7 +184,8 @@ export class NotifyRun {
    * stopped.
    */
   #load(): NotifyCore {
-    const { state, random, events } = this.#ports;
+    const { state, random, events, clock, localRpc } = this.#ports;
+    const rechecks = localRpc && new Rechecks({ clock, localRpc, state }, this.#stopped.signal);
     this.#records = state().notify;
     this.#loadedIndex = state().index + state().indexOffset;
     this.#core = new NotifyCore(
@@ -193,6 +197,7 @@ export class NotifyRun {
         logId: events.logId,
         state,
         isConfirmed: ({ node }) => this.#ports.hasComparedAll?.(node) ?? false,
+        isRechecked: rechecks?.isDone.bind(rechecks),
         random: () => random.unit(),
         onUnknownReceiver: (name) => this.#warn(name, unknownReceiver, 'failed'),
       },

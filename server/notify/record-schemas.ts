@@ -7,7 +7,7 @@ import { z } from 'zod';
 import type { ShapeOf } from '../../proto/schema/bounded.ts';
 import type { Problem } from '../../proto/schema/rpc/problems.ts';
 import type { Announcement } from '../state/fsm/tables/announcements.ts';
-import { alertFields, number, text, texts, writtenIncident } from '../state/fsm/tables/notify.ts';
+import { alertFields, findings, number, text, texts, writtenIncident } from '../state/fsm/tables/notify.ts';
 import { type Alert, notificationKinds } from './notification.ts';
 import type { Due, Progress } from './reconcile/types.ts';
 import type { FailedNotice, Notice, Position, ReceiverRecord, RecentNotification } from './records.ts';
@@ -73,6 +73,7 @@ const problem = z.object({
   earlierMs: number,
   healthyMs: number.optional(),
   reopenedWallMs: number.optional(),
+  improvedOffset: number.optional(),
   paused: z.enum(['', 'deregistered', 'left', 'pending']),
   isStarting: flag,
   startPeriodUntilWallMs: number.nullable(),
@@ -137,10 +138,18 @@ const progress = z.object({
   parent: text,
   due: list(due),
   ended: problem.nullable(),
+  warning: z
+    .object({ findings, sinceClusterMs: number, acknowledgedFindings: findings.optional() })
+    .optional(),
 } satisfies ShapeOf<Progress>);
 
 const position = z.object({ offset: number, sequence: number } satisfies ShapeOf<Position>);
-const flap = z.object({ atClusterMs: number, samples: number, flapping: flag } satisfies ShapeOf<Flap>);
+const flap = z.object({
+  atClusterMs: number,
+  samples: number,
+  flapping: flag,
+  periods: list(z.object({ fromClusterMs: number, lengthMs: number, expiresClusterMs: number })).optional(),
+} satisfies ShapeOf<Flap>);
 const failed = z.object({ notice, result: recent } satisfies ShapeOf<FailedNotice>);
 const receiver = z.object({
   delivered: number,

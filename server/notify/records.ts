@@ -8,7 +8,7 @@
  * | `position` | `Position` |
  * | `incident/RECEIVER/ID` | `Incident` |
  * | `progress/PROBLEM` | `Progress` |
- * | `flap/RECEIVER/KEY` | `Flap` |
+ * | `flap/RECEIVER/KEY` | `Flap`; see `flapName` for warnings |
  * | `notice/SEQUENCE` | `Notice` that was not delivered yet |
  * | `failed/SEQUENCE` | `FailedNotice`, until it is sent again |
  * | `recent/0` … `recent/99` | `RecentNotification`, the newest in place of the oldest |

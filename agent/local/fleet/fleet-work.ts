@@ -18,7 +18,7 @@ import type { FleetCheckDefinition } from '../../../proto/schema/definitions/fle
 import type { CheckDefinition } from '../../../proto/schema/definitions.ts';
 import type { FleetPolicy } from '../../../proto/schema/fleet-rights.ts';
 import type { AgentIdentity } from '../../../proto/schema/journal.ts';
-import type { TestResult } from '../../../proto/schema/rpc/agents.ts';
+import type { RecheckResult, TestResult } from '../../../proto/schema/rpc/agents.ts';
 import type { AgentWork } from '../../../proto/schema/rpc/fleet.ts';
 import { makeUuid } from '../../../proto/text/uuid.ts';
 import { admit, admitTarget } from './admit.ts';
@@ -113,6 +113,11 @@ export class FleetWork {
   /** Returns the state of a check that this agent runs for a target. `id` comes from `targetCheckId`. */
   targetCheck(id: string): CheckView | undefined {
     return this.#targets.runner.view(id);
+  }
+
+  /** See `CheckRunner.recheck`. `id` comes from `targetCheckId`. */
+  recheck(id: string, request: number): RecheckResult | null {
+    return this.#targets.runner.recheck(id, request);
   }
 
   /** Runs the checks of a target that is not saved yet. */

@@ -10,6 +10,7 @@ import type { Clock, Timer } from '../../../proto/runtime/host.ts';
 import type { OwnCheck } from '../../../proto/schema/catalog.ts';
 import type { CheckDefinition } from '../../../proto/schema/definitions.ts';
 import { cutToLength, siteCheckLimits } from '../../../proto/schema/limits.ts';
+import type { RecheckResult } from '../../../proto/schema/rpc/agents.ts';
 import type { Handover, SiteCheckReport } from '../../../proto/schema/rpc/site-checks.ts';
 import { LocalServices } from '../local-services.ts';
 import { LocalState } from '../local-state.ts';
@@ -115,6 +116,10 @@ export class LeasedCheck {
     const leftMs = sentMs + siteCheckLimits.leaseMs - this.#clock.nowMs();
     this.#expiry?.cancel();
     this.#expiry = this.#clock.after(Math.max(0, leftMs), () => void this.stop());
+  }
+
+  recheck(id: string, request: number): RecheckResult | null {
+    return this.#services.recheck(id, request);
   }
 
   stop(): Promise<void> {

@@ -11,6 +11,7 @@ import { Notifier } from '../../../proto/runtime/tasks/notifier.ts';
 import { withLabels } from '../../../proto/schema/check-labels.ts';
 import type { CheckDefinition } from '../../../proto/schema/definitions.ts';
 import { siteCheckLimits } from '../../../proto/schema/limits.ts';
+import type { RecheckResult } from '../../../proto/schema/rpc/agents.ts';
 import { notFinalizedText } from '../../../proto/version.ts';
 import type { LocalState } from '../local-state.ts';
 import { LeasedCheck, type LeasedCheckPorts } from './leased-check.ts';
@@ -56,6 +57,12 @@ export class SiteChecks {
   async stop(): Promise<void> {
     this.#stopping.abort();
     await Promise.all([...this.#leased.values()].map((check) => check.stop()));
+  }
+
+  /** See `CheckRunner.recheck`. */
+  recheck(id: string, request: number): RecheckResult | null {
+    const running = [...this.#leased.values()].filter(({ isRunning }) => isRunning);
+    return running.map((check) => check.recheck(id, request)).find(Boolean) ?? null;
   }
 
   #dropOutdated(definitions: readonly CheckDefinition[]): void {

@@ -107,6 +107,7 @@ export async function startGossipParts(
     token,
     testChecks: (checks) => fleet.test(checks),
     targetCheck: (id) => fleet.targetCheck(id),
+    recheckForOthers: (id, request) => fleet.recheck(id, request),
     runHistory: () => runHistory,
     gossip: () => runningGossip,
     // The gossip thread answers this call after its earlier messages, which include its pauses.

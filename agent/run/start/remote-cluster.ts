@@ -48,6 +48,8 @@ export async function startRemoteCluster(context: AgentContext, parts: LocalPart
       token,
       testChecks: (checks) => parts.fleet.test(checks),
       targetCheck: (id) => parts.fleet.targetCheck(id),
+      recheckForOthers: (id, request) =>
+        parts.fleet.recheck(id, request) ?? parts.siteChecks.recheck(id, request),
       runHistory: () => runHistory,
       gossip: () => null,
       notePauses: async () => lookForPause(),

@@ -67,6 +67,11 @@ const run = z.object({
   output: z.string(),
   durationMs: z.number().nonnegative(),
 });
+const rechecked = z.object({
+  isRunning: z.boolean(),
+  status: checkStatus,
+  timeoutMs: z.number().nonnegative(),
+});
 const tested = z.object({
   check: boundedCheckId,
   status: z.enum(['passing', 'warning', 'critical', 'refused']),
@@ -83,6 +88,10 @@ export const agentAnswers: {
   'agent.move': { schema: z.object({}), bytesMax: kib },
   'agent.output': { schema: z.object({ outputs }), bytesMax: 2 * mib },
   'agent.ping': { schema: z.object({}), bytesMax: kib },
+  'agent.recheck': {
+    schema: z.object({ results: listOf(rechecked.nullable(), outputChecksMax) }),
+    bytesMax: mib,
+  },
   'agent.results': {
     schema: z.object({
       results: listOf(result, outputChecksMax),

@@ -53,6 +53,13 @@ export interface TestResult {
   readonly durationMs: number;
 }
 
+/** The state of a check that the leader has asked to run again. `status` is the old one while `isRunning`. */
+export interface RecheckResult {
+  readonly isRunning: boolean;
+  readonly status: string;
+  readonly timeoutMs: number;
+}
+
 /** Maximum number of checks in one test of a target. */
 export const testedChecksMax = 10;
 
@@ -122,6 +129,14 @@ export const agentRpc = {
     output: string;
     durationMs: number;
   }>(),
+  /**
+   * Starts a run of each check, unless an earlier call has had the same `request` for it, and answers at once.
+   * The ids are those of `agent.results`. `results` has their order, with null for a check that the agent cannot
+   * run. Only for servers; otherwise as `agent.output`. Added in 1.4.
+   */
+  'agent.recheck': call(
+    z.object({ node, checks: z.array(z.object({ id, request: z.number() })).max(outputChecksMax) }),
+  ).returns<{ results: ReadonlyArray<RecheckResult | null> }>(),
   /**
    * Runs checks once without storing them. `checks` is the JSON of a list of `FleetCheckDefinition`. Only for
    * servers; otherwise as `agent.output`. Added in 1.2.

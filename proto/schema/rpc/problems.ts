@@ -94,9 +94,14 @@ export interface Problem extends ProblemSubject {
   readonly healthyMs?: number | undefined;
   /**
    * When the newest failure began, in Unix milliseconds. Not set if the node, service or check has failed
-   * only once.
+   * only once. A check also fails again when it returns to critical within a minute.
    */
   readonly reopenedWallMs?: number | undefined;
+  /**
+   * Offset of the event with which the check last improved from critical to a warning. Earlier
+   * acknowledgements were about the outage. Set from command level 5.
+   */
+  readonly improvedOffset?: number | undefined;
   /** The reason why an open problem currently has no check result, or '' if it has a result. */
   readonly paused: '' | 'deregistered' | 'left' | 'pending';
   /**

@@ -20,6 +20,7 @@ import type { TargetUpdate } from '../../state/fsm/fleet/commands.ts';
 import { agentNodes, parsedOrNull } from '../../state/fsm/fleet/definitions.ts';
 import type { FleetRow } from '../../state/fsm/fleet/state.ts';
 import { isWithheld } from '../../state/fsm/fleet/withheld.ts';
+import { maintenanceReason } from '../../state/fsm/silences/maintenance.ts';
 import { siteOf } from '../../state/fsm/site-members.ts';
 import type { LeaderContext } from '../context.ts';
 import { type Assignment, type AvailableAgent, planMoves } from './assign.ts';
@@ -165,14 +166,17 @@ export class TargetMonitor {
       planMoves(assignments, available, (target, node) => isWithheld(state(), target, node)),
     );
     // A target keeps its last agents while their link is down, so that it is known to be stale because of
-    // that link. It also keeps the stopped hosts of a site, so that it still belongs to that site.
+    // that link. It also keeps the stopped hosts of a site, so that it still belongs to that site, and the
+    // stopped hosts that are in maintenance, which holds the stale target back.
     const isBehindLink = (node: string) => {
       const row = state().catalog.node(node);
       // After a restore, the link of a remote host is in doubt until that host has sent its journal.
       if (row?.remote !== undefined && row.state === 'alive' && row.journalId === '') return true;
-      const isStoppedInSite = row?.state !== 'alive' && siteOf(state(), node) !== '';
+      const isStoppedAsPlanned =
+        row?.state !== 'alive' &&
+        (siteOf(state(), node) !== '' || maintenanceReason(state(), node, '') !== undefined);
       return (
-        isOutOfReach(row) || isStoppedInSite || linksOf({ state: state() }, { node, check: '' }).length > 0
+        isOutOfReach(row) || isStoppedAsPlanned || linksOf({ state: state() }, { node, check: '' }).length > 0
       );
     };
     const moves = planned.filter(

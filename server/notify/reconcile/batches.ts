@@ -4,11 +4,12 @@
  */
 
 import { groupBy } from '../../../proto/runtime/group-by.ts';
+import { severitySinceWallMs } from '../../../proto/schema/problem-json.ts';
 import type { Incident } from '../../state/fsm/tables/notify.ts';
 import { alertBytesMax } from '../alert-list.ts';
 import { earliest, never } from '../now.ts';
 import { outageOf } from '../suppression/outage-guard.ts';
-import { isWorse, type News } from './due.ts';
+import { isNew, isWorse, type News } from './due.ts';
 import type { IndexedIncident } from './incident-index.ts';
 import { oldestFirst } from './known-problems.ts';
 import { collectKubernetesNodes, isAboutKubernetesNode } from './kubernetes-nodes.ts';
@@ -44,7 +45,7 @@ export function* batchesOf(pass: Pass, receiver: ReceiverInput, queue: NewsQueue
   const combined = joinable(pass, receiver, combinedLane).filter(
     ({ summary }) => pass.now.clusterMs - summary.addedClusterMs < recentMs,
   );
-  const isFresh = ({ news }: Batch) => news.every(({ known }) => known === undefined);
+  const isFresh = ({ news }: Batch) => news.every(isNew);
   const updates = ready.filter((batch) => !isFresh(batch));
   const fresh = ready.filter(isFresh);
   // If the receiver's queue would overflow, combine the new problems into one incident. This is not needed
@@ -123,7 +124,7 @@ function batchByRoute(receiver: ReceiverInput, joinable: Incident | undefined, n
 
 /** Whether the failure is one of those because of which an outage was declared. */
 function hasStartedOutage({ input }: Pass, { problem }: News): boolean {
-  return problem.sinceWallMs <= (outageOf(input.state, problem)?.startWallMs ?? -never);
+  return severitySinceWallMs(problem) <= (outageOf(input.state, problem)?.startWallMs ?? -never);
 }
 
 /** Returns the same value for all batches that update or open the same incident. */

@@ -35,6 +35,7 @@ import { downMsOf, isAboutNode } from '../text/message-text.ts';
 import { cutOffSubjects, problemsHeldBy } from './inherited-recipients.ts';
 import type { Pass } from './pass.ts';
 import type { NewNotice } from './types.ts';
+import { toldWarning } from './warnings.ts';
 
 type Content = Pick<Notice, 'kind' | 'severity' | 'alerts' | 'total' | 'note' | 'context' | 'open'>;
 
@@ -82,15 +83,23 @@ export function alertOf(problem: Problem, kind: Incident['kind']): Alert {
   };
 }
 
+/** Whether the receiver was told of an outage that has since become a warning. */
+export function hasImproved({ severity, current }: Pick<Member, 'severity' | 'current'>): boolean {
+  return severity === 'critical' && current === 'warning';
+}
+
 /**
- * Remembers that a notification has shown this failure with its current severity. If a critical failure was
- * shown as a warning, the stored severity drops to warning, so that the receiver is notified again if the
- * failure returns to critical.
+ * Remembers that a notification has shown this failure with its current severity. An outage that was shown as
+ * a warning has ended for the receiver, with its acknowledgement, and the member now stands for the warning.
  */
-export function asListed(member: Member): Member {
-  return member.current === 'warning' && member.severity !== 'warning'
-    ? { ...member, severity: 'warning' }
-    : member;
+export function asListed(pass: Pass, receiver: string, member: Member): Member {
+  if (!hasImproved(member)) return member;
+  const problem = pass.problem(member.problem)!;
+  const warning = toldWarning(pass, problem, receiver);
+  const listed = { ...member, severity: 'warning', flapping: 'no', ...(warning && { warning }) } as const;
+  // Below command level 5, an acknowledgement lasts until the problem ends.
+  if (problem.improvedOffset === undefined) return listed;
+  return { ...listed, isAcknowledged: false, notifiedOffset: problem.improvedOffset };
 }
 
 /**

@@ -4,16 +4,18 @@
  */
 
 import type { Severity } from '../../../proto/schema/notify/settings.ts';
+import { lastedMs } from '../../../proto/schema/problem-json.ts';
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
 import { waitOf } from '../../state/fsm/causes/graph.ts';
 import { beforeParentMs } from '../../state/fsm/causes/parent-kind.ts';
-import type { Member } from '../../state/fsm/tables/notify.ts';
+import type { Incident, Member } from '../../state/fsm/tables/notify.ts';
 import { earliest, never } from '../now.ts';
 import { activeRecipients, defaultDelayMs, groupOf, type Recipient, waitMsOf } from '../routing.ts';
 import { isBeforeLoss } from '../suppression/lost-history.ts';
 import type { IndexedIncident, Membership } from './incident-index.ts';
 import type { Pass } from './pass.ts';
 import type { Due, Progress, ReceiverInput } from './types.ts';
+import { furtherFindingClusterMs, hasFurtherFinding, notePeriod, untoldOf, warningOf } from './warnings.ts';
 
 /** An open incident of the receiver, and the current state of the failure in that incident. */
 export interface KnownFailure extends Pick<Membership, 'incident' | 'member'> {
@@ -33,7 +35,7 @@ export interface News {
   readonly atClusterMs: number;
   /**
    * Set if the receiver was told about this problem before, but must be notified again because the warning
-   * has become critical or its acknowledgement has ended. Holds the existing incident and the problem's entry
+   * has become critical or has a further finding, or its acknowledgement has ended. Holds the existing incident and the problem's entry
    * in that incident.
    */
   readonly known?: KnownFailure | undefined;
@@ -72,22 +74,28 @@ export function progressOf(pass: Pass, problem: Problem): Progress | null {
   // way, because `problem.isStarting` stays true after the problem has ended.
   const suppressedBy = suppression?.kind ?? (isGone && earlier !== 'start_period' ? earlier : null);
   const isAcknowledged = pass.acknowledgedBy(problem) !== null;
+  const isFree = suppression === null ? suppressedBy === null : suppression.isRechecking === true;
+  // The wait after a suppression begins when its reason ends, and not when the check has its new result.
   const isReleased =
-    suppressedBy === null && (earlier !== null || (before?.isAcknowledged && !isAcknowledged));
+    earlier !== null ? before?.releasedClusterMs == null : before?.isAcknowledged && !isAcknowledged;
   const afterRootClusterMs = () => pass.now.clusterMs + waitOf(pass.input.state, problem).recoveryMs;
   const releasedClusterMs = earlier === 'parent' ? afterRootClusterMs() : pass.now.clusterMs;
   // The wait gets shorter if a workload turns out to have a fault of its own.
   const releasedBefore =
-    before?.releasedClusterMs == null ? null : Math.min(before.releasedClusterMs, afterRootClusterMs());
+    before?.releasedClusterMs == null || (before.severity === 'warning' && problem.severity === 'critical')
+      ? null
+      : Math.min(before.releasedClusterMs, afterRootClusterMs());
+  const warning = suppressedBy === null ? warningOf(pass, problem, isAcknowledged) : undefined;
   return {
     severity: isOpen ? problem.severity : null,
     suppressedBy,
     isAcknowledged,
-    releasedClusterMs: isReleased ? releasedClusterMs : releasedBefore,
+    releasedClusterMs: isFree ? (isReleased ? releasedClusterMs : releasedBefore) : null,
     parent: suppressedBy === 'unconfirmed' ? '' : (suppression?.parent?.name ?? before?.parent ?? ''),
     due: [],
     announced: before?.announced ?? null,
     ended: isOpen ? null : withRoutedMeta(pass, problem),
+    ...(warning && { warning }),
   };
 }
 
@@ -145,6 +153,7 @@ export function findNews(
   const times: DueTime[] = [];
   const known = all.find(({ member }) => member.severity === 'critical') ?? all[0];
   for (const problem of problems) {
+    notePeriod(pass, problem, receiver.name);
     const due = dueOf(pass, problem, receiver.name, known);
     if (due === null) continue;
     const { severity, atClusterMs } = due;
@@ -160,8 +169,8 @@ export function findNews(
     const recipient = pass.recipient(problem, receiver.name, severity)!;
     const group = receiver.ungrouped ? null : recipient.route.group;
     const lane = group === null ? problem.key : groupOf(group, recipient.instance ?? problem, severity);
-    // A warning that becomes critical can belong to another group now, for example with `group: [severity]`.
-    const stays = known !== undefined && !(known.incident.kind === 'group' && isWorse({ severity, known }));
+    // An outage is grouped by its own route, whichever problems shared the message about the warning before it.
+    const stays = known !== undefined && (known.incident.kind === 'single' || !isWorse({ severity, known }));
     news = { problem, severity, atClusterMs, known, recipient, lane: stays ? known.incident.lane : lane };
   }
   return { news, times };
@@ -172,6 +181,11 @@ export function isWorse({ severity, known }: Pick<News, 'severity' | 'known'>): 
   return severity === 'critical' && known?.member.severity === 'warning';
 }
 
+/** Whether the receiver has not been told of this failure. An outage is new even if a warning was told. */
+export function isNew(news: Pick<News, 'severity' | 'known'>): boolean {
+  return news.known === undefined || isWorse(news);
+}
+
 /**
  * Whether `problem` needs a new incident although the receiver still has an open incident (`known`) about the
  * same check or node. That is the case if the open incident is about an earlier failure that has recovered,
@@ -179,9 +193,15 @@ export function isWorse({ severity, known }: Pick<News, 'severity' | 'known'>): 
  */
 function isEnding(problem: Problem, known: KnownFailure | undefined): boolean {
   if (known === undefined || known.member.current !== null) return false;
-  return (
-    known.incident.kind === 'single' && known.member.flapping === 'no' && known.member.problem !== problem.id
-  );
+  return !continuesWithNextProblem(known.incident, known.member) && known.member.problem !== problem.id;
+}
+
+/**
+ * Whether a check or node that fails again before its recovery was told continues as the same member. That is
+ * so in a group, while it is flapping, and while the end of its warning waits.
+ */
+export function continuesWithNextProblem({ kind }: Pick<Incident, 'kind'>, member: Member): boolean {
+  return kind !== 'single' || member.flapping !== 'no' || (member.warning?.endsAfterMs ?? 0) > 0;
 }
 
 /**
@@ -206,6 +226,9 @@ function dueOf(pass: Pass, problem: Problem, receiver: string, known: KnownFailu
     if (!isCurrent && !isWaiting && !isMissed) continue;
     if (knows(pass, problem, severity, known))
       return { receiver, severity, severityOffset, atClusterMs: same?.atClusterMs ?? -1, isNotified: true };
+    // What held an outage back until it improved to a warning keeps it untold, as after a recovery.
+    const wasHeld = progress?.suppressedBy || (progress?.severity === severity && progress.isAcknowledged);
+    if (severity !== problem.severity && wasHeld) continue;
     const readyClusterMs = readyClusterMsOf(pass, problem, receiver, severity);
     if (readyClusterMs === never || (!isCurrent && readyClusterMs > clusterMs)) continue;
     const atClusterMs =
@@ -232,8 +255,10 @@ function knows(pass: Pass, problem: Problem, severity: Severity, known: KnownFai
   // After a loss of history the receiver is told again, as soon as the check has a result.
   if (problem.ended === null && isBeforeLoss(pass.input.state, member.notifiedOffset))
     return problem.paused !== '';
+  // The message about the end of an outage tells of the warning that remains.
+  if (member.severity !== severity) return severity === 'warning';
   if (member.isAcknowledged && problem.ended === null && pass.acknowledgedBy(problem) === null) return false;
-  return member.severity === 'critical' || severity === 'warning';
+  return !hasFurtherFinding(pass.progress(problem.id)?.warning, member);
 }
 
 /**
@@ -245,8 +270,10 @@ export function readyClusterMsOf(pass: Pass, problem: Problem, receiver: string,
   const recipient = pass.recipient(problem, receiver, severity);
   const progress = pass.progress(problem.id);
   if (recipient === undefined || progress?.suppressedBy !== null) return never;
-  if (pass.acknowledgedBy(problem) !== null || notifiedCause(pass, problem, recipient) !== undefined)
-    return never;
+  const furtherClusterMs = severity === 'warning' ? furtherFindingClusterMs(pass, problem, recipient) : null;
+  if (furtherClusterMs !== null) return furtherClusterMs;
+  const isAcknowledged = severity === problem.severity && pass.acknowledgedBy(problem) !== null;
+  if (isAcknowledged || notifiedCause(pass, problem, recipient) !== undefined) return never;
   // Do not notify the problem of a whole service while it is paused, that is, while the service's instances
   // are gone or in maintenance. If something is still wrong with an instance, that instance has a problem of
   // its own.
@@ -293,21 +320,23 @@ function wasDue({ before }: Pass, { id }: Problem, receiver: string): boolean {
 }
 
 /**
- * Returns how much longer the problem must last until the route's `delay` is over. Time spent as a warning
- * counts toward the delay only if the route also matches warnings.
+ * Returns how much longer the problem must last until the route's `delay` is over. Time as critical counts
+ * toward the wait of a warning. The reverse holds only for the `delay` of a route that matches both.
  */
 function delayLeftMs(pass: Pass, problem: Problem, recipient: Recipient, severity: Severity): number {
-  const { route, delayMs, escalatesAfterMs } = recipient;
+  const { route, delayMs, receiver } = recipient;
   const { failingMs, criticalMs } = problem;
-  const failingLeftMs = Math.max(delayMs + escalatesAfterMs, parentWaitMs(pass, problem)) - failingMs;
-  if (severity === 'warning') return failingLeftMs;
+  const waitMs = waitMsOf(recipient);
+  const parentLeftMs = parentWaitMs(pass, problem, severity) - lastedMs(problem, severity);
+  if (severity === 'warning')
+    return Math.max(parentLeftMs, waitMs - Math.max(failingMs, untoldOf(pass, problem, receiver).presentMs));
   const selectsWarnings = route.match.severity?.includes('warning') ?? true;
-  const criticalMinMs = selectsWarnings ? Math.min(delayMs, defaultDelayMs) : delayMs + escalatesAfterMs;
-  return Math.max(failingLeftMs, criticalMinMs - criticalMs);
+  const criticalMinMs = selectsWarnings ? Math.min(delayMs, defaultDelayMs) : waitMs;
+  return Math.max(parentLeftMs, waitMs - failingMs, criticalMinMs - criticalMs);
 }
 
 /** Returns how long the problem must last before it is clear that none of its parents has failed too. */
-export function parentWaitMs(pass: Pass, problem: Problem): number {
+export function parentWaitMs(pass: Pass, problem: Problem, severity = problem.severity): number {
   if (problem.paused !== '') return 0;
   if (problem.kind === 'service') {
     // A whole service is held back if all its causes are, so it waits with them for a slow verdict.
@@ -315,7 +344,7 @@ export function parentWaitMs(pass: Pass, problem: Problem): number {
     return waitMs > beforeParentMs && waitMs !== never ? waitMs : 0;
   }
   const { verdictMs } = waitOf(pass.input.state, problem);
-  if (problem.ended === null) return verdictMs;
+  if (problem.ended === null && severity === problem.severity) return verdictMs;
   // A link that returns before its verdict leaves no trace, so a shorter failure of a check may only show that
   // outage.
   const mayBeOutage = problem.kind === 'check' && verdictMs > beforeParentMs;
@@ -347,12 +376,13 @@ export function notifiedCause(pass: Pass, problem: Problem, recipient: Recipient
     const isOver = problem.ended !== null;
     const other = pass.recipient(cause, recipient.receiver, isOver ? 'critical' : cause.severity);
     if (other === undefined || waitMsOf(other) > waitMsOf(recipient)) return false;
-    if (isOver || pass.memberships(cause).some(({ incident }) => incident.receiver === recipient.receiver))
-      return true;
+    const isTold = ({ incident, member }: Membership) =>
+      incident.receiver === recipient.receiver && member.severity === 'critical';
+    if (isOver || pass.memberships(cause).some(isTold)) return true;
     if (cause.ended !== null || cause.paused !== '' || pass.suppression(cause) !== null) return false;
     // If the check or node that causes the service's problem has been failing for only a few seconds, an
     // instance may merely be stopping. Hold the service's notification back until that is clear.
-    if (!pass.hasReached(pass.now.clusterMs + defaultDelayMs - cause.failingMs)) return true;
+    if (!pass.hasReached(pass.now.clusterMs + defaultDelayMs - lastedMs(cause))) return true;
     // Skip the service's notification only if the failed check or node will itself be notified soon.
     // Otherwise a series of check failures, each too short to be notified, would keep the service from ever
     // being notified.

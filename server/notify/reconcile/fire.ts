@@ -10,12 +10,13 @@ import { outageOf } from '../suppression/outage-guard.ts';
 import { alertStart } from './alert-start.ts';
 import { membersMax } from './batches.ts';
 import { alertOf, asListed, contentOf, failingContent, notify } from './content.ts';
-import type { News } from './due.ts';
+import { isNew, type News } from './due.ts';
 import { currentMember } from './follow-up.ts';
 import type { Batch } from './news-queue.ts';
 import type { Pass } from './pass.ts';
 import { returnedLane } from './returned-nodes.ts';
 import type { ReceiverInput } from './types.ts';
+import { toldWarning } from './warnings.ts';
 
 /**
  * Creates the notification about a batch of new problems, and returns a list that holds the updated incident.
@@ -24,11 +25,13 @@ import type { ReceiverInput } from './types.ts';
  */
 export function fire(pass: Pass, receiver: ReceiverInput, batch: Batch): Incident[] {
   const before = batch.incident?.members ?? [];
-  const knownCount = batch.news.filter(({ known }) => known !== undefined).length;
+  const knownCount = batch.news.filter(
+    ({ known }) => known && known.incident.id === batch.incident?.id,
+  ).length;
   const news = rareFirst(batch.news).slice(0, membersMax - before.length + knownCount);
   const added = fittingMembers(pass, receiver, batch, news, before);
   const keys = new Set(added.map(({ key }) => key));
-  const kept = before.filter(({ key }) => !keys.has(key)).map(asListed);
+  const kept = before.filter(({ key }) => !keys.has(key)).map((each) => asListed(pass, receiver.name, each));
   for (const { key } of kept) keys.add(key);
   const rest = restOfOutage(pass, receiver.name, batch, keys).slice(0, Math.max(0, membersMax - keys.size));
   const others = fittingMembers(pass, receiver, batch, rest, [...added, ...kept]);
@@ -64,7 +67,7 @@ export function fire(pass: Pass, receiver: ReceiverInput, batch: Batch): Inciden
       ? contentOf('firing', failing)
       : failingContent(pass, incident, failing);
   const isFlapping = content.kind === 'firing' && failing.every(({ flapping }) => flapping === 'yes');
-  const kind = isFlapping && knownCount === 0 ? 'flapping' : content.kind;
+  const kind = isFlapping && news.every(isNew) ? 'flapping' : content.kind;
   return [notify(pass, incident, { ...content, kind })];
 }
 
@@ -110,17 +113,20 @@ function rareFirst(news: readonly News[]): News[] {
 }
 
 function memberOf(pass: Pass, receiver: ReceiverInput, { kind }: Batch, news: News): Member {
-  const { problem, severity, recipient, known } = news;
+  const { problem, severity, recipient } = news;
+  const known = isNew(news) ? undefined : news.known!.member;
   const progress = pass.progress(problem.id)!;
   const due = progress.due.map((each) =>
     each.receiver === receiver.name ? { ...each, isNotified: true } : each,
   );
   pass.changedProgress.set(problem.id, { ...progress, due });
   const isFlapping =
-    known === undefined ? pass.countChange(receiver.name, problem.key) : known.member.flapping !== 'no';
+    known === undefined ? pass.countChange(receiver.name, problem.key, severity) : known.flapping !== 'no';
+  const warning = severity === 'warning' ? toldWarning(pass, problem, receiver.name, known) : undefined;
   // A missing host has been off for `missing_after`, although its problem is new.
   const mayFlap =
     recipient.route.flapping &&
+    !warning?.endsAfterMs &&
     receiver.refreshMs === null &&
     kind !== 'combined' &&
     problem.status !== 'missing';
@@ -128,7 +134,7 @@ function memberOf(pass: Pass, receiver: ReceiverInput, { kind }: Batch, news: Ne
   const lastedMs = pass.unchangedMs(problem.id);
   const phase = lastedMs >= lastingMs ? 'lasting' : 'yes';
   const flapping = isFlapping && mayFlap ? phase : 'no';
-  const { earlierHealthyMs, ...start } = alertStart(pass, receiver.name, problem, severity, known?.member);
+  const { earlierHealthyMs, ...start } = alertStart(pass, receiver.name, problem, severity, known);
   const alert = {
     ...alertOf(recipient.instance ? { ...problem, ...recipient.instance } : problem, kind),
     ...start,
@@ -146,6 +152,7 @@ function memberOf(pass: Pass, receiver: ReceiverInput, { kind }: Batch, news: Ne
     isAcknowledged: false,
     flapping,
     notifiesEnd: recipient.route.resolved,
+    ...(warning && { warning }),
   };
 }
 
@@ -170,13 +177,13 @@ function restOfOutage(
     const all = pass.memberships(problem).filter((each) => each.incident.receiver === receiver);
     if (all.some((each) => each.incident.scope !== '')) return [];
     if (outageOf(pass.input.state, problem)?.scope !== scope) return [];
-    const [known] = all;
+    const known = all.find(({ member }) => member.severity === 'critical');
     const suppression = pass.suppression(problem);
     const isConsequence =
       suppression?.parent?.isSilenced === false && suppression.parent.node !== problem.node;
     const isListed =
       known === undefined
-        ? isConsequence && problem.failingMs >= recipient.delayMs + recipient.escalatesAfterMs
+        ? isConsequence && problem.criticalMs >= recipient.delayMs + recipient.escalatesAfterMs
         : incident?.scope !== scope && (suppression === null || isConsequence);
     return isListed ? [{ problem, severity, recipient, known, lane, atClusterMs: pass.now.clusterMs }] : [];
   });

@@ -22,23 +22,26 @@ import {
   contentOf,
   contentWithCauses,
   failingContent,
+  hasImproved,
   noticeOf,
   notify,
   shortOutput,
 } from './content.ts';
+import { continuesWithNextProblem } from './due.ts';
 import type { IndexedIncident } from './incident-index.ts';
 import { inputOf } from './inputs.ts';
 import type { MemberSummary } from './member-summary.ts';
 import type { Pass } from './pass.ts';
 import type { ReceiverInput } from './types.ts';
+import { toldWarning } from './warnings.ts';
 
 /** Time without a status change after which a check or node stops counting as flapping. */
 const steadyMs = 300_000;
 /**
- * How long a critical problem must stay a warning before the improvement is notified. Without this wait, a
- * value that hovers around its threshold would cause a notification at every change.
+ * The least time between a correction and the notification before it. Outages that share an incident and
+ * improve to warnings also wait this long for each other.
  */
-const improvedMs = 30_000;
+const correctionMs = 30_000;
 /** The command level from which a stored notification may have `Alert.criticalMs`. */
 const improvedLevel = 4;
 /**
@@ -62,8 +65,15 @@ type Head = Omit<Incident, 'members'>;
  * up to date with the current problems. Returns the same object if nothing has changed.
  */
 export function currentMember(pass: Pass, receiver: ReceiverInput, incident: Head, member: Member): Member {
-  const current = withCurrentProblem(pass, receiver, incident, member);
+  const current = withWarning(pass, receiver, withCurrentProblem(pass, receiver, incident, member));
   return receiver.staysAcknowledged ? withoutEndedAcknowledgement(pass, current) : current;
+}
+
+/** Completes a warning that was told before the upgrade to command level 5. */
+function withWarning(pass: Pass, { name }: ReceiverInput, member: Member): Member {
+  if (member.severity !== 'warning' || member.current !== 'warning' || member.warning) return member;
+  const warning = toldWarning(pass, problemOf(pass, member), name);
+  return warning === undefined ? member : { ...member, warning };
 }
 
 /**
@@ -79,13 +89,9 @@ function withoutEndedAcknowledgement(pass: Pass, member: Member): Member {
   return { ...member, key: '', problem: '', current: null, flapping: 'no', alert };
 }
 
-/**
- * Whether a warning has left the group `incident`, because the receiver got it as critical in another
- * incident.
- */
+/** Whether a warning has left its incident, because the receiver got it as critical in another incident. */
 function hasMoved(pass: Pass, incident: Head, member: Member, problem: Problem): boolean {
-  if (incident.kind !== 'group' || member.severity !== 'warning' || problem.severity !== 'critical')
-    return false;
+  if (member.severity !== 'warning') return false;
   return pass
     .memberships(problem)
     .some(
@@ -94,6 +100,11 @@ function hasMoved(pass: Pass, incident: Head, member: Member, problem: Problem):
         other.member.severity === 'critical' &&
         other.member.current !== null,
     );
+}
+
+/** Whether the failure that the receiver was told of has ended. An outage also ends with a warning. */
+function isOver(member: Pick<Member, 'severity' | 'current'>): boolean {
+  return member.current === null || hasImproved(member);
 }
 
 function withCurrentProblem(
@@ -106,30 +117,46 @@ function withCurrentProblem(
   const { clusterMs, wallMs } = pass.now;
   const own = pass.problem(member.problem);
   const newest = pass.newest(member.key);
-  // A check or node may fail again before its recovery was notified. If the incident covers a group, or the
-  // check or
-  // node is flapping, treat the new failure as a continuation of the old one.
-  const continues = own === undefined || kind !== 'single' || member.flapping !== 'no';
+  const continues = own === undefined || continuesWithNextProblem(incident, member);
   const problem = continues && newest?.ended === null && !newest.isStarting ? newest : own;
   // An open problem counts as ended for this receiver if no route selects its new severity. For example, the
   // problem is now a warning and the receiver gets only critical problems.
   const isSelected = (open: Problem) =>
     open.severity === member.severity ||
     pass.recipients(open).some((recipient) => recipient.receiver === receiver);
-  const isMoved = problem?.ended === null && hasMoved(pass, incident, member, problem);
-  const current = problem?.ended === null && isSelected(problem) && !isMoved ? problem.severity : null;
+  // While an outage is flapping, the warnings in between are recoveries that are not told yet.
+  const isBetweenOutages = (open: Problem) =>
+    member.flapping !== 'no' &&
+    hasImproved({ severity: member.severity, current: open.severity }) &&
+    (member.current === 'critical' || !pass.hasReached(member.changedClusterMs + steadyMs));
+  const isMoved = problem !== undefined && hasMoved(pass, incident, member, problem);
+  const isOpen = problem?.ended === null && !isMoved && isSelected(problem) && !isBetweenOutages(problem);
+  const current = isOpen ? problem.severity : null;
   if (current === member.current && problem === undefined) return member;
-  const status = problem?.ended?.status ?? problem?.status ?? '';
+  const isNowOver = isOver({ severity: member.severity, current });
+  const isHidden = problem === undefined || (!isNowOver && pass.suppression(problem) !== null);
+  // A message about other warnings of the group must not tell of an outage that is suppressed.
+  const staysWarning = isHidden && member.severity === 'warning' && current === 'critical';
+  const status = staysWarning ? 'warning' : (problem?.ended?.status ?? problem?.status ?? '');
   const isSame =
-    current === member.current && status === member.alert.status && problem?.id === member.problem;
-  const earlierHealthyMs = healthyMsBefore(problem, member, own);
+    current === member.current &&
+    status === member.alert.status &&
+    problem?.id === member.problem &&
+    !isMoved;
+  const hasTurned = isNowOver !== isOver(member);
+  // The times of the problem include its warnings, which must not lengthen an outage that is over.
+  const hadWarning = problem?.severity === 'warning' || (problem && problem.failingMs > problem.criticalMs);
+  const keepsTimes = hadWarning && member.severity === 'critical' && isOver(member);
+  const goodMs = (member.alert.healthyMs ?? 0) + (hasTurned ? clusterMs - member.changedClusterMs : 0);
+  const earlierHealthyMs = keepsTimes
+    ? goodMs - (problem.healthyMs ?? 0)
+    : healthyMsBefore(problem, member, own);
   const healthyMs = problem ? earlierHealthyMs + (problem.healthyMs ?? 0) : (member.alert.healthyMs ?? 0);
   if (isSame && healthyMs === (member.alert.healthyMs ?? 0)) return member;
-  if ((current === null) !== (member.current === null)) pass.countChange(receiver, member.key);
-  const isHidden = problem === undefined || (current !== null && pass.suppression(problem) !== null);
+  if (hasTurned) pass.countChange(receiver, member.key, member.severity);
   const output = isHidden ? member.alert.output : shortOutput(currentOutput(problem), kind);
-  const resolvedWallMs =
-    current === null ? Math.max(problem?.ended?.atWallMs ?? wallMs, member.alert.sinceWallMs) : null;
+  const endWallMs = keepsTimes ? changedWallMsOf(pass, member) : (problem?.ended?.atWallMs ?? wallMs);
+  const resolvedWallMs = current === null ? Math.max(endWallMs, member.alert.sinceWallMs) : null;
   // Correct the start time in the alert when a host returns, because its agent may report that the host went
   // away earlier than the servers had noticed. For a reopened problem, that correction has reduced its
   // healthy time.
@@ -155,12 +182,12 @@ function withCurrentProblem(
     },
     earlierHealthyMs: earlierHealthyMs + unnoticedMs,
     current,
-    changedClusterMs: current === member.current ? member.changedClusterMs : clusterMs,
+    changedClusterMs: hasTurned ? clusterMs : member.changedClusterMs,
     flapping: isSteady ? 'no' : member.flapping,
     // A program must close the warning that has moved. A person would take that message, which a chat shows
     // in green right after the critical one, for a recovery. The critical incident reports the real end. The
     // member loses its link to the check, so that the next warning of that check is notified as a new one.
-    ...(isMoved && isForPeople && { notifiesEnd: false, key: '', problem: '' }),
+    ...(isMoved && { notifiesEnd: member.notifiesEnd && !isForPeople, key: '', problem: '' }),
   };
 }
 
@@ -175,7 +202,7 @@ function healthyMsBefore(
   previous: Problem | undefined,
 ): number {
   if (problem === undefined || problem.id === member.problem) return member.earlierHealthyMs ?? 0;
-  const endWallMs = previous?.ended?.atWallMs ?? member.alert.resolvedWallMs ?? problem.sinceWallMs;
+  const endWallMs = member.alert.resolvedWallMs ?? previous?.ended?.atWallMs ?? problem.sinceWallMs;
   return (member.alert.healthyMs ?? 0) + Math.max(0, problem.sinceWallMs - endWallMs);
 }
 
@@ -203,19 +230,22 @@ function problemOf(pass: Pass, member: Member): Problem {
 export function summaryOf(pass: Pass, incident: Head, member: Member): MemberSummary {
   const { severity, current, flapping, changedClusterMs, alert, isAcknowledged } = member;
   const isFailing = current !== null;
+  const isPassing = alert.status === 'passing' && member.key !== '';
+  const endClusterMs = changedClusterMs + (isPassing ? (member.warning?.endsAfterMs ?? 0) : 0);
   const isRecovered =
     !isFailing &&
+    (endClusterMs === changedClusterMs || pass.hasReached(endClusterMs)) &&
     (!isRemoteReturn(pass, alert) || pass.hasReached(changedClusterMs + journalMs)) &&
     (flapping === 'no' || isDeregistered(pass, alert) || pass.hasReached(changedClusterMs + steadyMs));
   return {
     recovered: isRecovered ? 1 : 0,
-    firstRecoveryClusterMs: isRecovered ? changedClusterMs : never,
-    lastRecoveryClusterMs: isRecovered ? changedClusterMs : -never,
+    firstRecoveryClusterMs: isRecovered ? endClusterMs : never,
+    lastRecoveryClusterMs: isRecovered ? endClusterMs : -never,
     recoveryIntervalMs: isFailing ? recoveryIntervalMsOf(pass, incident, member) : null,
     needsAttention: isFailing && needsAttention(pass, member),
     hasAcknowledged: isAcknowledged,
     hasNewAcknowledgement:
-      isFailing && !isAcknowledged && pass.acknowledgedBy(problemOf(pass, member)) !== null,
+      severity === current && !isAcknowledged && pass.acknowledgedBy(problemOf(pass, member)) !== null,
     hasCritical: severity === 'critical' && current !== 'warning',
     outdatedClusterMs: isFailing ? outdatedClusterMsOf(pass, incident, member) : never,
     repeatMs: isFailing ? repeatMsOf(pass, incident, member) : never,
@@ -256,9 +286,14 @@ export function followUp(pass: Pass, receiver: ReceiverInput, holder: IndexedInc
   // notification is still queued. This keeps the queue short when the receiver is down.
   if (isWaiting && incident.kind === 'combined') return incident;
   if (summary.recovered === incident.members.length) return resolve(pass, receiver, incident);
+  // The end of an outage is told at once, whether the check is passing or a warning afterwards.
+  if (incident.kind === 'single' && hasImproved(incident.members[0]!)) return correct(pass, holder);
   const next = acknowledge(pass, holder);
   if (next !== null || isWaiting) return next ?? incident;
-  const changed = resolvePartly(pass, holder) ?? correct(pass, holder) ?? repeat(pass, holder);
+  const correctsClusterMs = Math.max(summary.outdatedClusterMs, incident.notifiedClusterMs + correctionMs);
+  const changed =
+    resolvePartly(pass, holder) ??
+    (pass.hasReached(correctsClusterMs) ? correct(pass, holder) : repeat(pass, holder));
   if (changed === null) refresh(pass, receiver, incident);
   return changed ?? incident;
 }
@@ -347,7 +382,7 @@ function acknowledge(pass: Pass, holder: IndexedIncident): Incident | null {
   // the summary.
   if (note === null) return null;
   const members = incident.members.map((member) =>
-    added.has(member) ? { ...member, severity: member.current!, isAcknowledged: true } : member,
+    added.has(member) ? { ...member, isAcknowledged: true } : member,
   );
   const listed = members.filter(({ current }) => current !== null);
   return notify(
@@ -368,34 +403,32 @@ function needsAttention(pass: Pass, member: Member): boolean {
  */
 function outdatedClusterMsOf(pass: Pass, incident: Head, member: Member): number {
   const { severity, current, flapping, changedClusterMs } = member;
-  const hasImproved = severity === 'critical' && current === 'warning';
-  if (!hasImproved && !(flapping === 'yes' && severity === current)) return never;
+  if (hasImproved(member)) return changedClusterMs + correctionMs;
+  if (flapping !== 'yes' || severity !== current) return never;
   const problem = problemOf(pass, member);
   const hasRoute = pass.recipients(problem).some(({ receiver }) => receiver === incident.receiver);
   const isOutsideHours = hasRoute && pass.recipient(problem, incident.receiver) === undefined;
   if (isOutsideHours || !needsAttention(pass, member)) return never;
-  return changedClusterMs + (hasImproved ? improvedMs : lastingMs);
+  return changedClusterMs + lastingMs;
 }
 
 /**
  * Sends a correction when the last notification has become untrue: a critical problem is now only a warning,
  * or a flapping check now fails continuously.
  */
-function correct(pass: Pass, holder: IndexedIncident): Incident | null {
-  const { incident, summary } = holder;
-  if (!pass.hasReached(Math.max(summary.outdatedClusterMs, incident.notifiedClusterMs + improvedMs)))
-    return null;
+function correct(pass: Pass, holder: IndexedIncident): Incident {
+  const { incident } = holder;
   const outdated = new Set(membersWith(holder, (each) => each.outdatedClusterMs <= pass.now.clusterMs));
   const members = incident.members.map((member): Member => {
-    if (!outdated.has(member)) return asListed(member);
-    return { ...member, severity: member.current!, flapping: member.flapping === 'no' ? 'no' : 'lasting' };
+    if (hasImproved(member)) return asListed(pass, incident.receiver, member);
+    return outdated.has(member) ? { ...member, flapping: 'lasting' } : member;
   });
-  const hasImproved = (at: number) =>
-    pass.input.state.level >= improvedLevel && members[at]!.severity !== incident.members[at]!.severity;
+  const statesLength = (at: number) =>
+    pass.input.state.level >= improvedLevel && hasImproved(incident.members[at]!);
   const listed = members
     .map((member, at) => {
       const criticalMs = downMsOf(member.alert, changedWallMsOf(pass, member));
-      return hasImproved(at) ? { ...member, alert: { ...member.alert, criticalMs } } : member;
+      return statesLength(at) ? { ...member, alert: { ...member.alert, criticalMs } } : member;
     })
     .filter(({ current }) => current !== null);
   return notify(pass, { ...incident, members }, failingContent(pass, incident, listed));
@@ -412,17 +445,15 @@ function repeatMsOf(pass: Pass, { receiver }: Head, member: Member): number {
 
 function repeat(pass: Pass, { incident, summary }: IndexedIncident): Incident | null {
   if (!pass.hasReached(incident.notifiedClusterMs + summary.repeatMs)) return null;
-  const listed = failingOf(incident)
-    .map(asListed)
-    .map((member) =>
-      needsAttention(pass, member)
-        ? {
-            ...member,
-            alert: { ...member.alert, output: alertOf(problemOf(pass, member), incident.kind).output },
-          }
-        : member,
-    );
-  const members = incident.members.map(asListed);
+  const members = incident.members.map((member) => asListed(pass, incident.receiver, member));
+  const listed = failingOf({ ...incident, members }).map((member) =>
+    needsAttention(pass, member)
+      ? {
+          ...member,
+          alert: { ...member.alert, output: alertOf(problemOf(pass, member), incident.kind).output },
+        }
+      : member,
+  );
   return notify(
     pass,
     { ...incident, members },

@@ -56,7 +56,7 @@ export function withInherited(pass: Pass, problem: Problem, own: readonly Recipi
       .filter(({ receiver, route }) => isNew(receiver) && !all.some((each) => each.route === route))
       // For a whole service, it is enough that a route with `kind: service` reports the root's service.
       .filter((each) => held.kind !== 'service' || !hearsOfService(each))
-      .filter(({ delayMs }) => pass.hasReached(pass.now.clusterMs + delayMs - held.failingMs));
+      .filter(({ delayMs }) => pass.hasReached(pass.now.clusterMs + delayMs - held.criticalMs));
     all.push(...inherited(problem, due));
   }
   return all;

@@ -5,6 +5,7 @@
  */
 
 import type { Severity } from '../../../proto/schema/notify/settings.ts';
+import { lastedMs } from '../../../proto/schema/problem-json.ts';
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
 import { parentMaintenanceMsMax } from '../../state/fsm/causes/held-back.ts';
 import { type Inputs, inputKinds } from '../../state/fsm/problems/change-feed.ts';
@@ -13,6 +14,7 @@ import { withSite } from '../../state/fsm/site-members.ts';
 import type { Member } from '../../state/fsm/tables/notify.ts';
 import { formerSubjects } from '../instance-subjects.ts';
 import { earliest, type Now, never } from '../now.ts';
+import { canRecheck, recheckPollMs } from '../rechecks.ts';
 import {
   activeRecipient,
   defaultDelayMs,
@@ -20,7 +22,7 @@ import {
   selectsInstances,
   serviceRecipientsOf,
 } from '../routing.ts';
-import { type Flap, lastingMs, withChange } from '../suppression/flapping.ts';
+import { type Flap, flapName, lastingMs, withChange } from '../suppression/flapping.ts';
 import { needsConfirmation } from '../suppression/lost-history.ts';
 import {
   acknowledgedBy,
@@ -138,7 +140,10 @@ export class Pass {
 
   /** Returns when the newest problem began, in Unix milliseconds. This looks at all problems. */
   lastStartWallMs(): number {
-    this.#lastStartWallMs ??= -earliest(this.before.problems.values(), ({ sinceWallMs }) => -sinceWallMs);
+    this.#lastStartWallMs ??= -earliest(
+      this.before.problems.values(),
+      ({ criticalSinceWallMs, sinceWallMs }) => -(criticalSinceWallMs ?? sinceWallMs),
+    );
     return this.#lastStartWallMs;
   }
 
@@ -233,13 +238,27 @@ export class Pass {
       read.nodeSettings.add(host);
     // No input changes when the maintenance of a parent stops holding the problem back.
     if (isFailing && found?.kind === 'parent')
-      this.hasReached(this.now.clusterMs + parentMaintenanceMsMax - problem.failingMs);
+      this.hasReached(this.now.clusterMs + parentMaintenanceMsMax - lastedMs(problem));
     for (const kind of inputKinds) {
       if (read[kind].size === 0) continue;
       for (const name of read[kind]) if (name !== '') this.inputs.add(inputOf(kind, name));
       read[kind].clear();
     }
-    return found;
+    return found ?? this.#untilRechecked(problem);
+  }
+
+  /** Continues a suppression that has ended until the check has a new result, because the old one may be wrong. */
+  #untilRechecked(problem: Problem): Suppression | null {
+    const { state, isRechecked } = this.input;
+    const { suppressedBy, releasedClusterMs } = this.before.progress.get(problem.id) ?? {};
+    // Without a record, the problem began after the last pass, and its event says whether it was suppressed.
+    const kind = suppressedBy === undefined && problem.isMarked ? 'silence' : suppressedBy;
+    if (kind !== 'silence' && kind !== 'maintenance' && kind !== 'parent') return null;
+    if (isRechecked === undefined || !canRecheck(state, problem)) return null;
+    // `progressOf` stores the time of the release in this pass, and the next pass asks for the result.
+    if (releasedClusterMs != null && isRechecked(problem, releasedClusterMs)) return null;
+    this.hasReached(this.now.clusterMs + recheckPollMs);
+    return { kind, reason: 'the check is being run again', isRechecking: true };
   }
 
   /**
@@ -286,8 +305,8 @@ export class Pass {
    * Records a failure or recovery for flap detection, at most once per step. Returns whether the node,
    * check or service is now flapping for this receiver.
    */
-  countChange(receiver: string, key: string): boolean {
-    const name = `${receiver}/${key}`;
+  countChange(receiver: string, key: string, severity: Severity): boolean {
+    const name = flapName(receiver, key, severity);
     const flap = withChange(this.before.flap.get(name), this.now.clusterMs);
     this.changedFlaps.set(name, flap);
     return flap.flapping;

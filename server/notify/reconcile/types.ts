@@ -51,6 +51,11 @@ export interface ReconcileInput {
    * no agent has.
    */
   readonly isConfirmed?: ((problem: Problem) => boolean) | undefined;
+  /**
+   * Whether the failing check has had a result since `releasedClusterMs`, or the wait for one is over. See
+   * `rechecks.ts`. Default: no check waits.
+   */
+  readonly isRechecked?: ((problem: Problem, releasedClusterMs: number) => boolean) | undefined;
   readonly now: Now;
   /**
    * Facts about the previous pass: its time, the offset of the newest event it saw, and the sequence
@@ -116,6 +121,16 @@ export interface Progress {
    * problems after a while, possibly before this notification is created.
    */
   readonly ended: Problem | null;
+  /** Set from command level 5 while the problem is a warning that nothing suppresses. See `warnings.ts`. */
+  readonly warning?:
+    | {
+        readonly findings: readonly string[];
+        /** Since when the warning has had these findings without a break. */
+        readonly sinceClusterMs: number;
+        /** What the warning said when it was acknowledged. */
+        readonly acknowledgedFindings?: readonly string[] | undefined;
+      }
+    | undefined;
 }
 
 /** What the receivers were told. All of it is saved in Raft. */
@@ -125,7 +140,7 @@ export interface Notified {
   /** The notification state of each problem, by problem id. */
   readonly progress: ReadonlyMap<string, Progress>;
   /**
-   * The flap detection state, keyed by `RECEIVER/KEY`, where KEY identifies the node, check or service.
+   * The flap detection state, keyed by `flapName`.
    * Flapping is detected separately for each receiver, counting only the status changes that are routed to
    * that receiver.
    */

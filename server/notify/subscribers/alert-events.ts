@@ -72,6 +72,6 @@ export function standInOf(pass: Pass, problem: Problem): string | undefined {
     const hasAlert = pass.memberships(problem).some(({ incident }) => incident.receiver === eventLogReceiver);
     return hasAlert ? undefined : notifiedCause(pass, problem, recipient)?.key;
   }
-  const isDue = pass.hasReached(pass.now.clusterMs + recipient.delayMs - problem.failingMs);
+  const isDue = pass.hasReached(pass.now.clusterMs + recipient.delayMs - problem.criticalMs);
   return isDue ? pass.input.state.problems.get(parent.node)?.get(parent.check)?.key : undefined;
 }

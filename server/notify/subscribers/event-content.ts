@@ -3,6 +3,7 @@
 import type { Dependency } from '../../../proto/schema/check-labels.ts';
 import type { ProblemEvidence } from '../../../proto/schema/event.ts';
 import { isHostDependency } from '../../../proto/schema/kubernetes-nodes.ts';
+import { severitySinceWallMs } from '../../../proto/schema/problem-json.ts';
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
 import { causeLine } from '../../../proto/text/check-output.ts';
 import { durationText } from '../../../proto/text/duration.ts';
@@ -22,7 +23,7 @@ export function announcementOf(
   To: Problem['severity'],
   Suppressed = '',
 ): Announcement {
-  const ObservedAt = isoTime(problem.reopenedWallMs ?? problem.sinceWallMs);
+  const ObservedAt = isoTime(Math.max(problem.reopenedWallMs ?? 0, severitySinceWallMs(problem, To)));
   return { name, subject: namesOf(problem), To, Output: outputOf(problem, problem), Suppressed, ObservedAt };
 }
 

@@ -7,6 +7,7 @@
  */
 
 import { stoppingMs } from '../../../proto/schema/constants.ts';
+import { lastedMs } from '../../../proto/schema/problem-json.ts';
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
 import { isUnseenAs, parentWaitMs } from '../reconcile/due.ts';
 import type { Pass } from '../reconcile/pass.ts';
@@ -38,7 +39,7 @@ export function announceProblem(
     if (
       suppressed === '' &&
       ended === null &&
-      !pass.hasReached(pass.now.clusterMs + parentWaitMs(pass, problem) - problem.failingMs)
+      !pass.hasReached(pass.now.clusterMs + parentWaitMs(pass, problem) - lastedMs(problem))
     )
       return progress;
   }
@@ -80,6 +81,7 @@ export function announceProblem(
  */
 function currentSuppressedText(pass: Pass, problem: Problem, progress: Progress): string | null {
   const suppression = pass.suppression(problem);
+  if (suppression?.isRechecking) return null;
   if (suppression !== null)
     return suppression.kind === 'start_period' ? '' : suppressedText(problem, suppression);
   return progress.suppressedBy === null && pass.hasReached(progress.releasedClusterMs ?? 0) ? '' : null;

@@ -16,6 +16,23 @@ export interface Flap {
    */
   readonly samples: number;
   readonly flapping: boolean;
+  /**
+   * The recent periods of a warning that the receiver has not been told of, oldest first. Such a record has a
+   * name of its own, and no samples. See `reconcile/warnings.ts`.
+   */
+  readonly periods?: readonly WarningPeriod[] | undefined;
+}
+
+export interface WarningPeriod {
+  readonly fromClusterMs: number;
+  readonly lengthMs: number;
+  /** When the period stops counting. */
+  readonly expiresClusterMs: number;
+}
+
+/** Returns the name of a record. Warnings are counted apart, so that they make no outage flap. */
+export function flapName(receiver: string, key: string, subject: 'critical' | 'warning' | 'periods'): string {
+  return subject === 'critical' ? `${receiver}/${key}` : `${receiver}/${subject} ${key}`;
 }
 
 /** Three failures and the two recoveries between them. */
@@ -39,7 +56,7 @@ export function withChange(before: Flap | undefined, nowClusterMs: number): Flap
 
 /** Whether all changes are too old to count, so that the state can be deleted. */
 export function hasExpired(flap: Flap, nowClusterMs: number): boolean {
-  return samplesAt(flap, nowClusterMs) === 0;
+  return samplesAt(flap, nowClusterMs) === 0 && (flap.periods?.at(-1)?.expiresClusterMs ?? 0) <= nowClusterMs;
 }
 
 function samplesAt({ atClusterMs, samples }: Flap, nowClusterMs: number): number {

@@ -229,7 +229,7 @@ function isCritical({ status, type, id }: CheckRow): boolean {
  */
 export function outageOf(
   { catalog, outages }: Pick<State, 'catalog' | 'outages'>,
-  alert: Pick<Alert, 'node' | 'service' | 'check' | 'sinceWallMs'>,
+  alert: Pick<Alert, 'node' | 'service' | 'check' | 'sinceWallMs'> & { criticalSinceWallMs?: number | null },
 ): Outage | null {
   const node = outages.size === 0 ? undefined : catalog.node(alert.node);
   if (node === undefined || node.failedWith !== undefined) return null;
@@ -240,5 +240,6 @@ export function outageOf(
     .filter(({ id }) => (alert.check === '' ? true : id === alert.service));
   const scopes = [scopeOfNode(node), ...services.flatMap(({ tags }) => tags.map(scopeOfTag))];
   const found = scopes.map((scope) => outages.get(scope)).find((outage) => outage !== undefined);
-  return found !== undefined && alert.sinceWallMs >= found.sinceWallMs ? found : null;
+  const sinceWallMs = alert.criticalSinceWallMs ?? alert.sinceWallMs;
+  return found !== undefined && sinceWallMs >= found.sinceWallMs ? found : null;
 }

@@ -3,6 +3,7 @@
  * event log, and a receiver that was told about a failure is still told about its end.
  */
 
+import { lastedMs } from '../../../proto/schema/problem-json.ts';
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
 import { type HoldingRoot, holdingRootOf, plannedOfFailure } from '../../state/fsm/causes/held-back.ts';
 import { ackKey, releasedOffset } from '../../state/fsm/problems/acknowledgements.ts';
@@ -27,6 +28,8 @@ export interface Suppression {
   readonly untilWallMs?: number;
   /** The root that holds the problem back. Set only for the kind `parent`. */
   readonly parent?: HoldingRoot;
+  /** Set if the suppression has ended, and lasts only until the check has a new result. */
+  readonly isRechecking?: true;
 }
 
 const starting: Suppression = {
@@ -48,7 +51,7 @@ export function suppressionOf(
   const found =
     problem.kind === 'service'
       ? silenceOfService(state, problem, nowWallMs, inputs)
-      : suppressedBy(state, namedOf(problem), nowWallMs, inputs, problem.failingMs);
+      : suppressedBy(state, namedOf(problem), nowWallMs, inputs, lastedMs(problem));
   return found ?? (problem.isStarting ? starting : null);
 }
 
@@ -146,20 +149,20 @@ export function hidesOtherHosts(
 
 /**
  * Returns the silence, maintenance or failed dependency that would suppress notifications about a node or
- * check, or null. The node or check need not be failing. If it is, `failingMs` says for how long.
+ * check, or null. The node or check need not be failing. If it is, `lastedMs` says for how long.
  */
 export function suppressedBy(
   state: Readonly<State>,
   subject: Named,
   nowWallMs: number,
   inputs?: Inputs,
-  failingMs = 0,
+  lastedMs = 0,
 ): Suppression | null {
   const planned = plannedOfFailure(state, subject, nowWallMs);
   if (planned !== null) return planned;
   const parent = holdingRootOf(
     state,
-    { node: subject.node, check: subject.check, failingMs },
+    { node: subject.node, check: subject.check, lastedMs },
     nowWallMs,
     inputs,
   );
@@ -168,9 +171,10 @@ export function suppressedBy(
 
 /**
  * Returns the name of the person who acknowledged the problem, either directly or through an incident that
- * contains it. Returns null if nobody has. An acknowledgement ends when the problem becomes critical. It also
- * ends when the check or node recovers and fails again, unless it is known to be flapping, when somebody
- * releases the problem, and when history is lost.
+ * contains it. Returns null if nobody has. An acknowledgement ends when the severity changes. It also ends when
+ * the check or node recovers and fails again, unless it is flapping or the end of its warning was not told
+ * yet, when a warning is told with a further finding, when somebody releases the problem, and when history is
+ * lost.
  */
 export function acknowledgedBy(
   { acknowledgements, lostHistory }: Readonly<State>,
@@ -188,11 +192,22 @@ export function acknowledgedBy(
       !isLasting(member) &&
       (member.severity === 'critical' || problem.severity === 'warning'),
   );
-  const fromOffset = Math.min(
-    problem.severityOffset,
-    ...flapping.map(({ member }) => member.notifiedOffset + 1),
+  const warnings = memberships.filter(({ member }) => member.warning && problem.severity === 'warning');
+  const { improvedOffset = 0 } = problem;
+  // An acknowledgement from before the end of an outage may have been about that outage.
+  const lasting = warnings.filter(
+    ({ member }) =>
+      member.warning!.endsAfterMs > 0 && (member.isAcknowledged || member.notifiedOffset >= improvedOffset),
   );
-  const endedOffset = Math.max(lostHistory.offset, releasedOffset({ acknowledgements }, problem.key));
+  const fromOffset = Math.min(
+    Math.max(problem.severityOffset, improvedOffset),
+    ...[...flapping, ...lasting].map(({ member }) => member.notifiedOffset + 1),
+  );
+  const endedOffset = Math.max(
+    lostHistory.offset,
+    releasedOffset({ acknowledgements }, problem.key),
+    ...warnings.map(({ member }) => (member.warning!.addedClusterMs === null ? 0 : member.notifiedOffset)),
+  );
   const by = (key: string, afterOffset = 0) => {
     const found = acknowledgements.get(key);
     return found !== undefined &&

@@ -4,6 +4,7 @@
  */
 
 import { groupBy } from '../../../proto/runtime/group-by.ts';
+import { outputAgeMsMax, warningsLevel } from '../../../proto/schema/constants.ts';
 import type { Problem, ProblemSubject } from '../../../proto/schema/rpc/problems.ts';
 import { durationText } from '../../../proto/text/duration.ts';
 import { joinNames } from '../../../proto/text/join-names.ts';
@@ -156,8 +157,8 @@ export function problemLines(state: Readonly<State>, problem: Problem, wallMs: n
     });
     if (names.length > 0) lines.push(`Services that fail because of it: ${joinNames(names)}`);
   }
-  // The output may be old, because agents send it to the servers only when the status changes. The
-  // leader keeps the output of a target current.
+  // The output may be old, because an agent sends a new one only every 15 minutes, and before 1.4 only with a
+  // new status. The leader keeps the output of a target current.
   const { nodeKind, isTie } = nodeFactsOf(catalog, problem);
   const row = problem.paused === '' ? catalog.check(problem.node, problem.check) : undefined;
   const ageMs = wallMs - Math.max(lastChangeWallMs(state, row) || 0, problem.sinceWallMs);
@@ -166,6 +167,7 @@ export function problemLines(state: Readonly<State>, problem: Problem, wallMs: n
     (nodeKind !== 'target' || isTie) &&
     problem.output !== '' &&
     ageMs >= oldOutputMs &&
+    (ageMs < outputAgeMsMax || (catalog.node(problem.node)?.settings?.level ?? 1) < warningsLevel) &&
     mayStateDurations(state, wallMs)
   ) {
     lines.push(`This result is up to ${durationText(ageMs)} old`);

@@ -15,6 +15,7 @@ function ask(checks: Array<Partial<LocalCheck>>, ids: string[], node = 'web-1', 
     token: () => undefined,
     testChecks: async () => [],
     targetCheck: () => undefined,
+    recheckForOthers: () => null,
     runHistory: () => null,
   });
   return callbacks.calls!['agent.output']!({ node, checks: ids }, peer as typeof server);

@@ -27,13 +27,15 @@ test('a problem that is shorter than `delay` is not notified', () => {
   expect(harness.take()).toEqual(['ops firing 1: web (1)']);
 });
 
-test('a warning that becomes critical is notified again, and a short improvement is not', () => {
+test('each change between warning and critical is notified in the same incident', () => {
   const harness = routed();
   for (const status of ['warning', 'critical', 'warning', 'critical', 'passing']) harness.set('web', status);
   expect(harness.take()).toEqual([
     'ops firing 1: web (1)',
     'ops firing 2: web (1)',
-    'ops resolved 3: web (1)',
+    'ops firing 3: web (1)',
+    'ops firing 4: web (1)',
+    'ops resolved 5: web (1)',
   ]);
 });
 

@@ -27,7 +27,7 @@ test('a warning is sent after 15 minutes and every week, but not to PagerDuty, a
   expect(s.titles()).toEqual([]);
   s.seconds(1 * minutes);
   expect(s.titles()).toEqual(['ops web: disk still has a warning']);
-  s.disk('passing', 1);
+  s.disk('passing', 15 * minutes);
   expect(s.titles()).toEqual(['ops web: disk has recovered after 7 d']);
   expect(s.fsm.log.filter(({ Kind }) => Kind.startsWith('alert.'))).toEqual([]);
 });
@@ -103,7 +103,7 @@ test('each message counts from the time when the problem got its severity', () =
   const told = () => s.sent.splice(0).map((notice) => `${s.render(notice).title}. ${s.render(notice).text}`);
   s.disk('warning', 3 * minutes);
   s.disk('critical', 30);
-  s.disk('passing', 30 * minutes);
+  s.disk('passing', 60 * minutes);
   expect(told()).toEqual([
     'web: disk is critical. Since 03:15 UTC',
     'web: disk has recovered after 30 s. Began at 03:15 UTC and lasted 30 s',
@@ -114,10 +114,10 @@ test('each message counts from the time when the problem got its severity', () =
   s.disk('critical', 5 * minutes);
   s.disk('passing', 1);
   expect(told()).toEqual([
-    'web: disk has a warning. Since 03:45 UTC (15 min)',
-    'web: disk is critical. Since 04:45 UTC',
-    'web: disk has a warning. Since 04:55 UTC',
-    'web: disk is critical. Since 05:55 UTC',
-    'web: disk has recovered after 5 min. From 05:55 to 06:00 UTC (5 min)',
+    'web: disk has a warning. Since 04:15 UTC (15 min)',
+    'web: disk is critical. Since 05:15 UTC',
+    'web: disk has a warning. Since 05:25 UTC',
+    'web: disk is critical. Since 06:25 UTC',
+    'web: disk has recovered after 5 min. From 06:25 to 06:30 UTC (5 min)',
   ]);
 });

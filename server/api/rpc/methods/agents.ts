@@ -23,6 +23,7 @@ type AgentMethod =
   | 'agent.results'
   | 'agent.values'
   | 'agent.runHistory'
+  | 'agent.recheck'
   | 'agent.run'
   | 'agent.test'
   | 'agent.maintenance'
@@ -97,6 +98,11 @@ export const agentMethods = defineMethods(agentRpc, {
     access: 'servers',
     ...localRead,
     handle: (params, request) => passOn('agent.runHistory', params, request),
+  },
+  'agent.recheck': {
+    access: 'servers',
+    ...localRead,
+    handle: (params, request) => passOn('agent.recheck', params, request),
   },
   'agent.run': {
     access: requireOperator,

@@ -4,6 +4,7 @@
  */
 import type { AbsenceEvidence } from '../../../../proto/schema/absence.ts';
 import { isRemoteHost, isSite } from '../../../../proto/schema/catalog.ts';
+import { recheckMs, warningsLevel } from '../../../../proto/schema/constants.ts';
 import type { HealthEvent } from '../../../../proto/schema/event.ts';
 import type { CatalogChanges } from '../../catalog/catalog.ts';
 import { forgetCauses } from '../causes/declared.ts';
@@ -168,9 +169,11 @@ export function recordNode(change: RecordChange, node: string, observedWallMs: n
     });
   const former = new Map(known?.parts.map((part) => [part.id, part]));
   const parts = found.map(({ id, service, health }): Part => {
-    const part = former.get(id)?.service === service ? former.get(id) : undefined;
+    let part = former.get(id)?.service === service ? former.get(id) : undefined;
     if (part !== undefined) former.delete(id);
     if (part !== undefined && healthOf(part) === health) return part;
+    if (part !== undefined && health === 'up' && wasOldResult(change, part, atRecordedMs))
+      part = correctLast(change, node, part, 'maintenance');
     // The journal of a remote host arrives after its recovery, and has the changes from before the recovery.
     const fromRecordedMs =
       part !== undefined && isBehindLink(change, node)
@@ -207,21 +210,28 @@ function recordParents(change: RecordChange, node: string, ofChecks: Health): He
     const known = state.countedNodes.get(node)!;
     state.countedNodes.set(node, {
       ...known,
-      parts: known.parts.with(0, correctToUnknown(change, node, known.parts[0]!)),
+      parts: known.parts.with(0, correctLast(change, node, known.parts[0]!, 'unknown')),
     });
   }
   return health;
 }
 
 /**
- * Changes the time since the last change of a node or instance to unknown time, and returns the corrected
- * part.
+ * Whether a node or instance that is up at `atRecordedMs` was down only by a result from its maintenance. The
+ * leader runs the failing checks again when the maintenance ends.
  */
-function correctToUnknown(change: RecordChange, node: string, part: Part): Part {
+function wasOldResult({ state }: RecordChange, { changes }: Part, atRecordedMs: number): boolean {
+  const [fromRecordedMs, health] = changes.at(-1)!;
+  const isAfterMaintenance = health === 'down' && changes.at(-2)?.[1] === 'maintenance';
+  return state.level >= warningsLevel && isAfterMaintenance && atRecordedMs - fromRecordedMs <= recheckMs;
+}
+
+/** Gives the time since the last change of a node or instance another health, and returns the corrected part. */
+function correctLast(change: RecordChange, node: string, part: Part, after: Health): Part {
   const [fromRecordedMs, before] = part.changes.at(-1)!;
   const untilRecordedMs = Number.POSITIVE_INFINITY;
-  move(change, node, part.service, { fromRecordedMs, untilRecordedMs, before, after: 'unknown' });
-  return { ...part, changes: part.changes.with(-1, [fromRecordedMs, 'unknown']) };
+  move(change, node, part.service, { fromRecordedMs, untilRecordedMs, before, after });
+  return { ...part, changes: part.changes.with(-1, [fromRecordedMs, after]) };
 }
 
 /**
@@ -278,7 +288,7 @@ function afterReturn(change: RecordChange, node: string, known: CountedNode): Co
     const absentMs = timeOf(change).nowRecordedMs - fromRecordedMs;
     if (before !== 'failed' || part.changes.at(-2)?.[1] === 'down' || !isShortRestart(returned, absentMs))
       return part;
-    return correctToUnknown(change, node, part);
+    return correctLast(change, node, part, 'unknown');
   });
   const isRemote = returned.Kind === 'node.recovered' && isBehindLink(change, node);
   return { ...known, parts: isRemote ? afterRemoteReturn(change, returned, parts) : parts };

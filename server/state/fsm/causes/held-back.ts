@@ -5,14 +5,14 @@
 
 import { isRemoteHost, isSite } from '../../../../proto/schema/catalog.ts';
 import { type Dependency, labelsOf } from '../../../../proto/schema/check-labels.ts';
-import { severitySinceWallMs } from '../../../../proto/schema/problem-json.ts';
+import { lastedMs, severitySinceWallMs } from '../../../../proto/schema/problem-json.ts';
 import type { Problem } from '../../../../proto/schema/rpc/problems.ts';
 import { hostSilenceLimits } from '../../../../proto/schema/rpc/silences.ts';
 import { inertTitle } from '../../../../proto/text/node-title.ts';
 import { isExpectedToAnswer } from '../../catalog/site-counts.ts';
 import type { Inputs } from '../problems/change-feed.ts';
 import { subjectOf } from '../problems/subject.ts';
-import { siteMaintenanceReason } from '../silences/maintenance.ts';
+import { isPause, runningPlan, siteMaintenanceReason } from '../silences/maintenance.ts';
 import {
   isSilencedByHost,
   maintenanceOf,
@@ -28,9 +28,9 @@ import { serversLink } from './link.ts';
 import { beforeParentMs, type Failure } from './parent-kind.ts';
 
 /**
- * The maintenance of a host holds back a problem of another node only until that problem has been failing for
- * this long. The age of the maintenance would be no limit, because root on the host can start maintenance
- * again at any time. The maintenance of a site has no such limit, because no host can start it.
+ * The maintenance of a host, and the pause of a target or cron job, hold back a problem of another node only
+ * until that problem has lasted this long. A pause is easily forgotten. The age of the maintenance would be no
+ * limit, because root on the host can start maintenance again at any time. The maintenance of a site has no such limit, because no host can start it.
  */
 export const parentMaintenanceMsMax = hostSilenceLimits.durationMs;
 
@@ -47,12 +47,12 @@ export interface HoldingRoot extends Failure {
 }
 
 /**
- * Returns the root of a node or check, or null. The subject need not be failing. If it is, `failingMs` says for
+ * Returns the root of a node or check, or null. The subject need not be failing. If it is, `lastedMs` says for
  * how long. Adds the nodes and services on which the result depends to `inputs`.
  */
 export function holdingRootOf(
   state: Readonly<State>,
-  subject: Failure & { readonly failingMs?: number },
+  subject: Failure & { readonly lastedMs?: number },
   nowWallMs: number,
   inputs?: Inputs,
 ): HoldingRoot | null {
@@ -67,9 +67,10 @@ export function holdingRootOf(
     failure.maintenance === undefined &&
     isSilencedByHost(state, named(failure), nowWallMs);
   const isPastMaintenanceLimit = (failure: Failure) =>
-    (subject.failingMs ?? 0) >= parentMaintenanceMsMax &&
+    (subject.lastedMs ?? 0) >= parentMaintenanceMsMax &&
     failure.node !== subject.node &&
-    state.catalog.node(failure.node)?.external !== true &&
+    (state.catalog.node(failure.node)?.external !== true ||
+      (isPause(state, failure.node) && runningPlan(state, failure.node) === undefined)) &&
     siteMaintenanceReason(state, siteOf(state, failure.node)) === undefined &&
     (failure.maintenance !== undefined || maintenanceOf(state, named(failure)) !== null);
   const isPlanned = (failure: Failure) =>
@@ -125,8 +126,9 @@ export function causingRootOf(
   problem: Problem,
   nowWallMs: number,
 ): HoldingRoot | null {
-  const root =
-    problem.kind === 'check' || problem.kind === 'node' ? holdingRootOf(state, problem, nowWallMs) : null;
+  if (problem.kind !== 'check' && problem.kind !== 'node') return null;
+  const { node, check } = problem;
+  const root = holdingRootOf(state, { node, check, lastedMs: lastedMs(problem) }, nowWallMs);
   return root !== null && isCausedBy(state, problem, root) ? root : null;
 }
 

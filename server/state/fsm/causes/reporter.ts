@@ -1,16 +1,25 @@
-/** The parent of a late cron job or a stale target: the remote host or site that should deliver its result. */
+/**
+ * The parent of a late cron job or a stale target: the remote host or site that should deliver its result. Any
+ * hosts are the parents of a stale target if they are all its agents, and are all in maintenance.
+ */
 import { groupBy } from '../../../../proto/runtime/group-by.ts';
 import { isRemoteHost, isSite, type NodeRow } from '../../../../proto/schema/catalog.ts';
-import { answeringHosts, checksOf, isNodeDown, targetsOf } from './link.ts';
+import { nodeFailures } from './declared.ts';
+import { answeringHosts, checksOf, targetsOf } from './link.ts';
 import { type CauseState, onNode, type ParentKind, readNode } from './parent-kind.ts';
 
 export const reporter: ParentKind = {
   parents(walk, { node, check }) {
     const { state } = walk;
     const isMissing = isOnlyLate(state, node) || state.catalog.check(node, check)?.status === 'stale';
-    const parent = isMissing && (reportingNodeOf(state, node) ?? onlyAgentOf(state, node));
-    return parent && isNodeDown(walk, readNode(walk, parent.name)!) ? [onNode(parent.name)] : [];
+    if (!isMissing) return [];
+    const parent = reportingNodeOf(state, node) ?? onlyAgentOf(state, node);
+    if (parent !== undefined)
+      return nodeFailures(walk, readNode(walk, parent.name)!.name).length > 0 ? [onNode(parent.name)] : [];
+    const agents = (state.targetAgents.get(node) ?? []).filter((name) => readNode(walk, name));
+    return agents.every((name) => nodeFailures(walk, name)[0]?.maintenance) ? agents.map(onNode) : [];
   },
+  failuresOf: (walk, { node }) => nodeFailures(walk, node),
   children({ state }, { node, check }) {
     if (check !== '') return [];
     const isOfSite = isSite(state.catalog.node(node));

@@ -4,6 +4,7 @@
  */
 import { z } from 'zod';
 import { boundedCheckId, boundedName, shortenedText } from '../../../../proto/schema/bounded.ts';
+import { warningsLevel } from '../../../../proto/schema/constants.ts';
 import { joinNames } from '../../../../proto/text/join-names.ts';
 import type { Change } from '../change.ts';
 import { moveTimes } from '../move-times.ts';
@@ -147,6 +148,9 @@ function applyAcknowledge(
   const problem = change.state.problems.get(node)?.get(check);
   for (const id of problem === undefined ? [incident] : [incident, problem.id])
     store(change, { incident: id, node, check, by });
+  // A warning that comes and goes is a series of problems, so the acknowledgement of one names the check too.
+  if (only?.id === incident && only.status === 'warning' && change.state.level >= warningsLevel)
+    store(change, { incident: '', node: only.subject.node, check: only.subject.check, by });
   return {};
 }
 

@@ -10,7 +10,7 @@ import {
 } from '../../../../proto/schema/built-in-checks.ts';
 import type { CheckRow } from '../../../../proto/schema/catalog.ts';
 import { startPeriodOf } from '../../../../proto/schema/check-labels.ts';
-import { serfHealth } from '../../../../proto/schema/constants.ts';
+import { serfHealth, warningsLevel } from '../../../../proto/schema/constants.ts';
 import type { HealthEvent } from '../../../../proto/schema/event.ts';
 import type { ProblemSubject } from '../../../../proto/schema/rpc/problems.ts';
 import { deleteIn, setIn } from '../../catalog/by-node.ts';
@@ -85,8 +85,8 @@ function observe(
 }
 
 /**
- * Whether a check that the catalog shows as passing needs a new start period when it is registered again. The
- * check needs one if it now has no result, or if it fails within a minute after its node has returned.
+ * Whether a check that the catalog shows as passing or a warning needs a new start period when it is registered
+ * again. The check needs one if it now has no result, or if it fails within a minute after its node has returned.
  *
  * The event `check.added` begins all other start periods, but is missing here: after a power cut the check is
  * still in the catalog, so registering the check again adds nothing.
@@ -96,7 +96,9 @@ export function startsAnew(
   node: string,
   { id, status }: { readonly id: string; readonly status: string },
 ): boolean {
-  if (status === 'passing' || catalog.check(node, id)?.status !== 'passing') return false;
+  const before = catalog.check(node, id)?.status;
+  const worked = before === 'passing' || (before === 'warning' && state.level >= warningsLevel);
+  if (status === 'passing' || status === before || !worked) return false;
   const failure = state.problems.get(node)?.get('');
   const hasReturned = failure !== undefined && wallMs - (failure.ended?.atWallMs ?? wallMs) <= registerMs;
   return hasReturned || status === 'pending';

@@ -11,7 +11,7 @@
 
 import { hash } from 'node:crypto';
 import { withKeys } from '../../../../proto/runtime/with-keys.ts';
-import { stoppingMs } from '../../../../proto/schema/constants.ts';
+import { stoppingMs, warningsLevel } from '../../../../proto/schema/constants.ts';
 import type { HealthEvent } from '../../../../proto/schema/event.ts';
 import { withoutMiddle } from '../../../../proto/text/shorten.ts';
 import type { Change } from '../change.ts';
@@ -115,7 +115,8 @@ export function fail(change: ProblemChange, failure: Failure, at: Moment): Probl
   const isCritical = failure.status !== 'warning';
   const isWorse = row.ended !== null || (isCritical && row.status === 'warning');
   // `criticalMs` adds up separate critical phases only if they are close together. After more than a minute
-  // with the status `warning`, `criticalMs` starts again at zero.
+  // with the status `warning`, `criticalMs` starts again at zero. `afterChangeOfSeverity` replaces this rule
+  // from command level 5 on.
   const wasLongWarning = known?.status === 'warning' && at.clusterMs - known.countedClusterMs > reopenMs;
   const isCriticalAnew = isCritical && wasLongWarning;
   const criticalSinceWallMs =
@@ -132,6 +133,7 @@ export function fail(change: ProblemChange, failure: Failure, at: Moment): Probl
     // stopping the instance.
     earlierMs: row.ended?.status === 'passing' && row.subject.service !== '' ? row.failingMs : row.earlierMs,
     criticalSinceWallMs: criticalSinceWallMs ?? (isCritical ? at.wallMs : null),
+    ...(change.state.level >= warningsLevel && afterChangeOfSeverity(row, failure, at)),
     countedClusterMs: Math.max(row.countedClusterMs, at.clusterMs),
     isMarked: at.isMarked,
     paused: '',
@@ -140,6 +142,23 @@ export function fail(change: ProblemChange, failure: Failure, at: Moment): Probl
   });
   if (known !== undefined && before === undefined) keepEarlier(change, known);
   return stored;
+}
+
+/**
+ * Returns the fields with which an outage begins or ends in the problem `row` of a check that is a warning
+ * before or afterwards. The outage gets the times and the start period that it would have if the check had
+ * been passing.
+ */
+function afterChangeOfSeverity(row: ProblemRow, { status, start }: Failure, at: Moment): Partial<ProblemRow> {
+  if ((status === 'warning') === (row.status === 'warning')) return {};
+  if (status === 'warning')
+    return { improved: { offset: at.offset, clusterMs: row.countedClusterMs }, earlierMs: 0 };
+  const earlierMs = row.subject.service === '' ? 0 : row.failingMs;
+  const isReopened = at.clusterMs - (row.improved?.clusterMs ?? -Infinity) <= reopenMs;
+  const { criticalMs, criticalSinceWallMs } = row;
+  return isReopened
+    ? { earlierMs, criticalMs, criticalSinceWallMs, reopenedWallMs: at.wallMs }
+    : { earlierMs, criticalMs: 0, criticalSinceWallMs: at.wallMs, start: start ?? row.start };
 }
 
 /**

@@ -117,6 +117,7 @@ function problemOf(row: ProblemRow, clusterMs: number, toWallMs: number): Proble
     earlierMs: row.earlierMs,
     healthyMs: row.healthyMs,
     reopenedWallMs: row.reopenedWallMs,
+    ...(row.improved && { improvedOffset: row.improved.offset }),
     paused: row.paused,
     isMarked: row.isMarked,
     causes: row.causes,

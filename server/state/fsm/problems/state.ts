@@ -66,6 +66,8 @@ export const problemRow = z.object({
   earlierMs: z.number(),
   healthyMs: z.number().optional(),
   reopenedWallMs: z.number().optional(),
+  /** The offset of the event with which the check last improved to a warning, and the end of that outage. */
+  improved: z.object({ offset: count, clusterMs: z.number() }).optional(),
   /**
    * The time up to which `failingMs` and `criticalMs` have been counted; `counted` adds the time since then.
    * For a problem that is paused or has ended, this is the last moment at which the check, node or service

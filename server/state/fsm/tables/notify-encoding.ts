@@ -31,14 +31,15 @@ function mapMembers<From>(
 }
 
 function packMember(member: Member) {
-  const { alert } = member;
-  return [
+  const { alert, warning } = member;
+  const packed = [
     [member.key, member.problem, member.severity, member.current, member.isAcknowledged, member.flapping],
     [member.notifiesEnd, member.changedClusterMs, member.notifiedClusterMs, member.notifiedOffset],
     [alert.node, alert.service, alert.check, alert.name, alert.status, alert.output],
     [alert.sinceWallMs, alert.resolvedWallMs, alert.labels, alert.offset],
     [alert.serviceName, alert.healthyMs, alert.isDurationUncertain, alert.host, member.earlierHealthyMs],
   ] as const;
+  return warning === undefined ? packed : ([...packed, warning] as const);
 }
 
 function unpackMember([
@@ -47,6 +48,7 @@ function unpackMember([
   [node, service, check, name, status, output],
   [sinceWallMs, resolvedWallMs, labels, offset],
   [serviceName, healthyMs, isDurationUncertain, host, earlierHealthyMs],
+  warning,
 ]: PackedMember): Member {
   const alert: Member['alert'] = {
     node,
@@ -76,6 +78,7 @@ function unpackMember([
     isAcknowledged,
     flapping,
     notifiesEnd,
+    ...(warning && { warning }),
   };
   return earlierHealthyMs === undefined ? member : Object.assign(member, { earlierHealthyMs });
 }

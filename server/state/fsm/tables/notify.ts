@@ -42,6 +42,9 @@ export const alertFields = {
   offset: number,
 };
 
+/** Short hashes of the kinds of findings in the output of a warning. See `server/notify/reconcile/warnings.ts`. */
+export const findings = z.array(text).max(100).readonly();
+
 const severity = z.enum(['critical', 'warning']);
 
 /**
@@ -63,7 +66,10 @@ const member = z.object({
   severity,
   /** The severity that the problem has now; null once it has recovered. */
   current: severity.nullable(),
-  /** Cluster time at which `current` changed, in milliseconds. */
+  /**
+   * Cluster time at which the failure last ended or began again, in milliseconds. A critical failure also
+   * ends with a warning.
+   */
   changedClusterMs: number,
   /**
    * Cluster time at which the failure was notified. `notifiedOffset` is the offset of the newest event at
@@ -84,6 +90,17 @@ const member = z.object({
    * notified the failure.
    */
   notifiesEnd: z.boolean(),
+  /** Set from command level 5 if the receiver was last told of a warning. */
+  warning: z
+    .object({
+      /** How long the check must pass before the end of the warning is told. */
+      endsAfterMs: number,
+      /** What the receiver was told of. */
+      findings,
+      /** When the receiver was last told of a further finding; null if never. */
+      addedClusterMs: number.nullable(),
+    })
+    .optional(),
 });
 export type Member = Readonly<z.infer<typeof member>>;
 

@@ -97,6 +97,7 @@ const table: { [M in RpcMethod]: [allowed: Who[], params: ParamsOf<M>] } = {
   'agent.token': [servers, {}],
   'agent.keyring': [servers, { node, operation: 'list', key: '', version: 0 }],
   'keyring.run': [managers, { operation: 'install', key: '' }],
+  'agent.recheck': [servers, { node, checks: [] }],
   'agent.results': [servers, { node, checks: [], outputMax: 0 }],
   'agent.runHistory': [servers, member],
   'agent.values': [ownNode, { node, check: 'serfHealth' }],

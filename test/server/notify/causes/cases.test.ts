@@ -41,6 +41,40 @@ test('a check that does not affect discovery does not make its service a failed 
   expect(told(run)).toEqual(['ops db-1/backup', 'ops web/cart']);
 });
 
+test('a paused parent that is failing holds a problem back for 24 hours', () => {
+  const run = new Scenario();
+  run.fleet.addTarget('switch', ['web']);
+  run.fleet.setPaused('switch', true);
+  run.fleet.setTarget('switch', 'critical');
+  failCart(run, { depends_on: [{ node: 'switch' }] });
+  run.withoutLeader(24 * 3_600 - 330);
+  run.seconds(20);
+  expect(told(run)).toEqual([]);
+  run.seconds(60);
+  expect(told(run)).toEqual(['ops web/cart']);
+});
+
+test.each([
+  ['a remote host', { site: '' }, ['ops backup/run', 'ops printer/port']],
+  ['a client host', {}, ['ops printer/port']],
+])('the maintenance of %s that is shut down holds back what needs its reports', (_, options, missing) => {
+  const run = new Scenario();
+  const { fleet } = run;
+  fleet.addHost('office', options);
+  fleet.addTarget('printer', ['office']);
+  if ('site' in options) fleet.addJob('backup', {}, 'office');
+  fleet.setMaintenance('office', true);
+  fleet.shutDown('office');
+  fleet.setTarget('printer', 'stale');
+  if ('site' in options) fleet.miss('backup');
+  run.seconds(300);
+  expect(told(run)).toEqual([]);
+  fleet.start('office');
+  fleet.setMaintenance('office', false);
+  run.seconds(60);
+  expect(told(run).sort()).toEqual(missing);
+});
+
 test('a failed instance is the root, and not one in maintenance, whatever their names', () => {
   for (const [planned, failed] of [
     ['db-1', 'db-2'],

@@ -13,7 +13,7 @@ test('after a recovery that was notified, the next failure has its own length', 
   run.disk('warning', 10);
   run.disk('critical', 21);
   run.disk('passing', 1);
-  expect(run.titles().at(-1)).toBe('ops web: disk has recovered after 31 s');
+  expect(run.titles().at(-1)).toBe('ops web: disk has recovered after 21 s');
 });
 
 test('failures of 1 s and 7 s that are 48 s apart, and are notified as one, have lasted for 8 s', () => {

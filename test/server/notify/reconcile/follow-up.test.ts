@@ -212,7 +212,7 @@ test('reminders do not keep a new problem out of its group', () => {
 });
 
 test('after a reminder that showed a warning, the return to critical is notified', () => {
-  const run = new Scenario({ receiver: 'ops', repeat: '1m' });
+  const run = new Scenario({ receiver: 'ops', repeat: '1m', group: 'check', group_wait: '0s' });
   run.disk('critical', 60);
   run.disk('warning', 10);
   run.disk('critical', 10);

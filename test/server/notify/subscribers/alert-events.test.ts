@@ -55,6 +55,7 @@ test('a failure that begins in a silence is an alert when the silence ends', () 
 test('a warning is an alert only while it is critical', () => {
   const scenario = new Scenario();
   for (const status of ['warning', 'critical', 'warning', 'passing'] as const) scenario.disk(status, 60);
+  scenario.seconds(15 * 60);
   expect(alertsOf(scenario)).toEqual([
     'alert.opened web: disk is critical',
     'alert.resolved web: disk has a warning',

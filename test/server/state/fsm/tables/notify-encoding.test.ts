@@ -36,7 +36,12 @@ const fullAlert: Required<Member['alert']> = {
   isDurationUncertain: false,
   host: 'web-2',
 };
-const fullMember: Required<Member> = { ...member, alert: fullAlert, earlierHealthyMs: -6 };
+const fullMember: Required<Member> = {
+  ...member,
+  alert: fullAlert,
+  earlierHealthyMs: -6,
+  warning: { endsAfterMs: 7, findings: ['0a1b2c3d'], addedClusterMs: null },
+};
 
 const subject: NonNullable<Announcement['subject']> = {
   Node: 'web-1',
