@@ -29,6 +29,8 @@ export interface RunLoopOptions {
   readonly schedule: CheckSchedule;
   readonly memory: CheckMemory;
   outputBytesMax(): number;
+  /** Returns the pause after which a failed run is repeated instead of reported, or undefined to report it. */
+  repeatAfterMs(): number | undefined;
   /**
    * Called with the result of each run. Returns the new state of the check and, for a check with a pattern,
    * the states of its failing mounts, units or containers. Each state asks for a time of the next run, and
@@ -65,15 +67,20 @@ export class RunLoop {
   #run: Run | null = null;
   #timer: Timer | null = null;
   #nextStartMs = Number.POSITIVE_INFINITY;
+  /** Whether the last run has failed, and the next one decides whether that counts. */
+  #awaitsRepeat = false;
   readonly #stopping = new LightAbortController();
 
   constructor(options: RunLoopOptions) {
     this.#options = options;
   }
 
-  /** Whether the check is running. A run that still waits for a slot in the limiter does not count. */
+  /**
+   * Whether the check is running, or pauses before it repeats a failed run. A run that still waits for a slot in
+   * the limiter does not count.
+   */
   get isRunning(): boolean {
-    return this.#run?.hasStarted ?? false;
+    return this.#run?.hasStarted ?? this.#awaitsRepeat;
   }
 
   /** Time of the next run on the monotonic clock; Infinity when none is scheduled. */
@@ -177,6 +184,12 @@ export class RunLoop {
     this.#run = null;
     if (result === null || this.#stopping.aborted) return null;
     if (run.isDistrusted && result.status !== 'passing') return this.#start(clock.nowMs(), true).result;
+    const pauseMs = result.status === 'critical' && !this.#awaitsRepeat && this.#options.repeatAfterMs();
+    this.#awaitsRepeat = Boolean(pauseMs);
+    if (pauseMs) {
+      this.#schedule(clock.nowMs() + pauseMs);
+      return result;
+    }
     const durationMs = clock.nowMs() - startedAtMs;
     const startDelayMs = Math.max(0, startedAtMs - scheduledAtMs);
     const states = onResult({ definition, result, durationMs, startDelayMs });

@@ -124,6 +124,7 @@ export class ScheduledCheck {
           host,
           memory: this.#memory,
           outputBytesMax: () => this.#outputBytesMax(),
+          repeatAfterMs: () => (this.#state.status === 'critical' ? undefined : definition.repeatAfterMs),
           onResult: (report) => {
             const { failures } = this.#state;
             this.recordRun(report);

@@ -108,7 +108,8 @@ const targetFields: readonly Field[] = [
   {
     label: 'Failures in a row before it is down',
     keys: ['checks.0.failures_before_critical'],
-    placeholder: '1',
+    hint: 'Automatic repeats a failed check after 3 seconds. With a number, the repeats wait for the next check.',
+    placeholder: 'automatic',
     isAdvanced: true,
     parse: number,
   },
@@ -126,8 +127,7 @@ const targetFields: readonly Field[] = [
   nameField,
 ];
 
-/** With two failures in a row, a single lost packet notifies nobody. */
-const newTarget = (id: string) => ({ checks: [{ id, interval: '30s', failures_before_critical: 2 }] });
+const newTarget = (id: string) => ({ checks: [{ id, interval: '30s' }] });
 
 const json = { keys: ['checks.0.assert.json'], compound: jsonAssertion, isAdvanced: true };
 const login = { keys: ['checks.0.header.Authorization'], compound: authorization, isAdvanced: true };

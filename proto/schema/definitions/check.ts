@@ -90,7 +90,9 @@ const commonKeys = {
     .int()
     .nonnegative()
     .optional()
-    .describe('Number of failed runs in a row that make the check critical; default: 1.'),
+    .describe(
+      'Number of failed runs in a row that make the check critical; default: 1. Without this key, a check of a target first repeats a failed run after 3s, or after its `retry_interval`.',
+    ),
   stale_after: z
     .number()
     .nonnegative()
@@ -177,6 +179,11 @@ export interface CheckDefinition {
   readonly successBeforePassing: number;
   readonly failuresBeforeWarning: number;
   readonly failuresBeforeCritical: number;
+  /**
+   * Set on a check of a target without `failures_before_critical`. Unless the check is critical already, a failed
+   * run does not count, and is repeated this many milliseconds after its end.
+   */
+  readonly repeatAfterMs?: number;
   /** Number of intervals without a result after which the check is stale; 0: never. */
   readonly staleAfterIntervals: number;
   /** Maximum bytes of output to keep, or null to use the agent's limit. */

@@ -36,6 +36,8 @@ export function uniqueName(kind: FleetKind, name: string): string {
 const sourceLengthMax = 64 * 1024;
 const agentsDefault = 3;
 const agentsMax = 9;
+/** The pause before a check of a target repeats a failed run, so that one lost request is no outage. */
+const repeatAfterMsDefault = 3_000;
 export const checksOfTargetMax = 100;
 const patternsMax = 64;
 /** Default time by which a cron job may be late. It is one hour, as in Healthchecks.io. */
@@ -281,7 +283,9 @@ function buildTarget(raw: Raw<'targets'>, parsing: Parsing): Target {
     }
     if (serviceId !== '') refuse([...at, 'service_id'], 'cannot be used: a target has no services');
     if (own.status !== undefined) refuse([...at, 'status'], 'cannot be used: the agents decide the status');
-    return [check];
+    if (own.failures_before_critical !== undefined) return [check];
+    const repeatAfterMs = check.definition.retryIntervalMs ?? repeatAfterMsDefault;
+    return [{ ...check, definition: { ...check.definition, repeatAfterMs } }];
   });
   if (from.site !== undefined && from.select?.site !== undefined)
     refuse(['from', 'site'], 'cannot be combined with select.site');

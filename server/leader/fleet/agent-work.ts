@@ -12,6 +12,7 @@ import type { FleetCheckDefinition } from '../../../proto/schema/definitions/fle
 import { refused, withheldLabels } from '../../../proto/schema/refused-check.ts';
 import type { AgentWork } from '../../../proto/schema/rpc/fleet.ts';
 import { hasLiteralSecret } from '../../../proto/text/literal-secrets.ts';
+import { programVersion } from '../../../proto/version.ts';
 import { parsed } from '../../state/fsm/fleet/definitions.ts';
 import { workTopics } from '../../state/fsm/fleet/state.ts';
 import { isWithheld, withheldReason } from '../../state/fsm/fleet/withheld.ts';
@@ -52,7 +53,8 @@ export function* workOf(
     return !target.hasSecret || (isSelected(target.select, host) && !isWithheld(state, target, host.name));
   });
   const targetRows = assignedRows.filter((_, at) => mayRead[at]);
-  const hash = createHash('sha256');
+  // Another version may parse the same source with other defaults, and the agent has saved the parsed checks.
+  const hash = createHash('sha256').update(programVersion);
   // With the digest of a withheld source, the host could test guesses of the secret.
   yield* mapSliced([...checkRows, ...targetRows], (row) =>
     hash.update(`${row.revision} ${withheld.has(row) ? row.name : row.source}\n`),

@@ -6,6 +6,7 @@
 import type { Clock } from '../../../proto/runtime/host.ts';
 import type { CheckDefinition } from '../../../proto/schema/definitions.ts';
 import { parseCron } from '../../../proto/text/cron.ts';
+import { failedRunsOf } from './detection-time.ts';
 import { type AgentResult, isUsable } from './majority.ts';
 
 /**
@@ -79,14 +80,14 @@ export class AwaitedAgents {
 }
 
 /**
- * Returns how long to wait for an agent's result: for example 40 s with `interval: 5s` and `timeout: 10s`, or
- * 3 hours and 10 s with `interval: 1h`.
+ * Returns how long to wait for an agent's result: for example 50 s with `interval: 5s` and `timeout: 10s`, or
+ * 3 hours and 20 s with `interval: 1h`.
  */
 function waitLimitMs(definition: CheckDefinition | undefined, wallMs: number): number {
   if (definition === undefined) return restartMs;
   // Add one timeout for each run that a threshold needs, because each run may last until its timeout and the
   // next run starts only afterwards.
-  const needed = Math.max(1, definition.failuresBeforeCritical, definition.successBeforePassing);
+  const needed = Math.max(failedRunsOf(definition), definition.successBeforePassing);
   const runsMs = timeOfRunsMs(definition, Math.max(runsMin, needed), wallMs);
   return Math.max(restartMs, runsMs) + needed * definition.timeoutMs;
 }

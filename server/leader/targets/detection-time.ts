@@ -7,6 +7,11 @@ const reportMs = 5_000;
 const cronIntervalMs = 60_000;
 const detectionMsMax = 86_400_000;
 
+/** Returns how many runs in a row must fail to make the check critical. */
+export function failedRunsOf({ failuresBeforeCritical, repeatAfterMs }: CheckDefinition): number {
+  return repeatAfterMs === undefined ? failuresBeforeCritical : 2;
+}
+
 /**
  * Returns the longest times from a failure, and from a recovery, to the new status. Each is at most one day.
  */
@@ -19,9 +24,10 @@ export function detectionTimeOf(definition: CheckDefinition) {
   };
   const whileCriticalMs = recoveryIntervalMs ?? intervalMs;
   const longestPauseMs = Math.max(whileCriticalMs, recoveryIntervalMaxMs ?? 0);
+  const retryMs = definition.repeatAfterMs ?? retryIntervalMs ?? intervalMs;
   return {
     check: id,
-    failureMs: timeOfRuns(definition.failuresBeforeCritical, intervalMs, retryIntervalMs ?? intervalMs),
+    failureMs: timeOfRuns(failedRunsOf(definition), intervalMs, retryMs),
     recoveryMs: timeOfRuns(definition.successBeforePassing, longestPauseMs, whileCriticalMs),
   };
 }

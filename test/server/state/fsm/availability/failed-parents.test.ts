@@ -47,10 +47,10 @@ function started(parent: object = { node: 'internet' }) {
 test.each([
   ['internet critical, blog critical, 300, blog passing, internet passing, 9', 'unknown 300, passing 9'],
   [
-    'blog critical, 20, internet critical, 300, internet passing, 40, blog passing, 9',
-    'unknown 360, passing 9',
+    'blog critical, 28, internet critical, 300, internet passing, 40, blog passing, 9',
+    'unknown 368, passing 9',
   ],
-  ['blog critical, 21, internet critical, 300', 'critical 21, unknown 300'],
+  ['blog critical, 29, internet critical, 300', 'critical 29, unknown 300'],
   [
     'internet critical, blog critical, 300, internet passing, 41, blog passing, 9',
     'unknown 300, critical 41, passing 9',
