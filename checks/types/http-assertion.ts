@@ -34,7 +34,7 @@ export function assertResponse(assertion: HttpAssertion | null, timed: TimedResp
     ...statusFailures(assertion, response),
     ...headerFailures(assertion, response),
     ...(bodyError && needsBody(assertion)
-      ? [failure(`the body is incomplete: ${bodyError.message}`)]
+      ? [incompleteBody(bodyError)]
       : [
           ...bodyFailures(assertion, response),
           ...wholeBodyFailures(assertion, response),
@@ -43,6 +43,10 @@ export function assertResponse(assertion: HttpAssertion | null, timed: TimedResp
     ...latencyFailures(assertion, latencyMs),
     ...certificateFailures(assertion, response, wallMs),
   ];
+}
+
+export function incompleteBody({ message }: Error): Failure {
+  return failure(`the body is incomplete: ${message}`);
 }
 
 export function needsBody(assertion: HttpAssertion | null): boolean {

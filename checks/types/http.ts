@@ -19,6 +19,7 @@ import {
   assertResponse,
   bodyAssertedBytesMax,
   expiryWarnings,
+  incompleteBody,
   needsBody,
   needsCertificate,
 } from './http-assertion.ts';
@@ -40,6 +41,8 @@ export type HttpSpec = SpecOf<'http'> & {
    * `except` has the servers that a `tls` check covers, as in `URL.host`: `shop.example` or `shop.example:8443`.
    */
   readonly watchesCertificates?: { readonly except: readonly string[] };
+  /** Set by the agent for a target, which fails if the part of the body that is read breaks off or hangs. */
+  readonly isOfTarget?: true;
 };
 
 export function httpCheck(http: HttpClient, clock: Pick<Clock, 'nowMs' | 'wallMs'>): CheckType<HttpSpec> {
@@ -128,7 +131,7 @@ function withDefaults(headers: HttpSpec['headers']): HttpRequest['headers'] {
 }
 
 function resultOf(
-  { method, url, assertion, watchesCertificates }: HttpSpec,
+  { method, url, assertion, watchesCertificates, isOfTarget }: HttpSpec,
   response: HttpResponse,
   latencyMs: number,
   wallMs: number,
@@ -139,6 +142,10 @@ function resultOf(
   const end = redirect && ` (redirected to ${redirect})`;
   const timed = { response, latencyMs, wallMs };
   const failures = assertResponse(assertion, timed);
+  // A stream of events never ends.
+  const isStream = /^text\/event-stream\b/i.test(response.headers['content-type'] ?? '');
+  const failsByBody = bodyError && (needsBody(assertion) || (isOfTarget && !isStream));
+  if (failsByBody && !needsBody(assertion)) failures.push(incompleteBody(bodyError));
   const ofStatus = assertion?.statuses == null ? toResultStatus(status) : 'passing';
   const isCritical = ofStatus === 'critical' || failures.some((failure) => failure.status === 'critical');
   // A certificate that is still valid would distract from the cause of an outage.
@@ -149,7 +156,7 @@ function resultOf(
   const lines = [
     ...failures.map((failure) => redact(failure.text, /….*/g)),
     `HTTP ${method} ${url}: ${status} ${statusText || nodeHttp.STATUS_CODES[status] || ''}${end} Output: ${body}`,
-    ...(bodyError ? [`The body is incomplete: ${bodyError.message}`] : []),
+    ...(bodyError && !failsByBody ? [`The body is incomplete: ${bodyError.message}`] : []),
   ];
   return {
     status: isCritical ? 'critical' : failures.length > 0 ? 'warning' : ofStatus,

@@ -113,7 +113,7 @@ function readResponse(text: string): ReadableOutput | null {
     const cause = Number(code) < 400 ? `${start}${expected ?? ''}` : start;
     return { cause, details: [request], body, meansDown: true };
   }
-  const [first, ...others] = failures.map(withoutQuotedHtml);
+  const [first, ...others] = failures.map(withoutQuotedHtml).map(plainBodyError);
   const meansDown = !failures.every((failure) => rightAnswer.test(failure));
   const isQuoted = failures.some((failure) => failure.includes(', expected '));
   return {
@@ -122,6 +122,15 @@ function readResponse(text: string): ReadableOutput | null {
     body: meansDown && !isQuoted ? body : '',
     meansDown,
   };
+}
+
+function plainBodyError(failure: string): string {
+  return failure
+    .replace(
+      /(?<=^the body is incomplete: )context deadline .*/,
+      'the rest did not arrive before the timeout',
+    )
+    .replace(/(?<=^the body is incomplete: )unexpected EOF/, 'the server broke it off');
 }
 
 /** An assertion on the whole body quotes that body as a JSON string. */

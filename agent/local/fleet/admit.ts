@@ -44,8 +44,8 @@ export async function admit(
 }
 
 /**
- * Admits all checks of one target, and lets its `http` checks warn of expiring certificates. The agent decides
- * that, because only the agent knows the values of `${env:…}` and `${file:…}`.
+ * Admits all checks of one target, and lets its `http` checks fail for an incomplete body and warn of expiring
+ * certificates. The agent decides that, because only the agent knows the values of `${env:…}` and `${file:…}`.
  */
 export async function admitTarget(
   checks: readonly FleetCheckDefinition[],
@@ -58,9 +58,11 @@ export async function admitTarget(
   );
   return definitions.map((definition) => {
     const { spec } = definition;
-    if (spec.type !== 'http' || spec.tls.skipVerify) return definition;
-    if (spec.assertion?.ignoresExpiry || needsCertificate(spec.assertion)) return definition;
-    return { ...definition, spec: { ...spec, watchesCertificates: { except } } satisfies HttpSpec };
+    if (spec.type !== 'http') return definition;
+    const watches =
+      !spec.tls.skipVerify && !spec.assertion?.ignoresExpiry && !needsCertificate(spec.assertion);
+    const own: HttpSpec = { ...spec, isOfTarget: true, ...(watches && { watchesCertificates: { except } }) };
+    return { ...definition, spec: own };
   });
 }
 

@@ -25,7 +25,7 @@ import { readBody } from './http-body.ts';
 import { connectToUrl, defaultTls, endpointOf } from './http-connect.ts';
 import { type ProxyFor, proxyFromEnvironment } from './http-proxy.ts';
 import { Http1Reader } from './http1-reader.ts';
-import { joinHeaders, unlessClosed, withSession } from './http2.ts';
+import { bodyOf, joinHeaders, unlessClosed, withSession } from './http2.ts';
 import { networkError } from './network-error.ts';
 import { withSettingsForServer } from './redirect-settings.ts';
 import { chunksOf } from './socket-chunks.ts';
@@ -233,11 +233,12 @@ async function exchangeHttp2(
       { ...headers, ...pseudoHeaders },
       { endStream: request.body.length === 0 },
     );
+    const chunks = bodyOf(stream);
     if (request.body.length > 0) stream.end(request.body);
     const [received] = await unlessAborted(signal, unlessClosed(session, once(stream, 'response')));
     stream.on('error', () => {});
     const response = joinHeaders(received);
-    const body = await readBody(stream, response['content-encoding'], request.bodyBytesMax, signal);
+    const body = await readBody(chunks, response['content-encoding'], request.bodyBytesMax, signal);
     return { status: Number(response[':status']), statusText: '', headers: response, ...body };
   });
 }

@@ -60,6 +60,25 @@ export function unlessClosed<Result>(
   });
 }
 
+/**
+ * Yields the body of a response, and throws if the stream or its connection is closed before the body's end. Call
+ * it before the response arrives.
+ */
+export function bodyOf(stream: http2.ClientHttp2Stream): AsyncIterable<Buffer> {
+  // Node.js ends such a stream like a complete one, and `rstCode` can be 0 for both. The only difference is that
+  // a complete body ends before its stream is closed.
+  let isComplete = false;
+  const push = stream.push.bind(stream);
+  stream.push = (chunk) => {
+    isComplete ||= chunk === null && !stream.closed;
+    return push(chunk);
+  };
+  return (async function* () {
+    yield* stream;
+    if (!isComplete) throw new NetworkError('EOF', 'unexpected EOF');
+  })();
+}
+
 function ping(session: http2.ClientHttp2Session): Promise<number> {
   return new Promise((resolve, reject) => {
     // Wait for the server's SETTINGS frame, which proves that it speaks HTTP/2. A ping to any other kind of
