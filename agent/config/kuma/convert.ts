@@ -4,7 +4,6 @@
  */
 import { fleetKinds } from '../../../proto/schema/constants.ts';
 import { isTimezone } from '../../../proto/schema/notify/hours.ts';
-import { isLoopback } from '../../../proto/text/address.ts';
 import { tryParseJson } from '../../../proto/text/try-parse-json.ts';
 import { toCompactYaml } from '../yaml-text.ts';
 import { maintenanceCommands } from './maintenance.ts';
@@ -13,7 +12,7 @@ import { type ConvertedReceiver, convertReceivers } from './receivers.ts';
 import { routesOf } from './routes.ts';
 import type { Kuma } from './schema.ts';
 import { statusPageOf } from './status-page.ts';
-import { type Converted, hostsIn, type Keys, line, Unconvertible } from './values.ts';
+import { type Converted, type Keys, line, Unconvertible } from './values.ts';
 
 /** The host on which the command runs. */
 export interface ThisHost {
@@ -105,8 +104,6 @@ function generalNotes(
   const checks = monitors.flatMap(({ keys }) => (keys!.checks ?? []) as Keys[]);
   const rows = monitors.map(({ withGroups }) => withGroups[0]);
   return [
-    checks.flatMap(hostsIn).some(isLoopback) &&
-      'If you have several agents, name the host of Kuma in from.select of each target that checks localhost or 127.0.0.1.',
     checks.some(({ http, tls }) => tls || /^https/i.test(String(http))) &&
       'If you have made Kuma trust your own certificate authority, add its certificate to the CA bundle of each host.',
     checks.some(({ http }) => http) &&

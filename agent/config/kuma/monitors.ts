@@ -1,5 +1,6 @@
 /** Converts Kuma's monitors to targets, cron jobs, and fleet checks for what only its own host can check. */
 import { type FleetKind, parseFleetDefinition } from '../../../proto/schema/definitions/fleet.ts';
+import { ownAddressOf } from '../../../proto/schema/definitions/own-address.ts';
 import { isLoopback } from '../../../proto/text/address.ts';
 import { findTitleError, titleLengthMax } from '../../../proto/text/node-title.ts';
 import { formatPath } from '../sources/source-tree.ts';
@@ -113,14 +114,23 @@ function definitionOf(
     }),
     notes,
   };
-  if (kind === 'targets') return { name, title, labels, checks: [{ id: Object.keys(check)[0], ...check }] };
+  if (kind === 'targets') {
+    const checks = [{ id: Object.keys(check)[0], ...check }];
+    const parsed = parseFleetDefinition(kind, JSON.parse(JSON.stringify({ name, checks })));
+    const isLocal = parsed.ok && ownAddressOf(parsed.definition) !== undefined;
+    return { name, title, labels, from: isLocal ? { select: selectorOf(host, note) } : undefined, checks };
+  }
   const docker = kuma.docker_host.find(({ id }) => monitor.type === 'docker' && id === monitor.docker_host);
   const daemon = docker?.docker_type === 'tcp' ? urlOf(docker.docker_daemon).hostname : 'localhost';
   const node = isLoopback(daemon) || daemon.endsWith('.docker.internal') ? host : daemon;
+  return { id: name, name: title, labels, select: selectorOf(node, note), ...check };
+}
+
+function selectorOf(node: string, note: Note): Keys {
   note(
     `It is checked only if its host has an agent with the name "${node}". Otherwise correct select.node in the file.`,
   );
-  return { id: name, name: title, labels, select: { node }, ...check };
+  return { node };
 }
 
 /** A tag without a value becomes `true`, and several values of one tag are joined with a space. */

@@ -52,7 +52,7 @@ export function tryConvert(
 }
 
 /** Returns the hosts to which a check or a receiver connects. */
-export function hostsIn({ http, tcp, tls, icmp, snmp, dns_server, proxy, server, url }: Keys): string[] {
+function hostsIn({ http, tcp, tls, icmp, snmp, dns_server, proxy, server, url }: Keys): string[] {
   // A mail receiver has no address in `tls`. In other URLs of Apprise, a token stands in place of the host.
   const serverUrl = /^(http|gotify|signal|matrix)s?:/.test(String(url)) && url;
   return [http, tcp, server ?? tls, icmp, snmp, dns_server, proxy, serverUrl]

@@ -117,7 +117,7 @@ const targetFields: readonly Field[] = [
   {
     label: 'Check from these hosts',
     keys: ['from.select.node'],
-    hint: 'If only some hosts can reach it, such as office-1, berlin-*.',
+    hint: 'If only some hosts can reach it, such as office-1, berlin-*. For localhost, rollcall fills in the host that serves this page.',
     isAdvanced: true,
     parse: list,
   },

@@ -167,6 +167,11 @@ export interface Target extends FleetNode, Distributed {
    * different values for this key. '' means no such preference.
    */
   readonly spread: string;
+  /**
+   * Set if the target has no `depends_on`, and all its checks are `icmp` or `tcp` checks of this one host. If a
+   * member advertises this address, the target depends on that member.
+   */
+  readonly hostAddress?: string;
   readonly checks: readonly FleetCheckDefinition[];
 }
 
@@ -293,7 +298,12 @@ function buildTarget(raw: Raw<'targets'>, parsing: Parsing): Target {
   const [site = '', ...otherSites] = [from.site ?? from.select?.site ?? []].flat();
   // A target that only one site may check belongs to that site even before it has an agent.
   const meta = { ...(otherSites.length === 0 && nodeNamePattern.test(site) && { site }), ...raw.meta };
+  const [hostAddress, ...otherHosts] = new Set(
+    checks.map(({ definition }) => reachedHostOf(definition.spec)),
+  );
+  const hasParent = [raw, raw.meta, ...given].some((each) => each?.depends_on !== undefined);
   return {
+    ...(hostAddress && otherHosts.length === 0 && !hasParent && { hostAddress }),
     ...nodeOf({ ...raw, meta }, parsing),
     address,
     agents: from.agents ?? agentsDefault,
@@ -301,6 +311,12 @@ function buildTarget(raw: Raw<'targets'>, parsing: Parsing): Target {
     select: { ...select, meta: [...select.meta, ...selectorOf({ site: from.site }, ['from'], refuse).meta] },
     checks,
   };
+}
+
+/** Returns the host of an `icmp` or `tcp` check. An IPv6 address gets its shortest form, as in the catalog. */
+function reachedHostOf(spec: CheckDefinition['spec']): string | undefined {
+  const host = spec.type === 'icmp' ? spec.host : spec.type === 'tcp' ? spec.target.host : undefined;
+  return host?.includes(':') ? URL.parse(`http://[${host}]`)?.hostname.slice(1, -1) : host;
 }
 
 function buildCronJob(raw: Raw<'cron_jobs'>, parsing: Parsing): CronJob {

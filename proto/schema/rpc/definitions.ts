@@ -7,7 +7,7 @@ import { z } from 'zod';
 import { type ApiDefinitionSummary, editableNodeKind } from '../api/definitions.ts';
 import type { SampleResult } from '../api/notify.ts';
 import { appliedNotifyMax } from '../notify/applied.ts';
-import type { FleetChange } from './fleet.ts';
+import { type FleetChange, through } from './fleet.ts';
 import { call, type Nothing } from './wire.ts';
 
 const name = z.string().max(512);
@@ -40,6 +40,7 @@ export const definitionsRpc = {
       seen: seen.nullable(),
       dryRun: z.boolean(),
       by,
+      through,
     }),
   ).returns<ShownDefinition & { warnings: readonly string[] }>(),
   'definition.remove': call(z.object({ seen, by })).returns<Nothing>(),

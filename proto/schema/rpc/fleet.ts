@@ -28,6 +28,9 @@ const count = z.number().int().nonnegative();
 const name = z.string().min(1).max(512);
 const agent = { node: name, nodeId: z.string().max(64) };
 
+/** The node name of the agent that submits definitions. A new target with a loopback address stays there. Added in 1.4. */
+export const through = name.optional();
+
 /** The JSON of one definition, as its author wrote it. */
 export const fleetSource = z.object({ kind: z.enum(fleetKinds), source: z.string() });
 export type FleetSource = z.infer<typeof fleetSource>;
@@ -159,6 +162,7 @@ export const fleetRpc = {
       isOnlyNotify: z.boolean().optional(),
       /** Gives the definitions to the web page. Sent only from command level 4, when no server ignores it. */
       isForPage: z.boolean().optional(),
+      through,
       prune: z.boolean(),
       dryRun: z.boolean(),
       by: z.string().max(256),
@@ -233,7 +237,7 @@ export const fleetRpc = {
     }),
   ).returns<{ wantsAll: boolean; index: number }>(),
   /** Runs the checks of a target once on the agent `node`, unless it has `errors`. Stores nothing. Added in 1.2. */
-  'targets.test': call(z.object({ source: z.string().max(1024 * 1024) })).returns<{
+  'targets.test': call(z.object({ source: z.string().max(1024 * 1024), through })).returns<{
     errors: readonly DefinitionProblem[];
     node: string;
     results: readonly TestResult[];

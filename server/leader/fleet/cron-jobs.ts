@@ -21,8 +21,9 @@ import {
   startsEndedBy,
   versionOf,
 } from '../../state/fsm/fleet/cron-commands.ts';
-import { parsed, parsedOrNull, unreadableText } from '../../state/fsm/fleet/definitions.ts';
+import { parsed, unreadableText } from '../../state/fsm/fleet/definitions.ts';
 import { type CronRun, cronCheckId, type StartedRun } from '../../state/fsm/fleet/state.ts';
+import { parsedOrNull } from '../../state/fsm/parsed-rows.ts';
 import { maintenanceReason, plannedLimit } from '../../state/fsm/silences/maintenance.ts';
 import { siteOf } from '../../state/fsm/site-members.ts';
 import type { State } from '../../state/fsm/state.ts';

@@ -50,20 +50,21 @@ export function* planEdit(
   value: unknown,
   seen: Seen | null,
   editor: Editor = null,
+  through?: string,
 ): Work<{ plan: Plan; name: string; warnings: string[] }> {
   const refuseName = (message: string) => invalidFields([{ path: ['name'], message }]);
   const inUse = 'is already in use: choose another name';
   // Otherwise the new definition would be judged as a change of the stored one.
   const [, given] = entryOf(value, 'name');
   if (seen === null && typeof given === 'string' && state.fleet[kind].has(given)) throw refuseName(inUse);
-  const parsed = parseSubmitted(state, kind, value, editor);
+  const parsed = parseSubmitted(state, kind, value, editor, false, through);
   if (!parsed.ok) throw invalidFields(parsed.errors);
   const { name } = parsed.definition.definition;
   const source = JSON.stringify(value);
   if (seen !== null && name !== seen.name)
     throw refuseName('cannot be changed, because the history belongs to the name');
   if (takenName(state, { put: [{ kind, name, source }], remove: [] }) !== null) throw refuseName(inUse);
-  const plan = yield* planApply(state, [{ kind, source }], false, editor);
+  const plan = yield* planApply(state, [{ kind, source }], false, editor, false, through);
   return { plan, name, warnings: [...parsed.warnings.map(textOf), ...restrictionWarnings(plan)] };
 }
 

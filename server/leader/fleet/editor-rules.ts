@@ -10,6 +10,7 @@ import {
   parseFleetDefinition,
   type Target,
 } from '../../../proto/schema/definitions/fleet.ts';
+import { ownAddressIn } from '../../../proto/schema/definitions/own-address.ts';
 import {
   type DefinitionProblem,
   type ParsedDefinition,
@@ -18,11 +19,12 @@ import {
 import type { CheckSpec } from '../../../proto/schema/definitions.ts';
 import { editorAddressText, referencesIn } from '../../../proto/schema/fleet-rights.ts';
 import { notFinalizedText } from '../../../proto/version.ts';
-import { parsedOrNull, restricted } from '../../state/fsm/fleet/definitions.ts';
 import type { EditorMarks, FleetRow } from '../../state/fsm/fleet/state.ts';
+import { parsedOrNull, restricted } from '../../state/fsm/parsed-rows.ts';
 import type { State } from '../../state/fsm/state.ts';
 import { checksOf, classOf, entriesOf, entryOf } from './editor-keys.ts';
-import { needsOf, ownAddressIn } from './obstacles.ts';
+import { hostToAdd } from './local-targets.ts';
+import { needsOf } from './obstacles.ts';
 import { hasSameRequests, hasVisibleSecret, keepSecrets } from './target-secrets.ts';
 
 /** The id of the author's token or login if the author is only an editor, and null for an operator. */
@@ -37,15 +39,21 @@ export interface Submitted<Kind extends FleetKind> {
   readonly isUnchanged: boolean;
   readonly isForPage: boolean;
   readonly marks: EditorMarks;
+  /** The host that was added as `from`, because the target has a loopback address. */
+  readonly addedHost?: string;
 }
 
-/** Parses a definition, puts its hidden secrets back, and applies the limits of an editor. */
+/**
+ * Parses a definition, puts its hidden secrets back, and applies the limits of an editor. `through` is the host
+ * whose agent has submitted the definition.
+ */
 export function parseSubmitted<Kind extends FleetKind>(
   state: Readonly<State>,
   kind: Kind,
   given: unknown,
   editor: Editor,
   isForPage = false,
+  through?: string,
 ): ParsedDefinition<Submitted<Kind>> {
   const name = entryOf(given, 'name')[1];
   const stored = valueIn(typeof name === 'string' ? state.fleet[kind].get(name) : undefined);
@@ -54,6 +62,12 @@ export function parseSubmitted<Kind extends FleetKind>(
   const parsed = parseFleetDefinition(kind, value);
   if (!parsed.ok) return parsed;
   const { definition } = parsed;
+  const addedHost = kind === 'targets' && hostToAdd(state, definition as Target, value, through);
+  if (addedHost) {
+    const local = { ...(given as object), [entryOf(given, 'from')[0]]: { select: { node: addedHost } } };
+    const result = parseSubmitted(state, kind, local, editor, isForPage);
+    return result.ok ? { ...result, definition: { ...result.definition, addedHost } } : result;
+  }
   const before = state.fleet[kind].get(definition.name);
   // A secret that an editor writes out always counts as new. Otherwise the answer would confirm a guess.
   const isComparable = before !== undefined && (editor === null || !hasVisibleSecret(given));

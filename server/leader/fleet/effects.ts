@@ -6,17 +6,20 @@
 import type { Work } from '../../../proto/runtime/slices/scheduler.ts';
 import type { CheckRow, NodeRow } from '../../../proto/schema/catalog.ts';
 import type { FleetCheck, Target } from '../../../proto/schema/definitions/fleet.ts';
+import { ownAddressOf } from '../../../proto/schema/definitions/own-address.ts';
 import type { FleetChange, HostList } from '../../../proto/schema/rpc/fleet.ts';
 import { hasExtensions } from '../../../proto/text/cron.ts';
 import { joinNames } from '../../../proto/text/join-names.ts';
 import { spellingAdvice } from '../../../proto/text/suggest.ts';
-import { agentNodes, parsedOrNull } from '../../state/fsm/fleet/definitions.ts';
+import { agentNodes } from '../../state/fsm/fleet/definitions.ts';
 import type { FleetRow } from '../../state/fsm/fleet/state.ts';
 import { isWithheld, withheldReason, withheldText } from '../../state/fsm/fleet/withheld.ts';
 import { isSelected, mayCheckTarget } from '../../state/fsm/fleet-selection.ts';
+import { parsedOrNull } from '../../state/fsm/parsed-rows.ts';
 import type { State } from '../../state/fsm/state.ts';
 import { requirementsKey } from '../targets/assign.ts';
-import { needsOf, type Obstacle, obstacleFinder, ownAddressIn } from './obstacles.ts';
+import { onlyHostOf } from './local-targets.ts';
+import { needsOf, type Obstacle, obstacleFinder } from './obstacles.ts';
 import type { Plan } from './plan.ts';
 import { findUnknownNames } from './unknown-names.ts';
 
@@ -84,7 +87,7 @@ export function* effectsOf(
   // Group the targets (hosts or URLs to check) by what they require of the agents that check them. Thousands
   // of targets usually have the same requirements, and would otherwise each get the same warning.
   const targets = new Map<string, [first: Target, names: string[]]>();
-  for (const { kind, definition } of plan.given) {
+  for (const { kind, definition, addedHost } of plan.given) {
     if (kind === 'fleet_checks') {
       const hosts = hostsOf(definition);
       warnings.push(...fleetWarnings(state, definition, hosts));
@@ -100,7 +103,7 @@ export function* effectsOf(
       const group = targets.get(key) ?? [definition, []];
       targets.set(key, group);
       group[1].push(definition.name);
-      warnings.push(...ownAddressWarnings(definition));
+      warnings.push(...ownAddressWarnings(definition, addedHost));
     }
     yield;
   }
@@ -274,14 +277,16 @@ function* overlapWarnings(
   );
 }
 
-function ownAddressWarnings({ name, select: { node }, checks }: Target): string[] {
+function ownAddressWarnings(target: Target, addedHost: string | undefined): string[] {
+  const address = ownAddressOf(target);
   // With one named agent, `localhost` is a definite host. Its port may be a tunnel to the target.
-  if (node.length === 1 && !/[*?!]/.test(node[0]!)) return [];
-  return checks.flatMap(({ definition: { id, spec } }) => {
-    const address = ownAddressIn(spec);
-    if (address === undefined) return [];
-    return `targets ${name}: the check "${id}" uses ${address}, so each agent would check its own host. Use an address at which other hosts reach the target, or put the check into fleet_checks and select the hosts that run the service`;
-  });
+  if (address === undefined || (addedHost === undefined && onlyHostOf(target) !== undefined)) return [];
+  const effect = addedHost
+    ? `only ${addedHost} checks it. To choose another host, name that host`
+    : 'each agent checks its own host. Use an address at which other hosts reach the target, or name its one host';
+  return [
+    `targets ${target.name}: it uses ${address}, so ${effect} in from.select.node, or in "Check from these hosts" on the web page`,
+  ];
 }
 
 function targetWarning(

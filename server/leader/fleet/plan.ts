@@ -22,8 +22,8 @@ import { suggest } from '../../../proto/text/suggest.ts';
 import { tryParseJson } from '../../../proto/text/try-parse-json.ts';
 import { commandLevels, notFinalizedText } from '../../../proto/version.ts';
 import { type Definitions, type PutDefinition, takenName } from '../../state/fsm/fleet/commands.ts';
-import { parsedOrNull } from '../../state/fsm/fleet/definitions.ts';
 import { cronCheckId, type FleetRow } from '../../state/fsm/fleet/state.ts';
+import { parsedOrNull } from '../../state/fsm/parsed-rows.ts';
 import { sharedLimits } from '../../state/fsm/shared-limits.ts';
 import type { State } from '../../state/fsm/state.ts';
 import { detectionTimeOf } from '../targets/detection-time.ts';
@@ -61,6 +61,7 @@ export function* planApply(
   prune: boolean,
   editor: Editor = null,
   isForPage = false,
+  through?: string,
 ): Work<Plan> {
   const after = state.fleetRevision;
   const given = new Map<string, Given>();
@@ -68,7 +69,7 @@ export function* planApply(
   for (const { kind, source } of sources) {
     const at = `${kind}[${counts[kind]++}]`;
     const value = tryParseJson(source) ?? null;
-    const result = parseSubmitted(state, kind, value, editor, isForPage && kind !== 'fleet_checks');
+    const result = parseSubmitted(state, kind, value, editor, isForPage && kind !== 'fleet_checks', through);
     if (!result.ok) {
       const { path, message } = result.errors[0]!;
       throw invalid(`${[at, ...path].join('.')}: ${message}`);

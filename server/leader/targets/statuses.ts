@@ -15,9 +15,10 @@ import type { CheckDefinition } from '../../../proto/schema/definitions.ts';
 import { isReachable } from '../../../proto/schema/member-report.ts';
 import type { AgentView } from '../../../proto/schema/rpc/fleet.ts';
 import type { TargetUpdate } from '../../state/fsm/fleet/commands.ts';
-import { agentNodes, parsedOrNull, unreadableText } from '../../state/fsm/fleet/definitions.ts';
+import { agentNodes, unreadableText } from '../../state/fsm/fleet/definitions.ts';
 import type { FleetRow } from '../../state/fsm/fleet/state.ts';
 import { withheldText } from '../../state/fsm/fleet/withheld.ts';
+import { parsedOrNull } from '../../state/fsm/parsed-rows.ts';
 import type { LeaderContext } from '../context.ts';
 import { AwaitedAgents, restartMs } from './awaited.ts';
 import { isUsable, type Majority, majorityOf, outputOf, reasonIn, summaryOf, Voters } from './majority.ts';
@@ -200,7 +201,9 @@ export class TargetStatuses {
       const state = this.#leader.state();
       const leftOut =
         target?.hasSecret && views.length === 0 ? withheldText(state, target, agentNodes(state)) : '';
-      const output = target === null ? unreadableText(row) : `${uncheckedText(views)}\n${leftOut}`.trim();
+      const hosts = views.length === 0 && target?.select.node.join(', ');
+      const reason = leftOut || (hosts ? `It may be checked only from ${hosts} (from.select.node).` : '');
+      const output = target === null ? unreadableText(row) : `${uncheckedText(views)}\n${reason}`.trim();
       update({ check: id, status: 'stale', output }, views);
     }
     if (ties.length > 0 && (isOutdated || !ties.every(isWarnedOf))) {

@@ -262,7 +262,8 @@ export class Reconciler {
       ...inputKinds.flatMap((kind) => [...changes[kind]].map((name) => inputOf(kind, name))),
       ...this.#hours.changedInputs(now.wallMs),
     ];
-    const { version } = state.catalog.lookups.dependents;
+    // A target can also depend on a member without `depends_on`.
+    const version = state.catalog.lookups.dependents.version + state.fleetRevision;
     if (version !== this.#dependentsVersion) inputs.push(inputOf('dependents', ''));
     this.#dependentsVersion = version;
     for (const input of inputs) this.#markReaders(input, keys);

@@ -30,6 +30,8 @@ export interface CheckKeys {
 
 export interface HostOptions {
   readonly meta?: Texts;
+  /** The advertised address. By default, all hosts have the same. */
+  readonly address?: string;
   /** Makes the host a remote host. With '', it has no site. */
   readonly site?: string;
   /** Whether the host runs the Kubernetes Node of the same name. */
@@ -47,9 +49,10 @@ export class Fleet {
   }
 
   /** Starts the agent of a new host. */
-  addHost(node: string, { meta = {}, site, isNode = false }: HostOptions = {}): void {
+  addHost(node: string, { meta = {}, address, site, isNode = false }: HostOptions = {}): void {
     this.#identities.set(node, {
       ...identityOf(node),
+      ...(address && { address }),
       meta: { ...meta, ...(isNode && { [nodeNameKey]: node, [nodeUidKey]: uidOf(node) }) },
       ...(site !== undefined && { settings: { remote: { failedAfterMs: 60_000, sleeps: false } } }),
     });

@@ -102,10 +102,11 @@ export const applyRoutes = defineRoutes(schemas, {
   },
 });
 
-async function test(request: ApiRequest, { rpc }: RouteContext): Promise<ApiResponse<ApiTargetTest>> {
+async function test(request: ApiRequest, { rpc, config }: RouteContext): Promise<ApiResponse<ApiTargetTest>> {
   requireEditing(request.access);
   const source = JSON.stringify(decodeJsonBody(request.body));
-  const { errors, node, results } = await rpc.call('targets.test', { source }, { timeoutMs: testTimeoutMs });
+  const params = { source, through: config().nodeName };
+  const { errors, node, results } = await rpc.call('targets.test', params, { timeoutMs: testTimeoutMs });
   return json({
     Errors: errors.map(({ path, message }) => ({ Path: path, Message: message })),
     Node: node,
@@ -120,7 +121,7 @@ async function test(request: ApiRequest, { rpc }: RouteContext): Promise<ApiResp
 
 async function apply(
   request: ApiRequest,
-  { rpc }: RouteContext,
+  { rpc, config }: RouteContext,
   isForPage: boolean,
 ): Promise<ApiResponse<ApiApplyResult>> {
   requireEditing(request.access);
@@ -146,6 +147,7 @@ async function apply(
     ...(page !== undefined && { statusPage: JSON.stringify(page) }),
     ...(hasNoList && { isOnlyNotify: true }),
     ...(isForPage && { isForPage }),
+    through: config().nodeName,
     prune,
     dryRun,
     by: request.get('by'),

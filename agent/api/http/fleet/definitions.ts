@@ -131,7 +131,7 @@ function saveHandler(readSeen: (request: ApiRequest) => ReturnType<typeof seenOf
     };
     const saved = await (data.Kind === 'receivers'
       ? rpc.call('receiver.put', params)
-      : rpc.call('definition.put', { kind: data.Kind, ...params }));
+      : rpc.call('definition.put', { kind: data.Kind, through: config().nodeName, ...params }));
     const Warnings = [...saved.warnings, ...(keepsTitle ? [] : [untitledText])];
     return json({ ...(await definitionJson(saved, baseUrl, config)), Warnings });
   };

@@ -46,7 +46,7 @@ export const definitionMethods = defineMethods(definitionsRpc, {
   },
   'definition.put': {
     ...write,
-    handle: async ({ kind, source, seen, dryRun, by }, request) => {
+    handle: async ({ kind, source, seen, dryRun, by, through }, request) => {
       const { context, consensus } = request;
       const { state } = consensus.fsm;
       if (state.level < editingLevel)
@@ -55,7 +55,7 @@ export const definitionMethods = defineMethods(definitionsRpc, {
       const author = authorOf(request, by);
       const edit = await runSliced(
         context.clock,
-        planEdit(state, kind, tryParseJson(source) ?? null, seen, editorOf(request)),
+        planEdit(state, kind, tryParseJson(source) ?? null, seen, editorOf(request), through),
       );
       const { plan, name } = edit;
       const effects = await runSliced(context.clock, effectsOf(state, plan));

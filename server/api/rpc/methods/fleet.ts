@@ -26,10 +26,11 @@ import {
 } from '../../../leader/fleet/takeover.ts';
 import { costOf } from '../../../leader/rate-limits.ts';
 import { metaOf } from '../../../state/fsm/catalog/host-fields.ts';
-import { agentNodes, parsedOrNull } from '../../../state/fsm/fleet/definitions.ts';
+import { agentNodes } from '../../../state/fsm/fleet/definitions.ts';
 import { isPaused } from '../../../state/fsm/fleet/edit-commands.ts';
 import { cronCheckId, workTopics } from '../../../state/fsm/fleet/state.ts';
 import { withheldText } from '../../../state/fsm/fleet/withheld.ts';
+import { parsedOrNull } from '../../../state/fsm/parsed-rows.ts';
 import { sortedEntries } from '../../../state/fsm/table.ts';
 import { requireOwnNode } from '../caller.ts';
 import { defineMethods, idempotentWrite, leaderRead, localRead, type MethodRequest } from '../method.ts';
@@ -72,7 +73,14 @@ export const fleetMethods = defineMethods(fleetRpc, {
       const editor = editorOf(request);
       const plan = await runSliced(
         context.clock,
-        planApply(fsm.state, definitions, prune && !params.isOnlyNotify, editor, params.isForPage),
+        planApply(
+          fsm.state,
+          definitions,
+          prune && !params.isOnlyNotify,
+          editor,
+          params.isForPage,
+          params.through,
+        ),
       );
       const { changes, warnings } = await runSliced(context.clock, effectsOf(fsm.state, plan));
       const page = planStatusPage(fsm.state, editor === null ? params.statusPage : undefined, prune);

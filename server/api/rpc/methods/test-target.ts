@@ -31,14 +31,14 @@ const addressCharsMax = 1_000;
 const running = new WeakMap<MethodContext, number>();
 
 export async function testTarget(
-  { source }: ParamsOf<'targets.test'>,
+  { source, through }: ParamsOf<'targets.test'>,
   request: MethodRequest,
 ): Promise<Answer> {
   const { context, consensus } = request;
   const { state } = consensus.fsm;
   const editor = editorOf(request);
   const given = tryParseJson(source) ?? null;
-  const parsed = parseSubmitted(state, 'targets', given, editor);
+  const parsed = parseSubmitted(state, 'targets', given, editor, false, through);
   if (!parsed.ok) return { errors: parsed.errors, node: '', results: [] };
   const { definition: target } = parsed.definition;
   // An editor may submit an operator's script unchanged, but may not run it.

@@ -19,18 +19,8 @@ import { noChanges } from '../problems/change-feed.ts';
 import type { Health } from './health.ts';
 import type { AvailabilityState, FailingDependent } from './state.ts';
 
-interface DetectionTime {
-  readonly check: string;
-  readonly failureMs: number;
-  readonly recoveryMs: number;
-}
-
 /** What these rules read of the definitions that `rollcall apply` has stored. */
-export interface AppliedTargets extends Omit<CauseState, keyof CoreState> {
-  readonly fleet: {
-    readonly targets: ReadonlyMap<string, { readonly detection?: readonly DetectionTime[] }>;
-  };
-}
+export type AppliedTargets = Omit<CauseState, keyof CoreState>;
 
 type State = CoreState & AvailabilityState & AppliedTargets;
 
@@ -76,8 +66,9 @@ export function healthGivenParents(
   // A host writes its own `depends_on`, and must not decide how much each server searches and stores for each
   // target.
   const isTarget = (name: string) => catalog.node(name)?.appliedAs === 'targets';
+  const options = { inputs, isFollowed: isTarget, isAsInRelease12, isForUptime: true };
   const causes = failures
-    .flatMap((failure) => rootOf(state, failure, { inputs, isFollowed: isTarget, isAsInRelease12 }) ?? [])
+    .flatMap((failure) => rootOf(state, failure, options) ?? [])
     .filter((cause) => cause.node !== node);
   const isParentDown = causes.length === failures.length;
   const shortestMs = (checks: readonly Failure[], key: keyof typeof defaultDetection) =>

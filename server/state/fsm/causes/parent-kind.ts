@@ -7,16 +7,27 @@
 import type { NodeRow } from '../../../../proto/schema/catalog.ts';
 import type { Dependency } from '../../../../proto/schema/check-labels.ts';
 import type { CoreState } from '../core-state.ts';
+import type { SourceRow } from '../parsed-rows.ts';
 import type { Inputs } from '../problems/change-feed.ts';
 import type { ProblemsState } from '../problems/state.ts';
 import type { Limits } from '../silences/maintenance.ts';
 import type { MemberState } from '../site-members.ts';
+
+interface DetectionTime {
+  readonly check: string;
+  readonly failureMs: number;
+  readonly recoveryMs: number;
+}
 
 /** What the rules about causes read of the state. */
 export interface CauseState
   extends MemberState,
     Pick<CoreState, 'index' | 'level'>,
     Pick<ProblemsState, 'absentNodes' | 'problems'> {
+  readonly fleet: {
+    readonly targets: ReadonlyMap<string, SourceRow & { readonly detection?: readonly DetectionTime[] }>;
+  };
+  readonly fleetRevision: number;
   readonly siteFailures: ReadonlyMap<string, { readonly returns: object | null }>;
   readonly remoteOutage: { readonly isOpen: boolean } | null;
   readonly remoteSilentMs: ReadonlyMap<string, number>;
@@ -43,6 +54,8 @@ export interface Walk {
   readonly state: CauseState;
   /** Collects the nodes and services on which the result depends. */
   readonly inputs?: Inputs | undefined;
+  /** Set by the state machine, which leaves out the parents that hold back only messages. */
+  readonly isForUptime?: boolean;
   /** Set for the uptime below command level 4, which all servers must compute as release 1.2 does. */
   readonly isAsInRelease12?: boolean;
 }

@@ -1,49 +1,16 @@
-/** Parses the definitions that `rollcall apply` has stored, and finds the hosts that they select. */
+/** Reads the definitions that `rollcall apply` has stored, and finds the hosts that can run them. */
 
-import { editorLevel } from '../../../../proto/acl/editor.ts';
 import { ExpectedError } from '../../../../proto/errors.ts';
 import type { NodeRow } from '../../../../proto/schema/catalog.ts';
-import {
-  type FleetCheckDefinition,
-  type FleetDefinitions,
-  type FleetKind,
-  parseFleetDefinition,
-  type Target,
+import type {
+  FleetCheckDefinition,
+  FleetDefinitions,
+  FleetKind,
 } from '../../../../proto/schema/definitions/fleet.ts';
 import { defaultFleetPolicy, refusalOf, tooOldText } from '../../../../proto/schema/fleet-rights.ts';
+import { parsedOrNull } from '../parsed-rows.ts';
 import type { State } from '../state.ts';
 import type { FleetRow } from './state.ts';
-
-const parsedRows = new WeakMap<FleetRow, unknown>();
-
-/**
- * Returns the parsed definition, or null if this server cannot parse what another server has accepted, for
- * example because it runs an older version or lacks a time zone.
- */
-export function parsedOrNull<Kind extends FleetKind>(
-  kind: Kind,
-  row: FleetRow,
-): FleetDefinitions[Kind] | null {
-  if (!parsedRows.has(row)) {
-    const parsed = parseFleetDefinition(kind, JSON.parse(row.source));
-    const isRestricted = kind === 'targets' && row.isRestricted;
-    if (!parsed.ok) parsedRows.set(row, null);
-    else parsedRows.set(row, isRestricted ? restricted(parsed.definition as Target) : parsed.definition);
-  }
-  return parsedRows.get(row) as FleetDefinitions[Kind] | null;
-}
-
-/** Marks the checks of an editor. An agent that would ignore the mark refuses them because of their level. */
-export function restricted(target: Target): Target {
-  const checks = target.checks.map(
-    (check): FleetCheckDefinition => ({
-      ...check,
-      isRestricted: true,
-      level: Math.max(editorLevel, check.level ?? 1),
-    }),
-  );
-  return { ...target, checks };
-}
 
 /** Returns the parsed definition. Throws PROTOCOL if this server cannot parse it. */
 export function parsed<Kind extends FleetKind>(kind: Kind, row: FleetRow): FleetDefinitions[Kind] {

@@ -61,7 +61,9 @@ export class ChangeFeed {
   addInputs({ state, events }: ProblemChange, changed: CatalogChanges): void {
     if (changed.nodes.length === 0 && events.length === 0) return;
     const { nodes, nodeSettings, services } = this.#changes;
-    for (const name of changed.nodeSettings) nodeSettings.add(name);
+    // A target can depend on whichever member has an address, so that address is an input too.
+    for (const name of changed.nodeSettings)
+      nodeSettings.add(name).add(state.catalog.node(name)?.address ?? name);
     for (const name of changed.services) services.add(name);
     // A node that was shut down can change without a change of the catalog, for example when it is retired.
     const ofEvents = events

@@ -167,6 +167,20 @@ describe('monitors', () => {
     expect(resumed.targets[1].checks[0].notes).toBe(description);
   });
 
+  test('a monitor of a loopback address is checked only from the host of Kuma', () => {
+    const { file, summary } = convert({
+      monitor: [
+        {},
+        { name: 'a', url: 'http://localhost:3000/' },
+        { name: 'b', url: 'http://[::1]/' },
+        { name: 'c', type: 'port', hostname: '127.0.1.1', port: 6379 },
+      ],
+    });
+    const own = { select: { node: 'nas' } };
+    expect(file.targets.map(({ from }: { from?: object }) => from)).toEqual([undefined, own, own, own]);
+    expect(summary).toContain('"c" (c): It is checked only if its host has an agent with the name "nas".');
+  });
+
   test('the summary lists what may have the name of a container', () => {
     const { summary } = convert({
       monitor: [

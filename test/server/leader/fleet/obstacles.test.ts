@@ -42,7 +42,7 @@ test.each([
   { args: ['sh', '-c', 'curl http://127.0.0.1/'] },
 ])('%j is a mistake in a target, unless one named agent checks it, and not in a fleet check', (keys) => {
   expect(warningsOf({ targets: [target(keys)] })).toEqual([
-    expect.stringMatching(/its own host.*fleet_checks/),
+    expect.stringMatching(/its own host.*from.select.node/),
   ]);
   const fleet_checks = [check({ ...keys, select: { node: 'able' } })];
   expect(warningsOf({ targets: [target(keys, 'able')], fleet_checks })).toEqual([]);

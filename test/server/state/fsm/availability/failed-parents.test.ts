@@ -3,7 +3,7 @@ import { rootOf } from '../../../../../server/state/fsm/causes/graph.ts';
 import { AvailabilityHarness } from './harness.ts';
 
 /**
- * The target `blog` and its parent. `internet` notices a failure within 20 s, and `blog` a recovery within
+ * The target `blog` and its parent. `internet` notices a failure within 28 s, and `blog` a recovery within
  * 40 s.
  */
 function started(parent: object = { node: 'internet' }) {

@@ -1,0 +1,70 @@
+/**
+ * The parent of a target that only pings a gossip member, or connects to its ports: that member. It holds back
+ * only messages, because a host chooses its own address, and must not change the uptime of a target.
+ */
+import { groupBy } from '../../../../proto/runtime/group-by.ts';
+import { isReservedCheckId } from '../../../../proto/schema/built-in-checks.ts';
+import { nodeDependenciesKey } from '../../catalog/dependents.ts';
+import { parsedOrNull } from '../parsed-rows.ts';
+import { nodeFailures } from './declared.ts';
+import { checksOf } from './link.ts';
+import {
+  beforeParentMs,
+  type CauseState,
+  type Failure,
+  onNode,
+  type ParentKind,
+  readNode,
+  type Walk,
+} from './parent-kind.ts';
+
+export const member: ParentKind = {
+  parents: (walk, child) => (walk.isForUptime ? [] : membersOf(walk, child).map(onNode)),
+  failuresOf: (walk, { node }) => nodeFailures(walk, node),
+  children({ state }, { node, check }) {
+    const row = state.catalog.node(node);
+    if (check !== '' || row?.external !== false) return [];
+    return targetsAt(state, row.address).flatMap((target) => checksOf(state, target));
+  },
+  verdictMs: (state, child) => (membersOf({ state }, child).length > 0 ? beforeParentMs : 0),
+  // Nobody has written this dependency, so nobody has chosen an interval that fits the usual time either.
+  recoveryMs(state, child) {
+    if (membersOf({ state }, child).length === 0) return 0;
+    const { detection } = state.fleet.targets.get(child.node)!;
+    return detection?.find(({ check }) => check === child.check)?.recoveryMs ?? 0;
+  },
+};
+
+/** Returns the member on which a check of a target depends, or [] if none or several have its address. */
+function membersOf(walk: Walk, { node, check }: Failure): string[] {
+  const address = isReservedCheckId(check) ? undefined : hostAddressOf(walk.state, node);
+  if (address === undefined) return [];
+  walk.inputs?.nodeSettings.add(address);
+  const members = [...walk.state.catalog.lookups.nodeAddress.nodes(address).keys()]
+    .map((name) => readNode(walk, name)!)
+    .filter(({ external, remote }) => !external && remote === undefined);
+  // A host that has left may have passed its address on to its successor.
+  const present = members.length > 1 ? members.filter(({ state }) => state !== 'left') : members;
+  if (present.length !== 1) return [];
+  // A member that depends on the target would close a cycle, and nothing behind a cycle is held back.
+  const { name, meta } = present[0]!;
+  return meta?.[nodeDependenciesKey]?.split(',').some((each) => each.trim() === node) ? [] : [name];
+}
+
+function hostAddressOf({ catalog, fleet }: CauseState, target: string): string | undefined {
+  const row = fleet.targets.get(target);
+  // The types are known without parsing, which takes long for thousands of websites.
+  const mayHaveOne = row && catalog.checksOf(target).some(({ type }) => type === 'icmp' || type === 'tcp');
+  return mayHaveOne ? parsedOrNull('targets', row)?.hostAddress : undefined;
+}
+
+const caches = new WeakMap<object, { revision: number; targets: Map<string | undefined, string[]> }>();
+
+function targetsAt(state: CauseState, address: string): readonly string[] {
+  const { fleet, fleetRevision: revision } = state;
+  if (caches.get(fleet)?.revision !== revision) {
+    const targets = groupBy([...fleet.targets.keys()].sort(), (name) => hostAddressOf(state, name));
+    caches.set(fleet, { revision, targets });
+  }
+  return caches.get(fleet)!.targets.get(address) ?? [];
+}
