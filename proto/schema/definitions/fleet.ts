@@ -36,6 +36,8 @@ export function uniqueName(kind: FleetKind, name: string): string {
 const sourceLengthMax = 64 * 1024;
 const agentsDefault = 3;
 const agentsMax = 9;
+/** The pause before a check of a target repeats a failed run, so that one lost request is no outage. */
+const repeatAfterMsDefault = 3_000;
 export const checksOfTargetMax = 100;
 const patternsMax = 64;
 /** Default time by which a cron job may be late. It is one hour, as in Healthchecks.io. */
@@ -165,6 +167,11 @@ export interface Target extends FleetNode, Distributed {
    * different values for this key. '' means no such preference.
    */
   readonly spread: string;
+  /**
+   * Set if the target has no `depends_on`, and all its checks are `icmp` or `tcp` checks of this one host. If a
+   * member advertises this address, the target depends on that member.
+   */
+  readonly hostAddress?: string;
   readonly checks: readonly FleetCheckDefinition[];
 }
 
@@ -281,7 +288,9 @@ function buildTarget(raw: Raw<'targets'>, parsing: Parsing): Target {
     }
     if (serviceId !== '') refuse([...at, 'service_id'], 'cannot be used: a target has no services');
     if (own.status !== undefined) refuse([...at, 'status'], 'cannot be used: the agents decide the status');
-    return [check];
+    if (own.failures_before_critical !== undefined) return [check];
+    const repeatAfterMs = check.definition.retryIntervalMs ?? repeatAfterMsDefault;
+    return [{ ...check, definition: { ...check.definition, repeatAfterMs } }];
   });
   if (from.site !== undefined && from.select?.site !== undefined)
     refuse(['from', 'site'], 'cannot be combined with select.site');
@@ -289,7 +298,12 @@ function buildTarget(raw: Raw<'targets'>, parsing: Parsing): Target {
   const [site = '', ...otherSites] = [from.site ?? from.select?.site ?? []].flat();
   // A target that only one site may check belongs to that site even before it has an agent.
   const meta = { ...(otherSites.length === 0 && nodeNamePattern.test(site) && { site }), ...raw.meta };
+  const [hostAddress, ...otherHosts] = new Set(
+    checks.map(({ definition }) => reachedHostOf(definition.spec)),
+  );
+  const hasParent = [raw, raw.meta, ...given].some((each) => each?.depends_on !== undefined);
   return {
+    ...(hostAddress && otherHosts.length === 0 && !hasParent && { hostAddress }),
     ...nodeOf({ ...raw, meta }, parsing),
     address,
     agents: from.agents ?? agentsDefault,
@@ -297,6 +311,12 @@ function buildTarget(raw: Raw<'targets'>, parsing: Parsing): Target {
     select: { ...select, meta: [...select.meta, ...selectorOf({ site: from.site }, ['from'], refuse).meta] },
     checks,
   };
+}
+
+/** Returns the host of an `icmp` or `tcp` check. An IPv6 address gets its shortest form, as in the catalog. */
+function reachedHostOf(spec: CheckDefinition['spec']): string | undefined {
+  const host = spec.type === 'icmp' ? spec.host : spec.type === 'tcp' ? spec.target.host : undefined;
+  return host?.includes(':') ? URL.parse(`http://[${host}]`)?.hostname.slice(1, -1) : host;
 }
 
 function buildCronJob(raw: Raw<'cron_jobs'>, parsing: Parsing): CronJob {
