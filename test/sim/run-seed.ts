@@ -6,6 +6,7 @@ import { runHistory, timelineOf } from './histories/run-history.ts';
 import { repeatLiarRun, runLiarSeed } from './liar/run-liar.ts';
 import { type LocksRunResult, repeatLocksRun, runLocksSeed } from './locks/run-locks.ts';
 import { repeatNotifyRun, runNotifySeed } from './notify/run-notify.ts';
+import { repeatPairRun, runPairSeed } from './pairs/run-pair.ts';
 import { repeatRemoteRun, runRemoteSeed } from './remote/run-remote.ts';
 import { repeatServerRun, runServerSeed } from './servers/run-servers.ts';
 import { repeatSystemRun, runSystemSeed, type SystemRunOptions } from './system/run-system.ts';
@@ -15,6 +16,7 @@ export interface SeedOptions {
   readonly gossip: boolean;
   readonly notify: boolean;
   readonly history: boolean;
+  readonly pairs?: boolean;
   readonly locks?: boolean;
   readonly liar?: boolean;
   /** Simulates remote agents. With `liar`: the liar is a remote agent. */
@@ -45,6 +47,7 @@ export interface SeedResult {
 
 export async function runSeed(seed: string, options: SeedOptions): Promise<SeedResult> {
   if (options.history) return await runRandomHistory(seed, options);
+  if (options.pairs) return withCounts(seed, await runPairSeed(seed), repeatPairRun(seed));
   const run = { seed, minutes: options.minutes };
   if (options.notify) return withCounts(seed, await runNotifySeed(run), repeatNotifyRun(run));
   if (options.locks) return withCounts(seed, await runLocksSeed(run), repeatLocksRun(run));

@@ -25,6 +25,7 @@ npm run sim -- --liar [OPTIONS]     an enrolled cluster in which one client host
 npm run sim -- --locks [OPTIONS]    keys, transactions, sessions and locks
 npm run sim -- --notify [OPTIONS]   notifications of three servers
 npm run sim -- --history [OPTIONS]  who is notified of what, compared with a model
+npm run sim -- --pairs [OPTIONS]    the messages of two histories that differ in one thing; ignores --minutes
 
 --seed SEED         default: random
 --seeds COUNT       runs COUNT seeds, starting with the number SEED
@@ -64,6 +65,7 @@ async function main(): Promise<void> {
     ...(liar && { liar }),
     ...(remote && { remote }),
     ...(locks && { locks }),
+    ...(values.pairs && { pairs: true }),
     ...(targets && { targets }),
     nodes: integer('nodes', values.nodes ?? (gossip ? '50' : '5'), 1),
     minutes: positive('minutes', values.minutes ?? (gossip ? '2' : history ? '10' : '1')),
@@ -84,7 +86,8 @@ async function main(): Promise<void> {
   };
   const servers = notify || history ? 'notifications' : locks ? 'keys and locks' : 'servers';
   const simulated = system || liar || remote ? 'whole agents and servers' : gossip ? 'gossip' : servers;
-  console.log(`Simulating ${simulated} for ${options.minutes} virtual minutes, with random faults.`);
+  if (values.pairs) console.log('Simulating pairs of histories with whole agents and servers.');
+  else console.log(`Simulating ${simulated} for ${options.minutes} virtual minutes, with random faults.`);
   if (count === 1) {
     const result = await runSeed(values.seed, options);
     if (result.failures.length > 0)
@@ -118,6 +121,7 @@ function parseOptions() {
         targets: flag,
         notify: flag,
         history: flag,
+        pairs: flag,
         locks: flag,
         liar: flag,
         remote: flag,

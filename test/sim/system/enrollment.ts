@@ -50,6 +50,15 @@ export async function startEnrolled(system: WholeSystem, options: EnrollmentOpti
   await waitFor(system, () => first.api!.raftStatus()!.num_peers === system.servers.length - 1);
 }
 
+/** Enrolls one more client host, and starts it a second later. The caller lets the time pass. */
+export async function joinEnrolled(system: WholeSystem, name: string): Promise<void> {
+  const host = system.addHost(name, false);
+  await install(system, host, { isEncrypted: system.hosts[0]!.keys.length > 0 });
+  const request = { host: enrollingHost(host), joinSecretHash: hashSecret('client'), clusterId: '' };
+  await system.leader!.api!.rpc.call('enrollment.enroll', request);
+  system.clock.after(1_000, () => host.start());
+}
+
 async function waitFor({ clock }: WholeSystem, isDone: () => boolean): Promise<void> {
   while (!isDone()) {
     if (clock.nowMs() > 60_000) throw new Error('the enrolled cluster has not formed within a minute');

@@ -1,0 +1,89 @@
+/** What happens to a fleet. All times are seconds since the fleet was healthy and complete. */
+import type { Fleet, Thing } from './fleet.ts';
+
+export interface Period {
+  readonly thing: Thing;
+  readonly fromS: number;
+  readonly toS: number;
+}
+
+export interface Failure extends Period {
+  /** A host or site loses power unless it `is shut down`, and a job reports failures unless it `does not run`. */
+  readonly how: 'fails' | 'is shut down' | 'does not run';
+}
+
+export interface Quiet extends Period {
+  readonly way: 'silence' | 'planned maintenance' | 'maintenance mode' | 'pause' | 'closing hours';
+  readonly isEndedByHand: boolean;
+}
+
+export type Action = { readonly atS: number } & (
+  | { readonly what: 'is acknowledged'; readonly thing: Thing }
+  | {
+      readonly what:
+        | 'a host joins'
+        | 'the leader hands over'
+        | 'the leader restarts'
+        | 'the leader is killed';
+    }
+);
+
+export interface History {
+  readonly fleet: Fleet;
+  /** These have a warning whenever they do not fail. */
+  readonly warnings: readonly Thing[];
+  readonly failures: readonly Failure[];
+  readonly quiets: readonly Quiet[];
+  readonly actions: readonly Action[];
+  readonly endS: number;
+}
+
+/** One message about one thing. */
+export interface Told {
+  readonly atS: number;
+  /** The name of a thing, `service NAME` for a whole service, or `NODE/CHECK` for a built-in check. */
+  readonly name: string;
+  readonly kind: string;
+  readonly status: string;
+  readonly title: string;
+}
+
+export function describe(
+  { fleet, warnings, failures, quiets, actions }: History,
+  told: readonly Told[],
+): string[] {
+  const things = fleet.groups
+    .flat()
+    .map(({ kind, name, intervalS, on, dependsOn }) =>
+      [`${kind} ${name} (${intervalS} s)`, on && `on ${on.name}`, dependsOn && `depends on ${dependsOn.name}`]
+        .filter(Boolean)
+        .join(' '),
+    );
+  const lines: Array<readonly [number, string]> = [
+    ...warnings.map(({ name }) => [0, `${name} has a warning whenever it does not fail`] as const),
+    ...failures.flatMap(
+      ({ thing, how, fromS, toS }) =>
+        [
+          [fromS, `${thing.name} ${how}`],
+          [toS, `${thing.name} is repaired`],
+        ] as const,
+    ),
+    ...quiets.flatMap(
+      ({ thing, way, fromS, toS, isEndedByHand }) =>
+        [
+          [fromS, `${thing.name}: ${way} begins`],
+          [toS, `${thing.name}: ${way} ends ${isEndedByHand ? 'by hand' : 'by itself'}`],
+        ] as const,
+    ),
+    ...actions.map(
+      (each) => [each.atS, 'thing' in each ? `${each.thing.name} ${each.what}` : each.what] as const,
+    ),
+    ...told.map(
+      ({ atS, name, kind, status, title }) => [atS, `    ${kind} ${name} ${status}: "${title}"`] as const,
+    ),
+  ];
+  const timeline = lines
+    .sort(([a], [b]) => a - b)
+    .map(([atS, text]) => `${atS.toFixed(1).padStart(7)}  ${text}`);
+  return [`${fleet.servers} servers, ${things.join(', ')}`, ...timeline];
+}

@@ -1,0 +1,37 @@
+import type { Violation } from '../checkers/violations.ts';
+import { describe, type History } from './history.ts';
+import { Play } from './play.ts';
+import { randomPair } from './random-pair.ts';
+import { judge } from './rules.ts';
+
+export function repeatPairRun(seed: number | string): string {
+  return `npm run sim -- --pairs --seed ${seed}`;
+}
+
+/** Plays both histories of a seed, and judges their messages. */
+export async function runPairSeed(seed: number | string) {
+  const pair = randomPair(String(seed));
+  const bugs: Violation[] = [];
+  const play = async (history: History) => {
+    const playing = await Play.start(String(seed), history);
+    await playing.runUntil(history.endS);
+    bugs.push(...playing.cluster.system.violations.list);
+    return playing.told();
+  };
+  const [first, second] = [await play(pair.first), await play(pair.second)];
+  return {
+    violations: [...bugs, ...judge(pair, first, second)],
+    timeline: [
+      'The first history:',
+      ...describe(pair.first, first),
+      '',
+      `The second history, with ${pair.difference}:`,
+      ...describe(pair.second, second),
+    ],
+    counts: {
+      failures: pair.first.failures.length,
+      'messages in the first history': first.length,
+      [`with ${pair.difference}`]: second.length,
+    },
+  };
+}
