@@ -41,6 +41,7 @@ export interface History {
 /** One message about one thing. */
 export interface Told {
   readonly atS: number;
+  readonly receiver: string;
   /** The name of a thing, `service NAME` for a whole service, or `NODE/CHECK` for a built-in check. */
   readonly name: string;
   readonly kind: string;

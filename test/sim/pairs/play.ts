@@ -2,7 +2,7 @@
 import { type CheckHost, checkTypes } from '../../../checks/types/index.ts';
 import type { CallMethod, ParamsOf } from '../../../proto/rpc/rpc.ts';
 import type { VirtualProcess } from '../machine/process.ts';
-import { RemoteCluster, type RemoteHostOptions } from '../remote/cluster.ts';
+import { RemoteCluster } from '../remote/cluster.ts';
 import { apply, callLeader } from '../system/applying.ts';
 import { joinEnrolled } from '../system/enrollment.ts';
 import type { SystemHost } from '../system/host.ts';
@@ -11,6 +11,9 @@ import type { Action, Failure, History, Quiet, Told } from './history.ts';
 
 // Virtual time does not wait for `import()`.
 await Promise.all((['http', 'icmp'] as const).map((type) => checkTypes({} as CheckHost).load(type)));
+
+/** What DNS returns for services and targets. */
+const address = '192.0.2.1';
 
 export class Play {
   readonly cluster: RemoteCluster;
@@ -24,19 +27,14 @@ export class Play {
     this.#things = history.fleet.groups.flat();
   }
 
-  /** Resolves at the second 0 of the history. `serverFile` has further keys for the servers. */
-  static async start(seed: string, history: History, serverFile: object = {}): Promise<Play> {
-    const things = history.fleet.groups.flat();
-    const hosts: Record<string, RemoteHostOptions> = {};
-    for (const each of things.filter(({ kind }) => kind === 'site' || kind === 'remote host'))
-      hosts[hostNameOf(each)] = each.kind === 'site' ? { site: each.name } : {};
+  /** Starts nothing, so that the caller can first change the hosts. `serverFile` has further keys for the servers. */
+  static async create(seed: string, history: History, serverFile: object = {}): Promise<Play> {
     const cluster = await RemoteCluster.create({
-      ...{ seed, hosts, servers: history.fleet.servers },
+      seed,
+      servers: history.fleet.servers,
       serverFile: { notify: { routes: undefined }, ...serverFile },
     });
-    const play = new Play(cluster, history);
-    await play.#start();
-    return play;
+    return new Play(cluster, history);
   }
 
   get nowS(): number {
@@ -48,38 +46,54 @@ export class Play {
   }
 
   told(): Told[] {
-    return this.cluster.observer.messages.flatMap(({ atMs, kind, title, alerts }) =>
+    return this.cluster.observer.messages.flatMap(({ atMs, receiver, kind, title, alerts }) =>
       alerts.map(({ node, check, service, status }) => {
         const own = this.#things.find((each) => each.node === node && checkIdOf(each) === check);
         const name = own?.name ?? (node === '' ? `service ${service}` : `${node}/${check}`);
-        return { atS: (atMs - this.#startMs) / 1_000, name, kind, status, title };
+        return { atS: (atMs - this.#startMs) / 1_000, receiver, name, kind, status, title };
       }),
     );
   }
 
-  async #start(): Promise<void> {
+  /** Resolves at the second 0 of the history. */
+  async start(): Promise<void> {
     const { cluster } = this;
     const { system } = cluster;
     const ofKind = (...kinds: Array<Thing['kind']>) =>
       this.#things.filter(({ kind }) => kinds.includes(kind));
+    const remotes = ofKind('remote host', 'site');
     for (const name of new Set(ofKind('host', 'check', 'service').map(({ node }) => node)))
-      system.addHost(name, false);
+      if (!remotes.map(hostNameOf).includes(name)) system.addHost(name, false);
     const newHost = system.newHost.bind(system);
     system.newHost = (name, isServer) => this.#connect(newHost(name, isServer));
     for (const host of system.hosts) this.#connect(host);
-    await cluster.start(({ name }) => {
+    const fileOf = (name: string) => {
       const own = (kind: Thing['kind']) => ofKind(kind).filter(({ node }) => node === name);
       return {
         checks: own('check').map((each) => this.#checkOf(each)),
-        services: own('service').map((each) => ({ name: each.name, checks: [this.#checkOf(each)] })),
+        services: own('service').map((each) => ({ name: each.name, address, checks: [this.#checkOf(each)] })),
       };
-    });
+    };
+    await cluster.start(({ name }) => fileOf(name));
+    for (const each of remotes) {
+      const name = hostNameOf(each);
+      const options = {
+        file: fileOf(name),
+        services: ['*'],
+        ...(each.kind === 'site' && { site: each.name }),
+      };
+      const [host] = await cluster.enroll({ [name]: options });
+      host!.programs = [];
+      host!.start();
+    }
+    await cluster.run(5_000);
     await apply(system, {
       targets: ofKind('website', 'ping').map((each) => {
         const { depends_on, ...check } = this.#checkOf(each);
         const from = each.on?.kind === 'site' ? { site: each.on.name } : { select: { node: each.on?.name } };
         return {
           name: each.name,
+          address,
           checks: [check],
           depends_on,
           ...(each.kind === 'website' && each.on && { from }),
@@ -235,7 +249,7 @@ export class Play {
   #call<M extends CallMethod>(method: M, params: ParamsOf<M>): void {
     const { system } = this.cluster;
     const server = system.leader ?? system.servers.find(({ up, api }) => up && api);
-    server?.api!.rpc.call(method, params as never).catch((error) => system.noteBug(method, error));
+    server?.api?.rpc.call(method, params as never).catch((error) => system.noteBug(method, error));
   }
 }
 

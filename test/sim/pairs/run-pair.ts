@@ -13,7 +13,8 @@ export async function runPairSeed(seed: number | string) {
   const pair = randomPair(String(seed));
   const bugs: Violation[] = [];
   const play = async (history: History) => {
-    const playing = await Play.start(String(seed), history);
+    const playing = await Play.create(String(seed), history);
+    await playing.start();
     await playing.runUntil(history.endS);
     bugs.push(...playing.cluster.system.violations.list);
     return playing.told();
