@@ -71,7 +71,7 @@ export function randomFleet(random: SeededRandom, servers: number, hasLoopback: 
     website('router'),
     some(0.5, () => website('blog')),
     some(0.4, () => [draw('job', 'import')]),
-    some(0.35, () => remote('remote host', 'office')),
+    some(0.5, () => remote('remote host', 'office')),
     some(0.35, () => remote('site', 'shop')),
   ];
   return { servers, groups: [...loopback, ...groups.filter((group) => group.length > 0)] };

@@ -114,7 +114,7 @@ function story(random: SeededRandom, group: readonly Thing[], fromS: number, dif
 
 /** Something fails during planned work. One time in five, it still fails long after the work. */
 function quietStory(random: SeededRandom, group: readonly Thing[], earliestS: number): Story {
-  const thing = random.pick([group[0]!, ...group]);
+  const thing = random.chance(0.4) ? group[0]! : random.pick(group);
   const ways: Record<Thing['kind'], ReadonlyArray<Quiet['way']>> = {
     host: ['planned maintenance', 'maintenance mode'],
     'remote host': ['planned maintenance', 'maintenance mode'],
@@ -128,17 +128,25 @@ function quietStory(random: SeededRandom, group: readonly Thing[], earliestS: nu
   const way = random.pick(['silence', ...ways[thing.kind]] as const);
   const fromS = Math.ceil(earliestS / 60) * 60;
   const toS = fromS + random.int(150, 220);
-  const quiet = { thing, way, fromS, toS, isEndedByHand: way === 'pause' || random.chance(0.5) };
   // Maintenance also covers what needs a healthy parent. A silence or a pause does so only if the parent fails.
   const isMaintenance = way !== 'silence' && way !== 'pause';
-  const broken =
-    isMaintenance && random.chance(0.6) ? random.pick(group.filter((each) => needs(each, thing))) : thing;
+  const covered = group.filter((each) => isMaintenance && needs(each, thing));
+  const broken = random.chance(0.5) ? thing : random.pick([thing, ...covered]);
   // A host that has just been switched on is not repaired yet: it has to connect, and its job has to run.
   const marginS = isMachine(broken) ? random.int(30, 50) : random.pick([1, 3, 5, 10, 20, 45]);
   const repairS = random.chance(0.2) ? toS + 200 : toS - marginS;
   const failure = failureOf(random, broken, fromS + random.int(3, 20), repairS);
   // Only maintenance excuses what a host that is shut down leaves undone.
   const own: Failure = way === 'silence' && isMachine(broken) ? { ...failure, how: 'fails' } : failure;
+  // Only its agent can end the maintenance mode of a host.
+  const canBeEnded = way !== 'maintenance mode' || !isMachine(broken) || repairS < toS;
+  const quiet = {
+    thing,
+    way,
+    fromS,
+    toS,
+    isEndedByHand: way === 'pause' || (canBeEnded && random.chance(0.5)),
+  };
   const dependants = group.filter(({ dependsOn }) => needs(dependsOn, broken));
   const lagS = isMaintenance ? 0 : broken.intervalS + 15;
   return {
@@ -154,5 +162,5 @@ function quietStory(random: SeededRandom, group: readonly Thing[], earliestS: nu
 function failureOf(random: SeededRandom, thing: Thing, fromS: number, toS: number): Failure {
   const other =
     isMachine(thing) && toS - fromS > 30 ? 'is shut down' : thing.kind === 'job' ? 'does not run' : 'fails';
-  return { thing, fromS, toS, how: random.chance(0.4) ? other : 'fails' };
+  return { thing, fromS, toS, how: random.chance(0.5) ? other : 'fails' };
 }

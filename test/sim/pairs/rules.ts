@@ -99,8 +99,8 @@ function compare(
     ];
     const thing = thingOf(things, { name });
     if (related.includes(thing!)) continue;
-    // The outage guard lets a message wait 10 s for other failures.
-    let startS = 11;
+    // The leader's tasks run once a second. If other failures differ, so does the outage guard's wait of 10 s.
+    let startS = difference === 'a warning' || difference === 'acknowledgements' ? 2 : 12;
     // Other agents check a target at other moments.
     if (movesChecks(difference)) startS += thing?.intervalS ?? 0;
     // A new leader waits 30 s for the reports of jobs, and counts the 60 s of a remote host's silence anew.
@@ -124,7 +124,7 @@ function compare(
 }
 
 function thingOf(things: readonly Thing[], { name }: Pick<Outage, 'name'>): Thing | undefined {
-  return things.find((each) => each.name === name.replace(/^service /, ''));
+  return things.find((each) => each.name === name.replace(/^service |-till\/$/, ''));
 }
 
 function textOf({ name, fromS, toS, isFlapping }: Outage): string {
