@@ -4,7 +4,6 @@
  */
 import { fleetKinds } from '../../../proto/schema/constants.ts';
 import { isTimezone } from '../../../proto/schema/notify/hours.ts';
-import { isLoopback } from '../../../proto/text/address.ts';
 import { tryParseJson } from '../../../proto/text/try-parse-json.ts';
 import { toCompactYaml } from '../yaml-text.ts';
 import { maintenanceCommands } from './maintenance.ts';
@@ -13,7 +12,7 @@ import { type ConvertedReceiver, convertReceivers } from './receivers.ts';
 import { routesOf } from './routes.ts';
 import type { Kuma } from './schema.ts';
 import { statusPageOf } from './status-page.ts';
-import { type Converted, hostsIn, type Keys, line, Unconvertible } from './values.ts';
+import { type Converted, type Keys, line, Unconvertible } from './values.ts';
 
 /** The host on which the command runs. */
 export interface ThisHost {
@@ -105,12 +104,12 @@ function generalNotes(
   const checks = monitors.flatMap(({ keys }) => (keys!.checks ?? []) as Keys[]);
   const rows = monitors.map(({ withGroups }) => withGroups[0]);
   return [
-    checks.flatMap(hostsIn).some(isLoopback) &&
-      'If you have several agents, name the host of Kuma in from.select of each target that checks localhost or 127.0.0.1.',
     checks.some(({ http, tls }) => tls || /^https/i.test(String(http))) &&
       'If you have made Kuma trust your own certificate authority, add its certificate to the CA bundle of each host.',
     checks.some(({ http }) => http) &&
       'rollcall keeps no cookies between redirects, and reads only the first MiB of a page. If a website fails for that reason, check another URL of it.',
+    checks.some(({ http }) => http) &&
+      'Without a keyword or query, rollcall reads only the first 4 KiB of a page, so a page that hangs or breaks off later passes. To notice that, set assert.body to a text from its end.',
     rows.some(({ type, json_path }) => type === 'json-query' && json_path.includes('[0]')) &&
       'Kuma accepts [0] after a value that is not a list. If a check says that such a JSON path is missing, remove the [0].',
     rows.some((row) => row.domain_expiry_notification) &&
