@@ -25,6 +25,7 @@ export function apply(system: WholeSystem, definitions: Definitions, prune = fal
     prune,
     dryRun: false,
     by: 'ann',
+    through: system.leader!.name,
   });
 }
 
