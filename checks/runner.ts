@@ -125,7 +125,9 @@ export class CheckRunner {
   recheck(id: string, request: number): RecheckResult | null {
     const check = this.#checks.get(id);
     if (check === undefined) return null;
-    const { itemOf = id, timeoutMs } = check.definition;
+    const { itemOf = id, timeoutMs, spec } = check.definition;
+    // An alias has a new result only after the checks that it follows, so the leader waits as long as it can.
+    if (spec.type === 'alias') return { isRunning: true, status: check.view().status, timeoutMs: 0 };
     const isRunning = this.#checks.get(itemOf)?.recheck(request) ?? false;
     return { isRunning, status: check.view().status, timeoutMs };
   }

@@ -5,6 +5,7 @@
 
 import type { CheckMemory } from '../proto/runtime/check-host.ts';
 import type { Timer } from '../proto/runtime/host.ts';
+import { sleep } from '../proto/runtime/tasks/notifier.ts';
 import { afterRunning } from '../proto/runtime/tasks/running-time.ts';
 import { withKeys } from '../proto/runtime/with-keys.ts';
 import { startPeriodDefaultMs } from '../proto/schema/constants.ts';
@@ -240,9 +241,15 @@ export class ScheduledCheck {
   async #runUntilDecided(): Promise<void> {
     const isImproving = (check: ScheduledCheck) =>
       check.#isFailing() && check.#state.result !== 'critical' && check.#state.result !== check.#state.status;
+    const { successBeforePassing, repeatAfterMs } = this.definition;
     this.#loop?.distrustRun(false);
-    for (let runs = 0; runs < this.definition.successBeforePassing; runs++) {
-      await this.runNow();
+    for (let runs = 0; runs < successBeforePassing; runs++) {
+      const result = await this.runNow();
+      // A critical check does not repeat a failed run, but this one decides whether somebody is paged.
+      if (runs === 0 && result?.status === 'critical' && repeatAfterMs !== undefined) {
+        await sleep(this.#host.clock, Math.min(repeatAfterMs, repeatPauseMs));
+        await this.runNow();
+      }
       if (![this, ...this.#host.itemsOf(this.definition.id)].some(isImproving)) return;
     }
   }

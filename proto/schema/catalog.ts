@@ -150,7 +150,7 @@ export const checkRow = z.object({
    * The status of the check, normally a `checkStatus`. As in Consul, external registrations may use any text.
    */
   status: z.union([checkStatus, boundedName]),
-  /** Output at the last change of status. */
+  /** Output at the last change of status. An agent renews that of a failing check now and then. */
   output: shortenedText,
   /** Leader's time at the last change of status, RFC 3339. */
   lastChange: boundedName,

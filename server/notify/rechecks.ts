@@ -36,8 +36,8 @@ export function canRecheck(state: Readonly<State>, problem: Problem): boolean {
 function runsOf({ catalog, targetAgents }: Readonly<State>, { node, check }: Problem): Run[] {
   const [host, row] = [catalog.node(node), catalog.check(node, check)];
   if (host === undefined || row === undefined || isReservedCheckId(check)) return [];
-  // A check with `cron` must run only at its times, and the others cannot be run.
-  if (row.definition.Scheduled || row.type === 'ttl' || row.type === 'alias') return [];
+  // A check with `cron` must run only at its times.
+  if (row.definition.Scheduled || row.type === 'ttl') return [];
   if (!host.external) return [{ agent: node, id: check }];
   const holder = isSite(host) && catalog.check(node, row.definition.ItemOf ?? check)?.definition.AliasNode;
   if (holder) return [{ agent: holder, id: check }];

@@ -184,7 +184,7 @@ test('a pattern affects service discovery only on request, and `exclude` needs a
   expect(() => units({ id: '_service_maintenance' })).toThrow('reserved');
 });
 
-test('another reason for a failure is sent with growing pauses, and other numbers are not', async () => {
+test('another reason for a failure is sent with growing pauses, and other numbers not so soon', async () => {
   const { kinds, clock, records } = hostWith();
   const failWith = (output: string) => {
     kinds.items = [{ name: 'db', status: 'critical', output }];

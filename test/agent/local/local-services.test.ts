@@ -25,6 +25,23 @@ test('a check from a file runs, and its status changes are recorded', async () =
   expect(records.map(({ kind }) => kind)).toEqual(['check.put', 'check.status', 'check.status']);
 });
 
+test.each([
+  ['a script', { args: ['check_fans'] }, 'fan 1 has failed', 'RAID is degraded', 15 * 60],
+  ['a new number', { http: 'http://shop/' }, 'the response took 900 ms', 'the response took 950 ms', 15 * 60],
+  ['a new finding', { http: 'http://shop/' }, 'the response took 900 ms', 'the certificate expires', 30],
+])('the servers get the new output of a warning from %s', async (_, keys, first, second, seconds) => {
+  const { local, kinds, clock, records } = localHost();
+  const sent = () => records.flatMap((record) => (record.kind === 'check.output' ? record.output : []));
+  Object.assign(kinds, { status: 'warning', output: first });
+  local.start({ ...noFiles, checks: [define({ ...keys, interval: '10s' })] });
+  await clock.settleFor(15_000);
+  kinds.output = second;
+  await clock.settleFor((seconds - 30) * 1_000);
+  expect(sent()).toEqual([]);
+  await clock.settleFor(40_000);
+  expect(sent()).toEqual([second]);
+});
+
 test('a check that is deleted from the files is removed, and one from an API client stays', () => {
   const { local, status } = localHost();
   local.start(

@@ -1,5 +1,5 @@
 /**
- * `?output=live`: the newest output of each check. The catalog has only the output of the last status change,
+ * `?output=live`: the newest output of each check. The catalog has an older output,
  * so the newest one is read from the agent that runs the check. If that agent does not respond, the check
  * keeps the output from the catalog and has `OutputLive: false`.
  */

@@ -1,0 +1,79 @@
+/** When maintenance ends, only a new result may page or count as down time. */
+import { expect, test } from 'vitest';
+import { apply, callLeader, targetOf } from './applying.ts';
+import { hourMs } from './clock-scenario.ts';
+import { checkOf, started } from './planned-work.ts';
+
+const rarely = { interval: '3m', timeout: '4s' };
+
+/** The service `db` on `a1` and the target `shop` have failed in their maintenance, and run every 3 minutes. */
+async function failedInMaintenance(keys: object = {}) {
+  const run = await started({
+    a1: { services: [{ name: 'db', checks: [checkOf('db', { ...rarely, ...keys })] }] },
+    a2: {},
+  });
+  const { system, clock, devices, maintain } = run;
+  const setUp = (isUp: boolean) => {
+    for (const name of ['db', 'shop']) devices.set(name, isUp);
+  };
+  await apply(system, { targets: [targetOf(system, 'shop', {}, { ...rarely, ...keys })] });
+  await clock.settleFor(20_000);
+  for (const node of ['a1', 'shop']) await maintain(node, '', hourMs);
+  setUp(false);
+  await clock.settleFor(5 * 60_000);
+  const { problems } = await callLeader(system, 'problems.list', {});
+  expect(problems.map(({ key }) => key)).toEqual(expect.arrayContaining(['a1/db', 'shop/port']));
+  const end = async () => {
+    for (const node of ['a1', 'shop'])
+      await callLeader(system, 'agent.maintenance', { node, service: '', enable: false, reason: '' });
+  };
+  return { ...run, setUp, end };
+}
+
+test.each([1, 3])(
+  'what was repaired is neither told nor down, with `success_before_passing: %i`',
+  async (success_before_passing) => {
+    const { system, clock, setUp, end, told } = await failedInMaintenance({ success_before_passing });
+    setUp(true);
+    await end();
+    await clock.settleFor(40_000);
+    expect(told()).toEqual({});
+    for (const [kind, name] of [
+      ['service', 'db'],
+      ['node', 'shop'],
+    ] as const) {
+      const query = { kind, name, sinceWallMs: clock.wallMs() - 2 * 60_000, dayStartsWallMs: [] };
+      const { figures } = await callLeader(system, 'availability.read', query);
+      expect([figures.downMs, figures.upMs > 0]).toEqual([0, true]);
+    }
+  },
+);
+
+test('one lost request of each agent at the end does not page for a target', async () => {
+  const { clock, setUp, end, told } = await failedInMaintenance();
+  await end();
+  await clock.settleFor(2_000);
+  setUp(true);
+  await clock.settleFor(40_000);
+  expect(told()).not.toHaveProperty('shop port');
+});
+
+test('what still fails is told within five seconds', async () => {
+  const { clock, end, told } = await failedInMaintenance();
+  await end();
+  await clock.settleFor(5_000);
+  expect(Object.keys(told()).sort()).toEqual(['a1 db', 'service db', 'shop port']);
+});
+
+test('the old result is told if none has come after 15 s plus the timeout', async () => {
+  const { clock, host, setUp, end, told } = await failedInMaintenance();
+  setUp(true);
+  // The agent answers, but its run never ends.
+  const { runner } = host.api!.local;
+  runner.recheck = () => ({ isRunning: true, status: 'critical', timeoutMs: 4_000 });
+  await end();
+  await clock.settleFor(18_000);
+  expect(told()).toEqual({});
+  await clock.settleFor(3_000);
+  expect(Object.keys(told()).sort()).toEqual(['a1 db', 'service db']);
+});
