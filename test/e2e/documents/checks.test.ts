@@ -39,6 +39,8 @@ async function startCluster(cluster: GuideCluster) {
     'https://healthchecks.io': `http://${site}`,
     'https://hooks.slack.com': `http://${site}`,
     'blog.example.com:443': site,
+    // Without `from`, only the server would check the stand-in, whose address is loopback.
+    'name: blog\n    checks:': 'name: blog\n    from: {agents: 3}\n    checks:',
     'deb.debian.org': 'localhost',
     '0.0.0.0': '127.0.0.1',
     'server-1:8081': `127.0.0.1:${publicPort}`,
