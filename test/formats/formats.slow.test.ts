@@ -21,6 +21,7 @@ const acceptedChanges: readonly string[] = [
   'Raft entry packed member of an incident: + [5].endsAfterMs: number',
   'Raft entry packed member of an incident: + [5].findings: array',
   'Raft entry packed member of an incident: + [5].findings[]: string',
+  'Raft entry packed member of an incident: + [5].improvedClusterMs?: number',
   'Raft entry packed member of an incident: + [5]: object',
 ];
 

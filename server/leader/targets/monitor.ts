@@ -169,7 +169,7 @@ export class TargetMonitor {
     // A target keeps its last agents while their link is down, so that it is known to be stale because of
     // that link. It also keeps the stopped hosts of a site, so that it still belongs to that site, and the
     // stopped hosts that are in maintenance, which holds the stale target back.
-    const isBehindLink = (node: string) => {
+    const keepsTarget = (node: string) => {
       const row = state().catalog.node(node);
       // After a restore, the link of a remote host is in doubt until that host has sent its journal.
       if (row?.remote !== undefined && row.state === 'alive' && row.journalId === '') return true;
@@ -181,7 +181,7 @@ export class TargetMonitor {
       );
     };
     const moves = planned.filter(
-      ([name, nodes]) => nodes.length > 0 || !state().targetAgents.get(name)?.every(isBehindLink),
+      ([name, nodes]) => nodes.length > 0 || !state().targetAgents.get(name)?.every(keepsTarget),
     );
     const wanted = new Map(assignments.map(({ target }) => [target.name, target.agents]));
     for (let at = 0; at < moves.length && !signal.aborted; at += movesMax) {

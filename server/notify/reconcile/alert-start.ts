@@ -40,7 +40,9 @@ export function alertStart(
     return { sinceWallMs: alert.sinceWallMs, healthyMs: healthyMs + earlierHealthyMs, earlierHealthyMs };
   }
   // Flap detection has the time of the last failure or recovery that concerned this receiver.
-  const flap = before.flap.get(flapName(receiver, key, severity));
-  const wasNotified = flap !== undefined && now.clusterMs - flap.atClusterMs <= now.wallMs - sinceWallMs;
+  const wasNotified = (['critical', severity] as const).some((each) => {
+    const flap = before.flap.get(flapName(receiver, key, each));
+    return flap !== undefined && now.clusterMs - flap.atClusterMs <= now.wallMs - sinceWallMs;
+  });
   return wasNotified ? from(reopenedWallMs) : whole;
 }

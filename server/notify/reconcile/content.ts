@@ -95,7 +95,8 @@ export function hasImproved({ severity, current }: Pick<Member, 'severity' | 'cu
 export function asListed(pass: Pass, receiver: string, member: Member): Member {
   if (!hasImproved(member)) return member;
   const problem = pass.problem(member.problem)!;
-  const warning = toldWarning(pass, problem, receiver);
+  const told = toldWarning(pass, problem, receiver);
+  const warning = told && { ...told, improvedClusterMs: member.changedClusterMs };
   const listed = { ...member, severity: 'warning', flapping: 'no', ...(warning && { warning }) } as const;
   // Below command level 5, an acknowledgement lasts until the problem ends.
   if (problem.improvedOffset === undefined) return listed;

@@ -328,8 +328,12 @@ function delayLeftMs(pass: Pass, problem: Problem, recipient: Recipient, severit
   const { failingMs, criticalMs } = problem;
   const waitMs = waitMsOf(recipient);
   const parentLeftMs = parentWaitMs(pass, problem, severity) - lastedMs(problem, severity);
-  if (severity === 'warning')
-    return Math.max(parentLeftMs, waitMs - Math.max(failingMs, untoldOf(pass, problem, receiver).presentMs));
+  if (severity === 'warning') {
+    // A short warning that is over must not tell of the outage before it.
+    const isOver = problem.ended !== null && route.match.severity !== undefined;
+    const ownMs = isOver ? failingMs - criticalMs : failingMs;
+    return Math.max(parentLeftMs, waitMs - Math.max(ownMs, untoldOf(pass, problem, receiver).presentMs));
+  }
   const selectsWarnings = route.match.severity?.includes('warning') ?? true;
   const criticalMinMs = selectsWarnings ? Math.min(delayMs, defaultDelayMs) : waitMs;
   return Math.max(parentLeftMs, waitMs - failingMs, criticalMinMs - criticalMs);

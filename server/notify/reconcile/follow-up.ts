@@ -33,7 +33,7 @@ import { inputOf } from './inputs.ts';
 import type { MemberSummary } from './member-summary.ts';
 import type { Pass } from './pass.ts';
 import type { ReceiverInput } from './types.ts';
-import { toldWarning } from './warnings.ts';
+import { endWaitMs, toldWarning } from './warnings.ts';
 
 /** Time without a status change after which a check or node stops counting as flapping. */
 const steadyMs = 300_000;
@@ -120,10 +120,12 @@ function withCurrentProblem(
   const continues = own === undefined || continuesWithNextProblem(incident, member);
   const problem = continues && newest?.ended === null && !newest.isStarting ? newest : own;
   // An open problem counts as ended for this receiver if no route selects its new severity. For example, the
-  // problem is now a warning and the receiver gets only critical problems.
+  // problem is now a warning and the receiver gets only critical problems. A mass failure must end for all
+  // its members together, so a warning that remains of it is told by itself.
   const isSelected = (open: Problem) =>
     open.severity === member.severity ||
-    pass.recipients(open).some((recipient) => recipient.receiver === receiver);
+    ((kind !== 'combined' || open.severity === 'critical') &&
+      pass.recipients(open).some((recipient) => recipient.receiver === receiver));
   // While an outage is flapping, the warnings in between are recoveries that are not told yet.
   const isBetweenOutages = (open: Problem) =>
     member.flapping !== 'no' &&
@@ -230,8 +232,7 @@ function problemOf(pass: Pass, member: Member): Problem {
 export function summaryOf(pass: Pass, incident: Head, member: Member): MemberSummary {
   const { severity, current, flapping, changedClusterMs, alert, isAcknowledged } = member;
   const isFailing = current !== null;
-  const isPassing = alert.status === 'passing' && member.key !== '';
-  const endClusterMs = changedClusterMs + (isPassing ? (member.warning?.endsAfterMs ?? 0) : 0);
+  const endClusterMs = changedClusterMs + endWaitMs(member);
   const isRecovered =
     !isFailing &&
     (endClusterMs === changedClusterMs || pass.hasReached(endClusterMs)) &&
@@ -470,7 +471,11 @@ function refresh(pass: Pass, { refreshMs }: ReceiverInput, incident: Incident): 
   const { notifiedClusterMs, hasEnded, members } = incident;
   const count = Math.floor((pass.input.previous.atClusterMs - notifiedClusterMs) / refreshMs);
   if (!pass.hasReached(notifiedClusterMs + (count + 1) * refreshMs)) return;
-  // Alertmanager resolves every alert that the repeats leave out.
-  const content = hasEnded ? contentOf('resolved', members) : contentWithCauses(pass, incident, members);
+  // Alertmanager resolves every alert that the repeats leave out or show as ended.
+  const stillWarns = { status: 'warning', resolvedWallMs: null };
+  const open = members.map((each) =>
+    endWaitMs(each) > 0 ? { ...each, alert: { ...each.alert, ...stillWarns } } : each,
+  );
+  const content = hasEnded ? contentOf('resolved', members) : contentWithCauses(pass, incident, open);
   pass.refreshes.push(noticeOf(pass, incident, content));
 }

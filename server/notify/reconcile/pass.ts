@@ -255,10 +255,13 @@ export class Pass {
     const kind = suppressedBy === undefined && problem.isMarked ? 'silence' : suppressedBy;
     if (kind !== 'silence' && kind !== 'maintenance' && kind !== 'parent') return null;
     if (isRechecked === undefined || !canRecheck(state, problem)) return null;
-    // `progressOf` stores the time of the release in this pass, and the next pass asks for the result.
-    if (releasedClusterMs != null && isRechecked(problem, releasedClusterMs)) return null;
-    this.hasReached(this.now.clusterMs + recheckPollMs);
-    return { kind, reason: 'the check is being run again', isRechecking: true };
+    // `progressOf` stores the time of the release in the first pass. After a parent, that time is later, because
+    // what depends on the parent may need a while to recover.
+    if (releasedClusterMs == null || this.hasReached(releasedClusterMs)) {
+      if (releasedClusterMs != null && isRechecked(problem, releasedClusterMs)) return null;
+      this.hasReached(this.now.clusterMs + recheckPollMs);
+    }
+    return { kind, reason: 'rollcall waits for a new result', isRechecking: true };
   }
 
   /**

@@ -63,6 +63,27 @@ test('a website whose outages interrupt a warning flaps, and the last message ha
   ]);
 });
 
+test('the recovery after an outage that ends through a short warning does not wait for 15 minutes', () => {
+  const run = chat();
+  run.disk('critical', 5 * minutes);
+  run.disk('warning', 10);
+  run.disk('passing', 11);
+  expect(run.titles().at(-1)).toBe('ops web: disk has recovered after 5 min');
+});
+
+test.each([
+  [5, []],
+  [120, ['Since 03:32 UTC (1 min)']],
+])('a warning of %i s soon after a recovery does not repeat the outage', (seconds, texts) => {
+  const run = chat();
+  run.disk('critical', 20 * minutes);
+  run.disk('passing', 30);
+  run.titles();
+  run.disk('warning', seconds);
+  run.disk('passing', 5 * minutes);
+  expect(run.sent.map((notice) => run.render(notice).text.split('\n')[0])).toEqual(texts);
+});
+
 test('the end of an outage is told during a silence, with the new output', () => {
   const run = chat();
   run.disk('critical', 60, '99 % used');
@@ -128,21 +149,27 @@ test.each(['passing', 'warning'] as const)(
   },
 );
 
-test.each(['passing', 'warning'] as const)(
-  '30 websites that were %s and fail together are one message',
-  (good) => {
+test.each([0, 1, 30])(
+  '30 websites that fail together are one message and one end, if %i have a warning',
+  (count) => {
     const run = chat();
     const names = Array.from({ length: 30 }, (_, n) => `site-${n}`);
-    const set = (status: 'passing' | 'warning' | 'critical', seconds: number) => {
-      for (const name of names) run.fleet.setTarget(name, status);
+    const set = (isDown: boolean, seconds: number) => {
+      for (const [at, name] of names.entries())
+        run.fleet.setTarget(name, isDown ? 'critical' : at < count ? 'warning' : 'passing');
       run.seconds(seconds);
     };
     for (const name of names) run.fleet.addTarget(name, ['web']);
-    set(good, 20 * minutes);
+    set(false, 20 * minutes);
     run.titles();
-    set('critical', 2 * minutes);
-    set(good, 2 * minutes);
-    expect(run.sent.map(({ total }) => total)).toEqual([30, 30]);
+    set(true, 2 * minutes);
+    set(false, 1);
+    expect(run.take().map((line) => line.replace(/ \d+:.* /, ' '))).toEqual([
+      'ops firing (30)',
+      'ops resolved (30)',
+    ]);
+    run.seconds(2 * minutes);
+    expect(run.sent.map(({ total }) => total)).toEqual(count === 0 ? [] : [count]);
   },
 );
 

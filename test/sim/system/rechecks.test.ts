@@ -58,6 +58,18 @@ test('one lost request of each agent at the end does not page for a target', asy
   expect(told()).not.toHaveProperty('shop port');
 });
 
+test('a check that works again 12 s after its parent is not told', async () => {
+  const app = checkOf('app', { ...rarely, depends_on: [{ service: 'db' }] });
+  const { clock, devices, told } = await started({ a2: { checks: [app] } });
+  for (const name of ['db', 'app']) devices.set(name, false);
+  await clock.settleFor(5 * 60_000);
+  devices.set('db', true);
+  await clock.settleFor(12_000);
+  devices.set('app', true);
+  await clock.settleFor(60_000);
+  expect(Object.keys(told()).sort()).toEqual(['a1 db', 'service db']);
+});
+
 test('what still fails is told within five seconds', async () => {
   const { clock, end, told } = await failedInMaintenance();
   await end();

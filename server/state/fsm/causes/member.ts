@@ -27,12 +27,6 @@ export const member: ParentKind = {
     return targetsAt(state, row.address).flatMap((target) => checksOf(state, target));
   },
   verdictMs: (state, child) => (membersOf({ state }, child).length > 0 ? beforeParentMs : 0),
-  // Nobody has written this dependency, so nobody has chosen an interval that fits the usual time either.
-  recoveryMs(state, child) {
-    if (membersOf({ state }, child).length === 0) return 0;
-    const { detection } = state.fleet.targets.get(child.node)!;
-    return detection?.find(({ check }) => check === child.check)?.recoveryMs ?? 0;
-  },
 };
 
 /** Returns the member on which a check of a target depends, or [] if none or several have its address. */

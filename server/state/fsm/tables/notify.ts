@@ -99,6 +99,8 @@ const member = z.object({
       findings,
       /** When the receiver was last told of a further finding; null if never. */
       addedClusterMs: number.nullable(),
+      /** Set if the warning was told as the end of an outage, without its wait: when that outage ended. */
+      improvedClusterMs: number.optional(),
     })
     .optional(),
 });

@@ -67,16 +67,6 @@ test('the target is notified once a second member has the address', () => {
   expect(titles(run)).toEqual([down]);
 });
 
-test('the target has a whole interval to recover after the member', () => {
-  const run = started();
-  cutPower(run);
-  run.fleet.start('db');
-  run.seconds(70);
-  expect(titles(run)).not.toContain(down);
-  run.seconds(10);
-  expect(titles(run)).toEqual([down]);
-});
-
 test('the receiver of a target that is stored during the failure is told about the member', () => {
   const run = new Scenario(
     { receiver: 'ops', match: { node: 'db' } },

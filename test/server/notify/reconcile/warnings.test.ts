@@ -79,6 +79,15 @@ test.each(['name', 'problem', 'message'])(
   },
 );
 
+test('the repeats for Alertmanager keep a warning firing while its end waits', () => {
+  const run = new Scenario();
+  run.traits = { ungrouped: true, refreshMs: 60_000 };
+  run.restart();
+  run.disk('warning', 16 * minutes);
+  run.disk('passing', 14 * minutes);
+  expect(new Set(run.sent.map(({ alerts }) => alerts[0]!.resolvedWallMs))).toEqual(new Set([null]));
+});
+
 test('a route without a delay tells the end of a warning at once', () => {
   const run = new Scenario({ receiver: 'ops', match: { severity: 'warning' } });
   run.disk('warning', 10);
