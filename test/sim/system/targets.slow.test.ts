@@ -1,6 +1,8 @@
 /** Targets without an agent, checked by whole agents in virtual time. */
 
+import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
+import { parse } from 'yaml';
 import { forwarded } from '../../server/api/rpc/forwarded.ts';
 import { withoutProblems } from '../../server/fsm-harness.ts';
 import { toldOf } from '../checkers/targets.ts';
@@ -150,6 +152,29 @@ test.each([
       .filter(({ receiver }) => receiver === 'steady')
       .map(({ kind, alerts }) => `${kind} ${alerts[0]!.check}`),
   ).toEqual(messages);
+});
+
+test('with the recipe of the guide, an outage of the uplink of any length notifies no website', async () => {
+  const guide = readFileSync('docs/how-to/monitor-a-website-or-device.md', 'utf8');
+  const [internet, website] = parse(/# websites.yaml\n(.*?)```/s.exec(guide)![1]!).targets;
+  const system = await started({ servers: 1, agents: 0 });
+  const timingOf = ({ checks: [{ id: _, tcp: _tcp, http: _http, ...timing }] }: typeof internet) => timing;
+  await apply(system, {
+    targets: [
+      targetOf(system, 'internet', {}, timingOf(internet)),
+      targetOf(system, 'blog', { depends_on: website.depends_on }, timingOf(website)),
+    ],
+  });
+  // The outages begin at different points of the intervals.
+  for (const downMs of [...Array<number>(20).fill(5_000), 12_000, 25_000, 90_000]) {
+    await system.clock.settleFor(62_000);
+    for (const name of ['internet', 'blog']) system.devices.set(name, false);
+    await system.clock.settleFor(downMs);
+    for (const name of ['internet', 'blog']) system.devices.set(name, true);
+  }
+  await system.clock.settleFor(60_000);
+  const alerts = system.receivers.arrivals.flatMap(({ notification }) => notification.alerts);
+  expect([...new Set(alerts.map(({ node }) => node))]).toEqual(['internet']);
 });
 
 test('a tie keeps the status, and is a problem from three intervals on until it ends', async () => {

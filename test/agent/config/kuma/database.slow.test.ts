@@ -2,6 +2,7 @@
 import { once } from 'node:events';
 import { mkdtempSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import type { AddressInfo } from 'node:net';
+import { hostname } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { parse } from 'yaml';
@@ -92,7 +93,12 @@ describe.skipIf(DatabaseSync === undefined)('on a Node.js with node:sqlite', () 
     const path = save(kumaFixture('verdicts'));
     const { out, error } = await convert(path);
     const { port } = website.address() as AddressInfo;
-    const text = out.replaceAll(':18080', `:${port}`).replaceAll('interval: 1m', 'interval: 5s');
+    // All monitors are on loopback, and the agent does not have the name of this host.
+    const text = out
+      .replaceAll(':18080', `:${port}`)
+      .replaceAll('interval: 1m', 'interval: 5s')
+      .replaceAll(`node: ${hostname()}`, 'node: "*"');
+    const notes = error.replace(/.*has an agent with the name.*/g, '');
     expect(await run('apply', save(text, 'kuma.yaml'))).toMatchObject({ code: 0 });
     const rows: Array<{ name: string; status: number }> = open(path)
       .prepare('SELECT DISTINCT name, status FROM monitor JOIN heartbeat ON monitor_id = monitor.id')
@@ -101,7 +107,7 @@ describe.skipIf(DatabaseSync === undefined)('on a Node.js with node:sqlite', () 
       rows.map(({ name, status }) => [name.replace('\n', ' ').replaceAll('${', '$ {').trim(), status === 1]),
     );
     const targets: Array<{ name: string; title: string }> = parse(out).targets;
-    const unlisted = targets.filter(({ name }) => !error.includes(`" (${name})`));
+    const unlisted = targets.filter(({ name }) => !notes.includes(`" (${name})`));
     expect(unlisted.length).toBeGreaterThan(120);
     const differing = async () => {
       const { out: lines } = await run('checks');
