@@ -24,6 +24,8 @@ KIND = os.environ.get("EVENT_KIND", "problem.*")
 
 def reason_of(event):
     """The sentence about a problem, why a node has failed, such as ["timeout"], or why it was gone, such as ["host_crashed"]."""
+    if "Title" in event:
+        return [event["Title"]]
     if event["Kind"].startswith("problem."):
         return [event["Output"]]
     if event["Kind"] == "node.failed":

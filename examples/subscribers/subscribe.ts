@@ -23,9 +23,9 @@ const client = connect(agents, {
 const kind = process.env.EVENT_KIND ?? 'problem.*';
 for await (const record of client.records({ ...readPosition(stateFile), kinds: kind === '' ? [] : [kind] })) {
   if ('Offset' in record) {
-    const { Offset, Time, Kind, Node, Check, From, To, Output } = record;
-    // The output of these events is a sentence for a person.
-    const reason = /^(problem|node)\./.test(Kind) && Output !== '' ? [Output] : [];
+    const { Offset, Time, Kind, Node, Check, From, To, Output, Title } = record;
+    // An alert has a title for a person, and the output of these other events is a sentence.
+    const reason = [Title ?? (/^(problem|node)\./.test(Kind) ? Output : '')].filter(Boolean);
     await print([Offset, Time, Kind, Node, Check, `${From}>${To}`, ...reason].join(' '));
     writePosition(stateFile, Offset);
   } else if ('Gap' in record) {

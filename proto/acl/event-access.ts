@@ -52,10 +52,12 @@ export function readableEvent(access: Access, event: HealthEvent): HealthEvent |
     ...new Set(Affects.map(({ Node, ServiceName }) => Node || ServiceName || 'many nodes')),
   ]);
   const step = event.To === 'passing' ? 'has ended' : 'has begun';
+  const sentence = `A problem that affects ${names} ${step}`;
   return {
     ...event,
+    ...(event.Title !== undefined && { Title: sentence }),
     ...{ Node: '', Service: '', ServiceName: '', Check: '', Life: 0 },
-    Output: `A problem that affects ${names} ${step}. This token may not read the details.`,
+    Output: `${sentence}. This token may not read the details.`,
     Evidence: { ID, Kind, Since, Tags: [], Labels: {}, Affects },
   };
 }

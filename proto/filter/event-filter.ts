@@ -30,6 +30,7 @@ export const eventFields: Fields = {
   Life: 'number',
   Revision: 'number',
   Suppressed: 'string',
+  Title: 'string',
 };
 
 export const everyEvent: EventFilter = {

@@ -69,7 +69,7 @@ function earlierEvents(end: HealthEvent, earlier: NonNullable<ProblemEvidence['E
 }
 
 /** The fields whose earlier values the end of a problem does not have. */
-const changingFields = ['Offset', 'Time', 'ObservedAt', 'Output', 'Ref', 'Life'];
+const changingFields = ['Offset', 'Time', 'ObservedAt', 'Output', 'Title', 'Ref', 'Life'];
 
 /**
  * Throws BAD_REQUEST if a subscription with this filter could receive the beginning of a problem or alert

@@ -25,5 +25,6 @@ export function draftEvent(fields: Partial<EventDraft> & Pick<EventDraft, 'Kind'
     Revision: fields.Revision ?? 0,
   };
   if (fields.Suppressed !== undefined) draft.Suppressed = fields.Suppressed;
+  if (fields.Title !== undefined) draft.Title = fields.Title;
   return draft;
 }

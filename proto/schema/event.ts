@@ -1,6 +1,6 @@
 /**
  * Schema of an event. The TypeScript types, the validation and the published JSON Schema are derived from it.
- * All keys but `Suppressed` are always present; those that do not apply are `""`, `0` or `null`.
+ * All keys but `Suppressed` and `Title` are always present; those that do not apply are `""`, `0` or `null`.
  */
 import { z } from 'zod';
 import { type AbsenceEvidence, absenceReasons } from './absence.ts';
@@ -170,6 +170,12 @@ export const healthEvent = z.strictObject({
     .optional()
     .describe(
       'Why no notification is sent for this problem: "maintenance: REASON", "silence: REASON (WHO)" or, for a problem whose dependency is down (an entry of `depends_on`, or the host of a check), "parent: REASON". The `problem.*` and `alert.*` events always have this key, with "" if nothing suppresses the problem. In other events it is missing when it does not apply.',
+    ),
+  Title: z
+    .string()
+    .optional()
+    .describe(
+      'Only in the `alert.*` events: one line for a person, such as "Shop is down: 502 Bad Gateway". It is the title that a receiver gets for the same step, without `notify.templates`. Missing until the upgrade to 1.4 is finalized.',
     ),
 });
 export type HealthEvent = z.infer<typeof healthEvent>;

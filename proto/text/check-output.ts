@@ -179,6 +179,13 @@ function readNetworkResult(text: string): ReadableOutput | null {
   const isValue = /^SNMP/.test(address) ? !cause.startsWith('no response') : /^DNS.*; missing: /.test(text);
   const isCertificate = address.startsWith('TLS') && /certificate/.test(result);
   const place = address.replace(/^(?:dial|read|write) (\w+)/, (_, network: string) => network.toUpperCase());
+  // ping repeats its error for each packet.
+  if (address.startsWith('ICMP') && cause === 'no response') {
+    const error = /^(?:From .*? icmp_seq=\d+|\d+ bytes from .*?:(?! (?:icmp_)?seq=)|ping:) (.+)/m.exec(
+      text,
+    )?.[1];
+    return { cause, details: [error === undefined ? place : `${place}: ${error}`], meansDown: true };
+  }
   return {
     cause,
     details: [...(place.includes(' ') ? [place] : []), ...text.split('\n').slice(1)],

@@ -51,6 +51,15 @@ export function failureSentence(evidence: FailureEvidence): string {
   }
 }
 
+/** Rewords the sentence about a silent host for a message or a card. Who has asked is left to `rollcall why`. */
+export function plainFailure(node: string, sentence: string): string {
+  const silence = /^(Before: )?(?:.* got no answer from |The agent did not refute ).*/;
+  return sentence.replace(
+    silence,
+    (_, before = '') => `${before}${node} ${before ? 'did' : 'does'} not answer.`,
+  );
+}
+
 /** Says why a remote host or a site is not to blame for its failure. */
 export const serversLinkSentence =
   'The servers had lost all remote agents at once, so the fault was probably at their end.';

@@ -1,6 +1,6 @@
 /**
  * Says in the user's words what has happened, such as `webshop is down: 502 Bad Gateway`. Notifications, the
- * web page and `rollcall problems` share these titles. Hosts and most of their checks have the sentence
+ * web page and `rollcall problems` share these titles. Hosts and their own checks have the sentence
  * of `problem-sentence.ts`.
  */
 import { isAboutProblem } from '../schema/constants.ts';
@@ -19,9 +19,11 @@ export interface NodeFacts {
   readonly nodeTitle?: string;
   /**
    * Whether this check alone says if its target works, so that the title need not name the check. Missing if
-   * the check may measure anything, such as the toner of a printer.
+   * the check may measure anything, such as the toner of a printer. Also set for the check of a service.
    */
   readonly isMainCheck?: boolean;
+  /** Whether the service stays in service discovery although this check of it fails. */
+  readonly keepsService?: boolean;
   /** Whether the check is the warning that the agents of a target disagree. */
   readonly isTie?: boolean;
 }
@@ -70,11 +72,14 @@ export function titleOf(names: ProblemNames & NodeFacts, status: string, output:
       return { ...withCause, ...(part !== '' && { part, subject: `${owner} (${part})` }) };
     }
     default: {
-      const part = partOf(names);
-      // The network check of a service says whether that service answers. A script may measure anything.
-      return names.serviceName !== '' && causeLength(output) > 0
-        ? { ...withCause, part, subject: `${part} on ${owner}` }
-        : { ...whole, part, subject: [owner, part].filter(Boolean).join(': ') };
+      const named = partOf(names);
+      if (names.serviceName === '' || names.node === '')
+        return { ...whole, part: named, subject: [owner, named].filter(Boolean).join(': ') };
+      if (causeLength(output) > 0) return { ...withCause, part: named, subject: `${named} on ${owner}` };
+      // One failing check takes the service down, but its recovery says nothing about the other checks.
+      const part = names.isMainCheck || withCause.cause !== '' ? names.serviceName : named;
+      const isDown = isCritical && !names.keepsService;
+      return { ...withCause, ...(isDown && { phrase: 'is down' }), part, subject: `${part} on ${owner}` };
     }
   }
 }

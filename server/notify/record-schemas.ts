@@ -125,6 +125,7 @@ export const announcement = z.object({
   Output: text,
   Suppressed: text,
   ObservedAt: text,
+  Title: text.optional(),
 } satisfies ShapeOf<Announcement>);
 
 const progress = z.object({

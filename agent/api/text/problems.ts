@@ -4,6 +4,7 @@ import type { ApiProblem } from '../../../proto/schema/api/problem.ts';
 import type { ListedNode, ProblemCounts } from '../../../proto/schema/lists.ts';
 import type { NodeKind } from '../../../proto/schema/node-kind.ts';
 import { isFailedRun, outputText } from '../../../proto/text/check-output.ts';
+import { plainFailure } from '../../../proto/text/failure-sentence.ts';
 import { kindTitles } from './report.ts';
 
 /**
@@ -74,9 +75,9 @@ const pauseTexts = {
 };
 
 /** Returns the output to show for a problem. If the check has no current result, the text says why. */
-export function outputOf({ Kind, Paused, Output }: ApiProblem): string {
+export function outputOf({ Kind, Node, Paused, Output }: ApiProblem): string {
   if (Kind === 'service' && Paused === 'deregistered') return 'No instance is registered now.';
-  const text = outputText(Output);
+  const text = outputText(Kind === 'node' ? plainFailure(Node, Output) : Output);
   return Paused === '' || Kind !== 'check'
     ? text
     : `${pauseTexts[Paused]}.${text && ` Last output: ${text}`}`;

@@ -183,6 +183,7 @@ function formatProblem(problem: ApiProblem, label: string, display: Display): st
       .trim()
       .split(/\r?\n/, outputLinesMax)
       .map((line) => cutEnd(line, 500)),
+    ...(problem.Notes ? [`Note: ${problem.Notes.replace(/\s+/g, ' ')}`] : []),
     notifiedText(problem),
   ];
   return formatBlock(label, lines, display);

@@ -101,7 +101,13 @@ async function missedEvents(
     'Events are missing, and the servers no longer list this problem. If it still exists, it is opened again.';
   const ends = [...known.values()]
     .filter((event) => !listed.has(identityOf(event)) && !followedUp.has(identityOf(event)))
-    .map((event) => followUp(event, 'resolved', { To: 'passing', Output }));
+    .map((event) =>
+      followUp(event, 'resolved', {
+        To: 'passing',
+        Output,
+        ...(event.Title && { Title: `No longer listed: ${event.Title}` }),
+      }),
+    );
   const byIdentity = new Map([...known.values()].map((event) => [identityOf(event), event]));
   const others = selected.flatMap((event) => {
     const before = byIdentity.get(identityOf(event));

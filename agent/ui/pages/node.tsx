@@ -38,6 +38,8 @@ export function NodePage({ name }: { name: string }) {
   const [node] = found.Rows;
   const version = `${node?.Status} ${node?.Since}`;
   const isTarget = node?.Kind === 'target';
+  const owned = isTarget || node?.Kind === 'job' ? checks?.Rows : [];
+  const notes = owned?.map(({ ID, Notes }) => (ID.startsWith('_') ? '' : Notes));
   const measuring = checks?.Rows.toSorted((a, b) => resourceRank(a) - resourceRank(b)) ?? [];
   return (
     <>
@@ -47,6 +49,7 @@ export function NodePage({ name }: { name: string }) {
       ) : (
         <Summary node={node} />
       )}
+      {[...new Set(notes)].map((text) => text && <p key={text}>{text}</p>)}
       {node?.Remote !== undefined && <RemoteConnection host={name} />}
       {node?.State === 'alive' && node.Kind === 'host' && <Resources host={name} />}
       <ProblemList selection={{ node: name }} />

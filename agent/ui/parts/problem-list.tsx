@@ -59,6 +59,7 @@ function Card({ row, selection }: { row: Row; selection: Params }) {
   const { Problem: problem, NodeKind, Group: group, Related, RelatedCount } = row;
   const [isOpen, setOpen] = useState(false);
   const isService = problem.Kind === 'service';
+  const notes = (isService ? Related[0] : problem)?.Notes;
   const members = { ...selection, expected: problem.Expected, 'in-group': group?.Key, output: 0 };
   return (
     <li class={toneOf(problem.Severity)}>
@@ -68,6 +69,7 @@ function Card({ row, selection }: { row: Row; selection: Params }) {
         {group === null || isService ? <ProblemSince {...problem} /> : <Since ms={Date.parse(group.Since)} />}
       </div>
       {(group === null || problem.Kind !== 'node') && <Output text={cardOutput(row)} lines={3} />}
+      {group === null && notes && <div>Note: {notes}</div>}
       {Related.length > 0 && (
         <ul class="related">
           {Related.map((each) => (

@@ -14,6 +14,7 @@ export const problem = z.object({
   ServiceName: text,
   CheckID: text,
   CheckName: text,
+  Notes: text.optional().describe('The first 500 characters of the notes of the check, if it has any.'),
   Labels: texts,
   Since: text,
   CriticalSince: text.optional().describe('Of a critical problem that was a warning before.'),

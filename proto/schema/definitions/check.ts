@@ -29,7 +29,7 @@ const commonKeys = {
     .optional()
     .describe('Id of the check, which must be unique on this agent; default: the name of the check.'),
   name: boundedCheckId.optional().describe('Name under which the check appears in lists and notifications.'),
-  notes: z.string().optional().describe('Free text, shown with the check.'),
+  notes: z.string().optional().describe('Free text, shown with the check, and in the messages about it.'),
   service_id: boundedName
     .optional()
     .describe(

@@ -114,7 +114,7 @@ export const fleetInputs = {
         .boolean()
         .optional()
         .describe('Take reports only with POST, so that a link preview is no report; default: false.'),
-      notes: z.string().optional().describe('Free text, shown with its check.'),
+      notes: z.string().optional().describe('Free text, shown with the job, and in the messages about it.'),
     })
     .describe('A job that reports each run to a secret URL.'),
 };

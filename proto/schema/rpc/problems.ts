@@ -136,6 +136,8 @@ export interface ProblemNotifications {
   readonly title?: string;
   /** The title of its target or cron job, if that has one. */
   readonly nodeTitle?: string;
+  /** The notes of its check, if there are any. */
+  readonly notes?: string;
   /** Names of the receivers that were notified. */
   readonly notified: readonly string[];
   /** Why a notification is not sent, or not yet; null if none is held back. */

@@ -6,15 +6,18 @@
 import { everything } from '../../../proto/schema/affected.ts';
 import type { ProblemEvidence } from '../../../proto/schema/event.ts';
 import { announcementOf, endWithoutProblem, suppressedText } from '../../notify/subscribers/event-content.ts';
+import { plainTitle } from '../../notify/text/render.ts';
 import { namesOf, serverProblem } from '../../state/fsm/problems/servers.ts';
 import { plannedOf } from '../../state/fsm/silences/planned-suppression.ts';
 import type { State } from '../../state/fsm/state.ts';
-import { type Announcement, affectsLevel } from '../../state/fsm/tables/announcements.ts';
+import { type Announcement, affectsLevel, titled } from '../../state/fsm/tables/announcements.ts';
 import { openWarnings, type ServerWarning } from '../../state/fsm/tables/server-warnings.ts';
-import { isTooShort } from './warning-sender.ts';
+import { isTooShort, warningContent } from './warning-sender.ts';
 
 /** Returns what subscribers do not know yet about the warnings at `wallMs` (Unix milliseconds). */
 export function warningAnnouncements(state: Readonly<State>, wallMs: number): Announcement[] {
+  const titleOf = (warning: ServerWarning, isEnd: boolean) =>
+    titled(state, () => plainTitle(undefined, warningContent(state, warning, isEnd, wallMs)));
   const current = openWarnings(state).flatMap((warning) => {
     const problem = serverProblem(state, warning, wallMs);
     const planned = plannedForWarning(state, warning, wallMs);
@@ -25,13 +28,18 @@ export function warningAnnouncements(state: Readonly<State>, wallMs: number): An
       alert.subject!.Evidence.Affects = [everything];
     return [
       announcementOf(`problem ${problem.id}`, problem, problem.severity, suppressed),
-      ...(isTooShort(warning, wallMs) ? [] : [alert]),
+      ...(isTooShort(warning, wallMs) ? [] : [{ ...alert, ...titleOf(warning, false) }]),
     ];
   });
   const ends: Announcement[] = [];
   for (const [name, { Evidence, Output }] of state.announced) {
-    if ((Evidence as ProblemEvidence).Kind === 'server' && !current.some((each) => each.name === name))
-      ends.push(endWithoutProblem(name, `No longer applies: ${Output}`));
+    const { Kind, ID } = Evidence as ProblemEvidence;
+    if (Kind !== 'server' || current.some((each) => each.name === name)) continue;
+    const ended = name.startsWith('alert ') ? state.serverWarnings.get(Number(ID)) : undefined;
+    ends.push({
+      ...endWithoutProblem(name, `No longer applies: ${Output}`),
+      ...(ended && titleOf(ended, true)),
+    });
   }
   const isKnown = ({ name, Suppressed }: Announcement) => {
     const known = state.announced.get(name);

@@ -2,6 +2,7 @@
  * Delivers the warnings about the servers. It bypasses the routes and the regular notification task, because
  * it must also be able to report that this task has failed.
  */
+
 import { isExpected, messageOf } from '../../../proto/errors.ts';
 import { sleep } from '../../../proto/runtime/tasks/notifier.ts';
 import type { NotifyConfig, ReceiverConfig } from '../../../proto/schema/notify/settings.ts';
@@ -9,6 +10,7 @@ import type { Alert, DeliveryResult, Notification, Receiver } from '../../notify
 import type { Delivery } from '../../notify/senders/delivery.ts';
 import { notificationOf } from '../../notify/text/render.ts';
 import { namesOf, severityOf } from '../../state/fsm/problems/servers.ts';
+import type { State } from '../../state/fsm/state.ts';
 import type { ServerWarning } from '../../state/fsm/tables/server-warnings.ts';
 import { mayStateDurations } from '../../state/fsm/unconfirmed-stop.ts';
 import type { LeaderContext } from '../context.ts';
@@ -107,41 +109,44 @@ export class WarningSender {
     number: number,
     config: NotifyConfig,
   ): Notification {
-    const {
-      events: { logId },
-      datacenter,
-    } = this.#leader;
-    const { offset, sinceWallMs } = warning;
-    const isEnd = number === 2;
-    const severity = severityOf(warning);
-    // A subscriber whose cursor was deleted has not recovered.
-    const { kind, subject } = warning;
-    const isRemoved = kind === 'subscriber' && subject !== '' && !this.#leader.state().cursors.has(subject);
-    const endStatus = isRemoved ? '' : 'passing';
-    const alert: Alert = {
-      ...namesOf(warning),
-      status: isEnd ? endStatus : severity,
-      output: isEnd ? '' : warning.output,
-      sinceWallMs,
-      resolvedWallMs: isEnd ? warning.endedWallMs : null,
-      ...(!mayStateDurations(this.#leader.state(), this.#leader.clock.wallMs()) && {
-        isDurationUncertain: true,
-      }),
-      labels: { datacenter },
-      offset,
-    };
+    const { logId } = this.#leader.events;
+    const content = warningContent(this.#leader.state(), warning, number === 2, this.#leader.clock.wallMs());
+    const alert = { ...content.alerts[0]!, labels: { datacenter: this.#leader.datacenter } };
     const notice = {
+      ...content,
       sequence: 0,
       lane: '',
       receiver,
-      incident: `${logId.slice(0, 8)}-${offset}`,
+      incident: `${logId.slice(0, 8)}-${warning.offset}`,
       number,
-      kind: isEnd ? 'resolved' : 'firing',
-      severity,
       alerts: [alert],
-      total: 1,
-      createdWallMs: alert.resolvedWallMs ?? sinceWallMs,
-    } as const;
+      createdWallMs: alert.resolvedWallMs ?? warning.sinceWallMs,
+    };
     return notificationOf(notice, config, { logId, linkKey: '', path: '/ui/events' });
   }
+}
+
+/** Returns what a notification at `wallMs` (Unix milliseconds) says about the beginning or the end of a warning. */
+export function warningContent(
+  state: Readonly<State>,
+  warning: ServerWarning,
+  isEnd: boolean,
+  wallMs: number,
+) {
+  const { offset, sinceWallMs, kind, subject } = warning;
+  const severity = severityOf(warning);
+  // A subscriber whose cursor was deleted has not recovered.
+  const isRemoved = kind === 'subscriber' && subject !== '' && !state.cursors.has(subject);
+  const endStatus = isRemoved ? '' : 'passing';
+  const alert: Alert = {
+    ...namesOf(warning),
+    status: isEnd ? endStatus : severity,
+    output: isEnd ? '' : warning.output,
+    sinceWallMs,
+    resolvedWallMs: isEnd ? warning.endedWallMs : null,
+    ...(!mayStateDurations(state, wallMs) && { isDurationUncertain: true }),
+    labels: {},
+    offset,
+  };
+  return { kind: isEnd ? ('resolved' as const) : ('firing' as const), severity, alerts: [alert], total: 1 };
 }

@@ -19,6 +19,7 @@ import {
   orderedAlerts,
   sharedLabels,
 } from '../alert-list.ts';
+import { instancesLostWith } from '../instance-subjects.ts';
 import { type Alert, alertsMax, type NotificationKind } from '../notification.ts';
 import type { Notice } from '../records.ts';
 import { activeRecipient, recipientsOf } from '../routing.ts';
@@ -28,6 +29,7 @@ import {
   commonMeta,
   heldBackLines,
   kubernetesLines,
+  noteLines,
   problemLines,
   releaseLines,
 } from '../text/context-text.ts';
@@ -139,9 +141,16 @@ export function contentOf(kind: NotificationKind, members: readonly Member[]): C
   return { kind, severity: isCritical ? 'critical' : 'warning', alerts, total: members.length };
 }
 
+/** Returns the kind of the notification that tells of the end of these members. */
+export function endKindOf(members: readonly Member[]): NotificationKind {
+  const isSteady = ({ flapping, alert }: Member) =>
+    flapping === 'yes' && ['passing', 'alive'].includes(alert.status);
+  return members.every(isSteady) ? 'steady' : 'resolved';
+}
+
 /**
  * Returns what the message about `root` stands for, as far as the receiver's routes select it: the problems that
- * the root holds back. What is cut off with the root, or has failed before it, counts only if the receiver is
+ * the root holds back, and the services of a failed host. What is cut off with the root, or has failed before it, counts only if the receiver is
  * told because of that.
  */
 function standsFor(pass: Pass, receiver: string, root: Problem): ProblemSubject[] {
@@ -156,8 +165,9 @@ function standsFor(pass: Pass, receiver: string, root: Problem): ProblemSubject[
   );
   const selected = subjects.filter(isSelected);
   const hosts = new Set(selected.flatMap(({ node, check }) => (check === '' ? node : [])));
+  const own = root.kind === 'node' ? instancesLostWith(state, root) : [];
   const all = isSelected(withSite(state, root))
-    ? held.filter((each) => isCausedBy(state, each, root))
+    ? [...own.map((each) => ({ ...each, node: '' })), ...held.filter((each) => isCausedBy(state, each, root))]
     : [...held, ...selected, ...instances.filter((each) => !hosts.has(each.node) && isSelected(each))];
   // The check or instance of a service says more than the whole service.
   const named = new Set(all.flatMap(({ node, serviceName }) => (node === '' ? [] : serviceName)));
@@ -230,6 +240,10 @@ export function contentWithCauses(
       held.length > 0,
     ),
     ...(only ? problemLines(state, only, pass.now.wallMs) : []),
+    ...noteLines(
+      state.catalog,
+      members.slice(0, alertsMax).map(({ alert }) => alert),
+    ),
   ].join('\n');
   return {
     ...contentOf(scope === '' ? 'firing' : 'outage', members),

@@ -21,6 +21,7 @@ import {
   changedWallMsOf,
   contentOf,
   contentWithCauses,
+  endKindOf,
   failingContent,
   hasImproved,
   noticeOf,
@@ -330,10 +331,7 @@ function resolve(pass: Pass, receiver: ReceiverInput, incident: Incident): Incid
     .filter(({ notifiesEnd }) => notifiesEnd)
     .map((member) => withEndedChecks(pass, incident, member));
   if (members.length === 0) return null;
-  const isSteady = members.every(
-    ({ flapping, alert }) => flapping === 'yes' && ['passing', 'alive'].includes(alert.status),
-  );
-  const content = contentOf(isSteady ? 'steady' : 'resolved', members);
+  const content = contentOf(endKindOf(members), members);
   const ended = notify(pass, { ...incident, members, hasEnded: true }, content);
   return receiver.refreshResolvedMs > 0 ? ended : null;
 }

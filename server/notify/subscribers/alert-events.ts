@@ -3,13 +3,18 @@
  * of their own: the event log is one more receiver, with the default routes that send at once, and each of
  * its incidents is one alert.
  */
+
 import type { ProblemEvidence } from '../../../proto/schema/event.ts';
 import { alertRoutesTo } from '../../../proto/schema/notify/settings.ts';
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
-import { type Announcement, canGrow } from '../../state/fsm/tables/announcements.ts';
+import { type Announcement, canGrow, titled } from '../../state/fsm/tables/announcements.ts';
 import type { Incident } from '../../state/fsm/tables/notify.ts';
+import type { NotificationKind } from '../notification.ts';
+import { contentOf, endKindOf, noticeOf } from '../reconcile/content.ts';
 import { notifiedCause } from '../reconcile/due.ts';
 import type { Pass } from '../reconcile/pass.ts';
+import { downMsOf } from '../text/message-text.ts';
+import { plainTitle } from '../text/render.ts';
 import { affectedBy } from './affected.ts';
 import { announcementOf, endOf, endWithoutProblem } from './event-content.ts';
 
@@ -20,21 +25,35 @@ export const eventLogRoutes = alertRoutesTo([eventLogReceiver]);
 /** Announces an incident of `eventLogReceiver`, or its end. */
 export function alertAnnouncement(
   pass: Pass,
-  { id, members }: Incident,
+  incident: Incident,
   isEnd: boolean,
   heldKeys: Iterable<string>,
 ): Announcement {
-  const { problem: problemId, severity, alert } = members[0]!;
-  const name = `alert ${id}`;
+  const { problem: problemId, severity, alert } = incident.members[0]!;
+  const name = `alert ${incident.id}`;
   const problem = pass.problem(problemId);
   if (problem === undefined) return endWithoutProblem(name);
-  if (isEnd) return endOf(pass, name, problem, alert);
+  const title = titled(pass.input.state, () => titleOfStep(pass, incident, isEnd));
+  if (isEnd) return { ...endOf(pass, name, problem, alert), ...title };
   const announcement = announcementOf(name, { ...problem, status: alert.status }, severity);
   Object.assign(
     announcement.subject!.Evidence,
     affectedBy(pass, problem, heldKeys, listedIn(pass, name, problem)?.Affects),
   );
-  return announcement;
+  return { ...announcement, ...title };
+}
+
+/** Returns the title that a receiver with the default routes gets for the same step. */
+function titleOfStep(pass: Pass, incident: Incident, isEnd: boolean): string {
+  let member = incident.members[0]!;
+  let kind: NotificationKind = member.flapping === 'yes' ? 'flapping' : 'firing';
+  if (isEnd && member.severity === 'critical' && member.alert.status === 'warning') {
+    // For such a receiver, the problem continues as a warning.
+    const criticalMs = downMsOf(member.alert, pass.now.wallMs);
+    const alert = { ...member.alert, resolvedWallMs: null, criticalMs };
+    [kind, member] = ['firing', { ...member, alert }];
+  } else if (isEnd) kind = endKindOf([member]);
+  return plainTitle(pass.input.state.catalog, noticeOf(pass, incident, contentOf(kind, [member])));
 }
 
 /** Announces that an open alert stands for more than it lists. Returns null if it does not. */

@@ -1,5 +1,7 @@
 /** Chooses what a notification shows of the output of a check. */
+
 import { causeLength, outputText } from '../../../proto/text/check-output.ts';
+import { plainFailure } from '../../../proto/text/failure-sentence.ts';
 import { withoutMiddle } from '../../../proto/text/shorten.ts';
 import type { Alert } from '../notification.ts';
 import { type ReaderClock, withLocalTimes } from './local-time.ts';
@@ -9,8 +11,14 @@ const causeLengthMax = 300;
 const detailsLengthMax = 400;
 
 /** Returns the lines to show. The first one is the cause, or for a recovery the new result. */
-export function outputLines({ output, status, check, resolvedWallMs }: Alert, clock: ReaderClock): string[] {
-  const lines = outputText(output, resolvedWallMs === null).split('\n');
+export function outputLines(
+  { node, output, status, check, resolvedWallMs }: Alert,
+  clock: ReaderClock,
+): string[] {
+  const lines = outputText(
+    check === '' && node !== '' ? plainFailure(node, output) : output,
+    resolvedWallMs === null,
+  ).split('\n');
   // rollcall has written all lines about a node, a service or a built-in check.
   if (check === '' || check.startsWith('_')) return lines.map((line) => withLocalTimes(line, clock));
   const [first = '', ...details] = lines;

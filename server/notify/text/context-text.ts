@@ -6,6 +6,7 @@
 import { groupBy } from '../../../proto/runtime/group-by.ts';
 import { outputAgeMsMax, warningsLevel } from '../../../proto/schema/constants.ts';
 import type { Problem, ProblemSubject } from '../../../proto/schema/rpc/problems.ts';
+import { causeLength } from '../../../proto/text/check-output.ts';
 import { durationText } from '../../../proto/text/duration.ts';
 import { joinNames } from '../../../proto/text/join-names.ts';
 import { withoutMiddle } from '../../../proto/text/shorten.ts';
@@ -22,7 +23,7 @@ import { lastChangeWallMs } from '../../state/fsm/tables/clock.ts';
 import { mayStateDurations } from '../../state/fsm/unconfirmed-stop.ts';
 import type { Alert } from '../notification.ts';
 import { isAboutNode, messageTitleOf, subjectOf } from './message-text.ts';
-import { nodeFactsOf } from './node-facts.ts';
+import { nodeFactsOf, notesOf } from './node-facts.ts';
 
 /** A failure in a notification, and the dependency (from `depends_on`) that may explain it. */
 interface Dependent {
@@ -50,6 +51,7 @@ const commonShare = 0.8;
 /** Number of Kubernetes clusters that one notification names. */
 const clustersMax = 3;
 const nameLengthMax = 100;
+const notesMax = 3;
 
 /** Returns the lines that describe the cause of the problems; [] if nothing is known about the cause. */
 export function causeLines({ failures, meta }: Causes): string[] {
@@ -92,11 +94,21 @@ export function releaseLines({ acknowledgements }: Readonly<State>, problems: re
   return names.length === 0 ? [] : [`Acknowledgement released by ${joinNames([...new Set(names)])}`];
 }
 
+/** Returns up to three different notes of the checks. A note that not all of them have says whose it is. */
+export function noteLines(catalog: Catalog, alerts: readonly Alert[]): string[] {
+  const byNote = groupBy(alerts, (alert) => notesOf(catalog, alert));
+  const lines = [...byNote].flatMap(([note, own]) =>
+    note === '' ? [] : `Note${byNote.size > 1 ? ` for ${subjectsText(catalog, own)}` : ''}: ${note}`,
+  );
+  return lines.slice(0, notesMax);
+}
+
 /** Names up to five of the failures that a notification stands for, each in at most 100 characters. */
 export function heldBackLines(catalog: Catalog, subjects: readonly ProblemSubject[]): string[] {
   const names = subjects.map((subject) => {
     const { node, check, serviceName } = subject;
-    if (check === '' && serviceName !== '') return `service ${serviceName}${node && ` on ${node}`}`;
+    if (check === '' && serviceName !== '')
+      return node === '' ? serviceName : `service ${serviceName} on ${node}`;
     const { owner, part } = messageTitleOf({ ...subject, ...nodeFactsOf(catalog, subject) }, '', '');
     return part === '' ? owner : `${part} on ${owner}`;
   });
@@ -159,7 +171,7 @@ export function problemLines(state: Readonly<State>, problem: Problem, wallMs: n
   }
   // The output may be old, because an agent sends a new one only every 15 minutes, and before 1.4 only with a
   // new status. The leader keeps the output of a target current.
-  const { nodeKind, isTie } = nodeFactsOf(catalog, problem);
+  const { nodeKind, isTie, isMainCheck } = nodeFactsOf(catalog, problem);
   const row = problem.paused === '' ? catalog.check(problem.node, problem.check) : undefined;
   const ageMs = wallMs - Math.max(lastChangeWallMs(state, row) || 0, problem.sinceWallMs);
   if (
@@ -172,6 +184,14 @@ export function problemLines(state: Readonly<State>, problem: Problem, wallMs: n
   ) {
     lines.push(`This result is up to ${durationText(ageMs)} old`);
   }
+  // The title names only the service, which has other checks too.
+  if (
+    problem.service !== '' &&
+    isMainCheck === false &&
+    problem.output !== '' &&
+    causeLength(problem.output) === 0
+  )
+    lines.push(`Check: ${problem.checkName || problem.check}`);
   return lines;
 }
 
@@ -196,6 +216,9 @@ export function commonMeta(catalog: Catalog, nodes: ReadonlySet<string>): string
 }
 
 export function stillFailingText(catalog: Catalog, alerts: readonly Alert[]): string {
-  const names = alerts.map((alert) => subjectOf({ ...alert, ...nodeFactsOf(catalog, alert) }));
-  return `Still failing: ${joinNames(names)}`;
+  return `Still failing: ${subjectsText(catalog, alerts)}`;
+}
+
+function subjectsText(catalog: Catalog, alerts: readonly Alert[]): string {
+  return joinNames(alerts.map((alert) => subjectOf({ ...alert, ...nodeFactsOf(catalog, alert) })));
 }

@@ -1,8 +1,12 @@
 /** Looks up what the title of a problem needs to know about its node. */
+
 import { builtInChecks } from '../../../proto/schema/built-in-checks.ts';
+import type { CheckRow } from '../../../proto/schema/catalog.ts';
+import { affectsDiscovery } from '../../../proto/schema/check-labels.ts';
 import { nodeKindOf } from '../../../proto/schema/node-kind.ts';
-import type { Problem } from '../../../proto/schema/rpc/problems.ts';
+import type { Problem, ProblemNotifications } from '../../../proto/schema/rpc/problems.ts';
 import { type NodeFacts, titleOf, titleText } from '../../../proto/text/problem-title.ts';
+import { withoutEnd } from '../../../proto/text/shorten.ts';
 import type { Catalog } from '../../state/catalog/catalog.ts';
 
 /** These checks may measure anything, such as the toner of a printer, so only their name says what fails. */
@@ -14,14 +18,20 @@ export function nodeFactsOf(catalog: Catalog, subject: Pick<Problem, 'node' | 'c
 }
 
 /**
- * Returns no facts for a host, a removed node, a built-in check or the check of a site, which all have the
+ * Returns no facts for a host and its own checks, a removed node, a built-in check or the check of a site, which all have the
  * title of a host. The warning about a tie is the only built-in check with a title of its own.
  */
 function kindFactsOf(catalog: Catalog, { node, check }: Pick<Problem, 'node' | 'check'>): NodeFacts {
   const nodeKind = nodeKindOf(catalog.node(node));
   if (check === builtInChecks.disagreement.id) return { nodeKind: 'target', isTie: true };
-  if (nodeKind === 'host' || isBuiltIn(check) || (nodeKind === 'site' && check !== '')) return {};
+  if (isBuiltIn(check) || (nodeKind === 'site' && check !== '')) return {};
   const own = catalog.check(node, check);
+  if (nodeKind === 'host') {
+    if (!own?.serviceId) return {};
+    const isOther = ({ id, serviceId }: CheckRow) =>
+      serviceId === own.serviceId && id !== check && !isBuiltIn(id);
+    return { isMainCheck: !catalog.checksOf(node).some(isOther), keepsService: !affectsDiscovery(own) };
+  }
   if (own === undefined || measuringTypes.includes(own.type)) return { nodeKind };
   // A website whose only page fails is down, whatever the check of its certificate says.
   const isMainCheck = catalog
@@ -34,10 +44,24 @@ function isBuiltIn(check: string): boolean {
   return check.startsWith('_');
 }
 
-/** Returns the `title` of a problem in a list, if the problem is about a target, cron job, site or service. */
-export function listedTitle(catalog: Catalog, problem: Problem): { title?: string; nodeTitle?: string } {
+const notesLengthMax = 500;
+
+/** Returns what the owner of a check has noted, or ''. The notes of a built-in check only explain that check. */
+export function notesOf(catalog: Catalog, { node, check }: Pick<Problem, 'node' | 'check'>): string {
+  return isBuiltIn(check) ? '' : withoutEnd(catalog.check(node, check)?.notes.trim() ?? '', notesLengthMax);
+}
+
+/** Returns the texts of a problem in a list. It has a `title` if it is about a target, cron job, site or service. */
+export function listedTitle(
+  catalog: Catalog,
+  problem: Problem,
+): Pick<ProblemNotifications, 'title' | 'nodeTitle' | 'notes'> {
   const facts = nodeFactsOf(catalog, problem);
-  const ofNode = facts.nodeTitle === undefined ? {} : { nodeTitle: facts.nodeTitle };
+  const notes = notesOf(catalog, problem);
+  const ofNode = {
+    ...(facts.nodeTitle !== undefined && { nodeTitle: facts.nodeTitle }),
+    ...(notes && { notes }),
+  };
   if (facts.nodeKind === undefined && problem.kind !== 'service') return ofNode;
   return { ...ofNode, title: titleText(titleOf({ ...problem, ...facts }, problem.status, problem.output)) };
 }

@@ -57,6 +57,19 @@ export function notificationOf(
   };
 }
 
+/** Returns the title without `notify.templates`, which may hold what a subscriber must not see, such as a link. */
+export function plainTitle(
+  catalog: Catalog | undefined,
+  notice: Pick<Notice, 'kind' | 'severity' | 'alerts' | 'total'>,
+): string {
+  const alerts = notice.alerts.map((alert) => ({ ...alert, ...(catalog && nodeFactsOf(catalog, alert)) }));
+  return renderTitle(
+    { ...notice, alerts, receiver: '', incident: '', number: 0, url: '', ackUrl: '' },
+    {},
+    0,
+  );
+}
+
 /**
  * Returns the path of the web page to link to: the page of the node, service or check if there is exactly one
  * alert. Several alerts link to the overview, where they can be acknowledged, or to the list of events if all

@@ -83,7 +83,7 @@ describeWithPeers('guides to notifications, events and uptime', ['curl'], () => 
     await server.follow('docs/how-to/set-up-notifications.md#send-notifications');
     await setShop('passing');
     await setShop('critical');
-    await expectRequest(/^\/services\/T0000\/B0000\/XXXX .*web-1: .* is critical/);
+    await expectRequest(/^\/services\/T0000\/B0000\/XXXX .*shop on web-1 is down/);
   });
 
   test('the doctor finds the heartbeat in the configuration', async () => {

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { FailureEvidence } from '../../../proto/schema/failure.ts';
-import { failureSentence } from '../../../proto/text/failure-sentence.ts';
+import { failureSentence, plainFailure } from '../../../proto/text/failure-sentence.ts';
 import { declaredBy } from '../failures.ts';
 
 test.each<[Partial<FailureEvidence>, string]>([
@@ -12,4 +12,12 @@ test.each<[Partial<FailureEvidence>, string]>([
   [{ Reason: 'error', Detail: 'disk full' }, 'The agent has exited with an error: disk full'],
 ])('the sentence about a failure says who saw what: %j', (fields, sentence) => {
   expect(failureSentence(declaredBy('web-3', fields))).toBe(sentence);
+});
+
+test.each([
+  ['web-3 got no answer from 10.0.0.1:8301; no other agent confirmed it.', 'db-1 does not answer.'],
+  ['Before: s1, s2 got no answer from 10.0.0.1:8301.', 'Before: db-1 did not answer.'],
+  ['The agent has exited with an error: full', 'The agent has exited with an error: full'],
+])('a message rewords %j', (sentence, plain) => {
+  expect(plainFailure('db-1', sentence)).toBe(plain);
 });

@@ -14,7 +14,18 @@ import type { SkippedIndexesState } from './skipped-indexes.ts';
 /** The command level from which `Evidence` may have `Site` and `Affects`. */
 export const affectsLevel = 3;
 
-export interface Announcement extends Pick<EventDraft, 'Output' | 'ObservedAt'> {
+/** The command level from which an alert has a `Title`, which older servers would refuse in a snapshot. */
+const titleLevel = 5;
+
+/** Returns the `Title` for the announcement of an alert, if the servers may store it. */
+export function titled(
+  { level }: { readonly level: number },
+  title: () => string,
+): Pick<Announcement, 'Title'> {
+  return level < titleLevel ? {} : { Title: title() };
+}
+
+export interface Announcement extends Pick<EventDraft, 'Output' | 'ObservedAt' | 'Title'> {
   /** `problem ID` or `alert ID`. The first word is also that of the kinds of the events. */
   readonly name: string;
   /** What has failed. Null for the end of a problem that the servers no longer store. */
@@ -29,7 +40,7 @@ export interface Announcement extends Pick<EventDraft, 'Output' | 'ObservedAt'> 
 export interface AnnouncementsState {
   /**
    * The first event of everything that subscribers know as open, by `Announcement.name`, oldest first. `To`,
-   * `Output` and `Suppressed` are those of the newest change.
+   * `Output`, `Title` and `Suppressed` are those of the newest change.
    */
   announced: Map<string, HealthEvent>;
 }
@@ -39,7 +50,7 @@ export function announce(
   change: Change<AnnouncementsState & SkippedIndexesState & MemberState>,
   announcement: Announcement,
 ): void {
-  const { name, subject, To, Output, Suppressed, ObservedAt } = announcement;
+  const { name, subject, To, Output, Suppressed, ObservedAt, Title } = announcement;
   const { announced } = change.state;
   const emit = (
     step: string,
@@ -60,6 +71,7 @@ export function announce(
       To,
       Output,
       Suppressed,
+      Title,
       ...fields,
     });
     change.markChanged('problems');
@@ -73,14 +85,27 @@ export function announce(
     if (end === null) {
       const update = (From: string, Evidence: ProblemEvidence) => {
         emit('changed', known, { ...followUp, From, Evidence, ObservedAt: '' });
-        announced.set(name, { ...known, To, Output, Suppressed, Evidence });
+        announced.set(name, { ...known, To, Output, Suppressed, Evidence, ...(Title && { Title }) });
       };
       if (To !== known.To || Suppressed !== known.Suppressed) update(known.To, withEarlierState(known));
       const longer = withAddedEntries(announced.get(name)!, announcement, change.state.events.last + 1);
       if (longer !== null) update(To, longer);
       return;
     }
-    emit('resolved', known, { ...followUp, To: 'passing', Output: end, Suppressed: known.Suppressed });
+    // No receiver is told of an end that only the event log needs.
+    const ofEnd =
+      name.startsWith('alert ') && (end !== Output || Title === undefined)
+        ? titled(change.state, () =>
+            subject === null && known.Title ? `No longer applies: ${known.Title}` : end,
+          )
+        : {};
+    emit('resolved', known, {
+      ...followUp,
+      To: 'passing',
+      Output: end,
+      Suppressed: known.Suppressed,
+      ...ofEnd,
+    });
     announced.delete(name);
   }
   if (To === 'passing' || subject === null) return;

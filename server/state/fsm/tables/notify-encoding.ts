@@ -83,13 +83,22 @@ function unpackMember([
   return earlierHealthyMs === undefined ? member : Object.assign(member, { earlierHealthyMs });
 }
 
-function packAnnouncement({ name, subject, To, Output, Suppressed, ObservedAt }: Announcement) {
-  return [name, subject && packSubject(subject), To, Output, Suppressed, ObservedAt] as const;
+function packAnnouncement({ name, subject, To, Output, Suppressed, ObservedAt, Title }: Announcement) {
+  const packed = [name, subject && packSubject(subject), To, Output, Suppressed, ObservedAt] as const;
+  return Title === undefined ? packed : ([...packed, Title] as const);
 }
 
 function unpackAnnouncement(packed: ReturnType<typeof packAnnouncement>): Announcement {
-  const [name, subject, To, Output, Suppressed, ObservedAt] = packed;
-  return { name, subject: subject && unpackSubject(subject), To, Output, Suppressed, ObservedAt };
+  const [name, subject, To, Output, Suppressed, ObservedAt, Title] = packed;
+  const announcement = {
+    name,
+    subject: subject && unpackSubject(subject),
+    To,
+    Output,
+    Suppressed,
+    ObservedAt,
+  };
+  return Title === undefined ? announcement : { ...announcement, Title };
 }
 
 type Subject = NonNullable<Announcement['subject']>;

@@ -89,3 +89,24 @@ test('the message about a site names the selected hosts, or else the selected in
     ['ops', 'Site lisbon is unreachable', 'Affects: till-1, till-2'],
   ]);
 });
+
+test('a message names the failing one of several checks and its note, and the services of a failed host', () => {
+  const run = new Scenario();
+  run.instance('a', 'passing');
+  const script = { name: 'Accepts writes', serviceId: 'a', notes: 'Call Ada' };
+  const messageAfter = (change: () => void) => {
+    change();
+    run.seconds(90);
+    const { title, text } = run.render(run.sent.at(-1)!);
+    return [title, ...text.split('\n').filter((line) => /^(Affects|Check|Note):/.test(line))];
+  };
+  expect([
+    messageAfter(() => run.check('writes', { ...script, status: 'critical', output: 'OOM' })),
+    messageAfter(() => run.check('writes', { ...script, status: 'passing' })),
+    messageAfter(() => run.fsm.failed('web', 1)),
+  ]).toEqual([
+    ['shop on web is down: OOM', 'Check: Accepts writes', 'Note: Call Ada'],
+    ['Accepts writes (shop) on web has recovered after 1 min'],
+    ['web has failed', 'Affects: shop'],
+  ]);
+});

@@ -50,8 +50,8 @@ test.each([[[]], [[{ receiver: 'ops', delay: '30s' }]]])(
       run.seconds(2);
     }
     expect(run.titles()).toEqual([
-      'ops web: alive (shop) is critical',
-      'ops web: alive (shop) is critical (acknowledged by ann)',
+      'ops alive (shop) on web is down',
+      'ops alive (shop) on web is down (acknowledged by ann)',
     ]);
   },
 );

@@ -277,7 +277,7 @@ test('the recovery of a host says why it was gone, alone and in a group, and cla
   const crashed = { Absence: 'host_crashed', AbsentMs: 185_000 } as const;
   const sentence = 'Gone for 3 min: the host lost power or crashed, and has booted again.';
   expect(recoveryText({ a: crashed })).toContain(`${sentence}\nFrom `);
-  expect(recoveryText({ a: { AbsentMs: 185_000 } })).toMatch(/^Before: s1 got no answer.*\n.*UTC.*$/);
+  expect(recoveryText({ a: { AbsentMs: 185_000 } })).toMatch(/^Before: a did not answer.*\n.*UTC.*$/);
   expect(recoveryText({ a: crashed, b: crashed })).toContain(`- b has recovered after 3 min. ${sentence}`);
 });
 

@@ -67,8 +67,8 @@ test('a crash loop that moves from node to node is notified once, although its s
   run.instance('f', 'critical', 'f');
   run.seconds(15);
   expect(run.titles()).toEqual([
-    'ops d: alive (shop) is critical',
-    expect.stringMatching(/ d: .* was removed/),
+    'ops alive (shop) on d is down',
+    expect.stringMatching(/ on d was removed/),
   ]);
 });
 

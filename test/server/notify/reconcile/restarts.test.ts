@@ -21,7 +21,7 @@ test.each([2, 40])(
     }
     expect(run.titles().sort()).toEqual([
       'boss shop is down',
-      expect.stringMatching(/^ops web: alive.* is critical/),
+      expect.stringMatching(/^ops alive.* on web is down/),
     ]);
   },
 );
@@ -81,7 +81,7 @@ test('a crash loop with long pauses is notified although another instance passes
   run.instance('healthy', 'passing', 'web-2');
   for (let round = 0; round < 4; round++) failToStart(run, `task-${round}`, 20, 400);
   expect(run.titles()).toEqual([
-    expect.stringMatching(/web: .* is critical/),
+    expect.stringMatching(/ on web is down/),
     expect.stringMatching(/was removed/),
   ]);
 });

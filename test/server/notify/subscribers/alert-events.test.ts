@@ -124,3 +124,57 @@ test.each([1, 2, 3])(
       ).toEqual(checks.toSorted());
   },
 );
+
+test('each step of an alert has the title that a receiver gets', () => {
+  const scenario = new Scenario();
+  scenario.instance('a', 'passing');
+  const titles: string[] = [];
+  const step = (change: () => void) => {
+    change();
+    scenario.seconds(90);
+    titles.push(...scenario.titles().map((title) => title.replace('ops ', '')));
+  };
+  const script = { name: 'Accepts writes', serviceId: 'a', notes: 'Call Ada' };
+  step(() => scenario.check('check-a', { ...script, status: 'critical', output: 'OOM\nmore' }));
+  step(() => scenario.check('check-a', { ...script, status: 'passing', output: 'OK' }));
+  step(() => scenario.fsm.failed('web', 1));
+  step(() => scenario.fsm.alive('web'));
+  step(() => scenario.disk('critical'));
+  step(() => scenario.disk('warning'));
+  expect(titles).toEqual([
+    'shop on web is down: OOM',
+    'shop on web has recovered after 1 min',
+    'web has failed',
+    expect.stringContaining('web has recovered after'),
+    'web: disk is critical',
+    'web: disk has a warning',
+  ]);
+  expect(scenario.fsm.log.filter(({ Title }) => Title !== undefined).map(({ Title }) => Title)).toEqual(
+    titles,
+  );
+});
+
+test('an alert has no title before the upgrade is finalized', () => {
+  const scenario = new Scenario();
+  scenario.fsm.fsm.state.level = 4;
+  for (const status of ['critical', 'passing'] as const) scenario.disk(status, 20);
+  const alerts = scenario.fsm.log.filter(({ Kind }) => Kind.startsWith('alert.'));
+  expect(alerts.map((event) => 'Title' in event)).toEqual([false, false]);
+});
+
+test('a token that may not read what has failed does not get its title', () => {
+  const scenario = new Scenario();
+  scenario.fleet.addHost('db');
+  const onDb = { depends_on: [{ node: 'db' }] };
+  scenario.fleet.setCheck('web', 'cart', 'passing', onDb);
+  scenario.seconds(90);
+  scenario.fleet.fail('db');
+  scenario.fleet.setCheck('web', 'cart', 'critical', onDb);
+  scenario.seconds(60);
+  const access = { allows: (_: string, name: string) => name === 'web' } as unknown as Access;
+  const alert = scenario.fsm.log.findLast(({ Kind }) => Kind.startsWith('alert.'))!;
+  expect([alert.Title, readableEvent(access, alert)?.Title]).toEqual([
+    'db has failed',
+    'A problem that affects web has begun',
+  ]);
+});

@@ -52,7 +52,7 @@ test('a notification about one check says what, where, since when, and the outpu
 test.each([
   ['web-1 has failed', contentOf([alertOn('web-1', { check: '', name: '', status: 'failed' })])],
   [
-    'web-1: HTTP (shop) has a warning',
+    'shop on web-1 has a warning: /var: 97 % used',
     contentOf([alertOn('web-1', { name: 'HTTP', service: 'shop', status: 'warning' })]),
   ],
   ['web-1: Disk is still critical', contentOf([alertOn('web-1')], { kind: 'repeat' })],

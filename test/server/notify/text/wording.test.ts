@@ -192,7 +192,7 @@ test.each([
     'Get "http://a/": dial tcp [::1]:80: connect: connection refused',
     'shop on web-1 is down: connection refused',
   ],
-  ['QUEUE CRITICAL', 'web-1: shop is critical'],
+  ['QUEUE CRITICAL', 'shop on web-1 is down: QUEUE CRITICAL'],
 ])('the title for the check of a service with the output %j', (output, title) => {
   const check = { node: 'web-1', service: 'shop', name: 'shop', output };
   expect(message(check, { appliedAs: '' }).title).toBe(title);

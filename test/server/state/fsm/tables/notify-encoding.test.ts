@@ -63,6 +63,7 @@ const announcement: Required<Announcement> = {
   Output: 'HTTP 503',
   Suppressed: 'silence: upgrade',
   ObservedAt: '2026-12-30T09:00:01.000Z',
+  Title: 'shop is down',
 };
 
 test('notify.save is read from the Raft log as it was written, with and without its optional fields', () => {

@@ -1,0 +1,11 @@
+import { expect, test } from 'vitest';
+import { outputText } from '../../../proto/text/check-output.ts';
+
+test.each([
+  ['From 10.0.0.1 icmp_seq=1 Destination Host Unreachable\n', ': Destination Host Unreachable'],
+  ['92 bytes from 10.0.0.1: Destination Host Unreachable\n', ': Destination Host Unreachable'],
+  ['Request timeout for icmp_seq 0\n', ''],
+])('a failed ping has one line of details: %j', (line, error) => {
+  const output = `ICMP nas: no response\nPING nas (10.0.0.9) 56(84) bytes of data.\n${line.repeat(6)}`;
+  expect(outputText(output)).toBe(`no response\nICMP nas${error}`);
+});
