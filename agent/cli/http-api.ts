@@ -29,6 +29,7 @@ const defaultTlsPort = 8501;
  * while there is no leader.
  */
 const responseTimeoutMs = 30_000;
+const readAttemptsMax = 6;
 
 type Method = 'GET' | 'PUT' | 'POST' | 'DELETE';
 type Body = string | Buffer | Readable;
@@ -161,8 +162,17 @@ export class Api {
     return api;
   }
 
-  get(path: string, query: Query = {}): Promise<string> {
-    return this.#requestText('GET', path, query);
+  /** Repeats a read that has waited too long for its turn, which also happens on a machine that is merely slow. */
+  async get(path: string, query: Query = {}): Promise<string> {
+    for (let attempt = 1; ; attempt++) {
+      try {
+        return await this.#requestText('GET', path, query);
+      } catch (error) {
+        const isBusy = error instanceof HttpError && error.errorCode === 'TOO_MANY_READS';
+        if (!isBusy || attempt === readAttemptsMax) throw error;
+        await new Promise((resolve) => setTimeout(resolve, attempt * 200));
+      }
+    }
   }
 
   /**

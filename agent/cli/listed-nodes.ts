@@ -3,6 +3,7 @@
  * which hosts are expected back. This only adds to the output of a command, so a failed request gives an
  * empty result.
  */
+import { nameByTitle } from '../../proto/text/node-title.ts';
 import { isMaintenanceId } from '../../proto/schema/built-in-checks.ts';
 import { serfHealth } from '../../proto/schema/constants.ts';
 import type { ListedNode } from '../../proto/schema/lists.ts';
@@ -62,8 +63,9 @@ export async function notOfKind(api: Api, wanted: NodeKind, name: string): Promi
     ({ Name, Kind }) => Name === name && Kind !== wanted,
   );
   if (other === undefined) {
-    const known = (await readNodes(api, { kind: wanted })).map(({ Name }) => Name);
-    return unknownName(kindName(wanted), name, known);
+    const nodes = await readNodes(api, { kind: wanted });
+    const titled = nameByTitle(name, nodes.map(({ Name, Title = Name }) => ({ name: Name, title: Title })));
+    return unknownName(kindName(wanted), name, nodes.map(({ Name }) => Name), titled);
   }
   const text = `${name} is a ${kindName(other.Kind)}, not a ${kindName(wanted)}: run \`rollcall ${commandOfKind[other.Kind]} ${name}\``;
   return new Exit(exitFailed, stripControlChars(text));

@@ -39,7 +39,7 @@ export async function requireNode(api: Api, name: string): Promise<boolean> {
   if (similar?.includes(name)) return true;
   const known = similar ?? (await memberNames(api)) ?? [];
   if (similar === undefined && known.length === 0) return false;
-  const error = unknownName('node', name, known);
+  const error = unknownName('node', name, known, similar?.[0]);
   const isRemote = (await unlessFailed(api.json('/v1/status/cluster')))?.IsRemote;
   throw isRemote ? new Exit(exitFailed, `${error.message}. ${remoteViewNote}`) : error;
 }
@@ -70,7 +70,7 @@ export function anyEquals(fields: readonly string[], value: string): string {
 
 /**
  * Looks up `near` among the catalog's names. Returns a list with that name if it exists, otherwise with the
- * most similar name, if any. Returns undefined if no names can be read.
+ * name of the node that has this title, or with the most similar name, if any. Returns undefined if no names can be read.
  */
 export async function similarNames(
   api: Api,
@@ -193,7 +193,7 @@ export async function requireName(
 ): Promise<void> {
   // The second request tells a cluster without services from a catalog that cannot be read.
   const known = (await similarNames(api, fields, name)) ?? ((await similarNames(api, ['Node'], name)) && []);
-  if (known?.includes(name) === false) throw unknownName(what, name, known);
+  if (known?.includes(name) === false) throw unknownName(what, name, known, known[0]);
 }
 
 /** Fetches the items at an API path. Returns undefined if the request fails or is denied. */
@@ -220,9 +220,8 @@ export async function unlessFailed<Value>(request: Promise<Value>): Promise<Valu
   }
 }
 
-/** Builds an error such as `unknown node "wbe-1": did you mean "web-1"?`. */
-export function unknownName(what: string, name: string, known: Iterable<string>): Exit {
-  const near = suggestName(name, [...known]);
+/** Builds an error such as `unknown node "wbe-1": did you mean "web-1"?`. Pass `near` if the servers have chosen it. */
+export function unknownName(what: string, name: string, known: Iterable<string>, near = suggestName(name, [...known])): Exit {
   const hint = near === undefined ? '' : `: did you mean "${near}"?`;
   return new Exit(exitFailed, stripControlChars(`unknown ${what} "${name}"${hint}`));
 }

@@ -32,6 +32,13 @@ const fieldRanges = ['0-59', '0-59', '0-23', '1-31', '1-12', '0-7'];
 
 /** Parses a cron expression. `timezone` is an IANA name, such as `Europe/Berlin`. */
 export function parseCron(expression: string, timezone: string): ParsedCron {
+  const [, schedule, command] = /^\s*(@\w+|(?:\S+\s+){4}\S+)\s+([^\s\d*].*)/.exec(expression) ?? [];
+  // The last of six fields may be a day such as MON.
+  const isCommand = command !== undefined && (command.includes(':') || !parseStoredCron(expression, 'UTC').ok);
+  if (isCommand && parseCron(schedule!, 'UTC').ok) {
+    const part = schedule!.startsWith('@') ? schedule : 'the first five fields';
+    return { ok: false, message: `enter only ${part}. The command stays in the crontab.` };
+  }
   // croner takes a text with a colon as one date, and ignores any words before that date.
   if (expression.includes(':'))
     return { ok: false, message: 'a cron expression has no colon: for 03:00 on each day, write "0 3 * * *"' };

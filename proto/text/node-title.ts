@@ -47,3 +47,11 @@ export function inertTitle(title: string): string {
   // At the start of a line, `# `, `> `, `- ` and `1. ` begin a heading, a quotation or a list.
   return title.replace(activeChars, `$&${titleBreak}`).replace(/^(?=[#>+-]|\d+[.)] )/, titleBreak);
 }
+
+/** Returns the name of the node whose title a person has typed, or has copied from a message. */
+export function nameByTitle(text: string, nodes: Iterable<Pick<NodeRow, 'name' | 'title'>>): string | undefined {
+  const plain = (title: string) => foldedText(title.replaceAll(titleBreak, '')).trim();
+  const wanted = plain(text);
+  for (const { name, title } of nodes) if (title !== undefined && plain(title) === wanted) return name;
+  return undefined;
+}

@@ -14,6 +14,7 @@ import { Notifier } from '../../proto/runtime/tasks/notifier.ts';
 import { sharePending } from '../../proto/runtime/tasks/share-pending.ts';
 import {
   destinationName,
+  destinationRights,
   destinationsOf,
   findAppliedError,
   type NotifyDestination,
@@ -71,6 +72,9 @@ const savedCopy = z.object({
 /** Interval at which a server checks that it can still use the applied receivers. */
 const examineMs = 5_000;
 const admitMsMax = 2_000;
+const admitStepMs = 20;
+/** A receiver that needs none of these rights names no file. */
+const fileRights = ['programs', 'key_files', 'file'];
 /** The name in `NotifyFindings.refused` if a server cannot read the block, and therefore uses its files. */
 export const allRules = 'the applied rules';
 
@@ -267,12 +271,18 @@ export class NotifyRules implements NotifyPorts {
 
   /** A file that hangs must not hold up the other receivers. */
   #admitInTime<Destination extends NotifyDestination>(given: Destination): Promise<Admitted<Destination>> {
+    const admitted = this.#admitOnce(JSON.stringify(given));
+    if (!destinationRights(given).some((right) => fileRights.includes(right))) return admitted;
     return new Promise((resolve, reject) => {
+      const { clock } = this.#ports;
       const reason = `reading its files takes more than ${admitMsMax / 1_000} s`;
-      const timer = this.#ports.clock.after(admitMsMax, () => resolve({ reason }));
-      void this.#admitOnce(JSON.stringify(given))
-        .then(resolve, reject)
-        .finally(() => timer.cancel());
+      // A machine that lacks CPU time takes longer for these steps, as it does for the files.
+      const step = (leftMs: number): void => {
+        if (leftMs <= 0) resolve({ reason });
+        else timer = clock.after(admitStepMs, () => step(leftMs - admitStepMs));
+      };
+      let timer = clock.after(0, () => step(admitMsMax));
+      void admitted.then(resolve, reject).finally(() => timer.cancel());
     });
   }
 

@@ -178,5 +178,6 @@ async function unknown(api: Api, name: string, io: Io): Promise<Exit> {
     'node, service or check',
     name,
     known.filter((each) => each !== node),
+    check === '' && similar !== node ? similar : undefined,
   );
 }

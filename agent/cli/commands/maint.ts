@@ -12,9 +12,9 @@ import type { ApiMaintenance } from '../../api/http/ui/node-actions-schemas.ts';
 import { apiOf, durationMs, printJson, type SharedOptions, withAgent } from '../common-options.ts';
 import { type Api, pathSegment } from '../http-api.ts';
 import { readSiteNodes } from '../listed-nodes.ts';
-import { list, requireNode, unknownName } from '../names.ts';
+import { list, requireNode, unknownName, unlessFailed } from '../names.ts';
 import { printTable } from '../output/table.ts';
-import { Exit, exitUsage, type Io } from '../terminal.ts';
+import { Exit, exitUsage, type Io, stripControlChars } from '../terminal.ts';
 
 interface Options extends SharedOptions {
   readonly enable?: boolean;
@@ -81,6 +81,23 @@ async function set(options: Options, io: Io): Promise<void> {
       ? ''
       : ` It ends by itself in ${durationText(options.for)}, at ${timeOf(Until)}.`;
   await io.print(`Maintenance mode of the ${what} is ${enable ? 'on' : 'off'}.${end}\n`);
+  if (!enable) await printPlans(io, await plansOf(api, node));
+}
+
+/** Returns the maintenance that is no maintenance mode of this node: a plan, or that of its site. */
+async function plansOf(api: Api, node: string | undefined): Promise<ApiMaintenance[]> {
+  const cluster = await unlessFailed(api.json('/v1/status/cluster'));
+  if (!cluster?.Leader) return [];
+  const all = await unlessFailed(api.json(`/v1/health/maintenance/${pathSegment(node ?? cluster.Agent)}`));
+  return all?.filter(({ Planned }) => Planned) ?? [];
+}
+
+/** A table would cut off the command that ends a plan. */
+async function printPlans(io: Io, plans: readonly ApiMaintenance[]): Promise<void> {
+  for (const { Node, Until, Reason } of plans) {
+    const text = `Nobody is notified about ${Node}${Until && ` until ${timeOf(Until)}`}: ${Reason}`;
+    await io.print(`${stripControlChars(text)}\n`);
+  }
 }
 
 /**
@@ -121,7 +138,7 @@ async function serviceIds(api: Api, name: string): Promise<string[]> {
   );
 }
 
-/** Asks only the agent, so that the command also works without servers. */
+/** Asks only the agent, so that it also works without servers. */
 async function localMaintenance(api: Api): Promise<ApiMaintenance[]> {
   const checks = Object.values(await api.json('/v1/agent/checks')).filter(({ CheckID }) =>
     isMaintenanceId(CheckID),
@@ -137,12 +154,16 @@ async function localMaintenance(api: Api): Promise<ApiMaintenance[]> {
 async function show(options: Options, io: Io): Promise<void> {
   const api = apiOf(options, io);
   const { site, node = site } = options;
-  const found = await (node === undefined
-    ? localMaintenance(api)
-    : api.json(`/v1/health/maintenance/${pathSegment(node)}`));
-  if (options.format === 'json') return printJson(io, found);
-  if (found.length === 0)
+  const all =
+    node === undefined
+      ? [...(await localMaintenance(api)), ...(await plansOf(api, node))]
+      : await api.json(`/v1/health/maintenance/${pathSegment(node)}`);
+  if (options.format === 'json') return printJson(io, all);
+  if (all.length === 0)
     return io.print(`Maintenance mode is off for ${node ?? 'this node'} and its services.\n`);
+  await printPlans(io, all.filter(({ Planned }) => Planned));
+  const found = all.filter(({ Planned }) => !Planned);
+  if (found.length === 0) return;
   await printTable(
     io,
     ['Node', 'Service', 'Ends', 'Reason'],

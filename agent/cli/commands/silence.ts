@@ -132,6 +132,8 @@ async function resolveNames(api: Api, options: Selection<string>): Promise<Selec
   if (site !== undefined && !/[*?]/.test(site)) await readSiteNodes(api, site);
   if (node !== undefined && !/[*?]/.test(node)) {
     await requireNode(api, node).catch((error: Error) => {
+      // A pattern matches names, and this text is probably a title.
+      if (/[^a-z\d_.-]/.test(node)) throw error;
       throw new Exit(
         exitFailed,
         `${error.message}\nFor a node that joins later, use a pattern: --node '${node}*'`,

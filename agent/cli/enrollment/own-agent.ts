@@ -2,6 +2,7 @@
  * Verifies that the other side of a connection is the agent of this host. `agent-proof.ts` explains the
  * proof.
  */
+import { quoted } from '../../../proto/text/shell-word.ts';
 import { randomBytes } from 'node:crypto';
 import type { Socket } from 'node:net';
 import { challengeHeader, enrolledHeader, proofFor, proofHeader } from '../../api/http/access/agent-proof.ts';
@@ -16,8 +17,8 @@ export interface OwnAgent {
   readonly configDir: string;
   /** The agent's recovery token, which is the HMAC key of its proof. */
   readonly recoveryToken: string;
-  /** Whether `configDir` is that of the systemd service. */
-  readonly isService: boolean;
+  /** The link in the user's configuration folder that leads to `configDir`; null for the systemd service. */
+  readonly link: string | null;
 }
 
 /** Thrown if the program on the agent's port answers without the correct proof. */
@@ -66,10 +67,11 @@ export async function requireProof(
     throw connectionError('TOO_MANY_CONNECTIONS', 'too many connections');
   // Any program could send this header. That does no harm, because the token is not sent either way.
   if (lines.includes(`${enrolledHeader}: false`)) {
-    const restart = agent.isService
-      ? '`sudo systemctl restart rollcall`'
-      : `restart it with --config ${agent.configDir}`;
-    throw new Exit(exitFailed, `The agent still runs without its enrollment: ${restart}`);
+    const [restart, other] =
+      agent.link === null
+        ? ['`sudo systemctl restart rollcall`', 'add --token anonymous']
+        : [`restart it with --config ${agent.configDir}`, `remove the link to that folder: \`rm ${quoted(agent.link)}\``];
+    throw new Exit(exitFailed, `The agent still runs without its enrollment: ${restart}. If it is another agent, such as \`rollcall agent --dev\`, ${other}`);
   }
   throw new NoProofError(agent);
 }

@@ -1,8 +1,9 @@
 /** Reads and verifies the files of a `tls` block. */
+import { unreadableText } from './files.ts';
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { ExpectedError, messageOf } from '../../../proto/errors.ts';
+import { ExpectedError } from '../../../proto/errors.ts';
 import { serverNameOf, type TlsMaterial } from '../../../proto/rpc/tls.ts';
 import type { HttpsConfig, TlsConfig } from '../agent-config.ts';
 import { readText } from './files.ts';
@@ -82,7 +83,7 @@ function check<T>(name: string, path: string, act: () => T): T {
 }
 
 function fileError(name: string, path: string, error: unknown): ExpectedError {
-  return new ExpectedError('BAD_REQUEST', `tls: ${name} ${path}: ${messageOf(error)}`, {
+  return new ExpectedError('BAD_REQUEST', `tls: ${name} ${path}: ${unreadableText(error, path)}`, {
     cause: error,
     status: 500,
   });

@@ -4,9 +4,8 @@
  */
 import { stat } from 'node:fs/promises';
 import { isAbsolute } from 'node:path';
-import { messageOf } from '../../../proto/errors.ts';
 import type { Problems } from '../problems.ts';
-import { type ReadText, readText } from './files.ts';
+import { type ReadText, readText, unreadableText } from './files.ts';
 import {
   list,
   map,
@@ -103,7 +102,7 @@ async function fromFile(path: string, read = readText): Promise<Found> {
       return { wrong: `names a file of more than ${referencedBytesMax} bytes` };
     return { value: (await read(path)).replace(/\r?\n$/, '') };
   } catch (error) {
-    return { wrong: `cannot be read: ${messageOf(error)}` };
+    return { wrong: `cannot be read: ${unreadableText(error, path)}` };
   }
 }
 

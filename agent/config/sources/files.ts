@@ -1,4 +1,8 @@
 /** Finds and reads configuration files. */
+import { existsSync } from 'node:fs';
+import { userInfo } from 'node:os';
+import { messageOf } from '../../../proto/errors.ts';
+import { quoted } from '../../../proto/text/shell-word.ts';
 import { isUtf8 } from 'node:buffer';
 import { readdir, readFile, readlink, stat } from 'node:fs/promises';
 import { extname, join } from 'node:path';
@@ -166,4 +170,25 @@ const reasons: Readonly<Record<string, string>> = {
 function reason(error: unknown): string {
   const { code, message } = error as NodeJS.ErrnoException;
   return reasons[code ?? ''] ?? message;
+}
+
+/** Says why the file of a secret or key cannot be read. For a missing right, it gives the command that helps. */
+export function unreadableText(error: unknown, path: string): string {
+  if ((error as NodeJS.ErrnoException).code !== 'EACCES') return messageOf(error);
+  const user = userName();
+  const group = user === 'rollcall' ? user : process.getgid?.();
+  const command = (file: string) => `\`sudo chgrp ${group} ${file} && sudo chmod g+r ${file}\``;
+  const runs = user === 'rollcall' ? 'The agent runs as that user, also if you use sudo. To allow it' : 'If the agent runs as that user';
+  return existsSync(path)
+    ? `permission denied for the user ${user}. ${runs}, run ${command(quoted(path))}`
+    : `the user ${user} may not open its folder. ${runs}, move the file to a folder such as /etc/rollcall, write the new path here, and run ${command('FILE')}`;
+}
+
+function userName(): string {
+  try {
+    return userInfo().username;
+  } catch {
+    // A container may run with a user id that has no name.
+    return String(process.getuid?.());
+  }
 }

@@ -34,7 +34,7 @@ export const maintenanceRpc = {
    * is '' for the node.
    */
   'maintenance.list': call(z.object({ node: boundedName })).returns<{
-    rows: ReadonlyArray<{ service: string; reason: string; untilWallMs: number | null }>;
+    rows: ReadonlyArray<{ service: string; reason: string; untilWallMs: number | null; isPlanned?: boolean }>;
   }>(),
   /**
    * Tells the agent of a node how much is left of each time limit that the servers know. `leftMs` is 0 if the

@@ -1,4 +1,5 @@
 /** The lists of checks, nodes and instances, and the names in the catalog. */
+import { nameByTitle } from '../../../proto/text/node-title.ts';
 import type { ListQuery, NameQuery, ResultOf } from '../../../proto/rpc/rpc.ts';
 import { filterSliced, forEachSliced, sortSliced } from '../../../proto/runtime/slices/lists.ts';
 import type { Work } from '../../../proto/runtime/slices/scheduler.ts';
@@ -198,7 +199,10 @@ export function* listNames(
   { fields, prefix, near }: NameQuery,
 ): Work<ResultOf<'GET /v1/lists/names'>> {
   const all = new Set<string>();
+  const titled: string[] = [];
   yield* forEachSliced(hosts, (host) => {
+    if (near !== '' && fields.includes('Node') && host.node.title && nameByTitle(near, [host.node]))
+      titled.push(host.node.name);
     for (const field of fields) for (const name of namesOfField[field](host)) all.add(name);
   });
   all.delete('');
@@ -206,7 +210,7 @@ export function* listNames(
   if (near !== '')
     names = [near, shownCheckId(near), shownCheckName(near)].some((name) => all.has(name))
       ? [near]
-      : yield* nearest(near, names);
+      : titled.length > 0 ? titled.slice(0, 1) : yield* nearest(near, names);
   const sorted = yield* sortSliced(names, (a, b) => (a < b ? -1 : 1));
   return { Names: sorted.slice(0, namesMax), Matching: names.length, Total: all.size };
 }

@@ -285,7 +285,7 @@ function* deadlines(
     const dueWallMs = Math.min(expectedWallMs, ...run.started.map(({ atWallMs }) => atWallMs));
     if (job !== null && nowWallMs < excusedUntil(state, run, job, dueWallMs)) continue;
     if (awaitsLink(name, lateUntilWallMs - dueWallMs)) continue;
-    const output = job === null ? unreadableText(row) : lateText(run, job);
+    const output = job === null ? unreadableText(row) : lateText(state, run, job);
     jobs.push({ name, seen, output, lateUntilWallMs });
   }
   return jobs;
@@ -315,7 +315,7 @@ function excusedUntil(state: Readonly<State>, run: CronRun, job: CronJob, dueWal
   return Math.max(after(run.name), after(run.name, plannedLimit), after(siteOf(state, run.name)));
 }
 
-function lateText({ started, expectedWallMs, lastEnd }: CronRun, { graceMs }: CronJob): string {
+function lateText({ clock }: Readonly<State>, { started, expectedWallMs, lastEnd }: CronRun, { graceMs }: CronJob): string {
   const unfinished = ({ runId, atWallMs }: StartedRun) => {
     const byWallMs = Math.min(atWallMs, expectedWallMs!) + graceMs;
     return `The ${runId === '' ? 'job' : `run ${runId}`} started at ${timeText(atWallMs)}, and had reported no end by ${timeText(byWallMs)}.`;
@@ -325,7 +325,13 @@ function lateText({ started, expectedWallMs, lastEnd }: CronRun, { graceMs }: Cr
     start === undefined
       ? `The job was due at ${timeText(expectedWallMs!)}, and has reported no success within its grace time of ${formatDuration(graceMs)}.`
       : unfinished(start);
-  return `${what} ${lastEnd === null ? 'It has never reported the end of a run.' : `Its last reported run ended at ${timeText(lastEnd.atWallMs)}.`}`;
+  const fromWallMs = start?.atWallMs ?? expectedWallMs!;
+  const stop = clock.stops.findLast(
+    ({ untilWallMs, lengthMs }) => fromWallMs <= untilWallMs && untilWallMs - lengthMs <= fromWallMs + graceMs,
+  );
+  const when = stop && start === undefined && stop.untilWallMs - stop.lengthMs <= fromWallMs ? 'when the job was due' : 'for a part of that time';
+  const off = stop ? ` rollcall was off ${when}, until ${timeText(stop.untilWallMs)}, so the report may have been lost.` : '';
+  return `${what}${off} ${lastEnd === null ? 'It has never reported the end of a run.' : `Its last reported run ended at ${timeText(lastEnd.atWallMs)}.`}`;
 }
 
 function wholeSeconds(ms: number): string {

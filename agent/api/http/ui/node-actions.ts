@@ -96,11 +96,12 @@ async function listMaintenance(
   request.access.require('node:read', node);
   const { rows } = await rpc.call('maintenance.list', { node });
   return json(
-    rows.map(({ service, reason, untilWallMs }) => ({
+    rows.map(({ service, reason, untilWallMs, isPlanned }) => ({
       Node: node,
       Service: service,
       Reason: reason,
       Until: isoTime(untilWallMs),
+      ...(isPlanned && { Planned: true }),
     })),
   );
 }

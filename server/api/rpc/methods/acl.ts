@@ -31,8 +31,11 @@ export const aclMethods = defineMethods(aclRpc, {
     // Ask the leader about a token that this server does not know, because it may not have been replicated
     // yet.
     runsOn: ({ secret }, { context }) => (hasToken(context, secret) ? 'any' : 'leader'),
-    handle: ({ secret }, { context, caller }) =>
-      tokensOf(context).resolve(secretOn(caller.remoteHost !== undefined, secret)),
+    handle: ({ secret }, { context, caller, consensus }) => {
+      // The tokens that `rollcall init` has printed are stored a moment after the first election.
+      if (context.authority?.initial && !hasToken(context, secret)) requireInitialized(consensus.fsm.state);
+      return tokensOf(context).resolve(secretOn(caller.remoteHost !== undefined, secret));
+    },
   },
   'acl.self': {
     access: 'anyone',

@@ -1,4 +1,8 @@
 /** Reads the maintenance of one node. */
+import type { ResultOf } from '../../../../proto/rpc/rpc.ts';
+import { maintainedNodes } from '../../../leader/closing-hours.ts';
+import { activeUntil } from '../../../state/fsm/silences/match.ts';
+import type { State } from '../../../state/fsm/state.ts';
 import { canReadService } from '../../../../proto/acl/event-access.ts';
 import { ExpectedError } from '../../../../proto/errors.ts';
 import { isMaintenanceId } from '../../../../proto/schema/built-in-checks.ts';
@@ -32,7 +36,7 @@ export const maintenanceMethods = defineMethods(maintenanceRpc, {
   'maintenance.list': {
     access: 'filtered',
     ...leaderRead,
-    handle: ({ node }, { caller, consensus }) => {
+    handle: ({ node }, { caller, consensus, context }) => {
       const { catalog, absentNodes, maintenanceLimits } = consensus.fsm.state;
       const access = caller.access();
       access.require('node:read', node);
@@ -43,7 +47,7 @@ export const maintenanceMethods = defineMethods(maintenanceRpc, {
         absent === undefined
           ? catalog.checksOf(node).filter(({ id }) => isMaintenanceId(id))
           : Object.keys(absent.maintenance).map((id) => maintenanceOfAbsent(absent, id));
-      const rows = checks
+      const rows: Array<ResultOf<'maintenance.list'>['rows'][number]> = checks
         .filter(({ serviceId, serviceName }) => canReadService(access, serviceId, serviceName))
         .map(({ id, serviceId, notes }) => ({
           service: serviceId,
@@ -53,13 +57,13 @@ export const maintenanceMethods = defineMethods(maintenanceRpc, {
       const plan = runningPlan(consensus.fsm.state, node);
       if (plan !== undefined) {
         const untilWallMs = maintenanceEndWallMs(maintenanceLimits.get(node), plannedLimit);
-        rows.push({ service: '', reason: `${plan.reason} (see \`rollcall silence list\`)`, untilWallMs });
+        rows.push({ service: '', reason: `${plan.reason} (${planText(consensus.fsm.state, node, context.clock.wallMs())})`, untilWallMs, isPlanned: true });
       }
       const site = siteOf(consensus.fsm.state, node);
       const reason = site === node ? undefined : siteMaintenanceReason(consensus.fsm.state, site);
       if (reason !== undefined) {
         const untilWallMs = maintenanceEndWallMs(maintenanceLimits.get(site), nodeMaintenance);
-        rows.push({ service: '', reason: `site ${site} is in maintenance`, untilWallMs });
+        rows.push({ service: '', reason: `site ${site} is in maintenance`, untilWallMs, isPlanned: true });
       }
       return { rows };
     },
@@ -83,3 +87,13 @@ export const maintenanceMethods = defineMethods(maintenanceRpc, {
     },
   },
 });
+
+/** Says how to end the planned maintenance that a node is in. Several plans may overlap. */
+function planText(state: Readonly<State>, node: string, wallMs: number): string {
+  const plans = [...state.silences.values()].filter(
+    (each) => each.isMaintenance && activeUntil(each, wallMs) !== null && maintainedNodes(state, each).includes(node),
+  );
+  if (plans.length === 0) return 'planned';
+  const commands = plans.slice(0, 3).map(({ id }) => `rollcall silence remove ${id}`).join('; ');
+  return `planned; to end it${plans.some(({ recurring }) => recurring) ? ' and all its repetitions' : ''}, run \`${commands}\` on a server`;
+}

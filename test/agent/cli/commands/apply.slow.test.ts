@@ -179,6 +179,19 @@ test('the URL of a cron job needs no token, takes a log of any size, and ends wi
   expect(await status('')).toBe(404);
 });
 
+test('a title in place of a name gets the name as a suggestion, and maint names a running plan', async () => {
+  await apply('cron_jobs: [{name: import, title: "Stock (example.eu)", every: 1h}]', '--prune');
+  const plan = ['silence', 'add', '--maintenance', '--for', '1h', '--reason', 'move', '--node'];
+  for (const command of [plan, ['cron-jobs'], ['checks']])
+    expect((await run(...command, 'Stock (example.\u200beu)')).error).toMatch(/did you mean "import"\?\n$/);
+  await run(...plan, 'import');
+  const shown = async () => (await run('maint', '--disable', '--node', 'import')).out;
+  await expect.poll(shown).toMatch(/Nobody is notified about import until 2.*: move \(planned/);
+  await run(.../`rollcall (.*?)`/.exec(await shown())![1]!.split(' '));
+  await expect.poll(shown).not.toContain('Nobody');
+  await apply('cron_jobs: []', '--prune');
+});
+
 test('the URL of a cron job takes the parameters of Uptime Kuma', async () => {
   await apply('cron_jobs: [{name: import, every: 1h}]', '--prune');
   const url = (await run('cron-jobs', 'import')).out.trim();

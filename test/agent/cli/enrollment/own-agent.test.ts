@@ -158,6 +158,8 @@ test('commands ask for a restart of an agent that was started before its host wa
       /^rollcall: The agent still runs without its enrollment: restart/,
     );
   expect((await rollcall(['members', '--token', 'anonymous'], env)).code).toBe(0);
+  rmSync(/`rm (\S+)`/.exec((await rollcall(['members'], env)).error)![1]!);
+  expect((await rollcall(['members'], env)).code).toBe(0);
 });
 
 test('`checks --local` uses the recovery token if no server can verify the other token, and says what is missing', async () => {

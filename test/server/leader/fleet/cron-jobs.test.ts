@@ -1,3 +1,4 @@
+import { parseCron } from '../../../../proto/text/cron.ts';
 import { expect, onTestFinished, test } from 'vitest';
 import type { ParamsOf } from '../../../../proto/rpc/rpc.ts';
 import { runAtOnce } from '../../../../proto/runtime/slices/scheduler.ts';
@@ -293,3 +294,23 @@ test.each([300_000, undefined])(
     expect(await at('23 04:35:01')).toMatch(/^critical The job was due/);
   },
 );
+
+test.each([
+  ['2026-11-23T03:01:00Z', 'rollcall was off when the job was due, until 2026-11-23T03:01:00Z'],
+  ['2026-11-23T03:30:00Z', 'rollcall was off for a part of that time, until 2026-11-23T03:30:00Z'],
+  ['2026-11-23T02:59:00Z', undefined],
+])('a late job tells of a stop of all servers for 90 s until %s', async (until, text) => {
+  const { at, harness } = await started();
+  const { state } = harness.fsm;
+  state.clock = { ...state.clock, stops: [{ untilWallMs: Date.parse(until), lengthMs: 90_000 }] };
+  expect(/rollcall was off .*?Z/.exec(await at('23 04:00:00'))?.[0]).toBe(text);
+});
+
+test.each([
+  ['0 3 * * * /usr/local/bin/invoices', 'the first five fields'],
+  ['0 3 * * * root curl https://example.com', 'the first five fields'],
+  ['@daily backup.sh', '@daily'],
+])('the whole crontab line %j is recognized', (line, part) => {
+  expect(parseCron(line, 'UTC')).toMatchObject({ message: expect.stringContaining(`enter only ${part}.`) });
+  expect(parseCron('0 0 3 * * MON', 'UTC').ok).toBe(true);
+});
