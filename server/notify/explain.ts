@@ -23,10 +23,10 @@ import { nodesOf } from '../state/fsm/problems/services.ts';
 import { durationsOf, isFailing, type ProblemRow } from '../state/fsm/problems/state.ts';
 import { serviceSubject, subjectOf } from '../state/fsm/problems/subject.ts';
 import { namedOf } from '../state/fsm/silences/planned-suppression.ts';
-import { withSite } from '../state/fsm/site-members.ts';
 import type { State } from '../state/fsm/state.ts';
 import { recordsOf } from '../state/fsm/tables/notify.ts';
 import { instanceSubjects } from './instance-subjects.ts';
+import { forRoutes } from './named-receivers.ts';
 import { type Now, never } from './now.ts';
 import { notifiedCause, progressOf, readyClusterMsOf } from './reconcile/due.ts';
 import { IncidentIndex } from './reconcile/incident-index.ts';
@@ -208,7 +208,7 @@ export function explain(
   const parentMs = waitOf(state, subject).verdictMs;
   const severities = subject.check === '' ? (['critical'] as const) : (['critical', 'warning'] as const);
   const receivers = severities.flatMap((severity) => {
-    const own = recipientsOf(routes, withSite(state, subject), severity);
+    const own = recipientsOf(routes, forRoutes(state, subject), severity);
     const recipients = severity === 'critical' ? withBehind(state, routes, subject, own, wallMs) : own;
     // For each receiver, only the first route that is active at the time applies. A route without `hours` is
     // always active, so later routes to the same receiver can never apply and are left out.
@@ -224,6 +224,8 @@ export function explain(
         Severity: severity,
         Receiver: receiver,
         Route: routes.indexOf(route),
+        ...(route.nameable &&
+          ({ Default: route.receivers.includes(receiver) ? 'default' : 'receivers' } as const)),
         AfterMs: Math.max(delayMs + escalatesAfterMs, parentMs) + route.groupWaitMs,
         Escalation: escalatesAfterMs > 0,
         RepeatMs: route.repeatMs,
@@ -270,7 +272,7 @@ function withBehind(
     .flatMap(({ node, check }) => state.problems.get(node)?.get(check) ?? [])
     .filter(isCritical)
     .filter((row) => suppressedBy(state, namedOf(row.subject), wallMs) === null)
-    .flatMap((row) => recipientsOf(routes, withSite(state, row.subject), 'critical'));
+    .flatMap((row) => recipientsOf(routes, forRoutes(state, row.subject), 'critical'));
   return [...inherited.filter(isSooner), ...own, ...inherited, ...held];
 }
 

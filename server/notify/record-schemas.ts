@@ -141,6 +141,7 @@ const progress = z.object({
   warning: z
     .object({ findings, sinceClusterMs: number, acknowledgedFindings: findings.optional() })
     .optional(),
+  receivers: list(text).optional(),
 } satisfies ShapeOf<Progress>);
 
 const position = z.object({ offset: number, sequence: number } satisfies ShapeOf<Position>);

@@ -9,7 +9,10 @@ import { checkPattern, namesForPatterns } from '../../proto/text/plain-words.ts'
  * The properties by which a route can select a node, a check or a whole service. Properties that do not apply
  * are '' or empty.
  */
-export type Subject = ProblemSubject;
+export interface Subject extends ProblemSubject {
+  /** The `receivers` of its definition. See `forRoutes`. */
+  readonly receivers?: readonly string[] | undefined;
+}
 
 type Condition = (subject: Subject, severity: Severity) => boolean;
 

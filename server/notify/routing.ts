@@ -30,12 +30,13 @@ export interface Recipient {
 
 /**
  * Returns the receivers of all matching routes in the order of the routes, ignoring the routes' `hours` and
- * `weekdays`.
+ * `weekdays`. `named` changes whom the default routes notify.
  */
 export function recipientsOf(
   routes: readonly RouteConfig[],
   subject: Subject,
   severity: Severity,
+  named = subject.receivers,
 ): Recipient[] {
   const isNode = subject.check === '' && subject.service === '';
   return routes
@@ -44,8 +45,10 @@ export function recipientsOf(
       const delayMs = route.delayMs ?? (isNode ? 0 : defaultDelayMs);
       const recipients = (names: readonly string[] = [], escalatesAfterMs = 0) =>
         names.map((receiver) => ({ receiver, route, delayMs, escalatesAfterMs }));
+      const isTold = (name: string) =>
+        route.receivers.includes(name) ? !named?.includes(`!${name}`) : named?.includes(name);
       return [
-        ...recipients(route.receivers),
+        ...recipients(named && route.nameable ? route.nameable.filter(isTold) : route.receivers),
         ...recipients(route.escalation?.receivers, route.escalation?.afterMs),
       ];
     });
@@ -68,7 +71,7 @@ export function serviceRecipientsOf(
   instances: Iterable<Subject>,
 ): Recipient[] {
   return differentlyRouted(routes, [service, ...instances]).flatMap((instance) =>
-    recipientsOf(routes, instance, 'critical').map((each) =>
+    recipientsOf(routes, instance, 'critical', service.receivers).map((each) =>
       instance === service ? each : { ...each, instance },
     ),
   );
@@ -80,14 +83,15 @@ export function serviceRecipientsOf(
  */
 const matchedRoutes = new WeakMap<readonly RouteConfig[], WeakMap<Subject, string>>();
 
-/** Leaves out each instance of one service that matches the same routes as an earlier one. */
+/** Leaves out each instance of one service that has the same routes and `receivers` as an earlier one. */
 export function differentlyRouted(routes: readonly RouteConfig[], instances: Iterable<Subject>): Subject[] {
   const known = matchedRoutes.get(routes) ?? new WeakMap<Subject, string>();
   matchedRoutes.set(routes, known);
   const first = new Map<string, Subject>();
   for (const instance of instances) {
     const matched =
-      known.get(instance) ?? routes.map(({ match }) => Number(matches(match, instance, 'critical'))).join('');
+      known.get(instance) ??
+      `${routes.map(({ match }) => Number(matches(match, instance, 'critical'))).join('')} ${instance.receivers}`;
     known.set(instance, matched);
     if (!first.has(matched)) first.set(matched, instance);
   }

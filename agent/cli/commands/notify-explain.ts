@@ -26,7 +26,7 @@ function formatExplanation(found: Explanation, display: Display): string {
   const rows = Receivers.map((each) => [
     each.Severity,
     each.Receiver,
-    DefaultRoutes ? 'default' : `routes[${each.Route}]`,
+    each.Default ?? (DefaultRoutes ? 'default' : `routes[${each.Route}]`),
     each.RepeatMs === null ? 'never' : formatDuration(each.RepeatMs),
     whenText(each),
   ]);

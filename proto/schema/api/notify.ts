@@ -76,6 +76,10 @@ export const explanation = z.object({
       Severity: z.enum(['critical', 'warning']),
       Receiver: text,
       Route: count.describe('Index in notify.routes, from 0.'),
+      Default: z
+        .enum(['default', 'receivers'])
+        .optional()
+        .describe('Set for a default route. `receivers` means that a definition names the receiver.'),
       AfterMs: count,
       Escalation: z.boolean().describe('Only if nobody has acknowledged it.'),
       RepeatMs: count.nullable(),

@@ -64,6 +64,10 @@ const selectKey = z
   })
   .optional();
 
+const receiversKey = textOrList
+  .optional()
+  .describe('Receivers that are told in addition. `"!NAME"` leaves out a default receiver.');
+
 const nodeKeys = {
   name: z.string().optional().describe('Its node name in the catalog.'),
   title: z
@@ -73,12 +77,14 @@ const nodeKeys = {
   meta: nodeMeta.optional().describe('Metadata of that node.'),
   labels: labelsKey,
   depends_on: dependsOnKey,
+  receivers: receiversKey,
 };
 
 export const fleetInputs = {
   fleet_checks: checkInput
     .extend({
       select: selectKey.describe('The hosts that run it; default: all.'),
+      receivers: receiversKey,
       replaces_default: z
         .enum(defaultCheckIds)
         .optional()
@@ -149,11 +155,16 @@ export interface Distributed {
   readonly hasSecret?: true;
 }
 
-export interface FleetCheck extends FleetCheckDefinition, Distributed {
+interface WithReceivers {
+  /** Names of receivers that are told, and `!NAME` for default receivers that are not. Missing if empty. */
+  readonly receivers?: readonly string[];
+}
+
+export interface FleetCheck extends FleetCheckDefinition, Distributed, WithReceivers {
   readonly name: string;
 }
 
-interface FleetNode {
+interface FleetNode extends WithReceivers {
   readonly name: string;
   readonly title?: string;
   readonly meta: Readonly<Record<string, string>>;
@@ -249,8 +260,14 @@ function hasReference(text = ''): boolean {
   return referencesIn(text).length > 0;
 }
 
-function buildFleetCheck({ select, ...raw }: Raw<'fleet_checks'>, parsing: Parsing): FleetCheck | null {
-  const check = buildCheckDefinition({ affects_discovery: false, ...raw }, [], parsing);
+function buildFleetCheck(
+  { select, receivers, ...raw }: Raw<'fleet_checks'>,
+  parsing: Parsing,
+): FleetCheck | null {
+  // Agents do not get `receivers`, so those of release 1.3 can run the check too.
+  const value = { ...Object(parsing.value), [parsing.decoded.spelt(['receivers'])[0]!]: undefined };
+  const check = buildCheckDefinition({ affects_discovery: false, ...raw }, [], { ...parsing, value });
+  const named = receiversOf(receivers, parsing.refuse);
   if (raw.deregister_critical_service_after !== undefined && raw.affects_discovery !== true) {
     parsing.refuse(
       'deregister_critical_service_after',
@@ -264,7 +281,17 @@ function buildFleetCheck({ select, ...raw }: Raw<'fleet_checks'>, parsing: Parsi
   if (replacesDefault && isDefaultCheckId(id))
     parsing.refuse('replaces_default', `needs a check with an id of its own, such as ${replacesDefault}-db`);
   const definition = { ...check.definition, ...(replacesDefault && { replacesDefault }) };
-  return { ...check, definition, name: id, select: selector };
+  return { ...check, definition, name: id, select: selector, ...named };
+}
+
+function receiversOf(given: string | string[] | undefined, refuse: Refuse): WithReceivers {
+  const receivers = [...new Set([given ?? []].flat())];
+  for (const entry of receivers) {
+    if (!/^!?[\w-]{1,64}$/.test(entry))
+      refuse('receivers', 'must be names of receivers, such as [mail, "!chat"]. A name with ! needs quotes');
+    else if (receivers.includes(`!${entry}`)) refuse('receivers', `has both "${entry}" and "!${entry}"`);
+  }
+  return receivers.length === 0 ? {} : { receivers };
 }
 
 function buildTarget(raw: Raw<'targets'>, parsing: Parsing): Target {
@@ -351,7 +378,7 @@ function nodeOf(raw: Raw<'cron_jobs' | 'targets'>, { refuse, decoded }: Parsing)
   if (name === undefined) {
     if (!decoded.isFaulty(['name'])) refuse([], 'needs a name');
   } else if (!nodeNamePattern.test(name)) refuse('name', nodeNameRule);
-  const node = { name: name ?? '', meta };
+  const node = { name: name ?? '', meta, ...receiversOf(raw.receivers, refuse) };
   if (title === undefined) return node;
   const error = hasReference(title) ? 'cannot refer to a file or variable' : findTitleError(title.trim());
   if (error === null) return { ...node, title: title.trim() };

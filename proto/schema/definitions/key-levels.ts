@@ -30,6 +30,10 @@ export const keyLevels: Record<string, number> = {
   'check.assert.json.*.above': 4,
   'check.bond': 4,
   'check.replaces_default=host-bonds': 4,
+  'notify.receivers.default': 5,
+  'check.receivers': 5,
+  'targets.receivers': 5,
+  'cron_jobs.receivers': 5,
 };
 
 /** Returns the level that a decoded check, target, cron job or `notify` block needs for its own keys. */
@@ -56,5 +60,7 @@ function namesNewKind(check: unknown): boolean {
 /** Returns the values that these objects have under the key. A list counts as its items, and `*` is any key. */
 function valuesOfKey(objects: unknown[], key: string): unknown[] {
   if (key === '*') return objects.filter(isRecord).flatMap(Object.values);
-  return objects.flatMap((object) => (isRecord(object) && object[key] !== undefined ? object[key] : []));
+  const values = objects.filter(isRecord).map((object) => object[key]);
+  // An older release does not know the key of an empty list either.
+  return values.flatMap((value) => (Array.isArray(value) && value.length === 0 ? [value] : (value ?? [])));
 }

@@ -5,7 +5,7 @@
 import type { Path } from '../../text/key-path.ts';
 import { suggest } from '../../text/suggest.ts';
 import { findNeverMatching, findUnroutedKinds, findUnusedKeys } from './route-mistakes.ts';
-import { type NotifyConfig, type NotifySettings, notifyConfigOf } from './settings.ts';
+import { type NotifyConfig, type NotifySettings, notifyConfigOf, writtenRoutes } from './settings.ts';
 
 /** Calls `report` for each mistake. `complete` is false if other files may define more receivers. */
 export function reportNotifyMistakes(
@@ -35,8 +35,12 @@ export function reportNotifyMistakes(
     if (complete && receivers.length === 0 && settings[key] !== undefined)
       report('error', [key], 'has no effect without receivers');
   }
-  if (settings.routes !== undefined && settings.warnings_after !== undefined)
-    report('warning', ['warnings_after'], 'has no effect, because `routes` replaces the default routes');
+  if (settings.routes && settings.warnings_after && receivers.every((each) => each.default === undefined))
+    report(
+      'warning',
+      ['warnings_after'],
+      'applies only to the default routes, and no receiver has `default: true`',
+    );
   // Warn about receivers that no route uses. Ignore the default value of `on_quorum_loss` for this: if a
   // receiver is used only through that default, the operator probably forgot it in the routes.
   if (routes.length > 0) checkRoutes(notifyConfigOf({ on_quorum_loss: [], ...settings }), datacenter, report);
@@ -49,22 +53,23 @@ function checkRoutes(
   datacenter: string,
   report: Report,
 ): void {
-  for (const [index, route] of routes.entries()) {
+  for (const [index, route] of writtenRoutes(routes).entries()) {
     for (const [path, reason] of findNeverMatching(route, routes.slice(0, index), datacenter))
       report('error', ['routes', index, ...path], `can never match: ${reason}`);
   }
-  for (const kind of findUnroutedKinds(routes)) {
+  for (const kind of findUnroutedKinds(routes.filter((each) => each.receivers.length > 0))) {
     const what = kind === 'node' ? 'a host that fails' : 'a critical check';
-    const route = `{receiver: ${routes[0]!.receivers[0]}, match: {kind: ${kind}, severity: critical}}`;
     report(
       'warning',
       ['routes'],
-      `no route matches ${what}, so nobody would be told: add a route such as ${route}`,
+      `no route matches ${what}, so nobody would be told: give a receiver \`default: true\``,
     );
   }
   const used = [...receiversIn(routes), ...onQuorumLoss];
-  for (const [index, { name }] of receivers.entries()) {
-    if (!used.includes(name)) report('warning', ['receivers', index], unroutedText(name));
+  for (const [index, { name, default: isDefault }] of receivers.entries()) {
+    // With `default: false`, a receiver is meant for the definitions that name it.
+    if (isDefault === undefined && !used.includes(name))
+      report('warning', ['receivers', index], unroutedText(name));
   }
 }
 
@@ -74,5 +79,5 @@ export function receiversIn(routes: NotifyConfig['routes']): string[] {
 }
 
 export function unroutedText(name: string): string {
-  return `no route names "${name}": it gets no notifications about nodes and checks until you add a route such as {receiver: ${name}}`;
+  return `no route names "${name}": it is told only of the definitions that have it in \`receivers\`. With \`default: true\`, it gets everything`;
 }

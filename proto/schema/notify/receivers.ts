@@ -66,7 +66,13 @@ const common = {
   name: z
     .string('must be a name in quotes')
     .regex(/^[A-Za-z0-9_-]{1,64}$/, 'must have 1 to 64 of A-Z a-z 0-9 _ -')
-    .describe('Name of the receiver, by which routes refer to it.'),
+    .describe('Name of the receiver, by which routes and definitions refer to it.'),
+  default: z
+    .boolean('must be true or false')
+    .optional()
+    .describe(
+      'Whether the receiver gets the default routes, after any routes that name it. Default: only while there are no `routes`.',
+    ),
   timeout: timeout
     .optional()
     .describe(

@@ -36,6 +36,8 @@ export interface RouteMatch {
 
 export interface RouteConfig {
   readonly receivers: readonly string[];
+  /** Only a default route has this: the receivers that it also notifies if a definition names them. */
+  readonly nameable?: readonly string[];
   /** The days and hours in which the route applies, or null if it always applies. */
   readonly hours: RouteHours | null;
   readonly match: RouteMatch;
@@ -64,7 +66,7 @@ export interface NotifyConfig {
   /** Address of the web page, without a slash at the end; '' if there is none. */
   readonly pageUrl: string;
   readonly receivers: readonly ReceiverConfig[];
-  /** The configured routes, or else the default routes. */
+  /** The configured routes, followed by the default routes. */
   readonly routes: readonly RouteConfig[];
   /** Set if no routes are configured. */
   readonly hasDefaultRoutes?: true;
@@ -222,13 +224,13 @@ export const notifySchema = z
     routes: z
       .array(route)
       .describe(
-        'The rules that say which receivers are notified of which problems. If several matching routes name the same receiver, the first of them applies. Without routes, every receiver is notified of all critical problems, and of the warnings of built-in checks that mean incomplete monitoring, such as `_agent_sync`. Other warnings are sent after `warnings_after`.',
+        'The rules that say which receivers are notified of which problems. If several matching routes name the same receiver, the first of them applies. The default routes follow them, for the receivers with `default: true` and for those that a definition names in `receivers`. The default routes send all critical problems, and the warnings of built-in checks that mean incomplete monitoring, such as `_agent_sync`. Other warnings are sent after `warnings_after`.',
       ),
     warnings_after: z
       .string(warningsAfterRule)
       .refine((text) => text === 'never' || (parseDuration(text).ok && ms(text) >= 0), warningsAfterRule)
       .describe(
-        'Without routes, a warning that has lasted this long is sent to all receivers except those of the type `pagerduty`, and is repeated every week. `never` turns that off. Default: 15m.',
+        'The default routes send a warning that has lasted this long, except to receivers of the type `pagerduty`, and repeat it every week. `never` turns that off. Default: 15m.',
       ),
     timezone: timezone.describe(
       'Time zone of the times in titles and texts. It does not apply to the `hours` of routes. Default: UTC.',
@@ -271,7 +273,7 @@ export const notifySchema = z
         'Regular requests from the leader to an outside service, which alerts you when the requests stop. That is how you learn that rollcall itself has failed.',
       ),
     on_quorum_loss: texts.describe(
-      'Receivers that are notified when the servers have lost their quorum, and of warnings about the servers. Default: all.',
+      'Receivers that are notified when the servers have lost their quorum, and of warnings about the servers. Default: all except those with `default: false`, or all if none is left.',
     ),
   })
   .partial();
@@ -281,12 +283,15 @@ export type Route = z.infer<typeof route>;
 /** Converts already validated `notify` settings to a `NotifyConfig`, and fills in the defaults. */
 export function notifyConfigOf(settings: NotifySettings): NotifyConfig {
   const { receivers = [], outage = {}, heartbeat, warnings_after: after } = settings;
-  const all = receivers.map(({ name }) => name);
+  const written = settings.routes?.map(routeOf);
+  const defaults = receivers.filter((each) => each.default ?? written === undefined).map(({ name }) => name);
+  const general = receivers.filter((each) => each.default !== false);
+  const ofServers = (general.length > 0 ? general : receivers).map(({ name }) => name);
   const warningsAfterMs = after === undefined || after === 'never' ? after : ms(after);
   return {
     pageUrl: (settings.page_url ?? '').replace(/\/+$/, ''),
     receivers,
-    routes: settings.routes?.map(routeOf) ?? defaultRoutesTo(receivers, warningsAfterMs),
+    routes: [...(written ?? []), ...defaultRoutesTo(receivers, defaults, warningsAfterMs)],
     ...(settings.routes === undefined && { hasDefaultRoutes: true }),
     ...(warningsAfterMs !== undefined && { warningsAfterMs }),
     templates: definedOnly(settings.templates ?? {}),
@@ -298,7 +303,7 @@ export function notifyConfigOf(settings: NotifySettings): NotifyConfig {
     },
     heartbeat:
       heartbeat === undefined ? null : { url: heartbeat.url, intervalMs: ms(heartbeat.interval ?? '1m') },
-    onQuorumLoss: listOf(settings.on_quorum_loss ?? all),
+    onQuorumLoss: listOf(settings.on_quorum_loss ?? ofServers),
   };
 }
 
@@ -307,16 +312,34 @@ export const warningRouteLevel = 4;
 
 /** Returns the configuration that applies below `warningRouteLevel`, while an upgrade is not finalized. */
 export function withoutWarningRoute(config: NotifyConfig): NotifyConfig {
-  return config.hasDefaultRoutes ? { ...config, routes: defaultRoutesTo(config.receivers, 'never') } : config;
+  return {
+    ...config,
+    routes: config.routes.filter(({ nameable, delayMs }) => !nameable || delayMs === null),
+  };
 }
 
-/** Returns the routes that apply if none are configured. docs/reference/notifications.md prints them. */
+/** Returns the routes that are written in `notify.routes`. */
+export function writtenRoutes(routes: readonly RouteConfig[]): RouteConfig[] {
+  return routes.filter(({ nameable }) => nameable === undefined);
+}
+
+/** Returns the names of the receivers that get the default routes. */
+export function defaultReceivers(routes: readonly RouteConfig[]): readonly string[] {
+  return routes.find(({ nameable }) => nameable)?.receivers ?? [];
+}
+
+/** Returns the default routes, which notify `defaults` of everything. docs/reference/notifications.md prints them. */
 function defaultRoutesTo(
   receivers: readonly ReceiverConfig[],
+  defaults: readonly string[],
   warningsAfterMs?: number | 'never',
 ): RouteConfig[] {
   const all = receivers.map(({ name }) => name);
-  return [criticalRouteTo(all), ...warningRoutesTo(receivers, warningsAfterMs)].map(routeOf);
+  return [criticalRouteTo(all), ...warningRoutesTo(receivers, warningsAfterMs)].map(routeOf).map((each) => ({
+    ...each,
+    receivers: each.receivers.filter((name) => defaults.includes(name)),
+    nameable: each.receivers,
+  }));
 }
 
 /** Returns the default routes for warnings, as they are written in a file. */
@@ -367,7 +390,7 @@ export function comparedRoutesOf(config: NotifyConfig): readonly RouteConfig[] {
   const all = config.receivers.map(({ name }) => name);
   return config.hasDefaultRoutes
     ? [criticalRouteTo(all), ...originalWarningRoutesTo(all), claimedNamesRouteTo(all)].map(routeOf)
-    : config.routes;
+    : writtenRoutes(config.routes);
 }
 
 /** Returns the default routes for warnings of release 1.1. Add new ones to the callers. */

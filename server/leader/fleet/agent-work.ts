@@ -62,7 +62,13 @@ export function* workOf(
   const digest = checkRows.length + targetRows.length === 0 ? '' : hash.digest('hex');
   if (digest === known) return { index, digest, work: null };
   const checks = checkRows.map((row) => {
-    const { name: _name, select: _select, hasSecret: _hasSecret, ...check } = parsed('fleet_checks', row);
+    const {
+      name: _name,
+      select: _select,
+      hasSecret: _hasSecret,
+      receivers: _receivers,
+      ...check
+    } = parsed('fleet_checks', row);
     return withheld.has(row) ? placeholderOf(check) : check;
   });
   const targets = yield* mapSliced(targetRows, (row) => ({

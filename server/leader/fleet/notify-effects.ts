@@ -16,6 +16,7 @@ import { joinNames } from '../../../proto/text/join-names.ts';
 import { shownCheckName } from '../../../proto/text/plain-words.ts';
 import { nodeAdvice, spellingAdvice } from '../../../proto/text/suggest.ts';
 import { instanceSubjects } from '../../notify/instance-subjects.ts';
+import { forRoutes } from '../../notify/named-receivers.ts';
 import type { Subject } from '../../notify/route-match.ts';
 import { recipientsOf, serviceRecipientsOf } from '../../notify/routing.ts';
 import { allRules, findingTexts } from '../../notify/rules.ts';
@@ -43,8 +44,8 @@ export function* findRerouted(
     const receiversBy = (list: readonly RouteConfig[]) => {
       const recipients =
         kind === 'service'
-          ? serviceRecipientsOf(list, problem, instanceSubjects(state, problem))
-          : recipientsOf(list, withSite(state, problem), severity);
+          ? serviceRecipientsOf(list, forRoutes(state, problem), instanceSubjects(state, problem))
+          : recipientsOf(list, forRoutes(state, problem), severity);
       return [...new Set(recipients.map(({ receiver }) => receiver))].sort();
     };
     const [before, after] = [receiversBy(routes.before), receiversBy(routes.after)];
@@ -119,7 +120,7 @@ export function* findUnrouted(
   const unrouted: string[] = [];
   const compare = (node: string, subjects: readonly Subject[]) => {
     const missed = subjects.filter(
-      (each) => recipientsOf(routes, withSite(state, each), 'critical').length === 0,
+      (each) => recipientsOf(routes, withSite(state, each), 'critical', each.receivers).length === 0,
     );
     if (missed.length < subjects.length) unrouted.push(...missed.map(({ check }) => `${node}/${check}`));
     else if (missed.length > 0) unrouted.push(node);
@@ -133,7 +134,7 @@ export function* findUnrouted(
       kind === 'targets'
         ? definition.checks.map((each) => each.definition)
         : [{ ...definition, id: cronCheckId, name: cronCheckName }];
-    const ofNode = { ...subjectOf(catalog, node), meta, datacenter };
+    const ofNode = { ...subjectOf(catalog, node), meta, datacenter, receivers: definition.receivers };
     compare(
       node,
       checks.map(({ id, name, labels = {} }) => ({ ...ofNode, check: id, checkName: name, labels })),
@@ -149,7 +150,7 @@ export function* findUnrouted(
       : [''];
     compare(
       node,
-      checks.map((check) => subjectOf(catalog, node, check)),
+      checks.map((check) => forRoutes(state, subjectOf(catalog, node, check))),
     );
     yield;
   }

@@ -8,7 +8,6 @@ import type { Problem, ProblemSubject } from '../../../proto/schema/rpc/problems
 import { causeLength } from '../../../proto/text/check-output.ts';
 import { withoutMiddle } from '../../../proto/text/shorten.ts';
 import { isCausedBy } from '../../state/fsm/causes/held-back.ts';
-import { withSite } from '../../state/fsm/site-members.ts';
 import type { Incident, Member } from '../../state/fsm/tables/notify.ts';
 import { mayStateDurations } from '../../state/fsm/unconfirmed-stop.ts';
 import {
@@ -19,6 +18,7 @@ import {
   orderedAlerts,
   sharedLabels,
 } from '../alert-list.ts';
+import { forRoutes } from '../named-receivers.ts';
 import { type Alert, alertsMax, type NotificationKind } from '../notification.ts';
 import type { Notice } from '../records.ts';
 import { activeRecipient, recipientsOf } from '../routing.ts';
@@ -156,7 +156,7 @@ function standsFor(pass: Pass, receiver: string, root: Problem): ProblemSubject[
   );
   const selected = subjects.filter(isSelected);
   const hosts = new Set(selected.flatMap(({ node, check }) => (check === '' ? node : [])));
-  const all = isSelected(withSite(state, root))
+  const all = isSelected(forRoutes(state, root))
     ? held.filter((each) => isCausedBy(state, each, root))
     : [...held, ...selected, ...instances.filter((each) => !hosts.has(each.node) && isSelected(each))];
   // The check or instance of a service says more than the whole service.

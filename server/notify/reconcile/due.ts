@@ -86,6 +86,7 @@ export function progressOf(pass: Pass, problem: Problem): Progress | null {
       ? null
       : Math.min(before.releasedClusterMs, afterRootClusterMs());
   const warning = suppressedBy === null ? warningOf(pass, problem, isAcknowledged) : undefined;
+  const receivers = pass.named(problem);
   return {
     severity: isOpen ? problem.severity : null,
     suppressedBy,
@@ -96,6 +97,7 @@ export function progressOf(pass: Pass, problem: Problem): Progress | null {
     announced: before?.announced ?? null,
     ended: isOpen ? null : withRoutedMeta(pass, problem),
     ...(warning && { warning }),
+    ...(receivers.length > 0 && { receivers }),
   };
 }
 

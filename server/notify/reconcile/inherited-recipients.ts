@@ -10,6 +10,7 @@ import { namedOf, plannedOf } from '../../state/fsm/silences/planned-suppression
 import { withSite } from '../../state/fsm/site-members.ts';
 import type { State } from '../../state/fsm/state.ts';
 import { instancesLostWith } from '../instance-subjects.ts';
+import { forRoutes } from '../named-receivers.ts';
 import { activeRecipient, differentlyRouted, type Recipient, recipientsOf, waitMsOf } from '../routing.ts';
 import type { Suppression } from '../suppression/suppression.ts';
 import { inputOf } from './inputs.ts';
@@ -41,7 +42,8 @@ export function withInherited(pass: Pass, problem: Problem, own: readonly Recipi
     return known === undefined || waitMsOf(known) > rootWaitMsMax;
   };
   const hasOthers = config.routes.some(
-    ({ receivers, escalation }) => receivers.some(isNew) || escalation?.receivers.some(isNew),
+    ({ receivers, nameable = receivers, escalation }) =>
+      nameable.some(isNew) || escalation?.receivers.some(isNew),
   );
   if (!hasOthers) return all;
   let ofServices: Recipient[] | undefined;
@@ -53,7 +55,10 @@ export function withInherited(pass: Pass, problem: Problem, own: readonly Recipi
   for (const held of problemsHeldBy(pass, problem)) {
     const due = pass
       .recipients(held)
-      .filter(({ receiver, route }) => isNew(receiver) && !all.some((each) => each.route === route))
+      .filter(
+        ({ receiver, route }) =>
+          isNew(receiver) && !all.some((each) => each.route === route && each.receiver === receiver),
+      )
       // For a whole service, it is enough that a route with `kind: service` reports the root's service.
       .filter((each) => held.kind !== 'service' || !hearsOfService(each))
       .filter(({ delayMs }) => pass.hasReached(pass.now.clusterMs + delayMs - held.criticalMs));
@@ -103,7 +108,7 @@ export function cutOffSubjects(
     .filter(({ ended, severityOffset }) => ended === null && severityOffset >= root.offset)
     // A service that runs in several sites counts for the site that has failed.
     .map(({ subject }) => ({ ...subject, site: root.node }));
-  const own = cutOff.map(({ node, check }) => withSite(state, subjectOf(state.catalog, node, check)));
+  const own = cutOff.map(({ node, check }) => forRoutes(state, subjectOf(state.catalog, node, check)));
   const isUnplanned = (each: ProblemSubject) => plannedOf(state, namedOf(each), wallMs) === null;
   return {
     subjects: [...own, ...services].filter(isUnplanned),

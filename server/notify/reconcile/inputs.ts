@@ -20,11 +20,19 @@ import { MultiMap } from './multi-map.ts';
 /**
  * Returns the name of an input. Besides the kinds of `Inputs`, there are `key` for the problems and members
  * with another key, `failedStarts` for those of a service, `hours` for the route with that number,
- * `dependents` for all entries of `depends_on`, and `silences` for all silences. The readers of `heldBy` are the keys for which the alert of
- * another key stands.
+ * `dependents` for all entries of `depends_on`, `definitions` for all applied definitions, and `silences` for
+ * all silences. The readers of `heldBy` are the keys for which the alert of another key stands.
  */
 export function inputOf(
-  kind: keyof Inputs | 'key' | 'failedStarts' | 'hours' | 'dependents' | 'silences' | 'heldBy',
+  kind:
+    | keyof Inputs
+    | 'key'
+    | 'failedStarts'
+    | 'hours'
+    | 'dependents'
+    | 'definitions'
+    | 'silences'
+    | 'heldBy',
   name: string | number,
 ): string {
   return `${kind} ${name}`;

@@ -70,10 +70,15 @@ export class KnownProblems {
    * Returns the result of `recipientsOf`, which is remembered until the names or labels of the problem
    * change.
    */
-  recipients(routes: readonly RouteConfig[], problem: Problem, severity: Severity): readonly Recipient[] {
+  recipients(
+    routes: readonly RouteConfig[],
+    problem: Problem & Subject,
+    severity: Severity,
+  ): readonly Recipient[] {
     const entry = this.#byId.get(problem.id);
-    // The site of a target or cron job can change while its problem stays the same.
-    if (entry === undefined || problem.site !== undefined) return recipientsOf(routes, problem, severity);
+    // The site and the `receivers` of a target can change while its problem stays the same.
+    if (entry === undefined || problem.site !== undefined || problem.receivers !== undefined)
+      return recipientsOf(routes, problem, severity);
     entry[severity] ??= recipientsOf(routes, problem, severity);
     return entry[severity];
   }

@@ -10,9 +10,9 @@ import type { Problem } from '../../../proto/schema/rpc/problems.ts';
 import { parentMaintenanceMsMax } from '../../state/fsm/causes/held-back.ts';
 import { type Inputs, inputKinds } from '../../state/fsm/problems/change-feed.ts';
 import { endClusterMsOf } from '../../state/fsm/problems/start-period.ts';
-import { withSite } from '../../state/fsm/site-members.ts';
 import type { Member } from '../../state/fsm/tables/notify.ts';
 import { formerSubjects } from '../instance-subjects.ts';
+import { forRoutes, namedReceivers } from '../named-receivers.ts';
 import { earliest, type Now, never } from '../now.ts';
 import { canRecheck, recheckPollMs } from '../rechecks.ts';
 import {
@@ -158,6 +158,17 @@ export class Pass {
     return this.changedProgress.get(id) ?? this.before.progress.get(id);
   }
 
+  /**
+   * Returns the `receivers` of the problem's definition. They outlast that definition, because its removal must
+   * not tell of the failure those whom it has left out.
+   */
+  named(problem: Problem): readonly string[] {
+    const named = namedReceivers(this.input.state, problem);
+    if (named !== undefined) this.inputs.add(inputOf('definitions', ''));
+    const isFailing = problem.ended === null && problem.paused === '';
+    return named ?? (isFailing ? [] : (this.before.progress.get(problem.id)?.receivers ?? []));
+  }
+
   recipients(problem: Problem, severity = problem.severity): readonly Recipient[] {
     const { routes } = this.input.config;
     const recipients =
@@ -171,7 +182,8 @@ export class Pass {
 
   #withInherited(problem: Problem, severity: Severity): readonly Recipient[] {
     const { state, config } = this.input;
-    const own = this.before.problems.recipients(config.routes, withSite(state, problem), severity);
+    const subject = forRoutes(state, problem, this.named(problem));
+    const own = this.before.problems.recipients(config.routes, subject, severity);
     if (severity === 'warning') return own;
     const recipients = this.#inherited.get(problem) ?? withInherited(this, problem, own);
     this.#inherited.set(problem, recipients);
@@ -181,9 +193,10 @@ export class Pass {
   #recipientsOfService(problem: Problem): readonly Recipient[] {
     const { state, config } = this.input;
     this.inputs.add(inputOf('services', problem.serviceName));
+    const subject = forRoutes(state, problem, this.named(problem));
     const recipients =
       this.#combinedRecipients.get(problem) ??
-      serviceRecipientsOf(config.routes, withSite(state, problem), [
+      serviceRecipientsOf(config.routes, subject, [
         ...this.before.problems.routedInstances(config.routes, state, problem),
         ...formerSubjects(state, problem),
       ]);

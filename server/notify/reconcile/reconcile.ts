@@ -85,6 +85,7 @@ export class Reconciler {
   readonly #acknowledgements = new AcknowledgementTracker();
   #outagesIndex = -1;
   #dependentsVersion = 0;
+  #fleetRevision = 0;
   readonly #keyDeadlines = new Deadlines<string>();
   readonly #incidentDeadlines = new Deadlines<IndexedIncident>();
   /** The keys that the current pass still has to evaluate, or the next pass if none is running. */
@@ -266,6 +267,8 @@ export class Reconciler {
     const version = state.catalog.lookups.dependents.version + state.fleetRevision;
     if (version !== this.#dependentsVersion) inputs.push(inputOf('dependents', ''));
     this.#dependentsVersion = version;
+    if (state.fleetRevision !== this.#fleetRevision) inputs.push(inputOf('definitions', ''));
+    this.#fleetRevision = state.fleetRevision;
     for (const input of inputs) this.#markReaders(input, keys);
     for (const key of this.#silences.changedKeys(state, this.#problems, this.#readers, now.wallMs))
       this.#mark(key, keys);

@@ -131,6 +131,8 @@ export interface Progress {
         readonly acknowledgedFindings?: readonly string[] | undefined;
       }
     | undefined;
+  /** The `receivers` of the problem's definition, which exist from command level 5. */
+  readonly receivers?: readonly string[] | undefined;
 }
 
 /** What the receivers were told. All of it is saved in Raft. */
