@@ -121,6 +121,13 @@ export const notifyRoutes = {
     access: 'operator:read',
     answer: 'notification[]',
   },
+  'GET /v1/notify/receivers': {
+    summary:
+      'Lists the names of the receivers, and says which are told when a target or cron job fails. The token must be that of an editor, or have `operator:read`.',
+    access: nodes,
+    query: 'receiverChoiceQuery',
+    answer: 'receiverChoice',
+  },
   'GET /v1/notify/explain': {
     summary: 'Says who would be notified if a node or check failed, and when. Nothing is sent.',
     access: 'operator:read',

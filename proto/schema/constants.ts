@@ -192,6 +192,8 @@ export const remoteFailedAfterMs = { default: 60_000, min: 15_000, max: 3_600_00
 
 /** The command level from which the servers record an outage apart from the warning before and after it. */
 export const warningsLevel = 5;
+/** The command level from which a receiver can have `default`, and a definition `receivers`. */
+export const namedReceiversLevel = 5;
 
 /**
  * How long the leader waits for a new result of a failing check after maintenance, in addition to the timeout of

@@ -11,6 +11,8 @@ export const unknownKeyText = 'is not a known key';
 const listedMax = 12;
 
 const inRoutes = 'notifications are set in notify.routes on the servers';
+const otherReceiverKeys =
+  'contacts contact_groups channels alerts notify notifications notification_id_list receiver';
 
 /**
  * Keys of Nagios, Uptime Kuma, Healthchecks, Gatus and Prometheus, and words that people guess. Each row has
@@ -86,10 +88,11 @@ const replacements: ReadonlyArray<readonly [foreign: string, own: string, advice
   ['desc description comment alias', 'notes'],
   ['parent parents depends dependencies', 'depends_on', 'write depends_on: [{node: NAME}]'],
   ['tags group groups hostgroups servicegroups', 'labels', 'write labels: {team: shop}'],
+  [otherReceiverKeys, 'receivers', 'write receivers: [NAME]'],
   [
-    'contacts contact_groups channels alerts notify notifications notification_id_list receiver',
+    `${otherReceiverKeys} receivers`,
     'depends_on',
-    `${inRoutes}, which can match labels`,
+    `only a target, cron job or fleet check has receivers. For other checks, ${inRoutes}, which can match labels`,
   ],
   ['notification_interval resend_interval', 'depends_on', `${inRoutes}: use repeat there`],
   ['notification_period check_period', 'depends_on', `${inRoutes}: use hours and weekdays there`],

@@ -246,7 +246,7 @@ export function explain(
     Suppressed: suppression === null ? '' : `${suppression.kind}: ${suppression.reason}`,
     StartPeriodMs: row === undefined ? 0 : startPeriodOf(row),
     Receivers: receivers,
-    ServiceReceivers: serviceReceivers(state, routes, subject, wallMs),
+    ServiceReceivers: serviceReceivers(state, routes, forRoutes(state, subject), wallMs),
   };
 }
 
@@ -315,7 +315,7 @@ export function knownSubject(
 function serviceReceivers(
   state: Readonly<State>,
   routes: NotifyConfig['routes'],
-  { node, check }: Subject,
+  { node, check, receivers }: Subject,
   wallMs: number,
 ): string[] {
   const { catalog } = state;
@@ -331,7 +331,7 @@ function serviceReceivers(
     (service) => {
       const instances = catalog.discovery.of(service.name);
       const nodes = instances && nodesOf(instances, missingInstances(state, service.name));
-      const subject = { ...serviceSubject({ catalog }, service), nodes };
+      const subject = { ...serviceSubject({ catalog }, service), nodes, receivers };
       const recipients = serviceRecipientsOf(routes, subject, instanceSubjects(state, subject));
       return recipients
         .map(({ receiver }) => receiver)

@@ -4,20 +4,25 @@
  */
 import type { ProblemSubject } from '../../proto/schema/rpc/problems.ts';
 import { editableRow } from '../state/fsm/fleet/edit-commands.ts';
+import type { FleetRow } from '../state/fsm/fleet/state.ts';
 import { isSelected } from '../state/fsm/fleet-selection.ts';
 import { parsedOrNull } from '../state/fsm/parsed-rows.ts';
 import { rowWithKey } from '../state/fsm/problems/state.ts';
 import { withSite } from '../state/fsm/site-members.ts';
 import type { State } from '../state/fsm/state.ts';
 
+/** The definitions that a planned change puts in the place of stored ones. */
+type Replacements = ReadonlyMap<FleetRow | undefined, { readonly receivers?: readonly string[] }>;
+
 /** Returns undefined if no definition of `rollcall apply` is behind the subject. */
 export function namedReceivers(
   state: Readonly<State>,
   { node, check, serviceName }: ProblemSubject,
+  replacements?: Replacements,
 ): readonly string[] | undefined {
-  if (node === '') return sharedByCauses(state, serviceName);
+  if (node === '') return sharedByCauses(state, serviceName, replacements);
   const row = editableRow(state, node) ?? fleetCheckRow(state, node, check);
-  return row && (parsedOrNull(row.kind, row)?.receivers ?? []);
+  return row && ((replacements?.get(row) ?? parsedOrNull(row.kind, row))?.receivers ?? []);
 }
 
 function fleetCheckRow({ catalog, fleet }: Readonly<State>, node: string, check: string) {
@@ -29,11 +34,11 @@ function fleetCheckRow({ catalog, fleet }: Readonly<State>, node: string, check:
 }
 
 /** A whole service has the entries that all the checks have which keep it down. */
-function sharedByCauses(state: Readonly<State>, service: string): readonly string[] | undefined {
+function sharedByCauses(state: Readonly<State>, service: string, replacements?: Replacements) {
   let shared: readonly string[] | undefined;
   for (const key of state.problems.get('')?.get(service)?.causes ?? []) {
     const cause = rowWithKey(state, key);
-    const own = cause && namedReceivers(state, cause.subject);
+    const own = cause && namedReceivers(state, cause.subject, replacements);
     if (own === undefined) return undefined;
     shared = shared?.filter((entry) => own.includes(entry)) ?? own;
   }

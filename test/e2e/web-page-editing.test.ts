@@ -319,16 +319,47 @@ status_page: {groups: [{name: Web, services: [{node: api, name: Orders}]}]}`,
     const file = join(agent.folder, 'notify.yaml');
     await writeFile(
       file,
-      `notify: {receivers: [{name: ops, type: slack, url: "http://${address}"}], routes: [{receiver: ops}]}`,
+      `notify: {receivers: [{name: ops, type: slack, url: "http://${address}"}], routes: [{receiver: ops, match: {kind: node}}]}`,
     );
+    await page.getByRole('link', { name: 'Edit webhook' }).click();
+    await field('Gets everything').uncheck();
+    await press('Save');
+    await see('the receiver webhook gets nothing');
+    await see('a failure of the host server-1 reaches nobody');
+    await photograph(page, 'receiver-question');
+    await press('Save anyway');
+    await see('This receiver is not told');
+    await open('');
+    await see('Nobody is notified if a host fails: server-1');
+    await photograph(page, 'hosts-reach-nobody');
+
+    const operator = page;
+    page = editor;
+    await open('/nodes/cron-job');
+    await see('Nobody is told when it fails');
+    await press('Edit');
+    await field('webhook').check();
+    await photograph(page, 'receiver-switches');
+    expect(await findBarriers(page, 'dark', 'light')).toEqual([]);
+    await press('Save');
+    await see('Told when it fails: webhook');
+    await photograph(page, 'who-is-told');
+    await press('Edit');
+    await field('webhook').uncheck();
+    await press('Save');
+    await see('a failure of "日本" (cron-job) reaches nobody');
+
+    page = operator;
+    await open('/notifications');
     expect(await asAdmin('apply', '--prune', file)).toMatchObject({ code: 0 });
-    await see('No route names this receiver');
     await see('Defined in a file');
     await button('Remove webhook …');
+    await see('a failure of "日本" (cron-job) reaches nobody');
     await photograph(page, 'receiver-list');
     expect(await findBarriers(page, 'dark', 'light')).toEqual([]);
     await button('Remove webhook');
     await page.getByText('Saved by Olga').waitFor({ state: 'detached' });
+    expect((await asAdmin('export')).out).not.toContain('webhook');
     await editor.close();
   });
 

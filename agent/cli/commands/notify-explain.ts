@@ -70,7 +70,7 @@ function notesOf({
   StartPeriodMs,
 }: Explanation): string[] {
   if (!Configured) return ['Nobody is notified: write `notify` into a file, and run `rollcall apply FILE`.'];
-  const reason = DefaultRoutes ? 'that needs a route in `notify.routes`' : 'no route matches now';
+  const reason = DefaultRoutes ? 'no default route sends it to a receiver' : 'no route matches now';
   const notes = (Check === '' ? ['critical'] : ['critical', 'warning'])
     .filter((severity) => !Receivers.some(({ Severity, Active }) => Severity === severity && Active))
     .map((severity) => `Nobody is notified of the status ${severity}: ${reason}.`);

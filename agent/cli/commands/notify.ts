@@ -36,7 +36,9 @@ const shownMax = 10;
 async function status(options: SharedOptions, io: Io): Promise<void> {
   const found = await apiOf(options, io).json('/v1/notify/status');
   if (options.format === 'json') return printJson(io, found);
-  for (const warning of [...found.Warnings, found.HeartbeatError].filter(Boolean))
+  for (const warning of [...found.Warnings, ...(found.Unnotified ?? []), found.HeartbeatError].filter(
+    Boolean,
+  ))
     await io.print(`${stripControlChars(warning)}\n\n`);
   if (!found.Configured) {
     await io.print(

@@ -140,6 +140,7 @@ export async function examineReceivers({ rpc }: Pick<RunningAgent, 'rpc'>): Prom
     ];
   return [
     status.Configured ? passing('A receiver is configured.') : warning(noReceiver.text, noReceiver.advice),
+    ...(status.Unnotified ?? []).map((text) => warning(text, '')),
   ];
 }
 

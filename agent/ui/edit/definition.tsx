@@ -3,16 +3,15 @@
 import { useEffect, useState } from 'preact/hooks';
 import type { ApiDefinition } from '../../../proto/schema/api/definitions.ts';
 import type { ListedNode } from '../../../proto/schema/lists.ts';
-import { stillPublishedText } from '../../../proto/text/published-nodes.ts';
 import { usePolled } from '../data/polled.ts';
 import { mayOperate } from '../data/rights.ts';
-import { ChangeButton } from '../parts/actions.tsx';
 import { NodeActions } from '../parts/maintenance.tsx';
 import { When } from '../parts/since.tsx';
 import { href, navigate } from '../route.ts';
 import { CopyBox } from './copy.tsx';
 import { listHref } from './links.tsx';
 import { base, definitionPath, justSaved, removeDefinition } from './requests.ts';
+import { RemovalQuestion } from './who-is-told.tsx';
 
 const everyMs = 10_000;
 
@@ -80,14 +79,10 @@ export function RemoveDefinition({ found }: { found: ApiDefinition }) {
         </button>
       </div>
       {isAsking && (
-        <p class="banner bad actions">
+        <RemovalQuestion of={found} title={title} remove={remove}>
           rollcall will no longer monitor {title}
           {found.Kind === 'cron_jobs' && ', and its secret URL will stop working'}.
-          {found.Published && ` Note that ${stillPublishedText(found.Name)}.`}
-          <ChangeButton change={remove} isAllowed>
-            Remove {title}
-          </ChangeButton>
-        </p>
+        </RemovalQuestion>
       )}
     </>
   );

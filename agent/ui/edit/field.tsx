@@ -1,7 +1,7 @@
 import { useId, useRef } from 'preact/hooks';
 import type { Field } from './forms.ts';
 
-interface Props {
+export interface FieldProps {
   readonly field: Field;
   readonly text: string;
   /** What is wrong with the text, or ''. */
@@ -13,13 +13,13 @@ interface Props {
 const goDurationError = / \(time: .*\)$/;
 
 /** A message that begins with the user's value in quotes keeps the spelling of that value. */
-const asSentence = (mistake: string) =>
+export const asSentence = (mistake: string) =>
   mistake.replace(goDurationError, '').replace(/^[a-z]/, (letter) => letter.toUpperCase());
 
 /** With `new-password`, the browser does not fill in the token with which the user logs in to this page. */
 const password: object = { type: 'password', autocomplete: 'new-password' };
 
-export function FieldInput({ field, text, mistake, onInput }: Props) {
+export function FieldInput({ field, text, mistake, onInput }: FieldProps) {
   const id = useId();
   const isHidden = text.includes('(hidden)');
   // An `input` would remove the line breaks of a stored text.

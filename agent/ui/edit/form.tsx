@@ -11,8 +11,9 @@ import { navigate, nodeHref } from '../route.ts';
 import { CopyBox } from './copy.tsx';
 import { compoundMistakes, type Edits, fieldAt, keysWithoutField, textOf, withEdits } from './draft.ts';
 import { FieldInput } from './field.tsx';
-import { type Field, type Form, nameField } from './forms.ts';
+import { type Definition, type Field, type Form, nameField, receiversField } from './forms.ts';
 import { listHref } from './links.tsx';
+import { defaultField } from './receiver-forms.ts';
 import {
   addDefinition,
   definitionPath,
@@ -23,6 +24,7 @@ import {
   sendSample,
 } from './requests.ts';
 import { SampleAnswer } from './sample-answer.tsx';
+import { ReceiverSwitches, Sentences, useReceiverChoice } from './who-is-told.tsx';
 
 const testTimeoutMs = 70_000;
 
@@ -37,12 +39,23 @@ export function DefinitionForm({ form, opened }: { form: Form; opened?: ApiDefin
   const element = useRef<HTMLFormElement>(null);
   useLayoutEffect(() => focusFirstMistake(element.current!), [mistakes]);
 
-  const base = stored?.Definition ?? form.initial;
+  const isReceiver = form.kind === 'receivers';
+  const choice = useReceiverChoice(isReceiver ? '' : (opened?.Name ?? ''));
+  // Saving too early would leave out `default`.
+  if (choice === undefined && isReceiver) return <form ref={element}>Loading …</form>;
+  const hasDefault = isReceiver && choice?.CanChoose;
+  const isDefault = !stored || choice?.Receivers.some(({ Name, Default }) => Default && Name === stored.Name);
+  const base: Definition = { ...(stored?.Definition ?? form.initial) };
+  if (hasDefault) base.default ??= isDefault;
   const draft = withEdits(form, base, edits);
+  if (hasDefault) draft.default ??= false;
   const keptKeys = stored ? keysWithoutField(form, base) : [];
   const body = { Kind: form.kind, Definition: draft };
   const fields = form.fields.filter(
-    ({ label, needs }) => (!needs || needs in draft) && !(stored && label === nameField.label),
+    ({ label, needs }) =>
+      (!needs || needs in draft) &&
+      !(stored && label === nameField.label) &&
+      (hasDefault || label !== defaultField.label),
   );
 
   /** Runs the work of a button, and shows its result or the mistakes. */
@@ -80,6 +93,19 @@ export function DefinitionForm({ form, opened }: { form: Form; opened?: ApiDefin
     navigate(pageOf(justSaved.value));
     return null;
   };
+  const saveOrAsk = async () => {
+    const { Losses } = await send({ 'dry-run': true });
+    if (Losses.length === 0) return save();
+    return (
+      <div class="banner warn">
+        <strong>Not saved yet.</strong>
+        <Sentences texts={Losses} />
+        <button type="button" onClick={() => attempt('Saving …', save)}>
+          Save anyway
+        </button>
+      </div>
+    );
+  };
   const test = async () => {
     if (form.kind === 'receivers') return <SampleAnswer results={await sendSample(draft)} isSaved={false} />;
     // The title has no effect on the test, and a leader of release 1.2 does not know the key.
@@ -91,20 +117,21 @@ export function DefinitionForm({ form, opened }: { form: Form; opened?: ApiDefin
   const copy = async () => <CopyBox text={(await send({ 'dry-run': true })).YAML} copiesAtOnce />;
 
   const mistakesAt = (field?: Field) => mistakes.filter(({ Path }) => fieldAt(fields, Path, draft) === field);
-  const input = (field: Field) => (
-    <FieldInput
-      key={field.label}
-      field={field === nameField ? { ...field, placeholder: String(draft.name) } : field}
-      text={edits[field.label] ?? textOf(field, base)}
-      mistake={mistakesAt(field)
+  const input = (field: Field) => {
+    const props = {
+      field: field === nameField ? { ...field, placeholder: String(draft.name) } : field,
+      text: edits[field.label] ?? textOf(field, base),
+      mistake: mistakesAt(field)
         .map(({ Message }) => Message)
-        .join('; ')}
-      onInput={(text) => setEdits((others) => ({ ...others, [field.label]: text }))}
-    />
-  );
+        .join('; '),
+      onInput: (text: string) => setEdits((others) => ({ ...others, [field.label]: text })),
+    };
+    if (field !== receiversField) return <FieldInput key={field.label} {...props} />;
+    return choice && <ReceiverSwitches key={field.label} choice={choice} {...props} />;
+  };
   const submit = (event: SubmitEvent) => {
     event.preventDefault();
-    void attempt('Saving …', save);
+    void attempt('Saving …', saveOrAsk);
   };
   return (
     <form class="definition" ref={element} onSubmit={submit} autocomplete="off" noValidate>

@@ -95,6 +95,9 @@ const interval: Field = {
   parse: duration,
 };
 
+/** `ReceiverSwitches` shows this field. */
+export const receiversField: Field = { label: 'Who is told', keys: ['receivers'], parse: list };
+
 const labels: Field = {
   label: 'Labels',
   keys: ['labels'],
@@ -105,6 +108,7 @@ const labels: Field = {
 };
 
 const targetFields: readonly Field[] = [
+  receiversField,
   {
     label: 'Failures in a row before it is down',
     keys: ['checks.0.failures_before_critical'],
@@ -246,6 +250,7 @@ const cronJob: Form = {
       placeholder: '1h',
       parse: duration,
     },
+    receiversField,
     labels,
     { label: 'Notes', keys: ['notes'], isAdvanced: true },
     nameField,

@@ -19,6 +19,14 @@ const name: Field = {
   parse: (text) => text.replace(/\s+/g, '-'),
 };
 
+export const defaultField: Field = {
+  label: 'Gets everything',
+  keys: ['default'],
+  hint: 'All hosts and checks, and each website, device and cron job whose form does not turn it off. Otherwise it gets only what you choose in those forms.',
+  isCheckbox: true,
+  parse: () => true,
+};
+
 const authorization = advanced(
   'Authorization header',
   'headers.Authorization',
@@ -162,6 +170,6 @@ export const typeField: Field = {
 /** A new receiver is named after its type. A type that this page does not know gets only the shared fields. */
 export function receiverForm(type: string, isNew: boolean): Form {
   const own = types[type]?.fields ?? [];
-  const fields = [...own, ...(isNew ? [name] : []), ...(types[type]?.connection ?? connection)];
+  const fields = [...own, ...(isNew ? [name] : []), defaultField, ...(types[type]?.connection ?? connection)];
   return { noun: 'receiver', kind: 'receivers', initial: { name: type, type }, fields };
 }

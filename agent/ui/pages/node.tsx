@@ -4,6 +4,7 @@ import { kindTitles } from '../../api/text/report.ts';
 import { useList } from '../data/lists.ts';
 import { mayEdit } from '../data/rights.ts';
 import { DefinitionActions } from '../edit/definition.tsx';
+import { WhoIsTold } from '../edit/who-is-told.tsx';
 import { FailureStorySection } from '../history/failure.tsx';
 import { AvailabilityHistory } from '../history/history.tsx';
 import { RecordedEvents } from '../history/recorded-events.tsx';
@@ -102,6 +103,7 @@ function Summary({ node }: { node: ListedNode }) {
           {Object.entries(Meta).map(([key, value]) => value && ` · ${key}=${value}`)}
         </span>
       </p>
+      {(node.Kind === 'target' || node.Kind === 'job') && <WhoIsTold node={Name} />}
       {(node.Status === 'shutdown' || node.Status === 'missing') && <Absence node={node} />}
       {mayEdit.value && (node.Kind === 'target' || node.Kind === 'job') ? (
         <DefinitionActions node={node} />

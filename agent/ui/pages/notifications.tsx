@@ -8,6 +8,7 @@ import { countText } from '../../api/text/problems.ts';
 import { usePolled } from '../data/polled.ts';
 import { mayOperate } from '../data/rights.ts';
 import { silences } from '../data/silences.ts';
+import { Unnotified } from '../edit/who-is-told.tsx';
 import { PlanButtons } from '../parts/maintenance.tsx';
 import { EndSilence } from '../parts/silence-note.tsx';
 import { When } from '../parts/since.tsx';
@@ -60,11 +61,12 @@ export function NotificationBanners({ unrouted }: { unrouted: number }) {
           {LastError}
         </p>
       ))}
+      {typeof status === 'object' && <Unnotified status={status} />}
       {unrouted > 0 && (
         <p class="banner warn">
           <strong>Nobody is notified of {countText(unrouted, 'open problem')}:</strong> no route matches now.
-          Add one to <code>notify.routes</code>. Your first route replaces the default routes, so add one for
-          critical problems too.
+          Turn on a receiver in the form of the website, device or cron job, or “Gets everything” for{' '}
+          <a href={href('notifications')}>a receiver</a>.
         </p>
       )}
     </>

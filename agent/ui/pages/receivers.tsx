@@ -12,6 +12,7 @@ import { DefinitionForm } from '../edit/form.tsx';
 import { receiverForm, typeField } from '../edit/receiver-forms.ts';
 import { justSaved, removeDefinition, sendSample } from '../edit/requests.ts';
 import { SampleAnswer } from '../edit/sample-answer.tsx';
+import { RemovalQuestion, Unnotified } from '../edit/who-is-told.tsx';
 import { ChangeButton } from '../parts/actions.tsx';
 import { Status } from '../parts/status.tsx';
 import { href } from '../route.ts';
@@ -69,6 +70,7 @@ export function ReceiverList({ status, reload }: ListProps) {
           {!mayOperate.value && ' An operator can add one.'}
         </p>
       )}
+      <Unnotified status={status} />
       {mayOperate.value ? (
         <>
           <div class="actions">
@@ -93,7 +95,6 @@ function OperatorCards({ status, reload }: ListProps) {
     justSaved.value = null;
   }, []);
   const definitions = typeof listed === 'object' ? listed : undefined;
-  const isLast = status.Receivers.length === 1;
   return (
     <>
       {saved?.Warnings.map((text) => (
@@ -103,7 +104,7 @@ function OperatorCards({ status, reload }: ListProps) {
       ))}
       <Cards
         receivers={status.Receivers}
-        actionsOf={(name) => <Actions {...{ name, definitions, isLast, reload }} />}
+        actionsOf={(name) => <Actions {...{ name, definitions, reload }} />}
       />
     </>
   );
@@ -133,8 +134,9 @@ function Cards({ receivers, actionsOf }: CardsProps) {
           {!Reachable && <div>{LastError}</div>}
           {Unrouted && (
             <p>
-              No route names this receiver, so it is not told when a website, host or check fails. Add its
-              name to <code>notify.routes</code> in your files.
+              This receiver is not told when a website, host or check fails. Turn on “Gets everything” in its
+              form, or turn it on in the form of a website, device or cron job. If a file defines it, add{' '}
+              <code>default: true</code> to it there. <code>rollcall export</code> prints the applied files.
             </p>
           )}
           {actionsOf?.(Name)}
@@ -148,11 +150,10 @@ interface ActionsProps {
   readonly name: string;
   /** Undefined until they are loaded. */
   readonly definitions: readonly ApiDefinitionSummary[] | undefined;
-  readonly isLast: boolean;
   reload(): void;
 }
 
-function Actions({ name, definitions, isLast, reload }: ActionsProps) {
+function Actions({ name, definitions, reload }: ActionsProps) {
   const [outcome, setOutcome] = useState<ComponentChildren>(null);
   const [isRemoving, setRemoving] = useState(false);
   const ofPage = definitions?.find(({ Name, Owner }) => Name === name && Owner === 'page');
@@ -183,10 +184,9 @@ function Actions({ name, definitions, isLast, reload }: ActionsProps) {
         <span class="quiet">{ofPage ? <LastChange of={ofPage} /> : definitions && 'Defined in a file'}</span>
       </div>
       {ofPage && isRemoving && (
-        <p class="banner bad actions">
-          {isLast ? 'Nobody will be notified any more.' : `${name} will get no more notifications.`}
-          <ChangeButton change={() => removeDefinition(ofPage).then(reload)}>Remove {name}</ChangeButton>
-        </p>
+        <RemovalQuestion of={ofPage} title={name} remove={() => removeDefinition(ofPage).then(reload)}>
+          {name} will get no more notifications.
+        </RemovalQuestion>
       )}
       <div role="status">{outcome}</div>
     </>

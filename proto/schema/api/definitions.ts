@@ -37,7 +37,12 @@ export const definition = definitionSummary.extend({
 });
 export type ApiDefinition = JsonOf<typeof definition>;
 
-export const savedDefinition = definition.extend({ Warnings: z.array(text) });
+export const savedDefinition = definition.extend({
+  Warnings: z.array(text),
+  Losses: z
+    .array(text)
+    .describe('Says which receivers get nothing afterwards, and which failures reach nobody.'),
+});
 export type ApiSavedDefinition = JsonOf<typeof savedDefinition>;
 
 /** The body of status 400 for an invalid definition. An empty `Path` stands for the whole definition. */

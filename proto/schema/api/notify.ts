@@ -25,7 +25,10 @@ const receiver = z.object({
   Failed: count,
   LastError: text,
   Type: text.optional(),
-  Unrouted: z.boolean().optional().describe('True if no route names the receiver.'),
+  Unrouted: z
+    .boolean()
+    .optional()
+    .describe('True if it gets nothing: neither the default routes, nor does a route or definition name it.'),
 });
 export type ApiReceiver = JsonOf<typeof receiver>;
 
@@ -39,6 +42,10 @@ export const notifyStatus = z.object({
     .describe(
       'One for each server whose `notify` differs from that of the others, whose files are ignored, or that cannot use an applied receiver.',
     ),
+  Unnotified: z
+    .array(text)
+    .optional()
+    .describe('Says which failed hosts would reach nobody, and which definitions name an unknown receiver.'),
   HeartbeatError: text.describe("Why the leader's last heartbeat failed or was not sent, or ''."),
   PageRefusal: text.optional().describe("Why the web page cannot add a receiver now, or ''."),
   Lag: count.describe('Number of events that were not looked at yet.'),
@@ -46,6 +53,23 @@ export const notifyStatus = z.object({
   Recent: z.array(notification),
 });
 export type NotifyStatus = JsonOf<typeof notifyStatus>;
+
+export const receiverChoice = z.object({
+  CanChoose: z.boolean().describe('False until the upgrade to 1.4 is finalized.'),
+  Receivers: z.array(
+    z.object({
+      Name: text,
+      Default: z.boolean().describe('Whether it gets the default routes.'),
+      Told: z.boolean().describe('Whether the default routes tell it of a failure of the node.'),
+      Routed: z.boolean().describe('Whether a written route does, at any hour or as an escalation.'),
+    }),
+  ),
+});
+export type ReceiverChoice = JsonOf<typeof receiverChoice>;
+
+export const receiverChoiceQuery = {
+  node: textParameter('node', 'Name of a target or cron job. Default: a new one, without labels.'),
+};
 
 export const testedReceiver = z
   .record(z.string(), z.unknown())

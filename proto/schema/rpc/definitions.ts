@@ -28,6 +28,12 @@ export interface ShownDefinition {
   };
 }
 
+interface SavedDefinition extends ShownDefinition {
+  readonly warnings: readonly string[];
+  /** What the change leaves without notifications. Added in 1.4. */
+  readonly losses?: readonly string[];
+}
+
 export const definitionsRpc = {
   /** Lists all targets and cron jobs that the token may read, or only the one with this name. */
   'definition.list': call(z.object({ name })).returns<readonly ApiDefinitionSummary[]>(),
@@ -42,7 +48,7 @@ export const definitionsRpc = {
       by,
       through,
     }),
-  ).returns<ShownDefinition & { warnings: readonly string[] }>(),
+  ).returns<SavedDefinition>(),
   'definition.remove': call(z.object({ seen, by })).returns<Nothing>(),
   'definition.pause': call(
     z.object({ name, enable: z.boolean(), by, reason: z.string().max(1_024).optional() }),
@@ -56,7 +62,7 @@ export const receiversRpc = {
   /** Needs command level 4. */
   'receiver.put': call(
     z.object({ source: receiverSource, seen: seen.nullable(), dryRun: z.boolean(), by }),
-  ).returns<ShownDefinition & { warnings: readonly string[] }>(),
+  ).returns<SavedDefinition>(),
   'receiver.remove': call(z.object({ seen, by })).returns<Nothing>(),
   /** As `fleet.remove`: removes receivers whether they belong to the page or to a file. */
   'receiver.removeNamed': call(

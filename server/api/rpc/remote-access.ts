@@ -102,6 +102,7 @@ const methodsByRule: Readonly<Record<RemoteRule, readonly RpcMethod[]>> = {
     'notify.readLink',
     'GET /v1/notify/status',
     'GET /v1/notify/failed',
+    'GET /v1/notify/receivers',
     'GET /v1/notify/explain',
   ],
   gossip: ['liveness.observe', 'keyring.run', 'cluster.directory', 'node.testPorts'],

@@ -5,7 +5,6 @@
 
 import { ExpectedError } from '../../../proto/errors.ts';
 import type { Work } from '../../../proto/runtime/slices/scheduler.ts';
-import { isReservedCheckId } from '../../../proto/schema/built-in-checks.ts';
 import { destinationName } from '../../../proto/schema/notify/applied.ts';
 import { namesInRoutes } from '../../../proto/schema/notify/route-mistakes.ts';
 import type { NotifyConfig, NotifySettings, RouteConfig } from '../../../proto/schema/notify/settings.ts';
@@ -16,15 +15,20 @@ import { joinNames } from '../../../proto/text/join-names.ts';
 import { shownCheckName } from '../../../proto/text/plain-words.ts';
 import { nodeAdvice, spellingAdvice } from '../../../proto/text/suggest.ts';
 import { instanceSubjects } from '../../notify/instance-subjects.ts';
-import { forRoutes } from '../../notify/named-receivers.ts';
-import type { Subject } from '../../notify/route-match.ts';
+import { forRoutes, namedReceivers } from '../../notify/named-receivers.ts';
 import { recipientsOf, serviceRecipientsOf } from '../../notify/routing.ts';
 import { allRules, findingTexts } from '../../notify/rules.ts';
-import { cronCheckId } from '../../state/fsm/fleet/state.ts';
-import { subjectOf } from '../../state/fsm/problems/subject.ts';
-import { withSite } from '../../state/fsm/site-members.ts';
 import type { State } from '../../state/fsm/state.ts';
-import { cronCheckName, type Plan } from './plan.ts';
+import type { Plan } from './plan.ts';
+import {
+  type Losses,
+  lossTexts,
+  namesIn,
+  placeOf,
+  type Rules,
+  storedDefinitions,
+  unknownReceiverText,
+} from './who-is-told.ts';
 
 const listedMax = 100;
 
@@ -34,21 +38,25 @@ const listedMax = 100;
 export function* findRerouted(
   state: Readonly<State>,
   open: readonly Problem[],
+  { changed }: Plan,
   routes: Record<'before' | 'after', readonly RouteConfig[]>,
 ): Work<Rerouted> {
   const problems: Array<Rerouted['problems'][number]> = [];
+  const replacements = new Map(changed.map(({ before, definition }) => [before, definition]));
   for (const problem of open) {
     const { kind, node, serviceName: service, check, severity } = problem;
     // Routes do not apply to the warnings about the servers.
     if (kind === 'server') continue;
-    const receiversBy = (list: readonly RouteConfig[]) => {
+    const receiversBy = (list: readonly RouteConfig[], named?: readonly string[]) => {
+      const subject = forRoutes(state, problem, named);
       const recipients =
         kind === 'service'
-          ? serviceRecipientsOf(list, forRoutes(state, problem), instanceSubjects(state, problem))
-          : recipientsOf(list, forRoutes(state, problem), severity);
+          ? serviceRecipientsOf(list, subject, instanceSubjects(state, problem))
+          : recipientsOf(list, subject, severity);
       return [...new Set(recipients.map(({ receiver }) => receiver))].sort();
     };
-    const [before, after] = [receiversBy(routes.before), receiversBy(routes.after)];
+    const before = receiversBy(routes.before);
+    const after = receiversBy(routes.after, namedReceivers(state, problem, replacements));
     if (before.join() !== after.join()) problems.push({ node, service, check, before, after });
     yield;
   }
@@ -102,61 +110,59 @@ export function* findUnknownNames(
 }
 
 /**
- * Warns about the nodes whose failure no route matches, among `nodes` and the targets and cron jobs of this
- * `apply`. A node without an agent fails only through its checks, so these are compared instead.
+ * Throws BAD_REQUEST if a definition would name a receiver that `after` does not have. A stored name that is
+ * already unknown stops no other change.
  */
-export function* findUnrouted(
+export function* requireNamedReceivers(
   state: Readonly<State>,
   { given, removed }: Plan,
-  {
-    routes,
-    nodes,
-    datacenter,
-  }: { routes: readonly RouteConfig[]; nodes: Iterable<string>; datacenter: string },
-): Work<string[]> {
-  // `serverWarningsOf` reports rules without any route or receiver.
-  if (routes.every(({ receivers }) => receivers.length === 0)) return [];
-  const { catalog } = state;
-  const unrouted: string[] = [];
-  const compare = (node: string, subjects: readonly Subject[]) => {
-    const missed = subjects.filter(
-      (each) => recipientsOf(routes, withSite(state, each), 'critical', each.receivers).length === 0,
-    );
-    if (missed.length < subjects.length) unrouted.push(...missed.map(({ check }) => `${node}/${check}`));
-    else if (missed.length > 0) unrouted.push(node);
-  };
-  const others = new Set(nodes);
-  for (const { kind, name } of removed) if (kind !== 'fleet_checks') others.delete(name);
+  before: Rules,
+  after: Rules,
+): Work<void> {
+  const counts = { fleet_checks: 0, targets: 0, cron_jobs: 0 };
   for (const { kind, definition } of given) {
-    if (kind === 'fleet_checks') continue;
-    const { name: node, meta } = definition;
-    const checks =
-      kind === 'targets'
-        ? definition.checks.map((each) => each.definition)
-        : [{ ...definition, id: cronCheckId, name: cronCheckName }];
-    const ofNode = { ...subjectOf(catalog, node), meta, datacenter, receivers: definition.receivers };
-    compare(
-      node,
-      checks.map(({ id, name, labels = {} }) => ({ ...ofNode, check: id, checkName: name, labels })),
-    );
-    others.delete(node);
-    yield;
+    const at = `${kind}[${counts[kind]++}].receivers`;
+    const text = unknownReceiverText(definition, after);
+    if (text !== null) throw new ExpectedError('BAD_REQUEST', `${at}: ${text}`);
   }
-  for (const node of others) {
-    const row = catalog.node(node);
-    if (row === undefined || row.state === 'left') continue;
-    const checks = row.external
-      ? catalog.checksOf(node).flatMap(({ id }) => (isReservedCheckId(id) ? [] : [id]))
-      : [''];
-    compare(
-      node,
-      checks.map((check) => forRoutes(state, subjectOf(catalog, node, check))),
+  const gone = new Set([...removed, ...given.map((each) => each.before)]);
+  const left = new Set(after.receivers.map(({ name }) => name));
+  for (const [row, definition] of yield* storedDefinitions(state)) {
+    const name = namesIn(definition).find(
+      (each) => !left.has(each) && before.receivers.some((old) => old.name === each),
     );
-    yield;
+    if (name !== undefined && !gone.has(row)) throw stillNamed(placeOf(row), name, row.isFromPage);
   }
-  if (unrouted.length === 0) return [];
+}
+
+/** Returns the error for the removal of a receiver that `place` names. */
+export function stillNamed(place: string, name: string, isFromPage = false): ExpectedError {
+  const advice = isFromPage
+    ? `first change that on the page, or run \`rollcall remove receiver ${name}\``
+    : 'first remove the name there, and apply that file. `rollcall export --only-files` prints such a file';
+  return new ExpectedError('BAD_REQUEST', `${place} names the receiver "${name}": ${advice}`);
+}
+
+/**
+ * Returns the warnings of an `apply` about what is left without notifications. Throws BAD_REQUEST instead if
+ * a receiver or a definition loses all of them without `prune`.
+ */
+export function lossWarnings(
+  losses: Losses,
+  { prune, dryRun }: { prune: boolean; dryRun: boolean },
+): string[] {
+  const texts = lossTexts({ ...losses, added: [] });
+  if (!prune && losses.receivers.length + losses.definitions.length > 0) {
+    const advice =
+      'If that is intended, apply all your files with --prune. Otherwise start from what `rollcall export` prints, because `routes` and `receivers` replace the stored lists';
+    if (!dryRun)
+      throw new ExpectedError('BAD_REQUEST', `nothing was applied: ${texts.join('; ')}. ${advice}`);
+    texts.push(`this change will be refused. ${advice}`);
+  }
+  if (losses.others.length === 0) return texts;
   return [
-    `no receiver is notified of a failure of ${joinNames(unrouted.sort())}, because no route matches: unless that is intended, add a route to notify.routes`,
+    ...texts,
+    `no receiver is notified of a failure of ${joinNames(losses.others.toSorted())}: unless that is intended, give a receiver \`default: true\`, or name one in \`receivers\``,
   ];
 }
 
@@ -198,7 +204,7 @@ export function serverWarningsOf(
       throw nobodyNotified(reason, answers[0]?.refused[0]?.[1] ?? 'apply the receivers too');
     warnings.push(`nobody is notified, because ${reason}`);
   }
-  if (block.routes?.length === 0)
+  if (block.routes?.length === 0 && receivers.every((each) => each.default === undefined))
     warnings.push('notify.routes: is empty, so no problem of a host or check is notified');
   if (current?.heartbeat && block.heartbeat === undefined)
     warnings.push('the heartbeat stops, because the applied rules have no notify.heartbeat');

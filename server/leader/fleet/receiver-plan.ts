@@ -4,7 +4,7 @@
  */
 import { isRecord } from '../../../proto/encoding/type-guards.ts';
 import { ExpectedError } from '../../../proto/errors.ts';
-import { pageReceiversLevel } from '../../../proto/schema/constants.ts';
+import { fleetKinds, pageReceiversLevel } from '../../../proto/schema/constants.ts';
 import { destinationRights, findAppliedError } from '../../../proto/schema/notify/applied.ts';
 import { receiversIn, unroutedText } from '../../../proto/schema/notify/mistakes.ts';
 import {
@@ -19,16 +19,26 @@ import type { Path } from '../../../proto/text/key-path.ts';
 import { notFinalizedText } from '../../../proto/version.ts';
 import { receiverHint } from '../../notify/sample.ts';
 import { conflictWith } from '../../state/fsm/fleet/edit-commands.ts';
+import type { FleetRow } from '../../state/fsm/fleet/state.ts';
+import { parsedOrNull } from '../../state/fsm/parsed-rows.ts';
 import type { State } from '../../state/fsm/state.ts';
 import { invalidFields, type Seen } from './edit-plan.ts';
-import { serverWarningsOf } from './notify-effects.ts';
+import { entryOf } from './editor-keys.ts';
+import { serverWarningsOf, stillNamed } from './notify-effects.ts';
 import { changesOf, type NotifyPlan, pageCanEdit, requireStorable } from './notify-plan.ts';
 import { withStoredSecrets } from './notify-secrets.ts';
-import { type Author, commandOf } from './plan.ts';
+import { type Author, commandOf, type Given, storedAuthorOf } from './plan.ts';
+import { namesIn, placeOf } from './who-is-told.ts';
 
 /** What each server says about its files and about a receiver; null if the server has not answered. */
 type Answers = ReadonlyArray<readonly [server: string, findings: NotifyFindings | null]>;
-type ReceiverPlan = Omit<NotifyPlan, 'unchanged'>;
+
+export interface ReceiverPlan extends Omit<NotifyPlan, 'unchanged'> {
+  /** See `Plan.after`. */
+  readonly after: number;
+  /** The definitions of the page that no longer name a removed receiver. */
+  readonly given?: readonly Given[];
+}
 
 const invalidAt = (path: Path, message: string) => invalidFields([{ path: [...path], message }]);
 
@@ -116,17 +126,17 @@ export function planReceiver(
   const others = (stored.receivers ?? []).map((each) => (each.name === name ? receiver : each));
   const block = { ...stored, receivers: seen === null ? [...others, receiver] : others };
   requireStorable(block, state.level);
-  const isRouted = receiversIn(notifyConfigOf(block).routes).includes(name);
+  const isRouted = receiver.default !== undefined || receiversIn(notifyConfigOf(block).routes).includes(name);
   const warnings = [
     ...(isRouted ? [] : [unroutedText(name)]),
     ...serverWarningsOf({ receivers: [receiver] }, null, answers),
   ];
-  return { block, changes: receiverChanges(state, block, [name]), warnings };
+  return { after: state.fleetRevision, block, changes: receiverChanges(state, block, [name]), warnings };
 }
 
 /**
- * Plans the removal of receivers. Each name that is not stored gets a warning. Throws BAD_REQUEST if a route
- * or `on_quorum_loss` names one of the receivers.
+ * Plans the removal of receivers. Each name that is not stored gets a warning. Throws BAD_REQUEST if a route,
+ * `on_quorum_loss` or the definition of a file names one of the receivers.
  */
 export function planReceiverRemoval(
   state: Readonly<State>,
@@ -136,14 +146,13 @@ export function planReceiverRemoval(
   const stored = appliedBlock(state);
   const { receivers = [], ...others } = stored;
   const { routes, onQuorumLoss } = notifyConfigOf(others);
-  for (const [key, used] of [
-    ['routes', receiversIn(routes)],
-    ['on_quorum_loss', onQuorumLoss],
-  ] as const) {
-    const name = names.find((each) => used.includes(each));
-    if (name === undefined) continue;
-    const text = `notify.${key} names the receiver "${name}": first remove the name there, and apply that file. \`rollcall export --only-files\` prints such a file`;
-    throw new ExpectedError('BAD_REQUEST', text);
+  for (const name of names) {
+    const places = routes.flatMap((each, at) =>
+      receiversIn([each]).includes(name) ? `notify.routes[${at}]` : [],
+    );
+    if (onQuorumLoss.includes(name)) places.push('notify.on_quorum_loss');
+    if (places.length > 0)
+      throw stillNamed(`${places.length > 1 ? 'each of ' : ''}${joinNames(places)}`, name);
   }
   const hasFileRules = serverWithRules(answers) !== undefined;
   const advice = (name: string) =>
@@ -160,7 +169,34 @@ export function planReceiverRemoval(
   // An empty block would make the servers ignore rules that are put into their files later. But rules that
   // are already there, and are ignored, must not come back to life.
   const isEmpty = wasLast && Object.keys(others).length === 0 && !hasFileRules;
-  return { block: isEmpty ? null : block, changes, warnings };
+  const gone = changes.map(({ name }) => name);
+  const rows = fleetKinds.flatMap((kind) => [...state.fleet[kind].values()]);
+  return {
+    after: state.fleetRevision,
+    block: isEmpty ? null : block,
+    changes,
+    warnings,
+    given: rows.flatMap((row) => without(gone, row)),
+  };
+}
+
+/** Returns the definition without these receivers, or nothing if it names none of them. */
+function without(names: readonly string[], before: FleetRow): Given[] {
+  const { kind, isRestricted, creator } = before;
+  const old = parsedOrNull(kind, before);
+  const name = old && namesIn(old).find((each) => names.includes(each));
+  if (!name) return [];
+  if (!before.isFromPage) throw stillNamed(placeOf(before), name);
+  const left = old.receivers!.filter((_, at) => !names.includes(namesIn(old)[at]!));
+  const value = JSON.parse(before.source);
+  const source = JSON.stringify({
+    ...value,
+    [entryOf(value, 'receivers')[0]]: left.length > 0 ? left : undefined,
+  });
+  // The requests of its checks stay the same, and so do the limits of the editor who has written them.
+  const marks = { ...(isRestricted && { isRestricted }), ...(creator && { creator }) };
+  const definition = { ...old, receivers: left };
+  return [{ kind, definition, source, before, isUnchanged: false, isForPage: true, marks } as Given];
 }
 
 function receiverChanges(state: Readonly<State>, block: NotifySettings, names: readonly string[]) {
@@ -169,30 +205,31 @@ function receiverChanges(state: Readonly<State>, block: NotifySettings, names: r
 }
 
 /** Chooses the Raft command for these changes, and says which owners change. */
-export function applyKindFor(changes: readonly FleetChange[]) {
+export function applyKindFor(changes: readonly FleetChange[], hasPageDefinitions = false) {
   const receivers = changes.filter(({ kind }) => kind === 'receivers');
   const fromPage = receivers.flatMap(({ name, wasFromPage }) => (wasFromPage ? [name] : []));
   const toPage = receivers.flatMap(({ name, isForPage }) => (isForPage ? [name] : []));
-  const isForPage = changes.some((each) => each.isForPage);
+  const isForPage = hasPageDefinitions || changes.some((each) => each.isForPage);
   return fromPage.length === 0 && !isForPage
     ? ({ kind: 'fleet.apply' } as const)
     : ({ kind: 'fleet.receivers', fromPage, toPage, isForPage } as const);
 }
 
-/** Returns the Raft command for a plan that was made from `state`. */
+/** Returns the Raft command for a plan. */
 export function receiverCommand(
-  state: Readonly<State>,
   plan: ReceiverPlan,
   author: Author,
   { datacenter, isOnPage }: { datacenter: string; isOnPage: boolean },
 ) {
-  const nothingElse = { after: state.fleetRevision, given: [], changed: [], removed: [] };
-  const { event, ...command } = commandOf(nothingElse, author, datacenter, plan);
+  const { after, given = [] } = plan;
+  const ofDefinitions = { after, given, changed: given, removed: [] };
+  const { event, ...command } = commandOf(ofDefinitions, author, datacenter, plan);
+  const changes = plan.changes.map((each) => ({ ...each, isForPage: each.after !== null }));
   return {
-    ...applyKindFor(plan.changes.map((each) => ({ ...each, isForPage: each.after !== null }))),
+    ...applyKindFor(changes, given.length > 0),
     v: 1,
     ...command,
     event: isOnPage ? { ...event, Output: `${event.Output} on the web page` } : event,
-    author: { by: author.by, marks: [] },
+    author: storedAuthorOf(ofDefinitions, author),
   } as const;
 }

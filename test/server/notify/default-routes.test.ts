@@ -1,6 +1,11 @@
 import { expect, test } from 'vitest';
 import { parse } from 'yaml';
-import { type NotifySettings, notifyConfigOf, notifySchema } from '../../../proto/schema/notify/settings.ts';
+import {
+  type NotifySettings,
+  notifyConfigOf,
+  notifySchema,
+  writtenRoutes,
+} from '../../../proto/schema/notify/settings.ts';
 import { explain } from '../../../server/notify/explain.ts';
 import { blocksOf, read, sectionOf } from '../../docs/documents.ts';
 import { webhook } from './receivers.ts';
@@ -91,8 +96,8 @@ test.each(['soon', '-5m', 15])('`warnings_after: %s` is refused', (warnings_afte
 
 test('the documents print the default routes', () => {
   const [block] = blocksOf(sectionOf(read('docs/reference/notifications.md'), 'Without routes'));
-  expect(notifyConfigOf(settingsWith(parse(block!.text).notify)).routes).toEqual(
-    notifyConfigOf(settingsWith()).routes,
+  expect(writtenRoutes(notifyConfigOf(settingsWith(parse(block!.text).notify)).routes)).toEqual(
+    notifyConfigOf(settingsWith()).routes.map(({ nameable: _, ...route }) => route),
   );
 });
 

@@ -221,6 +221,12 @@ export class Fleet {
     return this.#harness.fsm.state;
   }
 
+  /** Stores and removes definitions as `rollcall apply` does. */
+  applyFiles(definitions: Definitions, prune = false): void {
+    const plan = runAtOnce(planApply(this.#state, sourcesOf(definitions), prune));
+    this.#write({ kind: 'fleet.put', v: 1, ...commandOf(plan, { by: 'ann', token: '' }, 'dc1') });
+  }
+
   /** As the web page does, because the page pauses only its own definitions. */
   #apply(definitions: Definitions): void {
     const plan = runAtOnce(planApply(this.#state, sourcesOf(definitions), false));

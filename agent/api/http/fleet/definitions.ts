@@ -133,7 +133,7 @@ function saveHandler(readSeen: (request: ApiRequest) => ReturnType<typeof seenOf
       ? rpc.call('receiver.put', params)
       : rpc.call('definition.put', { kind: data.Kind, through: config().nodeName, ...params }));
     const Warnings = [...saved.warnings, ...(keepsTitle ? [] : [untitledText])];
-    return json({ ...(await definitionJson(saved, baseUrl, config)), Warnings });
+    return json({ ...(await definitionJson(saved, baseUrl, config)), Warnings, Losses: saved.losses ?? [] });
   };
 }
 

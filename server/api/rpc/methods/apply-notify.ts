@@ -11,40 +11,51 @@ import type { Rerouted } from '../../../../proto/schema/rpc/fleet.ts';
 import {
   findRerouted,
   findUnknownRouteNames,
-  findUnrouted,
+  lossWarnings,
+  requireNamedReceivers,
   serverWarningsOf,
 } from '../../../leader/fleet/notify-effects.ts';
 import { type NotifyPlan, partsOf, planNotify } from '../../../leader/fleet/notify-plan.ts';
 import type { Plan } from '../../../leader/fleet/plan.ts';
 import { appliedBlock } from '../../../leader/fleet/receiver-plan.ts';
+import { findLosses, noRules, type Rules } from '../../../leader/fleet/who-is-told.ts';
 import { listOpenProblemsInSteps } from '../../../state/fsm/problems/list.ts';
 import type { MethodRequest } from '../method.ts';
+import { editorOf } from './editor-access.ts';
 
 const examineTimeoutMs = 3_000;
 
 /**
  * Returns what an `apply` changes in `notify`, and with which effects. Rejects with BAD_REQUEST for invalid
- * rules.
+ * rules. An editor's `prune` leaves the rules alone.
  */
 export async function prepareNotify(
-  { notify: source, prune, isForPage = false }: ParamsOf<'fleet.put'>,
+  params: ParamsOf<'fleet.put'>,
   others: Plan,
   request: MethodRequest,
 ): Promise<NotifyPlan & { rerouted: Rerouted }> {
   const { context, consensus, caller } = request;
+  const { notify: source, isForPage = false } = params;
+  const prune = params.prune && editorOf(request) === null;
   const { clock, datacenter, notify } = context;
   const { state } = consensus.fsm;
+  const current = notify.config();
+  const before = current ?? noRules;
+  function* checkReceivers(after: Rules) {
+    yield* requireNamedReceivers(state, others, before, after);
+    const losses = yield* findLosses(state, others, datacenter, before, after);
+    // A receiver that is pruned is listed among the changes.
+    const isListed = (name: string) =>
+      prune && notify.isApplied && !after.receivers.some((each) => each.name === name);
+    return lossWarnings({ ...losses, receivers: losses.receivers.filter((name) => !isListed(name)) }, params);
+  }
   if (source === undefined) {
     const kept = `the files have no notify, so --prune keeps the applied receivers and routes. To remove them, apply \`notify: ${useFiles}\``;
     const warnings = prune && partsOf(appliedBlock(state)).size > state.pageReceivers.size ? [kept] : [];
-    const routes = notify.config()?.routes ?? [];
-    warnings.push(
-      ...(await runSliced(clock, findUnrouted(state, others, { routes, nodes: [], datacenter }))),
-    );
+    warnings.push(...(await runSliced(clock, checkReceivers(before))));
     return { block: null, changes: [], unchanged: 0, warnings, rerouted: { count: 0, problems: [] } };
   }
   const plan = planNotify(state, source, { prune, datacenter, isForPage });
-  const current = notify.config();
   // If the applied receivers all stay as they are, it is not this change that makes them unusable.
   const keepsReceivers =
     notify.isApplied &&
@@ -53,7 +64,7 @@ export async function prepareNotify(
     );
   const replaced = current && keepsReceivers ? { ...current, receivers: [] } : current;
   const ofServers = serverWarningsOf(plan.block, replaced, await askServers(plan.block ?? {}, request));
-  const after = (plan.block === null ? notify.configInFiles() : notifyConfigOf(plan.block))?.routes ?? [];
+  const after = (plan.block === null ? notify.configInFiles() : notifyConfigOf(plan.block)) ?? noRules;
   const access = caller.access();
   function* steps() {
     const now = { clusterMs: consensus.raftNode.clusterMs, wallMs: clock.wallMs() };
@@ -64,13 +75,9 @@ export async function prepareNotify(
         (node === '' || access.allows('node:read', node)) &&
         canReadService(access, service, serviceName),
     );
-    const rerouted = yield* findRerouted(state, open, { before: current?.routes ?? [], after });
-    const ofNames = yield* findUnknownRouteNames(state, others, after);
-    const unrouted = yield* findUnrouted(state, others, {
-      routes: after,
-      nodes: state.catalog.names(),
-      datacenter,
-    });
+    const rerouted = yield* findRerouted(state, open, others, { before: before.routes, after: after.routes });
+    const ofNames = yield* findUnknownRouteNames(state, others, after.routes);
+    const unrouted = yield* checkReceivers(after);
     return { ...plan, rerouted, warnings: [...plan.warnings, ...ofNames, ...unrouted, ...ofServers] };
   }
   return runSliced(clock, steps());

@@ -11,9 +11,10 @@ import { isoTime } from '../../../../proto/text/iso-time.ts';
 import { publishesNode } from '../../../../proto/text/published-nodes.ts';
 import { tryParseJson } from '../../../../proto/text/try-parse-json.ts';
 import { notFinalizedText } from '../../../../proto/version.ts';
-import { editCommand, planEdit, requireUnchanged } from '../../../leader/fleet/edit-plan.ts';
+import { editCommand, invalidFields, planEdit, requireUnchanged } from '../../../leader/fleet/edit-plan.ts';
 import { effectsOf } from '../../../leader/fleet/effects.ts';
-import type { Author } from '../../../leader/fleet/plan.ts';
+import type { Author, Plan } from '../../../leader/fleet/plan.ts';
+import { findLosses, lossTexts, noRules, unknownReceiverText } from '../../../leader/fleet/who-is-told.ts';
 import { userNameOf } from '../../../state/fsm/acl/user-name.ts';
 import { parsed } from '../../../state/fsm/fleet/definitions.ts';
 import { editableRow, isPaused } from '../../../state/fsm/fleet/edit-commands.ts';
@@ -58,6 +59,9 @@ export const definitionMethods = defineMethods(definitionsRpc, {
         planEdit(state, kind, tryParseJson(source) ?? null, seen, editorOf(request), through),
       );
       const { plan, name } = edit;
+      const message = unknownReceiverText(plan.given[0]!.definition, context.notify.config() ?? noRules);
+      if (message !== null) throw invalidFields([{ path: ['receivers'], message }]);
+      const losses = await lossesOf(plan, request);
       const effects = await runSliced(context.clock, effectsOf(state, plan));
       const warnings = [...edit.warnings, ...effects.warnings];
       const revision = seen?.revision ?? 0;
@@ -66,10 +70,11 @@ export const definitionMethods = defineMethods(definitionsRpc, {
           summary: summaryOf(state, { kind, name, source, revision, isFromPage: true }),
           source,
           warnings,
+          losses,
         };
       request.authorize();
       await consensus.raftNode.propose(editCommand(plan, { name, revision }, author, context.datacenter));
-      return { ...shown(storedRow(name, request), request), warnings };
+      return { ...shown(storedRow(name, request), request), warnings, losses };
     },
   },
   'definition.remove': {
@@ -98,6 +103,14 @@ export const definitionMethods = defineMethods(definitionsRpc, {
     },
   },
 });
+
+/** Says what a change of definitions leaves without notifications. */
+export async function lossesOf(plan: Plan, { context, consensus }: MethodRequest): Promise<string[]> {
+  const rules = context.notify.config() ?? noRules;
+  return lossTexts(
+    await runSliced(context.clock, findLosses(consensus.fsm.state, plan, context.datacenter, rules)),
+  );
+}
 
 /**
  * Returns who makes a change. `by` is the name that the client has sent. Only an operator can put that name

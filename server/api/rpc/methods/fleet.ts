@@ -37,7 +37,7 @@ import { defineMethods, idempotentWrite, leaderRead, localRead, type MethodReque
 import { prepareNotify } from './apply-notify.ts';
 import { leaderTasksOf, untilStopped } from './context.ts';
 import { publishedNotice } from './customer-notices.ts';
-import { authorOf } from './definitions.ts';
+import { authorOf, lossesOf } from './definitions.ts';
 import {
   changesFor,
   editorOf,
@@ -88,7 +88,7 @@ export const fleetMethods = defineMethods(fleetRpc, {
         context.clock,
         findUnknownNames(fsm.state, plan, 'status_page.groups', page.names),
       );
-      const notify = await prepareNotify({ ...params, prune: prune && editor === null }, plan, request);
+      const notify = await prepareNotify(params, plan, request);
       const author = authorOf(request, by);
       const answer = {
         changes: [...(await changesFor(editor, changes, request)), ...notify.changes, ...page.changes],
@@ -168,7 +168,10 @@ export const fleetMethods = defineMethods(fleetRpc, {
       const { plan, warnings } = await runSliced(context.clock, planRemoval(fsm.state, kind, names));
       const editor = editorOf(request);
       requireRemovable(plan.removed, editor);
-      warnings.push(...stillPublishedWarnings(fsm.state.appliedStatusPage, plan));
+      warnings.push(
+        ...stillPublishedWarnings(fsm.state.appliedStatusPage, plan),
+        ...(await lossesOf(plan, request)),
+      );
       const effects = await runSliced(context.clock, effectsOf(fsm.state, plan));
       const changes = await changesFor(editor, effects.changes, request);
       if (dryRun || changes.length === 0) return { changes, warnings, offset: 0 };

@@ -1,25 +1,42 @@
 /** Notifications: what was delivered, what waits, and what failed. */
+import { mayEdit } from '../../../../proto/acl/editor.ts';
 import { canReadService } from '../../../../proto/acl/event-access.ts';
 import { ExpectedError } from '../../../../proto/errors.ts';
 import type { ParamsOf } from '../../../../proto/rpc/rpc.ts';
+import { runSliced } from '../../../../proto/runtime/slices/scheduler.ts';
 import type { ApiNotification, ApiReceiver } from '../../../../proto/schema/api/notify.ts';
-import { receiversIn } from '../../../../proto/schema/notify/mistakes.ts';
+import { namedReceiversLevel } from '../../../../proto/schema/constants.ts';
 import type { ReceiverType } from '../../../../proto/schema/notify/receivers.ts';
+import { defaultReceivers } from '../../../../proto/schema/notify/settings.ts';
 import {
   type NotificationResult,
   notifyRpc,
   type ReceiverStatus,
 } from '../../../../proto/schema/rpc/notify.ts';
 import { isoTime } from '../../../../proto/text/iso-time.ts';
+import { joinNames } from '../../../../proto/text/join-names.ts';
 import { makeUuid } from '../../../../proto/text/uuid.ts';
 import { whyPageCannotAdd } from '../../../leader/fleet/receiver-plan.ts';
+import {
+  noRules,
+  placeOf,
+  storedDefinitions,
+  subjectsOf,
+  unknownReceiverText,
+  unroutedHosts,
+  usedReceivers,
+} from '../../../leader/fleet/who-is-told.ts';
 import { explain, knownSubject } from '../../../notify/explain.ts';
 import type { Receiver } from '../../../notify/notification.ts';
 import type { FailedNotice, RecentNotification } from '../../../notify/records.ts';
+import { recipientsOf } from '../../../notify/routing.ts';
 import { parseApplied } from '../../../notify/rules.ts';
 import { receiverHint, sendSample } from '../../../notify/sample.ts';
 import { relay } from '../../../notify/senders/relay.ts';
+import { editableRow } from '../../../state/fsm/fleet/edit-commands.ts';
 import { countEvents } from '../../../state/fsm/offset-gaps.ts';
+import { parsedOrNull } from '../../../state/fsm/parsed-rows.ts';
+import { subjectOf } from '../../../state/fsm/problems/subject.ts';
 import { recordsOf } from '../../../state/fsm/tables/notify.ts';
 import { openWarnings } from '../../../state/fsm/tables/server-warnings.ts';
 import { defineMethods, idempotentWrite, localRead } from '../method.ts';
@@ -52,10 +69,23 @@ export const notifyMethods = defineMethods(notifyRpc, {
   'GET /v1/notify/status': {
     runsOn: 'leader',
     idempotency: 'read',
-    handle: async (_, { context, consensus }) => {
+    handle: async (_, { context, consensus, caller }) => {
       const ownFiles = await context.notify.examine({});
-      const { receivers = [], routes = [] } = context.notify.config() ?? {};
-      const routed = new Set(receiversIn(routes));
+      const rules = context.notify.config() ?? noRules;
+      const { receivers } = rules;
+      const definitions = await runSliced(context.clock, storedDefinitions(consensus.fsm.state), 'reads');
+      const routed = usedReceivers(rules, definitions.values());
+      const hosts =
+        receivers.length === 0 || defaultReceivers(rules.routes).length > 0
+          ? []
+          : await runSliced(context.clock, unroutedHosts(consensus.fsm.state, rules), 'reads');
+      const access = caller.access();
+      const unrouted = hosts.filter((name) => !name.includes('/') && access.allows('node:read', name));
+      // Only a server's files can lose a receiver that a definition names.
+      const unknown = [...definitions].flatMap(([row, definition]) => {
+        const text = unknownReceiverText(definition, rules);
+        return text !== null && access.allows('node:read', row.name) ? `In ${placeOf(row)}, ${text}` : [];
+      });
       const { notify, events } = consensus.fsm.state;
       const recent = recordsOf<RecentNotification>(notify, 'recent').sort((a, b) => b.atWallMs - a.atWallMs);
       const { monitor } = leaderTasksOf(context);
@@ -66,6 +96,14 @@ export const notifyMethods = defineMethods(notifyRpc, {
         Warnings: openWarnings(consensus.fsm.state)
           .filter(({ kind }) => kind === 'config')
           .map(({ output }) => output),
+        Unnotified: [
+          ...(unrouted.length === 0
+            ? []
+            : [
+                `Nobody is notified if a host fails: ${joinNames(unrouted)}. Turn on "Gets everything" for a receiver on the web page, or give one \`default: true\`.`,
+              ]),
+          ...unknown.slice(0, 5),
+        ],
         HeartbeatError: monitor?.heartbeatError() ?? '',
         PageRefusal: whyPageCannotAdd(consensus.fsm.state, [[context.name, ownFiles]]) ?? '',
         Lag: running === null ? 0 : countEvents(events.gaps, running.offset + 1, events.last),
@@ -76,6 +114,40 @@ export const notifyMethods = defineMethods(notifyRpc, {
             Unrouted: !routed.has(each.name),
           })) ?? [],
         Recent: recent.map(resultJson),
+      };
+    },
+  },
+  'GET /v1/notify/receivers': {
+    runsOn: 'leader',
+    idempotency: 'read',
+    handle: ({ node }, { caller, context, consensus }) => {
+      const { state } = consensus.fsm;
+      const access = caller.access();
+      if (!mayEdit(access)) access.require('operator:read');
+      if (node !== '') access.require('node:read', node);
+      const { receivers, routes } = context.notify.config() ?? noRules;
+      const row = editableRow(state, node);
+      const definition = row && parsedOrNull(row.kind, row);
+      if (node !== '' && !definition)
+        throw new ExpectedError(
+          'NOT_FOUND',
+          `there is no website, device or cron job ${JSON.stringify(node)}`,
+        );
+      const { datacenter } = context;
+      const subjects = definition
+        ? subjectsOf(state, definition, datacenter)
+        : [{ ...subjectOf(state.catalog, '', 'new'), datacenter }];
+      const told = subjects.flatMap((each) => recipientsOf(routes, each, 'critical'));
+      const isTold = (name: string, byDefault: boolean) =>
+        told.some(({ receiver, route }) => receiver === name && (route.nameable !== undefined) === byDefault);
+      return {
+        CanChoose: state.level >= namedReceiversLevel,
+        Receivers: receivers.map(({ name }) => ({
+          Name: name,
+          Default: defaultReceivers(routes).includes(name),
+          Told: isTold(name, true),
+          Routed: isTold(name, false),
+        })),
       };
     },
   },

@@ -1,7 +1,8 @@
 /** RPC methods with which an operator reads, tests and changes single receivers. No result has a secret. */
 import { ExpectedError } from '../../../../proto/errors.ts';
+import { runSliced } from '../../../../proto/runtime/slices/scheduler.ts';
 import type { ApiDefinitionSummary } from '../../../../proto/schema/api/definitions.ts';
-import type { ReceiverConfig } from '../../../../proto/schema/notify/settings.ts';
+import { notifyConfigOf, type ReceiverConfig } from '../../../../proto/schema/notify/settings.ts';
 import { receiversRpc, type ShownDefinition } from '../../../../proto/schema/rpc/definitions.ts';
 import { isoTime } from '../../../../proto/text/iso-time.ts';
 import { tryParseJson } from '../../../../proto/text/try-parse-json.ts';
@@ -12,10 +13,12 @@ import {
   parseReceiver,
   planReceiver,
   planReceiverRemoval,
+  type ReceiverPlan,
   receiverCommand,
   requireSameReceiver,
   unusable,
 } from '../../../leader/fleet/receiver-plan.ts';
+import { findLosses, lossTexts } from '../../../leader/fleet/who-is-told.ts';
 import type { State } from '../../../state/fsm/state.ts';
 import { defineMethods, leaderRead, type MethodRequest } from '../method.ts';
 import { askServers } from './apply-notify.ts';
@@ -51,8 +54,9 @@ export const receiverMethods = defineMethods(receiversRpc, {
       const receiver = parseReceiver(fsm.state, tryParseJson(source));
       const answers = await askServers({ receivers: [receiver] }, request);
       const plan = planReceiver(fsm.state, receiver, seen, answers);
+      const losses = await lossesOf(plan, request);
       if (!dryRun) await propose(plan, by, true, request);
-      return { ...shown(fsm.state, receiver), warnings: plan.warnings };
+      return { ...shown(fsm.state, receiver), warnings: plan.warnings, losses };
     },
   },
   'receiver.remove': {
@@ -70,9 +74,10 @@ export const receiverMethods = defineMethods(receiversRpc, {
     handle: async ({ names, dryRun, by }, request) => {
       const answers = await askServers({}, request);
       const plan = planReceiverRemoval(request.consensus.fsm.state, [...new Set(names)], answers);
-      const { changes, warnings } = plan;
+      const { changes } = plan;
+      const losses = changes.length === 0 ? [] : await lossesOf(plan, request);
       const offset = dryRun || changes.length === 0 ? 0 : await propose(plan, by, false, request);
-      return { changes, warnings, offset };
+      return { changes, warnings: [...plan.warnings, ...losses], offset };
     },
   },
   'receiver.test': {
@@ -90,17 +95,36 @@ export const receiverMethods = defineMethods(receiversRpc, {
   },
 });
 
-/** Returns the offset of the event. The plan must be of the present state. */
+/** Says what the plan leaves without notifications, apart from the receivers that it removes. */
+async function lossesOf(
+  { block, given = [] }: ReceiverPlan,
+  { context, consensus }: MethodRequest,
+): Promise<string[]> {
+  const before = context.notify.config() ?? notifyConfigOf({});
+  const after = notifyConfigOf(block ?? {});
+  const work = findLosses(consensus.fsm.state, { given, removed: [] }, context.datacenter, before, after);
+  const losses = await runSliced(context.clock, work);
+  const stays = (name: string) => after.receivers.some((each) => each.name === name);
+  const ofServers = before.onQuorumLoss.filter((name) => stays(name) && !after.onQuorumLoss.includes(name));
+  return [
+    ...lossTexts({ ...losses, receivers: losses.receivers.filter(stays) }),
+    ...ofServers
+      .filter((name) => !losses.receivers.includes(name))
+      .map((name) => `after this change, ${name} gets no warnings about the servers`),
+  ];
+}
+
+/** Returns the offset of the event. */
 async function propose(
-  plan: ReturnType<typeof planReceiver>,
+  plan: ReceiverPlan,
   by: string,
   isOnPage: boolean,
   request: MethodRequest,
 ): Promise<number> {
-  const { fsm, raftNode } = request.consensus;
+  const { raftNode } = request.consensus;
   const where = { datacenter: request.context.datacenter, isOnPage };
   request.authorize();
-  return (await raftNode.propose(receiverCommand(fsm.state, plan, authorOf(request, by), where))).event;
+  return (await raftNode.propose(receiverCommand(plan, authorOf(request, by), where))).event;
 }
 
 function summaryOf({ pageReceivers, fleetRevision }: Readonly<State>, name: string): ApiDefinitionSummary {

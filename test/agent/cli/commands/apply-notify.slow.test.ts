@@ -57,7 +57,8 @@ test('the dry run names the problems and the ignored file, and the applied rules
   );
   expect(dryRun).toMatch(/warning: on \S+, `notify` in \/\S+ is ignored/);
   expect(await run('export')).not.toContain('notify');
-  await apply(text);
+  expect(await apply(text)).toMatch(/nothing was applied: .*the receiver old gets nothing.*--prune/);
+  await apply(text, '--prune');
   await expect.poll(() => paths).toContain('/SECRET-1');
   expect(await run('events', '--kind', 'definitions.applied')).toContain('receiver ops');
   expect(await run('reload')).toContain('notify: is ignored');
@@ -144,15 +145,34 @@ test('apply names the present and new nodes that no route matches', async () => 
   const check = 'tcp: "example.com:1", interval: 1m';
   const target = `targets: [{name: db, checks: [{id: a, ${check}, labels: {team: db}}, {id: b, ${check}}]}]`;
   expect(await apply(`${routes}\n${target}`, '--dry-run')).toMatch(
-    /failure of db\/b, job(,| and) web-1, because no route/,
+    /failure of job reaches nobody.*the host web-1 reaches nobody.*will be refused.*failure of db\/b:/s,
   );
-  expect(
-    await apply('notify: {routes: [{receiver: [ops, more], match: {node: [job, web-1]}}]}'),
-  ).not.toContain('no route');
-  expect(await apply(target, '--dry-run')).toContain('failure of db, because no route');
+  expect(await apply('notify: {routes: [{receiver: [ops, more], match: {node: [job, web-1]}}]}')).toMatch(
+    /Applied as event.*\n(?!.*(?:nobody|no receiver))/s,
+  );
+  expect(await apply(target, '--dry-run')).toContain('failure of db: unless that is intended');
+});
+
+test('a change that takes everything from a receiver or a cron job needs --prune', async () => {
+  expect(await apply('notify: {routes: [{receiver: ops}]}')).toMatch(
+    /nothing was applied: after this change, the receiver more gets nothing\. .*rollcall export/,
+  );
+  const job = (receivers: string) => `cron_jobs: [{name: job, every: 1h, receivers: ${receivers}}]`;
+  expect(await apply(job('[mor]'))).toMatch(/applied.yml:1:.*no receiver "mor": did you mean "more"/);
+  const routes = 'notify: {routes: [{receiver: ops, match: {kind: node}}]}';
+  expect(await apply(`${job('[more]')}\n${routes}`)).toContain('Applied');
+  expect(await run('notify', 'explain', 'job')).toMatch(/^critical +more +receivers /m);
+  expect(await apply(rules('ops', '(hidden)'), '--prune')).toContain(
+    '"job" in an applied file names the receiver "more"',
+  );
+  expect(await apply(job('[]'))).toMatch(/nothing was applied: .*more gets nothing; .*job reaches nobody/);
+  expect(await apply(job('[]'), '--prune')).toMatch(/Applied.*job reaches nobody/s);
+  expect(await run('doctor')).not.toContain('if a host fails');
+  await apply('notify: {routes: [{receiver: [ops, more], match: {kind: check}}]}');
+  expect(await run('doctor')).toContain('Nobody is notified if a host fails: web-1');
 });
 
 test('`notify: files` goes back to the files', async () => {
-  expect(await apply('notify: files')).toMatch(/\/gone: more, ops → old/);
+  expect(await apply('notify: files', '--prune')).toMatch(/\/gone: more, ops → old/);
   await expect.poll(() => run('notify', 'status')).toMatch(/^old +yes/m);
 });

@@ -218,6 +218,7 @@ const table: { [M in RpcMethod]: [allowed: Who[], params: ParamsOf<M>] } = {
   'GET /v1/notify/failed': [readers, forwarded()],
   'PUT /v1/notify/retry': [operators, forwarded()],
   'GET /v1/notify/status': [readers, forwarded()],
+  'GET /v1/notify/receivers': [readers, forwarded()],
   'GET /v1/notify/explain': [managers, forwarded('node=web-1')],
   'outage.list': [agents, {}],
   'node.kubernetesDeleted': [ownNode, { ...member, deleted: [] }],
@@ -544,6 +545,7 @@ test('no token manages the cluster, or acts for a node, through the remote port'
   expect(privileged.sort()).toEqual([
     'GET /v1/notify/explain',
     'GET /v1/notify/failed',
+    'GET /v1/notify/receivers',
     'GET /v1/notify/status',
     'agent.output',
     'agent.values',

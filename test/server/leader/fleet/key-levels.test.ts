@@ -47,6 +47,9 @@ test.each([
   ['targets', { name: 't', checks: [http, udp] }, 2],
   ['targets', { name: 't', checks: [http], from: { spread: 'zone' } }, 2],
   ['cron_jobs', { name: 'backup', every: '1d' }, 1],
+  ['cron_jobs', { name: 'backup', every: '1d', receivers: 'mail' }, 5],
+  ['targets', { name: 't', checks: [http], receivers: [] }, 5],
+  ['fleet_checks', { ...http, receivers: ['mail'] }, 5],
 ] as const)('%s %j needs level %i', (kind, definition, level) => {
   expect(levelOfDefinition(kind, definition)).toBe(level);
 });

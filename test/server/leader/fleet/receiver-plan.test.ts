@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { encode } from '../../../../proto/encoding/codec.ts';
 import type { NotifyFindings } from '../../../../proto/schema/rpc/notify.ts';
+import { editCommand, planEdit } from '../../../../server/leader/fleet/edit-plan.ts';
 import { planNotify } from '../../../../server/leader/fleet/notify-plan.ts';
 import {
   appliedBlock,
@@ -12,6 +13,8 @@ import {
 import { recordsIn } from '../../../../server/state/fsm/restore-snapshot.ts';
 import { viewState } from '../../../../server/state/fsm/snapshot.ts';
 import { FsmHarness } from '../../fsm-harness.ts';
+import { Fleet } from '../../notify/fleet.ts';
+import { finish } from './sources.ts';
 
 const chat = { name: 'chat', type: 'slack', url: 'https://example.com/SECRET' };
 const ops = { ...chat, name: 'ops' };
@@ -46,11 +49,11 @@ class Cluster {
 
   apply(block: unknown, prune = false) {
     const plan = planNotify(this.state, JSON.stringify(block), { prune, datacenter: 'dc1' });
-    return this.#commit(plan, []);
+    return this.#commit({ ...plan, after: this.state.fleetRevision }, []);
   }
 
   #commit(plan: ReturnType<typeof planReceiver>, toPage?: string[]) {
-    const command = { ...receiverCommand(this.state, plan, eve, where), ...(toPage && { toPage }) };
+    const command = { ...receiverCommand(plan, eve, where), ...(toPage && { toPage }) };
     expect(this.harness.commit(command).error).toBeNull();
     return plan;
   }
@@ -118,6 +121,23 @@ test.each([
   const cluster = new Cluster();
   cluster.apply({ receivers: [ops, chat], ...rules });
   expect(() => cluster.remove('chat')).toThrow('names the receiver "chat"');
+});
+
+test('a removed receiver leaves the definitions of the page, which keep their limits, but not those of a file', () => {
+  const cluster = new Cluster(5);
+  for (const receiver of [chat, ops, mail]) cluster.save(receiver);
+  const checks = [{ id: 'web', http: 'https://example.com', interval: '1m' }];
+  const shop = { name: 'shop', Receivers: ['!chat', 'ops'], checks };
+  const { plan } = finish(planEdit(cluster.state, 'targets', shop, null, 'editor-1'));
+  cluster.harness.commit(editCommand(plan, { name: 'shop', revision: 0 }, eve, 'dc1'));
+  new Fleet(cluster.harness).applyFiles({ cron_jobs: [{ name: 'job', every: '1h', receivers: 'mail' }] });
+  const row = () => cluster.state.fleet.targets.get('shop')!;
+  cluster.remove('chat');
+  expect(JSON.parse(row().source)).toEqual({ ...shop, Receivers: ['ops'] });
+  cluster.remove('ops');
+  expect(JSON.parse(row().source)).toEqual({ name: 'shop', checks });
+  expect(row()).toMatchObject({ isFromPage: true, isRestricted: true, creator: 'editor-1' });
+  expect(() => cluster.remove('mail')).toThrow('"job" in an applied file names the receiver "mail"');
 });
 
 test('a new receiver that no route names, or that one server refuses, gets a warning', () => {
