@@ -23,10 +23,10 @@ import { nodesOf } from '../state/fsm/problems/services.ts';
 import { durationsOf, isFailing, type ProblemRow } from '../state/fsm/problems/state.ts';
 import { serviceSubject, subjectOf } from '../state/fsm/problems/subject.ts';
 import { namedOf } from '../state/fsm/silences/planned-suppression.ts';
-import { withSite } from '../state/fsm/site-members.ts';
 import type { State } from '../state/fsm/state.ts';
 import { recordsOf } from '../state/fsm/tables/notify.ts';
 import { instanceSubjects } from './instance-subjects.ts';
+import { forRoutes } from './named-receivers.ts';
 import { type Now, never } from './now.ts';
 import { notifiedCause, progressOf, readyClusterMsOf } from './reconcile/due.ts';
 import { IncidentIndex } from './reconcile/incident-index.ts';
@@ -208,7 +208,7 @@ export function explain(
   const parentMs = waitOf(state, subject).verdictMs;
   const severities = subject.check === '' ? (['critical'] as const) : (['critical', 'warning'] as const);
   const receivers = severities.flatMap((severity) => {
-    const own = recipientsOf(routes, withSite(state, subject), severity);
+    const own = recipientsOf(routes, forRoutes(state, subject), severity);
     const recipients = severity === 'critical' ? withBehind(state, routes, subject, own, wallMs) : own;
     // For each receiver, only the first route that is active at the time applies. A route without `hours` is
     // always active, so later routes to the same receiver can never apply and are left out.
@@ -224,6 +224,8 @@ export function explain(
         Severity: severity,
         Receiver: receiver,
         Route: routes.indexOf(route),
+        ...(route.nameable &&
+          ({ Default: route.receivers.includes(receiver) ? 'default' : 'receivers' } as const)),
         AfterMs: Math.max(delayMs + escalatesAfterMs, parentMs) + route.groupWaitMs,
         Escalation: escalatesAfterMs > 0,
         RepeatMs: route.repeatMs,
@@ -244,7 +246,7 @@ export function explain(
     Suppressed: suppression === null ? '' : `${suppression.kind}: ${suppression.reason}`,
     StartPeriodMs: row === undefined ? 0 : startPeriodOf(row),
     Receivers: receivers,
-    ServiceReceivers: serviceReceivers(state, routes, subject, wallMs),
+    ServiceReceivers: serviceReceivers(state, routes, forRoutes(state, subject), wallMs),
   };
 }
 
@@ -270,7 +272,7 @@ function withBehind(
     .flatMap(({ node, check }) => state.problems.get(node)?.get(check) ?? [])
     .filter(isCritical)
     .filter((row) => suppressedBy(state, namedOf(row.subject), wallMs) === null)
-    .flatMap((row) => recipientsOf(routes, withSite(state, row.subject), 'critical'));
+    .flatMap((row) => recipientsOf(routes, forRoutes(state, row.subject), 'critical'));
   return [...inherited.filter(isSooner), ...own, ...inherited, ...held];
 }
 
@@ -313,7 +315,7 @@ export function knownSubject(
 function serviceReceivers(
   state: Readonly<State>,
   routes: NotifyConfig['routes'],
-  { node, check }: Subject,
+  { node, check, receivers }: Subject,
   wallMs: number,
 ): string[] {
   const { catalog } = state;
@@ -329,7 +331,7 @@ function serviceReceivers(
     (service) => {
       const instances = catalog.discovery.of(service.name);
       const nodes = instances && nodesOf(instances, missingInstances(state, service.name));
-      const subject = { ...serviceSubject({ catalog }, service), nodes };
+      const subject = { ...serviceSubject({ catalog }, service), nodes, receivers };
       const recipients = serviceRecipientsOf(routes, subject, instanceSubjects(state, subject));
       return recipients
         .map(({ receiver }) => receiver)

@@ -8,7 +8,6 @@ import type { Problem, ProblemSubject } from '../../../proto/schema/rpc/problems
 import { causeLength } from '../../../proto/text/check-output.ts';
 import { withoutMiddle } from '../../../proto/text/shorten.ts';
 import { isCausedBy } from '../../state/fsm/causes/held-back.ts';
-import { withSite } from '../../state/fsm/site-members.ts';
 import type { Incident, Member } from '../../state/fsm/tables/notify.ts';
 import { mayStateDurations } from '../../state/fsm/unconfirmed-stop.ts';
 import {
@@ -20,6 +19,7 @@ import {
   sharedLabels,
 } from '../alert-list.ts';
 import { instancesLostWith } from '../instance-subjects.ts';
+import { forRoutes } from '../named-receivers.ts';
 import { type Alert, alertsMax, type NotificationKind } from '../notification.ts';
 import type { Notice } from '../records.ts';
 import { activeRecipient, recipientsOf } from '../routing.ts';
@@ -168,6 +168,8 @@ function standsFor(pass: Pass, receiver: string, root: Problem): ProblemSubject[
   const own = root.kind === 'node' ? instancesLostWith(state, root) : [];
   const all = isSelected(withSite(state, root))
     ? [...own.map((each) => ({ ...each, node: '' })), ...held.filter((each) => isCausedBy(state, each, root))]
+  const all = isSelected(forRoutes(state, root))
+    ? held.filter((each) => isCausedBy(state, each, root))
     : [...held, ...selected, ...instances.filter((each) => !hosts.has(each.node) && isSelected(each))];
   // The check or instance of a service says more than the whole service.
   const named = new Set(all.flatMap(({ node, serviceName }) => (node === '' ? [] : serviceName)));
