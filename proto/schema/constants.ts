@@ -153,6 +153,8 @@ export const customerNoticeLimits = { count: 50, titleLength: 200, textLength: 5
 export const editingLevel = 3;
 /** The command level from which a receiver can belong to the web page, and `apply --for-page` works. */
 export const pageReceiversLevel = 4;
+/** The command level from which the web page can set the address and the time zone of messages. */
+export const messageSettingsLevel = 5;
 /** The words for one definition of each kind in a sentence. */
 export const fleetKindNames = {
   fleet_checks: 'fleet check',

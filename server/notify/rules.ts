@@ -5,6 +5,7 @@
  * The server keeps a copy of the applied rules next to its Raft log. After a restart it does not replay the
  * log until it reaches other servers, and it must be able to report that it reaches none.
  */
+import type { MessageSettings } from '../state/fsm/tables/message-settings.ts';
 import { z } from 'zod';
 import { messageOf } from '../../proto/errors.ts';
 import type { Clock, Disk } from '../../proto/runtime/host.ts';
@@ -101,6 +102,7 @@ export class NotifyRules implements NotifyPorts {
   #config: NotifyConfig | null = null;
   #findings: NotifyFindings | null = null;
   #hasWarningRoute = false;
+  #ofPage: MessageSettings | null = null;
 
   constructor(ports: RulesPorts) {
     this.#ports = ports;
@@ -127,10 +129,24 @@ export class NotifyRules implements NotifyPorts {
 
   config(): NotifyConfig | null {
     const [applied, own] = [this.#config, this.configInFiles()];
+    let config = applied ?? own;
+    if (config === null) return null;
+    const { pageUrl, timezone } = this.messageSettings();
+    if (pageUrl !== config.pageUrl || timezone !== (config.timezone ?? ''))
+      config = { ...config, pageUrl, ...(timezone && { timezone }) };
+    return this.#hasWarningRoute ? config : withoutWarningRoute(config);
+  }
+
+  /** Returns the address and the time zone in use, and the keys for which a file wins over the web page. */
+  messageSettings(): MessageSettings & { readonly fromFile: string[] } {
+    const [applied, own] = [this.#config, this.configInFiles()];
     // `page_url` in a file is no rule, so the first applied receiver must not remove the links from messages.
-    const config =
-      applied?.pageUrl === '' && own?.pageUrl ? { ...applied, pageUrl: own.pageUrl } : (applied ?? own);
-    return config === null || this.#hasWarningRoute ? config : withoutWarningRoute(config);
+    const [pageUrl, timezone] = [applied?.pageUrl || own?.pageUrl, (applied ?? own)?.timezone];
+    return {
+      pageUrl: pageUrl || (this.#ofPage?.pageUrl ?? ''),
+      timezone: timezone ?? this.#ofPage?.timezone ?? '',
+      fromFile: [...(pageUrl ? ['page_url'] : []), ...(timezone ? ['timezone'] : [])],
+    };
   }
 
   configInFiles(): NotifyConfig | null {
@@ -153,7 +169,11 @@ export class NotifyRules implements NotifyPorts {
    */
   update(): void {
     if (this.#state === null) return;
-    const { term, index, level, appliedNotify: source } = this.#state();
+    const { term, index, level, appliedNotify: source, messageSettings } = this.#state();
+    if (messageSettings !== this.#ofPage) {
+      this.#ofPage = messageSettings;
+      this.#ports.onChange();
+    }
     if (this.#hasWarningRoute !== level >= warningRouteLevel) {
       this.#hasWarningRoute = !this.#hasWarningRoute;
       this.#ports.onChange();

@@ -28,8 +28,15 @@ import { ReceiverSwitches, Sentences, useReceiverChoice } from './who-is-told.ts
 
 const testTimeoutMs = 70_000;
 
-/** `opened` is the definition to change. Without it, the form adds one. */
-export function DefinitionForm({ form, opened }: { form: Form; opened?: ApiDefinition }) {
+interface Props {
+  readonly form: Form;
+  /** The definition to change. Without it, the form adds one. */
+  readonly opened?: ApiDefinition;
+  /** Further fields, which are saved with a request of their own. */
+  readonly extra?: { readonly view: ComponentChildren; save(): Promise<void> } | undefined;
+}
+
+export function DefinitionForm({ form, opened, extra }: Props) {
   const [stored, setStored] = useState(opened);
   const [edits, setEdits] = useState<Edits>({});
   const [mistakes, setMistakes] = useState<Mistakes>([]);
@@ -89,6 +96,7 @@ export function DefinitionForm({ form, opened }: { form: Form; opened?: ApiDefin
   const send = (params: Params = {}) =>
     stored ? replaceDefinition(body, stored, params) : addDefinition(body, mayNumber, params);
   const save = async () => {
+    await extra?.save();
     justSaved.value = await send();
     navigate(pageOf(justSaved.value));
     return null;
@@ -136,6 +144,7 @@ export function DefinitionForm({ form, opened }: { form: Form; opened?: ApiDefin
   return (
     <form class="definition" ref={element} onSubmit={submit} autocomplete="off" noValidate>
       {fields.filter((field) => !field.isAdvanced).map(input)}
+      {extra?.view}
       <details>
         <summary>More settings</summary>
         {fields.filter((field) => field.isAdvanced).map(input)}

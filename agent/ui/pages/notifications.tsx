@@ -2,6 +2,7 @@
  * The notifications page: the receivers, the silences, and the notifications that were sent or have failed.
  */
 
+import { MessageSettings } from '../edit/message-settings.tsx';
 import type { ApiNotification, NotifyStatus } from '../../../proto/schema/api/notify.ts';
 import type { ApiSilence } from '../../api/http/notify/silences-schemas.ts';
 import { countText } from '../../api/text/problems.ts';
@@ -28,6 +29,8 @@ export function Notifications() {
       <h1 tabIndex={-1}>Notifications</h1>
       {typeof status === 'string' && <p class="quiet">They cannot be loaded: {status}</p>}
       {typeof status === 'object' && <ReceiverList status={status} reload={reload} />}
+      {typeof status === 'object' && status.Configured && status.Settings && mayOperate.value && (
+ <MessageSettings settings={status.Settings} reload={reload} />)}
       <Silences />
       {typeof status === 'object' && status.Configured && <Latest recent={status.Recent} />}
     </>

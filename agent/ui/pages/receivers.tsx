@@ -1,4 +1,5 @@
 /** The list of receivers, and the page on which an operator adds or changes one. */
+import { useMessageSettings } from '../edit/message-settings.tsx';
 import type { ComponentChildren } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import type { ApiDefinitionSummary } from '../../../proto/schema/api/definitions.ts';
@@ -38,6 +39,7 @@ export function ReceiverPage({ name }: { name?: string | undefined }) {
 function NewReceiver() {
   const [type, setType] = useState('slack');
   const [status] = usePolled<NotifyStatus>('/v1/notify/status', everyMs);
+  const settings = useMessageSettings(typeof status === 'object' && !status.Configured ? status.Settings : undefined);
   if (typeof status === 'object' && status.PageRefusal) {
     const parts = status.PageRefusal.split('`').map((part, at) =>
       at % 2 ? <code key={at}>{part}</code> : part,
@@ -49,7 +51,7 @@ function NewReceiver() {
       <div class="definition">
         <FieldInput field={typeField} text={type} mistake="" onInput={setType} />
       </div>
-      <DefinitionForm key={type} form={receiverForm(type, true)} />
+      <DefinitionForm key={type} form={receiverForm(type, true)} extra={settings} />
     </>
   );
 }

@@ -48,6 +48,15 @@ export const notifyStatus = z.object({
     .describe('Says which failed hosts would reach nobody, and which definitions name an unknown receiver.'),
   HeartbeatError: text.describe("Why the leader's last heartbeat failed or was not sent, or ''."),
   PageRefusal: text.optional().describe("Why the web page cannot add a receiver now, or ''."),
+  Settings: z
+    .object({
+      PageURL: text,
+      Timezone: text,
+      FromFile: z.array(text).describe('Which of `page_url` and `timezone` a file sets.'),
+      Saved: z.boolean().describe('Whether the web page has ever set them.'),
+    })
+    .optional()
+    .describe('The address and the time zone that messages use. Missing until the upgrade to 1.4 is finalized.'),
   Lag: count.describe('Number of events that were not looked at yet.'),
   Receivers: z.array(receiver),
   Recent: z.array(notification),

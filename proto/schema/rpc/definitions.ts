@@ -68,6 +68,10 @@ export const receiversRpc = {
   'receiver.removeNamed': call(
     z.object({ names: z.array(name).min(1).max(100), dryRun: z.boolean(), by }),
   ).returns<{ changes: readonly FleetChange[]; warnings: readonly string[]; offset: number }>(),
+  /** Sets the web page's values for messages. '' removes a value, and a missing one stays. Needs command level 5. */
+  'notify.settings': call(
+    z.object({ pageUrl: z.string().max(512).optional(), timezone: z.string().max(128).optional() }),
+  ).returns<Nothing>(),
   /** Makes the leader send a sample to a receiver that need not be stored. */
   'receiver.test': call(z.object({ source: receiverSource, by })).returns<{
     results: readonly SampleResult[];

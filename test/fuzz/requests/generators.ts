@@ -606,6 +606,7 @@ export const generators: Readonly<Record<string, readonly Generator[]>> = {
       return request('receiver.put', { source, seen, dryRun: false, by: 'ada' });
     },
   ],
+  'notify.settings': [(w) => request('notify.settings', { timezone: w.random.pick(['', 'Europe/Berlin']) })],
   'customerNotice.edit': [
     (w) => {
       const row = w.random.pick([undefined, ...w.state.customerNotices.values()]);

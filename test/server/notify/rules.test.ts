@@ -32,3 +32,21 @@ test('a receiver that the servers do not allow is not used, and the other receiv
   const status = await callLeader(system, 'GET /v1/notify/status', { param: '', query: '' });
   expect(status.Warnings).toEqual(Array(3).fill(expect.stringContaining('the receiver run cannot be used')));
 });
+
+test('messages use the link and the time zone of the web page, unless a file has them', async () => {
+  const { system, wait, received, setShop } = await startSystem(1, noRules);
+  await apply(system, { receivers: [steady] });
+  const set = (params: object) => callLeader(system, 'notify.settings', params);
+  await expect(set({ pageUrl: 'page.example' })).rejects.toThrow('must be a URL');
+  await expect(set({ timezone: 'Berlin' })).rejects.toThrow('such as Europe/Berlin');
+  await set({ pageUrl: 'https://page.example/ui/', timezone: 'Asia/Tokyo' });
+  setShop(false);
+  await wait(70);
+  await apply(system, { page_url: 'https://file.example', receivers: [steady] });
+  setShop(true);
+  await wait(40);
+  expect(received().map(({ url, timezone }) => [url.replace(/\/ui.*/, ''), timezone])).toEqual([
+    ['https://page.example', 'Asia/Tokyo'],
+    ['https://file.example', 'Asia/Tokyo'],
+  ]);
+});

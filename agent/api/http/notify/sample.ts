@@ -1,7 +1,9 @@
 /**
  * `/v1/notify/test`: lets the leader send a sample, because the secrets of applied receivers do not leave the
- * servers.
+ * servers. `/v1/notify/settings`: the address and the time zone in messages.
  */
+import { messageSettingsLevel } from '../../../../proto/schema/constants.ts';
+import { requireLevel } from '../fleet/apply.ts';
 import { ExpectedError } from '../../../../proto/errors.ts';
 import { decodeJsonBody } from '../body.ts';
 import { json } from '../response.ts';
@@ -32,6 +34,19 @@ export const sampleRoutes = defineRoutes(() => import('../../../../proto/schema/
         by: request.get('by'),
       };
       return json((await rpc.call('notify.test', { ...params, severity }, { timeoutMs })).results);
+    },
+  },
+  'PUT /v1/notify/settings': {
+    summary:
+      'Sets the address of the web page and the time zone that messages use, unless a file has `notify.page_url` or `notify.timezone`. An empty value removes the setting, and a missing one keeps it.',
+    access: 'operator:write',
+    query: { page_url: 'Such as `https://rollcall.example.com`.', timezone: 'Such as `Europe/Berlin`.' },
+    answer: 'boolean',
+    handler: async ({ query }, { rpc }) => {
+      await requireLevel(rpc, messageSettingsLevel, 'setting the link and the time zone on the web page');
+      const [pageUrl, timezone] = [query.get('page_url') ?? undefined, query.get('timezone') ?? undefined];
+      await rpc.call('notify.settings', { pageUrl, timezone });
+      return json(true);
     },
   },
   'PUT /v1/notify/test-unsaved': {

@@ -1,4 +1,5 @@
 /** Notifications: what was delivered, what waits, and what failed. */
+import { messageSettingsLevel } from '../../../../proto/schema/constants.ts';
 import { mayEdit } from '../../../../proto/acl/editor.ts';
 import { canReadService } from '../../../../proto/acl/event-access.ts';
 import { ExpectedError } from '../../../../proto/errors.ts';
@@ -86,7 +87,8 @@ export const notifyMethods = defineMethods(notifyRpc, {
         const text = unknownReceiverText(definition, rules);
         return text !== null && access.allows('node:read', row.name) ? `In ${placeOf(row)}, ${text}` : [];
       });
-      const { notify, events } = consensus.fsm.state;
+      const { notify, events, level, messageSettings } = consensus.fsm.state;
+      const { pageUrl, timezone, fromFile } = context.notify.messageSettings();
       const recent = recordsOf<RecentNotification>(notify, 'recent').sort((a, b) => b.atWallMs - a.atWallMs);
       const { monitor } = leaderTasksOf(context);
       const running = leaderTasksOf(context).notify.core;
@@ -106,6 +108,9 @@ export const notifyMethods = defineMethods(notifyRpc, {
         ],
         HeartbeatError: monitor?.heartbeatError() ?? '',
         PageRefusal: whyPageCannotAdd(consensus.fsm.state, [[context.name, ownFiles]]) ?? '',
+        ...(level >= messageSettingsLevel && {
+          Settings: { PageURL: pageUrl, Timezone: timezone, FromFile: fromFile, Saved: messageSettings !== null },
+        }),
         Lag: running === null ? 0 : countEvents(events.gaps, running.offset + 1, events.last),
         Receivers:
           running?.status().map((each) => ({

@@ -1,4 +1,5 @@
 /** RPC methods with which an operator reads, tests and changes single receivers. No result has a secret. */
+import { isTimezone } from '../../../../proto/schema/notify/hours.ts';
 import { ExpectedError } from '../../../../proto/errors.ts';
 import { runSliced } from '../../../../proto/runtime/slices/scheduler.ts';
 import type { ApiDefinitionSummary } from '../../../../proto/schema/api/definitions.ts';
@@ -78,6 +79,23 @@ export const receiverMethods = defineMethods(receiversRpc, {
       const losses = changes.length === 0 ? [] : await lossesOf(plan, request);
       const offset = dryRun || changes.length === 0 ? 0 : await propose(plan, by, false, request);
       return { changes, warnings: [...plan.warnings, ...losses], offset };
+    },
+  },
+  'notify.settings': {
+    ...write,
+    handle: async (given, request) => {
+      const { consensus, context } = request;
+      const stored = consensus.fsm.state.messageSettings;
+      const pageUrl = (given.pageUrl ?? stored?.pageUrl ?? '').trim().replace(/\/ui(\/.*)?$|\/+$/, '');
+      const timezone = (given.timezone ?? stored?.timezone ?? '').trim();
+      if (pageUrl !== '' && !(/^https?:\/\/[^\s?#@]+$/.test(pageUrl) && URL.canParse(pageUrl)))
+        throw new ExpectedError('BAD_REQUEST', 'the link must be a URL such as https://rollcall.example.com');
+      if (timezone !== '' && !isTimezone(timezone))
+        throw new ExpectedError('BAD_REQUEST', 'the time zone must be a name such as Europe/Berlin');
+      await consensus.raftNode.propose({ kind: 'notify.settings', v: 1, pageUrl, timezone });
+      const by = authorOf(request, '').by || 'an operator';
+      context.logger.info(`${by} has set the link in messages to "${pageUrl}", and their time zone to "${timezone}"`);
+      return {};
     },
   },
   'receiver.test': {

@@ -3,6 +3,7 @@
  * from this list.
  */
 
+import { messageSettingsTable } from './message-settings.ts';
 import { aclTable } from '../acl/table.ts';
 import { responseTimesTable } from '../availability/response-times.ts';
 import { availabilityTable } from '../availability/table.ts';
@@ -55,6 +56,7 @@ export const tableList = [
   outagesTable,
   notifyTable,
   linkKeyTable,
+  messageSettingsTable,
   serverWarningsTable,
   // The sessions table must come before the problems table. Both handle `node.left`, and the sessions table
   // needs `retiringNodes` (the nodes that are leaving for good) before the problems table removes the node

@@ -117,6 +117,7 @@ const table: { [M in RpcMethod]: [allowed: Who[], params: ParamsOf<M>] } = {
   'receiver.put': [operators, { source: '{}', seen: null, dryRun: true, by: '' }],
   'receiver.remove': [operators, { seen: { name: 'ops', revision: 1 }, by: '' }],
   'receiver.removeNamed': [operators, { names: ['ops'], dryRun: true, by: '' }],
+  'notify.settings': [operators, {}],
   'receiver.test': [operators, { source: '{}', by: '' }],
   'fleet.indexes': [ownNode, member],
   'fleet.remove': [operators, { kind: 'targets', names: ['blog'], dryRun: true, by: '' }],

@@ -117,6 +117,7 @@ function filled(): FsmHarness {
   harness.commit(silenceCommand('long', 'x', 3_600_000));
   harness.commit({ kind: 'indexes.skip', v: 1 });
   harness.commit({ kind: 'notify.linkKey', v: 1, key: 'key' });
+  harness.commit({ kind: 'notify.settings', v: 1, pageUrl: 'https://a.example', timezone: '' });
   const warning = { kind: 'disk', subject: 'id-s1', node: 's1', output: 'full', receivers: ['ops'] } as const;
   harness.commit({ kind: 'warning.begin', v: 1, warning });
   const incident = {

@@ -1,0 +1,40 @@
+/**
+ * The address and the time zone for messages that an operator has set on the web page. They are not in the
+ * applied `notify` block, which would switch off the rules in the servers' files, and which `--prune` empties.
+ */
+import { z } from 'zod';
+import { messageSettingsLevel } from '../../../../proto/schema/constants.ts';
+import type { Change } from '../change.ts';
+import type { ApplyResult } from '../outcome.ts';
+import { defineTable } from '../table.ts';
+
+/** A value that is not set is ''. */
+const settings = z.object({ pageUrl: z.string().max(512), timezone: z.string().max(128) });
+export type MessageSettings = Readonly<z.infer<typeof settings>>;
+
+export interface MessageSettingsState {
+  messageSettings: MessageSettings | null;
+}
+
+export const messageSettingsTable = defineTable({
+  name: 'messageSettings',
+  empty: (): MessageSettingsState => ({ messageSettings: null }),
+  records: {
+    messageSettings: {
+      schema: settings,
+      save: ({ messageSettings }) => (messageSettings === null ? [] : [messageSettings]),
+      load(state, row) {
+        state.messageSettings = row;
+      },
+    },
+  },
+  restore({ state }, saved) {
+    state.messageSettings = saved.messageSettings ?? state.messageSettings;
+  },
+  commands: { 'notify.settings': { level: messageSettingsLevel, version: 1, schema: settings, apply } },
+});
+
+function apply({ state }: Change<MessageSettingsState>, { pageUrl, timezone }: MessageSettings): ApplyResult {
+  state.messageSettings = { pageUrl, timezone };
+  return {};
+}
