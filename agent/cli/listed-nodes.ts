@@ -3,11 +3,12 @@
  * which hosts are expected back. This only adds to the output of a command, so a failed request gives an
  * empty result.
  */
-import { nameByTitle } from '../../proto/text/node-title.ts';
+
 import { isMaintenanceId } from '../../proto/schema/built-in-checks.ts';
 import { serfHealth } from '../../proto/schema/constants.ts';
 import type { ListedNode } from '../../proto/schema/lists.ts';
 import type { NodeKind } from '../../proto/schema/node-kind.ts';
+import { nameByTitle } from '../../proto/text/node-title.ts';
 import { shutdownText } from '../../proto/text/shutdown-text.ts';
 import { kindTitles } from '../api/text/report.ts';
 import type { Api, Query } from './http-api.ts';
@@ -64,8 +65,16 @@ export async function notOfKind(api: Api, wanted: NodeKind, name: string): Promi
   );
   if (other === undefined) {
     const nodes = await readNodes(api, { kind: wanted });
-    const titled = nameByTitle(name, nodes.map(({ Name, Title = Name }) => ({ name: Name, title: Title })));
-    return unknownName(kindName(wanted), name, nodes.map(({ Name }) => Name), titled);
+    const titled = nameByTitle(
+      name,
+      nodes.map(({ Name, Title = Name }) => ({ name: Name, title: Title })),
+    );
+    return unknownName(
+      kindName(wanted),
+      name,
+      nodes.map(({ Name }) => Name),
+      titled,
+    );
   }
   const text = `${name} is a ${kindName(other.Kind)}, not a ${kindName(wanted)}: run \`rollcall ${commandOfKind[other.Kind]} ${name}\``;
   return new Exit(exitFailed, stripControlChars(text));

@@ -221,7 +221,12 @@ export async function unlessFailed<Value>(request: Promise<Value>): Promise<Valu
 }
 
 /** Builds an error such as `unknown node "wbe-1": did you mean "web-1"?`. Pass `near` if the servers have chosen it. */
-export function unknownName(what: string, name: string, known: Iterable<string>, near = suggestName(name, [...known])): Exit {
+export function unknownName(
+  what: string,
+  name: string,
+  known: Iterable<string>,
+  near = suggestName(name, [...known]),
+): Exit {
   const hint = near === undefined ? '' : `: did you mean "${near}"?`;
   return new Exit(exitFailed, stripControlChars(`unknown ${what} "${name}"${hint}`));
 }

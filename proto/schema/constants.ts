@@ -205,3 +205,6 @@ export const recheckMs = 15_000;
 
 /** The output that the servers have of a failing check is at most this much older than the newest one. */
 export const outputAgeMsMax = 15 * 60_000;
+
+/** Maximum number of silences that one `rollcall silence add` adds. */
+export const addedSilencesMax = 100;

@@ -34,7 +34,8 @@ const fieldRanges = ['0-59', '0-59', '0-23', '1-31', '1-12', '0-7'];
 export function parseCron(expression: string, timezone: string): ParsedCron {
   const [, schedule, command] = /^\s*(@\w+|(?:\S+\s+){4}\S+)\s+([^\s\d*].*)/.exec(expression) ?? [];
   // The last of six fields may be a day such as MON.
-  const isCommand = command !== undefined && (command.includes(':') || !parseStoredCron(expression, 'UTC').ok);
+  const isCommand =
+    command !== undefined && (command.includes(':') || !parseStoredCron(expression, 'UTC').ok);
   if (isCommand && parseCron(schedule!, 'UTC').ok) {
     const part = schedule!.startsWith('@') ? schedule : 'the first five fields';
     return { ok: false, message: `enter only ${part}. The command stays in the crontab.` };
@@ -63,6 +64,30 @@ export function parseStoredCron(expression: string, timezone: string): ParsedCro
   } catch (error) {
     return { ok: false, message: messageOf(error).replace(/^Cron\w+: /, '') };
   }
+}
+
+/**
+ * Whether periods of `lengthMs` that start at the times of the expression follow each other without a gap. It
+ * looks at up to 500 periods after `fromWallMs` (Unix milliseconds).
+ */
+export function leavesNoGap(
+  expression: string,
+  timezone: string,
+  lengthMs: number,
+  fromWallMs: number,
+): boolean {
+  const cron = parseCron(expression, timezone);
+  if (!cron.ok) return false;
+  let startWallMs = cron.next(fromWallMs) ?? Infinity;
+  for (let count = 0; count < 500 && startWallMs < Infinity; count++) {
+    const endWallMs = startWallMs + lengthMs;
+    // A start in the last minute skips the many starts before it.
+    const starts = [Math.max(startWallMs, endWallMs - 60_000), startWallMs].map(
+      (each) => cron.next(each) ?? Infinity,
+    );
+    startWallMs = starts.find((each) => each <= endWallMs) ?? Infinity;
+  }
+  return startWallMs < Infinity;
 }
 
 /**

@@ -49,7 +49,10 @@ export function inertTitle(title: string): string {
 }
 
 /** Returns the name of the node whose title a person has typed, or has copied from a message. */
-export function nameByTitle(text: string, nodes: Iterable<Pick<NodeRow, 'name' | 'title'>>): string | undefined {
+export function nameByTitle(
+  text: string,
+  nodes: Iterable<Pick<NodeRow, 'name' | 'title'>>,
+): string | undefined {
   const plain = (title: string) => foldedText(title.replaceAll(titleBreak, '')).trim();
   const wanted = plain(text);
   for (const { name, title } of nodes) if (title !== undefined && plain(title) === wanted) return name;

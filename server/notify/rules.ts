@@ -5,7 +5,7 @@
  * The server keeps a copy of the applied rules next to its Raft log. After a restart it does not replay the
  * log until it reaches other servers, and it must be able to report that it reaches none.
  */
-import type { MessageSettings } from '../state/fsm/tables/message-settings.ts';
+
 import { z } from 'zod';
 import { messageOf } from '../../proto/errors.ts';
 import type { Clock, Disk } from '../../proto/runtime/host.ts';
@@ -32,6 +32,7 @@ import type { NotifyFindings } from '../../proto/schema/rpc/notify.ts';
 import { joinNames } from '../../proto/text/join-names.ts';
 import { tryParseJson } from '../../proto/text/try-parse-json.ts';
 import type { State } from '../state/fsm/state.ts';
+import type { MessageSettings } from '../state/fsm/tables/message-settings.ts';
 import type { Receiver } from './notification.ts';
 import type { NotifyPorts } from './notify-task.ts';
 

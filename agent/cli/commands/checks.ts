@@ -86,7 +86,8 @@ async function show(name: string | undefined, options: Options, io: Io): Promise
   }
   if (name !== undefined && named.length === 0 && away.length === 0) {
     const known = options.local ? found.flatMap(namesOf) : await similarNames(api, nameFields, name);
-    if (!known?.includes(name)) throw unknownName('node, service or check', name, known ?? [], options.local ? undefined : known?.[0]);
+    if (!known?.includes(name))
+      throw unknownName('node, service or check', name, known ?? [], options.local ? undefined : known?.[0]);
   }
   const failed = options.local || named.length === 0 ? new Set() : await readFailedNodes(api);
   const isOld = (check: ApiCheck) => isOutdated(check.CheckID, failed.has(check.Node));

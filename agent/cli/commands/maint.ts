@@ -161,7 +161,10 @@ async function show(options: Options, io: Io): Promise<void> {
   if (options.format === 'json') return printJson(io, all);
   if (all.length === 0)
     return io.print(`Maintenance mode is off for ${node ?? 'this node'} and its services.\n`);
-  await printPlans(io, all.filter(({ Planned }) => Planned));
+  await printPlans(
+    io,
+    all.filter(({ Planned }) => Planned),
+  );
   const found = all.filter(({ Planned }) => !Planned);
   if (found.length === 0) return;
   await printTable(

@@ -2,6 +2,7 @@
 
 import { Command, InvalidArgumentError } from 'commander';
 import { tokenOptionsFor } from '../../../proto/acl/refusal-advice.ts';
+import { addedSilencesMax } from '../../../proto/schema/constants.ts';
 import { formatDuration } from '../../../proto/text/duration.ts';
 import type { AddedSilence, ApiSilence } from '../../api/http/notify/silences-schemas.ts';
 import { countText } from '../../api/text/problems.ts';
@@ -23,8 +24,6 @@ import { type WatchOptions, watch, withWatch } from '../watch.ts';
 
 const selectors = ['site', 'node', 'service', 'check', 'tag'] as const;
 type Selection<Value> = { readonly [Name in (typeof selectors)[number]]?: Value };
-/** Maximum number of silences that one command adds. */
-const addedMax = 100;
 
 interface AddOptions extends SharedOptions, Selection<readonly string[]> {
   readonly label?: Readonly<Record<string, string>>;
@@ -103,6 +102,12 @@ async function add(options: AddOptions, io: Io): Promise<void> {
           `Silence ${added.ID}${which} (${stateOf(added, io)}) applies to ${countText(added.Nodes, 'node')} and ${countText(added.Checks, 'check')}.\n`,
         ));
   }
+  if (cron === undefined) return;
+  const { leavesNoGap } = await import('../../../proto/text/cron.ts');
+  if (leavesNoGap(cron, timezone ?? 'UTC', durationMs(options.for), Date.now()))
+    await io.printError(
+      `warning: --cron starts it again before --for is over, so nobody is notified ${end === undefined ? 'until you remove it' : 'until --end'}. For 03:00 on each day, write --cron '0 3 * * *'\n`,
+    );
 }
 
 /**
@@ -114,10 +119,10 @@ function combinationsOf(options: AddOptions): Array<Selection<string>> {
   for (const name of selectors) {
     const values = [...new Set(options[name])];
     if (values.length > 0) all = all.flatMap((each) => values.map((value) => ({ ...each, [name]: value })));
-    if (all.length > addedMax)
+    if (all.length > addedSilencesMax)
       throw new Exit(
         exitUsage,
-        `these options would add more than ${addedMax} silences: use a pattern such as 'web-*'`,
+        `these options would add more than ${addedSilencesMax} silences: use a pattern such as 'web-*'`,
       );
   }
   return all;

@@ -46,7 +46,10 @@ export function findLocalToken(
       if (token === '') continue;
       const recoveryToken = readToken(join(folder, recoveryTokenName));
       if (recoveryToken !== '')
-        return { token, ownAgent: { configDir, recoveryToken, link: folder === defaultConfigDir ? null : folder } };
+        return {
+          token,
+          ownAgent: { configDir, recoveryToken, link: folder === defaultConfigDir ? null : folder },
+        };
       const text = `cannot read ${join(configDir, recoveryTokenName)}, which is needed to verify the agent before ${basename(path)} is sent: use sudo, or set --token-file`;
       throw new Exit(exitFailed, text);
     }

@@ -2,9 +2,10 @@
  * Verifies that the other side of a connection is the agent of this host. `agent-proof.ts` explains the
  * proof.
  */
-import { quoted } from '../../../proto/text/shell-word.ts';
+
 import { randomBytes } from 'node:crypto';
 import type { Socket } from 'node:net';
+import { quoted } from '../../../proto/text/shell-word.ts';
 import { challengeHeader, enrolledHeader, proofFor, proofHeader } from '../../api/http/access/agent-proof.ts';
 import { connectionError } from '../http-request.ts';
 import { Exit, exitFailed } from '../terminal.ts';
@@ -70,8 +71,14 @@ export async function requireProof(
     const [restart, other] =
       agent.link === null
         ? ['`sudo systemctl restart rollcall`', 'add --token anonymous']
-        : [`restart it with --config ${agent.configDir}`, `remove the link to that folder: \`rm ${quoted(agent.link)}\``];
-    throw new Exit(exitFailed, `The agent still runs without its enrollment: ${restart}. If it is another agent, such as \`rollcall agent --dev\`, ${other}`);
+        : [
+            `restart it with --config ${agent.configDir}`,
+            `remove the link to that folder: \`rm ${quoted(agent.link)}\``,
+          ];
+    throw new Exit(
+      exitFailed,
+      `The agent still runs without its enrollment: ${restart}. If it is another agent, such as \`rollcall agent --dev\`, ${other}`,
+    );
   }
   throw new NoProofError(agent);
 }

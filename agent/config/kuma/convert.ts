@@ -8,8 +8,7 @@ import { tryParseJson } from '../../../proto/text/try-parse-json.ts';
 import { toCompactYaml } from '../yaml-text.ts';
 import { maintenanceCommands } from './maintenance.ts';
 import { type ConvertedMonitor, convertMonitors } from './monitors.ts';
-import { type ConvertedReceiver, convertReceivers } from './receivers.ts';
-import { routesOf } from './routes.ts';
+import { convertReceivers, nameReceivers } from './receivers.ts';
 import type { Kuma } from './schema.ts';
 import { statusPageOf } from './status-page.ts';
 import { type Converted, type Keys, line, Unconvertible } from './values.ts';
@@ -38,7 +37,7 @@ export function convertKuma(kuma: Kuma, host: ThisHost): { text: string; summary
   const monitors = allMonitors.filter(({ keys, isPaused }) => keys !== null && !isPaused);
   const paused = allMonitors.filter(({ keys, isPaused }) => keys !== null && isPaused);
   const receivers = allReceivers.filter(({ keys }) => keys !== null);
-  const routes = routesOf(kuma, monitors, receivers);
+  const defaults = nameReceivers(kuma, [...monitors, ...paused], receivers);
   const pageNotes: string[] = [];
   const nodes = monitors.filter(({ kind }) => kind !== 'fleet_checks');
   const page = statusPageOf(kuma, nodes, setting('entryPage'), (text) => pageNotes.push(text));
@@ -58,13 +57,13 @@ export function convertKuma(kuma: Kuma, host: ThisHost): { text: string; summary
       'Maintenance is not in the file. Run these commands after rollcall apply:',
       maintenanceCommands(kuma, monitors, timezone, host.nowWallMs),
     ),
-    ...section('In general:', generalNotes(monitors, receivers)),
+    ...section('In general:', generalNotes(monitors, defaults)),
     `Monitors: ${kuma.monitor.length} in Uptime Kuma, ${monitors.length} converted, ${leftOut.length} left out, ${paused.length} paused` +
       (groupCount === 0 ? '.' : `, and ${groupCount} of the type Group, now the label "group".`),
     `Notifications: ${receivers.length} of ${allReceivers.length} converted.`,
     `If this is a copy, compare the numbers with Kuma: ${walAdvice}.`,
   ];
-  const notify = { timezone, receivers: receivers.map(({ keys }) => keys), routes };
+  const notify = { timezone, receivers: receivers.map(({ keys }) => keys) };
   const blocks = [
     prefixed(
       '# ',
@@ -97,10 +96,7 @@ function notesOf(items: readonly Converted[]): string[] {
 }
 
 /** Returns the differences that depend on the websites and hosts, and cannot be seen in the database. */
-function generalNotes(
-  monitors: readonly ConvertedMonitor[],
-  receivers: readonly ConvertedReceiver[],
-): string[] {
+function generalNotes(monitors: readonly ConvertedMonitor[], defaults: readonly string[]): string[] {
   const checks = monitors.flatMap(({ keys }) => (keys!.checks ?? []) as Keys[]);
   const rows = monitors.map(({ withGroups }) => withGroups[0]);
   return [
@@ -114,9 +110,9 @@ function generalNotes(
       'Kuma accepts [0] after a value that is not a list. If a check says that such a JSON path is missing, remove the [0].',
     rows.some((row) => row.domain_expiry_notification) &&
       'rollcall warns before a certificate expires, but not before a domain does. Turn on the reminders of your registrar.',
-    receivers.length > 0 &&
-      "All receivers but PagerDuty also get warnings, for example about a certificate. Failures of hosts, and of what you add later, go to Kuma's default notifications, or to all if there are none or the file has no routes.",
-    receivers.length === 0 && 'The file has no receiver, so nobody is notified. Add one on the web page.',
+    defaults.length > 0 &&
+      `The receivers of a monitor also get its warnings, for example about a certificate, except PagerDuty. Failures of hosts, and of what you add later, go to ${defaults.join(', ')}. "Gets everything" in the form of a receiver changes that.`,
+    defaults.length === 0 && 'The file has no receiver, so nobody is notified. Add one on the web page.',
   ].filter((text) => text !== false);
 }
 

@@ -1,5 +1,7 @@
 /** Writes the commands that plan Kuma's maintenance again, because a file for `rollcall apply` cannot hold it. */
+import { addedSilencesMax } from '../../../proto/schema/constants.ts';
 import { isTimezone } from '../../../proto/schema/notify/hours.ts';
+import { silencesMax } from '../../../proto/schema/rpc/silences.ts';
 import { parseCron } from '../../../proto/text/cron.ts';
 import { Calendar } from '../../../proto/text/period.ts';
 import { quoted } from '../../../proto/text/shell-word.ts';
@@ -16,16 +18,22 @@ export function maintenanceCommands(
   serverTimezone: string,
   nowWallMs: number,
 ): string[] {
+  const room = { silences: silencesMax };
   return kuma.maintenance.flatMap((plan) => {
     if (!plan.active) return [];
     const links = kuma.monitor_maintenance.filter(({ maintenance_id }) => maintenance_id === plan.id);
     const members = new Set(links.flatMap(({ monitor_id }) => membersOf(monitor_id, monitors)));
     const timezone = plan.timezone !== '' && isTimezone(plan.timezone) ? plan.timezone : serverTimezone;
-    return commandsOf({ ...plan, timezone }, [...members], nowWallMs);
+    return commandsOf({ ...plan, timezone }, [...members], nowWallMs, room);
   });
 }
 
-function commandsOf(plan: Maintenance, members: readonly ConvertedMonitor[], nowWallMs: number): string[] {
+function commandsOf(
+  plan: Maintenance,
+  members: readonly ConvertedMonitor[],
+  nowWallMs: number,
+  room: { silences: number },
+): string[] {
   const { strategy, timezone } = plan;
   const title = line(plan.title) || 'Maintenance';
   const command = (...words: string[]) => ['rollcall', ...words, '--reason', title].map(quoted).join(' ');
@@ -42,20 +50,30 @@ function commandsOf(plan: Maintenance, members: readonly ConvertedMonitor[], now
   const startWallMs = Math.max(calendar.parse(plan.start_date, 0) ?? 0, nowWallMs);
   const endWallMs = calendar.parse(plan.end_date, 0);
   if (endWallMs !== null && endWallMs <= startWallMs) return [];
-  const cron = plan.cron.replace(/\s+/g, ' ');
+  // The first betas of Kuma 2 have the time of a daily maintenance only in `start_time`.
+  const [, hour, minute] = /^(\d+):(\d+)/.exec(plan.start_time) ?? [];
+  const isDaily = strategy === 'recurring-interval' && plan.cron === '* * * * *' && hour !== undefined;
+  const cron = isDaily ? `${Number(minute)} ${Number(hour)} * * *` : plan.cron.replace(/\s+/g, ' ');
   const skipsDays = strategy === 'recurring-interval' && plan.interval_day > 1;
   const when = startWallMs > nowWallMs ? ['--start', timeText(startWallMs)] : [];
   if (strategy === 'single' && endWallMs !== null)
     when.push('--for', duration(Math.ceil((endWallMs - startWallMs) / 1_000)));
-  else if (skipsDays || !parseCron(cron, timezone).ok) return byHand([...nodes, ...checks]);
+  else if (skipsDays || plan.duration <= 0 || !parseCron(cron, timezone).ok)
+    return byHand([...nodes, ...checks]);
   else {
     when.push('--cron', cron, '--timezone', timezone, '--for', duration(plan.duration));
     if (endWallMs !== null) when.push('--end', timeText(endWallMs));
   }
+  if (members.length > room.silences)
+    return [
+      `# "${title}" is not converted, because the servers store at most ${silencesMax} silences, one for each monitor. Plan it with a pattern: rollcall silence add --node 'web-*'`,
+    ];
+  room.silences -= members.length;
   const silence = (option: string, names: string[], ...more: string[]) =>
-    names.length === 0
-      ? []
-      : [command('silence', 'add', ...more, ...names.flatMap((name) => [option, name]), ...when)];
+    Array.from({ length: Math.ceil(names.length / addedSilencesMax) }, (_, at) => {
+      const some = names.slice(at * addedSilencesMax, (at + 1) * addedSilencesMax);
+      return command('silence', 'add', ...more, ...some.flatMap((name) => [option, name]), ...when);
+    });
   return [...silence('--node', nodes, '--maintenance'), ...silence('--check', checks)];
 }
 

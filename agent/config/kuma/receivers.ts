@@ -1,9 +1,11 @@
-/** Converts Kuma's notifications to receivers. */
+/** Converts Kuma's notifications to receivers, and tells each of them of the same monitors as in Kuma. */
+
 import addressparser from 'nodemailer/lib/addressparser';
 import { receiverConfig } from '../../../proto/schema/notify/receivers.ts';
 import { formatAddress } from '../../../proto/text/address.ts';
 import { tryParseJson } from '../../../proto/text/try-parse-json.ts';
 import { slugOf, uniqueNames } from '../unique-names.ts';
+import type { ConvertedMonitor } from './monitors.ts';
 import type { Kuma } from './schema.ts';
 import {
   basicAuth,
@@ -37,6 +39,64 @@ export function convertReceivers({ notification }: Kuma): ConvertedReceiver[] {
     const result = tryConvert((note) => ({ name, ...receiverKeys(texts, note) }), findError);
     return { id, title, name, isDefault: is_default === 1, ...result };
   });
+}
+
+/**
+ * Adds `default` to the receivers, `receivers` to the monitors, and a note where somebody else is told than in
+ * Kuma. Takes the monitors and receivers that are in the file. Returns the names of the default receivers.
+ */
+export function nameReceivers(
+  kuma: Kuma,
+  monitors: readonly ConvertedMonitor[],
+  receivers: readonly ConvertedReceiver[],
+): string[] {
+  if (receivers.length === 0) return [];
+  const told = monitors.map((monitor) => notificationsOf(monitor, kuma));
+  const counts = receivers.map(({ id }) => told.filter((ids) => ids.has(id)).length);
+  const toldCount = told.filter((ids) => receivers.some(({ id }) => ids.has(id))).length;
+  // A failed host must reach somebody, but not the chat of every customer.
+  const defaults = [
+    receivers.filter(({ isDefault }) => isDefault),
+    receivers.filter((_, at) => counts[at] === toldCount),
+    [receivers[counts.indexOf(Math.max(...counts))]!],
+  ].find((each) => each.length > 0)!;
+  const defaultNames = defaults.map(({ name }) => name);
+  for (const [at, receiver] of receivers.entries()) {
+    receiver.keys!.default = defaults.includes(receiver);
+    if (counts[at] === 0)
+      receiver.notes.push('No converted monitor uses it. If it is not needed, remove it.');
+  }
+  for (const [at, { keys, notes, withGroups }] of monitors.entries()) {
+    const ids = told[at]!;
+    if (ids.size === 0) notes.push('As in Kuma, nobody is told when it is down.');
+    else if (withGroups.some(({ resend_interval }) => resend_interval > 0))
+      notes.push(
+        '"Resend Notification" is left out, so a failure is told once. For reminders, add a route with repeat.',
+      );
+    if (ids.size > 0 && !receivers.some(({ id }) => ids.has(id))) {
+      notes.push(`Its notifications are left out, so its failures go to ${defaultNames.join(', ')}.`);
+      continue;
+    }
+    const differing = receivers.filter((each) => ids.has(each.id) !== defaults.includes(each));
+    if (differing.length > 0)
+      keys!.receivers = differing.map(({ id, name }) => (ids.has(id) ? name : `!${name}`));
+  }
+  return defaultNames;
+}
+
+/**
+ * Returns the ids of the notifications that hear of a monitor. A group notifies when one of its monitors is down,
+ * unless the group is paused. Kuma ignores the column `active` of a notification.
+ */
+function notificationsOf(
+  { withGroups }: ConvertedMonitor,
+  { monitor_notification: links }: Kuma,
+): Set<number> {
+  const end = withGroups.findIndex(({ active }, at) => at > 0 && !active);
+  const ids = withGroups.slice(0, end === -1 ? undefined : end).map(({ id }) => id);
+  return new Set(
+    links.filter(({ monitor_id }) => ids.includes(monitor_id)).map((link) => link.notification_id),
+  );
 }
 
 function findError(keys: Keys): string | null {

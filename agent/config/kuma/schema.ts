@@ -54,7 +54,7 @@ export const kumaSchema = z.object({
     ...columns(number, 'status_page_id pin active'),
   }),
   maintenance: table({
-    ...columns(text, 'title strategy start_date end_date cron timezone'),
+    ...columns(text, 'title strategy start_date end_date start_time cron timezone'),
     ...columns(number, 'active duration interval_day'),
   }),
   monitor_maintenance: table({ monitor_id: number, maintenance_id: number }),

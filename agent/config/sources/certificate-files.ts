@@ -1,12 +1,12 @@
 /** Reads and verifies the files of a `tls` block. */
-import { unreadableText } from './files.ts';
+
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { ExpectedError } from '../../../proto/errors.ts';
 import { serverNameOf, type TlsMaterial } from '../../../proto/rpc/tls.ts';
 import type { HttpsConfig, TlsConfig } from '../agent-config.ts';
-import { readText } from './files.ts';
+import { readText, unreadableText } from './files.ts';
 
 /**
  * Reads and validates the certificate files. Returns their PEM texts, with '' for a file that is not

@@ -1,11 +1,12 @@
 /** Finds and reads configuration files. */
+
+import { isUtf8 } from 'node:buffer';
 import { existsSync } from 'node:fs';
+import { readdir, readFile, readlink, stat } from 'node:fs/promises';
 import { userInfo } from 'node:os';
+import { extname, join } from 'node:path';
 import { messageOf } from '../../../proto/errors.ts';
 import { quoted } from '../../../proto/text/shell-word.ts';
-import { isUtf8 } from 'node:buffer';
-import { readdir, readFile, readlink, stat } from 'node:fs/promises';
-import { extname, join } from 'node:path';
 import { Problems } from '../problems.ts';
 import { placeOfSource } from './source-tree.ts';
 
@@ -178,7 +179,10 @@ export function unreadableText(error: unknown, path: string): string {
   const user = userName();
   const group = user === 'rollcall' ? user : process.getgid?.();
   const command = (file: string) => `\`sudo chgrp ${group} ${file} && sudo chmod g+r ${file}\``;
-  const runs = user === 'rollcall' ? 'The agent runs as that user, also if you use sudo. To allow it' : 'If the agent runs as that user';
+  const runs =
+    user === 'rollcall'
+      ? 'The agent runs as that user, also if you use sudo. To allow it'
+      : 'If the agent runs as that user';
   return existsSync(path)
     ? `permission denied for the user ${user}. ${runs}, run ${command(quoted(path))}`
     : `the user ${user} may not open its folder. ${runs}, move the file to a folder such as /etc/rollcall, write the new path here, and run ${command('FILE')}`;

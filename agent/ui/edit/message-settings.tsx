@@ -36,7 +36,15 @@ export function useMessageSettings(settings: Settings | undefined) {
       );
     values[key] = edits[key] ?? (settings.Saved ? stored[key]! : proposed);
     const onInput = (text: string) => setEdits({ ...edits, [key]: text });
-    return <FieldInput key={key} field={{ ...field, keys: [key] }} text={values[key]} mistake="" onInput={onInput} />;
+    return (
+      <FieldInput
+        key={key}
+        field={{ ...field, keys: [key] }}
+        text={values[key]}
+        mistake=""
+        onInput={onInput}
+      />
+    );
   });
   const isUnsaved = Object.entries(values).some(([key, text]) => text !== stored[key]);
   const save = async () => {

@@ -2,13 +2,13 @@
  * The notifications page: the receivers, the silences, and the notifications that were sent or have failed.
  */
 
-import { MessageSettings } from '../edit/message-settings.tsx';
 import type { ApiNotification, NotifyStatus } from '../../../proto/schema/api/notify.ts';
 import type { ApiSilence } from '../../api/http/notify/silences-schemas.ts';
 import { countText } from '../../api/text/problems.ts';
 import { usePolled } from '../data/polled.ts';
 import { mayOperate } from '../data/rights.ts';
 import { silences } from '../data/silences.ts';
+import { MessageSettings } from '../edit/message-settings.tsx';
 import { Unnotified } from '../edit/who-is-told.tsx';
 import { PlanButtons } from '../parts/maintenance.tsx';
 import { EndSilence } from '../parts/silence-note.tsx';
@@ -30,7 +30,8 @@ export function Notifications() {
       {typeof status === 'string' && <p class="quiet">They cannot be loaded: {status}</p>}
       {typeof status === 'object' && <ReceiverList status={status} reload={reload} />}
       {typeof status === 'object' && status.Configured && status.Settings && mayOperate.value && (
- <MessageSettings settings={status.Settings} reload={reload} />)}
+        <MessageSettings settings={status.Settings} reload={reload} />
+      )}
       <Silences />
       {typeof status === 'object' && status.Configured && <Latest recent={status.Recent} />}
     </>

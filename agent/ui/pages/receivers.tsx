@@ -1,5 +1,5 @@
 /** The list of receivers, and the page on which an operator adds or changes one. */
-import { useMessageSettings } from '../edit/message-settings.tsx';
+
 import type { ComponentChildren } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import type { ApiDefinitionSummary } from '../../../proto/schema/api/definitions.ts';
@@ -10,6 +10,7 @@ import { mayOperate, rights } from '../data/rights.ts';
 import { LastChange } from '../edit/definition.tsx';
 import { FieldInput } from '../edit/field.tsx';
 import { DefinitionForm } from '../edit/form.tsx';
+import { useMessageSettings } from '../edit/message-settings.tsx';
 import { receiverForm, typeField } from '../edit/receiver-forms.ts';
 import { justSaved, removeDefinition, sendSample } from '../edit/requests.ts';
 import { SampleAnswer } from '../edit/sample-answer.tsx';
@@ -39,7 +40,9 @@ export function ReceiverPage({ name }: { name?: string | undefined }) {
 function NewReceiver() {
   const [type, setType] = useState('slack');
   const [status] = usePolled<NotifyStatus>('/v1/notify/status', everyMs);
-  const settings = useMessageSettings(typeof status === 'object' && !status.Configured ? status.Settings : undefined);
+  const settings = useMessageSettings(
+    typeof status === 'object' && !status.Configured ? status.Settings : undefined,
+  );
   if (typeof status === 'object' && status.PageRefusal) {
     const parts = status.PageRefusal.split('`').map((part, at) =>
       at % 2 ? <code key={at}>{part}</code> : part,

@@ -343,7 +343,7 @@ function defaultRoutesTo(
 }
 
 /** Returns the default routes for warnings, as they are written in a file. */
-export function warningRoutesTo(
+function warningRoutesTo(
   receivers: readonly ReceiverConfig[],
   warningsAfterMs: number | 'never' = 15 * 60_000,
 ): Route[] {

@@ -1,5 +1,5 @@
 /** The lists of checks, nodes and instances, and the names in the catalog. */
-import { nameByTitle } from '../../../proto/text/node-title.ts';
+
 import type { ListQuery, NameQuery, ResultOf } from '../../../proto/rpc/rpc.ts';
 import { filterSliced, forEachSliced, sortSliced } from '../../../proto/runtime/slices/lists.ts';
 import type { Work } from '../../../proto/runtime/slices/scheduler.ts';
@@ -11,6 +11,7 @@ import type { ListedCheck, ListedInstance, ListedNode, ListPage } from '../../..
 import { nodeKindOf } from '../../../proto/schema/node-kind.ts';
 import { formatAddress } from '../../../proto/text/address.ts';
 import { isoTime } from '../../../proto/text/iso-time.ts';
+import { nameByTitle } from '../../../proto/text/node-title.ts';
 import { shownCheckId, shownCheckName } from '../../../proto/text/plain-words.ts';
 import { suggestName } from '../../../proto/text/suggest.ts';
 import {
@@ -210,7 +211,9 @@ export function* listNames(
   if (near !== '')
     names = [near, shownCheckId(near), shownCheckName(near)].some((name) => all.has(name))
       ? [near]
-      : titled.length > 0 ? titled.slice(0, 1) : yield* nearest(near, names);
+      : titled.length > 0
+        ? titled.slice(0, 1)
+        : yield* nearest(near, names);
   const sorted = yield* sortSliced(names, (a, b) => (a < b ? -1 : 1));
   return { Names: sorted.slice(0, namesMax), Matching: names.length, Total: all.size };
 }

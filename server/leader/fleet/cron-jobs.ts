@@ -315,7 +315,11 @@ function excusedUntil(state: Readonly<State>, run: CronRun, job: CronJob, dueWal
   return Math.max(after(run.name), after(run.name, plannedLimit), after(siteOf(state, run.name)));
 }
 
-function lateText({ clock }: Readonly<State>, { started, expectedWallMs, lastEnd }: CronRun, { graceMs }: CronJob): string {
+function lateText(
+  { clock }: Readonly<State>,
+  { started, expectedWallMs, lastEnd }: CronRun,
+  { graceMs }: CronJob,
+): string {
   const unfinished = ({ runId, atWallMs }: StartedRun) => {
     const byWallMs = Math.min(atWallMs, expectedWallMs!) + graceMs;
     return `The ${runId === '' ? 'job' : `run ${runId}`} started at ${timeText(atWallMs)}, and had reported no end by ${timeText(byWallMs)}.`;
@@ -327,10 +331,16 @@ function lateText({ clock }: Readonly<State>, { started, expectedWallMs, lastEnd
       : unfinished(start);
   const fromWallMs = start?.atWallMs ?? expectedWallMs!;
   const stop = clock.stops.findLast(
-    ({ untilWallMs, lengthMs }) => fromWallMs <= untilWallMs && untilWallMs - lengthMs <= fromWallMs + graceMs,
+    ({ untilWallMs, lengthMs }) =>
+      fromWallMs <= untilWallMs && untilWallMs - lengthMs <= fromWallMs + graceMs,
   );
-  const when = stop && start === undefined && stop.untilWallMs - stop.lengthMs <= fromWallMs ? 'when the job was due' : 'for a part of that time';
-  const off = stop ? ` rollcall was off ${when}, until ${timeText(stop.untilWallMs)}, so the report may have been lost.` : '';
+  const when =
+    stop && start === undefined && stop.untilWallMs - stop.lengthMs <= fromWallMs
+      ? 'when the job was due'
+      : 'for a part of that time';
+  const off = stop
+    ? ` rollcall was off ${when}, until ${timeText(stop.untilWallMs)}, so the report may have been lost.`
+    : '';
   return `${what}${off} ${lastEnd === null ? 'It has never reported the end of a run.' : `Its last reported run ended at ${timeText(lastEnd.atWallMs)}.`}`;
 }
 

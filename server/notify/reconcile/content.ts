@@ -166,10 +166,8 @@ function standsFor(pass: Pass, receiver: string, root: Problem): ProblemSubject[
   const selected = subjects.filter(isSelected);
   const hosts = new Set(selected.flatMap(({ node, check }) => (check === '' ? node : [])));
   const own = root.kind === 'node' ? instancesLostWith(state, root) : [];
-  const all = isSelected(withSite(state, root))
-    ? [...own.map((each) => ({ ...each, node: '' })), ...held.filter((each) => isCausedBy(state, each, root))]
   const all = isSelected(forRoutes(state, root))
-    ? held.filter((each) => isCausedBy(state, each, root))
+    ? [...own.map((each) => ({ ...each, node: '' })), ...held.filter((each) => isCausedBy(state, each, root))]
     : [...held, ...selected, ...instances.filter((each) => !hosts.has(each.node) && isSelected(each))];
   // The check or instance of a service says more than the whole service.
   const named = new Set(all.flatMap(({ node, serviceName }) => (node === '' ? [] : serviceName)));

@@ -169,13 +169,14 @@ async function submit(
 }
 
 /**
- * Returns the run id (the query parameter `rid`) of a cron job's report, or ''. Throws BAD_REQUEST for any
- * unknown parameter. Other tools report a failure with a parameter, such as `success=false` in Gatus, and
+ * Returns the run id (the query parameter `rid`) of a cron job's report, or ''. Throws BAD_REQUEST for an
+ * unknown parameter without `status`. Other tools report a failure with a parameter, such as `success=false` in Gatus, and
  * ignoring that parameter would record the failure as a success.
  */
 function runIdOf(query: URLSearchParams): string {
   const unknown = [...query.keys()].find((key) => !parameters.includes(key));
-  if (unknown !== undefined) {
+  // Scripts for Uptime Kuma often leave an `&` in `msg`, and `status` has already said how the run ended.
+  if (unknown !== undefined && !query.get('status')) {
     const message = `the URL of a cron job has no parameter ${JSON.stringify(unknown.slice(0, 64))}, so the report was not recorded: add /fail to the URL to report a failure, and send text as the body`;
     throw new ExpectedError('BAD_REQUEST', message);
   }

@@ -2,10 +2,11 @@
  * `/v1/notify/test`: lets the leader send a sample, because the secrets of applied receivers do not leave the
  * servers. `/v1/notify/settings`: the address and the time zone in messages.
  */
-import { messageSettingsLevel } from '../../../../proto/schema/constants.ts';
-import { requireLevel } from '../fleet/apply.ts';
+
 import { ExpectedError } from '../../../../proto/errors.ts';
+import { messageSettingsLevel } from '../../../../proto/schema/constants.ts';
 import { decodeJsonBody } from '../body.ts';
+import { requireLevel } from '../fleet/apply.ts';
 import { json } from '../response.ts';
 import { defineRoutes } from '../route.ts';
 

@@ -18,6 +18,11 @@ export const maintenanceRow = z.object({
   Service: text.describe("The id of the service, or '' for the whole node."),
   Reason: text,
   Until: text.describe("When the maintenance ends by itself, or '' if it has no time limit."),
-  Planned: z.boolean().optional().describe('True for a plan, or the maintenance of the site. Turning maintenance mode off does not end it.'),
+  Planned: z
+    .boolean()
+    .optional()
+    .describe(
+      'True for a plan, or the maintenance of the site. Turning maintenance mode off does not end it.',
+    ),
 });
 export type ApiMaintenance = JsonOf<typeof maintenanceRow>;

@@ -1,20 +1,21 @@
 /** Reads the maintenance of one node. */
-import type { ResultOf } from '../../../../proto/rpc/rpc.ts';
-import { maintainedNodes } from '../../../leader/closing-hours.ts';
-import { activeUntil } from '../../../state/fsm/silences/match.ts';
-import type { State } from '../../../state/fsm/state.ts';
+
 import { canReadService } from '../../../../proto/acl/event-access.ts';
 import { ExpectedError } from '../../../../proto/errors.ts';
+import type { ResultOf } from '../../../../proto/rpc/rpc.ts';
 import { isMaintenanceId } from '../../../../proto/schema/built-in-checks.ts';
 import { nodeMaintenance } from '../../../../proto/schema/constants.ts';
 import { maintenanceRpc } from '../../../../proto/schema/rpc/maintenance.ts';
+import { maintainedNodes } from '../../../leader/closing-hours.ts';
 import {
   maintenanceEndWallMs,
   maintenanceOfAbsent,
   timeLeftMs,
 } from '../../../state/fsm/catalog/maintenance-limits.ts';
 import { plannedLimit, runningPlan, siteMaintenanceReason } from '../../../state/fsm/silences/maintenance.ts';
+import { activeUntil } from '../../../state/fsm/silences/match.ts';
 import { siteOf } from '../../../state/fsm/site-members.ts';
+import type { State } from '../../../state/fsm/state.ts';
 import { defineMethods, leaderRead } from '../method.ts';
 import { affectedEntries, announcementsOf } from './announcements.ts';
 
@@ -57,7 +58,12 @@ export const maintenanceMethods = defineMethods(maintenanceRpc, {
       const plan = runningPlan(consensus.fsm.state, node);
       if (plan !== undefined) {
         const untilWallMs = maintenanceEndWallMs(maintenanceLimits.get(node), plannedLimit);
-        rows.push({ service: '', reason: `${plan.reason} (${planText(consensus.fsm.state, node, context.clock.wallMs())})`, untilWallMs, isPlanned: true });
+        rows.push({
+          service: '',
+          reason: `${plan.reason} (${planText(consensus.fsm.state, node, context.clock.wallMs())})`,
+          untilWallMs,
+          isPlanned: true,
+        });
       }
       const site = siteOf(consensus.fsm.state, node);
       const reason = site === node ? undefined : siteMaintenanceReason(consensus.fsm.state, site);
@@ -91,9 +97,13 @@ export const maintenanceMethods = defineMethods(maintenanceRpc, {
 /** Says how to end the planned maintenance that a node is in. Several plans may overlap. */
 function planText(state: Readonly<State>, node: string, wallMs: number): string {
   const plans = [...state.silences.values()].filter(
-    (each) => each.isMaintenance && activeUntil(each, wallMs) !== null && maintainedNodes(state, each).includes(node),
+    (each) =>
+      each.isMaintenance && activeUntil(each, wallMs) !== null && maintainedNodes(state, each).includes(node),
   );
   if (plans.length === 0) return 'planned';
-  const commands = plans.slice(0, 3).map(({ id }) => `rollcall silence remove ${id}`).join('; ');
+  const commands = plans
+    .slice(0, 3)
+    .map(({ id }) => `rollcall silence remove ${id}`)
+    .join('; ');
   return `planned; to end it${plans.some(({ recurring }) => recurring) ? ' and all its repetitions' : ''}, run \`${commands}\` on a server`;
 }

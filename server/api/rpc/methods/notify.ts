@@ -1,12 +1,12 @@
 /** Notifications: what was delivered, what waits, and what failed. */
-import { messageSettingsLevel } from '../../../../proto/schema/constants.ts';
+
 import { mayEdit } from '../../../../proto/acl/editor.ts';
 import { canReadService } from '../../../../proto/acl/event-access.ts';
 import { ExpectedError } from '../../../../proto/errors.ts';
 import type { ParamsOf } from '../../../../proto/rpc/rpc.ts';
 import { runSliced } from '../../../../proto/runtime/slices/scheduler.ts';
 import type { ApiNotification, ApiReceiver } from '../../../../proto/schema/api/notify.ts';
-import { namedReceiversLevel } from '../../../../proto/schema/constants.ts';
+import { messageSettingsLevel, namedReceiversLevel } from '../../../../proto/schema/constants.ts';
 import type { ReceiverType } from '../../../../proto/schema/notify/receivers.ts';
 import { defaultReceivers } from '../../../../proto/schema/notify/settings.ts';
 import {
@@ -109,7 +109,12 @@ export const notifyMethods = defineMethods(notifyRpc, {
         HeartbeatError: monitor?.heartbeatError() ?? '',
         PageRefusal: whyPageCannotAdd(consensus.fsm.state, [[context.name, ownFiles]]) ?? '',
         ...(level >= messageSettingsLevel && {
-          Settings: { PageURL: pageUrl, Timezone: timezone, FromFile: fromFile, Saved: messageSettings !== null },
+          Settings: {
+            PageURL: pageUrl,
+            Timezone: timezone,
+            FromFile: fromFile,
+            Saved: messageSettings !== null,
+          },
         }),
         Lag: running === null ? 0 : countEvents(events.gaps, running.offset + 1, events.last),
         Receivers:

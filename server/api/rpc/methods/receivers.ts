@@ -1,8 +1,9 @@
 /** RPC methods with which an operator reads, tests and changes single receivers. No result has a secret. */
-import { isTimezone } from '../../../../proto/schema/notify/hours.ts';
+
 import { ExpectedError } from '../../../../proto/errors.ts';
 import { runSliced } from '../../../../proto/runtime/slices/scheduler.ts';
 import type { ApiDefinitionSummary } from '../../../../proto/schema/api/definitions.ts';
+import { isTimezone } from '../../../../proto/schema/notify/hours.ts';
 import { notifyConfigOf, type ReceiverConfig } from '../../../../proto/schema/notify/settings.ts';
 import { receiversRpc, type ShownDefinition } from '../../../../proto/schema/rpc/definitions.ts';
 import { isoTime } from '../../../../proto/text/iso-time.ts';
@@ -94,7 +95,9 @@ export const receiverMethods = defineMethods(receiversRpc, {
         throw new ExpectedError('BAD_REQUEST', 'the time zone must be a name such as Europe/Berlin');
       await consensus.raftNode.propose({ kind: 'notify.settings', v: 1, pageUrl, timezone });
       const by = authorOf(request, '').by || 'an operator';
-      context.logger.info(`${by} has set the link in messages to "${pageUrl}", and their time zone to "${timezone}"`);
+      context.logger.info(
+        `${by} has set the link in messages to "${pageUrl}", and their time zone to "${timezone}"`,
+      );
       return {};
     },
   },

@@ -3,7 +3,6 @@
  * from this list.
  */
 
-import { messageSettingsTable } from './message-settings.ts';
 import { aclTable } from '../acl/table.ts';
 import { responseTimesTable } from '../availability/response-times.ts';
 import { availabilityTable } from '../availability/table.ts';
@@ -28,6 +27,7 @@ import { eventsTable } from './events.ts';
 import { idempotencyTable } from './idempotency.ts';
 import { linkKeyTable } from './link-key.ts';
 import { lostContactTable } from './lost-contact.ts';
+import { messageSettingsTable } from './message-settings.ts';
 import { notifyTable } from './notify.ts';
 import { outagesTable } from './outages.ts';
 import { serverWarningsTable } from './server-warnings.ts';

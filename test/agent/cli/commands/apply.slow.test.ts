@@ -199,6 +199,8 @@ test('the URL of a cron job takes the parameters of Uptime Kuma', async () => {
     ['?status=up&msg=OK&ping=', 'passing', /OK$/],
     ['?status=down&msg=disk+full&ping=12', 'critical', /disk full$/],
     [`?status=&msg=${url}`, 'passing', /ping\/\W/],
+    ['?status=down&msg=db%20&%20files%20failed', 'critical', /db$/],
+    ['?status=up&msg=Backup%20&%20prune%20done&ping=', 'passing', /Backup$/],
     ['/0?status=UP', 'critical', /fail/],
     ['/3?status=up', 'critical', /exit code 3/],
   ] as const) {

@@ -5,6 +5,7 @@ import { type Kuma, kumaSchema } from '../../../../agent/config/kuma/schema.ts';
 import { levelOfDefinition } from '../../../../proto/schema/definitions/fleet.ts';
 import { reportNotifyMistakes } from '../../../../proto/schema/notify/mistakes.ts';
 import { notifyConfigOf, notifySchema, type Severity } from '../../../../proto/schema/notify/settings.ts';
+import { leavesNoGap } from '../../../../proto/text/cron.ts';
 import { recipientsOf } from '../../../../server/notify/routing.ts';
 
 type Tables = { [Name in keyof Kuma]?: Array<Partial<Kuma[Name][number]>> };
@@ -220,10 +221,14 @@ describe('monitors', () => {
   });
 });
 
-describe('routes', () => {
-  /** Returns who is told of a problem, after it has checked that `apply` accepts the routes. */
+describe('who is told', () => {
+  /** Returns who is told of a problem, after it has checked that `apply` accepts the file. */
   function toldOf(tables: Tables, node: string, check = 'http', severity: Severity = 'critical') {
-    const settings = notifySchema.parse(convert(tables).file.notify);
+    const { file } = convert(tables);
+    const settings = notifySchema.parse(file.notify);
+    const { receivers } =
+      [...file.targets, ...(file.fleet_checks ?? [])].find(({ name, id }) => name === node || id === check) ??
+      {};
     reportNotifyMistakes(settings, { complete: true, datacenter: 'dc1' }, (_, __, text) => expect.fail(text));
     const empty = {
       service: '',
@@ -234,7 +239,7 @@ describe('routes', () => {
       labels: {},
       meta: {},
     };
-    return recipientsOf(notifyConfigOf(settings).routes, { ...empty, node, check }, severity).map(
+    return recipientsOf(notifyConfigOf(settings).routes, { ...empty, node, check, receivers }, severity).map(
       ({ receiver, route }) =>
         route.repeatMs ? `${receiver} every ${route.repeatMs / 60_000} min` : receiver,
     );
@@ -257,40 +262,35 @@ describe('routes', () => {
     monitor_notification: links([1, 3], [2, 2], [4, 4], [5, 2]),
   };
 
-  test('there are none if all monitors have the same notifications', () => {
-    const { file, summary } = convert({
-      ...tables,
-      monitor: [{}, {}, { active: 0 }],
-      monitor_notification: links([1, 1], [2, 1]),
-    });
+  test('the file has no routes, lists Resend as a difference, and keeps the receivers of a paused monitor', () => {
+    const { file, summary } = convert(tables);
     expect(file.notify.routes).toBeUndefined();
-    expect(summary).toContain(
-      '"dev" (dev), "pager" (pager): No converted monitor uses it, but it gets all failures',
-    );
+    expect(summary).toContain('"child" (child): "Resend Notification" is left out');
+    const paused = convert({ ...tables, monitor: [{ active: 0 }], monitor_notification: links([1, 2]) });
+    expect(paused.text).toMatch(/^ +# +receivers: .*!ops.*dev/m);
   });
 
   test('a monitor has its own notifications and those of its group', () => {
-    expect(toldOf(tables, 'child')).toEqual(['dev every 30 min', 'pager']);
+    expect(toldOf(tables, 'child')).toEqual(['dev', 'pager']);
     expect(toldOf(tables, 'nas', 'db-container')).toEqual(['dev']);
     expect(toldOf(tables, 'quiet')).toEqual([]);
   });
 
-  test('the default notifications, or else all, get whatever else fails', () => {
+  test('the default notifications, or else the most used, get whatever else fails', () => {
     expect([toldOf(tables, 'nas', ''), toldOf(tables, 'added-later'), toldOf(tables, 'by-sms')]).toEqual([
       ['ops'],
       ['ops'],
       ['ops'],
     ]);
-    expect(toldOf({ ...tables, notification: [notification('ops'), pager] }, 'nas', '')).toEqual([
-      'ops',
-      'pager',
-    ]);
+    const notification = tables.notification!.map((each) => ({ ...each, is_default: 0 }));
+    expect(toldOf({ ...tables, notification }, 'nas', '')).toEqual(['dev']);
+    const monitor_notification = links([2, 1], [2, 2], [2, 3], [3, 1], [3, 3]);
+    expect(toldOf({ ...tables, notification, monitor_notification }, 'nas', '')).toEqual(['ops', 'pager']);
   });
 
-  test('warnings are sent as without routes', () => {
-    expect(toldOf(tables, 'nas', 'disk', 'warning')).toEqual(['ops every 10080 min', 'dev every 10080 min']);
-    expect(toldOf(tables, 'nas', '_agent_sync', 'warning')).toContain('pager');
-    expect(toldOf({ ...tables, notification: [pager] }, 'nas', 'disk', 'warning')).toEqual([]);
+  test('the warnings of a monitor go only to its own notifications', () => {
+    expect(toldOf(tables, 'child', 'http', 'warning')).toEqual(['dev every 10080 min']);
+    expect(toldOf(tables, 'nas', 'disk', 'warning')).toEqual(['ops every 10080 min']);
   });
 });
 
@@ -368,4 +368,29 @@ test('maintenance that has not ended becomes commands, with the times of its zon
     "--for 5h --reason 'Ada'\\''s move'",
     "--start 2027-07-02T07:00:00Z --for 10h --reason 'Ada'\\''s move'",
   ]);
+});
+
+test('a daily maintenance of a beta of Kuma 2 gets its time, in commands that rollcall accepts', () => {
+  const monitor = Array.from({ length: 120 }, (_, at) => ({ name: `m${at}` }));
+  const plan = { active: 1, strategy: 'recurring-interval', cron: '* * * * *', start_time: '02:55' };
+  const maintenance = Array(9).fill({ ...plan, duration: 2400 });
+  const monitor_maintenance = maintenance.flatMap((_, of) =>
+    monitor.map((_, at) => ({ monitor_id: at + 1, maintenance_id: of + 1 })),
+  );
+  const { summary } = convert({ monitor, maintenance, monitor_maintenance });
+  const commands = summary.match(/^ +rollcall silence add .* --cron '55 2 \* \* \*' .*--for 40m/gm)!;
+  expect(commands.map((each) => each.match(/--node/g)!.length)).toEqual(Array(8).fill([100, 20]).flat());
+  expect(summary).toContain('at most 1000 silences');
+});
+
+test.each([
+  ['* * * * *', 40, true],
+  ['0 * * * *', 60, true],
+  ['0 * * * *', 59, false],
+  ['* * * * 1-5', 40, false],
+  ['55 2 * * *', 40, false],
+])('a repetition at %s for %i minutes leaves no gap: %s', (cron, minutes, expected) => {
+  expect(leavesNoGap(cron, 'Europe/Berlin', minutes * 60_000, Date.parse('2027-07-05T12:00Z'))).toBe(
+    expected,
+  );
 });

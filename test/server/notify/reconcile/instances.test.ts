@@ -66,10 +66,7 @@ test('a crash loop that moves from node to node is notified once, although its s
   }
   run.instance('f', 'critical', 'f');
   run.seconds(15);
-  expect(run.titles()).toEqual([
-    'ops alive (shop) on d is down',
-    expect.stringMatching(/ on d was removed/),
-  ]);
+  expect(run.titles()).toEqual(['ops alive (shop) on d is down', expect.stringMatching(/ on d was removed/)]);
 });
 
 test('a cancelled deployment on many nodes is no crash loop', () => {
