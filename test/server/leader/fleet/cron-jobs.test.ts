@@ -302,7 +302,7 @@ test.each([
 ])('a late job tells of a stop of all servers for 90 s until %s', async (until, text) => {
   const { at, harness } = await started();
   const { state } = harness.fsm;
-  state.clock = { ...state.clock, stops: [{ untilWallMs: Date.parse(until), lengthMs: 90_000 }] };
+  Object.assign(state.clock, { stops: [{ untilWallMs: Date.parse(until), lengthMs: 90_000 }] });
   expect(/rollcall was off .*?Z/.exec(await at('23 04:00:00'))?.[0]).toBe(text);
 });
 
