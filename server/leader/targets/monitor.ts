@@ -168,7 +168,7 @@ export class TargetMonitor {
     );
     // A target keeps its last agents while their link is down, so that it is known to be stale because of
     // that link. It also keeps the stopped hosts of a site, so that it still belongs to that site, and the
-    // stopped hosts that are in maintenance, which holds the stale target back.
+    // hosts that have failed or are stopped in maintenance, which hold the stale target back.
     const keepsTarget = (node: string) => {
       const row = state().catalog.node(node);
       // After a restore, the link of a remote host is in doubt until that host has sent its journal.
@@ -177,7 +177,10 @@ export class TargetMonitor {
         row?.state !== 'alive' &&
         (siteOf(state(), node) !== '' || maintenanceReason(state(), node, '') !== undefined);
       return (
-        isOutOfReach(row) || isStoppedAsPlanned || linksOf({ state: state() }, { node, check: '' }).length > 0
+        row?.state === 'failed' ||
+        isOutOfReach(row) ||
+        isStoppedAsPlanned ||
+        linksOf({ state: state() }, { node, check: '' }).length > 0
       );
     };
     const moves = planned.filter(

@@ -70,6 +70,17 @@ test('a check that works again 12 s after its parent is not told', async () => {
   expect(Object.keys(told()).sort()).toEqual(['a1 db', 'service db']);
 });
 
+test('a target whose only host fails is no message of its own', async () => {
+  const { system, clock, host, told } = await started({ a1: {}, a2: {} });
+  await apply(system, { targets: [targetOf(system, 'grafana', { from: { select: { node: 'a1' } } })] });
+  await clock.settleFor(20_000);
+  host.end('power');
+  await clock.settleFor(120_000);
+  expect(Object.keys(told())).toEqual(['a1']);
+  const { problems } = await callLeader(system, 'problems.list', {});
+  expect(problems.map(({ key, status }) => `${key} ${status}`)).toContain('grafana/port stale');
+});
+
 test('what still fails is told within five seconds', async () => {
   const { clock, end, told } = await failedInMaintenance();
   await end();

@@ -234,7 +234,7 @@ test('the output of a failing target follows its agents and its definition, with
   expect(statuses()).toEqual(['pending', 'passing', 'critical']);
 });
 
-test('a restart of the only possible agent changes nothing; without it the status is unknown, which is notified', async () => {
+test('a restart of the only possible agent changes nothing; without it the status is unknown, and its failure is notified', async () => {
   const { system, statuses, notified, wait } = await withPrinter(onClients(), {}, { agents: 1 });
   const [host] = system.clients as [SystemHost];
   host.stop();
@@ -246,11 +246,13 @@ test('a restart of the only possible agent changes nothing; without it the statu
   await wait(30_000);
   expect(
     withoutProblems(system.referenceLog.events).findLast(({ Node }) => Node === 'printer')!.Output,
-  ).toContain('The status is unknown: no agent');
+  ).toContain('The status is unknown: none of its agents has a result (a1 has failed)');
   host.start();
   await wait(30_000);
   expect(statuses()).toEqual(['pending', 'passing', 'stale', 'passing']);
-  expect(notified()).toEqual(['firing port', 'resolved port']);
+  expect(notified()).toEqual([]);
+  const told = system.receivers.arrivals.map(({ notification }) => notification);
+  expect(told.map(({ kind, alerts }) => `${kind} ${alerts[0]?.node}`)).toContain('firing a1');
 });
 
 test('nothing is written to Raft while nothing changes, and a new leader moves no target', async () => {

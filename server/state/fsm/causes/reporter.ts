@@ -1,6 +1,6 @@
 /**
  * The parent of a late cron job or a stale target: the remote host or site that should deliver its result. Any
- * hosts are the parents of a stale target if they are all its agents, and are all in maintenance.
+ * hosts are the parents of a stale target if they are all its agents, and have all failed or are in maintenance.
  */
 import { groupBy } from '../../../../proto/runtime/group-by.ts';
 import { isRemoteHost, isSite, type NodeRow } from '../../../../proto/schema/catalog.ts';
@@ -17,7 +17,7 @@ export const reporter: ParentKind = {
     if (parent !== undefined)
       return nodeFailures(walk, readNode(walk, parent.name)!.name).length > 0 ? [onNode(parent.name)] : [];
     const agents = (state.targetAgents.get(node) ?? []).filter((name) => readNode(walk, name));
-    return agents.every((name) => nodeFailures(walk, name)[0]?.maintenance) ? agents.map(onNode) : [];
+    return agents.every((name) => nodeFailures(walk, name).length > 0) ? agents.map(onNode) : [];
   },
   failuresOf: (walk, { node }) => nodeFailures(walk, node),
   children({ state }, { node, check }) {
@@ -25,10 +25,9 @@ export const reporter: ParentKind = {
     const isOfSite = isSite(state.catalog.node(node));
     const reporters = [node, ...answeringHosts(state, node).map(({ name }) => name)];
     const jobs = reporters.flatMap((name) => jobsOf(state, name));
-    const targets = targetsOf(state, [node]).filter((target) => onlyAgentOf(state, target));
     return [
       ...jobs.flatMap((job) => checksOf(state, job, isOfSite)),
-      ...targets.flatMap((target) => checksOf(state, target, true)),
+      ...targetsOf(state, [node]).flatMap((target) => checksOf(state, target, !!onlyAgentOf(state, target))),
     ];
   },
   cutsOff: true,

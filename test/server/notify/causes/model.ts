@@ -195,9 +195,10 @@ function failedParents(model: Model, failure: Failure): Failure[] {
     parents.push(...node.agents.map(({ site }) => site!));
   if (isHost(node)) parents.push(...failuresOfNode(model, node));
   parents.push(...failure.dependsOn.flatMap((each) => failuresOfDependency(model, each)));
-  if (status === 'late') parents.push(...node.agents.filter(isDown));
+  if (status === 'late') parents.push(...node.agents.flatMap((agent) => failuresOfNode(model, agent)));
   if (status === 'stale') {
     parents.push(...node.agents.filter(({ kind, site }) => kind === 'remote' && site === undefined));
+    if (node.agents.every((agent) => failuresOfNode(model, agent).length > 0)) parents.push(...node.agents);
     const named = (check: Check) =>
       failure.dependsOn.some((each) => each.check === check) ||
       (check.affectsDiscovery &&
