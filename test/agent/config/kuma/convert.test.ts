@@ -333,7 +333,7 @@ test.each([
   ],
 ])('the notification %o becomes a receiver', (config, receiver) => {
   expect(convert({ notification: [notification('On call', config)] }).file.notify.receivers).toEqual([
-    { name: 'on-call', ...receiver },
+    { name: 'on-call', ...receiver, default: true },
   ]);
 });
 
