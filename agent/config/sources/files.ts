@@ -185,7 +185,7 @@ export function unreadableText(error: unknown, path: string): string {
       : 'If the agent runs as that user';
   return existsSync(path)
     ? `permission denied for the user ${user}. ${runs}, run ${command(quoted(path))}`
-    : `the user ${user} may not open its folder. ${runs}, move the file to a folder such as /etc/rollcall, write the new path here, and run ${command('FILE')}`;
+    : `the user ${user} may not open its folder. ${runs}, move the file to /etc or another open folder, write the new path here, and run ${command('FILE')}`;
 }
 
 function userName(): string {

@@ -1,3 +1,5 @@
+import { NotifyRules } from '../../../server/notify/rules.ts';
+import { VirtualClock } from '../../sim/machine/clock.ts';
 import { expect, test } from 'vitest';
 import { callLeader } from '../../sim/system/applying.ts';
 import { notifySettings } from '../../sim/system/receivers.ts';
@@ -49,4 +51,18 @@ test('messages use the link and the time zone of the web page, unless a file has
     ['https://page.example', 'Asia/Tokyo'],
     ['https://file.example', 'Asia/Tokyo'],
   ]);
+});
+
+test('only a receiver that names a file can take too long to read', async () => {
+  const clock = new VirtualClock();
+  const admit = (resolved: unknown) =>
+    new Promise((resolve) => clock.after(5_000, () => resolve({ resolved, secrets: [] })));
+  const ports = { clock, own: { config: () => null }, applied: { admit, files: () => [] } };
+  const receivers = [
+    { name: 'phone', type: 'apprise', url: 'gotify://push.example/token' },
+    { name: 'run', type: 'exec', args: ['/mnt/page'] },
+  ];
+  const examined = new NotifyRules(ports as never).examine({ receivers } as never);
+  await clock.settleFor(11_000);
+  expect((await examined).refused).toEqual([['the receiver run', 'reading its files takes more than 2 s']]);
 });

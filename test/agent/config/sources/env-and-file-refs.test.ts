@@ -58,3 +58,15 @@ test('an unresolved reference is an error, or a warning when only files are vali
   expect(partial.problems).toHaveLength(3);
   for (const line of partial.problems) expect(line).toContain(': warning: ');
 });
+
+test('a secret that the agent may not read comes with the command that helps', async () => {
+  const path = join(folder, 'my secret');
+  writeFileSync(path, 'x');
+  const problems = new Problems();
+  const tree = fromPlain({ a: `\${file:${path}}` }, { file: 'f', line: 1, column: 1 }) as SourceObject;
+  const read = () => Promise.reject(Object.assign(new Error('EACCES'), { code: 'EACCES' }));
+  await resolveRefs(tree, () => true, { env: {}, complete: true, read }, problems);
+  expect(problems.sorted([])[0]!.message).toMatch(
+    /permission denied for the user .*`sudo chgrp \w+ '.*my secret' && sudo chmod g\+r '.*my secret'`$/,
+  );
+});
