@@ -414,6 +414,8 @@ status_page: {groups: [{name: Web, services: [{node: api, name: Orders}]}]}`,
     await press('More settings');
     await field('Timeout').fill('20s');
     await press('Save');
+    await see('hook gets no warnings about the servers');
+    await press('Save anyway');
     await see('Saved by Otto');
     await photograph(page, 'imported-receivers');
 
@@ -422,7 +424,7 @@ status_page: {groups: [{name: Web, services: [{node: api, name: Orders}]}]}`,
       { name: 'k-dns', checks: [{ ...dns, dns: 'b.test' }] },
       { name: 'k-shop', title: 'Shop', checks: [get] },
     ];
-    const receivers = [{ ...hook, timeout: '20s' }, phone];
+    const receivers = [{ ...hook, timeout: '20s', default: false }, phone];
     await writeFile(file, JSON.stringify({ targets: edited, notify: { receivers } }));
     expect((await asAdmin('apply', '--for-page', file)).out).toBe('No differences (5 unchanged).\n');
     expect(applied.out + applied.error + (await asAdmin('export')).out + agent.log).not.toContain('T0KEN');

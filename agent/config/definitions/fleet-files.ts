@@ -51,7 +51,8 @@ export interface FleetFiles {
    */
   readonly definitions: Partial<Record<FleetKind, unknown[]>> & { notify?: unknown; status_page?: unknown };
   /**
-   * Puts the file, line and column before a message of the servers that begins with a key inside of `notify`.
+   * Puts the file, line and column before a message of the servers that begins with a key inside of `notify`,
+   * or with the `receivers` of a definition.
    */
   locate(message: string): string;
   /** Errors and warnings, ordered by file, line and column. */
@@ -98,8 +99,8 @@ export async function readFleetFiles(paths: readonly string[], { prune = false }
     const at = placeOfSource(onDisk[0]!);
     problems.warning(at, [], `${omissions.length - omissionsMax} more files are skipped or empty`);
   }
-  const definitions: FleetFiles['definitions'] =
-    trees.length === 0 ? {} : definitionsIn(expandDefinitions(mergeLayers(trees), problems), problems);
+  const expanded = trees.length === 0 ? undefined : expandDefinitions(mergeLayers(trees), problems);
+  const definitions: FleetFiles['definitions'] = expanded ? definitionsIn(expanded, problems) : {};
   const files = read.map(({ path }) => path);
   const notify = mergedNotify(trees, problems);
   if (notify !== undefined) definitions.notify = toPlain(notify);
@@ -107,7 +108,8 @@ export async function readFleetFiles(paths: readonly string[], { prune = false }
   if (page !== undefined) definitions.status_page = toPlain(page);
   return {
     definitions,
-    locate: (message) => locate(notify, message),
+    locate: (message) =>
+      locate(notify, /^notify\.(\S+): /, locate(expanded, /^(\w+\[\d+\]\.receivers): /, message)),
     problems: problems.sorted(files),
     files,
   };
@@ -167,11 +169,11 @@ function mergedNotify(trees: readonly SourceObject[], problems: Problems): Sourc
   return mergeLayers(maps);
 }
 
-function locate(notify: SourceNode | undefined, message: string): string {
-  const path = /^notify\.(\S+): /.exec(message)?.[1]?.match(/[^.[\]]+/g);
+function locate(tree: SourceNode | undefined, keyPattern: RegExp, message: string): string {
+  const path = keyPattern.exec(message)?.[1]?.match(/[^.[\]]+/g);
   // The message may be about a receiver or route that was applied earlier, and is not in these files.
-  if (!notify || !path || valueAt(notify, path.slice(0, 2)) === undefined) return message;
-  return `${formatPlace(placeOfValue(notify, path))}: ${message}`;
+  if (!tree || !path || valueAt(tree, path.slice(0, 2)) === undefined) return message;
+  return `${formatPlace(placeOfValue(tree, path))}: ${message}`;
 }
 
 function definitionsIn(tree: SourceObject, problems: Problems): FleetFiles['definitions'] {

@@ -100,9 +100,11 @@ export function DefinitionForm({ form, opened }: { form: Form; opened?: ApiDefin
       <div class="banner warn">
         <strong>Not saved yet.</strong>
         <Sentences texts={Losses} />
-        <button type="button" onClick={() => attempt('Saving …', save)}>
-          Save anyway
-        </button>
+        <p class="actions">
+          <button type="button" onClick={() => attempt('Saving …', save)}>
+            Save anyway
+          </button>
+        </p>
       </div>
     );
   };

@@ -1,6 +1,6 @@
 /** Shows and changes who is told of a website, a device or a cron job. */
 import type { ComponentChildren } from 'preact';
-import { useEffect, useState } from 'preact/hooks';
+import { useEffect, useRef, useState } from 'preact/hooks';
 import type { ApiDefinitionSummary } from '../../../proto/schema/api/definitions.ts';
 import type { NotifyStatus, ReceiverChoice } from '../../../proto/schema/api/notify.ts';
 import type { ApiApplyResult } from '../../api/http/fleet/apply-schemas.ts';
@@ -13,7 +13,10 @@ import { list } from './forms.ts';
 /** Returns undefined while loading, and null without an answer, as from a leader of release 1.3. */
 export function useReceiverChoice(node: string): ReceiverChoice | null | undefined {
   const [choice] = usePolled<ReceiverChoice>(withParams('/v1/notify/receivers', { node }), 10_000);
-  return typeof choice === 'string' ? null : choice;
+  // A failed poll must not take the switches out of an open form.
+  const last = useRef<ReceiverChoice | null>(null);
+  if (typeof choice === 'object') last.current = choice;
+  return choice === undefined ? undefined : last.current;
 }
 
 export function WhoIsTold({ node }: { node: string }) {
@@ -110,9 +113,11 @@ export function RemovalQuestion({ of: { Kind, Name }, title, remove, children }:
     <div class="banner bad">
       <p>{children}</p>
       <Sentences texts={answer.Warnings} />
-      <ChangeButton change={remove} isAllowed>
-        Remove {title}
-      </ChangeButton>
+      <p class="actions">
+        <ChangeButton change={remove} isAllowed>
+          Remove {title}
+        </ChangeButton>
+      </p>
     </div>
   );
 }

@@ -125,7 +125,7 @@ test.each([
 
 test('a removed receiver leaves the definitions of the page, which keep their limits, but not those of a file', () => {
   const cluster = new Cluster(5);
-  for (const receiver of [chat, ops, mail]) cluster.save(receiver);
+  for (const receiver of [chat, ops, { ...chat, name: 'mail' }]) cluster.save(receiver);
   const checks = [{ id: 'web', http: 'https://example.com', interval: '1m' }];
   const shop = { name: 'shop', Receivers: ['!chat', 'ops'], checks };
   const { plan } = finish(planEdit(cluster.state, 'targets', shop, null, 'editor-1'));
