@@ -232,3 +232,12 @@ test.each([
     ),
   ).toMatch(wanted);
 });
+
+test('no token is called unknown until those of `rollcall init` are stored', async () => {
+  const { cluster, leader } = await start();
+  const resolve = () => until(cluster, leader.rpc.call('acl.resolve', { secret: 'operator' }));
+  await expect(resolve()).rejects.toThrow('ACL not found');
+  // As in the moment after the first election.
+  Object.assign(leader.consensus.fsm.state, { caFingerprint: '' });
+  await expect(resolve()).rejects.toMatchObject({ code: 'NO_LEADER' });
+});
