@@ -1,6 +1,6 @@
+import { expect, test } from 'vitest';
 import { NotifyRules } from '../../../server/notify/rules.ts';
 import { VirtualClock } from '../../sim/machine/clock.ts';
-import { expect, test } from 'vitest';
 import { callLeader } from '../../sim/system/applying.ts';
 import { notifySettings } from '../../sim/system/receivers.ts';
 import { startSystem } from '../leader/self-monitoring/system.ts';

@@ -26,7 +26,9 @@ test('maint turns maintenance mode on and off and lists it', async () => {
   });
   const disabled = await ask(answers, ['maint', '--disable', '--service', 'web:1']);
   expect(disabled.out).toBe('Maintenance mode of the service web:1 is off.\n');
-  expect(Object.fromEntries(disabled.requests.find(({ method }) => method === 'PUT')!.query)).toEqual({ enable: 'false' });
+  expect(Object.fromEntries(disabled.requests.find(({ method }) => method === 'PUT')!.query)).toEqual({
+    enable: 'false',
+  });
   expect((await ask(answers, ['maint'])).out).toBe(
     'Node  Service  Ends                  Reason\nn1             never                 new kernel\nn1    web:1    2026-12-24 22:00:00Z  deploy\n',
   );
