@@ -54,7 +54,7 @@ test.each([
   [job('timeout: 1h'), 'did you mean "every"?'],
   [job('cron: "0 3 * * *", tz: UTC'), 'did you mean "timezone"?'],
   [job('every: 1h, command: backup.sh'), 'let the job report to the URL'],
-  [job('every: 1h, channels: "*"'), 'notify.routes on the servers'],
+  [job('every: 1h, channels: "*"'), 'write receivers: [NAME]'],
   [job('every: 1h, colour: red'), 'the keys here are name, title, meta,'],
   [target('', 'ping: 192.0.2.1'), 'did you mean "icmp"?'],
   [target('', 'url: "http://a/"'), 'did you mean "http"?'],
@@ -147,7 +147,7 @@ test.each([
   [
     routes('{receiver: ops, match: {service: shop}}'),
     0,
-    '{receiver: ops, match: {kind: node, severity: critical}}',
+    'no route matches a host that fails, so nobody would be told: give a receiver `default: true`',
   ],
   [routes('{receiver: ops, match: {kind: node}}'), 0, 'no route matches a critical check'],
   [`notify: {${receivers}}`, 0, 'store it with `rollcall apply`'],
@@ -194,7 +194,7 @@ test('a receiver that no route names gets the sample', async () => {
   const folder = folderWith(routes('{receiver: ops}').replace('receivers: [', `receivers: [${fresh}, `));
   expect(await rollcall(['notify', 'test', 'fresh', '-c', folder])).toMatchObject({
     code: 0,
-    error: expect.stringContaining('add a route such as {receiver: fresh}'),
+    error: expect.stringContaining('no route names "fresh"'),
   });
   expect(hook.requests).toHaveLength(1);
 });

@@ -140,6 +140,8 @@ describeWithPeers('guides to notifications, events and uptime', ['curl'], () => 
     );
     server.save('receivers.yaml', `notify: {receivers: [${receivers.join(', ')}]}`);
     await server.run('sudo rollcall apply receivers.yaml');
+    // The routes of the guide do not name these receivers of the earlier guides.
+    await server.run('sudo rollcall remove receiver ada phone');
     await client.follow(guide, '1. Label the checks');
     await server.follow(guide, '2. Write the routes');
     await server.follow(guide, 'Check that it works');

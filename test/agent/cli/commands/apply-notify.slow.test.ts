@@ -161,7 +161,7 @@ test('a change that takes everything from a receiver or a cron job needs --prune
   expect(await apply(job('[mor]'))).toMatch(/applied.yml:1:.*no receiver "mor": did you mean "more"/);
   const routes = 'notify: {routes: [{receiver: ops, match: {kind: node}}]}';
   expect(await apply(`${job('[more]')}\n${routes}`)).toContain('Applied');
-  expect(await run('notify', 'explain', 'job')).toMatch(/^critical +more +receivers /m);
+  expect(await run('notify', 'explain', 'job/run')).toMatch(/^critical +more +receivers /m);
   expect(await apply(rules('ops', '(hidden)'), '--prune')).toContain(
     '"job" in an applied file names the receiver "more"',
   );
