@@ -1,6 +1,6 @@
 /**
  * An operator follows the upgrade guide while the cluster is under load: from the previous release to this
- * version, back, up again, and the finalization, which `notify.warnings_after` needs. The operator then follows
+ * version, back, up again, and the finalization, which `default` of a receiver needs. The operator then follows
  * the guide to hosts behind NAT. A client agent and a remote agent stay on the previous release. At the end
  * all servers are lost, and the remote agents return to a restored server.
  */
@@ -197,7 +197,7 @@ step(
         .toMatchObject({ serfHealth: 'passing', new: 'passing' });
     }
     expect(await Promise.all([till1, till2].map(agentPid))).toEqual(pids);
-    expect(await newServer.run('rollcall export')).toContain('warnings_after: 1h');
+    expect(await newServer.run('rollcall export')).toContain('default: true');
     expect(await get(newServer, '/v1/catalog/nodes?node-meta=site:lisbon')).toMatchObject([
       { Node: 'lisbon' },
       { Node: 'till-1' },
@@ -248,8 +248,9 @@ function finalize(): Promise<Outcome> {
 
 /** Uses a feature that needs the command level of this version. */
 async function applyNewKey(): Promise<Outcome> {
-  await server1.write('/root/warnings.yaml', 'notify: {warnings_after: 1h}\n');
-  return server1.attempt('rollcall apply /root/warnings.yaml');
+  const receiver = '{name: ops, type: webhook, url: (hidden), default: true}';
+  await server1.write('/root/default.yaml', `notify: {receivers: [${receiver}]}\n`);
+  return server1.attempt('rollcall apply /root/default.yaml');
 }
 
 async function lead(server: Host): Promise<void> {

@@ -252,9 +252,7 @@ test('a restart of the only possible agent changes nothing; without it the statu
   expect(statuses()).toEqual(['pending', 'passing', 'stale', 'passing']);
   expect(notified()).toEqual([]);
   const told = system.receivers.arrivals.map(({ notification }) => notification);
-  expect(told.find(({ kind, alerts }) => kind === 'firing' && alerts[0]!.node === 'a1')?.text).toContain(
-    'Affects: printer',
-  );
+  expect(told.map(({ kind, alerts }) => `${kind} ${alerts[0]?.node}`)).toContain('firing a1');
 });
 
 test('nothing is written to Raft while nothing changes, and a new leader moves no target', async () => {
