@@ -9,7 +9,8 @@ interface Outage {
   readonly name: string;
   readonly fromS: number;
   toS: number | null;
-  isFlapping: boolean;
+  /** The kinds of its messages before the end. */
+  readonly kinds: string[];
 }
 
 /** The slowest verdict: an interval of 59 s, or a late job, and then the wait of 70 s for a remote parent. */
@@ -37,12 +38,10 @@ function outagesOf(told: readonly Told[]): Outage[] {
     if (/^s\d\//.test(name) || kind === 'acknowledged') continue;
     const open = outages.find((each) => each.name === name && each.toS === null);
     const isUp = ['passing', 'warning', 'alive'].includes(status);
-    // This closes the incident of a warning that has become critical. The outage has a message of its own.
-    if (/resolved/.test(kind) && !isUp) continue;
     if (kind !== 'flapping' && isUp) {
       if (open) open.toS = atS;
-    } else if (open) open.isFlapping ||= kind === 'flapping';
-    else outages.push({ name, fromS: atS, toS: null, isFlapping: kind === 'flapping' });
+    } else if (open) open.kinds.push(kind);
+    else outages.push({ name, fromS: atS, toS: null, kinds: [kind] });
   }
   return outages;
 }
@@ -98,19 +97,22 @@ function compare(
       Outage[],
     ];
     const thing = thingOf(things, { name });
-    if (related.includes(thing!)) continue;
+    // The outage guard counts a share of all nodes, and its message also lists what is held back.
+    const isMassFailure = [...before, ...after].some(({ kinds }) => kinds.includes('outage'));
+    if (related.includes(thing!) || isMassFailure) continue;
     // The leader's tasks run once a second. If other failures differ, so does the outage guard's wait of 10 s.
-    let startS = difference === 'a warning' || difference === 'acknowledgements' ? 2 : 12;
+    let toleranceS = difference === 'a warning' || difference === 'acknowledgements' ? 2 : 12;
     // Other agents check a target at other moments.
-    if (movesChecks(difference)) startS += thing?.intervalS ?? 0;
+    if (movesChecks(difference)) toleranceS += thing?.intervalS ?? 0;
     // A new leader waits 30 s for the reports of jobs, and counts the 60 s of a remote host's silence anew.
-    if (difference === 'a new leader') startS += 60;
-    // A check has to stay a warning for 30 s before that is told.
-    const endS = startS + (difference === 'a warning' ? 30 : 0);
+    if (difference === 'a new leader') toleranceS += 60;
+    // A flapping check that fails for a minute is told again, and checks that move can reach that minute.
+    const kindsOf = ({ kinds }: Outage) =>
+      (movesChecks(difference) && kinds.includes('flapping')) || kinds.join();
     const isSame = (a: Outage, b: Outage) =>
-      a.isFlapping === b.isFlapping &&
-      Math.abs(a.fromS - b.fromS) <= startS &&
-      Math.abs((a.toS ?? -1e9) - (b.toS ?? -1e9)) <= endS;
+      kindsOf(a) === kindsOf(b) &&
+      Math.abs(a.fromS - b.fromS) <= toleranceS &&
+      Math.abs((a.toS ?? -1e9) - (b.toS ?? -1e9)) <= toleranceS;
     if (before.length === after.length && before.every((each, n) => isSame(each, after[n]!))) continue;
     const [without, within] = [before, after].map(
       (list) => list.map(textOf).join(', ') || `nothing about ${name}`,
@@ -127,6 +129,6 @@ function thingOf(things: readonly Thing[], { name }: Pick<Outage, 'name'>): Thin
   return things.find((each) => each.name === name.replace(/^service |-till\/$/, ''));
 }
 
-function textOf({ name, fromS, toS, isFlapping }: Outage): string {
-  return `${name} ${isFlapping ? 'flapping' : 'down'} from ${Math.round(fromS)} s ${toS === null ? 'without an end' : `to ${Math.round(toS)} s`}`;
+function textOf({ name, fromS, toS, kinds }: Outage): string {
+  return `${name} (${kinds.join(' ')}) from ${Math.round(fromS)} s ${toS === null ? 'without an end' : `to ${Math.round(toS)} s`}`;
 }
