@@ -130,7 +130,8 @@ function quietStory(random: SeededRandom, group: readonly Thing[], earliestS: nu
   const toS = fromS + random.int(150, 220);
   // Maintenance also covers what needs a healthy parent. A silence or a pause does so only if the parent fails.
   const isMaintenance = way !== 'silence' && way !== 'pause';
-  const covered = group.filter((each) => isMaintenance && needs(each, thing));
+  // What only reports through a remote host does not depend on it, so its own failures are told.
+  const covered = group.filter((each) => isMaintenance && needs(each, thing) && thing.kind !== 'remote host');
   const broken = random.chance(0.5) ? thing : random.pick([thing, ...covered]);
   // A host that has just been switched on is not repaired yet: it has to connect, and its job has to run.
   const marginS = isMachine(broken) ? random.int(30, 50) : random.pick([1, 3, 5, 10, 20, 45]);
