@@ -104,6 +104,8 @@ function compare(
     let toleranceS = difference === 'a warning' || difference === 'acknowledgements' ? 2 : 12;
     // Other agents check a target at other moments.
     if (movesChecks(difference)) toleranceS += thing?.intervalS ?? 0;
+    // A target that loses an agent gets a spare one, or else waits 30 s before the others decide alone.
+    if (difference === 'a new host') toleranceS += 30;
     // A new leader waits 30 s for the reports of jobs, and counts the 60 s of a remote host's silence anew.
     if (difference === 'a new leader') toleranceS += 60;
     // A flapping check that fails for a minute is told again, and checks that move can reach that minute.
