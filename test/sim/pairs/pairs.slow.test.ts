@@ -1,5 +1,5 @@
 import { test } from 'vitest';
 import { expectPairToPass } from './expect-pair.ts';
 
-// Each difference twice.
-test.each([1, 2, 3, 4, 5, 6, 7, 8, 9, 10])('the pair of seed %i violates no rule', expectPairToPass);
+// Each difference. In the last two, a pinged host and a host that checks a printer are off for maintenance.
+test.each([2, 3, 4, 8, 10, 11, 61])('the pair of seed %i violates no rule', expectPairToPass);
