@@ -34,6 +34,7 @@ import { withCutOff } from './reconcile/inherited-recipients.ts';
 import { KnownProblems } from './reconcile/known-problems.ts';
 import { Pass } from './reconcile/pass.ts';
 import { notifiedOf } from './reconcile/types.ts';
+import { hasFurtherFinding } from './reconcile/warnings.ts';
 import type { FailedNotice, Notice } from './records.ts';
 import type { Subject } from './route-match.ts';
 import { activeRecipient, type Recipient, recipientsOf, serviceRecipientsOf, waitMsOf } from './routing.ts';
@@ -89,7 +90,11 @@ export function* notificationsOf(
       incident: { receiver, id },
       member,
     } of pass.memberships(problem)) {
-      if (receiver === eventLogReceiver) continue;
+      // A receiver that knows of a warning has not been told of an outage, or of a further finding.
+      const isUntold =
+        (member.severity === 'warning' && problem.severity === 'critical') ||
+        hasFurtherFinding(progress.get(problem.id)?.warning, member);
+      if (receiver === eventLogReceiver || isUntold) continue;
       const isWaiting =
         undelivered.has(`${receiver} ${id}`) || undelivered.has(`${receiver} ${member.alert.offset}`);
       (isWaiting ? waiting : notified).add(receiver);

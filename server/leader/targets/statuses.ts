@@ -177,7 +177,8 @@ export class TargetStatuses {
       // no result.
       const isTie = majority.isTie || majority.isHalfWorse;
       const limitMs = intervalsMax * (definition?.intervalMs || cronIntervalMs);
-      const isLongTie = isTie && lastedMs(`tie ${name}/${id}`) >= limitMs;
+      // The vote of a lost agent is missing only until the others may decide alone.
+      const isLongTie = isTie && lastedMs(`tie ${name}/${id}`) >= limitMs && !this.#lost.has(name);
       if (isLongTie || (isWarnedOf(id) && (isTie || isWaiting))) ties.push(id);
       else isOutdated ||= isWarnedOf(id);
       // The title of the warning says which agent sees what.

@@ -119,7 +119,22 @@ function batchByRoute(receiver: ReceiverInput, joinable: Incident | undefined, n
     return { kind: incident.kind, lane, scope: incident.scope, news: [news], incident };
   }
   const kind = receiver.ungrouped || recipient.route.group === null ? 'single' : 'group';
+  if (kind === 'single' && known !== undefined && takesOverGroup(receiver, known.holder.incident))
+    return { kind, lane, scope: '', news: [news], incident: { ...known.holder.incident, kind, lane } };
   return { kind, lane, scope: '', news: [news], incident: joinable };
+}
+
+/**
+ * Whether an outage continues the incident of its warning, which is alone in its group. A webhook would otherwise
+ * get a `resolved` for that incident right after the outage, and its reader a second message. PagerDuty needs a
+ * new incident to page, and people are not sent that `resolved`.
+ */
+function takesOverGroup(
+  { isForPeople, staysAcknowledged, outbox }: ReceiverInput,
+  incident: Incident,
+): boolean {
+  const isAlone = incident.kind === 'group' && incident.members.length === 1;
+  return isAlone && !isForPeople && !staysAcknowledged && !outbox.isWaiting(incident.lane);
 }
 
 /** Whether the failure is one of those because of which an outage was declared. */

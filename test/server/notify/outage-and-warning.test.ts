@@ -2,6 +2,7 @@
 import { expect, test } from 'vitest';
 import type { Notice } from '../../../server/notify/records.ts';
 import { SeededRandom } from '../../sim/machine/random.ts';
+import { listedProblems } from './causes/listed.ts';
 import { acknowledge, silenceNodes } from './commands.ts';
 import { Scenario } from './scenario.ts';
 
@@ -82,6 +83,31 @@ test.each([
   run.disk('warning', seconds);
   run.disk('passing', 5 * minutes);
   expect(run.sent.map((notice) => run.render(notice).text.split('\n')[0])).toEqual(texts);
+});
+
+test('a webhook gets an outage in the incident of the warning before it, and a later warning in another', () => {
+  const run = new Scenario();
+  run.check('disk', {}, 'db');
+  run.disk('warning', 20 * minutes);
+  run.disk('critical', 60);
+  run.check('disk', { status: 'warning' }, 'db');
+  run.seconds(20 * minutes);
+  run.disk('passing', 60);
+  expect(run.take()).toEqual([
+    'ops firing 1: web (1)',
+    'ops firing 2: web (1)',
+    'ops firing 1: db (1)',
+    'ops resolved 3: web (1)',
+  ]);
+});
+
+test('the list does not count a told warning as the message about an outage', async () => {
+  const run = chat();
+  run.disk('warning', 20 * minutes);
+  run.fleet.setMaintenance('web', true);
+  run.disk('critical', 60);
+  const { problems } = await listedProblems(run);
+  expect(problems.find(({ check }) => check === 'disk')?.notified).toEqual([]);
 });
 
 test('the end of an outage is told during a silence, with the new output', () => {
