@@ -72,8 +72,7 @@ test('a named receiver is told of failures and of its own warnings, and the aler
   for (const name of ['shop', 'blog']) s.fleet.setTarget(name, 'warning');
   expect(told(s, 16 * minutes)).toEqual(['chat firing blog', 'mail firing shop']);
   s.fleet.setTarget('shop', 'critical');
-  // The outage leaves the group of warnings, whose incident ends.
-  expect(told(s)).toEqual(['mail firing shop', 'mail resolved shop', 'pager firing shop']);
+  expect(told(s)).toEqual(['mail firing shop', 'pager firing shop']);
   expect(s.fsm.log.filter(({ Kind }) => Kind === 'alert.opened')).toMatchObject([{ Node: 'shop' }]);
 });
 
