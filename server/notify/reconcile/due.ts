@@ -80,11 +80,11 @@ export function progressOf(pass: Pass, problem: Problem): Progress | null {
     earlier !== null ? before?.releasedClusterMs == null : before?.isAcknowledged && !isAcknowledged;
   const afterRootClusterMs = () => pass.now.clusterMs + waitOf(pass.input.state, problem).recoveryMs;
   const releasedClusterMs = earlier === 'parent' ? afterRootClusterMs() : pass.now.clusterMs;
+  // An outage has not waited for what held the warning before it back.
+  const same = before?.severity === 'warning' && problem.severity === 'critical' ? undefined : before;
   // The wait gets shorter if a workload turns out to have a fault of its own.
   const releasedBefore =
-    before?.releasedClusterMs == null || (before.severity === 'warning' && problem.severity === 'critical')
-      ? null
-      : Math.min(before.releasedClusterMs, afterRootClusterMs());
+    same?.releasedClusterMs == null ? null : Math.min(same.releasedClusterMs, afterRootClusterMs());
   const warning = suppressedBy === null ? warningOf(pass, problem, isAcknowledged) : undefined;
   const receivers = pass.named(problem);
   return {
@@ -92,7 +92,7 @@ export function progressOf(pass: Pass, problem: Problem): Progress | null {
     suppressedBy,
     isAcknowledged,
     releasedClusterMs: isFree ? (isReleased ? releasedClusterMs : releasedBefore) : null,
-    parent: suppressedBy === 'unconfirmed' ? '' : (suppression?.parent?.name ?? before?.parent ?? ''),
+    parent: suppressedBy === 'unconfirmed' ? '' : (suppression?.parent?.name ?? same?.parent ?? ''),
     due: [],
     announced: before?.announced ?? null,
     ended: isOpen ? null : withRoutedMeta(pass, problem),

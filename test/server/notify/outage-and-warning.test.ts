@@ -141,6 +141,19 @@ test('an outage after a long warning waits for the verdict about its parent', ()
   expect(run.titles()).toEqual(['ops router has failed']);
 });
 
+test('an outage does not name the parent for which only the warning before it has waited', () => {
+  const { run, set } = withOldWarning('router');
+  run.fleet.fail('router');
+  run.seconds(60);
+  run.fleet.start('router');
+  run.seconds(120);
+  set('critical', 20);
+  expect(run.render(run.sent.at(-1)!)).toMatchObject({
+    title: 'web: app is critical',
+    text: expect.not.stringContaining('router'),
+  });
+});
+
 test('the time as a warning does not use up the 24 hours for which maintenance holds an outage back', () => {
   const { run, set } = withOldWarning('web-1');
   run.fleet.setMaintenance('web-1', true);
