@@ -20,8 +20,8 @@ const bugs: readonly Mutant[] = [
     name: 'flapping-hides-failure',
     bug: 'a flapping check that fails for good is not notified as failing',
     file: 'server/notify/reconcile/follow-up.ts',
-    from: " && !(flapping === 'yes' && severity === current)",
-    to: '',
+    from: "flapping !== 'yes' || severity !== current",
+    to: 'true',
   },
   {
     name: 'flapping-stops-repeats',
