@@ -57,7 +57,7 @@ export function convertKuma(kuma: Kuma, host: ThisHost): { text: string; summary
       'Maintenance is not in the file. Run these commands after rollcall apply:',
       maintenanceCommands(kuma, monitors, timezone, host.nowWallMs),
     ),
-    ...section('In general:', generalNotes(monitors, defaults)),
+    ...section('In general:', generalNotes(monitors, receivers.length > 0, defaults)),
     `Monitors: ${kuma.monitor.length} in Uptime Kuma, ${monitors.length} converted, ${leftOut.length} left out, ${paused.length} paused` +
       (groupCount === 0 ? '.' : `, and ${groupCount} of the type Group, now the label "group".`),
     `Notifications: ${receivers.length} of ${allReceivers.length} converted.`,
@@ -96,7 +96,11 @@ function notesOf(items: readonly Converted[]): string[] {
 }
 
 /** Returns the differences that depend on the websites and hosts, and cannot be seen in the database. */
-function generalNotes(monitors: readonly ConvertedMonitor[], defaults: readonly string[]): string[] {
+function generalNotes(
+  monitors: readonly ConvertedMonitor[],
+  hasReceivers: boolean,
+  defaults: readonly string[],
+): string[] {
   const checks = monitors.flatMap(({ keys }) => (keys!.checks ?? []) as Keys[]);
   const rows = monitors.map(({ withGroups }) => withGroups[0]);
   return [
@@ -110,9 +114,11 @@ function generalNotes(monitors: readonly ConvertedMonitor[], defaults: readonly 
       'Kuma accepts [0] after a value that is not a list. If a check says that such a JSON path is missing, remove the [0].',
     rows.some((row) => row.domain_expiry_notification) &&
       'rollcall warns before a certificate expires, but not before a domain does. Turn on the reminders of your registrar.',
-    defaults.length > 0 &&
-      `The receivers of a monitor also get its warnings, for example about a certificate, except PagerDuty. Failures of hosts, and of what you add later, go to ${defaults.join(', ')}. "Gets everything" in the form of a receiver changes that.`,
-    defaults.length === 0 && 'The file has no receiver, so nobody is notified. Add one on the web page.',
+    hasReceivers &&
+      `The receivers of a monitor also get its warnings, for example about a certificate, except PagerDuty. Failures of hosts, and of what you add later, go to ${defaults.join(', ') || 'nobody, and warnings about rollcall itself to all receivers'}. "Gets everything" in the form of a receiver changes that.`,
+    rows.some((row) => row.description) &&
+      'The description of a monitor becomes its notes, which are a part of its messages.',
+    !hasReceivers && 'The file has no receiver, so nobody is notified. Add one on the web page.',
   ].filter((text) => text !== false);
 }
 

@@ -54,27 +54,26 @@ export function nameReceivers(
   const told = monitors.map((monitor) => notificationsOf(monitor, kuma));
   const counts = receivers.map(({ id }) => told.filter((ids) => ids.has(id)).length);
   const toldCount = told.filter((ids) => receivers.some(({ id }) => ids.has(id))).length;
-  // A failed host must reach somebody, but not the chat of every customer.
-  const defaults = [
-    receivers.filter(({ isDefault }) => isDefault),
-    receivers.filter((_, at) => counts[at] === toldCount),
-    [receivers[counts.indexOf(Math.max(...counts))]!],
-  ].find((each) => each.length > 0)!;
+  // A failed host should reach the operator, and must not reach the chat of a customer.
+  const ofKuma = receivers.filter(({ isDefault }) => isDefault);
+  const defaults = ofKuma.length > 0 ? ofKuma : receivers.filter((_, at) => counts[at]! >= 0.8 * toldCount);
   const defaultNames = defaults.map(({ name }) => name);
   for (const [at, receiver] of receivers.entries()) {
     receiver.keys!.default = defaults.includes(receiver);
     if (counts[at] === 0)
       receiver.notes.push('No converted monitor uses it. If it is not needed, remove it.');
   }
-  for (const [at, { keys, notes, withGroups }] of monitors.entries()) {
+  for (const [at, { kind, keys, notes, withGroups }] of monitors.entries()) {
     const ids = told[at]!;
     if (ids.size === 0) notes.push('As in Kuma, nobody is told when it is down.');
     else if (withGroups.some(({ resend_interval }) => resend_interval > 0))
       notes.push(
-        '"Resend Notification" is left out, so a failure is told once. For reminders, add a route with repeat.',
+        `"Resend Notification" is left out, so a failure is told once. For reminders, add a route such as {receiver: NAME, match: {${kind === 'fleet_checks' ? 'check' : 'node'}: ${keys!.id ?? keys!.name}, severity: critical}, repeat: 1h}.`,
       );
     if (ids.size > 0 && !receivers.some(({ id }) => ids.has(id))) {
-      notes.push(`Its notifications are left out, so its failures go to ${defaultNames.join(', ')}.`);
+      notes.push(
+        `Its notifications are left out, so its failures go to ${defaultNames.join(', ') || 'nobody'}.`,
+      );
       continue;
     }
     const differing = receivers.filter((each) => ids.has(each.id) !== defaults.includes(each));

@@ -11,7 +11,7 @@ type Settings = NonNullable<NotifyStatus['Settings']>;
 const fields = {
   page_url: {
     label: 'Link in messages',
-    hint: 'The address of this page, as recipients can open it. With it, a message has links that open and acknowledge the problem.',
+    hint: 'The address of this page, as recipients can open it. With it, a message has links that open and acknowledge the problem. Single sign-on needs it too.',
     proposed: base,
   },
   timezone: {

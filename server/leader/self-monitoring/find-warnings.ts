@@ -2,9 +2,11 @@
  * Decides which warnings about the servers apply. A new leader keeps an open warning until it has seen that
  * its cause is gone.
  */
+
 import type { ServerId } from '../../../proto/raft/raft.ts';
 import { freeBytesMin } from '../../../proto/runtime/store/free-space.ts';
 import { shortenedText } from '../../../proto/schema/bounded.ts';
+import type { ReceiverConfig } from '../../../proto/schema/notify/settings.ts';
 import { memberWithId } from '../../gossip-view.ts';
 import type { NotifyTask } from '../../notify/notify-task.ts';
 import { findingTexts } from '../../notify/rules.ts';
@@ -38,13 +40,13 @@ const diskRecoveryFactor = 1.25;
 
 export function findWarnings(context: MonitorContext): WarningDraft[] {
   const { leader, probes } = context;
-  const names = leader.notify.config()?.receivers.map(({ name }) => name) ?? [];
+  const receivers = leader.notify.config()?.receivers ?? [];
   return [
     ...[...probes.results].flatMap(([id, result]) => [
       voterWarning(context, id, result),
       diskWarning(leader, id, result),
     ]),
-    ...names.map((name) => deliveryWarning(context, name, names)),
+    ...receivers.map(({ name }) => deliveryWarning(context, name, receivers)),
     notifyWarning(context),
     remoteWarning(context),
     ...(leader.state().appliedNotify === '' ? configWarnings(context) : appliedWarnings(context)),
@@ -84,7 +86,7 @@ function diskWarning(leader: LeaderContext, id: ServerId, { space }: ProbeResult
 function deliveryWarning(
   { leader, delivery, notifyTask }: MonitorContext,
   name: string,
-  all: readonly string[],
+  all: readonly ReceiverConfig[],
 ): WarningDraft | null {
   const { isOpen, ...draft } = draftOf(leader, 'delivery', name, leader.id);
   const health = delivery.health.get(name);
@@ -105,13 +107,12 @@ function deliveryWarning(
   // Leave out the reason, because it quotes the receiver's response, which only tokens with `operator:read`
   // may see.
   const output = `Notifications cannot be delivered to the receiver ${name}. \`rollcall notify status\` shows the reason.`;
-  // Send the warning to all other receivers. If the failing receiver is reachable and only rejected a
-  // message, send the warning to it too, because it may accept this message.
-  return {
-    ...draft,
-    output,
-    receivers: all.filter((each) => each !== name || lastFailure?.kind === 'rejected'),
-  };
+  // A receiver with `default: false` may be a customer's chat, so it is told only if no other is left. If the
+  // failing receiver is reachable and only rejected a message, it may accept this one.
+  const others = all.filter((each) => each.name !== name);
+  const general = others.filter((each) => each.default !== false || draft.receivers.includes(each.name));
+  const receivers = (general.length > 0 ? general : others).map((each) => each.name);
+  return { ...draft, output, receivers: lastFailure?.kind === 'rejected' ? [...receivers, name] : receivers };
 }
 
 function notifyWarning({ leader, notifyTask }: MonitorContext): WarningDraft | null {

@@ -227,6 +227,10 @@ export function contentWithCauses(
       ({ node, check, serviceName }) =>
         (check === '' && serviceName !== '') || !listed.has(`${node}/${check}`),
     );
+  // Notes are not meant for a receiver that is told of a root only because of what that root holds back.
+  const isOwn = (problem: Problem | undefined) =>
+    problem !== undefined &&
+    pass.recipients(problem).some((each) => each.receiver === receiver && each.instance === undefined);
   const context = [
     ...heldBackLines(state.catalog, held),
     ...releaseLines(state, unacknowledged),
@@ -242,7 +246,9 @@ export function contentWithCauses(
     ...(only ? problemLines(state, only, pass.now.wallMs) : []),
     ...noteLines(
       state.catalog,
-      members.slice(0, alertsMax).map(({ alert }) => alert),
+      members
+        .slice(0, alertsMax)
+        .flatMap(({ problem, alert }) => (isOwn(pass.problem(problem)) ? alert : [])),
     ),
   ].join('\n');
   return {

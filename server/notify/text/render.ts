@@ -3,7 +3,9 @@
  * templates. Every attempt produces the same notification, even on another leader, unless the definitions
  * have changed in between.
  */
+
 import type { NotifyConfig } from '../../../proto/schema/notify/settings.ts';
+import { titleBreak } from '../../../proto/text/node-title.ts';
 import type { Catalog } from '../../state/catalog/catalog.ts';
 import { ackUrl } from '../ack-links.ts';
 import { type Alert, alertsMax, type Notification } from '../notification.ts';
@@ -67,7 +69,7 @@ export function plainTitle(
     { ...notice, alerts, receiver: '', incident: '', number: 0, url: '', ackUrl: '' },
     {},
     0,
-  );
+  ).replaceAll(titleBreak, '');
 }
 
 /**

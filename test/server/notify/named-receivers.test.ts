@@ -183,3 +183,17 @@ test.each([[['mail', '!mail']], [['']], [['team-*']]])('receivers: %j is refused
     errors: [{ path: ['receivers'] }],
   });
 });
+
+test('a receiver that is told of a root for its own website does not get the notes of that root', () => {
+  const root = target('router', [], {
+    title: 'gw.example.com',
+    checks: [{ ...checks[0], notes: 'Call Ada' }],
+  });
+  const shop = target('shop', ['mail'], { checks: [{ ...checks[0], depends_on: [{ node: 'router' }] }] });
+  const s = scenario([root, shop]);
+  for (const name of ['router', 'shop']) s.fleet.setTarget(name, 'critical');
+  s.seconds(60);
+  const told = s.sent.map((notice) => [notice.receiver, s.render(notice).text.includes('Call Ada')]);
+  expect(Object.fromEntries(told)).toEqual({ chat: true, mail: false });
+  expect(s.fsm.log.find(({ Kind }) => Kind === 'alert.opened')?.Title).toContain('gw.example.com');
+});

@@ -276,7 +276,7 @@ describe('who is told', () => {
     expect(toldOf(tables, 'quiet')).toEqual([]);
   });
 
-  test('the default notifications, or else the most used, get whatever else fails', () => {
+  test('the default notifications, or else those of nearly all monitors, get whatever else fails', () => {
     expect([toldOf(tables, 'nas', ''), toldOf(tables, 'added-later'), toldOf(tables, 'by-sms')]).toEqual([
       ['ops'],
       ['ops'],
@@ -284,6 +284,9 @@ describe('who is told', () => {
     ]);
     const notification = tables.notification!.map((each) => ({ ...each, is_default: 0 }));
     expect(toldOf({ ...tables, notification }, 'nas', '')).toEqual(['dev']);
+    const ofCustomers = { ...tables, notification, monitor_notification: links([2, 1], [3, 2]) };
+    expect(toldOf(ofCustomers, 'nas', '')).toEqual([]);
+    expect(convert(ofCustomers).summary).toContain('go to nobody');
     const monitor_notification = links([2, 1], [2, 2], [2, 3], [3, 1], [3, 3]);
     expect(toldOf({ ...tables, notification, monitor_notification }, 'nas', '')).toEqual(['ops', 'pager']);
   });

@@ -27,6 +27,26 @@ async function startServers(count: number, prepare: (receivers: TestReceivers) =
   return { cluster, receivers, leader: await cluster.grow(count) };
 }
 
+test("a customer's receiver is not told that another receiver is broken", async () => {
+  const cluster = new TestCluster('delivery');
+  const customer = { ...webhook('customer'), default: false };
+  const receivers = new TestReceivers({ receivers: [webhook('ops'), webhook('broken'), customer] });
+  const told = new Set<string>();
+  receivers.answer = ({ receiver, alerts }) => {
+    if (receiver === 'broken') return { kind: 'retry', reason: 'HTTP 500' };
+    if (alerts[0]?.check === '_server_delivery') told.add(receiver);
+    return { kind: 'delivered', detail: '' };
+  };
+  cluster.notify = () => receivers;
+  const leader = await cluster.grow(1);
+  await until(
+    cluster,
+    leader.rpc.call('catalog.write', { body: setCheck('web', 'critical'), idempotencyKey: null }),
+  );
+  await cluster.settle(120_000);
+  expect([...told]).toEqual(['ops']);
+});
+
 test.each([
   ['rejects everything', () => ({ kind: 'rejected', reason: 'HTTP 400' }) as const],
   ['never answers', () => new Promise<never>(() => {})],

@@ -145,8 +145,8 @@ test('a receiver that is told of the removal of the check is told that the servi
   run.record({ kind: 'service.remove', service: 'a' });
   run.seconds(60);
   expect(run.titles()).toEqual([
-    expect.stringMatching(/web: .* is critical/),
-    expect.stringMatching(/web: .* was removed/),
+    'ops alive (shop) on web is down',
+    'ops alive (shop) on web was removed after 1 min',
     'ops shop is down',
   ]);
   run.instance('b', 'passing');
