@@ -185,6 +185,13 @@ function sinceImprovement(pass: Pass, member: Member): Member {
   return { ...member, alert: { ...member.alert, sinceWallMs: changedWallMsOf(pass, member), healthyMs: 0 } };
 }
 
+/** A warning can be open for weeks, so each message about its group says what is wrong now. */
+function withCurrentWarning(pass: Pass, member: Member, kind: Incident['kind']): Member {
+  const problem = member.current === 'warning' ? pass.problem(member.problem) : undefined;
+  if (problem === undefined || pass.suppression(problem) !== null) return member;
+  return { ...member, alert: { ...member.alert, output: shortOutput(problem.output, kind) } };
+}
+
 /** Returns when the member got its current severity, in Unix milliseconds. */
 export function changedWallMsOf({ now }: Pass, { changedClusterMs }: Member): number {
   return now.wallMs - (now.clusterMs - changedClusterMs);
@@ -198,11 +205,11 @@ export function failingContent(pass: Pass, incident: Incident, failing: readonly
 /** Like `failingContent`, but also lists the members that no agent has confirmed since a restore. */
 export function contentWithCauses(
   pass: Pass,
-  { scope, receiver }: Incident,
+  { scope, receiver, kind }: Incident,
   all: readonly Member[],
 ): Content {
   const { state } = pass.input;
-  const members = all.map((member) => sinceImprovement(pass, member));
+  const members = all.map((member) => withCurrentWarning(pass, sinceImprovement(pass, member), kind));
   const only = members.length === 1 ? pass.problem(members[0]!.problem) : undefined;
   const causes = causeLines({
     failures: members.map(({ problem: id, alert }) => {

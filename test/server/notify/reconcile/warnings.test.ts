@@ -127,6 +127,17 @@ test('another kind of finding is told after 15 minutes, at most once an hour, an
   expect(outputs()).toEqual([]);
 });
 
+test('a message about a group has the current output of the warnings that were told before', () => {
+  const { run, say } = warningOf('http', busy());
+  run.check('disk', { type: 'http' }, 'db');
+  run.seconds(5 * minutes);
+  run.check('disk', { type: 'http', status: 'warning', output: slow(900) }, 'db');
+  run.seconds(11 * minutes);
+  say(expiring('2 more days'), 5 * minutes);
+  const outputs = run.sent.at(-1)!.alerts.map(({ output }) => output);
+  expect(outputs.sort()).toEqual([expiring('2 more days'), slow(900)]);
+});
+
 test('another kind of finding is told if it comes and goes, or follows a few good minutes', () => {
   const { run, say, outputs } = warningOf('http', busy());
   run.seconds(16 * minutes);
