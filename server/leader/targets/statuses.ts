@@ -69,11 +69,16 @@ export class TargetStatuses {
    * The targets (hosts or URLs to check) that have lost agents for which there is no replacement. Each entry
    * holds the former number of agents, and the time until which the lost agents still count toward the
    * majority. Without this wait, restarting two of three agents would let the third decide the status alone.
-   * `hasFailedLink` says whether an agent was lost with its link.
+   * `nodes` are the agents before the last loss, and `hasFailedLink` says whether an agent was lost with its link.
    */
   readonly #lost = new Map<
     string,
-    { readonly agents: number; readonly untilMs: number; readonly hasFailedLink: boolean }
+    {
+      readonly nodes: readonly string[];
+      readonly agents: number;
+      readonly untilMs: number;
+      readonly hasFailedLink: boolean;
+    }
   >();
   /**
    * When the failure reason in the output of each check was last updated, by `targetCheckId`. An entry is
@@ -126,6 +131,7 @@ export class TargetStatuses {
     const { catalog } = this.#leader.state();
     const [assigned, known] = [this.#agents({ name }), this.#lost.get(name)];
     this.#lost.set(name, {
+      nodes: assigned,
       agents: Math.max(assigned.length, known?.agents ?? 0),
       untilMs: nowMs + restartMs,
       hasFailedLink: known?.hasFailedLink || assigned.some((node) => isOutOfReach(catalog.node(node))),
@@ -177,8 +183,9 @@ export class TargetStatuses {
       // no result.
       const isTie = majority.isTie || majority.isHalfWorse;
       const limitMs = intervalsMax * (definition?.intervalMs || cronIntervalMs);
-      // The vote of a lost agent is missing only until the others may decide alone.
-      const isLongTie = isTie && lastedMs(`tie ${name}/${id}`) >= limitMs && !this.#lost.has(name);
+      // The vote of a stopped agent is missing only until the others may decide alone.
+      const hasStopped = this.#lost.get(name)?.nodes.some((node) => catalog.node(node)?.state !== 'alive');
+      const isLongTie = isTie && lastedMs(`tie ${name}/${id}`) >= limitMs && !hasStopped;
       if (isLongTie || (isWarnedOf(id) && (isTie || isWaiting))) ties.push(id);
       else isOutdated ||= isWarnedOf(id);
       // The title of the warning says which agent sees what.

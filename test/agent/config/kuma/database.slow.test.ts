@@ -126,7 +126,8 @@ describe.skipIf(DatabaseSync === undefined)('on a Node.js with node:sqlite', () 
     // No request may leave this machine.
     const text = out
       .replaceAll('    checks:', '    from: {select: {node: nobody}}\n$&')
-      .replace(/^notify:.*?\n\n/ms, '');
+      .replace(/^notify:.*?\n\n/ms, '')
+      .replaceAll(/^ {4}receivers: .*\n/gm, '');
     expect(await run('apply', '--dry-run', save(out, 'kuma.yaml'))).toMatchObject({ code: 0 });
     expect(await run('apply', '--prune', save(text, 'kuma.yaml'))).toMatchObject({ code: 0 });
     for (const command of error.match(/(?<=^ {2}rollcall )(silence|maint) .*/gm)!) {

@@ -21,7 +21,7 @@ test('invalid parameters of any method give an expected error', async () => {
   const cluster = new TestCluster('invalid');
   const server = await cluster.grow(1);
   const { calls, messages, streams } = server.handlers!;
-  // These methods have no parameters.
+  // These methods need no parameters.
   const careless = [
     'status',
     'status.full',
@@ -39,6 +39,7 @@ test('invalid parameters of any method give an expected error', async () => {
     'server.list',
     'silence.list',
     'outage.list',
+    'notify.settings',
     'problems.list',
     'sso.status',
     'upgrade.finalize',
