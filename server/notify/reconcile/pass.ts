@@ -267,7 +267,10 @@ export class Pass {
     // Without a record, the problem began after the last pass, and its event says whether it was suppressed.
     const kind = suppressedBy === undefined && problem.isMarked ? 'silence' : suppressedBy;
     if (kind !== 'silence' && kind !== 'maintenance' && kind !== 'parent') return null;
-    if (isRechecked === undefined || !canRecheck(state, problem)) return null;
+    // A stale check can become critical while it has time to recover, and then needs a new result too.
+    const isStale = kind === 'parent' && problem.ended === null && problem.status === 'stale';
+    const mayFail = isStale && (releasedClusterMs == null || !this.hasReached(releasedClusterMs));
+    if (isRechecked === undefined || !(mayFail || canRecheck(state, problem))) return null;
     // `progressOf` stores the time of the release in the first pass. After a parent, that time is later, because
     // what depends on the parent may need a while to recover.
     if (releasedClusterMs == null || this.hasReached(releasedClusterMs)) {

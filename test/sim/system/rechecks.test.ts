@@ -70,15 +70,23 @@ test('a check that works again 12 s after its parent is not told', async () => {
   expect(Object.keys(told()).sort()).toEqual(['a1 db', 'service db']);
 });
 
-test('a target whose only host fails is no message of its own', async () => {
-  const { system, clock, host, told } = await started({ a1: {}, a2: {} });
-  await apply(system, { targets: [targetOf(system, 'grafana', { from: { select: { node: 'a1' } } })] });
+test('a target whose only host fails is no message of its own, also if it starts later than that host', async () => {
+  const { system, clock, devices, host, told } = await started({ a1: {}, a2: {} });
+  await apply(system, {
+    targets: [targetOf(system, 'grafana', { from: { select: { node: 'a1' } } }, rarely)],
+  });
   await clock.settleFor(20_000);
   host.end('power');
+  devices.set('grafana', false);
   await clock.settleFor(120_000);
   expect(Object.keys(told())).toEqual(['a1']);
   const { problems } = await callLeader(system, 'problems.list', {});
   expect(problems.map(({ key, status }) => `${key} ${status}`)).toContain('grafana/port stale');
+  host.start();
+  await clock.settleFor(20_000);
+  devices.set('grafana', true);
+  await clock.settleFor(60_000);
+  expect(Object.keys(told())).toEqual(['a1']);
 });
 
 test('what still fails is told within five seconds', async () => {
