@@ -169,7 +169,7 @@ function withheldOf(
   if (problem.kind === 'server') return null;
   const all = pass.recipients(problem);
   const recipients = all.filter(
-    (each) => !notified.has(each.receiver) && pass.recipient(problem, each.receiver) === each,
+    (each) => !notified.has(each.receiver) && activeRecipient(all, each.receiver, pass.now.wallMs) === each,
   );
   if (recipients.length === 0) {
     if (notified.size > 0) return null;

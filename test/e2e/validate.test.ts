@@ -96,8 +96,8 @@ test('the start, validate and reload accept notify on a client agent, and name a
 test.runIf(process.getuid?.() === 0).each([
   ['etc/b.yaml', 0o600, /b.yaml: error: cannot be read: permission denied/],
   ['etc', 0o700, /etc: error: cannot be read: permission denied/],
-  ['name', 0o600, /node_name: .* cannot be read: EACCES/],
-  ['ca.pem', 0o600, /ca_file .* EACCES/],
+  ['name', 0o600, /node_name: .* cannot be read: permission denied for the user nobody/],
+  ['ca.pem', 0o600, /ca_file .* permission denied for the user nobody/],
 ])('root finds that the user of the service cannot read %s', (name, mode, reason) => {
   const start = 'ExecStart=/usr/bin/rollcall agent --data-dir FOLDER/data --config FOLDER/etc';
   write('units/rollcall.service', `[Service]\nUser=nobody\nLoadCredential=key:FOLDER/key\n${start}`);

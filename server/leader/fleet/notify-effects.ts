@@ -154,7 +154,7 @@ export function lossWarnings(
   const texts = lossTexts({ ...losses, added: [] });
   if (!prune && losses.receivers.length + losses.definitions.length > 0) {
     const advice =
-      'If that is intended, apply all your files with --prune. Otherwise start from what `rollcall export` prints, because `routes` and `receivers` replace the stored lists';
+      'If that is intended, apply all your files with --prune. Otherwise start from what `rollcall export` prints, because `routes` and `receivers` replace the stored lists. A receiver with `default: true` keeps the default routes beside written ones';
     if (!dryRun)
       throw new ExpectedError('BAD_REQUEST', `nothing was applied: ${texts.join('; ')}. ${advice}`);
     texts.push(`this change will be refused. ${advice}`);

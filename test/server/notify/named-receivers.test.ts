@@ -4,7 +4,8 @@ import type { OwnCheck } from '../../../proto/schema/catalog.ts';
 import { parseFleetDefinition } from '../../../proto/schema/definitions/fleet.ts';
 import { notifyConfigOf, notifySchema } from '../../../proto/schema/notify/settings.ts';
 import { workOf } from '../../../server/leader/fleet/agent-work.ts';
-import { explain } from '../../../server/notify/explain.ts';
+import { explain, notificationsOf } from '../../../server/notify/explain.ts';
+import { listOpenProblems } from '../../../server/state/fsm/problems/list.ts';
 import { webhook } from './receivers.ts';
 import { Scenario } from './scenario.ts';
 
@@ -196,4 +197,14 @@ test('a receiver that is told of a root for its own website does not get the not
   const told = s.sent.map((notice) => [notice.receiver, s.render(notice).text.includes('Call Ada')]);
   expect(Object.fromEntries(told)).toEqual({ chat: true, mail: false });
   expect(s.fsm.log.find(({ Kind }) => Kind === 'alert.opened')?.Title).toContain('gw.example.com');
+});
+
+test('the list says when a named receiver will be told of a new warning', () => {
+  const s = scenario([target('shop', ['mail', '!chat'])]);
+  s.fleet.setTarget('shop', 'warning');
+  s.seconds(60);
+  const { state } = s.fsm.fsm;
+  const open = listOpenProblems(state, s.fsm);
+  const of = runAtOnce(notificationsOf(state, open, notifyConfigOf(settingsWith()), s.fsm));
+  expect(of(open[0]!).withheld?.text).toBe('delay: mail in 14 min');
 });
