@@ -19,6 +19,8 @@ export interface AgentConfig extends ValuesOf<typeof settings> {
   readonly secrets: readonly string[];
   /** Files and folders to read again on reload, in order. */
   readonly configPaths: readonly string[];
+  /** The SHA-256 of each file that was loaded, by its path. */
+  readonly fileHashes: Readonly<Record<string, string>>;
   /**
    * How the agent chose its advertised address automatically. Null if `advertise_addr` or `bind_addr` names
    * the address.

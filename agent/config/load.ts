@@ -10,8 +10,10 @@ import { defaultLayer, devLayer } from './defaults.ts';
 import { type Definitions, readDefinitions } from './definitions/definitions.ts';
 import { expandDefinitions } from './definitions/expand.ts';
 import { isPackagedChecksFile } from './definitions/packaged-checks.ts';
+import { isInCheck } from './definitions/unreadable-secrets.ts';
 import { hostRootIn, hostRootLayers, readPackagedChecks, withNameOfHost } from './host-root.ts';
 import { formatProblem, type Problem, Problems } from './problems.ts';
+import { hashesOf } from './reload/changed-files.ts';
 import { isRemoteAgent, remoteLayer } from './remote-rules.ts';
 import { reportReplacedMeta } from './replaced-meta.ts';
 import { resolveConfig } from './resolve.ts';
@@ -55,6 +57,8 @@ export interface LoadRequest {
   readonly addsHostChecks?: boolean;
   /** True if a command is about to add the keys of enrollment, which other keys may then rely on. */
   readonly isEnrolling?: boolean;
+  /** True if an agent starts. A check that cannot read the file of a secret is then a warning, and no error. */
+  readonly isStarting?: boolean;
 }
 
 export interface LoadResult {
@@ -112,7 +116,7 @@ export async function loadConfig(
   const expanded = await resolveRefs(
     expandDefinitions(merged, problems),
     (key) => !isSetting(key) && key !== 'templates',
-    references,
+    { ...references, mayLackFile: request.isStarting ? isInCheck : undefined },
     problems,
   );
   const definitions = readDefinitions(expanded, { complete, packagedFile: packaged?.path }, problems);
@@ -129,6 +133,7 @@ export async function loadConfig(
     folder,
     warnings: sorted.map(formatProblem),
     configPaths: request.paths,
+    fileHashes: hashesOf(files),
     addressChoice: advertised.choice,
   };
   return {

@@ -16,6 +16,8 @@ export interface ResolveOptions {
   /** Base folder for a relative `data_dir`. */
   readonly folder: string;
   readonly configPaths: readonly string[];
+  /** Default: none. */
+  readonly fileHashes?: AgentConfig['fileHashes'];
   /** Warnings about the files, one line each. Default: none. */
   readonly warnings?: readonly string[];
   /** How the advertised address was chosen. Default: null. */
@@ -33,6 +35,7 @@ export function resolveConfig(
     ...readAll(settings, context),
     secrets: [...new Set([...collectSecrets(tree), ...marked])].filter((secret) => secret !== ''),
     configPaths: options.configPaths,
+    fileHashes: options.fileHashes ?? {},
     addressChoice: options.addressChoice ?? null,
     warnings: options.warnings ?? [],
     settingTable,

@@ -6,6 +6,7 @@ import os from 'node:os';
 import { pipeline } from 'node:stream/promises';
 import type { DiskSpace, FileFacts, HostFacts } from '../../proto/runtime/check-host.ts';
 import { unlessOutOfFiles } from '../open-file-limits.ts';
+import { listenersReader, readWaitingClients } from './listeners.ts';
 import { hostMounts, ownMounts, readOptional } from './mounts.ts';
 import { accessPath, firstLine, isDirectlyAccessible, type PathOperation } from './path-access.ts';
 import type { HostProcesses } from './process/processes.ts';
@@ -13,6 +14,9 @@ import type { HostProcesses } from './process/processes.ts';
 /** With a `root`, files are read below that folder. `mounts`, `user` and `group` ignore it. */
 export function hostFacts(processes: Pick<HostProcesses, 'list'>, root = ''): HostFacts {
   let bootId: string | null = null;
+  // /proc/net shows the network of the reader, which may be that of a container.
+  const net = root === '' ? '/proc/net' : `${root}/proc/1/net`;
+  const readListeners = listenersReader(net);
   return {
     async bootId() {
       bootId ??= await readBootId(root);
@@ -23,6 +27,8 @@ export function hostFacts(processes: Pick<HostProcesses, 'list'>, root = ''): Ho
     // Most hosts lack the files of md and ZFS. `existsSync` takes far less CPU time than a read that fails.
     kernelFile: async (path) => (existsSync(root + path) ? readOptional(root + path) : ''),
     kernelFolders: (path) => kernelFolders(root + path),
+    listeners: async () => readListeners(),
+    waitingClients: () => readWaitingClients(net),
     memory: () => memory(root),
     load,
     file: (path, signal) => accessPath(path, fileFacts, signal, root),

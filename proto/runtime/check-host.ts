@@ -245,6 +245,18 @@ export interface RunningProcess extends ProcessFacts {
   readonly folder: string | null;
 }
 
+/** A TCP socket or a Unix socket that listens. */
+export interface Listener {
+  /** The port, such as `5432`, or the path of a Unix socket. Several sockets can have the same name. */
+  readonly name: string;
+  /** Tells the socket from all others. */
+  readonly inode: string;
+  /** The number of connections that the program has not accepted yet. */
+  readonly waiting: number;
+  /** The user who has opened a TCP socket. */
+  readonly uid?: number;
+}
+
 /** A file system that is mounted on this host. */
 export interface HostMount {
   /** The mount point, such as `/data`. */
@@ -342,6 +354,10 @@ export interface HostFacts {
    * readable.
    */
   kernelFolders(path: string): Promise<readonly string[]>;
+  /** Lists the listening sockets of the host, without those in the networks of containers. */
+  listeners(): Promise<readonly Listener[]>;
+  /** Returns, by port, a text for each TCP connection that is not accepted yet. Slow with many connections. */
+  waitingClients(): Promise<ReadonlyMap<string, readonly string[]>>;
   memory(): Promise<{ readonly totalBytes: number; readonly availableBytes: number }>;
   /**
    * Returns the load averages of the host and its number of CPUs, including those that the agent may not use.

@@ -5,6 +5,7 @@ export const defaultCheckIds = [
   'host-memory',
   'host-load',
   'host-bonds',
+  'host-listeners',
 ] as const;
 
 export function isDefaultCheckId(id: unknown): boolean {

@@ -4,7 +4,10 @@ import type { CheckDefinition } from './definitions.ts';
 /** The interval is long because the placeholder's result never changes. */
 const refusedIntervalMs = 3_600_000;
 
-/** Marks the placeholder of a check that the servers keep from a remote host, so that routes can select it. */
+/**
+ * Marks the placeholder of a check whose secret the servers keep from a remote host, or the agent cannot read,
+ * so that routes can select it.
+ */
 export const withheldLabels = { withheld: 'secret' } as const;
 
 /** Returns the placeholder. `reason` completes the sentence "This applied check is not run: …". */

@@ -33,7 +33,7 @@ export function command(io: Io): Command {
       const request = init || hasTokenFile ? await setUpInChild(setup) : setup.request;
       // The agent's code is loaded while a child process reads the configuration.
       const [config, { runAgent }] = await Promise.all([
-        loadOrExit(request, io),
+        loadOrExit({ ...request, isStarting: true }, io),
         import('../../run/daemon/run-agent.ts'),
       ]);
       requireNoOwnConfig(config);

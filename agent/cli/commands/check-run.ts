@@ -3,11 +3,12 @@
  * result of a scheduled run.
  */
 import { Command } from 'commander';
+import { changedFilesText } from '../../../proto/text/changed-files.ts';
 import type { ApiCheckRun } from '../../api/http/consul/agent-checks-schemas.ts';
 import type { ApiLocalCheck } from '../../api/http/consul/row-schemas.ts';
 import { apiOf, printJson, type SharedOptions, withAgent } from '../common-options.ts';
 import { type Api, HttpError, parseJson, pathSegment } from '../http-api.ts';
-import { list, unknownName } from '../names.ts';
+import { list, unknownName, unlessFailed } from '../names.ts';
 import { checkResultLines, isAllPassing, type ShownResult } from '../output/format-check-result.ts';
 import { Exit, exitFailed, type Io, stripControlChars } from '../terminal.ts';
 
@@ -25,6 +26,7 @@ export function command(io: Io): Command {
     .addHelpText('after', '\nThe exit code is 0 if all results are passing, otherwise 1.')
     .action(async (id: string, options: SharedOptions) => {
       const api = apiOf(options, io);
+      await warnOfChangedFiles(options, io);
       const runs: ApiCheckRun[] = [];
       for await (const run of runAll(api, id)) {
         runs.push(run);
@@ -33,6 +35,14 @@ export function command(io: Io): Command {
       if (options.format === 'json') await printJson(io, runs.length === 1 ? runs[0] : runs);
       if (!runs.map(resultOf).every(isAllPassing)) throw new Exit(exitFailed);
     });
+}
+
+/** The agent runs the checks that it has loaded. An agent of version 1.3 cannot say whether its files have changed. */
+async function warnOfChangedFiles(options: SharedOptions, io: Io): Promise<void> {
+  const paths = await unlessFailed(apiOf(options, io, 'recovery').json('/v1/agent/changed-files'));
+  if (!paths?.length) return;
+  const text = `warning: ${changedFilesText(paths)} Run \`sudo rollcall reload\` first.`;
+  await io.printError(`${stripControlChars(text)}\n`);
 }
 
 /** Runs the check, or each check of the service, one after the other. */

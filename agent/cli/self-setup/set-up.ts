@@ -73,7 +73,7 @@ export async function setUp({ request, enrollTokenFile, isRemoved }: Setup, io: 
   } else if (enrollTokenFile !== undefined) await warnOfOtherCluster(enrollTokenFile, files, logger);
   const complete = { paths: [files.configDir, ...paths], flags };
   // The agent reports the errors of the configuration.
-  const { config } = await loadConfig(complete);
+  const { config } = await loadConfig({ ...complete, isStarting: true });
   if (config !== null) await announceToken(config, files, logger, io);
   return complete;
 }

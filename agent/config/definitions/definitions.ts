@@ -29,6 +29,7 @@ import {
   valueAt,
 } from '../sources/source-tree.ts';
 import { type Placed, reportDependencies } from './dependencies.ts';
+import { parsableCheck, parsableService, runnableDefinition } from './unreadable-secrets.ts';
 
 export interface Definitions {
   readonly checks: readonly CheckDefinition[];
@@ -52,7 +53,7 @@ export function readDefinitions(
   const alone = withDefaultsMarked(readList(tree, 'checks', parseCheckDefinition, problems), options);
   const all = [...alone, ...services.flatMap(checksOf)];
   const checks = onePerId(all, 'check', problems, (one, other) => one.serviceId === other.serviceId);
-  const kept = new Set(checks.map((placed) => placed.definition));
+  const kept = new Map(checks.map((placed) => [placed.definition, runnableDefinition(placed)]));
   if (options.complete) reportUnknownServices(alone, services, problems);
   reportForbiddenScripts(tree, checks, options, problems);
   const definitions = services.map(({ definition }) => definition);
@@ -64,10 +65,10 @@ export function readDefinitions(
   suggestNotifyOnly(alone.filter(mayHideServices), problems);
   reportDependencies(checks, definitions, options.complete, problems);
   return {
-    checks: alone.map(({ definition }) => definition).filter((check) => kept.has(check)),
+    checks: alone.flatMap(({ definition }) => kept.get(definition) ?? []),
     services: services.map(({ definition }) => ({
       ...definition,
-      checks: definition.checks.filter((check) => kept.has(check)),
+      checks: definition.checks.flatMap((check) => kept.get(check) ?? []),
     })),
   };
 }
@@ -103,7 +104,9 @@ function readList<Definition>(
     const path = pathInFile(item, [key, index]);
     // Consul writes durations in JSON as nanoseconds. In YAML a number without a unit is a mistake.
     const numericDurations = item.at.file.endsWith('.json') ? 'nanoseconds' : 'refused';
-    const parsed = parse(toPlain(key === 'checks' ? named(item) : item), { numericDurations });
+    const parsed = parse(toPlain(key === 'checks' ? named(parsableCheck(item)) : parsableService(item)), {
+      numericDurations,
+    });
     if (parsed.ok) {
       for (const warning of parsed.warnings) report('warning', item, path, warning, problems);
       return [{ definition: parsed.definition, tree: item, path }];
@@ -140,9 +143,11 @@ export function report(
 
 function checksOf(service: Placed<ServiceDefinition>): Placed<CheckDefinition>[] {
   const { definition, tree, path } = service;
-  const single = valueAt(tree, ['check']) ? 1 : 0;
+  const keys = tree.kind === 'map' ? [...tree.entries.keys()] : [];
+  const spelled = (name: string) => keys.find((key) => key.toLowerCase() === name) ?? name;
+  const single = valueAt(tree, [spelled('check')]) ? 1 : 0;
   return definition.checks.map((check, index) => {
-    const inner = index < single ? ['check'] : ['checks', index - single];
+    const inner = index < single ? [spelled('check')] : [spelled('checks'), index - single];
     return { definition: check, tree: valueAt(tree, inner) ?? tree, path: [...path, ...inner] };
   });
 }

@@ -7,6 +7,7 @@ import { isAbsolute } from 'node:path';
 import type { Problems } from '../problems.ts';
 import { type ReadText, readText, unreadableText } from './files.ts';
 import {
+  formatPlace,
   list,
   map,
   type Path,
@@ -28,6 +29,8 @@ export interface ReferenceOptions {
   readonly read?: ReadText | undefined;
   /** False if only some files are validated, perhaps on another host; a missing value is then a warning. */
   readonly complete: boolean;
+  /** Whether a file that cannot be read is only a warning at this path. The value is then marked as `unreadable`. */
+  readonly mayLackFile?: ((path: Path) => boolean) | undefined;
 }
 
 /** Resolves the references below the top-level keys for which `wanted` returns true. */
@@ -66,21 +69,29 @@ export async function resolveRefs(
   async function fillText(text: string, located: SourceNode, path: Path): Promise<SourceNode> {
     let filled = text;
     const secrets: string[] = [];
+    let unreadable: string | undefined;
     for (const [mark, where, name] of text.matchAll(referenceMarks)) {
       const found =
         where === 'env' ? fromEnvironment(name!, options.env) : await fromFile(name!, options.read);
       if ('wrong' in found) {
-        problems[options.complete ? 'error' : 'warning'](located.at, path, `${mark} ${found.wrong}`);
+        const isTolerated = found.isUnreadable && options.mayLackFile?.(path);
+        if (isTolerated) unreadable ??= `${formatPlace(located.at)}: ${mark} ${found.wrong}`;
+        problems[options.complete && !isTolerated ? 'error' : 'warning'](
+          located.at,
+          path,
+          `${mark} ${found.wrong}`,
+        );
         continue;
       }
       filled = filled.replace(mark, () => found.value);
       secrets.push(found.value);
     }
+    if (unreadable !== undefined) return { ...scalar(text, located.at), unreadable };
     return secrets.length === 0 ? located : { ...scalar(filled, located.at), secrets };
   }
 }
 
-type Found = { readonly value: string } | { readonly wrong: string };
+type Found = { readonly value: string } | { readonly wrong: string; readonly isUnreadable?: true };
 
 function fromEnvironment(name: string, env: ReferenceOptions['env']): Found {
   const value = env[name];
@@ -102,7 +113,7 @@ async function fromFile(path: string, read = readText): Promise<Found> {
       return { wrong: `names a file of more than ${referencedBytesMax} bytes` };
     return { value: (await read(path)).replace(/\r?\n$/, '') };
   } catch (error) {
-    return { wrong: `cannot be read: ${unreadableText(error, path)}` };
+    return { wrong: `cannot be read: ${unreadableText(error, path)}`, isUnreadable: true };
   }
 }
 

@@ -34,6 +34,8 @@ export interface SourceScalar {
   readonly value: Scalar;
   /** Parts of the value that must not be shown; see `env-and-file-refs.ts`. */
   readonly secrets?: readonly string[];
+  /** Says which file of a `${file:…}` in the value cannot be read, if that is only a warning. */
+  readonly unreadable?: string;
 }
 
 export interface SourceList {

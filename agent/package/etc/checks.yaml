@@ -48,3 +48,10 @@ checks:
     name: network bonds
     bond: "*"
     interval: 1m
+
+  # Each port or Unix socket at which connections wait, because its program is frozen or has no free worker.
+  # To leave one out, add for example: exclude: [8080, /run/app.sock, legacy.service]
+  - id: host-listeners
+    name: connections are accepted
+    listeners: "*"
+    interval: 15s

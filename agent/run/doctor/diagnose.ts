@@ -26,6 +26,7 @@ import {
   examineVersions,
   type GossipingAgent,
 } from './cluster.ts';
+import { examineConfigFiles } from './config-files.ts';
 import { examineDns, type JoinAddress, resolveJoinAddresses } from './dns.ts';
 import { askWithFiles, examineAdmission, examineCopy } from './enrollment.ts';
 import { examineHostRoot } from './host-root.ts';
@@ -72,6 +73,7 @@ export async function diagnose(
     certificates: clock.catch(() => []).then((found) => examineCertificates(config, read, found)),
     ...(agent && { receivers: examineReceivers(agent) }),
     heartbeat: examineHeartbeat(config, agent),
+    ...(agent && { config: examineConfigFiles(config) }),
     rights: examineRights(config),
     ...((config.hostRoot !== null || isInImage()) && { host: examineHostRoot(config) }),
     disk: examineDisk(config),

@@ -22,7 +22,7 @@ clusterCheck:
   exclude: []
   interval: 30s
 
-# The checks that run on each node, by their ids. The agent adds its default checks host-memory, host-load and host-bonds.
+# The checks that run on each node, by their ids. The agent adds its default checks host-memory, host-load, host-bonds and host-listeners.
 checks:
   host-disks:
     name: file systems

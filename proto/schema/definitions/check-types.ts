@@ -33,18 +33,20 @@ export const checkTypeSchemas = [
   host.memory,
   host.load,
   host.bond,
+  host.listeners,
   host.processes,
   host.fileAge,
   host.clock,
 ] as const;
 
 /**
- * Placeholder for a check from `rollcall apply` that the agent refuses to run. Users cannot define a check of
- * this type.
+ * Placeholder for a check that the agent does not run. Users cannot define a check of this type.
  */
 interface RefusedSpec {
   readonly type: 'refused';
   readonly reason: string;
+  /** Set if the check is from the agent's files, and not from `rollcall apply`. */
+  readonly isLocal?: true;
 }
 
 /** The part of a definition that depends on the check type. */

@@ -101,6 +101,25 @@ export const bond = checkTypeSchema({
   },
 });
 
+export const listeners = checkTypeSchema({
+  type: 'listeners',
+  chosenBy: ['listeners'],
+  ...looked,
+  keys: {
+    listeners: z
+      .string()
+      .optional()
+      .describe(
+        'A pattern such as `*`. Warns when connections wait at a TCP port or Unix socket whose number or path matches.',
+      ),
+    exclude: excludeKey,
+  },
+  spec({ listeners: include = '', exclude = [] }, refuse) {
+    if (!include.includes('*')) refuse('listeners', 'must be a pattern with *, such as "*"');
+    return { pattern: { include, exclude } };
+  },
+});
+
 export const processes = checkTypeSchema({
   type: 'process',
   chosenBy: ['process'],

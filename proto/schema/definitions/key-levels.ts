@@ -34,6 +34,8 @@ export const keyLevels: Record<string, number> = {
   'check.receivers': 5,
   'targets.receivers': 5,
   'cron_jobs.receivers': 5,
+  'check.listeners': 5,
+  'check.replaces_default=host-listeners': 5,
 };
 
 /** Returns the level that a decoded check, target, cron job or `notify` block needs for its own keys. */

@@ -14,11 +14,16 @@ export interface ItemPattern {
 
 /** The key `exclude`, which every check type that takes a pattern adds to its keys. */
 export const excludeKey = z
-  .array(z.string().min(1).max(1_024))
+  // A port is written as a number.
+  .array(
+    z.union([z.string().min(1).max(1_024), z.int().transform(String)], {
+      error: 'must be a name or a pattern',
+    }),
+  )
   .max(256)
   .optional()
   .describe(
-    'Names or patterns to skip when the check uses `*` to cover several file systems, systemd units, containers, workloads, or bonds and their links.',
+    'Names or patterns to skip when the check uses `*` to cover several file systems, systemd units, containers, workloads, listeners, or bonds and their links.',
   );
 
 /**

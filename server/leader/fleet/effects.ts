@@ -226,6 +226,7 @@ function similarDefault({ definition: { spec } }: FleetCheck): string | null {
   if (spec.type === 'disk' && spec.path === '*') return 'host-disks';
   if (spec.type === 'os_service' && spec.unit === '*') return 'host-units';
   if (spec.type === 'bond' && spec.pattern.include === '*') return 'host-bonds';
+  if (spec.type === 'listeners' && spec.pattern.include === '*') return 'host-listeners';
   return spec.type === 'memory' ? 'host-memory' : null;
 }
 
@@ -237,7 +238,7 @@ function lostCoverage(check: FleetCheck): { items: string; key: string } | null 
   return id === 'host-units' ? { items: 'units', key: 'os_service' } : null;
 }
 
-/** Warns if another check on the same hosts also watches all file systems, units or bonds, or the memory. */
+/** Warns if another check on the same hosts also watches all file systems, units, bonds or listeners, or the memory. */
 function* overlapWarnings(
   state: Readonly<State>,
   check: FleetCheck,

@@ -20,9 +20,11 @@ export function configurationPage(): string {
     `\`rollcall agent --config PATH\` reads one file, or all YAML, JSON and HCL files of a folder in the order of their names. If two files set the same
 key, the later file wins, except that lists are concatenated. Options on the command line override all files.`,
     `Write durations as strings such as \`500ms\`, \`30s\` or \`1h30m\`. To keep a secret out of the configuration, write \`\${env:NAME}\` for the value
-of an environment variable, or \`\${file:/path}\` for the content of a file.`,
+of an environment variable, or \`\${file:/path}\` for the content of a file. If a check cannot read such a file, the agent still starts, and that
+check is a warning that is notified at once. \`reload\` and \`validate\` refuse the configuration.`,
     `After a change, \`rollcall validate PATH\` checks the files, and \`rollcall reload\` makes the running agent read them again. If a changed key takes
-effect only after a restart, \`rollcall reload\` names that key. The keys of [checks and services](checks.md) have their own page.`,
+effect only after a restart, \`rollcall reload\` names that key. \`rollcall doctor\` and \`rollcall check run\` name the files that have changed since.
+The keys of [checks and services](checks.md) have their own page.`,
     `Blocks: ${blocks.map(({ path }) => `[${path}](#${path})`).join(' · ')}`,
     '## Single keys',
     tableWithDefaults(topKeys.filter((key) => !blocks.includes(key))),

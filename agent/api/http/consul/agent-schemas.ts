@@ -85,6 +85,8 @@ export const revocation = z
   })
   .describe('Only if a host or a name is revoked; otherwise the body is empty.');
 
+export const paths = z.array(text);
+
 export const reloadResult = z.object({
   items,
   live: z.array(text),

@@ -6,6 +6,7 @@ import { mapSliced } from '../../../../proto/runtime/slices/lists.ts';
 import { runSliced, startRead } from '../../../../proto/runtime/slices/scheduler.ts';
 import { sleep } from '../../../../proto/runtime/tasks/notifier.ts';
 import { consulVersion } from '../../../../proto/version.ts';
+import { changedFiles } from '../../../config/reload/changed-files.ts';
 import { serverAddressFromTags } from '../../../gossip/runtime/member-tags.ts';
 import { error500, multiError } from '../consul-errors.ts';
 import { filter, maintenanceQuery } from '../openapi/parameters.ts';
@@ -52,6 +53,13 @@ export const agentRoutes = defineRoutes(() => import('./agent-schemas.ts'), {
     access: 'agent:write',
     answer: 'diagnosis',
     handler: async (_request, context) => json(await context.diagnose()),
+  },
+  'GET /v1/agent/changed-files': {
+    summary:
+      'Lists the configuration files that were added, changed or removed since this agent loaded them.',
+    access: 'agent:read',
+    answer: 'paths',
+    handler: async (_request, context) => json(await changedFiles(context.config())),
   },
   'GET /v1/agent/members': {
     summary: 'Lists the members that this agent knows by gossip.',

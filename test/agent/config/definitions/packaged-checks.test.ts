@@ -6,7 +6,7 @@ import { loadConfig } from '../../../../agent/config/load.ts';
 import { read } from '../../../docs/documents.ts';
 
 const packaged = read('agent/package/etc/checks.yaml');
-const others = ['host-units', 'host-memory', 'host-load', 'host-bonds'];
+const others = ['host-units', 'host-memory', 'host-load', 'host-bonds', 'host-listeners'];
 const own = 'checks: [{id: host-disks, disk: /, interval: 1m}]';
 
 test.each([
@@ -21,6 +21,6 @@ test.each([
   for (const [name, text] of Object.entries(files)) writeFileSync(join(folder, name), text);
   const { definitions, problems } = await loadConfig({ paths: [folder], flags: {}, partial: true });
   expect(problems).toEqual([]);
-  expect(definitions.checks).toHaveLength(5);
+  expect(definitions.checks).toHaveLength(6);
   expect(definitions.checks.filter(({ isDefault }) => isDefault).map(({ id }) => id)).toEqual(ids);
 });

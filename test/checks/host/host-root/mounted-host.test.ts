@@ -72,6 +72,7 @@ test.each([
   { os_service: '*' },
   { container: '*' },
   { bond: '*' },
+  { listeners: '*' },
   { process: 'node' },
   { file_age: '/etc/hostname', critical: '1h' },
 ])('%o warns without items if the host is not mounted', async (keys) => {
@@ -101,5 +102,11 @@ test('host_root names the node after the host, and adds the default checks that 
   );
   expect(config).toMatchObject({ hostRoot: root, nodeName: 'nas' });
   const defaults = config!.checks.filter(({ isDefault }) => isDefault);
-  expect(defaults.map(({ id }) => id)).toEqual(['host-units', 'host-memory', 'host-load', 'host-bonds']);
+  expect(defaults.map(({ id }) => id)).toEqual([
+    'host-units',
+    'host-memory',
+    'host-load',
+    'host-bonds',
+    'host-listeners',
+  ]);
 });
