@@ -53,7 +53,8 @@ export function parsableService(service: SourceNode): SourceNode {
 export function runnableDefinition({ definition, tree }: Placed<CheckDefinition>): CheckDefinition {
   const why = whyUnreadable(tree);
   if (why === undefined) return definition;
-  const reason = `${why}. Then run \`sudo rollcall reload\``;
+  // The first line becomes the title of the message.
+  const reason = `its secret file cannot be read.\n${why}.\nFix that, and run \`sudo rollcall reload\``;
   return {
     ...refused(definition, reason),
     labels: { ...definition.labels, ...withheldLabels },

@@ -7,7 +7,9 @@ import { allChecks } from '../../config/reload/config-diff.ts';
 
 export async function examineConfigFiles(config: AgentConfig): Promise<readonly Result[]> {
   const problems = allChecks(config).flatMap(({ id, spec }) =>
-    spec.type === 'refused' ? warning(`The check ${id} is not run: ${spec.reason}.`, '') : [],
+    spec.type === 'refused'
+      ? warning(`The check ${id} is not run: ${spec.reason.replaceAll('\n', ' ')}.`, '')
+      : [],
   );
   const changed = await changedFiles(config);
   if (changed.length > 0) problems.push(warning(changedFilesText(changed), 'Run `sudo rollcall reload`.'));
