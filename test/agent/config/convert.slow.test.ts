@@ -24,7 +24,7 @@ function put(name: string, text: string): string {
 async function load(path: string) {
   const { config, problems } = await loadConfig({ paths: [path], flags: { dev: true, node: 'n' } });
   return {
-    config: config && { ...config, configPaths: [], warnings: [] },
+    config: config && { ...config, configPaths: [], fileHashes: {}, warnings: [] },
     errors: problems.filter(({ level }) => level === 'error').map(formatProblem),
   };
 }
