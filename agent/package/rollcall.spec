@@ -25,7 +25,7 @@ Requires: libgcc_s.so.1()(64bit)
 Requires(post): /usr/sbin/useradd
 Requires(post): /usr/bin/getent
 Requires(post): coreutils
-Recommends: iputils
+Recommends: iproute iputils
 Suggests: apprise
 
 %description

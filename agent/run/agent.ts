@@ -11,8 +11,10 @@
  */
 
 import { lazyImport } from '../../proto/runtime/lazy-import.ts';
+import { startTask } from '../../proto/runtime/tasks/tasks.ts';
 import { AutoReload } from '../config/reload/auto-reload.ts';
 import type { ConfigDifference } from '../config/reload/config-diff.ts';
+import { lateSecretsAreReadable } from '../config/reload/late-secrets.ts';
 import { ownApi } from '../local/watches/own-api.ts';
 import { Watches } from '../local/watches/watches.ts';
 import { startApi } from './start/api.ts';
@@ -156,5 +158,12 @@ async function startParts(context: AgentContext, autoReload: AutoReload): Promis
   cluster.startJoining();
   startRenewal(context, local, cluster);
   startNameSearch(context, parts);
+  const stopWaiting = startTask(async (signal) => {
+    // The reloader logs its errors.
+    if (await lateSecretsAreReadable(() => current.config, host.clock, signal))
+      agent.reload().catch(() => {});
+  });
+  // Do not wait for a file system that hangs.
+  running.onStop(() => void stopWaiting());
   return agent;
 }

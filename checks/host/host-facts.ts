@@ -11,11 +11,12 @@ import { hostMounts, ownMounts, readOptional } from './mounts.ts';
 import { accessPath, firstLine, isDirectlyAccessible, type PathOperation } from './path-access.ts';
 import type { HostProcesses } from './process/processes.ts';
 
-/** With a `root`, files are read below that folder. `mounts`, `user` and `group` ignore it. */
-export function hostFacts(processes: Pick<HostProcesses, 'list'>, root = ''): HostFacts {
+/**
+ * With a `root`, files are read below that folder. `mounts`, `user` and `group` ignore it. `net` is the folder
+ * with the tables of sockets.
+ */
+export function hostFacts(processes: Pick<HostProcesses, 'list'>, root = '', net = '/proc/net'): HostFacts {
   let bootId: string | null = null;
-  // /proc/net shows the network of the reader, which may be that of a container.
-  const net = root === '' ? '/proc/net' : `${root}/proc/1/net`;
   const readListeners = listenersReader(net);
   return {
     async bootId() {

@@ -36,27 +36,28 @@ export function unitOf(cgroup = ''): string | undefined {
 }
 
 /**
- * Whether nobody is expected to accept connections at this port now. That holds while its unit starts, and for
- * a port that Podman has published: `conmon` only keeps that port from other programs, and connections that
- * reached it while the firewall had no rules stay there for ever.
+ * Says why nobody is expected to accept connections at this port now, or returns null. That holds while its unit
+ * starts, and for a port that Podman has published: `conmon` only keeps that port from other programs, and
+ * connections that reached the port while the firewall had no rules stay there for ever.
  */
-export async function acceptsNothing(
+export async function whyNotAccepted(
   { uid }: Listener,
   cgroup: string | undefined,
   { sandbox, facts }: { readonly sandbox: Sandbox; readonly facts: Pick<HostFacts, 'processes'> },
   context: RunContext,
-): Promise<boolean> {
+): Promise<string | null> {
   // systemd itself opens the ports of socket units.
-  if (cgroup === undefined || cgroup.endsWith('/init.scope')) return false;
+  if (cgroup === undefined || cgroup.endsWith('/init.scope')) return null;
   const unit = unitOf(cgroup);
   const args = ['show', '--property=SubState,MainPID', '--', unit ?? ''];
   const { text, isComplete } = unit
     ? await systemctl(args, sandbox, context)
     : { text: '', isComplete: true };
-  if (/^SubState=start/m.test(text)) return true;
-  if (uid !== 0 || !isComplete) return false;
+  if (/^SubState=start/m.test(text)) return 'The unit is starting';
+  if (uid !== 0 || !isComplete) return null;
   // Only root can see which process holds a port, and the control group is that of whoever ran `podman`.
   const ofPodman = (await facts.processes()).filter(({ name }) => name === 'conmon' || name === 'podman');
   const mainPid = Number(/^MainPID=(\d+)/m.exec(text)?.[1] ?? 0);
-  return ofPodman.some(({ pid }) => mainPid === 0 || pid === mainPid);
+  const isRunningService = /^SubState=running/m.test(text);
+  return ofPodman.some(({ pid }) => !isRunningService || pid === mainPid) ? 'Podman may hold the port' : null;
 }

@@ -13,7 +13,7 @@ const sampleGapMsMin = 10_000;
 export interface Queue {
   readonly waiting: number;
   readonly sampledAtMs: number;
-  /** The number of consecutive samples in which the queue has grown. */
+  /** In how many samples the queue has grown since a connection was last seen to be accepted. */
   readonly growths: number;
   /** When the queue was first seen with its present length. */
   readonly sameSinceMs: number;
@@ -31,12 +31,17 @@ export function withSample(
   const seenAtMs = new Map(clients.map((client) => [client, before?.seenAtMs.get(client) ?? nowMs]));
   const isSoon = before !== undefined && nowMs - before.sampledAtMs < sampleGapMsMin;
   if (isSoon && waiting >= before.waiting) return { ...before, seenAtMs, hasShrunk: false };
+  const hasShrunk = waiting < (before?.waiting ?? 0);
+  // A client that resets its connection stays in the queue, but is no longer listed.
+  const wereAccepted =
+    before?.seenAtMs.size === before?.waiting && !clients.some((client) => before?.seenAtMs.has(client));
+  const growths = hasShrunk || wereAccepted ? 0 : (before?.growths ?? 0);
   return {
     waiting,
     sampledAtMs: nowMs,
-    growths: waiting > (before?.waiting ?? 0) ? (before?.growths ?? 0) + 1 : 0,
+    growths: growths + Number(waiting > (before?.waiting ?? 0)),
     sameSinceMs: waiting === before?.waiting ? before.sameSinceMs : nowMs,
-    hasShrunk: waiting < (before?.waiting ?? 0),
+    hasShrunk,
     seenAtMs,
   };
 }
@@ -50,7 +55,7 @@ export function longestWaitMs({ seenAtMs }: Queue, nowMs: number): number | null
 
 /**
  * Whether at least 3 connections wait, and one of them has waited for a minute, or the queue has grown in four
- * samples in a row, or it has been at `limit` for a minute. The kernel lets one more connection wait than the
+ * samples without shrinking, or it has been at `limit` for a minute. The kernel lets one more connection wait than the
  * limit says.
  */
 export function waitsTooLong(queue: Queue, limit: number, nowMs: number): boolean {

@@ -7,7 +7,7 @@ import type { CheckMemory, HostFacts, Listener } from '../../proto/runtime/check
 import type { Clock } from '../../proto/runtime/host.ts';
 import type { SpecOf } from '../../proto/schema/definitions.ts';
 import { durationText } from '../../proto/text/duration.ts';
-import { acceptsNothing, socketDetails, unitOf } from '../listeners/owners.ts';
+import { socketDetails, unitOf, whyNotAccepted } from '../listeners/owners.ts';
 import { longestWaitMs, type Queue, waitingMin, waitsTooLong, withSample } from '../listeners/queue.ts';
 import type { Sandbox } from '../script/sandbox.ts';
 import { type CheckResult, type CheckType, type ItemResult, passing, warning } from './check-type.ts';
@@ -56,10 +56,8 @@ export function listenersCheck(ports: Ports): CheckType<SpecOf<'listeners'>> {
         if (unit !== undefined && !isSelected(name, unit, unit.replace(/\.service$/, '')))
           return passing(output);
         if (!waitsTooLong(queue, limit, nowMs)) return passing(output, { isInconclusive: true });
-        if (await acceptsNothing(listener, cgroup, ports, context))
-          return passing(`${output}. Its unit is starting, or Podman holds the port`, {
-            isInconclusive: true,
-          });
+        const excuse = await whyNotAccepted(listener, cgroup, ports, context);
+        if (excuse !== null) return passing(`${output}. ${excuse}`, { isInconclusive: true });
         const waitMs = longestWaitMs(queue, nowMs);
         const oldest = waitMs === null ? '' : `. The oldest has waited for at least ${durationText(waitMs)}`;
         return warning(`${output}${oldest}${waiting > limit ? '. No more fit into the queue' : ''}`);

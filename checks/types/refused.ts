@@ -14,5 +14,5 @@ export function refusal(reason: string, isLocal = false): CheckResult {
 }
 
 export const refusedCheck: CheckType<SpecOf<'refused'>> = {
-  run: async ({ reason, isLocal }) => refusal(reason, isLocal),
+  run: async ({ reason, secretFile }) => refusal(reason, secretFile !== undefined),
 };

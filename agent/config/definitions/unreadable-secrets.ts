@@ -29,7 +29,7 @@ function holdsChecks(key: string): boolean {
   return ['check', 'checks'].includes(normalizeKey(key));
 }
 
-function whyUnreadable(check: SourceNode): string | undefined {
+function whyUnreadable(check: SourceNode) {
   return scalarsIn(check).find(({ unreadable }) => unreadable !== undefined)?.unreadable;
 }
 
@@ -54,10 +54,10 @@ export function runnableDefinition({ definition, tree }: Placed<CheckDefinition>
   const why = whyUnreadable(tree);
   if (why === undefined) return definition;
   // The first line becomes the title of the message.
-  const reason = `its secret file cannot be read.\n${why}.\nFix that, and run \`sudo rollcall reload\``;
+  const reason = `its secret file cannot be read.\n${why.message}.\nFix that, and run \`sudo rollcall reload\``;
   return {
     ...refused(definition, reason),
     labels: { ...definition.labels, ...withheldLabels },
-    spec: { type: 'refused', reason, isLocal: true },
+    spec: { type: 'refused', reason, secretFile: why.file },
   };
 }

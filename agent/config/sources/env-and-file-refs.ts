@@ -14,6 +14,7 @@ import {
   pathInFile,
   type SourceNode,
   type SourceObject,
+  type SourceScalar,
   scalar,
   scalarsIn,
 } from './source-tree.ts';
@@ -69,13 +70,14 @@ export async function resolveRefs(
   async function fillText(text: string, located: SourceNode, path: Path): Promise<SourceNode> {
     let filled = text;
     const secrets: string[] = [];
-    let unreadable: string | undefined;
+    let unreadable: SourceScalar['unreadable'];
     for (const [mark, where, name] of text.matchAll(referenceMarks)) {
       const found =
         where === 'env' ? fromEnvironment(name!, options.env) : await fromFile(name!, options.read);
       if ('wrong' in found) {
         const isTolerated = found.isUnreadable && options.mayLackFile?.(path);
-        if (isTolerated) unreadable ??= `${formatPlace(located.at)}: ${mark} ${found.wrong}`;
+        if (isTolerated)
+          unreadable ??= { file: name!, message: `${formatPlace(located.at)}: ${mark} ${found.wrong}` };
         problems[options.complete && !isTolerated ? 'error' : 'warning'](
           located.at,
           path,

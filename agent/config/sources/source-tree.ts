@@ -35,7 +35,7 @@ export interface SourceScalar {
   /** Parts of the value that must not be shown; see `env-and-file-refs.ts`. */
   readonly secrets?: readonly string[];
   /** Says which file of a `${file:…}` in the value cannot be read, if that is only a warning. */
-  readonly unreadable?: string;
+  readonly unreadable?: { readonly file: string; readonly message: string };
 }
 
 export interface SourceList {

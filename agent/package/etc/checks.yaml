@@ -50,8 +50,10 @@ checks:
     interval: 1m
 
   # Each port or Unix socket at which connections wait, because its program is frozen or has no free worker.
-  # To leave one out, add for example: exclude: [8080, /run/app.sock, legacy.service]
   - id: host-listeners
     name: connections are accepted
     listeners: "*"
+    exclude: # ports, paths of sockets, and the units of ports
+      # Docker can hold a published port without ever accepting a connection there.
+      - docker.service
     interval: 15s

@@ -13,5 +13,5 @@ export async function examineConfigFiles(config: AgentConfig): Promise<readonly 
   );
   const changed = await changedFiles(config);
   if (changed.length > 0) problems.push(warning(changedFilesText(changed), 'Run `sudo rollcall reload`.'));
-  return orPassing(problems, 'No file has changed since the agent loaded its configuration.');
+  return orPassing(problems, 'No configuration file has changed since the last start or reload.');
 }

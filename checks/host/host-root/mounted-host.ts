@@ -23,7 +23,7 @@ export class MountedHost {
     // If the /proc of the host hides other users (hidepid), that of a container with the host's PIDs does not.
     const proc = existsSync(`${root}/proc/1/mountinfo`) ? `${root}/proc` : '/proc';
     this.#mounts = mountsReader(`${proc}/1/mountinfo`);
-    const facts = hostFacts(hostProcesses({ root: proc, files: new ProcFiles() }), root);
+    const facts = hostFacts(hostProcesses({ root: proc, files: new ProcFiles() }), root, `${proc}/1/net`);
     this.facts = {
       ...facts,
       mounts: async () => {

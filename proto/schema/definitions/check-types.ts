@@ -45,8 +45,8 @@ export const checkTypeSchemas = [
 interface RefusedSpec {
   readonly type: 'refused';
   readonly reason: string;
-  /** Set if the check is from the agent's files, and not from `rollcall apply`. */
-  readonly isLocal?: true;
+  /** For a check of the agent's own files: the file of its secret, which the agent could not read. */
+  readonly secretFile?: string;
 }
 
 /** The part of a definition that depends on the check type. */

@@ -21,7 +21,8 @@ export function configurationPage(): string {
 key, the later file wins, except that lists are concatenated. Options on the command line override all files.`,
     `Write durations as strings such as \`500ms\`, \`30s\` or \`1h30m\`. To keep a secret out of the configuration, write \`\${env:NAME}\` for the value
 of an environment variable, or \`\${file:/path}\` for the content of a file. If a check cannot read such a file, the agent still starts, and that
-check is a warning that is notified at once. \`reload\` and \`validate\` refuse the configuration.`,
+check is a warning, which the default routes send at once. The agent reloads as soon as it can read the file. Until then,
+\`reload\` and \`validate\` refuse the configuration.`,
     `After a change, \`rollcall validate PATH\` checks the files, and \`rollcall reload\` makes the running agent read them again. If a changed key takes
 effect only after a restart, \`rollcall reload\` names that key. \`rollcall doctor\` and \`rollcall check run\` name the files that have changed since.
 The keys of [checks and services](checks.md) have their own page.`,

@@ -49,8 +49,8 @@ step('the agent starts although a check cannot read its secret, and that is told
   });
   expect(await sudo('doctor')).toContain('The check service:shop is not run');
 
-  for (const [, command] of webhook.texts[0]!.matchAll(/`(sudo [^`]+)`/g))
-    await web.run(command!, { user: 'admin' });
+  // The agent notices by itself that the file has become readable.
+  await web.run(/`(sudo chgrp [^`]+)`/.exec(webhook.texts[0]!)![1]!, { user: 'admin' });
   await expect.poll(() => checksOf(server, 'web-1')).toMatchObject({ 'service:shop': 'passing' });
   await expect.poll(() => webhook.heard.slice(1)).toEqual(['resolved web-1 service:shop']);
 });
