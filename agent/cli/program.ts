@@ -69,10 +69,10 @@ const commands: Readonly<Record<string, readonly [summary: string, load: () => P
   snapshot: ['Save, inspect and restore snapshots of server state.', () => import('./commands/snapshot.ts')],
   tls: ['Create a CA and certificates.', () => import('./commands/tls.ts')],
   validate: [
-    'Check whether an agent would start with a configuration.',
+    'Check the configuration of an agent, or a file for apply.',
     () => import('./commands/validate.ts'),
   ],
-  check: ['Test a check from a file, or run one now.', () => import('./commands/check-test.ts')],
+  check: ['Test the checks of a file, or run one now.', () => import('./commands/check-test.ts')],
   config: [
     'Show the effective configuration, or convert files to YAML.',
     () => import('./commands/config.ts'),

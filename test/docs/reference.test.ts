@@ -20,6 +20,7 @@ test.each<[string, () => string | Promise<string>]>([
   ['docs/reference/errors.md', errorsPage],
   ['docs/reference/metrics.md', metricsPage],
   ['examples/config.schema.json', () => json(schemaOf('config'))],
+  ['examples/apply.schema.json', () => json(schemaOf('apply'))],
   ['examples/subscribers/record.schema.json', () => json(schemaOf('record'))],
 ])('%s matches the code (if not: npm run docs)', async (path, generate) => {
   const text = await generate();

@@ -4,7 +4,7 @@
  * status page.
  */
 
-import { Command } from 'commander';
+import { Command, Option } from 'commander';
 import { isRecord } from '../../../proto/encoding/type-guards.ts';
 import { fleetKindNames } from '../../../proto/schema/constants.ts';
 import type { ApiApplyResult } from '../../api/http/fleet/apply-schemas.ts';
@@ -14,9 +14,11 @@ import { apiOf, authorName, printJson, type SharedOptions, withAgent } from '../
 import { changeHider, withHiddenSecrets } from '../definition-secrets.ts';
 import { parseJson } from '../http-api.ts';
 import { Exit, exitFailed, exitUsage, type Io, stripControlChars } from '../terminal.ts';
+import { hasPassed, requestTests, testLines } from '../test-applied.ts';
 
 interface Options extends SharedOptions {
   readonly dryRun?: boolean;
+  readonly test?: boolean;
   readonly prune?: boolean;
   readonly forPage?: boolean;
   readonly by?: string;
@@ -29,6 +31,9 @@ export function command(io: Io): Command {
   return withAgent(new Command())
     .argument('<path...>', 'files, or directories of .yaml, .yml and .json files; - reads standard input')
     .option('--dry-run', 'only show the differences and the hosts that they affect')
+    .addOption(
+      new Option('--test', 'only run the new and changed checks once on their hosts').conflicts('dryRun'),
+    )
     .option('--prune', 'remove what these files do not have, unless the web page owns it')
     .option('--for-page', 'give the targets, cron jobs and receivers to the web page')
     .option('--by <name>', 'the author, for the event (default: your user name)')
@@ -53,7 +58,8 @@ export function command(io: Io): Command {
       }
       const api = apiOf(options, io);
       const query = {
-        'dry-run': options.dryRun ? '' : undefined,
+        // The dry run of a test finds the mistakes and the missing rights that `apply` would find.
+        'dry-run': options.dryRun || options.test ? '' : undefined,
         prune: options.prune ? '' : undefined,
         by: options.by ?? (await authorName(api, io)),
       };
@@ -65,6 +71,20 @@ export function command(io: Io): Command {
         }),
         api.base,
       );
+      const printWarnings = async () => {
+        for (const warning of answer.Warnings)
+          await io.printError(`warning: ${stripControlChars(locate(warning))}\n`);
+      };
+      if (options.test) {
+        const own = { prune: query.prune, by: query.by, 'for-page': options.forPage ? '' : undefined };
+        const hasChecks = answer.Changes.some(({ Kind }) => Kind === 'fleet_checks' || Kind === 'targets');
+        const run = () => requestTests(api, own, JSON.stringify(definitions));
+        const Tests = hasChecks ? await io.progress('Testing on the hosts', run) : [];
+        if (options.format === 'json') await printJson(io, { ...withHiddenSecrets(answer), Tests });
+        else await printWarnings().then(() => io.print(`${testLines(Tests, answer, io).join('\n')}\n`));
+        if (!Tests.every(hasPassed)) throw new Exit(exitFailed);
+        return;
+      }
       if (options.format === 'json') return printJson(io, withHiddenSecrets(answer));
       const lines = [
         ...answer.Changes.flatMap(linesOf),
@@ -72,8 +92,7 @@ export function command(io: Io): Command {
         summary(answer, options),
       ];
       await io.print(`${lines.map(stripControlChars).join('\n')}\n`);
-      for (const warning of answer.Warnings)
-        await io.printError(`warning: ${stripControlChars(locate(warning))}\n`);
+      await printWarnings();
     });
 }
 

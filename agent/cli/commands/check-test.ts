@@ -8,17 +8,16 @@ import { ExpectedError } from '../../../proto/errors.ts';
 import type { CheckDefinition } from '../../../proto/schema/definitions.ts';
 import { suggest } from '../../../proto/text/suggest.ts';
 import { hostRootIn } from '../../config/host-root.ts';
-import { type LoadResult, loadConfig } from '../../config/load.ts';
+import { loadConfig } from '../../config/load.ts';
 import { formatProblem } from '../../config/problems.ts';
-import { allChecks } from '../../config/reload/config-diff.ts';
-import { collectSecrets } from '../../config/sources/env-and-file-refs.ts';
 import { redactCheckOutput } from '../../local/redact-output.ts';
+import { type CheckInFile, readChecks } from '../checks-of-files.ts';
 import { type SharedOptions, withFormat } from '../common-options.ts';
 import { defaultConfigDir } from '../enrollment/local-tokens.ts';
 import { isAllPassing } from '../output/format-check-result.ts';
 import { Exit, exitFailed, exitUsage, type Io, stripControlChars } from '../terminal.ts';
-import { formatTestRun, type TestRun, testCheck } from '../test-check.ts';
-import { hostForFiles } from '../validate/as-service.ts';
+import { testAllChecks } from '../test-all-checks.ts';
+import { formatTestRun, testCheck } from '../test-check.ts';
 import { command as runCommand } from './check-run.ts';
 
 interface Options extends SharedOptions {
@@ -33,12 +32,12 @@ export function command(io: Io): Command {
   const check = new Command().usage('test|run …');
   check.addCommand(runCommand(io));
   withFormat(check.command('test'))
-    .description('Run a check from a configuration file, without an agent.')
-    .argument('<file[#id]>', 'file or directory, with the id of the check if it has several')
-    .option('--repeat <n>', 'number of runs, one after the other', repeatCount, 1)
+    .description('Run the checks of a file on this machine, without an agent.')
+    .argument('<file[#id]>', 'file or directory, of an agent or for apply; with an id, only that check')
+    .option('--repeat <n>', 'number of runs of one check, one after the other', repeatCount, 1)
     .addHelpText(
       'after',
-      '\nScripts are executed. For a pattern, each item that it finds is listed.\nThe exit code is 0 if the last result and its items are passing, otherwise 1.\nThe check runs as you, without the restrictions of the systemd service.\n`rollcall check run ID` runs it in the agent.',
+      '\nScripts are executed. With an id, each item that a pattern finds is listed.\nThe exit code is 0 if something ran, and all of that is passing, otherwise 1.\nChecks run as you, without the restrictions of the systemd service.\n`rollcall check run ID` runs it in the agent.',
     )
     .action((target: string, options: Options) => test(target, options, io));
   return check;
@@ -46,32 +45,40 @@ export function command(io: Io): Command {
 
 async function test(target: string, options: Options, io: Io): Promise<void> {
   const [, path = '', id = ''] = /^(.*?)(?:#([^#]*))?$/s.exec(target)!;
-  const loaded = await loadConfig(
-    { paths: [path], flags: {}, partial: true, addsHostChecks: id !== '' },
-    await hostForFiles([path], io),
-  );
-  const errors = loaded.problems.filter(({ level }) => level === 'error');
-  for (const problem of errors) await io.printError(`${stripControlChars(formatProblem(problem))}\n`);
-  const definition = findCheck(loaded, id);
-  const hostRoot = hostRootIn(loaded.tree) ?? (await hostRootOfAgent());
+  const file = await readChecks(path, id !== '', io);
+  const errors = file.problems.filter(({ level }) => level === 'error');
+  // The warnings about files for `apply` name those that were skipped, and a warning can explain an error.
+  for (const problem of file.isForApply || errors.length > 0 ? file.problems : [])
+    await io.printError(`${stripControlChars(formatProblem(problem))}\n`);
+  if (file.checks.length === 0) throw new Exit(exitFailed, 'no valid check found');
+  // The only check of an agent's file is shown in detail, as with its id.
+  const hasOne = !file.isForApply && file.checks.length === 1 && file.checks[0]!.obstacle === null;
+  const definition = id !== '' || hasOne || options.repeat > 1 ? findCheck(file.checks, id) : null;
+  const hostRoot = file.hostRoot ?? (await hostRootOfAgent());
   const ports = { ...realCheckHost(`check-test-${randomUUID()}`, hostRoot), ...withoutAgent };
-  const kinds = redactCheckOutput(checkTypes(ports), () => collectSecrets(loaded.tree));
-  let last: TestRun | undefined;
+  const kinds = redactCheckOutput(checkTypes(ports), () => file.secrets);
+  const host = { clock: ports.clock, kinds, outputBytesMax };
+  let hasPassed = false;
   try {
-    const host = { clock: ports.clock, kinds, outputBytesMax };
-    await io.progress(`Running ${definition.id}`, async () => {
-      for await (const run of testCheck(definition, options.repeat, host)) {
-        last = run;
-        await io.print(
-          options.format === 'json' ? `${JSON.stringify(run)}\n` : formatTestRun(run, definition, io.display),
-        );
-      }
-    });
+    if (definition === null)
+      hasPassed = await testAllChecks(file.checks, host, options.format === 'json', io);
+    else
+      await io.progress(`Running ${definition.id}`, async () => {
+        for await (const run of testCheck(definition, options.repeat, host)) {
+          hasPassed = isAllPassing(run.result);
+          await io.print(
+            options.format === 'json'
+              ? `${JSON.stringify(run)}\n`
+              : formatTestRun(run, definition, io.display),
+          );
+        }
+      });
   } finally {
     // Stopping the sandbox also kills processes that a script has left behind.
     await ports.sandbox.stop();
   }
-  if (last === undefined || !isAllPassing(last.result)) throw new Exit(exitFailed);
+  if (id === '' && errors.length > 0) throw new Exit(exitFailed, 'only the valid checks were tested');
+  if (!hasPassed) throw new Exit(exitFailed);
 }
 
 /** In the container, a check must see the same host as in the agent, although another file sets `host_root`. */
@@ -80,44 +87,40 @@ async function hostRootOfAgent(): Promise<string | null> {
   return hostRootIn((await loadConfig({ paths: [defaultConfigDir], flags: {}, partial: true })).tree);
 }
 
-function onlyCheck(service: string, checks: readonly CheckDefinition[]): CheckDefinition | undefined {
-  if (checks.length <= 1) return checks[0];
-  throw new Exit(
-    exitFailed,
-    `the service ${service} has several checks: choose one of ${checks.map(({ id }) => id).join(', ')}`,
-  );
-}
-
 /**
- * Finds the check to test. `id` is a check id, or a service that has one check, or '' if the file has only
- * one check.
+ * Finds the check to test. `id` is a check id, or a service or target that has one check, or '' if the file has
+ * only one check.
  */
-function findCheck(loaded: LoadResult, id: string): CheckDefinition {
-  const checks = allChecks(loaded.definitions);
-  const ofService = loaded.definitions.services
-    .filter((service) => [service.id, service.name].includes(id))
-    .flatMap((service) => service.checks);
-  const chosen =
-    id === '' && checks.length === 1
-      ? checks[0]
-      : (checks.find((check) => check.id === id) ?? onlyCheck(id, ofService));
+function findCheck(checks: readonly CheckInFile[], id: string): CheckDefinition {
+  const withId = checks.filter((check) => (id === '' ? checks.length === 1 : check.id === id));
+  const found =
+    withId.length > 0 ? withId.slice(0, 1) : checks.filter(({ otherNames }) => otherNames.includes(id));
+  const [chosen] = found;
+  if (found.length > 1)
+    throw new Exit(
+      exitFailed,
+      `${id} has several checks: choose one of ${found.map(({ id }) => id).join(', ')}`,
+    );
   if (chosen === undefined) {
     const ids = checks.map((check) => check.id);
-    if (ids.length === 0) throw new Exit(exitFailed, 'no valid check found');
     const near = suggest(id, ids);
     const hint = near === undefined ? `the file has ${ids.join(', ')}` : `did you mean "${near}"?`;
     throw new Exit(
       exitUsage,
-      id === '' ? `give the id of one check as FILE#ID; ${hint}` : `unknown check "${id}": ${hint}`,
+      id === ''
+        ? `--repeat needs the id of one check, as FILE#ID; ${hint}`
+        : `unknown check "${id}": ${hint}`,
     );
   }
-  const { type } = chosen.spec;
-  if (type === 'ttl')
+  const { definition, obstacle } = chosen;
+  if (definition?.spec.type === 'ttl')
     throw new Exit(
       exitFailed,
       `"${chosen.id}" is a TTL check: it gets its status from outside and cannot be run`,
     );
-  return chosen;
+  if (definition === null || definition.spec.type === 'refused')
+    throw new Exit(exitFailed, `"${chosen.id}" cannot be run: ${obstacle}`);
+  return definition;
 }
 
 /**

@@ -1,9 +1,11 @@
 /**
- * `rollcall validate PATH…`: says whether an agent would start with a configuration, and prints all errors
+ * `rollcall validate PATH…`: says whether an agent would start with a configuration, or whether files for
+ * `rollcall apply` are valid, and prints all errors
  * and warnings.
  */
 import { stat } from 'node:fs/promises';
 import { Command } from 'commander';
+import { readFleetFiles } from '../../config/definitions/fleet-files.ts';
 import { type LoadRequest, loadConfig } from '../../config/load.ts';
 import { formatProblem, type Problem } from '../../config/problems.ts';
 import type { AgentFlags } from '../../config/sources/flags.ts';
@@ -11,7 +13,9 @@ import { type HostFacts, thisHost } from '../../config/sources/host-addresses.ts
 import { valueAt } from '../../config/sources/source-tree.ts';
 import { printJson, type SharedOptions, withFormat } from '../common-options.ts';
 import { Exit, exitFailed, type Io, stripControlChars } from '../terminal.ts';
+import { givenOptions } from '../usage/argument-rules.ts';
 import { becomeServiceUser, hostOfService, serviceWith } from '../validate/as-service.ts';
+import { areForApply } from '../validate/file-kind.ts';
 import type { ServiceUnit } from '../validate/service-unit.ts';
 import { startProblemsOf } from '../validate/start-problems.ts';
 import { withAgentFlags } from './agent.ts';
@@ -35,15 +39,20 @@ interface Plan {
  */
 const unknownDataDir = '/nonexistent';
 const partialNote = 'Checked as a part of a configuration, which does not show whether an agent would start';
+const applyNote =
+  'Checked as files for `rollcall apply`. Only `apply --dry-run` compares them with the hosts and receivers of a cluster.';
 
 const help = `
 A directory, or files that set data_dir, are checked as the start of an agent on this host would check them. Add the options that the
 agent gets, such as --server. For the directory of the systemd service, use sudo: the options, user, environment and credentials are then
-those of the service. Other files are checked as a part of a configuration.`;
+those of the service. Other files are checked as a part of a configuration, or as files for \`rollcall apply\`.`;
 
 export function command(io: Io): Command {
   const validate = withFormat(new Command())
-    .argument('<path...>', 'configuration files, or directories of .yaml, .yml, .json and .hcl files')
+    .argument(
+      '<path...>',
+      'configuration files, files for apply, or directories of .yaml, .yml, .json and .hcl files',
+    )
     .option(
       '--partial',
       'the files are a part of a configuration, or are for another host: what is missing is not an error',
@@ -53,16 +62,20 @@ export function command(io: Io): Command {
   for (const option of withAgentFlags(new Command()).options)
     if (option.attributeName() !== 'config') validate.addOption(option);
   return validate.action(async (paths: string[], { format, partial = false, ...flags }: Options) => {
-    const plan = await planFor({ paths, flags, partial }, io);
-    const { problems, files } = await examine(plan);
+    // The options of an agent say that the files are meant for an agent.
+    const isOfAgent = givenOptions(validate).some(({ long }) => long !== '--format' && long !== '--partial');
+    const isForApply = !isOfAgent && (await areForApply(paths, io));
+    const plan = isForApply ? null : await planFor({ paths, flags, partial }, io);
+    const { problems, files } = await (plan === null ? readFleetFiles(paths) : examine(plan));
     const errors = problems.filter((problem) => problem.level === 'error').length;
     if (format === 'json') {
-      const Partial = plan.request.partial === true;
+      const Partial = plan === null || plan.request.partial === true;
       await printJson(io, { Valid: errors === 0, Partial, Files: files, Problems: problems.map(toJson) });
     } else {
       for (const problem of problems) await io.print(`${stripControlChars(formatProblem(problem))}\n`);
       await io.print(`${summary(files.length, errors, problems.length - errors)}\n`);
-      if (plan.note !== '') await io.printError(`${plan.note}\n`);
+      const note = plan?.note ?? applyNote;
+      if (note !== '') await io.printError(`${note}\n`);
     }
     if (errors > 0) throw new Exit(exitFailed);
   });

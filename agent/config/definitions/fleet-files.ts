@@ -41,6 +41,8 @@ const appliedKeys = [...fleetKinds, 'notify', 'status_page'];
 const onlyInAgentFiles =
   'cannot be applied: put it into a file in /etc/rollcall.d on the host, and run `rollcall reload` there';
 const sharedKeys = ['defaults', 'templates'];
+/** The top-level keys that a file for `rollcall apply` may have. */
+export const keysOfAppliedFiles = [...appliedKeys, ...sharedKeys];
 /** Maximum number of skipped or empty files that are reported by name. */
 const omissionsMax = 20;
 
@@ -140,7 +142,7 @@ function withValidKeys(tree: SourceObject, problems: Problems): SourceObject {
     } else if (keysAt(['notify'])?.includes(key))
       problems.error(keyAt, [key], 'belongs under the key notify');
     else if (!(fleetKinds as readonly string[]).includes(key)) {
-      const { suggestion } = explainUnknownKey(key, [...appliedKeys, ...sharedKeys]);
+      const { suggestion } = explainUnknownKey(key, keysOfAppliedFiles);
       const message =
         suggestion === undefined && keysAt([])?.includes(key)
           ? onlyInAgentFiles

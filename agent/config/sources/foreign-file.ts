@@ -29,7 +29,7 @@ export function describeForeignFile(file: SourceObject, known: ReadonlySet<strin
   const applied = fleetKinds.find((kind) => keys.includes(kind));
   if (applied !== undefined) {
     return {
-      message: `${applied} are not configuration of an agent: put them into a file for \`rollcall apply\`, outside the agent's folder. \`rollcall apply --dry-run FILE\` checks such a file`,
+      message: `${applied} are not configuration of an agent: put them into a file for \`rollcall apply\`, outside the agent's folder, and validate that file without the files of an agent`,
       isUnrelated: false,
     };
   }

@@ -14,11 +14,10 @@ import type { Clock, Random, StoredValue } from '../../../proto/runtime/host.ts'
 import type { Logger } from '../../../proto/runtime/logger.ts';
 import { Notifier, sleep } from '../../../proto/runtime/tasks/notifier.ts';
 import { Backoff } from '../../../proto/runtime/tasks/tasks.ts';
-import type { FleetCheckDefinition } from '../../../proto/schema/definitions/fleet.ts';
 import type { CheckDefinition } from '../../../proto/schema/definitions.ts';
 import type { FleetPolicy } from '../../../proto/schema/fleet-rights.ts';
 import type { AgentIdentity } from '../../../proto/schema/journal.ts';
-import type { RecheckResult, TestResult } from '../../../proto/schema/rpc/agents.ts';
+import type { RecheckResult, TestedCheck, TestResult } from '../../../proto/schema/rpc/agents.ts';
 import type { AgentWork } from '../../../proto/schema/rpc/fleet.ts';
 import { makeUuid } from '../../../proto/text/uuid.ts';
 import { admit, admitTarget } from './admit.ts';
@@ -120,8 +119,8 @@ export class FleetWork {
     return this.#targets.runner.recheck(id, request);
   }
 
-  /** Runs the checks of a target that is not saved yet. */
-  test(checks: readonly FleetCheckDefinition[]): Promise<TestResult[]> {
+  /** Runs checks that are not saved yet. */
+  test(checks: readonly TestedCheck[]): Promise<TestResult[]> {
     return testChecks(this.#ports, checks);
   }
 

@@ -1,5 +1,6 @@
 /** Requests that a server passes on to the agent of a node. */
 import { z } from 'zod';
+import type { FleetCheckDefinition } from '../definitions/fleet.ts';
 import { maintenanceMsMax } from '../limits.ts';
 import type { RunReport } from './liveness.ts';
 import { call, type Nothing, noParams } from './wire.ts';
@@ -45,6 +46,14 @@ export interface NewestResult {
   readonly usedPercent: number | null;
 }
 
+/** A check that is not saved, for `agent.test`. */
+export interface TestedCheck extends FleetCheckDefinition {
+  /** Set for a fleet check, and missing for a check of a target. Added in 1.4. */
+  readonly isOfHost?: true;
+  /** Tells the targets of one call apart. Added in 1.4. */
+  readonly target?: string;
+}
+
 /** The result of one run of a check that is not saved. `refused`: the agent may not or cannot run it. */
 export interface TestResult {
   readonly check: string;
@@ -60,7 +69,7 @@ export interface RecheckResult {
   readonly timeoutMs: number;
 }
 
-/** Maximum number of checks in one test of a target. */
+/** Maximum number of checks in one call of `agent.test`. */
 export const testedChecksMax = 10;
 
 /** Maximum number of checks in one call of `agent.output` or `agent.results`. */
@@ -138,7 +147,7 @@ export const agentRpc = {
     z.object({ node, checks: z.array(z.object({ id, request: z.number() })).max(outputChecksMax) }),
   ).returns<{ results: ReadonlyArray<RecheckResult | null> }>(),
   /**
-   * Runs checks once without storing them. `checks` is the JSON of a list of `FleetCheckDefinition`. Only for
+   * Runs checks once without storing them. `checks` is the JSON of a list of `TestedCheck`. Only for
    * servers; otherwise as `agent.output`. Added in 1.2.
    */
   'agent.test': call(z.object({ node, checks: z.string() })).returns<{ results: readonly TestResult[] }>(),

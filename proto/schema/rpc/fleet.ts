@@ -141,6 +141,18 @@ export interface AgentView extends Pick<TargetResult, 'output'> {
   readonly status: TargetResult['status'] | 'failed' | 'left';
 }
 
+/** The hosts that gave the same answer in a test. `untested`: the host has not run the check. */
+export interface TestAnswer {
+  readonly status: TestResult['status'] | 'untested';
+  /** With `untested`, the reason. '' for `passing`. */
+  readonly output: string;
+  /** False for `passing`. */
+  readonly inMaintenance: boolean;
+  count: number;
+  /** The first 100. */
+  readonly names: string[];
+}
+
 export const fleetRpc = {
   ...rpcOfRoutes(fleetRoutes),
   /**
@@ -241,6 +253,26 @@ export const fleetRpc = {
     errors: readonly DefinitionProblem[];
     node: string;
     results: readonly TestResult[];
+  }>(),
+  /**
+   * Runs the new and changed checks of `definitions` once on the hosts that would run them. The parameters are
+   * those of `fleet.put`. A check that no host would run has no answers. Stores nothing. Added in 1.4.
+   */
+  'fleet.test': call(
+    z.object({
+      definitions: z.array(fleetSource),
+      isForPage: z.boolean(),
+      through,
+      prune: z.boolean(),
+      by: z.string().max(256),
+    }),
+  ).returns<{
+    checks: ReadonlyArray<{
+      readonly kind: 'fleet_checks' | 'targets';
+      readonly name: string;
+      readonly check: string;
+      readonly answers: readonly TestAnswer[];
+    }>;
   }>(),
   /** Returns pairs of each cron job's name and the secret in its report URL. */
   'cron.secrets': call(noParams).returns<{ secrets: ReadonlyArray<readonly [string, string]> }>(),

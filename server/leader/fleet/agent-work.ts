@@ -8,7 +8,7 @@ import { hashText } from '../../../proto/encoding/hash.ts';
 import { mapSliced } from '../../../proto/runtime/slices/lists.ts';
 import type { Work } from '../../../proto/runtime/slices/scheduler.ts';
 import type { NodeRow } from '../../../proto/schema/catalog.ts';
-import type { FleetCheckDefinition } from '../../../proto/schema/definitions/fleet.ts';
+import type { FleetCheck, FleetCheckDefinition } from '../../../proto/schema/definitions/fleet.ts';
 import { refused, withheldLabels } from '../../../proto/schema/refused-check.ts';
 import type { AgentWork } from '../../../proto/schema/rpc/fleet.ts';
 import { hasLiteralSecret } from '../../../proto/text/literal-secrets.ts';
@@ -62,13 +62,7 @@ export function* workOf(
   const digest = checkRows.length + targetRows.length === 0 ? '' : hash.digest('hex');
   if (digest === known) return { index, digest, work: null };
   const checks = checkRows.map((row) => {
-    const {
-      name: _name,
-      select: _select,
-      hasSecret: _hasSecret,
-      receivers: _receivers,
-      ...check
-    } = parsed('fleet_checks', row);
+    const check = distributedPartOf(parsed('fleet_checks', row));
     return withheld.has(row) ? placeholderOf(check) : check;
   });
   const targets = yield* mapSliced(targetRows, (row) => ({
@@ -77,6 +71,12 @@ export function* workOf(
     checks: parsed('targets', row).checks,
   }));
   return { index, digest, work: { checks, targets } };
+}
+
+/** Returns what an agent gets of a fleet check. */
+export function distributedPartOf(whole: FleetCheck): FleetCheckDefinition {
+  const { name: _name, select: _select, hasSecret: _hasSecret, receivers: _receivers, ...check } = whole;
+  return check;
 }
 
 /** The host reports a withheld check as a warning, so that nobody takes the missing check for good health. */

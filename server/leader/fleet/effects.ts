@@ -46,7 +46,7 @@ export function* effectsOf(
     new Set(
       check &&
         hostsOf(check).filter(
-          (host) => !isOverriding(localCheckOn(state, host, check)) && !isWithheld(state, check, host.name),
+          (host) => !isOverriddenOn(state, host, check) && !isWithheld(state, check, host.name),
         ),
     );
   const affected = (row: FleetRow | undefined, check: FleetCheck | null) => {
@@ -122,7 +122,8 @@ export function* effectsOf(
   };
 }
 
-function appliesTo(
+/** Whether a fleet check selects the host, and the host has the service of that check. */
+export function appliesTo(
   { catalog }: Readonly<State>,
   { select, definition: { serviceId } }: FleetCheck,
   host: NodeRow,
@@ -168,6 +169,11 @@ function localCheckOn({ catalog }: Readonly<State>, host: NodeRow, check: FleetC
  */
 function isOverriding(local: CheckRow | undefined): boolean {
   return local?.serviceId === '' || local?.definition.OverridesFleetCheck === true;
+}
+
+/** Whether the host would run a local check in place of the fleet check. */
+export function isOverriddenOn(state: Readonly<State>, host: NodeRow, check: FleetCheck): boolean {
+  return isOverriding(localCheckOn(state, host, check));
 }
 
 function fleetWarnings(state: Readonly<State>, check: FleetCheck, hosts: readonly NodeRow[]): string[] {

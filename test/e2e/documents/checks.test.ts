@@ -151,6 +151,7 @@ describeWithPeers('guides to checks', ['curl', 'jq', 'check_disk'], () => {
     ));
 
   test.each([
+    'test-checks.md',
     'monitor-a-website-or-device.md',
     'show-uptime-and-metrics.md#publish-a-status-page',
     'monitor-hosts.md#start-with-the-basic-checks',

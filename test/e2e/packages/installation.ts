@@ -105,6 +105,10 @@ export async function expectWorkingServer(
   { command, root, node }: Installation,
   parent: string,
 ): Promise<string[]> {
+  // docs/how-to/test-checks.md names these files.
+  expect(readdirSync(join(root, 'examples'))).toEqual(
+    expect.arrayContaining(['apply.schema.json', 'config.schema.json']),
+  );
   const folder = await mkdtemp(join(parent, 'server-'));
   const ports = await freePorts();
   const url = `http://127.0.0.1:${ports.http}`;

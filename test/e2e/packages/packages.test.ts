@@ -133,6 +133,8 @@ describeWithPeers('the Debian package', ['dpkg-deb'], () => {
       '/usr/lib/systemd/system/rollcall-ping@.service',
       '/usr/lib/systemd/system/rollcall-subscriber@.service',
       '/usr/lib/rollcall/sbom.cdx.json',
+      '/usr/lib/rollcall/examples/apply.schema.json',
+      '/usr/lib/rollcall/examples/config.schema.json',
     ];
     expect(expected.filter((path) => !existsSync(join(system, path)))).toEqual([]);
     await shell(system, 'md5sum --check --quiet DEBIAN/md5sums');

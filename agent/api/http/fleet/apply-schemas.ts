@@ -38,9 +38,11 @@ export function parseDefinitions(body: unknown): ApiDefinitions {
   throw new ExpectedError('BAD_REQUEST', `Invalid ${path.join('.') || 'body'}: ${message}`);
 }
 
-export const testedTarget = z.record(z.string(), z.unknown()).describe('One entry of `targets`.');
+export const tested = z
+  .record(z.string(), z.unknown())
+  .describe('One entry of `targets`, or the body of `PUT /v1/apply` with at least one of its lists.');
 
-export const targetTest = z.object({
+const targetTest = z.object({
   Errors: z
     .array(z.object({ Path: z.array(z.union([text, count])), Message: text }))
     .describe('The mistakes in the target. If there are any, nothing was run.'),
@@ -57,6 +59,32 @@ export const targetTest = z.object({
   ),
 });
 export type ApiTargetTest = JsonOf<typeof targetTest>;
+
+const testAnswer = z.object({
+  Status: z
+    .enum(['passing', 'warning', 'critical', 'refused', 'untested'])
+    .describe('`untested` if the hosts were not asked, or did not answer.'),
+  Output: text.describe('Empty for `passing`. For `untested`, the reason.'),
+  InMaintenance: z.boolean().describe('Always false for `passing`.'),
+  Count: count,
+  Names: z.array(text).describe('Up to 100 of the hosts.'),
+});
+
+const changesTest = z.object({
+  Tests: z.array(
+    z.object({
+      Kind: z.enum(['fleet_checks', 'targets']),
+      Name: text,
+      CheckID: text,
+      Answers: z
+        .array(testAnswer)
+        .describe('Equal answers are merged. Empty if no host would run the check.'),
+    }),
+  ),
+});
+export type ApiChangesTest = JsonOf<typeof changesTest>;
+
+export const testResults = z.union([targetTest, changesTest]);
 
 const hostList = z.object({ Count: count, Names: z.array(text).describe('The first 20.') });
 

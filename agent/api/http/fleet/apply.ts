@@ -17,7 +17,8 @@ import { decodeJsonBody, readBody } from '../body.ts';
 import type { ApiRequest } from '../request.ts';
 import { type ApiResponse, json } from '../response.ts';
 import { defineRoutes, type RouteContext } from '../route.ts';
-import type { ApiApplyResult, ApiDefinitions, ApiTargetTest } from './apply-schemas.ts';
+import type { ApiApplyResult, ApiChangesTest, ApiDefinitions, ApiTargetTest } from './apply-schemas.ts';
+import { testChanges, testTimeoutMs } from './test-changes.ts';
 
 const schemas = lazyImport(() => import('./apply-schemas.ts'));
 
@@ -36,8 +37,6 @@ const bodyValuesMax = bodyBytesMax / 4;
  * time slices.
  */
 const timeoutMs = 25_000;
-/** Longer than a server waits for the agent that runs a test. */
-const testTimeoutMs = 70_000;
 
 const forEditors = {
   access: { inHandler: editPermissions },
@@ -94,17 +93,40 @@ export const applyRoutes = defineRoutes(schemas, {
   },
   'PUT /v1/apply/test': {
     summary:
-      'Runs the checks of a target once on one agent, and stores nothing. The limits are 10 checks and a timeout of 30 seconds.',
+      'Runs checks once, with a timeout of at most 30 seconds, and stores nothing. One target, with up to 10 checks, runs on one agent. With lists of definitions, the new and changed checks run on all hosts that would run them, as with `rollcall apply --test`, and the answer has only `Tests`.',
     ...forEditors,
-    body: 'testedTarget',
-    answer: 'targetTest',
+    query: {
+      prune: 'With lists: as for `PUT /v1/apply`.',
+      'for-page': 'With lists: compare them as `PUT /v1/apply/for-page` does.',
+      by: "With lists: name of the author, for the server's log.",
+    },
+    body: 'tested',
+    answer: 'testResults',
+    streams: true,
     handler: test,
   },
 });
 
-async function test(request: ApiRequest, { rpc, config }: RouteContext): Promise<ApiResponse<ApiTargetTest>> {
+async function readDefinitions(request: ApiRequest): Promise<unknown> {
   requireEditing(request.access);
-  const source = JSON.stringify(decodeJsonBody(request.body));
+  return decodeJsonBody(await readBody(request.stream as IncomingMessage, bodyBytesMax), bodyValuesMax);
+}
+
+function sourcesOf(body: ApiDefinitions) {
+  return fleetKinds.flatMap((kind) =>
+    (body[kind] ?? []).map((definition) => ({ kind, source: JSON.stringify(definition) })),
+  );
+}
+
+async function test(
+  request: ApiRequest,
+  context: RouteContext,
+): Promise<ApiResponse<ApiTargetTest | ApiChangesTest>> {
+  const body = await readDefinitions(request);
+  if (fleetKinds.some((kind) => kind in Object(body)))
+    return json(await testChanges(sourcesOf((await schemas()).parseDefinitions(body)), request, context));
+  const { rpc, config } = context;
+  const source = JSON.stringify(body);
   const params = { source, through: config().nodeName };
   const { errors, node, results } = await rpc.call('targets.test', params, { timeoutMs: testTimeoutMs });
   return json({
@@ -124,12 +146,8 @@ async function apply(
   { rpc, config }: RouteContext,
   isForPage: boolean,
 ): Promise<ApiResponse<ApiApplyResult>> {
-  requireEditing(request.access);
-  const bytes = await readBody(request.stream as IncomingMessage, bodyBytesMax);
-  const body = (await schemas()).parseDefinitions(decodeJsonBody(bytes, bodyValuesMax));
-  const definitions = fleetKinds.flatMap((kind) =>
-    (body[kind] ?? []).map((definition) => ({ kind, source: JSON.stringify(definition) })),
-  );
+  const body = (await schemas()).parseDefinitions(await readDefinitions(request));
+  const definitions = sourcesOf(body);
   const [prune, dryRun] = [request.flag('prune'), request.flag('dry-run')];
   const hasNoList = fleetKinds.every((kind) => body[kind] === undefined);
   if (prune && hasNoList && body.notify === undefined && body.status_page === undefined) {

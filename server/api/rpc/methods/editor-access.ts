@@ -27,7 +27,7 @@ export function editorOf({ caller, consensus }: MethodRequest): Editor {
  * With `prune`, an empty status page stands for files that have none.
  */
 export function requireApplying(
-  { definitions, notify, statusPage = '{}', isForPage }: ParamsOf<'fleet.put'>,
+  { definitions, notify, statusPage = '{}', isForPage }: Omit<ParamsOf<'fleet.put'>, 'dryRun'>,
   { caller }: MethodRequest,
 ): void {
   if (

@@ -48,6 +48,7 @@ import {
   sourceFor,
 } from './editor-access.ts';
 import { proposeUnlessRefused } from './propose-unless-refused.ts';
+import { testChanges } from './test-changes.ts';
 import { testTarget } from './test-target.ts';
 
 function ofOwnNode(agent: { node: string; nodeId: string }, { context, caller }: MethodRequest): void {
@@ -210,6 +211,7 @@ export const fleetMethods = defineMethods(fleetRpc, {
   },
   // Any server runs a test, because it can take longer than a request may wait for the leader.
   'targets.test': { access: editors, runsOn: 'any', idempotency: 'notIdempotent', handle: testTarget },
+  'fleet.test': { access: editors, runsOn: 'any', idempotency: 'notIdempotent', handle: testChanges },
   'targets.report': {
     access: ofOwnNode,
     ...idempotentWrite,

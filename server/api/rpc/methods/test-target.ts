@@ -1,11 +1,14 @@
-/** Runs a target that is not saved yet, on an agent that could be chosen to check it. */
+/**
+ * Runs a target that is not saved yet, on an agent that could be chosen to check it. `test-changes.ts` shares the
+ * limits and the log texts.
+ */
 import { editorLevel } from '../../../../proto/acl/editor.ts';
 import { ExpectedError, isExpected } from '../../../../proto/errors.ts';
 import type { ParamsOf, ResultOf } from '../../../../proto/rpc/rpc.ts';
 import { filterSliced } from '../../../../proto/runtime/slices/lists.ts';
 import { runSliced, type Work } from '../../../../proto/runtime/slices/scheduler.ts';
 import type { Target } from '../../../../proto/schema/definitions/fleet.ts';
-import { testedChecksMax } from '../../../../proto/schema/rpc/agents.ts';
+import { type TestedCheck, testedChecksMax } from '../../../../proto/schema/rpc/agents.ts';
 import { tryParseJson } from '../../../../proto/text/try-parse-json.ts';
 import { checksOf, entryOf } from '../../../leader/fleet/editor-keys.ts';
 import { findForbidden, parseSubmitted } from '../../../leader/fleet/editor-rules.ts';
@@ -46,26 +49,40 @@ export async function testTarget(
   if (errors.length > 0) return { errors, node: '', results: [] };
   if (target.checks.length > testedChecksMax)
     throw new ExpectedError('BAD_REQUEST', `a test can run at most ${testedChecksMax} checks`);
+  return asRunningTest(context, async () => {
+    const who = testerOf(request, '');
+    const requests = describeRequests(target.checks, parsed.definition.source);
+    const log = (node: string) => context.logger.info(`${who} asks ${node} to test ${requests}`);
+    return runOnFirst(await runSliced(context.clock, agentsFor(state, target)), target, context, log);
+  });
+}
+
+/** Runs `test`, or rejects with BUSY if this server is already waiting for too many tests. */
+export async function asRunningTest<Result>(context: MethodContext, test: () => Promise<Result>) {
   const others = running.get(context) ?? 0;
   if (others >= runningMax)
     throw new ExpectedError('BUSY', 'too many tests are running: try again in a moment');
   running.set(context, others + 1);
   try {
-    const { by, token } = authorOf(request, '');
-    const who = `${by === '' ? 'a caller' : JSON.stringify(by)} with ${token === '' ? 'no token' : `the token ${token}`}`;
-    const requests = describeRequests(target, parsed.definition.source);
-    const log = (node: string) => context.logger.info(`${who} asks ${node} to test ${requests}`);
-    return await runOnFirst(await runSliced(context.clock, agentsFor(state, target)), target, context, log);
+    return await test();
   } finally {
     running.set(context, running.get(context)! - 1);
   }
 }
 
-/** Lists the type and the address of each check, without secrets. */
-function describeRequests({ checks }: Target, source: string): string {
-  const [, written] = checksOf(hideSecrets(JSON.parse(source)));
+/** Names the person and the token for the log. `given` is the unverified name that the client has sent. */
+export function testerOf(request: MethodRequest, given: string): string {
+  const { by, token } = authorOf(request, given);
+  return `${by === '' ? 'a caller' : JSON.stringify(by)} with ${token === '' ? 'no token' : `the token ${token}`}`;
+}
+
+/** Lists the type and the address or program of each check of a target or fleet check, without secrets. */
+export function describeRequests(checks: readonly TestedCheck[], source: string): string {
+  const value = JSON.parse(source);
+  const [, written] = checksOf(hideSecrets(checks[0]?.isOfHost ? { checks: [value] } : value));
   const described = checks.map(({ definition: { spec } }, at) => {
     const addresses = [spec.type, 'dns_server'].flatMap((key) => entryOf(written[at], key)[1] ?? []);
+    if ('args' in spec) addresses.push(spec.args[0]!.split(/\s/, 1)[0]!);
     return [spec.type, ...addresses.map((each) => JSON.stringify(each).slice(0, addressCharsMax))].join(' ');
   });
   return described.join(', ');
@@ -99,15 +116,27 @@ async function runOnFirst(
   onAsk: (node: string) => void,
 ): Promise<Answer> {
   onAsk(node);
-  const checks = target.checks.map(({ definition, ...check }) => ({
-    ...check,
-    definition: { ...definition, timeoutMs: Math.min(definition.timeoutMs, timeoutMsMax) },
-  }));
   try {
-    const { results } = await askAgent('agent.test', { node, checks: JSON.stringify(checks) }, context);
-    return { errors: [], node, results };
+    return { errors: [], node, results: await askToTest(node, target.checks, context) };
   } catch (error) {
     if (others.length === 0 || !isExpected(error, 'NOT_FOUND')) throw error;
     return runOnFirst(others, target, context, onAsk);
   }
+}
+
+/** Lets an agent run up to `testedChecksMax` checks, with shortened timeouts. Rejects like `askAgent`. */
+export async function askToTest(node: string, checks: readonly TestedCheck[], context: MethodContext) {
+  const shortened = checks.map(({ definition, ...check }) => ({
+    ...check,
+    definition: { ...definition, timeoutMs: Math.min(definition.timeoutMs, timeoutMsMax) },
+  }));
+  const { results } = await askAgent('agent.test', { node, checks: JSON.stringify(shortened) }, context);
+  return results.map((result, at) => {
+    const wasCut =
+      result.durationMs >= timeoutMsMax && (checks[at]?.definition.timeoutMs ?? 0) > timeoutMsMax;
+    const note = `A test waits only ${timeoutMsMax / 1_000}s, which is less than the timeout of the check.`;
+    return wasCut && result.status !== 'passing'
+      ? { ...result, output: `${note}\n${result.output}` }
+      : result;
+  });
 }

@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
@@ -72,9 +72,9 @@ test('check test runs an HTTP check and has exit code 0 if it is passing', async
 
 test('check test rejects an ambiguous, unknown, TTL or invalid check', async () => {
   const path = file('checks:\n  - {id: disk-a, name: a, ttl: 10s}\n  - {id: disk-b, name: b, ttl: 10s}\n');
-  expect(await rollcall(['check', 'test', path])).toMatchObject({
+  expect(await rollcall(['check', 'test', path, '--repeat', '2'])).toMatchObject({
     code: 2,
-    error: 'rollcall: give the id of one check as FILE#ID; the file has disk-a, disk-b\n',
+    error: 'rollcall: --repeat needs the id of one check, as FILE#ID; the file has disk-a, disk-b\n',
   });
   expect(await rollcall(['check', 'test', `${path}#disk-aa`])).toMatchObject({
     code: 2,
@@ -87,4 +87,80 @@ test('check test rejects an ambiguous, unknown, TTL or invalid check', async () 
   const broken = await rollcall(['check', 'test', file('check: {name: a, tcp: x, interval: 10s}\n')]);
   expect(broken.code).toBe(1);
   expect(broken.error).toContain('error: check.tcp: ');
+});
+
+const withoutTimes = (out: string) => out.replaceAll(/ \(\d+ ms\)/g, '');
+
+test('check test runs the checks of a file side by side, and shows the output of those that fail', async () => {
+  // Each script ends only once the other one has started.
+  const meet = (own: string, other: string) =>
+    `touch ${folder}/${own}; until [ -e ${folder}/${other} ]; do sleep 0.01; done; echo ${own}`;
+  const path = file(`
+checks:
+  - {id: a, args: [sh, -c, "${meet('a', 'b')}"], interval: 1m}
+  - {id: b, args: [sh, -c, "${meet('b', 'a')}; exit 2"], interval: 1m}
+  - {id: time, clock: true, interval: 1m}
+`);
+  const { code, out } = await rollcall(['check', 'test', path]);
+  expect(withoutTimes(out)).toBe(
+    'passing   a\ncritical  b\n  | b\nskipped   time: a check of type clock needs an agent\n1 passed, 1 failed, 1 skipped\n',
+  );
+  expect(code).toBe(1);
+});
+
+test.each([
+  ['nothing ran', 'cron_jobs: [{name: backup, every: 1h}]'],
+  ['a check is invalid', 'checks: [{id: a, args: ["true"], interval: 1m}, {id: b, tcp: 5, interval: x}]'],
+  ['an item fails', 'fleet_checks: [{id: disks, disk: "*", warning: 0.001%, interval: 1m}]'],
+])('check test fails if %s', async (_, text) => {
+  expect((await rollcall(['check', 'test', file(text)])).code).toBe(1);
+});
+
+test('check test takes a file for apply, and hides the values of its references', async () => {
+  writeFileSync(join(folder, 'secret'), 'geheim\n');
+  const path = file(`
+fleet_checks:
+  - {id: db, tcp: "\${env:ROLLCALL_UNSET}", interval: 1m}
+targets:
+  - name: shop
+    checks: [{id: home, args: [echo, "\${file:${folder}/secret}"], interval: 1m}]
+cron_jobs: [{name: backup, every: 1h}]
+`);
+  const { code, out } = await rollcall(['check', 'test', path]);
+  expect(withoutTimes(out).split('\n')).toEqual([
+    `skipped   db: \${env:ROLLCALL_UNSET} has no value on this machine`,
+    'passing   shop/home',
+    'skipped   backup: a cron job reports by itself',
+    '1 passed, 0 failed, 2 skipped',
+    '',
+  ]);
+  expect(code).toBe(0);
+  expect((await rollcall(['check', 'test', `${path}#shop`])).out).toMatch(/^Run 1: passing.*\| \(hidden\)/s);
+});
+
+test('validate finds the mistakes of files for apply, also in a folder', async () => {
+  expect((await rollcall(['validate', file('cron_jobs: [{name: backup, every: 1h}]')])).code).toBe(0);
+  expect((await rollcall(['validate', file('notify: files')])).code).toBe(0);
+  expect(await rollcall(['validate', file('cron_jobs: [{name: backup, evry: 1h}]')])).toMatchObject({
+    code: 1,
+    out: expect.stringContaining('a.yaml:1:28: error: cron_jobs[0].evry'),
+  });
+  file('cron_jobs: [{every: 1h');
+  expect((await rollcall(['validate', folder])).code).toBe(1);
+});
+
+test('a file for apply is an error where an agent would read it', async () => {
+  const text = 'fleet_checks: [{id: a, args: ["true"], interval: 1m}]';
+  mkdirSync(join(folder, 'rollcall.d'));
+  writeFileSync(join(folder, 'rollcall.d/fleet.yaml'), text);
+  writeFileSync(join(folder, 'agent.yaml'), 'node_name: web-1');
+  for (const args of [
+    ['validate', file(text), '--dev'],
+    ['validate', folder],
+    ['validate', join(folder, 'rollcall.d')],
+    ['check', 'test', join(folder, 'rollcall.d/fleet.yaml')],
+  ]) {
+    const { code, out, error } = await rollcall(args);
+    expect(`${code} ${out}${error}`).toMatch(/^1 .*fleet_checks are not configuration of an agent/s);
+  }
 });

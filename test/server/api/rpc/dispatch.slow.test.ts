@@ -124,6 +124,7 @@ const table: { [M in RpcMethod]: [allowed: Who[], params: ParamsOf<M>] } = {
   'fleet.list': [operators, {}],
   'fleet.put': [operators, { definitions: [], prune: false, dryRun: true, by: '' }],
   'fleet.statusPage': [ownNode, { node }],
+  'fleet.test': [operators, { definitions: [], prune: false, isForPage: false, by: '' }],
   'fleet.work': [ownNode, { ...member, meta: {}, digest: '' }],
   'GET /v1/cron-jobs': [validTokens, forwarded()],
   'cron.ping': [anyone, cronReport('x')],

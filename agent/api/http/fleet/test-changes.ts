@@ -1,0 +1,43 @@
+/** `PUT /v1/apply/test` with lists of definitions. */
+import { ExpectedError, isExpected } from '../../../../proto/errors.ts';
+import { changesTestMsMax } from '../../../../proto/schema/constants.ts';
+import type { FleetSource } from '../../../../proto/schema/rpc/fleet.ts';
+import type { ApiRequest } from '../request.ts';
+import type { RouteContext } from '../route.ts';
+import type { ApiChangesTest } from './apply-schemas.ts';
+
+/** Longer than a server waits for one agent that runs a test. */
+export const testTimeoutMs = 70_000;
+
+export async function testChanges(
+  definitions: FleetSource[],
+  request: ApiRequest,
+  { rpc, config }: RouteContext,
+): Promise<ApiChangesTest> {
+  const [prune, isForPage] = [request.flag('prune'), request.flag('for-page')];
+  const params = { definitions, prune, isForPage, through: config().nodeName, by: request.get('by') };
+  const timeoutMs = changesTestMsMax + 2 * testTimeoutMs;
+  const { checks } = await rpc.call('fleet.test', params, { timeoutMs }).catch((error: unknown) => {
+    if (!isExpected(error, 'PROTOCOL')) throw error;
+    throw new ExpectedError(
+      'BAD_REQUEST',
+      `a test of files needs rollcall 1.4 on the servers: ${error.message}`,
+    );
+  });
+  const Tests = checks.map(({ kind, name, check, answers }) => ({
+    Kind: kind,
+    Name: name,
+    CheckID: check,
+    // Hosts answer in any order, but equal tests should print the same.
+    Answers: answers
+      .map(({ status, output, inMaintenance, count, names }) => ({
+        Status: status,
+        Output: output,
+        InMaintenance: inMaintenance,
+        Count: count,
+        Names: names.toSorted(),
+      }))
+      .sort((a, b) => b.Count - a.Count || (a.Names[0]! < b.Names[0]! ? -1 : 1)),
+  }));
+  return { Tests };
+}

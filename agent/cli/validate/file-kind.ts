@@ -1,0 +1,46 @@
+/** Tells files for `rollcall apply` from an agent's configuration, for the commands that take both. */
+import { stat } from 'node:fs/promises';
+import { basename, dirname, resolve } from 'node:path';
+import { fleetKinds } from '../../../proto/schema/constants.ts';
+import { hiddenValue, useFiles } from '../../../proto/schema/notify/applied.ts';
+import { keysOfAppliedFiles } from '../../config/definitions/fleet-files.ts';
+import { Problems } from '../../config/problems.ts';
+import { keysAt } from '../../config/schema.ts';
+import { type ConfigFile, readConfigFiles } from '../../config/sources/files.ts';
+import { parseConfigText } from '../../config/sources/parse.ts';
+import { scalarsIn, toPlain, valueAt } from '../../config/sources/source-tree.ts';
+import { defaultConfigDir } from '../enrollment/local-tokens.ts';
+import type { Io } from '../terminal.ts';
+import { serviceWith } from './as-service.ts';
+
+const listKey = new RegExp(`(?:^|[{,]\\s{0,99})["']?(?:${fleetKinds.join('|')})["']? *[:=]`, 'm');
+
+/**
+ * Whether `paths` are meant for `rollcall apply`. They are not if an agent would read them: in the folder of
+ * the service, in any folder named `rollcall.d`, or together with a file of an agent. A pipe counts as an
+ * agent's file, because it can be read only once.
+ */
+export async function areForApply(paths: readonly string[], io: Pick<Io, 'env'>): Promise<boolean> {
+  for (const path of paths) {
+    const found = await stat(path).catch(() => null);
+    if (found !== null && !found.isFile() && !found.isDirectory()) return false;
+  }
+  const files = await readConfigFiles(paths, new Problems());
+  if (files.some(({ path }) => basename(dirname(resolve(path))) === basename(defaultConfigDir))) return false;
+  const kinds = files.map(kindOf);
+  return kinds.includes('apply') && !kinds.includes('agent') && (await serviceWith(paths, io)) === null;
+}
+
+function kindOf({ path, text }: ConfigFile): 'apply' | 'agent' | 'either' {
+  const tree = parseConfigText(path, text, new Problems());
+  // In a folder, the agent's loader would skip a broken file for `apply` with a mere warning.
+  if (tree === undefined) return listKey.test(text) ? 'apply' : 'either';
+  if (fleetKinds.some((kind) => tree.entries.has(kind))) return 'apply';
+  const isOfAgent = (key: string) => keysAt([])!.includes(key) && !keysOfAppliedFiles.includes(key);
+  if ([...tree.entries.keys()].some(isOfAgent)) return 'agent';
+  const notify = valueAt(tree, ['notify']);
+  if (notify === undefined) return 'either';
+  const needsServers =
+    toPlain(notify) === useFiles || scalarsIn(notify).some(({ value }) => value === hiddenValue);
+  return needsServers ? 'apply' : 'either';
+}
