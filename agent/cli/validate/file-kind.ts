@@ -35,9 +35,9 @@ function kindOf({ path, text }: ConfigFile): 'apply' | 'agent' | 'either' {
   const tree = parseConfigText(path, text, new Problems());
   // In a folder, the agent's loader would skip a broken file for `apply` with a mere warning.
   if (tree === undefined) return listKey.test(text) ? 'apply' : 'either';
-  if (fleetKinds.some((kind) => tree.entries.has(kind))) return 'apply';
   const isOfAgent = (key: string) => keysAt([])!.includes(key) && !keysOfAppliedFiles.includes(key);
   if ([...tree.entries.keys()].some(isOfAgent)) return 'agent';
+  if (fleetKinds.some((kind) => tree.entries.has(kind))) return 'apply';
   const notify = valueAt(tree, ['notify']);
   if (notify === undefined) return 'either';
   const needsServers =

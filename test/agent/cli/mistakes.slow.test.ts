@@ -132,7 +132,7 @@ test.each([
 
 test.each([
   [fleetCheck('disk: /'), 1, 'put them into a file for `rollcall apply`'],
-  [job('every: 1d'), 1, '`rollcall apply --dry-run FILE` checks such a file'],
+  [job('every: 1d'), 1, 'validate that file without the files of an agent'],
   ['checks: [{id: a, ttl: 10m, cron: "0 3 * * *"}]', 1, 'has no effect with ttl'],
   ['checks: [{id: a, args: [/bin/true], interval: 1m}]', 1, 'set enable_local_script_checks: true'],
   [
