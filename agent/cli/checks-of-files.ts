@@ -1,4 +1,5 @@
 /** Reads the checks for `rollcall check test`, from an agent's files or from files for `rollcall apply`. */
+import { accessSync, constants } from 'node:fs';
 import { fleetKinds } from '../../proto/schema/constants.ts';
 import { parseFleetDefinition } from '../../proto/schema/definitions/fleet.ts';
 import type { CheckDefinition } from '../../proto/schema/definitions.ts';
@@ -79,10 +80,19 @@ function entryOf(definition: CheckDefinition, source: string, otherNames: string
 function obstacleOf({ spec }: CheckDefinition, source: string): string | null {
   if (spec.type === 'ttl') return 'a TTL check gets its status from outside';
   if (spec.type === 'alias' || spec.type === 'clock') return `a check of type ${spec.type} needs an agent`;
+  // A check that is refused although it has all its values is invalid. It runs, and fails with the reason.
   const marks = [...(spec.type === 'refused' ? source : JSON.stringify(spec)).matchAll(referenceMarks)];
-  // The reason of `admit` for a missing variable is advice about the systemd service.
-  const unset = marks.find(([, kind, name]) => kind === 'env' && process.env[name!] === undefined);
-  if (spec.type === 'refused' && unset === undefined) return spec.reason;
-  const [mark] = unset ?? marks[0] ?? [];
+  const isMissing = ([, kind, name]: RegExpMatchArray) =>
+    spec.type !== 'refused' || (kind === 'env' ? process.env[name!] === undefined : !canRead(name!));
+  const [mark] = marks.find(isMissing) ?? [];
   return mark === undefined ? null : `${mark} has no value on this machine`;
+}
+
+function canRead(path: string): boolean {
+  try {
+    accessSync(path, constants.R_OK);
+    return true;
+  } catch {
+    return false;
+  }
 }

@@ -42,7 +42,11 @@ export function testLines(tests: readonly Test[], dryRun: ApiApplyResult, { disp
       : `${passed} of ${tests.length} new or changed ${tests.length === 1 ? 'check' : 'checks'} passed`;
   return [
     ...tests.flatMap((test) => linesOf(test, display.colors)),
-    ...skipped.map(({ Kind, Name }) => stripControlChars(`${fleetKindNames[Kind]} ${Name}: nothing to run`)),
+    ...skipped.map(({ Kind, Name, Action }) =>
+      stripControlChars(
+        `${fleetKindNames[Kind]} ${Name}: ${Action === 'remove' ? 'would be removed' : 'nothing to run'}`,
+      ),
+    ),
     `${outcome} (${dryRun.Unchanged} unchanged). Nothing was stored.`,
   ];
 }

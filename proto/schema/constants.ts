@@ -169,9 +169,6 @@ export const fleetKindNames = {
  * for its check of a target (a node without an agent).
  */
 export const reportedLengthMax = 2_000;
-
-/** The time after which `fleet.test` asks no further host. It still waits for the hosts that it has asked. */
-export const changesTestMsMax = 4 * 60_000;
 /**
  * The largest `delay_ms` of a cron job's report. A timestamp that is sent by mistake must not make a new
  * failure look old.

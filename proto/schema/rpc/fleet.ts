@@ -256,9 +256,10 @@ export const fleetRpc = {
   }>(),
   /**
    * Runs the new and changed checks of `definitions` once on the hosts that would run them. The parameters are
-   * those of `fleet.put`. A check that no host would run has no answers. Stores nothing. Added in 1.4.
+   * those of `fleet.put`. A check that no host would run has no answers. Stores nothing. It is a stream
+   * with one item, so that the test stops when the caller goes away. Added in 1.4.
    */
-  'fleet.test': call(
+  'fleet.test': stream(
     z.object({
       definitions: z.array(fleetSource),
       isForPage: z.boolean(),
@@ -266,7 +267,7 @@ export const fleetRpc = {
       prune: z.boolean(),
       by: z.string().max(256),
     }),
-  ).returns<{
+  ).yields<{
     checks: ReadonlyArray<{
       readonly kind: 'fleet_checks' | 'targets';
       readonly name: string;

@@ -18,7 +18,7 @@ import type { ApiRequest } from '../request.ts';
 import { type ApiResponse, json } from '../response.ts';
 import { defineRoutes, type RouteContext } from '../route.ts';
 import type { ApiApplyResult, ApiChangesTest, ApiDefinitions, ApiTargetTest } from './apply-schemas.ts';
-import { testChanges, testTimeoutMs } from './test-changes.ts';
+import { testChanges } from './test-changes.ts';
 
 const schemas = lazyImport(() => import('./apply-schemas.ts'));
 
@@ -37,6 +37,8 @@ const bodyValuesMax = bodyBytesMax / 4;
  * time slices.
  */
 const timeoutMs = 25_000;
+/** Longer than a server waits for the agent that runs a test. */
+const testTimeoutMs = 70_000;
 
 const forEditors = {
   access: { inHandler: editPermissions },

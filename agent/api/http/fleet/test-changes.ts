@@ -1,13 +1,10 @@
 /** `PUT /v1/apply/test` with lists of definitions. */
 import { ExpectedError, isExpected } from '../../../../proto/errors.ts';
-import { changesTestMsMax } from '../../../../proto/schema/constants.ts';
+import type { ResultOf } from '../../../../proto/rpc/rpc.ts';
 import type { FleetSource } from '../../../../proto/schema/rpc/fleet.ts';
 import type { ApiRequest } from '../request.ts';
 import type { RouteContext } from '../route.ts';
 import type { ApiChangesTest } from './apply-schemas.ts';
-
-/** Longer than a server waits for one agent that runs a test. */
-export const testTimeoutMs = 70_000;
 
 export async function testChanges(
   definitions: FleetSource[],
@@ -16,14 +13,18 @@ export async function testChanges(
 ): Promise<ApiChangesTest> {
   const [prune, isForPage] = [request.flag('prune'), request.flag('for-page')];
   const params = { definitions, prune, isForPage, through: config().nodeName, by: request.get('by') };
-  const timeoutMs = changesTestMsMax + 2 * testTimeoutMs;
-  const { checks } = await rpc.call('fleet.test', params, { timeoutMs }).catch((error: unknown) => {
+  let checks: ResultOf<'fleet.test'>['checks'] | undefined;
+  try {
+    for await (const item of rpc.stream('fleet.test', params, { signal: request.signal }))
+      ({ checks } = item);
+  } catch (error) {
     if (!isExpected(error, 'PROTOCOL')) throw error;
     throw new ExpectedError(
       'BAD_REQUEST',
       `a test of files needs rollcall 1.4 on the servers: ${error.message}`,
     );
-  });
+  }
+  if (checks === undefined) throw new ExpectedError('TIMEOUT', 'the test has ended without a result');
   const Tests = checks.map(({ kind, name, check, answers }) => ({
     Kind: kind,
     Name: name,

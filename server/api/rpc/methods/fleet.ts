@@ -211,7 +211,7 @@ export const fleetMethods = defineMethods(fleetRpc, {
   },
   // Any server runs a test, because it can take longer than a request may wait for the leader.
   'targets.test': { access: editors, runsOn: 'any', idempotency: 'notIdempotent', handle: testTarget },
-  'fleet.test': { access: editors, runsOn: 'any', idempotency: 'notIdempotent', handle: testChanges },
+  'fleet.test': { access: editors, runsOn: 'any', handle: testChanges },
   'targets.report': {
     access: ofOwnNode,
     ...idempotentWrite,

@@ -2,20 +2,20 @@
 import { ExpectedError, isExpected } from '../../../../proto/errors.ts';
 import type { ParamsOf, ResultOf } from '../../../../proto/rpc/rpc.ts';
 import { runSliced, type Work } from '../../../../proto/runtime/slices/scheduler.ts';
-import { changesTestMsMax } from '../../../../proto/schema/constants.ts';
 import { type TestedCheck, testedChecksMax } from '../../../../proto/schema/rpc/agents.ts';
 import type { TestAnswer } from '../../../../proto/schema/rpc/fleet.ts';
 import { planApply } from '../../../leader/fleet/plan.ts';
 import { planTests } from '../../../leader/fleet/test-plan.ts';
 import { maintenanceReason } from '../../../state/fsm/silences/maintenance.ts';
 import type { MethodRequest } from '../method.ts';
-import type { MethodContext } from './context.ts';
 import { editorOf, requireApplying } from './editor-access.ts';
 import { type HostAnswer, TestAnswers } from './test-answers.ts';
 import { askToTest, asRunningTest, describeRequests, testerOf } from './test-target.ts';
 
 const hostsAtOnceMax = 32;
 const checksMax = 2_000;
+/** After this time, a test asks no further host. */
+const changesTestMsMax = 4 * 60_000;
 
 /** One check on one host. `record` takes the host's answer. */
 interface Run {
@@ -23,15 +23,18 @@ interface Run {
   record(node: string, answer: HostAnswer): void;
 }
 
-export async function testChanges(
+export async function* testChanges(
   params: ParamsOf<'fleet.test'>,
   request: MethodRequest,
-): Promise<ResultOf<'fleet.test'>> {
+  signal: AbortSignal,
+): AsyncGenerator<ResultOf<'fleet.test'>> {
   requireApplying(params, request);
   const { context, consensus } = request;
+  // A server that is cut off would not learn that a token was deleted.
+  if (consensus.raftNode.softState.leader === null) throw new ExpectedError('NO_LEADER');
   const { state } = consensus.fsm;
   const { definitions, prune, isForPage, through, by } = params;
-  return asRunningTest(context, async () => {
+  yield asRunningTest(context, async () => {
     const applying = planApply(state, definitions, prune, editorOf(request), isForPage, through);
     const { changed } = await runSliced(context.clock, applying);
     const tests = await runSliced(context.clock, planTests(state, changed));
@@ -63,19 +66,32 @@ export async function testChanges(
     const endMs = context.clock.nowMs() + changesTestMsMax;
     const waiting = runsByHost.entries();
     const askInTurn = async () => {
-      for (const [node, runs] of waiting) await runOnHost(node, runs, endMs, context);
+      for (const [node, runs] of waiting) await runOnHost(node, runs, endMs, request, signal);
     };
     await Promise.all(Array.from({ length: hostsAtOnceMax }, askInTurn));
     return { checks: results };
   });
 }
 
-/** A host that gives no answer is not asked again. No call starts after `endMs`. */
-async function runOnHost(node: string, runs: readonly Run[], endMs: number, context: MethodContext) {
+/** A host that gives no answer is not asked again. No call starts after `endMs`, or after the caller has gone. */
+async function runOnHost(
+  node: string,
+  runs: readonly Run[],
+  endMs: number,
+  request: MethodRequest,
+  signal: AbortSignal,
+) {
+  const { context } = request;
   let reason = `the test has reached its limit of ${changesTestMsMax / 60_000} minutes`;
   let done = 0;
   try {
-    while (done < runs.length && context.clock.nowMs() < endMs && !context.stopping.aborted) {
+    while (
+      done < runs.length &&
+      context.clock.nowMs() < endMs &&
+      !context.stopping.aborted &&
+      !signal.aborted
+    ) {
+      request.authorize();
       const next = runs.slice(done, done + testedChecksMax);
       // The checks of one target affect each other, so they stay in one call if they fit.
       const divided = runs[done + testedChecksMax]?.check.target;

@@ -82,7 +82,7 @@ export function describeRequests(checks: readonly TestedCheck[], source: string)
   const [, written] = checksOf(hideSecrets(checks[0]?.isOfHost ? { checks: [value] } : value));
   const described = checks.map(({ definition: { spec } }, at) => {
     const addresses = [spec.type, 'dns_server'].flatMap((key) => entryOf(written[at], key)[1] ?? []);
-    if ('args' in spec) addresses.push(spec.args[0]!.split(/\s/, 1)[0]!);
+    if ('args' in spec) addresses.push(spec.args[0]!.split(/[\s=]/, 1)[0]!);
     return [spec.type, ...addresses.map((each) => JSON.stringify(each).slice(0, addressCharsMax))].join(' ');
   });
   return described.join(', ');

@@ -138,6 +138,17 @@ cron_jobs: [{name: backup, every: 1h}]
   expect((await rollcall(['check', 'test', `${path}#shop`])).out).toMatch(/^Run 1: passing.*\| \(hidden\)/s);
 });
 
+test('a check that is invalid with the values of this machine fails', async () => {
+  writeFileSync(join(folder, 'url'), 'shop.example.com');
+  const path = file(`fleet_checks:
+  - {id: good, args: ["true"], interval: 1m}
+  - {id: shop, http: "\${file:${folder}/url}", interval: 1m}`);
+  expect(await rollcall(['check', 'test', path])).toMatchObject({
+    code: 1,
+    out: expect.stringMatching(/must be a URL.*1 passed, 1 failed/s),
+  });
+});
+
 test('validate finds the mistakes of files for apply, also in a folder', async () => {
   expect((await rollcall(['validate', file('cron_jobs: [{name: backup, every: 1h}]')])).code).toBe(0);
   expect((await rollcall(['validate', file('notify: files')])).code).toBe(0);

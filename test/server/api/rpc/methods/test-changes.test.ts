@@ -38,16 +38,19 @@ function cluster(count: number, { callMs = 10, status = 'passing' } = {}) {
     clock,
     stopping,
     logger: { info() {} },
-    consensus: () => ({ fsm: harness.fsm }),
+    consensus: () => ({ fsm: harness.fsm, raftNode: { softState: { leader: 'a' } } }),
     agents: (nodeId: string) => [{ node: nodeId.slice('id-'.length), call }],
   } as unknown as MethodContext;
-  async function run(definitions: Definitions) {
+  async function run(definitions: Definitions, { signal } = new AbortController()) {
     const params = { definitions: sourcesOf(definitions), prune: false, isForPage: false, by: '' };
-    const answer = makeHandlers(context).calls['fleet.test'](params, caller);
+    const answer = makeHandlers(context)
+      .streams['fleet.test'](params, caller, signal)
+      [Symbol.asyncIterator]()
+      .next();
     await clock.settleFor(10 * 60_000);
-    return ((await answer) as ResultOf<'fleet.test'>).checks.map(({ answers }) => answers);
+    return ((await answer).value as ResultOf<'fleet.test'>).checks.map(({ answers }) => answers);
   }
-  return { harness, setLevel, seen, run };
+  return { clock, harness, setLevel, seen, run };
 }
 
 test('passing hosts share an answer, and hosts that have failed or run 1.3 are named without a call', async () => {
@@ -71,6 +74,14 @@ test('after four minutes no host is asked, and different outputs are limited', a
     { status: 'critical', count: 8 * 32 - 20 },
     { status: 'untested', count: 300 - 8 * 32 },
   ]);
+});
+
+test('no further host is asked after the caller has gone', async () => {
+  const { clock, seen, run } = cluster(100, { callMs: 5_000 });
+  const caller = new AbortController();
+  clock.after(1_000, () => caller.abort());
+  await run({ fleet_checks: [check('db')] }, caller);
+  expect(seen.calls).toHaveLength(32);
 });
 
 test('three agents try a target, and its checks stay in one call', async () => {
