@@ -72,6 +72,7 @@ const commands: Readonly<Record<string, readonly [summary: string, load: () => P
     'Check whether an agent would start with a configuration.',
     () => import('./commands/validate.ts'),
   ],
+  discover: ['Propose checks for the programs of this host.', () => import('./commands/discover.ts')],
   check: ['Test a check from a file, or run one now.', () => import('./commands/check-test.ts')],
   config: [
     'Show the effective configuration, or convert files to YAML.',
@@ -90,7 +91,7 @@ const commands: Readonly<Record<string, readonly [summary: string, load: () => P
 const sections = {
   'See what is happening:': 'status problems checks members top events history why report',
   'Respond to a problem:': 'ack silence maint notify retire',
-  'Define what is checked:': 'apply remove export targets cron-jobs check',
+  'Define what is checked:': 'discover apply remove export targets cron-jobs check',
   'Add and remove hosts:': 'init join-token enroll leave force-leave',
   'Run the agent of a host:': 'doctor validate reload config info agent',
   'Administer the cluster:': 'backup restore acl sso allowed-services keyring operator',

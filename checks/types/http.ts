@@ -30,7 +30,7 @@ import { networkFailure } from './network-failure.ts';
 const redirectsMax = 10;
 const redirectLengthMax = 200;
 
-const defaultHeaders = [
+export const defaultHeaders = [
   ['User-Agent', 'Consul Health Check'],
   ['Accept', 'text/plain, text/*, */*'],
 ] as const;

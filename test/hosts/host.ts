@@ -19,6 +19,8 @@ export interface HostOptions {
   readonly bridges?: Readonly<Record<string, string>>;
   /** Whether Docker and Podman are installed. Default: false. */
   readonly hasEngines?: boolean;
+  /** Whether the web servers, databases and mail servers of `package-layer` are installed. Default: false. */
+  readonly hasServers?: boolean;
 }
 
 export interface RunOptions {
@@ -46,6 +48,7 @@ export class Host {
   #interfaces: Interfaces;
   readonly #bridges: Record<string, string>;
   readonly #hasEngines: boolean;
+  readonly #hasServers: boolean;
   #container: Container | null = null;
   #hasDisk = false;
 
@@ -57,6 +60,7 @@ export class Host {
     this.#interfaces = options.interfaces;
     this.#bridges = { ...options.bridges };
     this.#hasEngines = options.hasEngines ?? false;
+    this.#hasServers = options.hasServers ?? false;
   }
 
   get interfaces(): Interfaces {
@@ -181,7 +185,8 @@ export class Host {
     await run(['mount', '--types=tmpfs', '--options=size=4g', 'tmpfs', folder]);
     for (const name of ['changes', 'work', 'root']) await mkdir(`${folder}/${name}`);
     const engines = this.#hasEngines ? `${process.env.ROLLCALL_HOSTS_ENGINES}:` : '';
-    const layers = `lowerdir=${engines}${process.env.ROLLCALL_HOSTS_SYSTEM},upperdir=${folder}/changes,workdir=${folder}/work`;
+    const servers = this.#hasServers ? `${process.env.ROLLCALL_HOSTS_SERVERS}:` : '';
+    const layers = `lowerdir=${engines}${servers}${process.env.ROLLCALL_HOSTS_SYSTEM},upperdir=${folder}/changes,workdir=${folder}/work`;
     await run(['mount', '--types=overlay', `--options=${layers}`, 'overlay', this.disk]);
     this.#hasDisk = true;
     await writeFile(`${this.disk}/etc/hostname`, `${this.name}\n`);

@@ -29,6 +29,7 @@ import { enrollRemote } from '../enrollment/enroll-remote.ts';
 import { HostFiles } from '../enrollment/host-files.ts';
 import {
   addressAdvice,
+  discoverAdvice,
   type HostOptions,
   startAdvice,
   tokenAdvice,
@@ -142,6 +143,7 @@ async function enrollMember({ token, request, waitMs }: Enrollment, io: Io): Pro
     ...access.paragraphs,
     addressAdvice(plan.config),
     await startAdvice(files, needsRestart),
+    discoverAdvice(files),
     await tokenAdvice(files, plan.config, token.role, io),
   ];
   await io.print(paragraphs.join('\n'));

@@ -22,6 +22,7 @@ import { printJson, type SharedOptions, withFormat } from '../common-options.ts'
 import { HostFiles } from '../enrollment/host-files.ts';
 import {
   addressAdvice,
+  discoverAdvice,
   type HostOptions,
   httpUrlOf,
   startAdvice,
@@ -236,6 +237,7 @@ async function printResult(
       : `${config.nodeName} is already set up as the first server. Nothing was changed.\n`,
     addressAdvice(config),
     await startAdvice(files, files.hasChanged),
+    discoverAdvice(files),
     ...(isValid
       ? [
           `On two or four more servers, run as root (or with --config and --data-dir):\n\n  rollcall enroll ${tokenFor('server')}\n`,

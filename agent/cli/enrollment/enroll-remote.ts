@@ -21,7 +21,7 @@ import {
 } from './attempt.ts';
 import { chooseProxy, proxyText } from './choose-proxy.ts';
 import { HostFiles } from './host-files.ts';
-import { startAdvice, tokenAdvice } from './host-options.ts';
+import { discoverAdvice, startAdvice, tokenAdvice } from './host-options.ts';
 import { finishProfile } from './host-profile.ts';
 
 export async function enrollRemote(
@@ -63,6 +63,7 @@ export async function enrollRemote(
       : []),
     ...(plan.exists && !plan.wasRemote ? [formerClientAdvice(nodeName, certificate)] : []),
     await startAdvice(files, hasChanged),
+    discoverAdvice(files),
     await tokenAdvice(files, plan.config, token.role, io),
   ];
   await io.print(paragraphs.join('\n'));

@@ -93,6 +93,12 @@ export async function startAdvice(files: HostFiles, needsRestart: boolean): Prom
   return `The agent is running with its old files. Restart it${hasService ? ':\n\n  sudo systemctl restart rollcall' : '.'}\n`;
 }
 
+/** The step after the start of the agent. */
+export function discoverAdvice({ configDir }: HostFiles): string {
+  const option = configDir === defaultConfigDir ? '' : ` --config ${quoted(configDir)}`;
+  return `To get checks for the websites, certificates and databases of this host, run \`sudo rollcall discover${option}\`.\n`;
+}
+
 /**
  * Sets things up so that later commands find this host's ACL token by themselves. Returns a text that tells
  * the user where the token is, and which environment variables are still needed.

@@ -19,7 +19,6 @@ const hostBundles = [
   '/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem',
   '/etc/ssl/cert.pem',
 ];
-const { SSL_CERT_FILE, NODE_EXTRA_CA_CERTS } = process.env;
 
 let builtIn: string | undefined;
 
@@ -34,6 +33,8 @@ export async function trustedPems(
 ): Promise<readonly [main: string, extra: string]> {
   if (caPem) return [caPem, ''];
   if (caFile !== '') return [await read.named(caFile), ''];
+  // Read at each call, because `rollcall discover` switches to the variables of the service.
+  const { SSL_CERT_FILE, NODE_EXTRA_CA_CERTS } = process.env;
   const extra = NODE_EXTRA_CA_CERTS ? await read.bundle(NODE_EXTRA_CA_CERTS) : '';
   for (const path of SSL_CERT_FILE ? [SSL_CERT_FILE] : hostBundles) {
     const pem = await read.bundle(path);

@@ -1,0 +1,68 @@
+/** Proposes one check for each certificate that a program serves. */
+import type { CheckResult } from '../../../checks/types/check-type.ts';
+import type { Endpoint } from '../../../proto/runtime/host.ts';
+import type { StarttlsProtocol } from '../../../proto/schema/definitions.ts';
+import { formatAddress } from '../../../proto/text/address.ts';
+import { findNetworkCheck } from './existing-checks.ts';
+import { type Certificate, serverNameOf } from './probes.ts';
+import { type Discovery, firstPassing, reasonOf } from './proposals.ts';
+
+/** A certificate, and one way to get it. */
+export interface Served {
+  readonly certificate: Certificate;
+  readonly target: Endpoint;
+  /** The name that was asked for, or ''. */
+  readonly name: string;
+  readonly starttls?: StarttlsProtocol | undefined;
+}
+
+/** Limits the handshakes for a certificate that is not trusted, and that hundreds of sites share. */
+const namesTriedMax = 3;
+
+/** The metric of a `tls` check is the number of days left. It is missing if the handshake has failed. */
+const isValid = ({ metrics }: CheckResult) => (metrics?.[0]?.value ?? 0) > 0;
+
+/**
+ * Adds the checks to the file, and returns whether a certificate of the program is checked now. Programs that
+ * share a certificate get a check each, because each must be reloaded after a renewal.
+ */
+export async function proposeCertificates(
+  { probes, existing, file }: Discovery,
+  program: string,
+  served: readonly Served[],
+  parent?: string,
+): Promise<boolean> {
+  let isChecked = false;
+  for (const fingerprint of new Set(served.map(({ certificate }) => certificate.fingerprint))) {
+    const all = served.filter(({ certificate }) => certificate.fingerprint === fingerprint);
+    // Prefer the names in the certificate. Other names get it only while it is the default of the server.
+    const own = all.filter(({ certificate, name }) => certificate.names.includes(name));
+    const ways = [...new Set([...own, ...all.filter(({ name }) => name !== ''), ...all])];
+    const { certificate, name, target } = ways[0]!;
+    const subject = `${program} certificate ${name || certificate.names[0] || `at port ${target.port}`}`;
+    const check = all.map((way) => findNetworkCheck(existing, 'tls', way.target, [way.name])).find(Boolean);
+    if (check !== undefined) {
+      isChecked = true;
+      file.covered(subject, check);
+      continue;
+    }
+    const verified = ways.slice(0, namesTriedMax).map((way) => ({
+      tls: formatAddress(way.target),
+      ...(way.starttls && { starttls: way.starttls }),
+      ...(serverNameOf(way.name) !== '' && { tls_server_name: way.name }),
+    }));
+    const candidates = [...verified, { ...verified[0], tls_skip_verify: true }];
+    const { keys, result, firstFailure } = await firstPassing(probes, candidates, isValid);
+    if (keys === undefined || result === undefined) {
+      file.note(`${subject}: fails now: ${certificate.hasExpired ? 'it has expired' : firstFailure}`);
+      continue;
+    }
+    const comments = [
+      ...(keys.tls_skip_verify ? [`Only the expiry is checked, because of: ${firstFailure}`] : []),
+      ...(result.status === 'passing' ? [] : [`This check is ${result.status} now: ${reasonOf(result)}`]),
+    ];
+    isChecked = true;
+    file.add({ name: subject, keys, interval: '10m', parent, comments });
+  }
+  return isChecked;
+}

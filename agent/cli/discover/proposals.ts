@@ -1,0 +1,126 @@
+/** Collects the proposed checks and the comments, and formats them as a configuration file. */
+import type { CheckResult } from '../../../checks/types/check-type.ts';
+import type { CheckDefinition } from '../../../proto/schema/definitions.ts';
+import { toCompactYaml } from '../../config/yaml-text.ts';
+import type { CheckKeys, Probes } from './probes.ts';
+
+/** What the rules for a program work with. */
+export interface Discovery {
+  readonly probes: Probes;
+  readonly existing: readonly CheckDefinition[];
+  /** False if the configuration says `enable_local_script_checks: false`, which the new file must not undo. */
+  readonly allowsScripts: boolean;
+  readonly file: ProposalFile;
+}
+
+export interface Proposal {
+  /** The name of the check, from which its id is made. */
+  readonly name: string;
+  readonly keys: CheckKeys;
+  /** Default: `30s`. */
+  readonly interval?: string | undefined;
+  /** Id of the check that fails first when the whole program does. Default: none. */
+  readonly parent?: string | undefined;
+  readonly comments?: readonly string[] | undefined;
+}
+
+/** One failed run is repeated, so a check with the default interval is critical 55 s after a freeze at most. */
+const alone = { retry_interval: '5s', failures_before_critical: 2 };
+/**
+ * A dependent problem waits only 10 s for its parent, and has 30 s to recover after it. So a dependent check
+ * takes longer to fail than its parent, and is repeated often while it fails.
+ */
+const dependent = { retry_interval: '20s', failures_before_critical: 3 };
+const commentLengthMax = 300;
+
+export class ProposalFile {
+  readonly #ids: Set<string>;
+  readonly #lines: string[] = [];
+  #hasScripts = false;
+  #count = 0;
+
+  constructor(existing: readonly CheckDefinition[]) {
+    this.#ids = new Set(existing.map(({ id }) => id));
+  }
+
+  /** The number of proposed checks. */
+  get count(): number {
+    return this.#count;
+  }
+
+  heading(text: string): void {
+    this.#lines.push('', `  ${comment(`--- ${text} ---`)}`);
+  }
+
+  note(text: string): void {
+    const line = `  ${comment(text)}`;
+    if (this.#lines.at(-1) !== line) this.#lines.push(line);
+  }
+
+  /** Notes that a check of the agent covers `subject`, and returns the id of that check. */
+  covered(subject: string, { id }: CheckDefinition): string {
+    this.note(`${subject}: already checked by ${id}.`);
+    return id;
+  }
+
+  /** Adds a check, and returns its id, which no other check of the agent has. */
+  add({ name, keys, interval = '30s', parent, comments = [] }: Proposal): string {
+    const stem = (name.toLowerCase().match(/[a-z\d.]+/g) ?? []).join('-').slice(0, 100);
+    let id = stem;
+    for (let number = 2; this.#ids.has(id); number++) id = `${stem}-${number}`;
+    this.#ids.add(id);
+    this.#count++;
+    this.#hasScripts ||= 'args' in keys;
+    const check = {
+      id,
+      name,
+      ...keys,
+      interval,
+      ...(parent === undefined ? alone : { ...dependent, depends_on: [{ check: parent }] }),
+      recovery_interval: '20s',
+      affects_discovery: false,
+    };
+    const lines = [...comments.map(comment), ...toCompactYaml([check]).trimEnd().split('\n')];
+    this.#lines.push('', ...lines.map((line) => `  ${line}`));
+    return id;
+  }
+
+  /** Returns the whole file, with these comments at its top. */
+  text(header: readonly string[]): string {
+    const scripts = [
+      comment(
+        'Some checks below run a program. This key allows that in all configuration files of this host.',
+      ),
+      'enable_local_script_checks: true',
+      '',
+    ];
+    const start = this.#count === 0 ? [] : ['', ...(this.#hasScripts ? scripts : []), 'checks:'];
+    return `${[...header.map(comment), ...start, ...this.#lines].join('\n')}\n`;
+  }
+}
+
+/** Text of other programs must not end the comment, or become a reference if somebody removes the `#`. */
+function comment(text: string): string {
+  const plain = text.replaceAll(/[^ -~]+/g, ' ').replaceAll('${', '$ {');
+  return `# ${plain.length > commentLengthMax ? `${plain.slice(0, commentLengthMax)}...` : plain}`;
+}
+
+/** Returns the start of a check's output, without the body of a response. */
+export function reasonOf({ output }: CheckResult): string {
+  return output.split(' Output: ')[0]!.trim() || 'it failed without output';
+}
+
+/** Runs the candidates in their order. Returns the first that passes, or else why the first has failed. */
+export async function firstPassing(
+  probes: Probes,
+  candidates: readonly CheckKeys[],
+  isGood = (result: CheckResult) => result.status === 'passing',
+): Promise<{ keys?: CheckKeys; result?: CheckResult; firstFailure: string }> {
+  let firstFailure = '';
+  for (const keys of candidates) {
+    const result = await probes.run(keys);
+    if (isGood(result)) return { keys, result, firstFailure };
+    firstFailure ||= reasonOf(result);
+  }
+  return { firstFailure };
+}

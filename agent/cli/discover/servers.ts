@@ -1,0 +1,138 @@
+/** Finds the programs that listen on this host, in the files of `/proc`. It opens no connection. */
+import { readFile, readlink } from 'node:fs/promises';
+import { SocketAddress } from 'node:net';
+import { endianness } from 'node:os';
+import type { Endpoint } from '../../../proto/runtime/host.ts';
+import { unmapIPv4 } from '../../../proto/text/address.ts';
+import { namesIn } from '../validate/service-unit.ts';
+
+/** The main process of a program that listens, with the sockets of all its processes. */
+export interface Server {
+  /** The kernel's name of the process, such as `nginx`. It is '' for the sockets whose process is hidden. */
+  readonly name: string;
+  readonly pid: number;
+  readonly uid: number;
+  readonly gid: number;
+  readonly executable: string;
+  /** The words of the command line, separated by spaces. */
+  readonly commandLine: string;
+  /** The service of systemd, or ''. */
+  readonly unit: string;
+  readonly isInContainer: boolean;
+  /** The TCP sockets, ordered by port, and IPv4 first. `0.0.0.0` and `::` stand for all addresses. */
+  readonly listeners: Endpoint[];
+  readonly unixSockets: string[];
+}
+
+const hidden = { name: '', pid: 0, uid: 0, gid: 0, executable: '', commandLine: '', unit: '' };
+const textOf = (path: string) => readFile(path, 'utf8').catch(() => '');
+const targetOf = (path: string) => readlink(path).catch(() => '');
+const rowsOf = (text: string) => text.split('\n').map((line) => line.trim().split(/\s+/));
+
+/**
+ * Returns the servers of this network namespace, ordered by their first port. A socket that only systemd
+ * holds gets the name of its unit in `socketUnits`, which is the output of `systemctl list-sockets`.
+ */
+export async function findServers(socketUnits: string, proc = '/proc'): Promise<Server[]> {
+  const sockets = await listeningSockets(proc);
+  const holders = await holdersOf(sockets, proc);
+  const servers = new Map<string, Server>();
+  const processes = new Map<number, Omit<Server, 'listeners' | 'unixSockets'>>();
+  for (const [link, socket] of sockets) {
+    const pid = holders.get(link) ?? 0;
+    if (!processes.has(pid)) processes.set(pid, await mainProcessOf(pid, proc));
+    let process = processes.get(pid)!;
+    if (pid === 1 && typeof socket !== 'string') {
+      const unit = rowsOf(socketUnits).find(([address]) => address?.endsWith(`:${socket.port}`))?.[1];
+      process = { ...process, name: unit ?? process.name };
+    }
+    const key = `${process.pid} ${process.name}`;
+    if (!servers.has(key)) servers.set(key, { ...process, listeners: [], unixSockets: [] });
+    const { listeners, unixSockets } = servers.get(key)!;
+    if (typeof socket === 'string') unixSockets.push(socket);
+    else if (!listeners.some(({ host, port }) => host === socket.host && port === socket.port))
+      listeners.push(socket);
+  }
+  for (const { listeners } of servers.values()) listeners.sort((a, b) => a.port - b.port);
+  const firstPort = ({ listeners }: Server) => listeners[0]?.port ?? 65_536;
+  return [...servers.values()].sort((a, b) => firstPort(a) - firstPort(b));
+}
+
+/** Returns the address or path of each listening socket, by the target of its links in `/proc/PID/fd`. */
+async function listeningSockets(proc: string): Promise<Map<string, Endpoint | string>> {
+  const sockets = new Map<string, Endpoint | string>();
+  for (const file of ['tcp', 'tcp6'])
+    for (const row of rowsOf(await textOf(`${proc}/net/${file}`)))
+      if (row[3] === '0A') sockets.set(`socket:[${row[9]}]`, endpointOf(row[1]!));
+  // The flag 00010000 marks a socket that accepts connections. Only plain paths may become arguments.
+  for (const row of rowsOf(await textOf(`${proc}/net/unix`)))
+    if (row[3] === '00010000' && row.length === 8 && /^\/[\w./@-]+$/.test(row[7]!))
+      sockets.set(`socket:[${row[6]}]`, row[7]!);
+  return sockets;
+}
+
+/** Decodes an address such as `0100007F:0050`, whose words of 32 bits are in the byte order of the host. */
+function endpointOf(text: string): Endpoint {
+  const [hex = '', port = ''] = text.split(':');
+  const bytes = Buffer.from(hex, 'hex');
+  if (endianness() === 'LE') bytes.swap32();
+  const ipv6 = () => bytes.toString('hex').replace(/.{4}(?!$)/g, '$&:');
+  const host =
+    bytes.length === 4 ? bytes.join('.') : new SocketAddress({ address: ipv6(), family: 'ipv6' }).address;
+  return { host: unmapIPv4(host), port: Number.parseInt(port, 16) };
+}
+
+/** Returns a process for each socket. systemd keeps the sockets that it passes on, so it comes last. */
+async function holdersOf(sockets: ReadonlyMap<string, unknown>, proc: string): Promise<Map<string, number>> {
+  const pids = (await namesIn(proc)).map(Number).filter((pid) => pid > 1);
+  const holders = new Map<string, number>();
+  for (const pid of [...pids.sort((a, b) => a - b), 1])
+    for (const descriptor of await namesIn(`${proc}/${pid}/fd`)) {
+      if (holders.size === sockets.size) return holders;
+      const link = await targetOf(`${proc}/${pid}/fd/${descriptor}`);
+      if (sockets.has(link) && !holders.has(link)) holders.set(link, pid);
+    }
+  return holders;
+}
+
+/** Describes the process, or its oldest ancestor that is the same program or the master of a mail server. */
+async function mainProcessOf(pid: number, proc: string): Promise<Omit<Server, 'listeners' | 'unixSockets'>> {
+  const status = await textOf(`${proc}/${pid}/status`);
+  if (status === '') return { ...hidden, isInContainer: false };
+  const field = (key: string) => new RegExp(`^${key}:\\s*(\\S*)`, 'm').exec(status)?.[1] ?? '';
+  const executableOf = async (of: number) =>
+    (await targetOf(`${proc}/${of}/exe`)).replace(/ \(deleted\)$/, '');
+  const parent = Number(field('PPid'));
+  const [executable, ofParent] = [await executableOf(pid), await executableOf(parent)];
+  const commandLine = (await textOf(`${proc}/${pid}/cmdline`)).replaceAll('\0', ' ').trim();
+  // A session of sshd listens on the ports that its user forwards, which lead to other programs.
+  const isWorker = ofParent === executable && executable !== '' && field('Name') !== 'sshd';
+  if (parent > 1 && (isWorker || /\/(dovecot|postfix\/(sbin\/)?master)$/.test(ofParent)))
+    return mainProcessOf(parent, proc);
+  return {
+    name: field('Name'),
+    pid,
+    uid: Number(field('Uid')),
+    gid: Number(field('Gid')),
+    executable,
+    commandLine,
+    unit: /\/([^/\n]+\.service)(\/[^/\n]*)?$/m.exec(await textOf(`${proc}/${pid}/cgroup`))?.[1] ?? '',
+    isInContainer: (await targetOf(`${proc}/${pid}/ns/pid`)) !== (await targetOf(`${proc}/self/ns/pid`)),
+  };
+}
+
+/** Returns the ports of a server, each only once. */
+export function portsOf({ listeners }: Server): number[] {
+  return [...new Set(listeners.map(({ port }) => port))];
+}
+
+/** Returns the addresses at which this host reaches a port of the server, IPv4 first. */
+export function addressesOf({ listeners }: Server, port: number): Endpoint[] {
+  const hosts = listeners.filter((each) => each.port === port).map(({ host }) => host);
+  return [...new Set(hosts.map(reachable))].map((host) => ({ host, port }));
+}
+
+/** Replaces an address that stands for all addresses with the loopback address of its family. */
+export function reachable(host: string): string {
+  return host === '0.0.0.0' ? '127.0.0.1' : host === '::' ? '::1' : host;
+}
