@@ -8,7 +8,12 @@ import { BaseSequencer, type TestSpecification } from 'vitest/node';
 import { workersMax } from './test/ports.ts';
 
 /** Most tests in these folders start agents or programs, so together they take too long for `npm test`. */
-const slow = ['test/**/*.slow.test.ts', 'test/{agent/api,agent/cli,server/api,checks/host}/**/*.test.ts'];
+const slow = [
+  'test/**/*.slow.test.ts',
+  'test/{agent/api,server/api,checks/host}/**/*.test.ts',
+  'test/agent/cli/*.test.ts',
+  'test/agent/cli/!(discover)/**/*.test.ts',
+];
 const simulations = 'test/sim/**/*.slow.test.ts';
 const realProcesses = 'test/{e2e,interop,torture}/**/*.test.ts';
 const release = 'test/**/*.release.test.ts';

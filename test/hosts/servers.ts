@@ -78,7 +78,7 @@ export async function issueCertificate(host: Host, name: string, end: string): P
     cat new key >${name}.pem`);
 }
 
-/** The host trusts all certificates except those of Caddy and Debian. That of `soon.example` has 15 days left. */
+/** The host trusts all certificates except Caddy's. That of `soon.example` has 15 days left. */
 export async function configureServers(host: Host): Promise<void> {
   await host.write(
     '/etc/ssl/sites/ca.conf',
@@ -88,7 +88,7 @@ export async function configureServers(host: Host): Promise<void> {
     cd /etc/ssl/sites
     openssl req -x509 -newkey rsa:2048 -nodes -keyout ca.key -out ca.crt -subj /CN=ca -days 900
     cat ca.crt >>/etc/ssl/certs/ca-certificates.crt`);
-  for (const name of ['shop', 'intern', 'secure', 'proxy', 'mail'])
+  for (const name of ['shop', 'intern', 'secure', 'proxy', 'mail', 'db'])
     await issueCertificate(host, name, '60 days');
   await issueCertificate(host, 'soon', '15 days');
   for (const [path, content] of Object.entries(files)) await host.write(path, content);
@@ -97,6 +97,8 @@ export async function configureServers(host: Host): Promise<void> {
     a2enmod -q ssl
     postconf smtpd_tls_cert_file=${pemOf('mail')} smtpd_tls_key_file=${pemOf('mail')} myhostname=mail.example
     printf 'port 6380\\nrequirepass secret\\n' >>/etc/redis/redis.conf
+    sed -i 's|</etc/dovecot/private/dovecot.*|<${pemOf('mail')}|' /etc/dovecot/conf.d/10-ssl.conf
+    cat ${pemOf('db')} | tee /etc/ssl/certs/ssl-cert-snakeoil.pem >/etc/ssl/private/ssl-cert-snakeoil.key
     systemctl reset-failed
-    systemctl restart nginx apache2 caddy haproxy redis-server postfix postfix@- ssh.socket`);
+    systemctl restart nginx apache2 caddy haproxy redis-server dovecot postgresql@15-main postfix postfix@- ssh.socket`);
 }

@@ -4,7 +4,7 @@ import type { Endpoint } from '../../../proto/runtime/host.ts';
 import type { StarttlsProtocol } from '../../../proto/schema/definitions.ts';
 import { formatAddress } from '../../../proto/text/address.ts';
 import { findNetworkCheck } from './existing-checks.ts';
-import { type Certificate, serverNameOf } from './probes.ts';
+import { type Certificate, sniKey } from './probes.ts';
 import { type Discovery, firstPassing, reasonOf } from './proposals.ts';
 
 /** A certificate, and one way to get it. */
@@ -27,11 +27,12 @@ const isValid = ({ metrics }: CheckResult) => (metrics?.[0]?.value ?? 0) > 0;
  * share a certificate get a check each, because each must be reloaded after a renewal.
  */
 export async function proposeCertificates(
-  { probes, existing, file }: Discovery,
+  discovery: Discovery,
   program: string,
-  served: readonly Served[],
+  served: Served[],
   parent?: string,
-): Promise<boolean> {
+) {
+  const { probes, existing, file } = discovery;
   let isChecked = false;
   for (const fingerprint of new Set(served.map(({ certificate }) => certificate.fingerprint))) {
     const all = served.filter(({ certificate }) => certificate.fingerprint === fingerprint);
@@ -40,7 +41,7 @@ export async function proposeCertificates(
     const ways = [...new Set([...own, ...all.filter(({ name }) => name !== ''), ...all])];
     const { certificate, name, target } = ways[0]!;
     const subject = `${program} certificate ${name || certificate.names[0] || `at port ${target.port}`}`;
-    const check = all.map((way) => findNetworkCheck(existing, 'tls', way.target, [way.name])).find(Boolean);
+    const check = all.map((way) => findNetworkCheck(existing, 'tls', way.target, way.name)).find(Boolean);
     if (check !== undefined) {
       isChecked = true;
       file.covered(subject, check);
@@ -49,7 +50,7 @@ export async function proposeCertificates(
     const verified = ways.slice(0, namesTriedMax).map((way) => ({
       tls: formatAddress(way.target),
       ...(way.starttls && { starttls: way.starttls }),
-      ...(serverNameOf(way.name) !== '' && { tls_server_name: way.name }),
+      ...sniKey(way.name),
     }));
     const candidates = [...verified, { ...verified[0], tls_skip_verify: true }];
     const { keys, result, firstFailure } = await firstPassing(probes, candidates, isValid);
@@ -58,8 +59,8 @@ export async function proposeCertificates(
       continue;
     }
     const comments = [
-      ...(keys.tls_skip_verify ? [`Only the expiry is checked, because of: ${firstFailure}`] : []),
-      ...(result.status === 'passing' ? [] : [`This check is ${result.status} now: ${reasonOf(result)}`]),
+      'tls_skip_verify' in keys && `Only the expiry is checked, because of: ${firstFailure}`,
+      result.status !== 'passing' && `This check is ${result.status} now: ${reasonOf(result)}`,
     ];
     isChecked = true;
     file.add({ name: subject, keys, interval: '10m', parent, comments });

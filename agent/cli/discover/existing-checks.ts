@@ -1,32 +1,16 @@
-/** Finds the checks that the agent has already, so that `rollcall discover` proposes nothing twice. */
-import { readFile } from 'node:fs/promises';
+/** Finds the check of the agent that covers a site or a program, so that nothing is proposed twice. */
 import { isIP } from 'node:net';
 import { basename } from 'node:path';
 import type { Endpoint } from '../../../proto/runtime/host.ts';
 import type { CheckDefinition } from '../../../proto/schema/definitions.ts';
-import type { AgentWork } from '../../../proto/schema/rpc/fleet.ts';
 import { isLoopback } from '../../../proto/text/address.ts';
-import type { ApiRegistrations } from '../../local/registrations.ts';
+import type { Program } from './known-programs.ts';
+import { addressesOf, type Server } from './servers.ts';
+
+type Checks = readonly CheckDefinition[];
 
 /** The labels of the check that tells only whether a web server responds, by which a later run finds it. */
 export const webServerLabels = { discovered: 'web-server' };
-
-/**
- * Returns the checks that came from the HTTP API or from `rollcall apply`. The HTTP API does not show what a
- * check examines, so they are read from the data directory, which also works while the agent is stopped.
- */
-export async function storedChecks(dataDir: string): Promise<CheckDefinition[]> {
-  const read = async <Value>(key: string): Promise<Value | undefined> => {
-    try {
-      return JSON.parse(await readFile(`${dataDir}/local/${key}.state.json`, 'utf8')).value;
-    } catch (error) {
-      if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error;
-    }
-  };
-  const { checks = [], services = [] } = (await read<ApiRegistrations>('registrations')) ?? {};
-  const applied = (await read<AgentWork>('applied'))?.checks ?? [];
-  return [...checks, ...services.flatMap((each) => each.checks), ...applied.map((each) => each.definition)];
-}
 
 /** Returns the address to which a check connects, and the name that it asks for, or '' if there is none. */
 function targetOf({ spec }: CheckDefinition): (Endpoint & { readonly name: string }) | undefined {
@@ -45,24 +29,18 @@ const isLocal = (host: string) => host === 'localhost' || isLoopback(host);
 const isSameHost = (one: string, other: string) => one === other || (isLocal(one) && isLocal(other));
 const isOfWebServer = ({ labels }: CheckDefinition) => labels?.discovered === webServerLabels.discovered;
 
-/** Finds a check of this type that asks the address for one of the names, or that finds one of them in DNS. */
-export function findNetworkCheck(
-  checks: readonly CheckDefinition[],
-  type: 'http' | 'tls',
-  { host, port }: Endpoint,
-  names: readonly string[],
-): CheckDefinition | undefined {
+/** Finds a check of this type that asks the address for the name, or that looks the name up in DNS. */
+export function findNetworkCheck(checks: Checks, type: 'http' | 'tls', at: Endpoint, name: string) {
   return checks.find((check) => {
     const target = check.spec.type === type && !isOfWebServer(check) ? targetOf(check) : undefined;
-    if (target?.port !== port) return false;
-    if (isIP(target.host) === 0 && !isLocal(target.host)) return names.includes(target.host);
-    const asked = [target.name, ...(target.name === '' && target.host === 'localhost' ? ['localhost'] : [])];
-    return isSameHost(target.host, host) && asked.some((name) => names.includes(name.toLowerCase()));
+    if (target?.port !== at.port) return false;
+    if (isIP(target.host) === 0 && target.host === name) return true;
+    return isSameHost(target.host, at.host) && target.name.toLowerCase() === name;
   });
 }
 
 /** Finds the check that an earlier run has proposed for the web server at one of these addresses. */
-export function findWebServerCheck(checks: readonly CheckDefinition[], addresses: readonly Endpoint[]) {
+export function findWebServerCheck(checks: Checks, addresses: readonly Endpoint[]) {
   return checks.filter(isOfWebServer).find((check) => {
     const target = targetOf(check);
     return addresses.some(({ host, port }) => port === target?.port && isSameHost(host, target.host));
@@ -70,26 +48,20 @@ export function findWebServerCheck(checks: readonly CheckDefinition[], addresses
 }
 
 /**
- * Finds a script that runs one of the `clients` against one of the addresses or Unix sockets. A script that
- * names no host is taken to ask this host, and one that names no port the `defaultPort`.
+ * Finds a script that runs a client of the program against this server. A script that names no host is taken to
+ * ask this host, and one that names no port the default port.
  */
-export function findScript(
-  checks: readonly CheckDefinition[],
-  { clients, defaultPort }: { readonly clients: RegExp; readonly defaultPort: number },
-  addresses: readonly Endpoint[],
-  unixSockets: readonly string[],
-): CheckDefinition | undefined {
+export function findScript(checks: Checks, { clients, defaultPort }: Program, server: Server) {
   return checks.find(({ spec }) => {
     if (spec.type !== 'script' || !spec.args.some((arg) => clients.test(basename(arg)))) return false;
     const line = ` ${spec.args.join(' ')} `;
     const socket = / (?:-[sS] |--socket[= ])(\/\S+)/.exec(line)?.[1];
-    if (socket !== undefined) return unixSockets.includes(socket.replace(/^\/var(?=\/run\/)/, ''));
+    if (socket !== undefined)
+      return server.unixSockets.some((path) => path.endsWith(socket.replace(/^\/var/, '')));
     const url = /:\/\/(?:\S*@)?([\w.-]+)(?::(\d+))?/.exec(line);
-    const host = / (?:-[hH] ?|--host(?:name)?[= ]|-- )(\S+)/.exec(line)?.[1] ?? url?.[1] ?? '/';
+    const host = / (?:-[hH] ?|--host(?:name)?[= ]|-- )(\S+)/.exec(line)?.[1] ?? url?.[1] ?? 'localhost';
     const port = Number(/ (?:-[pP] ?|--port[= ])(\d+) /.exec(line)?.[1] ?? url?.[2] ?? defaultPort);
-    if (host.startsWith('/') && unixSockets.some((path) => path.endsWith(`.${port}`))) return true;
-    return addresses.some(
-      (each) => each.port === port && (host.startsWith('/') || isSameHost(host, each.host)),
-    );
+    if (host.startsWith('/')) return server.unixSockets.some((path) => path.endsWith(`.${port}`));
+    return addressesOf(server, port).some((each) => isSameHost(host, each.host));
   });
 }

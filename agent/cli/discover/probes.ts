@@ -15,7 +15,7 @@ import { defaultHeaders } from '../../../checks/types/http.ts';
 import { type CheckHost, checkTypes } from '../../../checks/types/index.ts';
 import type { HttpResponse } from '../../../proto/runtime/check-host.ts';
 import type { Endpoint } from '../../../proto/runtime/host.ts';
-import { LightAbortController } from '../../../proto/runtime/tasks/light-abort.ts';
+import { LightAbortController, type LightAbortSignal } from '../../../proto/runtime/tasks/light-abort.ts';
 import { parseCheckDefinition, type StarttlsProtocol } from '../../../proto/schema/definitions.ts';
 
 /** Keys of a check, as in a configuration file. */
@@ -39,6 +39,7 @@ export interface Probes {
 }
 
 const timeoutMs = 10_000;
+const handshakeTimeoutMs = 5_000;
 const outputBytesMax = 4_096;
 
 /** Whether a text is a name that can be sent. Patterns, variables and references are not. */
@@ -49,6 +50,11 @@ export function isPlainName(text: string): boolean {
 /** Returns the name for the TLS handshake, which must not be an IP address. */
 export function serverNameOf(name: string): string {
   return isIP(name) === 0 ? name : '';
+}
+
+/** Returns the key of a check that sends the name in the handshake, if the name can be sent. */
+export function sniKey(name: string) {
+  return serverNameOf(name) === '' ? {} : { tls_server_name: name };
 }
 
 /** Call `stop` at the end, which kills the processes that scripts have left behind. */
@@ -65,35 +71,26 @@ export function realProbes(): Probes & { stop(): Promise<void> } {
       if (!parsed.ok) return critical(parsed.errors[0]!.message);
       return runOnce(runner, parsed.definition, outputBytesMax, new LightAbortController());
     },
-    certificate: (target, name, starttls) =>
-      withinDeadline(
-        { timeoutMs: timeoutMs / 2 },
-        () => timeoutError('tcp', target),
-        async (signal) => {
-          const socket = (await connect(
-            { target, tls: tlsFor(name), starttls },
-            lookup,
-            signal,
-          )) as TLSSocket;
-          const { fingerprint256, subjectaltname = '', valid_to } = socket.getPeerCertificate();
-          await closeTls(socket, starttls && quitCommands[starttls], signal);
-          const names = subjectaltname.split(', ').map((entry) => entry.replace(/^DNS:/, '').toLowerCase());
-          const hasExpired = Date.parse(valid_to) < Date.now();
-          return { fingerprint: fingerprint256, names: names.filter(isPlainName), hasExpired };
-        },
-      ).catch(() => undefined),
-    get: (url, name) =>
-      host.http.request({
-        method: 'GET',
-        url,
-        headers: [...defaultHeaders, ...(name === '' ? [] : [['Host', name] as const])],
-        body: '',
-        timeoutMs,
-        bodyBytesMax: 1,
-        redirectsMax: 0,
-        tls: tlsFor(name),
-        proxy: null,
-      }),
+    async certificate(target, name, starttls) {
+      const request = { target, tls: tlsFor(name), starttls, timeoutMs: handshakeTimeoutMs };
+      const handshake = async (signal: LightAbortSignal) => {
+        const socket = (await connect(request, lookup, signal)) as TLSSocket;
+        const { fingerprint256: fingerprint, subjectaltname = '', valid_to } = socket.getPeerCertificate();
+        await closeTls(socket, starttls && quitCommands[starttls], signal);
+        const names = subjectaltname.split(', ').map((entry) => entry.replace(/^DNS:/, '').toLowerCase());
+        return {
+          fingerprint,
+          names: names.filter(isPlainName),
+          hasExpired: Date.parse(valid_to) < Date.now(),
+        };
+      };
+      return withinDeadline(request, () => timeoutError('tcp', target), handshake).catch(() => undefined);
+    },
+    get(url, name) {
+      const headers = [...defaultHeaders, ...(name === '' ? [] : [['Host', name] as const])];
+      const limits = { timeoutMs, bodyBytesMax: 1, redirectsMax: 0, proxy: null };
+      return host.http.request({ method: 'GET', url, headers, body: '', tls: tlsFor(name), ...limits });
+    },
     stop: () => host.sandbox.stop(),
   };
 }

@@ -21,7 +21,8 @@ export interface Proposal {
   readonly interval?: string | undefined;
   /** Id of the check that fails first when the whole program does. Default: none. */
   readonly parent?: string | undefined;
-  readonly comments?: readonly string[] | undefined;
+  /** An entry that is false is left out. */
+  readonly comments?: readonly (string | false)[] | undefined;
 }
 
 /** One failed run is repeated, so a check with the default interval is critical 55 s after a freeze at most. */
@@ -32,20 +33,20 @@ const alone = { retry_interval: '5s', failures_before_critical: 2 };
  */
 const dependent = { retry_interval: '20s', failures_before_critical: 3 };
 const commentLengthMax = 300;
+const nothingNew = '# No new check was found.';
+const usage = `# Each check repeats a failed run before it notifies, and takes no service out of DNS.
+# Save this as a new file in the agent's configuration folder, and run \`sudo rollcall reload\`.\n`;
+const scripts = `# Some checks below run a program. This key allows that in all configuration files of this host.
+enable_local_script_checks: true\n`;
 
 export class ProposalFile {
   readonly #ids: Set<string>;
   readonly #lines: string[] = [];
   #hasScripts = false;
-  #count = 0;
+  #hasChecks = false;
 
   constructor(existing: readonly CheckDefinition[]) {
     this.#ids = new Set(existing.map(({ id }) => id));
-  }
-
-  /** The number of proposed checks. */
-  get count(): number {
-    return this.#count;
   }
 
   heading(text: string): void {
@@ -53,8 +54,7 @@ export class ProposalFile {
   }
 
   note(text: string): void {
-    const line = `  ${comment(text)}`;
-    if (this.#lines.at(-1) !== line) this.#lines.push(line);
+    this.#lines.push(`  ${comment(text)}`);
   }
 
   /** Notes that a check of the agent covers `subject`, and returns the id of that check. */
@@ -69,7 +69,7 @@ export class ProposalFile {
     let id = stem;
     for (let number = 2; this.#ids.has(id); number++) id = `${stem}-${number}`;
     this.#ids.add(id);
-    this.#count++;
+    this.#hasChecks = true;
     this.#hasScripts ||= 'args' in keys;
     const check = {
       id,
@@ -80,21 +80,17 @@ export class ProposalFile {
       recovery_interval: '20s',
       affects_discovery: false,
     };
-    const lines = [...comments.map(comment), ...toCompactYaml([check]).trimEnd().split('\n')];
+    const lines = [
+      ...comments.filter((text) => text !== false).map(comment),
+      ...toCompactYaml([check]).trimEnd().split('\n'),
+    ];
     this.#lines.push('', ...lines.map((line) => `  ${line}`));
     return id;
   }
 
   /** Returns the whole file, with these comments at its top. */
   text(header: readonly string[]): string {
-    const scripts = [
-      comment(
-        'Some checks below run a program. This key allows that in all configuration files of this host.',
-      ),
-      'enable_local_script_checks: true',
-      '',
-    ];
-    const start = this.#count === 0 ? [] : ['', ...(this.#hasScripts ? scripts : []), 'checks:'];
+    const start = this.#hasChecks ? [usage, ...(this.#hasScripts ? [scripts] : []), 'checks:'] : [nothingNew];
     return `${[...header.map(comment), ...start, ...this.#lines].join('\n')}\n`;
   }
 }
@@ -110,12 +106,10 @@ export function reasonOf({ output }: CheckResult): string {
   return output.split(' Output: ')[0]!.trim() || 'it failed without output';
 }
 
+const isPassing = (result: CheckResult) => result.status === 'passing';
+
 /** Runs the candidates in their order. Returns the first that passes, or else why the first has failed. */
-export async function firstPassing(
-  probes: Probes,
-  candidates: readonly CheckKeys[],
-  isGood = (result: CheckResult) => result.status === 'passing',
-): Promise<{ keys?: CheckKeys; result?: CheckResult; firstFailure: string }> {
+export async function firstPassing(probes: Probes, candidates: readonly CheckKeys[], isGood = isPassing) {
   let firstFailure = '';
   for (const keys of candidates) {
     const result = await probes.run(keys);

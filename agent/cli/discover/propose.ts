@@ -1,45 +1,32 @@
 /** Decides for each program that listens whether it gets checks or only a comment. */
-import { formatAddress } from '../../../proto/text/address.ts';
-import { knownProgram, proposeProgramChecks } from './program-checks.ts';
+import { knownProgram } from './known-programs.ts';
+import { proposeProgramChecks } from './program-checks.ts';
 import type { Discovery } from './proposals.ts';
-import { webServerName } from './read-sites.ts';
-import type { Server } from './servers.ts';
-import type { Site } from './site-lists.ts';
+import type { WebServer } from './read-sites.ts';
+import { portsOf, type Server } from './servers.ts';
 import { proposeWebChecks } from './web-checks.ts';
 
 const forwarders = /^(docker-proxy|conmon|rootlessport|rootlesskit|slirp4netns|pasta)/;
 
-/** Adds to the file of `discovery`. `sites` has the sites of each web server, or why they are unknown. */
-export async function proposeChecks(
-  discovery: Discovery,
-  servers: readonly Server[],
-  sites: ReadonlyMap<Server, readonly Site[] | string>,
-): Promise<void> {
-  const { file } = discovery;
-  const others: Server[] = [];
+/** Adds a section for each server to the file of `discovery`. */
+export async function proposeChecks(discovery: Discovery, servers: readonly (Server | WebServer)[]) {
   for (const server of servers) {
-    const [web, program] = [webServerName(server), knownProgram(server)];
-    if (web !== undefined || program !== undefined) file.heading(describe(server));
-    if (web !== undefined) await proposeWebChecks(discovery, web, server, sites.get(server) ?? []);
+    const { name, unit } = server;
+    const [program, ports] = [knownProgram(server), portsOf(server)];
+    // Many parts of the system have only Unix sockets.
+    const isNamed = ports.length > 0 || program || 'sites' in server || name.startsWith('php-fpm');
+    if (!isNamed || unit === 'rollcall.service') continue;
+    const place = ports.length > 0 ? `port ${ports.join(', ')}` : server.unixSockets[0];
+    discovery.file.heading(`${program?.name ?? (name || 'unknown')}${unit && ` (${unit})`} at ${place}`);
+    if ('sites' in server) await proposeWebChecks(discovery, server);
     else if (program !== undefined) await proposeProgramChecks(discovery, program, server);
-    else if (isWorthNaming(server)) others.push(server);
+    else discovery.file.note(`Not tried: ${whyNotTried(name)}`);
   }
-  if (others.length > 0) file.heading('Not tried');
-  for (const server of others) file.note(`${describe(server)}: ${whyNotTried(server)}`);
 }
 
-function isWorthNaming({ name, unit, listeners }: Server): boolean {
-  return unit !== 'rollcall.service' && (listeners.length > 0 || name.startsWith('php-fpm'));
-}
-
-function whyNotTried({ name }: Server): string {
+function whyNotTried(name: string): string {
   if (name === '') return 'the programs of these ports cannot be seen.';
   if (name.startsWith('php-fpm')) return 'the checks of its sites cover it.';
-  if (forwarders.test(name)) return 'forwarded to a container, which a check with `container: "*"` watches.';
+  if (forwarders.test(name)) return 'it forwards to a container. Watch that with a `container` check.';
   return 'rollcall does not know how to ask this program, and a tcp check would pass while it is frozen.';
-}
-
-function describe({ name, unit, listeners, unixSockets }: Server): string {
-  const places = listeners.length > 0 ? listeners.map(formatAddress) : unixSockets.slice(0, 1);
-  return `${name || 'unknown'}${unit && ` (${unit})`} at ${places.join(', ')}`;
 }

@@ -1,6 +1,6 @@
 /** Finds the programs that listen on this host, in the files of `/proc`. It opens no connection. */
 import { readFile, readlink } from 'node:fs/promises';
-import { SocketAddress } from 'node:net';
+import { isIPv4, SocketAddress } from 'node:net';
 import { endianness } from 'node:os';
 import type { Endpoint } from '../../../proto/runtime/host.ts';
 import { unmapIPv4 } from '../../../proto/text/address.ts';
@@ -19,12 +19,11 @@ export interface Server {
   /** The service of systemd, or ''. */
   readonly unit: string;
   readonly isInContainer: boolean;
-  /** The TCP sockets, ordered by port, and IPv4 first. `0.0.0.0` and `::` stand for all addresses. */
+  /** The TCP sockets, IPv4 first. `0.0.0.0` and `::` stand for all addresses. */
   readonly listeners: Endpoint[];
   readonly unixSockets: string[];
 }
 
-const hidden = { name: '', pid: 0, uid: 0, gid: 0, executable: '', commandLine: '', unit: '' };
 const textOf = (path: string) => readFile(path, 'utf8').catch(() => '');
 const targetOf = (path: string) => readlink(path).catch(() => '');
 const rowsOf = (text: string) => text.split('\n').map((line) => line.trim().split(/\s+/));
@@ -37,24 +36,24 @@ export async function findServers(socketUnits: string, proc = '/proc'): Promise<
   const sockets = await listeningSockets(proc);
   const holders = await holdersOf(sockets, proc);
   const servers = new Map<string, Server>();
-  const processes = new Map<number, Omit<Server, 'listeners' | 'unixSockets'>>();
+  const endpoints = [...sockets.values()].filter((socket) => typeof socket !== 'string');
   for (const [link, socket] of sockets) {
-    const pid = holders.get(link) ?? 0;
-    if (!processes.has(pid)) processes.set(pid, await mainProcessOf(pid, proc));
-    let process = processes.get(pid)!;
-    if (pid === 1 && typeof socket !== 'string') {
-      const unit = rowsOf(socketUnits).find(([address]) => address?.endsWith(`:${socket.port}`))?.[1];
-      process = { ...process, name: unit ?? process.name };
-    }
-    const key = `${process.pid} ${process.name}`;
-    if (!servers.has(key)) servers.set(key, { ...process, listeners: [], unixSockets: [] });
-    const { listeners, unixSockets } = servers.get(key)!;
-    if (typeof socket === 'string') unixSockets.push(socket);
-    else if (!listeners.some(({ host, port }) => host === socket.host && port === socket.port))
-      listeners.push(socket);
+    const found = await mainProcessOf(holders.get(link) ?? 0, proc);
+    const isOfUnit = ([address = '']: string[]) =>
+      typeof socket !== 'string' && address.endsWith(`:${socket.port}`);
+    const name = (found.pid === 1 && rowsOf(socketUnits).find(isOfUnit)?.[1]) || found.name;
+    const server = servers.get(`${found.pid} ${name}`) ?? { ...found, name };
+    servers.set(`${found.pid} ${name}`, server);
+    if (typeof socket === 'string') server.unixSockets.push(socket);
+    // A socket at `::` usually takes IPv4 too, and the host may have no address `::1`.
+    else if (
+      socket.host === '::' &&
+      !endpoints.some(({ host, port }) => port === socket.port && isIPv4(host))
+    )
+      server.listeners.push({ ...socket, host: '0.0.0.0' }, socket);
+    else server.listeners.push(socket);
   }
-  for (const { listeners } of servers.values()) listeners.sort((a, b) => a.port - b.port);
-  const firstPort = ({ listeners }: Server) => listeners[0]?.port ?? 65_536;
+  const firstPort = (server: Server) => portsOf(server)[0] ?? 65_536;
   return [...servers.values()].sort((a, b) => firstPort(a) - firstPort(b));
 }
 
@@ -95,10 +94,12 @@ async function holdersOf(sockets: ReadonlyMap<string, unknown>, proc: string): P
   return holders;
 }
 
-/** Describes the process, or its oldest ancestor that is the same program or the master of a mail server. */
-async function mainProcessOf(pid: number, proc: string): Promise<Omit<Server, 'listeners' | 'unixSockets'>> {
+/**
+ * Describes the process, or its oldest ancestor that is the same program or the master of a mail server. The
+ * texts are empty for a process that cannot be read.
+ */
+async function mainProcessOf(pid: number, proc: string): Promise<Server> {
   const status = await textOf(`${proc}/${pid}/status`);
-  if (status === '') return { ...hidden, isInContainer: false };
   const field = (key: string) => new RegExp(`^${key}:\\s*(\\S*)`, 'm').exec(status)?.[1] ?? '';
   const executableOf = async (of: number) =>
     (await targetOf(`${proc}/${of}/exe`)).replace(/ \(deleted\)$/, '');
@@ -118,18 +119,22 @@ async function mainProcessOf(pid: number, proc: string): Promise<Omit<Server, 'l
     commandLine,
     unit: /\/([^/\n]+\.service)(\/[^/\n]*)?$/m.exec(await textOf(`${proc}/${pid}/cgroup`))?.[1] ?? '',
     isInContainer: (await targetOf(`${proc}/${pid}/ns/pid`)) !== (await targetOf(`${proc}/self/ns/pid`)),
+    listeners: [],
+    unixSockets: [],
   };
 }
 
 /** Returns the ports of a server, each only once. */
 export function portsOf({ listeners }: Server): number[] {
-  return [...new Set(listeners.map(({ port }) => port))];
+  return [...new Set(listeners.map(({ port }) => port))].sort((a, b) => a - b);
 }
 
-/** Returns the addresses at which this host reaches a port of the server, IPv4 first. */
-export function addressesOf({ listeners }: Server, port: number): Endpoint[] {
-  const hosts = listeners.filter((each) => each.port === port).map(({ host }) => host);
-  return [...new Set(hosts.map(reachable))].map((host) => ({ host, port }));
+/** Returns the addresses at which this host reaches the server, at one port or at all, IPv4 first. */
+export function addressesOf(server: Server, onlyPort?: number): Endpoint[] {
+  return (onlyPort === undefined ? portsOf(server) : [onlyPort]).flatMap((port) => {
+    const hosts = server.listeners.filter((each) => each.port === port).map(({ host }) => reachable(host));
+    return [...new Set(hosts)].map((host) => ({ host, port }));
+  });
 }
 
 /** Replaces an address that stands for all addresses with the loopback address of its family. */

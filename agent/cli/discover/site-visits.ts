@@ -1,23 +1,12 @@
 /** Asks a running web server what it serves for each name of its configuration. */
 import { isIP } from 'node:net';
-import { messageOf } from '../../../proto/errors.ts';
 import type { Endpoint } from '../../../proto/runtime/host.ts';
 import { urlHost } from '../../../proto/text/address.ts';
 import { type Certificate, type Probes, serverNameOf } from './probes.ts';
 import { addressesOf, reachable, type Server } from './servers.ts';
 import type { Site } from './site-lists.ts';
 
-/** A name, and the addresses at which to ask for it. */
-export interface Question {
-  readonly name: string;
-  /** The first address that responds is used. Empty if the server does not listen where the site should be. */
-  readonly targets: readonly Endpoint[];
-  readonly port: number;
-  /** The address of the other IP family, if the server listens there too. */
-  readonly other?: Endpoint | undefined;
-}
-
-/** What the server has answered, after the redirects within the site. */
+/** What the server has answered for a name, after the redirects within the site. */
 export interface Visit {
   readonly name: string;
   readonly target: Endpoint;
@@ -29,86 +18,73 @@ export interface Visit {
   readonly status: number;
   readonly isEmpty?: boolean;
   /** Where a redirect out of the site leads. */
-  readonly location?: URL | undefined;
-  readonly error?: string;
-  readonly differsAt?: Endpoint;
+  readonly location?: URL;
+  readonly error?: NodeJS.ErrnoException;
+  /** Another address of the site, usually of the other IP family, with another status or certificate. */
+  readonly differsAt?: Endpoint | undefined;
 }
 
 const redirectsMax = 5;
-const anyHosts = ['*', '0.0.0.0', '::'];
+const isAny = (host: string) => ['*', '0.0.0.0', '::'].includes(host) || isIP(host) === 0;
 
-/** Returns one question for each name at each port, and one more for each address that a site names. */
-export function questionsFor(server: Server, sites: readonly Site[]): Question[] {
-  const questions = new Map<string, Question>();
-  // A site with both families is asked over IPv4.
-  for (const { name, host, port } of sites.toSorted(
-    (a, b) => Number(a.host === '::') - Number(b.host === '::'),
-  )) {
-    const bound = server.listeners.filter((each) => each.port === port).map((each) => each.host);
-    const isAny = anyHosts.includes(host) || isIP(host) === 0;
-    const key = `${name} ${port} ${isAny || host === '::1' || host === '127.0.0.1' ? '' : host}`;
-    if (questions.has(key)) continue;
-    const own = addressesOf(server, port).map((each) => each.host);
-    let hosts = bound.some((each) => each === host || anyHosts.includes(each)) ? [reachable(host)] : [];
-    if (isAny && host !== '::') {
-      // A socket at `::` usually takes IPv4 too, and the host may have no address `::1`.
-      hosts = bound.join() === '::' ? ['127.0.0.1', '::1'] : own;
-      // A site that names 127.0.0.1 takes all requests to that address.
-      if (host !== 'localhost' && sites.some((each) => each.port === port && each.host === '127.0.0.1'))
-        hosts = hosts.map((each) => (each === '127.0.0.1' && bound.includes('0.0.0.0') ? '127.0.0.2' : each));
-    }
-    const hasBoth = isAny && bound.includes('0.0.0.0') && bound.includes('::');
-    const other = hasBoth ? { host: hosts[0] === '::1' ? '127.0.0.1' : '::1', port } : undefined;
-    const targets = hosts.filter((each) => each !== other?.host).map((each) => ({ host: each, port }));
-    questions.set(key, { name, port, targets, other });
+/** Keeps one of the sites that differ only in the IP family, and prefers IPv4. */
+export function distinctSites(sites: readonly Site[]): Site[] {
+  const byKey = new Map<string, Site>();
+  for (const site of sites) {
+    const key = `${site.name} ${site.port} ${isAny(site.host) || site.host.replace(/^::1$/, '127.0.0.1')}`;
+    if (!byKey.has(key) || isIP(site.host) === 4) byKey.set(key, site);
   }
-  return [...questions.values()];
+  return [...byKey.values()];
+}
+
+/** Returns the addresses at which to ask for one of the `sites`, or none if the server does not listen there. */
+export function targetsOf({ host, port }: Site, sites: readonly Site[], server: Server): Endpoint[] {
+  const bound = server.listeners.filter((each) => each.port === port).map((each) => each.host);
+  if (!isAny(host) || host === '::')
+    return bound.some((each) => each === host || isAny(each)) ? [{ host: reachable(host), port }] : [];
+  // A site that names 127.0.0.1 takes all requests to that address.
+  const isTaken =
+    bound.includes('0.0.0.0') && sites.some((its) => its.port === port && its.host === '127.0.0.1');
+  const free = (address: string) => (isTaken && address === '127.0.0.1' ? '127.0.0.2' : address);
+  return addressesOf(server, port).map((each) => ({ host: free(each.host), port }));
 }
 
 /**
- * Tries TLS, and then plain HTTP. With `needsName`, no handshake is made without a name, for which Caddy might
- * order a certificate. The question must have a target.
+ * Tries TLS and then plain HTTP at each target, and returns the answer of the first that is open. With
+ * `needsName`, no handshake is made without a name, for which Caddy might order a certificate.
  */
-export async function visit(probes: Probes, question: Question, needsName: boolean): Promise<Visit> {
-  const { name, targets, other } = question;
-  const at = async (target: Endpoint) => {
-    const triesTls = !needsName || serverNameOf(name) !== '' || name === target.host;
-    return follow(probes, name, target, triesTls ? await probes.certificate(target, name) : undefined);
-  };
-  let first = await at(targets[0]!);
-  for (const target of targets.slice(1)) if (first.status === 0) first = await at(target);
-  if (other === undefined || first.status === 0) return first;
-  const { status, certificate } = await at(other);
-  const differs = status !== first.status || certificate?.fingerprint !== first.certificate?.fingerprint;
-  return status !== 0 && differs ? { ...first, differsAt: other } : first;
+export async function visit(probes: Probes, name: string, targets: Endpoint[], needsName: boolean) {
+  const triesTls = !needsName || serverNameOf(name) !== '' || name === targets[0]?.host;
+  const visits: Visit[] = [];
+  for (const target of targets) {
+    const certificate = triesTls ? await probes.certificate(target, name) : undefined;
+    visits.push(await follow(probes, { name, target, certificate }));
+  }
+  const first = visits.find(({ error }) => error?.code !== 'ECONNREFUSED') ?? visits[0]!;
+  const answerOf = ({ status, certificate }: Visit) => `${status} ${certificate?.fingerprint}`;
+  const other = visits.find((each) => each.status !== 0 && answerOf(each) !== answerOf(first));
+  return { ...first, differsAt: other?.target };
 }
 
-async function follow(
-  probes: Probes,
-  name: string,
-  target: Endpoint,
-  certificate?: Certificate,
-): Promise<Visit> {
-  const scheme = certificate === undefined ? 'http' : 'https';
-  const urlWith = (host: string, path: string) => new URL(`${scheme}://${host}:${target.port}${path}`);
+async function follow(probes: Probes, site: Pick<Visit, 'name' | 'target' | 'certificate'>): Promise<Visit> {
+  const { name, target, certificate } = site;
   for (let path = '/', redirects = 0; ; redirects++) {
-    const url = urlWith(urlHost(target.host), path).href;
-    const known = { name, target, certificate, url };
+    const urlAt = (host: string) => new URL(`http${certificate ? 's' : ''}://${host}:${target.port}${path}`);
+    const url = urlAt(urlHost(target.host)).href;
     try {
       const { status, headers, body } = await probes.get(url, name);
       if (status < 300 || status > 399 || !headers.location)
-        return { ...known, status, isEmpty: body.length === 0 };
-      const here = urlWith(name || urlHost(target.host), path);
+        return { ...site, url, status, isEmpty: body.length === 0 };
+      const here = urlAt(name || urlHost(target.host));
       const location = new URL(headers.location, here);
       // The header `Host` has no port, so a server that builds the URL from it leaves the port out.
-      const isSamePort = location.port === here.port || location.port === '';
-      const isWithin =
-        location.protocol === here.protocol && location.hostname === here.hostname && isSamePort;
-      if (!isWithin || redirects === redirectsMax) return { ...known, status, location };
-      // The rest may be a session or a secret. A `$` could look like a variable.
-      path = location.pathname.split(';')[0]!.replaceAll('$', '%24');
+      const isWithin = [here.origin, `${here.protocol}//${here.hostname}`].includes(location.origin);
+      if (!isWithin || redirects === redirectsMax) return { ...site, url, status, location };
+      // A query may be a session, so it is kept only if nothing else has changed. A `$` may begin a reference.
+      const query = location.pathname === here.pathname ? location.search : '';
+      path = (location.pathname.split(';')[0] + query).replaceAll('$', '%24');
     } catch (error) {
-      return { ...known, status: 0, error: messageOf(error) };
+      return { ...site, url, status: 0, error: error as Error };
     }
   }
 }

@@ -1,165 +1,135 @@
-/** Proposes the checks of a web server: one for the server, on which those of its sites and certificates depend. */
+/** Proposes a check of a web server, and the checks of its sites and certificates, which depend on the first. */
 import { formatAddress, isLoopback, urlHost } from '../../../proto/text/address.ts';
 import { proposeCertificates } from './certificates.ts';
 import { findNetworkCheck, findWebServerCheck, webServerLabels } from './existing-checks.ts';
-import { type CheckKeys, isPlainName, serverNameOf } from './probes.ts';
+import { isPlainName, sniKey } from './probes.ts';
 import { type Discovery, firstPassing, type Proposal } from './proposals.ts';
-import { caddyAdminPort, type WebServerName } from './read-sites.ts';
-import { addressesOf, portsOf, type Server } from './servers.ts';
+import { caddyAdminPort, type WebServer } from './read-sites.ts';
+import { addressesOf, portsOf } from './servers.ts';
 import type { Site } from './site-lists.ts';
-import { questionsFor, type Visit, visit } from './site-visits.ts';
+import { distinctSites, targetsOf, type Visit, visit } from './site-visits.ts';
 
-const questionsMax = 1_000;
+const sitesMax = 1_000;
 const sitesAtOnce = 8;
-const webPorts = [80, 443];
 
-/** `sites` is the reason as a text if the configuration could not be read. */
-export async function proposeWebChecks(
-  discovery: Discovery,
-  program: WebServerName,
-  server: Server,
-  sites: readonly Site[] | string,
-): Promise<void> {
+export async function proposeWebChecks(discovery: Discovery, server: WebServer): Promise<void> {
   const { file } = discovery;
-  const isUnread = typeof sites === 'string';
-  if (isUnread) file.note(`The sites are unknown, because the configuration could not be read: ${sites}`);
-  // Without the configuration, any protocol may be behind the other ports.
-  const usual = portsOf(server).filter((port) => webPorts.includes(port));
-  const all = isUnread
-    ? usual.map((port) => ({ host: '*', port, name: '' }))
-    : sites.map((site) => ({ ...site, name: site.name.toLowerCase() }));
+  const { program, sites, failure } = server;
+  if (failure) file.note(`The sites are unknown, because the configuration could not be read: ${failure}`);
   const ownPorts = program === 'Caddy' ? [80, caddyAdminPort] : [];
   for (const port of portsOf(server))
-    if (!ownPorts.includes(port) && !all.some((site) => site.port === port))
+    if (!ownPorts.includes(port) && !sites.some((site) => site.port === port))
       file.note(`Port ${port}: no site is known there, so it was not tried.`);
-  const isPattern = (name: string) => name !== '' && !isPlainName(name);
-  for (const name of new Set(all.map((site) => site.name).filter(isPattern)))
-    file.note(`${name}: this name is a pattern. Write a check with a real name.`);
+  for (const name of new Set(sites.map((site) => site.name)))
+    if (name && !isPlainName(name))
+      file.note(`${name}: this name is a pattern. Write a check with a real name.`);
 
-  const named = all.filter(({ name }) => !isPattern(name));
-  // A port that has only patterns still shows whether the server responds, and its default certificate.
-  const unnamed = all.filter(({ port }) => !named.some((site) => site.port === port));
-  const visits = await visitAll(discovery, program, server, [
-    ...named,
-    ...unnamed.map((site) => ({ ...site, name: '' })),
-  ]);
-  const parent = await proposeServerCheck(discovery, program, server, visits);
-  const isSite = ({ name, target }: Visit) =>
-    name !== '' || (!isUnread && named.some((site) => site.name === '' && site.port === target.port));
-  const outcomes = await inBatches(visits.filter(isSite), (each) => siteOutcome(discovery, each, visits));
-  for (const outcome of outcomes) if (typeof outcome === 'string') file.note(outcome);
-  for (const { differsAt, ...each } of visits)
-    if (differsAt !== undefined && each.name !== '')
-      file.note(`${titleOf(each)}: ${formatAddress(differsAt)} answers with another status or certificate.`);
+  // In place of a pattern, no name is sent. That still shows the default certificate.
+  const plain = sites.map((site) => ({
+    ...site,
+    name: isPlainName(site.name) ? site.name.toLowerCase() : '',
+  }));
+  const first = await visitAll(discovery, server, plain);
+  // HAProxy needs no names, and Apache lists no aliases of a host that is alone on its port.
+  const named = first.flatMap(({ certificate, target, name }) => {
+    const isAlone = first.filter((other) => other.target.port === target.port).length === 1;
+    const takesNames =
+      isAlone && ['Apache', 'HAProxy'].includes(program) && !certificate?.names.includes(name);
+    return takesNames ? (certificate?.names ?? []).map((each) => ({ ...target, name: each })) : [];
+  });
+  const visits = [...first, ...(await visitAll(discovery, server, named))];
+  const hasNoName = (port: number) =>
+    !failure &&
+    !named.some((each) => each.port === port) &&
+    sites.some((its) => its.port === port && !its.name);
+  const ofSites = visits.filter(({ name, target }) => name !== '' || hasNoName(target.port));
+
+  const outcomes = await inBatches(ofSites, (each) => siteOutcome(discovery, each, visits));
+  for (const [at, site] of ofSites.entries()) {
+    if (typeof outcomes[at] === 'string') file.note(`${titleOf(site)}: ${outcomes[at]}`);
+    if (site.differsAt)
+      file.note(
+        `${titleOf(site)}: ${formatAddress(site.differsAt)} answers with another status or certificate.`,
+      );
+  }
+  const parent = await proposeServerCheck(discovery, server, visits);
   for (const outcome of outcomes) if (typeof outcome !== 'string') file.add({ ...outcome, parent });
   const served = visits.flatMap(({ certificate, ...each }) => (certificate ? { ...each, certificate } : []));
   await proposeCertificates(discovery, program, served, parent);
 }
 
-async function visitAll({ probes, file }: Discovery, program: WebServerName, server: Server, sites: Site[]) {
-  const ask = async (some: readonly Site[]) => {
-    const questions = questionsFor(server, some);
-    if (questions.length > questionsMax) file.note(`Only the first ${questionsMax} names were tried.`);
-    for (const { name, port, targets } of questions)
-      if (targets.length === 0)
-        file.note(`${name}:${port}: ${program} does not listen there. Was it reloaded?`);
-    const possible = questions.filter(({ targets }) => targets.length > 0).slice(0, questionsMax);
-    return inBatches(possible, (question) => visit(probes, question, program === 'Caddy'));
-  };
-  const visits = await ask(sites);
-  if (program === 'nginx' || program === 'Caddy') return visits;
-  // Apache lists no aliases of a host that is alone on its port, and HAProxy needs no names at all.
-  const isAlone = ({ port }: Visit['target']) =>
-    visits.filter(({ target }) => target.port === port).length === 1;
-  const more = visits.flatMap(({ certificate, target, name }) =>
-    (isAlone(target) ? (certificate?.names ?? []) : [])
-      .filter((each) => each !== name)
-      .map((each) => ({ ...target, name: each })),
+function visitAll({ probes, file }: Discovery, server: WebServer, sites: readonly Site[]): Promise<Visit[]> {
+  const distinct = distinctSites(sites);
+  if (distinct.length > sitesMax) file.note(`Only the first ${sitesMax} names were tried.`);
+  const questions = distinct.slice(0, sitesMax).flatMap((site) => {
+    const targets = targetsOf(site, sites, server);
+    if (targets.length === 0)
+      file.note(`${site.name}:${site.port}: nothing listens there. Is a reload missing?`);
+    return targets.length === 0 ? [] : { name: site.name, targets };
+  });
+  return inBatches(questions, ({ name, targets }) =>
+    visit(probes, name, targets, server.program === 'Caddy'),
   );
-  return [...visits, ...(await ask(more))];
 }
 
 /**
  * Proposes a check that the web server answers without any site, and returns its id. A check of a site would
  * not do: the failure of its application would hold back the messages about all other sites.
  */
-async function proposeServerCheck(
-  { probes, existing, file }: Discovery,
-  program: WebServerName,
-  server: Server,
-  visits: readonly Visit[],
-): Promise<string | undefined> {
-  const addresses = portsOf(server).flatMap((port) => addressesOf(server, port));
-  const check = findWebServerCheck(existing, [...addresses, ...visits.map(({ target }) => target)]);
+async function proposeServerCheck({ probes, existing, file }: Discovery, server: WebServer, visits: Visit[]) {
+  const { program } = server;
+  const check = findWebServerCheck(existing, [...addressesOf(server), ...visits.map(({ target }) => target)]);
   if (check !== undefined) return file.covered(program, check);
-  const secure = visits.find(({ certificate }) => certificate !== undefined);
-  const plain =
-    visits.find(({ certificate, status }) => certificate === undefined && status !== 0) ?? visits[0];
+  const plain = visits.find(({ certificate, status }) => !certificate && status !== 0) ?? visits[0];
   if (plain === undefined) return undefined;
-  const request = (path: string, status: number | string) => ({
-    ...requestKeys({ ...plain, url: `http://${urlHost(plain.target.host)}:${plain.target.port}${path}` }),
-    assert: { status },
-  });
-  const handshake = secure && {
-    tcp: formatAddress(secure.target),
-    tcp_use_tls: true,
-    ...(serverNameOf(secure.name) !== '' && { tls_server_name: secure.name }),
-    tls_skip_verify: true,
-  };
+  const request = (path: string) =>
+    requestKeys({ ...plain, url: `http://${formatAddress(plain.target)}${path}` });
+  const handshakes = visits
+    .filter(({ certificate }) => certificate !== undefined)
+    .map(({ target, name }) => ({ tcp: formatAddress(target), tcp_use_tls: true, ...sniKey(name) }));
   // nginx and Apache refuse TRACE themselves, and Caddy a malformed path. Caddy's handshake needs a site.
-  const candidates =
-    program === 'Caddy'
-      ? [request('/%', 400)]
-      : [...(handshake ? [handshake] : []), { ...request('/', '200-599'), method: 'TRACE' }];
-  const { keys, firstFailure } = await firstPassing(probes, candidates);
+  const trace = { ...request('/'), method: 'TRACE', assert: { status: '200-599' } };
+  const usual = [...handshakes.slice(0, 1).map((keys) => ({ ...keys, tls_skip_verify: true })), trace];
+  const ofCaddy = [{ ...request('/%'), assert: { status: 400 } }];
+  const { keys, firstFailure } = await firstPassing(probes, program === 'Caddy' ? ofCaddy : usual);
   if (keys === undefined) return void file.note(`${program}: fails now: ${firstFailure}`);
-  const comments = [
-    `Passes while ${program} responds at all. If it fails, you get one message for all its sites.`,
-  ];
+  const comments = [`Passes while ${program} responds at all. Its failure is one message for all its sites.`];
   return file.add({ name: program, keys: { ...keys, labels: webServerLabels }, comments });
 }
 
-/** Returns the check of a site, or a comment that says why there is none. */
-async function siteOutcome(
-  { probes, existing }: Discovery,
-  site: Visit,
-  visits: readonly Visit[],
-): Promise<Proposal | string> {
+/** Returns the check of a site, or why there is none. */
+async function siteOutcome(discovery: Discovery, site: Visit, visits: Visit[]): Promise<Proposal | string> {
   const { name, target, status, location, certificate } = site;
-  const title = titleOf(site);
-  const check = findNetworkCheck(existing, 'http', target, [name]);
-  if (check !== undefined) return `${title}: already checked by ${check.id}.`;
-  if (location !== undefined)
-    return `${title}: only redirects to ${location.origin}${location.pathname.split(';')[0]}`;
-  if (status === 0) return `${title}: fails now: ${site.error}`;
-  if (certificate?.hasExpired) return `${title}: fails now: its certificate has expired.`;
-  if (status === 200 && site.isEmpty) return `${title}: answers with an empty page, as for an unknown name.`;
-  if (status > 299 && status !== 401) return `${title}: fails now: ${site.url} has the status ${status}.`;
-  const isTwin = (other: Visit) =>
-    other.name === name &&
-    other.target.port === 443 &&
-    other.status === status &&
-    !other.certificate?.hasExpired;
-  if (target.port === 80 && name !== '' && visits.some(isTwin)) return `${title}: is checked over HTTPS.`;
+  const others = visits.filter((other) => other !== site);
+  const check = findNetworkCheck(discovery.existing, 'http', target, name);
+  if (check !== undefined) return `already checked by ${check.id}.`;
+  if (location && (name === '' || others.some((other) => other.name === location.hostname)))
+    return `only redirects to ${location.origin}.`;
+  if (site.error) return `fails now: ${site.error.message}`;
+  if (certificate?.hasExpired) return 'fails now: its certificate has expired.';
+  if (status === 200 && site.isEmpty) return 'answers with an empty page, as for an unknown name.';
+  const isTurnedAway = status === 401 || location !== undefined;
+  if (status > 299 && !isTurnedAway) return `fails now: ${site.url} has the status ${status}.`;
+  const secure = others.find((other) => other.name === name && other.target.port === 443);
+  if (target.port === 80 && name !== '' && secure?.status === status && !secure.certificate?.hasExpired)
+    return 'the same site as over HTTPS.';
 
   const request = {
     ...requestKeys(site),
-    ...(certificate && serverNameOf(name) !== '' && { tls_server_name: name }),
-    ...(status === 401 && { assert: { status } }),
+    ...(certificate && sniKey(name)),
+    ...(isTurnedAway && { assert: { status } }),
   };
   const candidates = [request, ...(certificate ? [{ ...request, tls_skip_verify: true }] : [])];
-  const { keys, firstFailure } = await firstPassing(probes, candidates);
-  if (keys === undefined) return `${title}: fails now: ${firstFailure}`;
+  const { keys, firstFailure } = await firstPassing(discovery.probes, candidates);
+  if (keys === undefined) return `fails now: ${firstFailure}`;
   const comments = [
-    ...(status === 401
-      ? ['The site asks for a login, which the web server may do without the application.']
-      : []),
-    ...(keys.tls_skip_verify ? [`The certificate is not verified, because of: ${firstFailure}`] : []),
+    isTurnedAway && `The web server may send the status ${status} without asking the application.`,
+    'tls_skip_verify' in keys && `The certificate is not verified, because of: ${firstFailure}`,
   ];
-  return { name: title, keys, interval: '1m', comments };
+  return { name: titleOf(site), keys, interval: '1m', comments };
 }
 
-function requestKeys({ url, name, target }: Pick<Visit, 'url' | 'name' | 'target'>): CheckKeys {
+function requestKeys({ url, name, target }: Visit) {
   return {
     http: url,
     ...(name !== '' && { header: { Host: [name] } }),

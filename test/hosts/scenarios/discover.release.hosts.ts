@@ -36,12 +36,12 @@ const checksOfUnit = {
   ],
   caddy: ['caddy', 'https-app.example-8445', 'http-plain.example-8082', 'caddy-certificate-app.example'],
   haproxy: ['haproxy', 'https-proxy.example-8446', 'haproxy-certificate-proxy.example'],
-  'postgresql@15-main': ['postgresql', 'postgresql-certificate'],
+  'postgresql@15-main': ['postgresql', 'postgresql-certificate-db.example'],
   mariadb: ['mariadb'],
   'redis-server': ['redis'],
   memcached: ['memcached'],
   'postfix@-': ['postfix-certificate-mail.example'],
-  dovecot: ['dovecot-certificate'],
+  dovecot: ['dovecot-certificate-mail.example'],
   ssh: ['sshd'],
 };
 const ids = Object.values(checksOfUnit).flat();
@@ -66,16 +66,16 @@ step('init names the command, which says what it leaves out', async () => {
   await webhook.start(scenario.router, [host]);
   expect((await init(host)).output).toContain('sudo rollcall discover');
   const file = await runFromReadme(host, /^sudo rollcall discover/);
-  expect(file).toContain('Each check was tried as the user rollcall');
+  expect(file).toContain('tried as the user rollcall');
   expect(file).toMatch(/# \*\.users\.example: this name is a pattern/);
   expect(file).toMatch(/# https:\/\/broken\.example: fails now: .* 502/);
   expect(file).toMatch(/# https:\/\/soon\.example: \[::1\]:443 answers with another/);
   expect(file).toMatch(/# Port 3307: no site/);
-  expect(file).toMatch(/# mosquitto .*:1883.*: rollcall does not know/);
+  expect(file).toMatch(/mosquitto .* 1883 .*\n.*rollcall does not know/);
   expect(file).not.toContain('${');
   expect(await host.journal('--unit=mariadb')).not.toContain('Aborted connection');
   expect(await host.run('cat /var/log/mosquitto/mosquitto.log')).not.toContain('New connection');
-  expect(await host.run('rollcall discover', { user: 'admin' })).toMatch(/# Without root.*:3306/s);
+  expect(await host.run('rollcall discover', { user: 'admin' })).toMatch(/# Without root.* 3306/s);
 });
 
 step('each proposal passes in the service, except a certificate that expires soon', async () => {
