@@ -19,6 +19,10 @@ export interface Served {
 /** Limits the handshakes for a certificate that is not trusted, and that hundreds of sites share. */
 const namesTriedMax = 3;
 
+function keysOf({ target, starttls, name }: Served) {
+  return { tls: formatAddress(target), starttls, ...sniKey(name) };
+}
+
 /** The metric of a `tls` check is the number of days left. It is missing if the handshake has failed. */
 const isValid = ({ metrics }: CheckResult) => (metrics?.[0]?.value ?? 0) > 0;
 
@@ -26,33 +30,26 @@ const isValid = ({ metrics }: CheckResult) => (metrics?.[0]?.value ?? 0) > 0;
  * Adds the checks to the file, and returns whether a certificate of the program is checked now. Programs that
  * share a certificate get a check each, because each must be reloaded after a renewal.
  */
-export async function proposeCertificates(
-  discovery: Discovery,
-  program: string,
-  served: Served[],
-  parent?: string,
-) {
-  const { probes, existing, file } = discovery;
+export async function proposeCertificates(into: Discovery, owner: string, served: Served[], parent?: string) {
+  const { probes, existing, file } = into;
   let isChecked = false;
   for (const fingerprint of new Set(served.map(({ certificate }) => certificate.fingerprint))) {
     const all = served.filter(({ certificate }) => certificate.fingerprint === fingerprint);
     // Prefer the names in the certificate. Other names get it only while it is the default of the server.
     const own = all.filter(({ certificate, name }) => certificate.names.includes(name));
-    const ways = [...new Set([...own, ...all.filter(({ name }) => name !== ''), ...all])];
+    const ways = [...new Set([...own, ...all.filter(({ name }) => name !== ''), ...all])].slice(
+      0,
+      namesTriedMax,
+    );
     const { certificate, name, target } = ways[0]!;
-    const subject = `${program} certificate ${name || certificate.names[0] || `at port ${target.port}`}`;
+    const subject = `${owner} certificate ${name || certificate.names[0] || `at port ${target.port}`}`;
     const check = all.map((way) => findNetworkCheck(existing, 'tls', way.target, way.name)).find(Boolean);
     if (check !== undefined) {
       isChecked = true;
       file.covered(subject, check);
       continue;
     }
-    const verified = ways.slice(0, namesTriedMax).map((way) => ({
-      tls: formatAddress(way.target),
-      ...(way.starttls && { starttls: way.starttls }),
-      ...sniKey(way.name),
-    }));
-    const candidates = [...verified, { ...verified[0], tls_skip_verify: true }];
+    const candidates = [...ways.map(keysOf), { ...keysOf(ways[0]!), tls_skip_verify: true }];
     const { keys, result, firstFailure } = await firstPassing(probes, candidates, isValid);
     if (keys === undefined || result === undefined) {
       file.note(`${subject}: fails now: ${certificate.hasExpired ? 'it has expired' : firstFailure}`);

@@ -48,8 +48,8 @@ export function findWebServerCheck(checks: Checks, addresses: readonly Endpoint[
 }
 
 /**
- * Finds a script that runs a client of the program against this server. A script that names no host is taken to
- * ask this host, and one that names no port the default port.
+ * Finds a script that runs a client of the program against this server. A script that names no host is taken
+ * to ask this host, and one that names no port the default port.
  */
 export function findScript(checks: Checks, { clients, defaultPort }: Program, server: Server) {
   return checks.find(({ spec }) => {

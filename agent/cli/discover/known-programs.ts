@@ -1,6 +1,7 @@
 /**
- * The databases, mail servers and other programs that `rollcall discover` knows how to ask. Each script needs an
- * answer of the program, because the kernel accepts connections for a frozen program too. None needs a password.
+ * The databases, mail servers and other programs that `rollcall discover` knows how to ask. Each script needs
+ * an answer of the program, because the kernel accepts connections for a frozen program too. None needs a
+ * password.
  */
 import type { StarttlsProtocol } from '../../../proto/schema/definitions.ts';
 import type { Server } from './servers.ts';
@@ -11,7 +12,7 @@ export interface Program {
   readonly process: RegExp;
   /** Command lines to try at each TCP address, with `HOST` and `PORT` for that address. */
   readonly atPort?: readonly string[][];
-  /** Command lines to try at each Unix socket, with `SOCKET`, its `FOLDER`, and the `PORT` in its name. */
+  /** Command lines to try at each Unix socket, with `SOCKET`, its `DIR`, and the `PORT` in its name. */
   readonly atSocket?: readonly string[][];
   /** Matches an argument of each script that checks this program, also of one that a person has written. */
   readonly clients: RegExp;
@@ -29,12 +30,14 @@ function commands(line: string, choices = ['']): string[][] {
   return choices.map((choice) => line.replace('?', choice).split(' '));
 }
 
-/** Returns a script that talks to the program on descriptor 3. It gets the address as arguments, not as code. */
+/**
+ * Returns a script that talks to the program on descriptor 3. It gets the address as arguments, not as code.
+ */
 function dialog(name: string, steps: string): string[][] {
   return [['bash', '-c', `exec 3<>"/dev/tcp/$2/$4" && ${steps}`, name, '-h', 'HOST', '-p', 'PORT']];
 }
 
-const queryAdvice = 'It passes when all connections are taken. A query finds that, but needs a user:';
+const queryAdvice = 'It also passes when all connections are taken. A query finds that, but needs a user:';
 const redisClients = ['redis-cli -e', 'redis-cli', 'valkey-cli -e', 'valkey-cli'];
 
 const programs: readonly Program[] = [
@@ -42,7 +45,7 @@ const programs: readonly Program[] = [
     name: 'PostgreSQL',
     process: /^(postgres|postmaster) /,
     atPort: commands('pg_isready -h HOST -p PORT -t 9'),
-    atSocket: commands('pg_isready -h FOLDER -p PORT -t 9'),
+    atSocket: commands('pg_isready -h DIR -p PORT -t 9'),
     clients: /^(pg_isready|psql|check_pgsql)$/,
     defaultPort: 5432,
     tls: ['postgres'],
@@ -101,7 +104,8 @@ const programs: readonly Program[] = [
     name: 'sshd',
     // The title of a session is `sshd: USER`, and its ports are forwarded to other programs.
     process: /^sshd?\.socket |^sshd (.*\[listener\]|\S*sshd( |$))/,
-    atPort: commands('ssh-keyscan -T 9 -t ? -p PORT -- HOST', ['ed25519', 'ecdsa', 'rsa']),
+    // ssh-keyscan prints nothing at its own timeout, so that of the check comes first.
+    atPort: commands('ssh-keyscan -T 20 -t ? -p PORT -- HOST', ['ed25519', 'ecdsa', 'rsa']),
     clients: /^(ssh-keyscan|check_ssh)$/,
     defaultPort: 22,
     interval: '5m',

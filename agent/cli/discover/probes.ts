@@ -78,11 +78,8 @@ export function realProbes(): Probes & { stop(): Promise<void> } {
         const { fingerprint256: fingerprint, subjectaltname = '', valid_to } = socket.getPeerCertificate();
         await closeTls(socket, starttls && quitCommands[starttls], signal);
         const names = subjectaltname.split(', ').map((entry) => entry.replace(/^DNS:/, '').toLowerCase());
-        return {
-          fingerprint,
-          names: names.filter(isPlainName),
-          hasExpired: Date.parse(valid_to) < Date.now(),
-        };
+        const hasExpired = Date.parse(valid_to) < Date.now();
+        return { fingerprint, names: names.filter(isPlainName), hasExpired };
       };
       return withinDeadline(request, () => timeoutError('tcp', target), handshake).catch(() => undefined);
     },

@@ -7,6 +7,8 @@ import { type Discovery, firstPassing } from './proposals.ts';
 import { addressesOf, portsOf, type Server } from './servers.ts';
 
 const tlsPorts = [465, 993, 995];
+const portIn = (socket: string) => extname(socket).slice(1);
+const scriptKeys = { warning_exit_codes: [], timeout: '10s' };
 
 export async function proposeProgramChecks(discovery: Discovery, program: Program, server: Server) {
   const atPorts = portsOf(server).map((port) => certificateAt(discovery, program, server, port));
@@ -24,18 +26,13 @@ async function proposeScript(discovery: Discovery, program: Program, server: Ser
   if (check !== undefined) return file.covered(name, check);
   if (!allowsScripts) return void file.note('It needs a script, but enable_local_script_checks is false.');
   const filled = (lines: readonly string[][], values: Record<string, string>) =>
-    lines.map((line) => ({
-      args: line.map((arg) => values[arg] ?? arg),
-      warning_exit_codes: [],
-      timeout: '10s',
-    }));
-  // The paths of a container may belong to another server on this host. MySQL's X socket has another protocol.
+    lines.map((line) => ({ args: line.map((arg) => values[arg] ?? arg), ...scriptKeys }));
+  // The paths of a container may belong to another server on this host. MySQL's X socket has another
+  // protocol.
   const sockets = server.unixSockets.filter((path) => !server.isInContainer && !path.includes('mysqlx'));
   const { keys, firstFailure } = await firstPassing(probes, [
     ...addressesOf(server).flatMap(({ host, port }) => filled(atPort, { HOST: host, PORT: String(port) })),
-    ...sockets.flatMap((SOCKET) =>
-      filled(atSocket, { SOCKET, FOLDER: dirname(SOCKET), PORT: extname(SOCKET).slice(1) }),
-    ),
+    ...sockets.flatMap((SOCKET) => filled(atSocket, { SOCKET, DIR: dirname(SOCKET), PORT: portIn(SOCKET) })),
   ]);
   if (keys !== undefined) return file.add({ name, keys, interval, comments });
   return void file.note(`No check has passed: ${firstFailure || 'it has no socket that is safe to ask.'}`);

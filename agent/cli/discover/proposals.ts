@@ -8,7 +8,9 @@ import type { CheckKeys, Probes } from './probes.ts';
 export interface Discovery {
   readonly probes: Probes;
   readonly existing: readonly CheckDefinition[];
-  /** False if the configuration says `enable_local_script_checks: false`, which the new file must not undo. */
+  /**
+   * False if the configuration says `enable_local_script_checks: false`, which the new file must not undo.
+   */
   readonly allowsScripts: boolean;
   readonly file: ProposalFile;
 }
@@ -17,7 +19,7 @@ export interface Proposal {
   /** The name of the check, from which its id is made. */
   readonly name: string;
   readonly keys: CheckKeys;
-  /** Default: `30s`. */
+  /** Default: `20s`. */
   readonly interval?: string | undefined;
   /** Id of the check that fails first when the whole program does. Default: none. */
   readonly parent?: string | undefined;
@@ -25,25 +27,24 @@ export interface Proposal {
   readonly comments?: readonly (string | false)[] | undefined;
 }
 
-/** One failed run is repeated, so a check with the default interval is critical 55 s after a freeze at most. */
+/** One failed run is repeated, so that one lost request notifies nobody. */
 const alone = { retry_interval: '5s', failures_before_critical: 2 };
 /**
  * A dependent problem waits only 10 s for its parent, and has 30 s to recover after it. So a dependent check
- * takes longer to fail than its parent, and is repeated often while it fails.
+ * needs at least 50 s to fail, which is longer than its parent needs, and is repeated often while it fails.
  */
-const dependent = { retry_interval: '20s', failures_before_critical: 3 };
+const dependent = { retry_interval: '25s', failures_before_critical: 3 };
 const commentLengthMax = 300;
 const nothingNew = '# No new check was found.';
 const usage = `# Each check repeats a failed run before it notifies, and takes no service out of DNS.
 # Save this as a new file in the agent's configuration folder, and run \`sudo rollcall reload\`.\n`;
-const scripts = `# Some checks below run a program. This key allows that in all configuration files of this host.
+const scripts = `# Some checks below run a program. This key allows that in all files of this agent.
 enable_local_script_checks: true\n`;
 
 export class ProposalFile {
   readonly #ids: Set<string>;
   readonly #lines: string[] = [];
   #hasScripts = false;
-  #hasChecks = false;
 
   constructor(existing: readonly CheckDefinition[]) {
     this.#ids = new Set(existing.map(({ id }) => id));
@@ -64,12 +65,11 @@ export class ProposalFile {
   }
 
   /** Adds a check, and returns its id, which no other check of the agent has. */
-  add({ name, keys, interval = '30s', parent, comments = [] }: Proposal): string {
+  add({ name, keys, interval = '20s', parent, comments = [] }: Proposal): string {
     const stem = (name.toLowerCase().match(/[a-z\d.]+/g) ?? []).join('-').slice(0, 100);
     let id = stem;
     for (let number = 2; this.#ids.has(id); number++) id = `${stem}-${number}`;
     this.#ids.add(id);
-    this.#hasChecks = true;
     this.#hasScripts ||= 'args' in keys;
     const check = {
       id,
@@ -80,17 +80,16 @@ export class ProposalFile {
       recovery_interval: '20s',
       affects_discovery: false,
     };
-    const lines = [
-      ...comments.filter((text) => text !== false).map(comment),
-      ...toCompactYaml([check]).trimEnd().split('\n'),
-    ];
+    const above = comments.filter((text) => text !== false).map(comment);
+    const lines = [...above, ...toCompactYaml([check]).trimEnd().split('\n')];
     this.#lines.push('', ...lines.map((line) => `  ${line}`));
     return id;
   }
 
   /** Returns the whole file, with these comments at its top. */
   text(header: readonly string[]): string {
-    const start = this.#hasChecks ? [usage, ...(this.#hasScripts ? [scripts] : []), 'checks:'] : [nothingNew];
+    const hasChecks = this.#lines.some((line) => line.startsWith('  - '));
+    const start = hasChecks ? [usage, ...(this.#hasScripts ? [scripts] : []), 'checks:'] : [nothingNew];
     return `${[...header.map(comment), ...start, ...this.#lines].join('\n')}\n`;
   }
 }

@@ -1,7 +1,6 @@
 /** Asks a web server for the sites in its configuration. */
 import { execFile } from 'node:child_process';
-import { once } from 'node:events';
-import { get } from 'node:http';
+import { get, type IncomingMessage } from 'node:http';
 import { text } from 'node:stream/consumers';
 import { promisify } from 'node:util';
 import { nginxSites } from './nginx.ts';
@@ -49,34 +48,25 @@ async function readSites(program: string, server: Server): Promise<Site[]> {
     if (server.isInContainer) throw new Error('it runs in a container');
     return outputOf(file, args, { cwd: `/proc/${pid}/cwd`, ...(process.getuid?.() === 0 && { uid, gid }) });
   };
-  // Unlike cat, grep also reads the files of a folder.
-  const read = (option: string) =>
-    run('grep', '-Rh', '', '--', '/dev/null', ...given(option).filter((word) => word !== option));
   if (program === 'nginx') return nginxSites(await run(executable, '-T', ...given('-c|-p')));
-  if (program === 'HAProxy') return haproxySites(await read('-f'));
+  // Unlike cat, grep also reads the files of a folder.
+  const files = given('-f').filter((word) => word !== '-f');
+  if (program === 'HAProxy') return haproxySites(await run('grep', '-Rh', '', '--', '/dev/null', ...files));
   // On Debian, the configuration needs the variables that apache2ctl sets.
   const apachectl = executable.replace(/apache2$/, 'apache2ctl');
   if (program === 'Apache')
     return apacheSites(await run(apachectl, '-S', ...given('-[fdD]')), portsOf(server));
-  const isJson = given('--config')[1]?.endsWith('.json');
-  const onDisk = () => (isJson ? read('--config') : run(executable, 'adapt', ...given('--config|--adapter')));
-  return loadedCaddyConfig(server)
-    .then(caddySites)
-    .catch(async () => caddySites(await onDisk()));
+  const onDisk = () => run(executable, 'adapt', ...given('--config|--adapter'));
+  return caddySites(await loadedCaddyConfig(server).catch(onDisk));
 }
 
 /** `fetch` cannot be used, because Caddy refuses its headers. */
 async function loadedCaddyConfig(server: Server): Promise<string> {
   const [admin] = addressesOf(server, caddyAdminPort);
-  const options = { ...admin, path: '/config/', agent: false, signal: AbortSignal.timeout(timeoutMs) };
-  const [response] = admin
-    ? await once(
-        get(options).on('error', () => {}),
-        'response',
-      )
-    : [];
-  if (response?.statusCode !== 200) throw new Error('the admin API of Caddy is off');
-  return text(response);
+  if (admin === undefined) throw new Error('the admin API of Caddy is off');
+  const request = get({ ...admin, path: '/config/', agent: false, signal: AbortSignal.timeout(timeoutMs) });
+  const response: IncomingMessage = await new Promise((ok, no) => request.on('response', ok).on('error', no));
+  return response.statusCode === 200 ? text(response) : Promise.reject(new Error(await text(response)));
 }
 
 /** Resolves with the standard output of a program, and rejects as `execFile` does. */

@@ -32,13 +32,14 @@ const rowsOf = (text: string) => text.split('\n').map((line) => line.trim().spli
  * Returns the servers of this network namespace, ordered by their first port. A socket that only systemd
  * holds gets the name of its unit in `socketUnits`, which is the output of `systemctl list-sockets`.
  */
-export async function findServers(socketUnits: string, proc = '/proc'): Promise<Server[]> {
-  const sockets = await listeningSockets(proc);
-  const holders = await holdersOf(sockets, proc);
+export async function findServers(socketUnits: string): Promise<Server[]> {
+  const sockets = await listeningSockets();
+  const holders = await holdersOf(sockets);
   const servers = new Map<string, Server>();
   const endpoints = [...sockets.values()].filter((socket) => typeof socket !== 'string');
+  const ipv4Ports = new Set(endpoints.filter(({ host }) => isIPv4(host)).map(({ port }) => port));
   for (const [link, socket] of sockets) {
-    const found = await mainProcessOf(holders.get(link) ?? 0, proc);
+    const found = await mainProcessOf(holders.get(link) ?? 0);
     const isOfUnit = ([address = '']: string[]) =>
       typeof socket !== 'string' && address.endsWith(`:${socket.port}`);
     const name = (found.pid === 1 && rowsOf(socketUnits).find(isOfUnit)?.[1]) || found.name;
@@ -46,10 +47,7 @@ export async function findServers(socketUnits: string, proc = '/proc'): Promise<
     servers.set(`${found.pid} ${name}`, server);
     if (typeof socket === 'string') server.unixSockets.push(socket);
     // A socket at `::` usually takes IPv4 too, and the host may have no address `::1`.
-    else if (
-      socket.host === '::' &&
-      !endpoints.some(({ host, port }) => port === socket.port && isIPv4(host))
-    )
+    else if (socket.host === '::' && !ipv4Ports.has(socket.port))
       server.listeners.push({ ...socket, host: '0.0.0.0' }, socket);
     else server.listeners.push(socket);
   }
@@ -58,13 +56,13 @@ export async function findServers(socketUnits: string, proc = '/proc'): Promise<
 }
 
 /** Returns the address or path of each listening socket, by the target of its links in `/proc/PID/fd`. */
-async function listeningSockets(proc: string): Promise<Map<string, Endpoint | string>> {
+async function listeningSockets(): Promise<Map<string, Endpoint | string>> {
   const sockets = new Map<string, Endpoint | string>();
   for (const file of ['tcp', 'tcp6'])
-    for (const row of rowsOf(await textOf(`${proc}/net/${file}`)))
+    for (const row of rowsOf(await textOf(`/proc/net/${file}`)))
       if (row[3] === '0A') sockets.set(`socket:[${row[9]}]`, endpointOf(row[1]!));
   // The flag 00010000 marks a socket that accepts connections. Only plain paths may become arguments.
-  for (const row of rowsOf(await textOf(`${proc}/net/unix`)))
+  for (const row of rowsOf(await textOf('/proc/net/unix')))
     if (row[3] === '00010000' && row.length === 8 && /^\/[\w./@-]+$/.test(row[7]!))
       sockets.set(`socket:[${row[6]}]`, row[7]!);
   return sockets;
@@ -82,13 +80,13 @@ function endpointOf(text: string): Endpoint {
 }
 
 /** Returns a process for each socket. systemd keeps the sockets that it passes on, so it comes last. */
-async function holdersOf(sockets: ReadonlyMap<string, unknown>, proc: string): Promise<Map<string, number>> {
-  const pids = (await namesIn(proc)).map(Number).filter((pid) => pid > 1);
+async function holdersOf(sockets: ReadonlyMap<string, unknown>): Promise<Map<string, number>> {
+  const pids = (await namesIn('/proc')).map(Number).filter((pid) => pid > 1);
   const holders = new Map<string, number>();
   for (const pid of [...pids.sort((a, b) => a - b), 1])
-    for (const descriptor of await namesIn(`${proc}/${pid}/fd`)) {
+    for (const descriptor of await namesIn(`/proc/${pid}/fd`)) {
       if (holders.size === sockets.size) return holders;
-      const link = await targetOf(`${proc}/${pid}/fd/${descriptor}`);
+      const link = await targetOf(`/proc/${pid}/fd/${descriptor}`);
       if (sockets.has(link) && !holders.has(link)) holders.set(link, pid);
     }
   return holders;
@@ -98,18 +96,17 @@ async function holdersOf(sockets: ReadonlyMap<string, unknown>, proc: string): P
  * Describes the process, or its oldest ancestor that is the same program or the master of a mail server. The
  * texts are empty for a process that cannot be read.
  */
-async function mainProcessOf(pid: number, proc: string): Promise<Server> {
-  const status = await textOf(`${proc}/${pid}/status`);
+async function mainProcessOf(pid: number): Promise<Server> {
+  const status = await textOf(`/proc/${pid}/status`);
   const field = (key: string) => new RegExp(`^${key}:\\s*(\\S*)`, 'm').exec(status)?.[1] ?? '';
-  const executableOf = async (of: number) =>
-    (await targetOf(`${proc}/${of}/exe`)).replace(/ \(deleted\)$/, '');
+  const executableOf = async (of: number) => (await targetOf(`/proc/${of}/exe`)).replace(/ \(deleted\)$/, '');
   const parent = Number(field('PPid'));
   const [executable, ofParent] = [await executableOf(pid), await executableOf(parent)];
-  const commandLine = (await textOf(`${proc}/${pid}/cmdline`)).replaceAll('\0', ' ').trim();
+  const commandLine = (await textOf(`/proc/${pid}/cmdline`)).replaceAll('\0', ' ').trim();
   // A session of sshd listens on the ports that its user forwards, which lead to other programs.
   const isWorker = ofParent === executable && executable !== '' && field('Name') !== 'sshd';
   if (parent > 1 && (isWorker || /\/(dovecot|postfix\/(sbin\/)?master)$/.test(ofParent)))
-    return mainProcessOf(parent, proc);
+    return mainProcessOf(parent);
   return {
     name: field('Name'),
     pid,
@@ -117,8 +114,8 @@ async function mainProcessOf(pid: number, proc: string): Promise<Server> {
     gid: Number(field('Gid')),
     executable,
     commandLine,
-    unit: /\/([^/\n]+\.service)(\/[^/\n]*)?$/m.exec(await textOf(`${proc}/${pid}/cgroup`))?.[1] ?? '',
-    isInContainer: (await targetOf(`${proc}/${pid}/ns/pid`)) !== (await targetOf(`${proc}/self/ns/pid`)),
+    unit: /\/([^/\n]+\.service)(\/[^/\n]*)?$/m.exec(await textOf(`/proc/${pid}/cgroup`))?.[1] ?? '',
+    isInContainer: (await targetOf(`/proc/${pid}/ns/pid`)) !== (await targetOf('/proc/self/ns/pid')),
     listeners: [],
     unixSockets: [],
   };

@@ -17,7 +17,9 @@ export function siteAddress(text: string, any = '*'): Endpoint {
   return { host: isAny ? any : host.replace(/^\[(.*)\]$/, '$1'), port: Number(port) };
 }
 
-/** Reads the output of `apachectl -S`. Each of the `ports` without a virtual host has a site without a name. */
+/**
+ * Reads the output of `apachectl -S`. Each of the `ports` without a virtual host has a site without a name.
+ */
 export function apacheSites(dump: string, ports: readonly number[]): Site[] {
   const sites: Site[] = [];
   let addresses: Endpoint[] = [];
@@ -34,10 +36,8 @@ export function apacheSites(dump: string, ports: readonly number[]): Site[] {
 
 /** Reads Caddy's configuration in JSON. Throws if the text is not JSON. */
 export function caddySites(json: string): Site[] {
-  const servers: Array<{ listen?: string[]; routes?: unknown }> = Object.values(
-    JSON.parse(json)?.apps?.http?.servers ?? {},
-  );
-  return servers.flatMap(({ listen = [], routes }) => {
+  const servers = JSON.parse(json)?.apps?.http?.servers ?? {};
+  return Object.values<{ listen?: string[]; routes?: object }>(servers).flatMap(({ listen = [], routes }) => {
     const names = matchedHosts(routes);
     return listen
       .filter((address) => !/^(unix|fd|udp)/.test(address))
@@ -68,9 +68,8 @@ export function haproxySites(text: string): Site[] {
     const [mode] = values(/^\s*mode\s+(\w+)/gm);
     if (section.startsWith('defaults')) defaultMode = mode ?? 'tcp';
     if (!/^(frontend|listen)/.test(section) || (mode ?? defaultMode) !== 'http') return [];
-    const names = values(/\bhdr\(host\)(?: -i)?((?:[ \t]+[\w*][\w.*-]*(?!\S))+)/gi).flatMap((list) =>
-      list.trim().split(/\s+/),
-    );
+    const lists = values(/\bhdr\(host\)(?: -i)?((?:[ \t]+[\w*][\w.*-]*(?!\S))+)/gi);
+    const names = lists.flatMap((list) => list.trim().split(/\s+/));
     return values(/^\s*bind\s+(\S+)/gm)
       .flatMap((list) => list.split(','))
       .filter((address) => /:\d+$/.test(address) && !address.startsWith('quic'))

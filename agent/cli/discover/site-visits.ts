@@ -37,7 +37,9 @@ export function distinctSites(sites: readonly Site[]): Site[] {
   return [...byKey.values()];
 }
 
-/** Returns the addresses at which to ask for one of the `sites`, or none if the server does not listen there. */
+/**
+ * Returns the addresses at which to ask for one of the `sites`, or none if the server does not listen there.
+ */
 export function targetsOf({ host, port }: Site, sites: readonly Site[], server: Server): Endpoint[] {
   const bound = server.listeners.filter((each) => each.port === port).map((each) => each.host);
   if (!isAny(host) || host === '::')
@@ -80,7 +82,8 @@ async function follow(probes: Probes, site: Pick<Visit, 'name' | 'target' | 'cer
       // The header `Host` has no port, so a server that builds the URL from it leaves the port out.
       const isWithin = [here.origin, `${here.protocol}//${here.hostname}`].includes(location.origin);
       if (!isWithin || redirects === redirectsMax) return { ...site, url, status, location };
-      // A query may be a session, so it is kept only if nothing else has changed. A `$` may begin a reference.
+      // A query may be a session, so it is kept only if nothing else has changed. A `$` may begin a
+      // reference.
       const query = location.pathname === here.pathname ? location.search : '';
       path = (location.pathname.split(';')[0] + query).replaceAll('$', '%24');
     } catch (error) {

@@ -1,4 +1,6 @@
-/** Proposes a check of a web server, and the checks of its sites and certificates, which depend on the first. */
+/**
+ * Proposes a check of a web server, and the checks of its sites and certificates, which depend on the first.
+ */
 import { formatAddress, isLoopback, urlHost } from '../../../proto/text/address.ts';
 import { proposeCertificates } from './certificates.ts';
 import { findNetworkCheck, findWebServerCheck, webServerLabels } from './existing-checks.ts';
@@ -11,6 +13,11 @@ import { distinctSites, targetsOf, type Visit, visit } from './site-visits.ts';
 
 const sitesMax = 1_000;
 const sitesAtOnce = 8;
+/**
+ * HAProxy needs no names, and Apache lists no aliases of a host that is alone on its port. So the names in
+ * their certificates are tried too.
+ */
+const listsFewNames = ['Apache', 'HAProxy'];
 
 export async function proposeWebChecks(discovery: Discovery, server: WebServer): Promise<void> {
   const { file } = discovery;
@@ -21,36 +28,27 @@ export async function proposeWebChecks(discovery: Discovery, server: WebServer):
     if (!ownPorts.includes(port) && !sites.some((site) => site.port === port))
       file.note(`Port ${port}: no site is known there, so it was not tried.`);
   for (const name of new Set(sites.map((site) => site.name)))
-    if (name && !isPlainName(name))
-      file.note(`${name}: this name is a pattern. Write a check with a real name.`);
+    if (name && !isPlainName(name)) file.note(`${name}: this name is a pattern, so it was not tried.`);
 
   // In place of a pattern, no name is sent. That still shows the default certificate.
-  const plain = sites.map((site) => ({
-    ...site,
-    name: isPlainName(site.name) ? site.name.toLowerCase() : '',
-  }));
+  const plain = sites.map((its) => ({ ...its, name: isPlainName(its.name) ? its.name.toLowerCase() : '' }));
   const first = await visitAll(discovery, server, plain);
-  // HAProxy needs no names, and Apache lists no aliases of a host that is alone on its port.
   const named = first.flatMap(({ certificate, target, name }) => {
     const isAlone = first.filter((other) => other.target.port === target.port).length === 1;
-    const takesNames =
-      isAlone && ['Apache', 'HAProxy'].includes(program) && !certificate?.names.includes(name);
+    const takesNames = isAlone && listsFewNames.includes(program) && !certificate?.names.includes(name);
     return takesNames ? (certificate?.names ?? []).map((each) => ({ ...target, name: each })) : [];
   });
   const visits = [...first, ...(await visitAll(discovery, server, named))];
-  const hasNoName = (port: number) =>
-    !failure &&
-    !named.some((each) => each.port === port) &&
-    sites.some((its) => its.port === port && !its.name);
-  const ofSites = visits.filter(({ name, target }) => name !== '' || hasNoName(target.port));
+  const unnamed = sites.filter(
+    (its) => !its.name && !failure && !named.some(({ port }) => port === its.port),
+  );
+  const ofSites = visits.filter((its) => its.name || unnamed.some(({ port }) => port === its.target.port));
 
   const outcomes = await inBatches(ofSites, (each) => siteOutcome(discovery, each, visits));
   for (const [at, site] of ofSites.entries()) {
     if (typeof outcomes[at] === 'string') file.note(`${titleOf(site)}: ${outcomes[at]}`);
-    if (site.differsAt)
-      file.note(
-        `${titleOf(site)}: ${formatAddress(site.differsAt)} answers with another status or certificate.`,
-      );
+    const other = site.differsAt && formatAddress(site.differsAt);
+    if (other) file.note(`${titleOf(site)}: ${other} answers with another status or certificate.`);
   }
   const parent = await proposeServerCheck(discovery, server, visits);
   for (const outcome of outcomes) if (typeof outcome !== 'string') file.add({ ...outcome, parent });
@@ -63,13 +61,11 @@ function visitAll({ probes, file }: Discovery, server: WebServer, sites: readonl
   if (distinct.length > sitesMax) file.note(`Only the first ${sitesMax} names were tried.`);
   const questions = distinct.slice(0, sitesMax).flatMap((site) => {
     const targets = targetsOf(site, sites, server);
-    if (targets.length === 0)
-      file.note(`${site.name}:${site.port}: nothing listens there. Is a reload missing?`);
+    if (targets.length === 0) file.note(`${site.name}:${site.port}: not served. Is a reload missing?`);
     return targets.length === 0 ? [] : { name: site.name, targets };
   });
-  return inBatches(questions, ({ name, targets }) =>
-    visit(probes, name, targets, server.program === 'Caddy'),
-  );
+  const needsName = server.program === 'Caddy';
+  return inBatches(questions, ({ name, targets }) => visit(probes, name, targets, needsName));
 }
 
 /**
@@ -114,11 +110,8 @@ async function siteOutcome(discovery: Discovery, site: Visit, visits: Visit[]): 
   if (target.port === 80 && name !== '' && secure?.status === status && !secure.certificate?.hasExpired)
     return 'the same site as over HTTPS.';
 
-  const request = {
-    ...requestKeys(site),
-    ...(certificate && sniKey(name)),
-    ...(isTurnedAway && { assert: { status } }),
-  };
+  const expected = isTurnedAway && { assert: { status } };
+  const request = { ...requestKeys(site), ...(certificate && sniKey(name)), ...expected };
   const candidates = [request, ...(certificate ? [{ ...request, tls_skip_verify: true }] : [])];
   const { keys, firstFailure } = await firstPassing(discovery.probes, candidates);
   if (keys === undefined) return `fails now: ${firstFailure}`;
