@@ -1,0 +1,76 @@
+/** Asks a web server for the sites in its configuration. */
+import { execFile } from 'node:child_process';
+import { get, type IncomingMessage } from 'node:http';
+import { text } from 'node:stream/consumers';
+import { promisify } from 'node:util';
+import { nginxSites } from './nginx.ts';
+import { addressesOf, portsOf, type Server } from './servers.ts';
+import { apacheSites, caddySites, haproxySites, type Site } from './site-lists.ts';
+
+export interface WebServer extends Server {
+  readonly program: string;
+  readonly sites: readonly Site[];
+  /** Why the configuration could not be read. The `sites` are then only the ports 80 and 443. */
+  readonly failure?: string;
+}
+
+export const caddyAdminPort = 2019;
+const timeoutMs = 30_000;
+const PATH = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
+const executables = {
+  nginx: /\/nginx(-debug)?$/,
+  Apache: /\/(apache2|httpd(-\w+)?)$/,
+  Caddy: /\/caddy$/,
+  HAProxy: /\/haproxy$/,
+};
+
+/** Adds the sites to a known web server, and returns other programs unchanged. */
+export async function withSites(server: Server): Promise<Server | WebServer> {
+  const [program] = Object.entries(executables).find(([, path]) => path.test(server.executable)) ?? [];
+  if (program === undefined) return server;
+  try {
+    return { ...server, program, sites: await readSites(program, server) };
+  } catch (error) {
+    const { stderr, message } = error as Error & { stderr?: string };
+    // Without the configuration, any protocol may be behind the other ports.
+    const ports = portsOf(server).filter((port) => port === 80 || port === 443);
+    const sites = ports.map((port) => ({ host: '*', port, name: '' }));
+    return { ...server, program, sites, failure: stderr || message };
+  }
+}
+
+async function readSites(program: string, server: Server): Promise<Site[]> {
+  const { executable, commandLine, pid, uid, gid } = server;
+  const given = (options: string) =>
+    [...commandLine.matchAll(new RegExp(` (${options})[ =](\\S+)`, 'g'))].flatMap((match) => match.slice(1));
+  // Anybody can start a program with the name `nginx`, which must not get the rights of root.
+  const run = (file: string, ...args: string[]) => {
+    if (server.isInContainer) throw new Error('it runs in a container');
+    return outputOf(file, args, { cwd: `/proc/${pid}/cwd`, ...(process.getuid?.() === 0 && { uid, gid }) });
+  };
+  if (program === 'nginx') return nginxSites(await run(executable, '-T', ...given('-c|-p')));
+  // Unlike cat, grep also reads the files of a folder.
+  const files = given('-f').filter((word) => word !== '-f');
+  if (program === 'HAProxy') return haproxySites(await run('grep', '-Rh', '', '--', '/dev/null', ...files));
+  // On Debian, the configuration needs the variables that apache2ctl sets.
+  const apachectl = executable.replace(/apache2$/, 'apache2ctl');
+  if (program === 'Apache')
+    return apacheSites(await run(apachectl, '-S', ...given('-[fdD]')), portsOf(server));
+  const onDisk = () => run(executable, 'adapt', ...given('--config|--adapter'));
+  return caddySites(await loadedCaddyConfig(server).catch(onDisk));
+}
+
+/** `fetch` cannot be used, because Caddy refuses its headers. */
+async function loadedCaddyConfig(server: Server): Promise<string> {
+  const [admin] = addressesOf(server, caddyAdminPort);
+  if (admin === undefined) throw new Error('the admin API of Caddy is off');
+  const request = get({ ...admin, path: '/config/', agent: false, signal: AbortSignal.timeout(timeoutMs) });
+  const response: IncomingMessage = await new Promise((ok, no) => request.on('response', ok).on('error', no));
+  return response.statusCode === 200 ? text(response) : Promise.reject(new Error(await text(response)));
+}
+
+/** Resolves with the standard output of a program, and rejects as `execFile` does. */
+export async function outputOf(file: string, args: string[], options = {}): Promise<string> {
+  const limits = { timeout: timeoutMs, killSignal: 'SIGKILL', maxBuffer: 64 * 1024 * 1024 } as const;
+  return (await promisify(execFile)(file, args, { ...limits, env: { PATH }, ...options })).stdout;
+}

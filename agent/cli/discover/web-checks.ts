@@ -1,0 +1,146 @@
+/**
+ * Proposes a check of a web server, and the checks of its sites and certificates, which depend on the first.
+ */
+import { formatAddress, isLoopback, urlHost } from '../../../proto/text/address.ts';
+import { proposeCertificates } from './certificates.ts';
+import { findNetworkCheck, findWebServerCheck, webServerLabels } from './existing-checks.ts';
+import { isPlainName, sniKey } from './probes.ts';
+import { type Discovery, firstPassing, type Proposal } from './proposals.ts';
+import { caddyAdminPort, type WebServer } from './read-sites.ts';
+import { addressesOf, portsOf } from './servers.ts';
+import type { Site } from './site-lists.ts';
+import { distinctSites, targetsOf, type Visit, visit } from './site-visits.ts';
+
+const sitesMax = 1_000;
+const sitesAtOnce = 8;
+/**
+ * HAProxy needs no names, and Apache lists no aliases of a host that is alone on its port. So the names in
+ * their certificates are tried too.
+ */
+const listsFewNames = ['Apache', 'HAProxy'];
+
+export async function proposeWebChecks(discovery: Discovery, server: WebServer): Promise<void> {
+  const { file } = discovery;
+  const { program, sites, failure } = server;
+  if (failure) file.note(`The sites are unknown, because the configuration could not be read: ${failure}`);
+  const ownPorts = program === 'Caddy' ? [80, caddyAdminPort] : [];
+  for (const port of portsOf(server))
+    if (!ownPorts.includes(port) && !sites.some((site) => site.port === port))
+      file.note(`Port ${port}: no site is known there, so it was not tried.`);
+  for (const name of new Set(sites.map((site) => site.name)))
+    if (name && !isPlainName(name)) file.note(`${name}: this name is a pattern, so it was not tried.`);
+
+  // In place of a pattern, no name is sent. That still shows the default certificate.
+  const plain = sites.map((its) => ({ ...its, name: isPlainName(its.name) ? its.name.toLowerCase() : '' }));
+  const first = await visitAll(discovery, server, plain);
+  const named = first.flatMap(({ certificate, target, name }) => {
+    const isAlone = first.filter((other) => other.target.port === target.port).length === 1;
+    const takesNames = isAlone && listsFewNames.includes(program) && !certificate?.names.includes(name);
+    return takesNames ? (certificate?.names ?? []).map((each) => ({ ...target, name: each })) : [];
+  });
+  const visits = [...first, ...(await visitAll(discovery, server, named))];
+  const unnamed = sites.filter(
+    (its) => !its.name && !failure && !named.some(({ port }) => port === its.port),
+  );
+  const ofSites = visits.filter((its) => its.name || unnamed.some(({ port }) => port === its.target.port));
+
+  const outcomes = await inBatches(ofSites, (each) => siteOutcome(discovery, each, visits));
+  for (const [at, site] of ofSites.entries()) {
+    if (typeof outcomes[at] === 'string') file.note(`${titleOf(site)}: ${outcomes[at]}`);
+    const other = site.differsAt && formatAddress(site.differsAt);
+    if (other) file.note(`${titleOf(site)}: ${other} answers with another status or certificate.`);
+  }
+  const parent = await proposeServerCheck(discovery, server, visits);
+  for (const outcome of outcomes) if (typeof outcome !== 'string') file.add({ ...outcome, parent });
+  const served = visits.flatMap(({ certificate, ...each }) => (certificate ? { ...each, certificate } : []));
+  await proposeCertificates(discovery, program, served, parent);
+}
+
+function visitAll({ probes, file }: Discovery, server: WebServer, sites: readonly Site[]): Promise<Visit[]> {
+  const distinct = distinctSites(sites);
+  if (distinct.length > sitesMax) file.note(`Only the first ${sitesMax} names were tried.`);
+  const questions = distinct.slice(0, sitesMax).flatMap((site) => {
+    const targets = targetsOf(site, sites, server);
+    if (targets.length === 0) file.note(`${site.name}:${site.port}: not served. Is a reload missing?`);
+    return targets.length === 0 ? [] : { name: site.name, targets };
+  });
+  const needsName = server.program === 'Caddy';
+  return inBatches(questions, ({ name, targets }) => visit(probes, name, targets, needsName));
+}
+
+/**
+ * Proposes a check that the web server answers without any site, and returns its id. A check of a site would
+ * not do: the failure of its application would hold back the messages about all other sites.
+ */
+async function proposeServerCheck({ probes, existing, file }: Discovery, server: WebServer, visits: Visit[]) {
+  const { program } = server;
+  const check = findWebServerCheck(existing, [...addressesOf(server), ...visits.map(({ target }) => target)]);
+  if (check !== undefined) return file.covered(program, check);
+  const plain = visits.find(({ certificate, status }) => !certificate && status !== 0) ?? visits[0];
+  if (plain === undefined) return undefined;
+  const request = (path: string) =>
+    requestKeys({ ...plain, url: `http://${formatAddress(plain.target)}${path}` });
+  const handshakes = visits
+    .filter(({ certificate }) => certificate !== undefined)
+    .map(({ target, name }) => ({ tcp: formatAddress(target), tcp_use_tls: true, ...sniKey(name) }));
+  // nginx and Apache refuse TRACE themselves, and Caddy a malformed path. Caddy's handshake needs a site.
+  const trace = { ...request('/'), method: 'TRACE', assert: { status: '200-599' } };
+  const usual = [...handshakes.slice(0, 1).map((keys) => ({ ...keys, tls_skip_verify: true })), trace];
+  const ofCaddy = [{ ...request('/%'), assert: { status: 400 } }];
+  const { keys, firstFailure } = await firstPassing(probes, program === 'Caddy' ? ofCaddy : usual);
+  if (keys === undefined) return void file.note(`${program}: fails now: ${firstFailure}`);
+  const comments = [`Passes while ${program} responds at all. Its failure is one message for all its sites.`];
+  return file.add({ name: program, keys: { ...keys, labels: webServerLabels }, comments });
+}
+
+/** Returns the check of a site, or why there is none. */
+async function siteOutcome(discovery: Discovery, site: Visit, visits: Visit[]): Promise<Proposal | string> {
+  const { name, target, status, location, certificate } = site;
+  const others = visits.filter((other) => other !== site);
+  const check = findNetworkCheck(discovery.existing, 'http', target, name);
+  if (check !== undefined) return `already checked by ${check.id}.`;
+  if (location && (name === '' || others.some((other) => other.name === location.hostname)))
+    return `only redirects to ${location.origin}.`;
+  if (site.error) return `fails now: ${site.error.message}`;
+  if (certificate?.hasExpired) return 'fails now: its certificate has expired.';
+  if (status === 200 && site.isEmpty) return 'answers with an empty page, as for an unknown name.';
+  const isTurnedAway = status === 401 || location !== undefined;
+  if (status > 299 && !isTurnedAway) return `fails now: ${site.url} has the status ${status}.`;
+  const secure = others.find((other) => other.name === name && other.target.port === 443);
+  if (target.port === 80 && name !== '' && secure?.status === status && !secure.certificate?.hasExpired)
+    return 'the same site as over HTTPS.';
+
+  const expected = isTurnedAway && { assert: { status } };
+  const request = { ...requestKeys(site), ...(certificate && sniKey(name)), ...expected };
+  const candidates = [request, ...(certificate ? [{ ...request, tls_skip_verify: true }] : [])];
+  const { keys, firstFailure } = await firstPassing(discovery.probes, candidates);
+  if (keys === undefined) return `fails now: ${firstFailure}`;
+  const comments = [
+    isTurnedAway && `The web server may send the status ${status} without asking the application.`,
+    'tls_skip_verify' in keys && `The certificate is not verified, because of: ${firstFailure}`,
+  ];
+  return { name: titleOf(site), keys, interval: '1m', comments };
+}
+
+function requestKeys({ url, name, target }: Visit) {
+  return {
+    http: url,
+    ...(name !== '' && { header: { Host: [name] } }),
+    // A redirect would be followed through DNS, and so perhaps to another host.
+    disable_redirects: true,
+    ...(!isLoopback(target.host) && { proxy: 'none' }),
+  };
+}
+
+/** Names a site as a visitor would, such as `https://shop.example`. */
+function titleOf({ name, target, url }: Visit): string {
+  const { protocol, port } = new URL(url);
+  return `${protocol}//${name || urlHost(target.host)}${port && `:${port}`}`;
+}
+
+async function inBatches<Item, Result>(items: readonly Item[], work: (item: Item) => Promise<Result>) {
+  const results: Result[] = [];
+  for (let at = 0; at < items.length; at += sitesAtOnce)
+    results.push(...(await Promise.all(items.slice(at, at + sitesAtOnce).map(work))));
+  return results;
+}
