@@ -32,9 +32,11 @@ export function withSample(
   const isSoon = before !== undefined && nowMs - before.sampledAtMs < sampleGapMsMin;
   if (isSoon && waiting >= before.waiting) return { ...before, seenAtMs, hasShrunk: false };
   const hasShrunk = waiting < (before?.waiting ?? 0);
-  // A client that resets its connection stays in the queue, but is no longer listed.
+  // A client that resets its connection stays in the queue, but is no longer listed. So the list proves
+  // something only if it has most of the clients.
   const wereAccepted =
-    before?.seenAtMs.size === before?.waiting && !clients.some((client) => before?.seenAtMs.has(client));
+    2 * (before?.seenAtMs.size ?? 0) > (before?.waiting ?? 0) &&
+    !clients.some((client) => before?.seenAtMs.has(client));
   const growths = hasShrunk || wereAccepted ? 0 : (before?.growths ?? 0);
   return {
     waiting,

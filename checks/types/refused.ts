@@ -14,5 +14,5 @@ export function refusal(reason: string, isLocal = false): CheckResult {
 }
 
 export const refusedCheck: CheckType<SpecOf<'refused'>> = {
-  run: async ({ reason, secretFile }) => refusal(reason, secretFile !== undefined),
+  run: async ({ reason, secretFiles }) => refusal(reason, secretFiles !== undefined),
 };

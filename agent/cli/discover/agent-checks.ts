@@ -9,7 +9,7 @@ import { plainAt, valueAt } from '../../config/sources/source-tree.ts';
 import type { ApiRegistrations } from '../../local/registrations.ts';
 import { defaultConfigDir } from '../enrollment/local-tokens.ts';
 import type { Io } from '../terminal.ts';
-import { hostForFiles, type Service } from '../validate/as-service.ts';
+import { asAgentUser, hostForFiles, type Service } from '../validate/as-service.ts';
 
 const warningsMax = 5;
 
@@ -21,10 +21,14 @@ export async function readAgentChecks(path: string, service: Service | null, io:
   const { definitions, problems, tree, files } = await loadConfig(request, await hostForFiles(paths, io));
   const failures = problems.filter(({ level }) => level === 'error').map(formatProblem);
   // The HTTP API does not show what a check examines, so the other checks are read from the data directory.
-  const stored = <Value>(key: string): Promise<Value | undefined> =>
-    readFile(`${plainAt(tree, ['data_dir']) ?? '/nonexistent'}/local/${key}.state.json`, 'utf8')
+  // The agent's user controls that directory, so root must not follow its links.
+  const dataDir = String(plainAt(tree, ['data_dir']) ?? '/nonexistent');
+  const stored = <Value>(key: string): Promise<Value | undefined> => {
+    const file = `${dataDir}/local/${key}.state.json`;
+    return asAgentUser(service, dataDir, () => readFile(file, 'utf8'))
       .then((text) => JSON.parse(text).value)
-      .catch((error) => void (error.code === 'ENOENT' || failures.push(error.message)));
+      .catch(({ code = 'not JSON' }) => void (code === 'ENOENT' || failures.push(`${file}: ${code}`)));
+  };
   const ofApi = (await stored<ApiRegistrations>('registrations')) ?? { checks: [], services: [] };
   const applied = (await stored<AgentWork>('applied'))?.checks.map(({ definition }) => definition) ?? [];
   const scripts = ['enable_local_script_checks'];

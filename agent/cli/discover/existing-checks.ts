@@ -53,7 +53,10 @@ export function findWebServerCheck(checks: Checks, addresses: readonly Endpoint[
  */
 export function findScript(checks: Checks, { clients, defaultPort }: Program, server: Server) {
   return checks.find(({ spec }) => {
-    if (spec.type !== 'script' || !spec.args.some((arg) => clients.test(basename(arg)))) return false;
+    if (spec.type !== 'script') return false;
+    // A script such as `pgrep memcached` only mentions the program. `bash -c CODE NAME` has its name fourth.
+    const [first = '', second, , name = ''] = spec.args;
+    if (!clients.test(basename(second === '-c' ? name : first))) return false;
     const line = ` ${spec.args.join(' ')} `;
     const socket = / (?:-[sS] |--socket[= ])(\/\S+)/.exec(line)?.[1];
     if (socket !== undefined)

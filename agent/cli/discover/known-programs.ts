@@ -14,7 +14,7 @@ export interface Program {
   readonly atPort?: readonly string[][];
   /** Command lines to try at each Unix socket, with `SOCKET`, its `DIR`, and the `PORT` in its name. */
   readonly atSocket?: readonly string[][];
-  /** Matches an argument of each script that checks this program, also of one that a person has written. */
+  /** Matches the program of each script that checks this program, also of one that a person has written. */
   readonly clients: RegExp;
   readonly defaultPort: number;
   /** The ways to get its certificate. `undefined` is TLS from the start. */

@@ -9,6 +9,8 @@ interface Directive {
 
 /** A comment, a quoted word, punctuation or a plain word. Quotes and `#` are special only at the start. */
 const tokens = /#[^\n]*|"((?:\\.|[^"\\])*)"|'((?:\\.|[^'\\])*)'|([{};])|((?:\\.|\$\{|[^\s{;\\])+)/gs;
+/** A block of Lua, whose braces need not stand alone. It may have three levels of braces inside. */
+const luaBlocks = /(_by_lua_block[^{\n]*)\{(?:[^{}]|\{(?:[^{}]|\{(?:[^{}]|\{[^{}]*\})*\})*\})*\}/g;
 const includeDepthMax = 10;
 
 /** Returns a site for each name and address of each `server` in `http`. A server without names has ''. */
@@ -45,7 +47,7 @@ export function nginxSites(dump: string): Site[] {
 function parse(text: string): Directive[] {
   const blocks: Directive[][] = [[]];
   let words: string[] = [];
-  for (const [, double, single, mark, plain] of text.matchAll(tokens)) {
+  for (const [, double, single, mark, plain] of text.replaceAll(luaBlocks, '$1{}').matchAll(tokens)) {
     const word = double ?? single ?? plain;
     if (word !== undefined) words.push(word);
     if (mark === undefined) continue;

@@ -27,13 +27,13 @@ export interface Proposal {
   readonly comments?: readonly (string | false)[] | undefined;
 }
 
-/** One failed run is repeated, so that one lost request notifies nobody. */
-const alone = { retry_interval: '5s', failures_before_critical: 2 };
+/** A check must fail for 20 s, so that a lost request or the restart after an upgrade notifies nobody. */
+const alone = { retry_interval: '10s', failures_before_critical: 3 };
 /**
  * A dependent problem waits only 10 s for its parent, and has 30 s to recover after it. So a dependent check
- * needs at least 50 s to fail, which is longer than its parent needs, and is repeated often while it fails.
+ * needs at least 60 s to fail, which is longer than its parent needs, and is repeated often while it fails.
  */
-const dependent = { retry_interval: '25s', failures_before_critical: 3 };
+const dependent = { retry_interval: '30s', failures_before_critical: 3 };
 const commentLengthMax = 300;
 const nothingNew = '# No new check was found.';
 const usage = `# Each check repeats a failed run before it notifies, and takes no service out of DNS.

@@ -18,7 +18,9 @@ export async function proposeChecks(discovery: Discovery, servers: readonly (Ser
     if (!isNamed || unit === 'rollcall.service') continue;
     const place = ports.length > 0 ? `port ${ports.join(', ')}` : server.unixSockets[0];
     discovery.file.heading(`${program?.name ?? (name || 'unknown')}${unit && ` (${unit})`} at ${place}`);
-    if ('sites' in server) await proposeWebChecks(discovery, server);
+    if (server.isOfLogin && server.uid !== 0)
+      discovery.file.note('Not tried: it runs in a login session, and not as a service.');
+    else if ('sites' in server) await proposeWebChecks(discovery, server);
     else if (program !== undefined) await proposeProgramChecks(discovery, program, server);
     else discovery.file.note(`Not tried: ${whyNotTried(name)}`);
   }
@@ -26,7 +28,8 @@ export async function proposeChecks(discovery: Discovery, servers: readonly (Ser
 
 function whyNotTried(name: string): string {
   if (name === '') return 'the programs of these ports cannot be seen.';
-  if (name.startsWith('php-fpm')) return 'the checks of its sites cover it.';
+  if (name.startsWith('php-fpm'))
+    return 'only a check of a page that PHP renders covers it. Add one if there is none.';
   if (forwarders.test(name)) return 'it forwards to a container. Watch that with a `container` check.';
   return 'rollcall does not know how to ask this program, and a tcp check would pass while it is frozen.';
 }

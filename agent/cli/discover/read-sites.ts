@@ -43,10 +43,13 @@ async function readSites(program: string, server: Server): Promise<Site[]> {
   const { executable, commandLine, pid, uid, gid } = server;
   const given = (options: string) =>
     [...commandLine.matchAll(new RegExp(` (${options})[ =](\\S+)`, 'g'))].flatMap((match) => match.slice(1));
-  // Anybody can start a program with the name `nginx`, which must not get the rights of root.
+  const isRoot = process.getuid?.() === 0;
   const run = (file: string, ...args: string[]) => {
     if (server.isInContainer) throw new Error('it runs in a container');
-    return outputOf(file, args, { cwd: `/proc/${pid}/cwd`, ...(process.getuid?.() === 0 && { uid, gid }) });
+    // Anybody can start a program with the name `nginx`. Root runs it again only if root has started it.
+    // Programs of the system, such as `grep`, run as the user of the server.
+    if (isRoot && uid !== 0 && file.includes('/')) throw new Error('it does not run as root');
+    return outputOf(file, args, { cwd: `/proc/${pid}/cwd`, ...(isRoot && { uid, gid }) });
   };
   if (program === 'nginx') return nginxSites(await run(executable, '-T', ...given('-c|-p')));
   // Unlike cat, grep also reads the files of a folder.
@@ -56,7 +59,8 @@ async function readSites(program: string, server: Server): Promise<Site[]> {
   const apachectl = executable.replace(/apache2$/, 'apache2ctl');
   if (program === 'Apache')
     return apacheSites(await run(apachectl, '-S', ...given('-[fdD]')), portsOf(server));
-  const onDisk = () => run(executable, 'adapt', ...given('--config|--adapter'));
+  const onDisk = () =>
+    run(isRoot && uid !== 0 ? 'caddy' : executable, 'adapt', ...given('--config|--adapter'));
   return caddySites(await loadedCaddyConfig(server).catch(onDisk));
 }
 

@@ -11,6 +11,7 @@ export interface Server {
   /** The kernel's name of the process, such as `nginx`. It is '' for the sockets whose process is hidden. */
   readonly name: string;
   readonly pid: number;
+  /** NaN if the process cannot be read. */
   readonly uid: number;
   readonly gid: number;
   readonly executable: string;
@@ -19,6 +20,8 @@ export interface Server {
   /** The service of systemd, or ''. */
   readonly unit: string;
   readonly isInContainer: boolean;
+  /** Whether a user has started the program in a login session. */
+  readonly isOfLogin?: boolean;
   /** The TCP sockets, IPv4 first. `0.0.0.0` and `::` stand for all addresses. */
   readonly listeners: Endpoint[];
   readonly unixSockets: string[];
@@ -98,7 +101,9 @@ async function holdersOf(sockets: ReadonlyMap<string, unknown>): Promise<Map<str
  */
 async function mainProcessOf(pid: number): Promise<Server> {
   const status = await textOf(`/proc/${pid}/status`);
-  const field = (key: string) => new RegExp(`^${key}:\\s*(\\S*)`, 'm').exec(status)?.[1] ?? '';
+  // A process chooses its own name. The kernel escapes only the line feed in it, so nothing else ends a line.
+  const field = (key: string) => new RegExp(`(?:^|\\n)${key}:\\s*(\\S*)`).exec(status)?.[1] ?? '';
+  const cgroup = await textOf(`/proc/${pid}/cgroup`);
   const executableOf = async (of: number) => (await targetOf(`/proc/${of}/exe`)).replace(/ \(deleted\)$/, '');
   const parent = Number(field('PPid'));
   const [executable, ofParent] = [await executableOf(pid), await executableOf(parent)];
@@ -110,11 +115,12 @@ async function mainProcessOf(pid: number): Promise<Server> {
   return {
     name: field('Name'),
     pid,
-    uid: Number(field('Uid')),
-    gid: Number(field('Gid')),
+    uid: Number.parseInt(field('Uid'), 10),
+    gid: Number.parseInt(field('Gid'), 10),
     executable,
     commandLine,
-    unit: /\/([^/\n]+\.service)(\/[^/\n]*)?$/m.exec(await textOf(`/proc/${pid}/cgroup`))?.[1] ?? '',
+    unit: /\/([^/\n]+\.service)(\/[^/\n]*)?$/m.exec(cgroup)?.[1] ?? '',
+    isOfLogin: /\/user-[1-9]\d*\.slice\/session-[^/]*\.scope$/m.test(cgroup),
     isInContainer: (await targetOf(`/proc/${pid}/ns/pid`)) !== (await targetOf('/proc/self/ns/pid')),
     listeners: [],
     unixSockets: [],

@@ -54,6 +54,10 @@ export async function proposeWebChecks(discovery: Discovery, server: WebServer):
   for (const outcome of outcomes) if (typeof outcome !== 'string') file.add({ ...outcome, parent });
   const served = visits.flatMap(({ certificate, ...each }) => (certificate ? { ...each, certificate } : []));
   await proposeCertificates(discovery, program, served, parent);
+  if (program === 'HAProxy' && served.length > 0)
+    file.note(
+      'Only the default certificate of each port, and those of the names in hdr(host), were looked for.',
+    );
 }
 
 function visitAll({ probes, file }: Discovery, server: WebServer, sites: readonly Site[]): Promise<Visit[]> {
@@ -99,7 +103,9 @@ async function siteOutcome(discovery: Discovery, site: Visit, visits: Visit[]): 
   const others = visits.filter((other) => other !== site);
   const check = findNetworkCheck(discovery.existing, 'http', target, name);
   if (check !== undefined) return `already checked by ${check.id}.`;
-  if (location && (name === '' || others.some((other) => other.name === location.hostname)))
+  // An application may send HTTPS to plain HTTP, which the web server sends back. One of the two needs a check.
+  const leadsBack = certificate !== undefined && location?.hostname === name && location.protocol === 'http:';
+  if (location && !leadsBack && (name === '' || others.some((other) => other.name === location.hostname)))
     return `only redirects to ${location.origin}.`;
   if (site.error) return `fails now: ${site.error.message}`;
   if (certificate?.hasExpired) return 'fails now: its certificate has expired.';

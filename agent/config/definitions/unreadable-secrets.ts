@@ -29,8 +29,8 @@ function holdsChecks(key: string): boolean {
   return ['check', 'checks'].includes(normalizeKey(key));
 }
 
-function whyUnreadable(check: SourceNode) {
-  return scalarsIn(check).find(({ unreadable }) => unreadable !== undefined)?.unreadable;
+function unreadableIn(check: SourceNode) {
+  return scalarsIn(check).flatMap(({ unreadable = [] }) => unreadable);
 }
 
 /**
@@ -39,7 +39,7 @@ function whyUnreadable(check: SourceNode) {
  */
 export function parsableCheck(check: SourceNode): SourceNode {
   if (check.kind === 'list') return mapItems(check, parsableCheck);
-  if (check.kind !== 'map' || whyUnreadable(check) === undefined) return check;
+  if (check.kind !== 'map' || unreadableIn(check).length === 0) return check;
   const kept = [...check.entries].filter(([key]) => keptKeys.has(normalizeKey(key)));
   return map([...kept, ['ttl', { keyAt: check.at, value: scalar('1m', check.at) }]], check.at);
 }
@@ -51,13 +51,13 @@ export function parsableService(service: SourceNode): SourceNode {
 
 /** Returns the definition, or its placeholder if a secret is missing. The default routes send that warning at once. */
 export function runnableDefinition({ definition, tree }: Placed<CheckDefinition>): CheckDefinition {
-  const why = whyUnreadable(tree);
-  if (why === undefined) return definition;
+  const unreadable = unreadableIn(tree);
+  if (unreadable.length === 0) return definition;
   // The first line becomes the title of the message.
-  const reason = `its secret file cannot be read.\n${why.message}.\nFix that, and run \`sudo rollcall reload\``;
+  const reason = `its secret file cannot be read.\n${unreadable[0]!.message}.\nFix that, and run \`sudo rollcall reload\``;
   return {
     ...refused(definition, reason),
     labels: { ...definition.labels, ...withheldLabels },
-    spec: { type: 'refused', reason, secretFile: why.file },
+    spec: { type: 'refused', reason, secretFiles: unreadable.map(({ file }) => file) },
   };
 }

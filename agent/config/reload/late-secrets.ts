@@ -15,7 +15,7 @@ export async function lateSecretsAreReadable(
 ): Promise<boolean> {
   while (!signal.aborted) {
     const files = allChecks(config()).flatMap(
-      ({ spec }) => (spec.type === 'refused' && spec.secretFile) || [],
+      ({ spec }) => (spec.type === 'refused' && spec.secretFiles) || [],
     );
     if (files.length === 0) break;
     const reads = await Promise.allSettled(files.map((file) => access(file, constants.R_OK)));

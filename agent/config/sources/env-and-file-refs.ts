@@ -14,7 +14,6 @@ import {
   pathInFile,
   type SourceNode,
   type SourceObject,
-  type SourceScalar,
   scalar,
   scalarsIn,
 } from './source-tree.ts';
@@ -70,14 +69,14 @@ export async function resolveRefs(
   async function fillText(text: string, located: SourceNode, path: Path): Promise<SourceNode> {
     let filled = text;
     const secrets: string[] = [];
-    let unreadable: SourceScalar['unreadable'];
+    const unreadable = [];
     for (const [mark, where, name] of text.matchAll(referenceMarks)) {
       const found =
         where === 'env' ? fromEnvironment(name!, options.env) : await fromFile(name!, options.read);
       if ('wrong' in found) {
         const isTolerated = found.isUnreadable && options.mayLackFile?.(path);
         if (isTolerated)
-          unreadable ??= { file: name!, message: `${formatPlace(located.at)}: ${mark} ${found.wrong}` };
+          unreadable.push({ file: name!, message: `${formatPlace(located.at)}: ${mark} ${found.wrong}` });
         problems[options.complete && !isTolerated ? 'error' : 'warning'](
           located.at,
           path,
@@ -88,7 +87,7 @@ export async function resolveRefs(
       filled = filled.replace(mark, () => found.value);
       secrets.push(found.value);
     }
-    if (unreadable !== undefined) return { ...scalar(text, located.at), unreadable };
+    if (unreadable.length > 0) return { ...scalar(text, located.at), unreadable };
     return secrets.length === 0 ? located : { ...scalar(filled, located.at), secrets };
   }
 }

@@ -34,8 +34,8 @@ export interface SourceScalar {
   readonly value: Scalar;
   /** Parts of the value that must not be shown; see `env-and-file-refs.ts`. */
   readonly secrets?: readonly string[];
-  /** Says which file of a `${file:…}` in the value cannot be read, if that is only a warning. */
-  readonly unreadable?: { readonly file: string; readonly message: string };
+  /** The files of `${file:…}` in the value that cannot be read, if that is only a warning. */
+  readonly unreadable?: ReadonlyArray<{ readonly file: string; readonly message: string }>;
 }
 
 export interface SourceList {

@@ -45,8 +45,8 @@ export const checkTypeSchemas = [
 interface RefusedSpec {
   readonly type: 'refused';
   readonly reason: string;
-  /** For a check of the agent's own files: the file of its secret, which the agent could not read. */
-  readonly secretFile?: string;
+  /** For a check of the agent's own files: the files of its secrets that the agent could not read. */
+  readonly secretFiles?: readonly string[];
 }
 
 /** The part of a definition that depends on the check type. */

@@ -1,3 +1,4 @@
+import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { type AddressInfo, createServer } from 'node:net';
@@ -16,4 +17,16 @@ test.skipIf(!existsSync('/proc/net/tcp'))('a listener is found with its program 
     isInContainer: false,
   });
   expect(addressesOf(server, port)).toEqual([{ host: '127.0.0.5', port }]);
+});
+
+test.skipIf(!existsSync('/proc/net/tcp'))('the name of a process cannot change its user', async () => {
+  const program = `process.title = 'a\\rUid:7';
+    process.stdin.on('end', () => process.exit()).resume();
+    net.createServer().listen(0, '127.0.0.1', () => console.log('ready'));`;
+  // Without the shell between them, the program would count as a worker of the test process.
+  const child = spawn('sh', ['-c', '"$@"; :', 'sh', process.execPath, '--eval', program]);
+  onTestFinished(() => void child.stdin.end());
+  await once(child.stdout, 'data');
+  const servers = await findServers('');
+  expect(servers.filter(({ name }) => name === 'a').map(({ uid }) => uid)).toEqual([process.getuid!()]);
 });

@@ -13,6 +13,13 @@ const recorded = (name: string) => readFileSync(new URL(`recorded/${name}.txt`, 
 const lines = (sites: readonly Site[]) =>
   sites.map(({ host, port, name }) => `${host} ${port} ${name}`.trim());
 
+test('a block of Lua hides no later site of nginx', () => {
+  const servers =
+    'server { server_name a; content_by_lua_block { local t = {a=1} } } server { server_name b; }';
+  const dump = `# configuration file /etc/nginx/nginx.conf:\nhttp { ${servers} }`;
+  expect(nginxSites(dump).map(({ name }) => name)).toEqual(['a', 'b']);
+});
+
 test("nginx's sites are found in included files", () => {
   expect(lines(nginxSites(recorded('nginx-T')))).toEqual([
     '0.0.0.0 80',
