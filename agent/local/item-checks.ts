@@ -10,10 +10,11 @@ import type { RunReport } from '../../checks/reports.ts';
 import type { CheckRunner } from '../../checks/runner.ts';
 import type { ItemResult } from '../../checks/types/check-type.ts';
 import { failingItemsMax } from '../../checks/types/items.ts';
-import { dependenciesOf } from '../../proto/schema/check-labels.ts';
+import { type Dependency, dependenciesOf } from '../../proto/schema/check-labels.ts';
 import type { CheckDefinition } from '../../proto/schema/definitions.ts';
 import { failedNodesOf, itemDependencies, type KubernetesNode } from '../../proto/schema/kubernetes-nodes.ts';
 import { checkIdLengthMax, cutToLength } from '../../proto/schema/limits.ts';
+import { dependenciesOfListener } from './listener-dependencies.ts';
 import type { LocalState } from './local-state.ts';
 
 export interface ItemChecksPorts {
@@ -72,8 +73,11 @@ export class ItemChecks {
       const serviceId = running?.serviceId ?? row?.serviceId;
       if ('pattern' in parent.spec && type === parent.spec.type && serviceId === parent.serviceId) {
         const startPeriodMs = running ? running.startPeriodMs : row?.definition.StartPeriodMs;
-        const failedNodes = failedNodesOf(running?.dependsOn ?? dependenciesOf(row));
-        const definition = itemDefinition(parent, id, startPeriodMs, failedNodes);
+        const before = running?.dependsOn ?? dependenciesOf(row);
+        // When the agent starts, the checks that connect to a listener may not be defined yet.
+        const dependsOn =
+          type === 'listeners' ? before : this.#dependenciesOf(parent, id, failedNodesOf(before));
+        const definition = itemDefinition(parent, id, startPeriodMs, dependsOn);
         if (row !== undefined) putRow(definition);
         runner.put(definition);
       } else this.#remove(parent.id, id);
@@ -112,13 +116,20 @@ export class ItemChecks {
     this.#listed.add(parent.id);
     for (const id of added.slice(0, room)) {
       this.#add(parent.id, id);
-      runner.put(itemDefinition(parent, id, startPeriodMs, found.get(id)!.failedNodes));
+      runner.put(
+        itemDefinition(
+          parent,
+          id,
+          startPeriodMs,
+          this.#dependenciesOf(parent, id, found.get(id)!.failedNodes),
+        ),
+      );
       // Begin as passing, so that `failures_before_critical` applies to the first failure too.
       runner.setStatus(id, 'passing', '', 'check');
     }
 
     for (const id of this.#idsOf.get(parent.id) ?? []) {
-      this.#updateFailedNodes(parent, id, found.get(id)!);
+      this.#updateDependencies(parent, id, found.get(id)!);
       runner.recordRun(id, { ...report, result: this.#resultToRecord(id, found.get(id)!) });
       const view = runner.view(id);
       if (view?.status === 'passing' && view.result === 'passing') this.#remove(parent.id, id);
@@ -136,14 +147,28 @@ export class ItemChecks {
   }
 
   /** The cause of a failure can change while its status stays the same. */
-  #updateFailedNodes(parent: CheckDefinition, id: string, { status, failedNodes }: ItemResult): void {
+  #updateDependencies(parent: CheckDefinition, id: string, { status, failedNodes }: ItemResult): void {
     const { state, runner, putRow } = this.#ports;
     const before = runner.view(id)?.definition;
     if (before === undefined || status === 'passing') return;
-    const definition = itemDefinition(parent, id, before.startPeriodMs, failedNodes);
+    const definition = itemDefinition(
+      parent,
+      id,
+      before.startPeriodMs,
+      this.#dependenciesOf(parent, id, failedNodes),
+    );
     if (JSON.stringify(definition.dependsOn) === JSON.stringify(before.dependsOn)) return;
     if (state.check(id) !== undefined) putRow(definition);
     runner.put(definition);
+  }
+
+  /** Returns what the check of an item depends on, or [] if that is the same as for its parent. */
+  #dependenciesOf(parent: CheckDefinition, id: string, failedNodes: readonly KubernetesNode[] = []) {
+    const name = id.slice(parent.id.length + 1);
+    if (failedNodes.length > 0) return itemDependencies(parent, { name, failedNodes });
+    if (parent.spec.type !== 'listeners') return [];
+    const checks = this.#ports.runner.views().map(({ definition }) => definition);
+    return [...(parent.dependsOn ?? []), ...dependenciesOfListener(name, checks)];
   }
 
   /** Finds the result of the item check `id` among the items that a run of the check `parentId` returned. */
@@ -187,7 +212,7 @@ function itemDefinition(
   { startPeriodMs: _ofParent, ...parent }: CheckDefinition,
   id: string,
   startPeriodMs: number | undefined,
-  failedNodes: readonly KubernetesNode[] = [],
+  dependsOn: readonly Dependency[],
 ): CheckDefinition {
   const name = id.slice(parent.id.length + 1);
   return {
@@ -196,7 +221,7 @@ function itemDefinition(
     name: cutToLength(`${parent.name}: ${name}`, checkIdLengthMax),
     initialStatus: null,
     itemOf: parent.id,
-    ...(failedNodes.length > 0 && { dependsOn: itemDependencies(parent, { name, failedNodes }) }),
+    ...(dependsOn.length > 0 && { dependsOn }),
     ...(startPeriodMs !== undefined && { startPeriodMs }),
   };
 }

@@ -60,6 +60,7 @@ export function command(io: Io): Command {
       const query = {
         // The dry run of a test finds the mistakes and the missing rights that `apply` would find.
         'dry-run': options.dryRun || options.test ? '' : undefined,
+        strict: options.test ? '' : undefined,
         prune: options.prune ? '' : undefined,
         by: options.by ?? (await authorName(api, io)),
       };

@@ -50,7 +50,8 @@ async function test(target: string, options: Options, io: Io): Promise<void> {
   // The warnings about files for `apply` name those that were skipped, and a warning can explain an error.
   for (const problem of file.isForApply || errors.length > 0 ? file.problems : [])
     await io.printError(`${stripControlChars(formatProblem(problem))}\n`);
-  if (file.checks.length === 0) throw new Exit(exitFailed, 'no valid check found');
+  if (file.checks.length === 0)
+    throw new Exit(exitFailed, errors.length > 0 ? 'no valid check found' : 'no check found');
   // The only check of an agent's file is shown in detail, as with its id.
   const hasOne = !file.isForApply && file.checks.length === 1 && file.checks[0]!.obstacle === null;
   const definition = id !== '' || hasOne || options.repeat > 1 ? findCheck(file.checks, id) : null;

@@ -1,6 +1,7 @@
 /** Collects the proposed checks and the comments, and formats them as a configuration file. */
 import type { CheckResult } from '../../../checks/types/check-type.ts';
 import type { CheckDefinition } from '../../../proto/schema/definitions.ts';
+import { plainNetworkResult } from '../../../proto/text/check-output.ts';
 import { toCompactYaml } from '../../config/yaml-text.ts';
 import type { CheckKeys, Probes } from './probes.ts';
 
@@ -102,7 +103,7 @@ function comment(text: string): string {
 
 /** Returns the start of a check's output, without the body of a response. */
 export function reasonOf({ output }: CheckResult): string {
-  return output.split(' Output: ')[0]!.trim() || 'it failed without output';
+  return plainNetworkResult(output.split(' Output: ')[0]!).trim() || 'it failed without output';
 }
 
 const isPassing = (result: CheckResult) => result.status === 'passing';
@@ -110,10 +111,12 @@ const isPassing = (result: CheckResult) => result.status === 'passing';
 /** Runs the candidates in their order. Returns the first that passes, or else why the first has failed. */
 export async function firstPassing(probes: Probes, candidates: readonly CheckKeys[], isGood = isPassing) {
   let firstFailure = '';
+  let firstError: unknown;
   for (const keys of candidates) {
     const result = await probes.run(keys);
-    if (isGood(result)) return { keys, result, firstFailure };
+    if (isGood(result)) return { keys, result, firstFailure, firstError };
     firstFailure ||= reasonOf(result);
+    firstError ??= result.details?.error;
   }
   return { firstFailure };
 }

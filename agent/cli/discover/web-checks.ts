@@ -2,9 +2,10 @@
  * Proposes a check of a web server, and the checks of its sites and certificates, which depend on the first.
  */
 import { formatAddress, isLoopback, urlHost } from '../../../proto/text/address.ts';
+import { joinNames } from '../../../proto/text/join-names.ts';
 import { proposeCertificates } from './certificates.ts';
 import { findNetworkCheck, findWebServerCheck, webServerLabels } from './existing-checks.ts';
-import { isPlainName, sniKey } from './probes.ts';
+import { isPlainName, serverNameOf, sniKey } from './probes.ts';
 import { type Discovery, firstPassing, type Proposal } from './proposals.ts';
 import { caddyAdminPort, type WebServer } from './read-sites.ts';
 import { addressesOf, portsOf } from './servers.ts';
@@ -28,7 +29,10 @@ export async function proposeWebChecks(discovery: Discovery, server: WebServer):
     if (!ownPorts.includes(port) && !sites.some((site) => site.port === port))
       file.note(`Port ${port}: no site is known there, so it was not tried.`);
   for (const name of new Set(sites.map((site) => site.name)))
-    if (name && !isPlainName(name)) file.note(`${name}: this name is a pattern, so it was not tried.`);
+    if (name && !isPlainName(name))
+      file.note(
+        `${name}: this name is a pattern, so neither the site nor a certificate of its own is checked. Write checks with a real name in tls_server_name.`,
+      );
 
   // In place of a pattern, no name is sent. That still shows the default certificate.
   const plain = sites.map((its) => ({ ...its, name: isPlainName(its.name) ? its.name.toLowerCase() : '' }));
@@ -42,13 +46,21 @@ export async function proposeWebChecks(discovery: Discovery, server: WebServer):
   const unnamed = sites.filter(
     (its) => !its.name && !failure && !named.some(({ port }) => port === its.port),
   );
-  const ofSites = visits.filter((its) => its.name || unnamed.some(({ port }) => port === its.target.port));
+  // A default server may refuse every handshake, and then seems to be a site without TLS.
+  const tlsPorts = new Set(visits.filter((its) => its.certificate).map(({ target }) => target.port));
+  const isSite = ({ certificate, target: { port } }: Visit) =>
+    unnamed.some((its) => its.port === port) && (certificate !== undefined || !tlsPorts.has(port));
+  const ofSites = visits.filter((its) => its.name || isSite(its));
 
   const outcomes = await inBatches(ofSites, (each) => siteOutcome(discovery, each, visits));
-  for (const [at, site] of ofSites.entries()) {
+  for (const [at, site] of ofSites.entries())
     if (typeof outcomes[at] === 'string') file.note(`${titleOf(site)}: ${outcomes[at]}`);
-    const other = site.differsAt && formatAddress(site.differsAt);
-    if (other) file.note(`${titleOf(site)}: ${other} answers with another status or certificate.`);
+  const otherAddressOf = ({ differsAt }: Visit) => differsAt && formatAddress(differsAt);
+  for (const address of new Set(ofSites.flatMap((site) => otherAddressOf(site) ?? []))) {
+    const titles = joinNames(ofSites.filter((site) => otherAddressOf(site) === address).map(titleOf));
+    file.note(
+      `${address} answers with another status or certificate, so no DNS name should lead there for: ${titles}`,
+    );
   }
   const parent = await proposeServerCheck(discovery, server, visits);
   for (const outcome of outcomes) if (typeof outcome !== 'string') file.add({ ...outcome, parent });
@@ -80,16 +92,20 @@ async function proposeServerCheck({ probes, existing, file }: Discovery, server:
   const { program } = server;
   const check = findWebServerCheck(existing, [...addressesOf(server), ...visits.map(({ target }) => target)]);
   if (check !== undefined) return file.covered(program, check);
-  const plain = visits.find(({ certificate, status }) => !certificate && status !== 0) ?? visits[0];
+  // The usual ports stay open when a site is removed.
+  const atPort = (port: number) => visits.find(({ target, status }) => target.port === port && status !== 0);
+  const plain = atPort(80) ?? atPort(443) ?? visits.find(({ status }) => status !== 0) ?? visits[0];
   if (plain === undefined) return undefined;
   const request = (path: string) =>
     requestKeys({ ...plain, url: `http://${formatAddress(plain.target)}${path}` });
   const handshakes = visits
     .filter(({ certificate }) => certificate !== undefined)
     .map(({ target, name }) => ({ tcp: formatAddress(target), tcp_use_tls: true, ...sniKey(name) }));
-  // nginx and Apache refuse TRACE themselves, and Caddy a malformed path. Caddy's handshake needs a site.
+  // nginx and Apache refuse TRACE themselves, also at a port for TLS, and Caddy a malformed path. Their
+  // handshakes need a site, but HAProxy passes TRACE on.
   const trace = { ...request('/'), method: 'TRACE', assert: { status: '200-599' } };
-  const usual = [...handshakes.slice(0, 1).map((keys) => ({ ...keys, tls_skip_verify: true })), trace];
+  const handshake = handshakes.slice(0, 1).map((keys) => ({ ...keys, tls_skip_verify: true }));
+  const usual = program === 'HAProxy' ? [...handshake, trace] : [trace, ...handshake];
   const ofCaddy = [{ ...request('/%'), assert: { status: 400 } }];
   const { keys, firstFailure } = await firstPassing(probes, program === 'Caddy' ? ofCaddy : usual);
   if (keys === undefined) return void file.note(`${program}: fails now: ${firstFailure}`);
@@ -111,7 +127,8 @@ async function siteOutcome(discovery: Discovery, site: Visit, visits: Visit[]): 
   if (certificate?.hasExpired) return 'fails now: its certificate has expired.';
   if (status === 200 && site.isEmpty) return 'answers with an empty page, as for an unknown name.';
   const isTurnedAway = status === 401 || location !== undefined;
-  if (status > 299 && !isTurnedAway) return `fails now: ${site.url} has the status ${status}.`;
+  const advice = status < 500 ? ' If the site works at another path, write a check for that path.' : '';
+  if (status > 299 && !isTurnedAway) return `fails now: ${site.url} has the status ${status}.${advice}`;
   const secure = others.find((other) => other.name === name && other.target.port === 443);
   if (target.port === 80 && name !== '' && secure?.status === status && !secure.certificate?.hasExpired)
     return 'the same site as over HTTPS.';
@@ -119,8 +136,10 @@ async function siteOutcome(discovery: Discovery, site: Visit, visits: Visit[]): 
   const expected = isTurnedAway && { assert: { status } };
   const request = { ...requestKeys(site), ...(certificate && sniKey(name)), ...expected };
   const candidates = [request, ...(certificate ? [{ ...request, tls_skip_verify: true }] : [])];
-  const { keys, firstFailure } = await firstPassing(discovery.probes, candidates);
+  const { keys, firstFailure, firstError } = await firstPassing(discovery.probes, candidates);
   if (keys === undefined) return `fails now: ${firstFailure}`;
+  if (firstError === 'ERR_TLS_CERT_ALTNAME_INVALID' && serverNameOf(name) !== '')
+    return 'fails now: its certificate is for other names.';
   const comments = [
     isTurnedAway && `The web server may send the status ${status} without asking the application.`,
     'tls_skip_verify' in keys && `The certificate is not verified, because of: ${firstFailure}`,

@@ -3,6 +3,7 @@ import { stat } from 'node:fs/promises';
 import { basename, dirname, resolve } from 'node:path';
 import { fleetKinds } from '../../../proto/schema/constants.ts';
 import { hiddenValue, useFiles } from '../../../proto/schema/notify/applied.ts';
+import { suggest } from '../../../proto/text/suggest.ts';
 import { keysOfAppliedFiles } from '../../config/definitions/fleet-files.ts';
 import { Problems } from '../../config/problems.ts';
 import { keysAt } from '../../config/schema.ts';
@@ -37,7 +38,8 @@ function kindOf({ path, text }: ConfigFile): 'apply' | 'agent' | 'either' {
   if (tree === undefined) return listKey.test(text) ? 'apply' : 'either';
   const isOfAgent = (key: string) => keysAt([])!.includes(key) && !keysOfAppliedFiles.includes(key);
   if ([...tree.entries.keys()].some(isOfAgent)) return 'agent';
-  if (fleetKinds.some((kind) => tree.entries.has(kind))) return 'apply';
+  const isOfFleet = (key: string) => suggest(key, fleetKinds) !== undefined;
+  if ([...tree.entries.keys()].some(isOfFleet)) return 'apply';
   const notify = valueAt(tree, ['notify']);
   if (notify === undefined) return 'either';
   const needsServers =

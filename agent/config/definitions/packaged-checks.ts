@@ -13,7 +13,7 @@ import type { ConfigFile } from '../sources/files.ts';
 const packagedHashes = [
   'e40707f2cd1e34e7a15edd09000374e1903f954c037c23042bf5a23913be2ff4',
   '48190468b53088b05bbf90fc96c1732ce977218c1329426bd0aa1cb5c29a9a02',
-  '28701cef1284b3c727265afd9b7fa222ec17a6cdf4f372c33d4d7b7bf8872978',
+  'acbdb7ddedad2d15d7c1d4357780c4edd1983ba675c83c52dc240bd54eb51d4c',
 ];
 
 export function isPackagedChecksFile({ path, text }: ConfigFile): boolean {

@@ -51,7 +51,7 @@ checks:
 
   # Each port or Unix socket at which connections wait, because its program is frozen or has no free worker.
   - id: host-listeners
-    name: connections are accepted
+    name: waiting connections
     listeners: "*"
     exclude: # ports, paths of sockets, and the units of ports
       # Docker can hold a published port without ever accepting a connection there.

@@ -177,6 +177,8 @@ export const fleetRpc = {
       through,
       prune: z.boolean(),
       dryRun: z.boolean(),
+      /** Whether a dry run rejects a change that needs `prune`, in place of warning. Added in 1.4. */
+      isStrict: z.boolean().optional(),
       by: z.string().max(256),
     }),
   ).returns<{

@@ -197,3 +197,23 @@ test('another reason for a failure is sent with growing pauses, and other number
   // After 10, 30, 70, 150 and 310 seconds.
   expect(sent()).toHaveLength(1 + 5);
 });
+
+test('the warning about a port depends on the checks that connect to that port, also after a reload', async () => {
+  const { local, kinds, clock, state } = localHost();
+  const checks = [
+    { id: 'queues', listeners: '*' },
+    { id: 'site', http: 'https://127.0.0.1/login' },
+    { id: 'certificate', tls: '[::1]:443' },
+    { id: 'elsewhere', http: 'https://shop.example/' },
+    { id: 'redis', args: ['redis-cli', '-p', '6379', 'ping'] },
+  ].map((keys) => define({ interval: '10s', ...keys }));
+  local.start({ ...noFiles, checks });
+  kinds.items = ['443', '6379', '22'].map((name) => ({ name, status: 'warning', output: '' }));
+  await clock.settleFor(11_000);
+  local.apply({ ...noFiles, checks });
+  expect(kinds.items.map(({ name }) => state.check(`queues:${name}`)!.definition.DependsOn)).toEqual([
+    [{ Check: 'site' }, { Check: 'certificate' }],
+    [{ Check: 'redis' }],
+    undefined,
+  ]);
+});

@@ -48,6 +48,7 @@ const forEditors = {
 const applying = {
   query: {
     'dry-run': 'Only report what would change.',
+    strict: 'With `dry-run`: refuse a change that needs `prune`, in place of warning about it.',
     prune:
       'Remove the stored definitions that the body does not have, except those of the web page. A body without `notify` keeps the applied `notify`.',
     by: 'Name of the author, which is recorded in the event `definitions.applied`.',
@@ -170,6 +171,7 @@ async function apply(
     through: config().nodeName,
     prune,
     dryRun,
+    ...(request.flag('strict') && { isStrict: true }),
     by: request.get('by'),
   };
   const { changes, unchanged, warnings, rerouted, offset } = await rpc.call('fleet.put', params, {

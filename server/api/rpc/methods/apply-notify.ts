@@ -47,7 +47,10 @@ export async function prepareNotify(
     // A receiver that is pruned is listed among the changes.
     const isListed = (name: string) =>
       prune && notify.isApplied && !after.receivers.some((each) => each.name === name);
-    return lossWarnings({ ...losses, receivers: losses.receivers.filter((name) => !isListed(name)) }, params);
+    return lossWarnings(
+      { ...losses, receivers: losses.receivers.filter((name) => !isListed(name)) },
+      { prune: params.prune, dryRun: params.dryRun && !params.isStrict },
+    );
   }
   if (source === undefined) {
     const kept = `the files have no notify, so --prune keeps the applied receivers and routes. To remove them, apply \`notify: ${useFiles}\``;

@@ -147,6 +147,7 @@ test('apply names the present and new nodes that no route matches', async () => 
   expect(await apply(`${routes}\n${target}`, '--dry-run')).toMatch(
     /failure of job reaches nobody.*the host web-1 reaches nobody.*will be refused.*failure of db\/b:/s,
   );
+  expect(await apply(`${routes}\n${target}`, '--test')).toContain('nothing was applied');
   expect(await apply('notify: {routes: [{receiver: [ops, more], match: {node: [job, web-1]}}]}')).toMatch(
     /Applied as event.*\n(?!.*(?:nobody|no receiver))/s,
   );

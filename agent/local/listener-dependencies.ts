@@ -1,0 +1,30 @@
+/**
+ * Ties the warning about connections that wait at a port to the checks that connect there. While such a check is
+ * critical, its message has told of the frozen program, and the warning is held back.
+ */
+import type { Dependency } from '../../proto/schema/check-labels.ts';
+import type { CheckDefinition, CheckSpec } from '../../proto/schema/definitions.ts';
+import { isLoopback } from '../../proto/text/address.ts';
+
+const dependenciesMax = 16;
+
+/** `listener` is a port or the path of a Unix socket. */
+export function dependenciesOfListener(listener: string, checks: readonly CheckDefinition[]): Dependency[] {
+  return checks
+    .filter(({ spec }) => connectsTo(spec, listener))
+    .slice(0, dependenciesMax)
+    .map(({ id }) => ({ node: '', service: '', check: id }));
+}
+
+function connectsTo(spec: CheckSpec, listener: string): boolean {
+  const isHere = (host: string) => host === 'localhost' || isLoopback(host.replace(/^\[|\]$/g, ''));
+  if (spec.type === 'script') return spec.args.includes(listener);
+  if (spec.type === 'tcp' || spec.type === 'tls')
+    return isHere(spec.target.host) && String(spec.target.port) === listener;
+  const url = spec.type === 'http' ? URL.parse(spec.url) : null;
+  return (
+    url !== null &&
+    isHere(url.hostname) &&
+    (url.port || (url.protocol === 'https:' ? '443' : '80')) === listener
+  );
+}
