@@ -18,7 +18,11 @@ export function dependenciesOfListener(listener: string, checks: readonly CheckD
 
 function connectsTo(spec: CheckSpec, listener: string): boolean {
   const isHere = (host: string) => host === 'localhost' || isLoopback(host.replace(/^\[|\]$/g, ''));
-  if (spec.type === 'script') return spec.args.includes(listener);
+  if (spec.type === 'script') {
+    const after = (flags: RegExp) => spec.args.find((_, at) => flags.test(spec.args[at - 1] ?? ''));
+    if (listener.startsWith('/')) return spec.args.includes(listener);
+    return after(/^(-p|-P|--port)$/) === listener && isHere(after(/^(-h|-H|--host)$/) ?? 'localhost');
+  }
   if (spec.type === 'tcp' || spec.type === 'tls')
     return isHere(spec.target.host) && String(spec.target.port) === listener;
   const url = spec.type === 'http' ? URL.parse(spec.url) : null;

@@ -103,7 +103,9 @@ async function proposeServerCheck({ probes, existing, file }: Discovery, server:
     .map(({ target, name }) => ({ tcp: formatAddress(target), tcp_use_tls: true, ...sniKey(name) }));
   // nginx and Apache refuse TRACE themselves, also at a port for TLS, and Caddy a malformed path. Their
   // handshakes need a site, but HAProxy passes TRACE on.
-  const trace = { ...request('/'), method: 'TRACE', assert: { status: '200-599' } };
+  // With `TraceEnable On`, only Max-Forwards keeps Apache from passing the request on.
+  const header = { ...request('/').header, 'Max-Forwards': ['0'] };
+  const trace = { ...request('/'), method: 'TRACE', header, assert: { status: '200-599' } };
   const handshake = handshakes.slice(0, 1).map((keys) => ({ ...keys, tls_skip_verify: true }));
   const usual = program === 'HAProxy' ? [...handshake, trace] : [trace, ...handshake];
   const ofCaddy = [{ ...request('/%'), assert: { status: 400 } }];
@@ -130,8 +132,11 @@ async function siteOutcome(discovery: Discovery, site: Visit, visits: Visit[]): 
   const advice = status < 500 ? ' If the site works at another path, write a check for that path.' : '';
   if (status > 299 && !isTurnedAway) return `fails now: ${site.url} has the status ${status}.${advice}`;
   const secure = others.find((other) => other.name === name && other.target.port === 443);
-  if (target.port === 80 && name !== '' && secure?.status === status && !secure.certificate?.hasExpired)
-    return 'the same site as over HTTPS.';
+  if (target.port === 80 && name !== '' && secure?.status === status) {
+    const isChecked = findNetworkCheck(discovery.existing, 'http', secure.target, name) !== undefined;
+    if (isChecked || typeof (await siteOutcome(discovery, secure, visits)) !== 'string')
+      return 'the same site as over HTTPS.';
+  }
 
   const expected = isTurnedAway && { assert: { status } };
   const request = { ...requestKeys(site), ...(certificate && sniKey(name)), ...expected };

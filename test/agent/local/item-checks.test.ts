@@ -205,6 +205,7 @@ test('the warning about a port depends on the checks that connect to that port, 
     { id: 'site', http: 'https://127.0.0.1/login' },
     { id: 'certificate', tls: '[::1]:443' },
     { id: 'elsewhere', http: 'https://shop.example/' },
+    { id: 'other-redis', args: ['redis-cli', '-h', 'db-2', '-p', '6379', 'ping'] },
     { id: 'redis', args: ['redis-cli', '-p', '6379', 'ping'] },
   ].map((keys) => define({ interval: '10s', ...keys }));
   local.start({ ...noFiles, checks });

@@ -69,7 +69,7 @@ step('init names the command, which says what it leaves out', async () => {
   expect(file).toContain('tried as the user rollcall');
   expect(file).toMatch(/# \*\.users\.example: this name is a pattern/);
   expect(file).toMatch(/# https:\/\/broken\.example: fails now: .* 502/);
-  expect(file).toMatch(/# https:\/\/soon\.example: \[::1\]:443 answers with another/);
+  expect(file).toMatch(/# \[::1\]:443 answers with another .*https:\/\/soon\.example/);
   expect(file).toMatch(/# Port 3307: no site/);
   expect(file).toMatch(/mosquitto .* 1883 .*\n.*rollcall does not know/);
   expect(file).not.toContain('${');

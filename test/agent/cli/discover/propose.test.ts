@@ -114,6 +114,19 @@ test('patterns are not sent, and no text of a server becomes a reference or a ke
   expect(text).not.toMatch(/\$\{|^server/m);
 });
 
+test('a site whose trusted certificate is for other names keeps only its check without TLS', async () => {
+  const base = healthy((port) => (port === 443 ? 'A' : ''));
+  const wrongName = critical('', { details: { error: 'ERR_TLS_CERT_ALTNAME_INVALID' } });
+  const run: Probes['run'] = async (keys) =>
+    String(keys.http).startsWith('https:') && !keys.tls_skip_verify ? wrongName : base.run(keys);
+  const listeners = [80, 443].map((port) => ({ host: '0.0.0.0', port }));
+  const sites = listeners.map((address) => ({ ...address, name: 'a' }));
+  const server = { ...serverOf('nginx', 80, { listeners }), program: 'nginx', sites };
+  const { text, ids } = await discover([server], { ...base, run });
+  expect(ids).toEqual(['nginx', 'http-a', 'nginx-certificate-a']);
+  expect(text).toContain('https://a: fails now: its certificate is for other names');
+});
+
 test('a site is asked at its own address, and not at one that another site has taken', () => {
   const sites = ['0.0.0.0', '127.0.0.1', '192.0.2.5', '::'].map((host) => ({ host, port: 80, name: 'a' }));
   const hosts = sites.map((site) => targetsOf(site, sites, serverOf('nginx', 80))[0]?.host);
