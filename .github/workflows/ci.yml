@@ -26,3 +26,20 @@ jobs:
           GIT_CONFIG_COUNT: 1
           GIT_CONFIG_KEY_0: safe.directory
           GIT_CONFIG_VALUE_0: "*"
+  # This job has never run. Tests that need Linux are skipped here.
+  macos:
+    runs-on: macos-15
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 24
+          package-manager-cache: false
+      - run: npm ci
+      - run: npm test
+      - run: npm run demo -- --script
+      - run: npx vitest run test/e2e/first-steps/quick-start.test.ts
+      - run: npm pack && npm install --global ./rollcall-*.tgz && rollcall --version

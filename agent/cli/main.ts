@@ -7,8 +7,12 @@ import { exitFailed, processIo } from './terminal.ts';
 // Node.js also exits if the command waits for something that can no longer happen. That must not look like a
 // success.
 process.exitCode = exitFailed;
-void run(process.argv.slice(2), processIo()).then((code) => {
-  // Set the exit code instead of calling `process.exit()`, which could cut off output that a slow pipe has
-  // not read yet.
-  process.exitCode = code;
-});
+if (process.platform === 'win32') {
+  console.error('rollcall does not run on Windows: it needs Linux or WSL 2.');
+} else {
+  void run(process.argv.slice(2), processIo()).then((code) => {
+    // Set the exit code instead of calling `process.exit()`, which could cut off output that a slow pipe has
+    // not read yet.
+    process.exitCode = code;
+  });
+}

@@ -7,6 +7,7 @@ import { NetworkError } from '../../proto/runtime/check-host.ts';
 import { hostClock } from '../../proto/runtime/host-clock.ts';
 import { hostRandom } from '../../proto/runtime/host-random.ts';
 import { lazyImport } from '../../proto/runtime/lazy-import.ts';
+import { hasLinuxProc } from '../../proto/runtime/linux.ts';
 import type { LightAbortSignal } from '../../proto/runtime/tasks/light-abort.ts';
 import { Sandbox, type SandboxOptions } from '../script/sandbox.ts';
 import type { AddressFilter, CheckHost } from '../types/index.ts';
@@ -66,6 +67,7 @@ export function realCheckHost(
     facts,
     ...networkClients(lookup, proxyFor),
     dockerSocket,
+    lacksLinux: !hasLinuxProc,
     ...(isInContainer && { adaptHostCheck: async (create, ports) => (await adapter())(create, ports) }),
     pingService: pingServiceAt(),
     hasProxyFor: (url) => proxyFor(new URL(url)) !== null,

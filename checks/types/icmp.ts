@@ -47,7 +47,9 @@ export function icmpCheck(sandbox: Sandbox, service?: PingService): CheckType<Sp
       // With `-w` or `-c 1`, iputils ends at the first ICMP error, even a redirect that is followed by the
       // response. So the agent stops ping. The count only ends a ping whose agent was killed.
       const count = countPerSecond * Math.ceil(context.timeoutMs / 1_000);
-      const args = ['ping', '-n', '-c', String(count), host];
+      // The `ping` of macOS takes an IPv6 address for an unknown name.
+      const program = process.platform === 'darwin' && host.includes(':') ? 'ping6' : 'ping';
+      const args = [program, '-n', '-c', String(count), host];
       const limits = { ...context, outputBytesMax: Math.max(context.outputBytesMax, outputBytesMin) };
       const run = await sandbox.run(
         { args, cwd: '/', env: { LC_ALL: 'C' }, isSystemTool: true, stopAtOutput: response },

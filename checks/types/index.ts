@@ -11,6 +11,7 @@ import type { AliasSource } from './alias.ts';
 import type { CheckType, CheckTypes, RunContext } from './check-type.ts';
 import type { LeaderClock } from './clock.ts';
 import type { PingService } from './icmp.ts';
+import { withoutLinux } from './needs-linux.ts';
 import { refusedCheck } from './refused.ts';
 
 export interface CheckHost extends KubernetesHost {
@@ -27,6 +28,8 @@ export interface CheckHost extends KubernetesHost {
   readonly dockerSocket: string;
   /** Only set if the agent runs in a container. */
   readonly adaptHostCheck?: HostCheckAdapter;
+  /** Whether the system lacks the /proc of Linux, as macOS does. Default: false. */
+  readonly lacksLinux?: boolean;
   /** Default: none. */
   readonly pingService?: PingService;
   /** Resolves a name as the network clients do. Rejects with a NetworkError. */
@@ -132,7 +135,8 @@ export function checkTypes(ports: CheckHost): CheckTypes {
       // the whole table cannot express.
       const { create } = entries[name] as Entry<CheckSpec>;
       const adapt = hostTypes.includes(name) ? ports.adaptHostCheck : undefined;
-      const loading = adapt ? adapt(create, ports) : create(ports);
+      const created = adapt ? adapt(create, ports) : create(ports);
+      const loading = ports.lacksLinux ? created.then(withoutLinux) : created;
       cache.set(name, loading);
       // Do not cache a failed load, so that the next run tries again.
       loading.catch(() => cache.delete(name));

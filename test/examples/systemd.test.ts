@@ -11,6 +11,7 @@ import {
   nodeFlagsOfService,
   serviceCommand,
 } from '../bench/service-flags.ts';
+import { skipWithoutLinux } from '../linux.ts';
 
 test('Node.js accepts the flags of the systemd service', async () => {
   const flags = nodeFlagsOfService();
@@ -29,14 +30,15 @@ test('the agent accepts the options of the systemd service', () => {
   });
 });
 
-test.each([
+test.for<[string, string, boolean]>([
   ['--config etc', '# server: true\nserver: false', false],
   ['--config missing', 'server: true', false],
   ['--data-dir data --config etc', 'node_name: a\nserver: true', true],
   ['-c etc/agent.yaml', '{"node_name":"a","server":true}', true],
   ['--config=etc', 'server: true', true],
   ['--server', '', true],
-])('the launcher script chooses the flags for `agent %s` with %j', async (options, config, isServer) => {
+])('the launcher script chooses the flags for `agent %s` with %j', async ([options, config, isServer], t) => {
+  skipWithoutLinux(t);
   const cwd = mkdtempSync(`${tmpdir()}/launcher-`);
   onTestFinished(() => rmSync(cwd, { recursive: true }));
   cpSync(new URL('../../agent/package/rollcall', import.meta.url), `${cwd}/rollcall`);

@@ -1,7 +1,9 @@
 /** `rollcall discover`: prints a file of checks for the programs that listen on this host. */
+
 import { existsSync } from 'node:fs';
 import { userInfo } from 'node:os';
 import { Command } from 'commander';
+import { hasLinuxProc } from '../../../proto/runtime/linux.ts';
 import { readAgentChecks } from '../discover/agent-checks.ts';
 import { realProbes } from '../discover/probes.ts';
 import { ProposalFile } from '../discover/proposals.ts';
@@ -27,7 +29,8 @@ export function command(io: Io): Command {
 }
 
 async function discover(path: string, io: Io): Promise<void> {
-  if (!existsSync('/proc/net/tcp')) throw new Exit(exitFailed, 'discover needs the /proc of Linux');
+  if (!hasLinuxProc || !existsSync('/proc/net/tcp'))
+    throw new Exit(exitFailed, 'discover needs the /proc of Linux');
   const service = await serviceWith([path], io);
   const { warnings, ...known } = await readAgentChecks(path, service, io);
   if (process.geteuid?.() !== 0) warnings.unshift(withoutRoot);

@@ -6,8 +6,10 @@
  * in which `/dev/tty` and job control do not work. On Linux, processes outside the command's own group are
  * found through their parents, and through an environment variable that they inherit.
  */
+
 import { type ChildProcess, spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
+import { hasLinuxProc } from '../../../proto/runtime/linux.ts';
 import { exitStatusOf, parentShellArgs } from '../parent-shell.ts';
 import { Exit, exitFailed } from '../terminal.ts';
 import { type FoundProcess, findProcesses, terminalState } from './process-table.ts';
@@ -126,7 +128,7 @@ export class CommandProcesses implements RunningCommand {
     if (this.#isKilled) for (const { pid } of found) send(pid, 'SIGKILL');
     // Systems other than Linux have no /proc, so there we can only test whether the process group still
     // exists.
-    if (process.platform !== 'linux' && this.#signalGroup(0)) return [`process group ${this.#pid}`];
+    if (!hasLinuxProc && this.#signalGroup(0)) return [`process group ${this.#pid}`];
     return found.map(({ pid, name }) => `${name} (pid ${pid})`);
   }
 

@@ -1,10 +1,12 @@
 /** Examines the fsync time and the free space of the data directory, and the limit on file descriptors. */
+
 import { randomUUID } from 'node:crypto';
 import { readdirSync } from 'node:fs';
 import { open, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { RealDisk } from '../../../proto/runtime/disk/disk.ts';
 import { diskOperations, hangSeconds } from '../../../proto/runtime/disk/disk-operations.ts';
+import { hasLinuxProc } from '../../../proto/runtime/linux.ts';
 import { openFilesMax } from '../../../proto/runtime/open-files.ts';
 import { freeBytesMin } from '../../../proto/runtime/store/free-space.ts';
 import {
@@ -84,7 +86,7 @@ async function medianFlushMs(folder: string): Promise<number> {
 }
 
 export async function examineDescriptors({ server }: AgentConfig): Promise<Result[]> {
-  if (process.platform !== 'linux') return [skipped('The limit is known only on Linux.')];
+  if (!hasLinuxProc) return [skipped('The limit is known only on Linux, with /proc mounted.')];
   const [used, limit] = [readdirSync('/proc/self/fd').length, openFilesMax()];
   const message = `${used} of ${limit} file descriptors are in use.`;
   const advice = 'Raise the limit: LimitNOFILE=65536 in the systemd unit, or ulimit -n.';

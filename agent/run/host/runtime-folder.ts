@@ -1,5 +1,7 @@
 /** Finds a folder in memory for files that must outlast the process, but not a boot. */
+
 import { constants, fstatSync, mkdirSync, openSync, rmSync } from 'node:fs';
+import { hasLinuxProc } from '../../../proto/runtime/linux.ts';
 
 /**
  * Creates a folder in `parent`, which all users may write to, or opens the folder of the previous process.
@@ -7,6 +9,7 @@ import { constants, fstatSync, mkdirSync, openSync, rmSync } from 'node:fs';
  * the process exits with code 0.
  */
 export function openSharedMemoryFolder(name: string, parent = '/dev/shm'): string | null {
+  if (!hasLinuxProc) return null;
   const path = `${parent}/${name}`;
   try {
     mkdirSync(path, { recursive: true, mode: 0o700 });

@@ -4,7 +4,7 @@
  *
  * `getaddrinfo` does the same, but blocks threads of Node's small thread pool: two names whose name server
  * hangs would block all checks that need a lookup. So it is used only for other sources, such as mDNS, LDAP
- * and systemd-resolved.
+ * and systemd-resolved, and for all names on macOS, where these files do not know the names of a VPN.
  */
 
 import dns from 'node:dns';
@@ -64,7 +64,10 @@ export function hostLookup(files: LookupFiles = hostFiles, nameServerPort = 53):
   const resolvConf = cachedFile(files.resolvConf, (text) =>
     parseResolvConf(text, os.hostname(), nameServerPort),
   );
-  const sources = cachedFile(files.nsswitchConf, parseNsswitch);
+  const sources =
+    process.platform === 'linux'
+      ? cachedFile(files.nsswitchConf, parseNsswitch)
+      : async () => parseNsswitch('hosts: system');
   const systemLookup = sharePending(lookupBySystem);
 
   async function query(

@@ -9,6 +9,7 @@ import { hostSpawner } from '../../../checks/host/process/spawner.ts';
 import { textOf } from '../../../checks/output-buffer.ts';
 import type { SandboxResult } from '../../../checks/script/sandbox.ts';
 import type { ControlGroup } from '../../../proto/runtime/check-host.ts';
+import { skipWithoutLinux } from '../../linux.ts';
 import {
   context,
   inOwnSession,
@@ -51,7 +52,8 @@ test.each([
   expect(env.split('\n').filter((line) => /^(?:LANG|LC_)/.test(line))).toEqual([locale]);
 });
 
-test('a process that left the group with setsid is killed after the run', async () => {
+test('a process that left the group with setsid is killed after the run', async (t) => {
+  skipWithoutLinux(t);
   const { sandbox } = realSandbox();
   const sleep = sleepDuration();
   const result = await sandbox.run(shell(`${inOwnSession(`sleep ${sleep}`)}; echo done`), context());
@@ -60,7 +62,8 @@ test('a process that left the group with setsid is killed after the run', async 
   expect(sandbox.orphansKilled).toBe(1);
 });
 
-test('a daemon is killed by the next scan', async () => {
+test('a daemon is killed by the next scan', async (t) => {
+  skipWithoutLinux(t);
   const { sandbox } = realSandbox();
   const sleep = sleepDuration();
   const forked = signal();
@@ -86,7 +89,8 @@ function groupWith(argument: string): ControlGroup {
   return { ...noGroup, members: async () => new Set(pidsWith(argument)) };
 }
 
-test('a process in the control group that cleared its environment is killed and reported', async () => {
+test('a process in the control group that cleared its environment is killed and reported', async (t) => {
+  skipWithoutLinux(t);
   const sleep = sleepDuration();
   const { sandbox, unmarked } = realSandbox({ group: groupWith(sleep) });
   await sandbox.run(shell(inOwnSession(`env -i /bin/sleep ${sleep} >/dev/null 2>&1`)), context());
@@ -96,7 +100,8 @@ test('a process in the control group that cleared its environment is killed and 
   await until(() => pidsWith(sleep).length === 0);
 });
 
-test('a process that cleared its environment lives until its run is over', async () => {
+test('a process that cleared its environment lives until its run is over', async (t) => {
+  skipWithoutLinux(t);
   const sleep = sleepDuration();
   const { sandbox, unmarked } = realSandbox({ group: groupWith(sleep) });
   const [started, scanned] = [signal(), signal()];
@@ -109,7 +114,8 @@ test('a process that cleared its environment lives until its run is over', async
   expect(unmarked).toEqual([]);
 });
 
-test('after a crash, the agent kills the processes that its scripts left behind', async () => {
+test('after a crash, the agent kills the processes that its scripts left behind', async (t) => {
+  skipWithoutLinux(t);
   const owner = `test-crash-${process.pid}`;
   const sleep = sleepDuration();
   const flight = inOwnSession(`sleep ${sleep} >/dev/null 2>&1`);
@@ -138,18 +144,17 @@ test('a missing user or group is an error with a reason', async () => {
   );
 });
 
-test.runIf(process.getuid?.() === 0)(
-  'a script can run as another user, with the home folder of that user',
-  async () => {
-    const { sandbox } = realSandbox();
-    const result = await sandbox.run(shell('id -u; echo $HOME $USER', { user: 'nobody' }), context());
-    const [, , uid, , , home] = readFileSync('/etc/passwd', 'utf8')
-      .split('\n')
-      .find((line) => line.startsWith('nobody:'))!
-      .split(':');
-    expect(outputOf(result)).toBe(`${uid}\n${home} nobody\n`);
-  },
-);
+test('a script can run as another user, with the home folder of that user', async (t) => {
+  skipWithoutLinux(t);
+  t.skip(process.getuid?.() !== 0, 'needs root');
+  const { sandbox } = realSandbox();
+  const result = await sandbox.run(shell('id -u; echo $HOME $USER', { user: 'nobody' }), context());
+  const [, , uid, , , home] = readFileSync('/etc/passwd', 'utf8')
+    .split('\n')
+    .find((line) => line.startsWith('nobody:'))!
+    .split(':');
+  expect(outputOf(result)).toBe(`${uid}\n${home} nobody\n`);
+});
 
 test('a script can delete its working directory', async () => {
   const { sandbox } = realSandbox();

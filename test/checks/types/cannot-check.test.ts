@@ -1,4 +1,5 @@
 /** Which results say that this agent could not check, and which say that the other side has failed. */
+
 import { once } from 'node:events';
 import net from 'node:net';
 import tls from 'node:tls';
@@ -13,6 +14,7 @@ import { networkError } from '../../../checks/host/network/network-error.ts';
 import { type CheckHost, checkTypes } from '../../../checks/types/index.ts';
 import { hostClock } from '../../../proto/runtime/host-clock.ts';
 import { LightAbortController } from '../../../proto/runtime/tasks/light-abort.ts';
+import { skipWithOneLoopbackAddress } from '../../linux.ts';
 import { define } from '../fakes.ts';
 import { closedPort, closeServers, httpsServer, rawServer, tcpServer, trustTestCa } from '../host/servers.ts';
 import { context, realSandbox } from '../real-host.ts';
@@ -46,14 +48,20 @@ test.each([
   { tls: open, tls_ca_file: '/dev/null' },
   { grpc: open, grpc_use_tls: true, tls_ca_file: '/nonexistent/ca.pem' },
   { h2ping: open, tls_ca_file: '/' },
-  { tcp: `${multicast}:80` },
-  { http: `http://${multicast}/` },
-  { udp: `${broadcast}:9` },
-  { dns: 'example.test', dns_server: `${broadcast}:53` },
   { args: ['/nonexistent/plugin'] },
   { args: ['sh', '-c', 'no-such-program'] },
   { args: ['sh', '-c', 'echo "PING UNKNOWN - no socket"; exit 3'] },
 ])('%j could not check', async (keys) => {
+  expect(await run(keys)).toEqual({ status: 'critical', cannotCheck: true });
+});
+
+test.for([
+  { tcp: `${multicast}:80` },
+  { http: `http://${multicast}/` },
+  { udp: `${broadcast}:9` },
+  { dns: 'example.test', dns_server: `${broadcast}:53` },
+])('%j could not send', async (keys, t) => {
+  await skipWithOneLoopbackAddress(t);
   expect(await run(keys)).toEqual({ status: 'critical', cannotCheck: true });
 });
 
@@ -70,7 +78,8 @@ test.each([
   expect(await run(keys)).toEqual({ status: 'critical', cannotCheck: false });
 });
 
-test('of two addresses, the one that this host could try decides', async () => {
+test('of two addresses, the one that this host could try decides', async (t) => {
+  await skipWithOneLoopbackAddress(t);
   const errorOf = (host: string, port: number) =>
     new Promise((resolve) => net.connect({ host, port }).once('error', resolve));
   const errors = [await errorOf(multicast, 80), await errorOf('127.0.0.1', await closedPort())];

@@ -9,6 +9,7 @@ import { processCheck } from '../../../checks/types/process.ts';
 import type { FileFacts, RunningProcess } from '../../../proto/runtime/check-host.ts';
 import { hostClock } from '../../../proto/runtime/host-clock.ts';
 import type { SpecOf } from '../../../proto/schema/definitions.ts';
+import { skipWithoutLinux } from '../../linux.ts';
 import { untilExecuted } from '../../until-executed.ts';
 import { define } from '../fakes.ts';
 import { context } from '../real-host.ts';
@@ -180,7 +181,8 @@ test('process: hidden processes of other users give a warning instead of critica
 const folder = mkdtempSync(join(tmpdir(), 'process-'));
 afterAll(() => rmSync(folder, { recursive: true }));
 
-test('process: real processes are found after an upgrade, by a symbolic link, and as a script', async () => {
+test('process: real processes are found after an upgrade, by a symbolic link, and as a script', async (t) => {
+  skipWithoutLinux(t);
   const program = join(folder, 'shop-server');
   const link = join(folder, 'shop');
   const script = join(folder, 'worker');

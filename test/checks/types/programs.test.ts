@@ -40,6 +40,9 @@ program(
    esac`,
 );
 
+// macOS has a separate program for IPv6.
+program('ping6', 'exec ping "$@"');
+
 const clock = { nowMs: () => 0 };
 const facts = {
   file: () => Promise.reject(new Error('only a pattern needs files')),

@@ -5,6 +5,7 @@ import { RemoteDialer } from '../../../proto/remote/dialer.ts';
 import { failureOfError } from '../../../proto/remote/failures.ts';
 import { remotePortName } from '../../../proto/remote/inner-tls.ts';
 import { Names } from '../../../proto/remote/names.ts';
+import { skipWithOneLoopbackAddress } from '../../linux.ts';
 import { failureOf, forward, makeCluster, openPort, roundTrip, standIn } from './harness.ts';
 
 const [cluster, other] = await Promise.all([makeCluster(), makeCluster()]);
@@ -43,7 +44,8 @@ test.each([
   expect((await failureOf(direct.dial(url, till))).step).toBe('cluster');
 });
 
-test('the name is resolved for each connection, and the last good address outlasts a failure of DNS', async () => {
+test('the name is resolved for each connection, and the last good address outlasts a failure of DNS', async (t) => {
+  await skipWithOneLoopbackAddress(t);
   const { port } = await openPort(cluster.certificates);
   const { dns, names } = nameService();
   const dial = () => new RemoteDialer(null, names).dial(`https://servers.test:${port}`, till);

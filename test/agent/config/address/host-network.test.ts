@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 import { hostNetwork } from '../../../../agent/config/address/host-network.ts';
+import { skipWithOneLoopbackAddress } from '../../../linux.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'host-network-'));
 afterAll(() => rmSync(root, { recursive: true }));
@@ -61,7 +62,8 @@ test('the interface of an address is found by its subnet', async () => {
   expect(await hostNetwork(root).interfaceOfSubnet('10.8.0.1')).toBe('');
 });
 
-test('the kernel names the source address of a route', async () => {
+test('the kernel names the source address of a route', async (t) => {
+  await skipWithOneLoopbackAddress(t);
   const network = hostNetwork();
   expect(await network.sourceFor('127.0.0.9')).toBe('127.0.0.1');
   expect(await network.addresses()).toContainEqual(

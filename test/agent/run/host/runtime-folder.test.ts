@@ -2,8 +2,10 @@ import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, w
 import { tmpdir } from 'node:os';
 import { expect, onTestFinished, test } from 'vitest';
 import { openSharedMemoryFolder } from '../../../../agent/run/host/runtime-folder.ts';
+import { skipWithoutLinux } from '../../../linux.ts';
 
-test('the folder keeps its files, and is not used if another user could have prepared it', () => {
+test('the folder keeps its files, and is not used if another user could have prepared it', (t) => {
+  skipWithoutLinux(t);
   const parent = mkdtempSync(`${tmpdir()}/rollcall-`);
   onTestFinished(() => rmSync(parent, { recursive: true }));
   const first = openSharedMemoryFolder('own', parent);

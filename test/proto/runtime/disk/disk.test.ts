@@ -1,4 +1,5 @@
 /** Both disks must behave in the same way. The real one uses a temporary folder. */
+
 import { mkdtemp, rm, stat } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -7,6 +8,7 @@ import { RealDisk } from '../../../../proto/runtime/disk/disk.ts';
 import { MemoryDisk } from '../../../../proto/runtime/disk/memory-disk.ts';
 import type { Disk } from '../../../../proto/runtime/host.ts';
 import { SegmentLog } from '../../../../proto/runtime/store/segment-log.ts';
+import { skipWithoutLinux } from '../../../linux.ts';
 
 let base: string;
 beforeEach(async () => {
@@ -111,11 +113,13 @@ test('makeFolder rejects when the folder cannot be created', async () => {
   await expect(disk.makeFolder(`${base}/file/below`)).rejects.toMatchObject({ code: 'ENOTDIR' });
 });
 
-test.skipIf(process.platform !== 'linux')('makeFolder does not hang in /proc', async () => {
+test('makeFolder does not hang in /proc', async (t) => {
+  skipWithoutLinux(t);
   await expect(new RealDisk().makeFolder('/proc/none/below')).rejects.toMatchObject({ code: 'ENOENT' });
 });
 
-test.skipIf(process.platform !== 'linux')('a write to a full device fails', async () => {
+test('a write to a full device fails', async (t) => {
+  skipWithoutLinux(t);
   const file = await new RealDisk().open('/dev/full', { durable: true });
   await expect(file.write(0, Buffer.from('x'))).rejects.toMatchObject({ code: 'ENOSPC' });
   await file.close();
