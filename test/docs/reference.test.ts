@@ -2,8 +2,10 @@
  * The files of docs/reference/ and the JSON Schemas of examples/ are generated from the code. `npm run docs`
  * writes them again.
  */
+
 import { expect, test } from 'vitest';
 import { schemaOf } from '../../agent/cli/commands/schema.ts';
+import { skipWithoutLinux } from '../linux.ts';
 import { checksPage, configurationPage } from './reference/configuration.ts';
 import { errorsPage } from './reference/errors.ts';
 import { eventsPage } from './reference/events.ts';
@@ -12,7 +14,7 @@ import { metricsPage } from './reference/metrics.ts';
 
 const json = (value: object) => `${JSON.stringify(value, null, 2)}\n`;
 
-test.each<[string, () => string | Promise<string>]>([
+test.for<[string, () => string | Promise<string>]>([
   ['docs/reference/configuration.md', configurationPage],
   ['docs/reference/checks.md', checksPage],
   ['docs/reference/http-api.md', httpApiPage],
@@ -22,7 +24,8 @@ test.each<[string, () => string | Promise<string>]>([
   ['examples/config.schema.json', () => json(schemaOf('config'))],
   ['examples/apply.schema.json', () => json(schemaOf('apply'))],
   ['examples/subscribers/record.schema.json', () => json(schemaOf('record'))],
-])('%s matches the code (if not: npm run docs)', async (path, generate) => {
+])('%s matches the code (if not: npm run docs)', async ([path, generate], t) => {
+  if (generate === metricsPage) skipWithoutLinux(t);
   const text = await generate();
   const undescribed = text.split('\n').filter((line) => line.endsWith('|  |'));
   expect(undescribed, 'these keys need .describe() in their schema').toEqual([]);

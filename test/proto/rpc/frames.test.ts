@@ -12,6 +12,7 @@ import {
   frameKinds,
   headerBytes,
 } from '../../../proto/rpc/frames.ts';
+import { skipWithoutLinux } from '../../linux.ts';
 
 const anyFrame = fc.record({
   kind: fc.constantFrom(...(Object.keys(frameKinds) as FrameKind[])),
@@ -103,7 +104,8 @@ test('a large frame in thousands of chunks is read correctly', () => {
   expect(frame?.body).toHaveLength(body.length);
 });
 
-test('the chunks of connections that were idle are freed without a full garbage collection', () => {
+test('the chunks of connections that were idle are freed without a full garbage collection', (t) => {
+  skipWithoutLinux(t);
   setFlagsFromString('--expose-gc');
   const collect = runInNewContext('gc') as (options?: { type: 'minor' }) => void;
   const readers = Array.from({ length: 200 }, () => new FrameReader(1_000));

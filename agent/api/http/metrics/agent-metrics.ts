@@ -1,5 +1,4 @@
 /** Metrics that every agent has: its own checks, its view of gossip, and its connection to the servers. */
-import { hasLinuxProc } from '../../../../proto/runtime/linux.ts';
 import { checkStatuses } from '../../../../proto/schema/constants.ts';
 import type { Membership } from '../../../gossip/core/membership.ts';
 import type { HttpContext } from '../context.ts';
@@ -54,15 +53,20 @@ export async function agentMetrics(context: Context): Promise<Metric[]> {
 /** Returns the metrics of the process, under the names that Prometheus' client libraries use. */
 function processMetrics(startedAtWallMs: number): Metric[] {
   const { user, system } = process.cpuUsage();
-  // On Linux, Node.js reads the resident memory from /proc, and throws without it.
-  const knowsMemory = hasLinuxProc || process.platform !== 'linux';
   return [
     gauge('process_start_time_seconds', 'Start of the agent in Unix time.', startedAtWallMs / 1_000),
-    ...(knowsMemory
-      ? [gauge('process_resident_memory_bytes', 'Resident memory.', process.memoryUsage.rss())]
-      : []),
+    gauge('process_resident_memory_bytes', 'Resident memory.', residentBytes()),
     counter('process_cpu_seconds_total', 'User and system CPU time.', (user + system) / 1e6),
   ];
+}
+
+/** Returns no value on Linux without /proc, where Node.js throws. */
+function residentBytes(): number | [] {
+  try {
+    return process.memoryUsage.rss();
+  } catch {
+    return [];
+  }
 }
 
 function checkMetrics({ local }: Context): Metric[] {

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { MemoryDisk } from '../../../../proto/runtime/disk/memory-disk.ts';
+import { skipWithoutLinux } from '../../../linux.ts';
 
 test('an open file can still be read after it was removed', async () => {
   const disk = new MemoryDisk();
@@ -10,7 +11,8 @@ test('an open file can still be read after it was removed', async () => {
   expect(await disk.list('/data')).toEqual([]);
 });
 
-test('preallocated zeros take no memory', async () => {
+test('preallocated zeros take no memory', async (t) => {
+  skipWithoutLinux(t);
   const disk = new MemoryDisk();
   const before = process.memoryUsage().arrayBuffers;
   const file = await disk.open('/data/file', { create: true });
