@@ -119,6 +119,7 @@ function startErrorOf({ exitCode, output }: SpawnResult): string | undefined {
   if (exitCode !== 126 && exitCode !== 127) return undefined;
   const text = new TextDecoder().decode(output);
   if (!text.startsWith(`${shellName}: `)) return undefined;
-  if (exitCode === 127) return 'ENOENT';
+  // bash 3.2, the shell of macOS, exits with 126 if a program or its interpreter is missing.
+  if (exitCode === 127 || text.includes('No such file or directory')) return 'ENOENT';
   return text.includes('Permission denied') ? 'EACCES' : undefined;
 }

@@ -35,6 +35,8 @@ test("a script gets PATH and the variables of its definition, but not the agent'
     .trim()
     .split('\n')
     .map((line) => line.split('=')[0])
+    // bash, the /bin/sh of macOS, sets this variable itself.
+    .filter((name) => name !== 'SHLVL')
     .toSorted();
   expect(names).toEqual(['LC_ALL', 'ONE', 'PATH', 'PROXY', 'ROLLCALL_RUN']);
 });
