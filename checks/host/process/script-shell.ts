@@ -116,10 +116,11 @@ export function withStartError(result: SpawnResult): SpawnResult {
 
 /** Names the two usual reasons why a script did not start. For others, the shell's message remains. */
 function startErrorOf({ exitCode, output }: SpawnResult): string | undefined {
-  if (exitCode !== 126 && exitCode !== 127) return undefined;
+  if (exitCode !== 1 && exitCode !== 126 && exitCode !== 127) return undefined;
   const text = new TextDecoder().decode(output);
   if (!text.startsWith(`${shellName}: `)) return undefined;
-  // bash 3.2, the shell of macOS, exits with 126 if a program or its interpreter is missing.
+  // bash 3.2, the shell of macOS, exits with 1 if an interpreter is missing, and with 126 if a program is.
+  if (exitCode === 1 && !text.includes('bad interpreter')) return undefined;
   if (exitCode === 127 || text.includes('No such file or directory')) return 'ENOENT';
   return text.includes('Permission denied') ? 'EACCES' : undefined;
 }
