@@ -74,6 +74,7 @@ fi
 %config(noreplace) /etc/default/rollcall
 /usr/bin/rollcall
 /usr/lib/rollcall
+/usr/lib/systemd/system-generators/rollcall-generator
 /usr/lib/systemd/system/rollcall.service
 /usr/lib/systemd/system/rollcall-ping.socket
 /usr/lib/systemd/system/rollcall-ping@.service

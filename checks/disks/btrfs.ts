@@ -40,17 +40,20 @@ export async function observeBtrfs(
     state: 'unmeasurable',
     output: `The details of Btrfs at ${path} are unknown`,
   };
+  // The host of a system container reports the devices.
+  const hasOwnDevices = !selection.table.isOfContainer;
   if (btrfs === undefined) {
     const output = `The agent cannot see the devices, metadata and quotas of ${path}: let the agent read /sys/fs/btrfs`;
     run.notes.add(output);
     const devices = { ...unknown, output, isExpected: mustBeMeasured(selection, mounts) };
-    return { aspects: { devices, metadata: unknown }, quotas: [] };
+    return { aspects: { ...(hasOwnDevices && { devices }), metadata: unknown }, quotas: [] };
   }
   const room = space && (await metadataSpace(run, btrfs, space));
   const metadata = room ? observeSpace(`Btrfs metadata of ${path}`, room, thresholds, 'metadata') : noProblem;
   const subvolumes = groupsOf(mounts, subvolumeOf);
+  const devices = hasOwnDevices ? await observeDevices(run, btrfs, path) : noProblem;
   return {
-    aspects: { devices: await observeDevices(run, btrfs, path), metadata: space ? metadata : unknown },
+    aspects: { devices, metadata: space ? metadata : unknown },
     quotas: await Promise.all(subvolumes.map((each) => observeQuota(run, btrfs, each))),
   };
 }

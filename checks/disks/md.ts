@@ -7,7 +7,7 @@ import { joinNames } from '../../proto/text/join-names.ts';
 import type { Observation } from '../items/verdict.ts';
 import { deviceNameOf } from './block-device.ts';
 import { findBtrfs } from './btrfs.ts';
-import type { DiskRun, Storage } from './run.ts';
+import { type DiskRun, failedOnHost, type Storage } from './run.ts';
 import type { Selection } from './selection.ts';
 
 /** What earlier runs have seen of an array. */
@@ -22,7 +22,7 @@ const arraysKey = 'md-arrays';
 
 /**
  * Returns the arrays that the check selects by name, such as `/dev/md0`, and the arrays that hold a selected
- * file system.
+ * file system. A system container only gets its file systems on arrays that have failed.
  */
 export async function observeArrays(run: DiskRun, selection: Selection): Promise<Storage[]> {
   const arrays = (await observeAllArrays(run)).filter(({ id }) => !selection.excludes(id));
@@ -32,6 +32,10 @@ export async function observeArrays(run: DiskRun, selection: Selection): Promise
     const holds = selection.fileSystems
       .filter((_, at) => below[at]!.includes(array.id))
       .map(([{ path }]) => path);
+    if (selection.table.isOfContainer)
+      return isFailed(array)
+        ? holds.map((path) => failedOnHost('array', path, `RAID array ${array.id}`))
+        : [];
     if (holds.length === 0) return selection.selects(array.id) ? array : [];
     if (!isFailed(array)) return array;
     const devices = array.aspects.devices!;

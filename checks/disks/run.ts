@@ -39,6 +39,15 @@ export interface Storage {
 /** The observation of an aspect that works, and that the output need not mention. */
 export const noProblem: Observation = { state: 'working', output: '' };
 
+/**
+ * Returns the failure of the file system at `path` in a system container, whose pool or array `subject` is
+ * out of service. It has the name of the file system, so that both are one item.
+ */
+export function failedOnHost(kind: 'pool' | 'array', path: string, subject: string): Storage {
+  const output = `Disk ${path} has failed, because the ${subject} of the container's host is out of service`;
+  return { kind, id: path, names: [path], aspects: { devices: { state: 'broken', output } } };
+}
+
 export interface AccessFailure {
   /** The path, or the place of the failure if a symbolic link has led elsewhere. */
   readonly real: string;

@@ -41,7 +41,7 @@ export interface Selection {
    * The selected mounts of each file system except ZFS, with the mount that best names the file system first.
    */
   readonly fileSystems: readonly Group<HostMount>[];
-  /** The same for each ZFS dataset. */
+  /** The same for each ZFS dataset. In a system container, datasets are among `fileSystems` instead. */
   readonly datasets: readonly Group<HostMount>[];
   /** The lines of /etc/fstab at whose mount points nothing is mounted, grouped by file system. */
   readonly unmounted: readonly Group<FstabEntry>[];
@@ -54,7 +54,7 @@ export function selectMount(table: MountTable, mount: HostMount, named: string):
   return {
     table,
     named,
-    ...byFileSystem([mount]),
+    ...byFileSystem(table, [mount]),
     unmounted: [],
     selects: () => false,
     excludes: () => false,
@@ -82,11 +82,11 @@ export function selectByPattern(table: MountTable, pattern: ItemPattern): Select
   const missing = required.filter((entry) => !table.mounts.some(({ path }) => path === entry.path));
   // An LXC container sees all pools and arrays of its host in /proc, including those that the container does
   // not use.
-  const isLxc = table.mounts.some(({ path }) => path === '/proc/meminfo');
+  const isLxc = table.isOfContainer || table.mounts.some(({ path }) => path === '/proc/meminfo');
   return {
     table,
     named: null,
-    ...byFileSystem(mounts),
+    ...byFileSystem(table, mounts),
     unmounted: groupsOf(missing, (entry) => sourceOf(entry, missing)),
     selects: (name) => !isLxc && isSelected(name),
     excludes: (name) => !isAllowed(name),
@@ -115,8 +115,13 @@ function isDisk({ path, type }: Pick<HostMount, 'path' | 'type'>): boolean {
   return !ignoredTypes.has(type) && !ignoredPaths.test(path);
 }
 
-function byFileSystem(mounts: readonly HostMount[]): Pick<Selection, 'fileSystems' | 'datasets'> {
+function byFileSystem(
+  table: MountTable,
+  mounts: readonly HostMount[],
+): Pick<Selection, 'fileSystems' | 'datasets'> {
   const groups = groupsOf(mounts, ({ device }) => device);
+  // The host reports the pool. To a container, a dataset is a file system whose size is its quota.
+  if (table.isOfContainer) return { fileSystems: groups, datasets: [] };
   return {
     fileSystems: groups.filter(([mount]) => !isDataset(mount)),
     datasets: groups.filter(([mount]) => isDataset(mount)),

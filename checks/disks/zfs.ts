@@ -7,7 +7,7 @@ import { joinNames } from '../../proto/text/join-names.ts';
 import type { Observation } from '../items/verdict.ts';
 import { accessFileSystem } from './file-system.ts';
 import { isMountMissing, lostAfterReboot, mustComeBack } from './lost-after-reboot.ts';
-import { type DiskRun, noProblem, type Storage } from './run.ts';
+import { type DiskRun, failedOnHost, noProblem, type Storage } from './run.ts';
 import { type Group, isDataset, mustBeMeasured, type Selection } from './selection.ts';
 import { fullestLimit, observeSpace, type Space } from './space.ts';
 import { estimateSpace, keepEstimates, withAncestors } from './zfs-estimate.ts';
@@ -18,6 +18,7 @@ import { hasFailed, listDatasets, type PoolFacts, poolsFolder, readPool } from '
  * dataset.
  */
 export async function observePools(run: DiskRun, selection: Selection): Promise<Storage[]> {
+  if (selection.table.isOfContainer) return observeFailedDatasets(run, selection);
   const mounted = new Set(selection.table.mounts.filter(isDataset).map(poolOf));
   const imported = selection.named === null ? await run.facts.kernelFolders(poolsFolder) : [];
   // Names such as `$import` exist only during an import.
@@ -38,6 +39,16 @@ export async function observePools(run: DiskRun, selection: Selection): Promise<
       : [];
   keepEstimates(run.memory, [...pools, ...lost.map(({ id }) => id)]);
   return [...found.flat(), ...lost];
+}
+
+/** Returns the datasets of a system container whose pool is out of service. `statfs` may not show that. */
+async function observeFailedDatasets({ facts }: DiskRun, { fileSystems }: Selection): Promise<Storage[]> {
+  const failed: Storage[] = [];
+  for (const [mount] of fileSystems.filter(([mount]) => isDataset(mount))) {
+    const state = (await facts.kernelFile(`${poolsFolder}/${poolOf(mount)}/state`)).trim();
+    if (hasFailed(state)) failed.push(failedOnHost('pool', mount.path, `ZFS pool ${poolOf(mount)}`));
+  }
+  return failed;
 }
 
 async function observeLostPools(

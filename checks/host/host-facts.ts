@@ -6,6 +6,7 @@ import os from 'node:os';
 import { pipeline } from 'node:stream/promises';
 import type { DiskSpace, FileFacts, HostFacts } from '../../proto/runtime/check-host.ts';
 import { unlessOutOfFiles } from '../open-file-limits.ts';
+import { containerMemory, meminfoBytes } from './container-memory.ts';
 import { listenersReader, readWaitingClients } from './listeners.ts';
 import { hostMounts, ownMounts, readOptional } from './mounts.ts';
 import { accessPath, firstLine, isDirectlyAccessible, type PathOperation } from './path-access.ts';
@@ -111,7 +112,8 @@ async function memory(root: string): ReturnType<HostFacts['memory']> {
   const arcstats = isOfContainer
     ? ''
     : await readFile('/proc/spl/kstat/zfs/arcstats', 'utf8').catch(() => '');
-  return parseMemory(meminfo, arcstats) ?? { totalBytes: os.totalmem(), availableBytes: os.freemem() };
+  const found = parseMemory(meminfo, arcstats) ?? { totalBytes: os.totalmem(), availableBytes: os.freemem() };
+  return root === '' ? containerMemory(found, meminfo) : found;
 }
 
 /**
@@ -124,8 +126,7 @@ export function parseMemory(
   meminfo: string,
   arcstats: string,
 ): Awaited<ReturnType<HostFacts['memory']>> | null {
-  const bytes = (name: string) =>
-    Number(new RegExp(`^${name}:\\s+(\\d+) kB`, 'm').exec(meminfo)?.[1]) * 1_024;
+  const bytes = (name: string) => meminfoBytes(meminfo, name);
   const arcBytes = (name: string) =>
     Number(new RegExp(`^${name}\\s+\\d+\\s+(\\d+)`, 'm').exec(arcstats)?.[1] ?? 0);
   const totalBytes = bytes('MemTotal');

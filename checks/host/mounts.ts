@@ -9,6 +9,7 @@ import { sharePending } from '../../proto/runtime/tasks/share-pending.ts';
 import { contains, innermost } from '../mount-points.ts';
 import { unlessOutOfFiles } from '../open-file-limits.ts';
 import { readKernelFile } from './read-kernel-file.ts';
+import { isInSystemContainer } from './system-container.ts';
 
 /** One mounted file system, as a line of /proc/PID/mountinfo describes it. */
 export interface Mount extends Omit<HostMount, 'isImage' | 'isReadOnly' | 'isReadOnlyAfterError'> {
@@ -84,7 +85,9 @@ export function hostMounts(): () => Promise<MountTable> {
       readOptional('/proc/1/mountinfo'),
       readOptional('/etc/fstab'),
     ]);
-    return { mounts: view.mountsOf(own, parseMountinfo(init)), fstab: parseFstab(fstab) };
+    const ofInit = parseMountinfo(init);
+    const table = { mounts: view.mountsOf(own, ofInit), fstab: parseFstab(fstab) };
+    return isInSystemContainer(ofInit) ? { ...table, isOfContainer: true } : table;
   });
   return () => read('');
 }

@@ -320,6 +320,17 @@ export interface MountTable {
   readonly fstab: readonly FstabEntry[];
   /** True if these are the mounts of the host at `host_root`. */
   readonly isOfHostRoot?: boolean;
+  /** True in a system container. The arrays and pools that the kernel shows belong to its host. */
+  readonly isOfContainer?: boolean;
+}
+
+export interface HostMemory {
+  readonly totalBytes: number;
+  readonly availableBytes: number;
+  /** Why the memory of a system container cannot be seen. The numbers must not be judged then. */
+  readonly unknownReason?: string;
+  /** True if a system container shows no limit, so that the numbers are those of its host. */
+  readonly isOfOuterHost?: boolean;
 }
 
 /**
@@ -358,7 +369,7 @@ export interface HostFacts {
   listeners(): Promise<readonly Listener[]>;
   /** Returns, by port, a text for each TCP connection that is not accepted yet. Slow with many connections. */
   waitingClients(): Promise<ReadonlyMap<string, readonly string[]>>;
-  memory(): Promise<{ readonly totalBytes: number; readonly availableBytes: number }>;
+  memory(): Promise<HostMemory>;
   /**
    * Returns the load averages of the host and its number of CPUs, including those that the agent may not use.
    */

@@ -14,6 +14,7 @@ import { wrapKeepingCommands } from '../output/width.ts';
 import { type Display, Exit, exitFailed, exitUsage, type Io, stripControlChars } from '../terminal.ts';
 import { givenOptions } from '../usage/argument-rules.ts';
 import { becomeOwner, becomeServiceUser, hostOfService, serviceWith } from '../validate/as-service.ts';
+import { examineStart } from '../validate/refused-start.ts';
 import type { ServiceUnit } from '../validate/service-unit.ts';
 import { startProblemsOf } from '../validate/start-problems.ts';
 import { requestOf, withAgentFlags } from './agent.ts';
@@ -71,19 +72,23 @@ async function askAgent(options: SharedOptions, io: Io): Promise<Diagnosis> {
     const recovery = `Use the token of acl.tokens.agent_recovery. ${local}`;
     const status = error instanceof HttpError ? error.status : 0;
     const advice = status === 403 ? adviceFor(error.message) || recovery : status >= 500 ? recovery : local;
-    return { Node: '', Findings: [{ Subject: 'agent', ...critical(error.message, advice) }] };
+    const ofStart = status === 0 ? await examineStart() : [];
+    return { Node: '', Findings: [{ Subject: 'agent', ...critical(error.message, advice) }, ...ofStart] };
   }
 }
 
 async function examineHost(flags: Parameters<typeof requestOf>[0], io: Io): Promise<Diagnosis> {
   // Import this before switching to the agent's user, who may not be able to read this program's files.
   const { diagnose } = await import('../../run/doctor/diagnose.ts');
-  const { config, problems, unit } = await loadAsAgent(requestOf(flags), io);
+  const request = requestOf(flags);
+  // Ask systemd before the switch too, because without D-Bus it answers only root.
+  const refused = (await serviceWith(request.paths, io)) ? await examineStart() : [];
+  const { config, problems, unit } = await loadAsAgent(request, io);
   const asFinding = (problem: Problem) => ({
     Subject: 'config',
     ...(problem.level === 'error' ? critical : warning)(formatProblem(problem), ''),
   });
-  if (config === null) return { Node: '', Findings: problems.map(asFinding) };
+  if (config === null) return { Node: '', Findings: [...refused, ...problems.map(asFinding)] };
   const ofStart = await startProblemsOf(config, unit);
   const { Node, Findings } = await diagnose(
     config,
@@ -92,7 +97,8 @@ async function examineHost(flags: Parameters<typeof requestOf>[0], io: Io): Prom
   );
   // `startProblemsOf` and `diagnose` both report ports that are in use, so drop the duplicates.
   const isNew = ({ message }: Problem) => !Findings.some(({ Message }) => Message.includes(message));
-  return { Node, Findings: [...[...problems, ...ofStart.filter(isNew)].map(asFinding), ...Findings] };
+  const ofConfig = [...problems, ...ofStart.filter(isNew)].map(asFinding);
+  return { Node, Findings: [...refused, ...ofConfig, ...Findings] };
 }
 
 /**

@@ -3,6 +3,7 @@ import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { Command } from 'commander';
 import { isInImage } from '../../../checks/host/image.ts';
+import { isInSystemContainer } from '../../../checks/host/system-container.ts';
 import type { Role } from '../../../proto/enrollment/join-token.ts';
 import { formatAddress, isUnspecified } from '../../../proto/text/address.ts';
 import { quoted } from '../../../proto/text/shell-word.ts';
@@ -13,6 +14,7 @@ import { lockOwner } from '../../run/host/folder-lock.ts';
 import { withAgentFlags } from '../commands/agent.ts';
 import { defaultHttpAddress } from '../http-api.ts';
 import type { Io } from '../terminal.ts';
+import { nestingAdvice } from '../validate/refused-start.ts';
 import type { HostFiles } from './host-files.ts';
 import { defaultConfigDir, linkLocalTokens } from './local-tokens.ts';
 
@@ -87,7 +89,11 @@ export async function startAdvice(files: HostFiles, needsRestart: boolean): Prom
     const start = hasService
       ? 'sudo systemctl enable --now rollcall'
       : `rollcall agent --config ${quoted(files.configDir)}`;
-    return `Start the agent:\n\n  ${start}\n`;
+    const ifRefused =
+      hasService && isInSystemContainer()
+        ? `\nIf systemd refuses the start, ${nestingAdvice}.\n\`sudo rollcall doctor\` names the cause.\n`
+        : '';
+    return `Start the agent:\n\n  ${start}\n${ifRefused}`;
   }
   if (!needsRestart) return 'The agent is running.\n';
   return `The agent is running with its old files. Restart it${hasService ? ':\n\n  sudo systemctl restart rollcall' : '.'}\n`;

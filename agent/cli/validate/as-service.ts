@@ -168,7 +168,7 @@ function readingCredentials({ credentials }: ServiceUnit): ReadText {
     const text = credentials.get(path);
     if (text !== undefined) return text;
     throw new Error(
-      'the service has no such credential: it needs a line LoadCredential= in the unit, and the file that the line names, by default in /etc/credstore',
+      'the service has no such credential: it needs a line LoadCredential= in the unit, and the file that the line names, by default in /etc/credstore. For rollcall.encrypt and rollcall.token, `systemctl daemon-reload` adds that line',
     );
   };
 }

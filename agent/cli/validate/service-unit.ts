@@ -44,9 +44,12 @@ export interface ServiceUnit {
 const unitName = 'rollcall.service';
 export const credentialsFolder = `/run/credentials/${unitName}`;
 /** Folders in which systemd looks for unit files, highest precedence first. */
-const unitFolders = ['/etc', '/run', '/usr/local/lib', '/usr/lib', '/lib'].map(
-  (top) => `${top}/systemd/system`,
-);
+const unitFolders = [
+  '/etc/systemd/system',
+  '/run/systemd/system',
+  '/run/systemd/generator',
+  ...['/usr/local/lib', '/usr/lib', '/lib'].map((top) => `${top}/systemd/system`),
+];
 const credentialStores = ['/etc', '/run', '/usr/local/lib', '/usr/lib'].map((top) => `${top}/credstore`);
 
 /** Returns the values of `%n` and the like in the files of a unit. */

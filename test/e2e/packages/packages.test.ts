@@ -129,6 +129,7 @@ describeWithPeers('the Debian package', ['dpkg-deb'], () => {
     const expected = [
       ...started,
       ...manPages,
+      '/usr/lib/systemd/system-generators/rollcall-generator',
       '/usr/lib/systemd/system/rollcall-ping.socket',
       '/usr/lib/systemd/system/rollcall-ping@.service',
       '/usr/lib/systemd/system/rollcall-subscriber@.service',

@@ -1,0 +1,48 @@
+/** Makes sure that the memory of its host is not taken for that of a system container. */
+import type { HostMemory } from '../../proto/runtime/check-host.ts';
+import { sizeText } from '../types/thresholds.ts';
+import { ownMounts, parseMountinfo, readOptional } from './mounts.ts';
+import { isInSystemContainer, meminfoMountOf } from './system-container.ts';
+
+/**
+ * Corrects the `memory` that was computed from the text `meminfo`, or says why it is not the container's.
+ * Outside of a system container, returns `memory`. `read` returns '' for a file that it cannot read.
+ */
+export async function containerMemory(
+  memory: HostMemory,
+  meminfo: string,
+  read = readOptional,
+  mounts = ownMounts,
+): Promise<HostMemory> {
+  const init = parseMountinfo(await read('/proc/1/mountinfo'));
+  if (!isInSystemContainer(init)) return memory;
+  const mount = meminfoMountOf(await mounts());
+  const unknown = (unknownReason: string) => ({ ...memory, unknownReason });
+  if (meminfo === '')
+    return unknown('/proc/meminfo cannot be read. If lxcfs has stopped on the host, restart the container');
+  if (mount === undefined && meminfoMountOf(init) !== undefined)
+    return unknown(
+      'the service has its own /proc, which shows the memory of the host. With "systemctl edit rollcall", set ProtectKernelTunables=no, and remove ProtectProc and ProtectControlGroups',
+    );
+  // The files of cgroup v2 and v1. Without a limit, they hold `max` and a huge number.
+  const limitBytes = Number.parseInt(
+    (await read('/sys/fs/cgroup/memory.max')) || (await read('/sys/fs/cgroup/memory/memory.limit_in_bytes')),
+    10,
+  );
+  if (limitBytes < memory.totalBytes * 0.99)
+    return unknown(
+      `its limit is ${sizeText(limitBytes)}, but /proc/meminfo shows the memory of the host. Install lxcfs on the host, and restart the container`,
+    );
+  if (mount === undefined) return { ...memory, isOfOuterHost: true };
+  if (mount.type !== 'fuse.lxcfs') return memory;
+  // lxcfs 5 counts the files in a tmpfs as available, although the kernel cannot free them.
+  const freeableBytes = ['MemFree', 'Active\\(file\\)', 'Inactive\\(file\\)', 'SReclaimable']
+    .map((name) => meminfoBytes(meminfo, name))
+    .reduce((sum, bytes) => sum + bytes);
+  return freeableBytes < memory.availableBytes ? { ...memory, availableBytes: freeableBytes } : memory;
+}
+
+/** Returns a number of /proc/meminfo in bytes, or NaN if it is missing. `name` is a regular expression. */
+export function meminfoBytes(meminfo: string, name: string): number {
+  return Number(new RegExp(`^${name}:\\s+(\\d+) kB`, 'm').exec(meminfo)?.[1]) * 1_024;
+}

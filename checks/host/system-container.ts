@@ -1,0 +1,20 @@
+/** What differs if the agent runs in a system container, such as one of LXC or Proxmox. */
+import { existsSync, readFileSync } from 'node:fs';
+import { isInImage } from './image.ts';
+import type { Mount } from './mounts.ts';
+
+/**
+ * Whether this process runs in a system container. `init` lists the mounts of process 1. The image of
+ * rollcall does not count, because it is there to watch its host.
+ */
+export function isInSystemContainer(init: readonly Mount[] = []): boolean {
+  if (isInImage()) return false;
+  // systemd also writes this file in WSL, which is a virtual machine with its own memory and disks.
+  const path = '/run/systemd/container';
+  return meminfoMountOf(init) !== undefined || (existsSync(path) && !/^wsl/.test(readFileSync(path, 'utf8')));
+}
+
+/** Returns the mount with which lxcfs replaces the memory of the host by that of the container. */
+export function meminfoMountOf(mounts: readonly Mount[]): Mount | undefined {
+  return mounts.findLast(({ path, type }) => path === '/proc/meminfo' && type !== 'proc');
+}
