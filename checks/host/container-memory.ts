@@ -1,22 +1,28 @@
 /** Makes sure that the memory of its host is not taken for that of a system container. */
 import type { HostMemory } from '../../proto/runtime/check-host.ts';
 import { sizeText } from '../types/thresholds.ts';
-import { ownMounts, parseMountinfo, readOptional } from './mounts.ts';
+import { mountsReader, ownMounts, readOptional } from './mounts.ts';
 import { isInSystemContainer, meminfoMountOf } from './system-container.ts';
+
+const thisSystem = {
+  read: readOptional,
+  ownMounts,
+  initMounts: mountsReader('/proc/1/mountinfo'),
+  isInSystemContainer,
+};
 
 /**
  * Corrects the `memory` that was computed from the text `meminfo`, or says why it is not the container's.
- * Outside of a system container, returns `memory`. `read` returns '' for a file that it cannot read.
+ * Outside of a system container, returns `memory`.
  */
 export async function containerMemory(
   memory: HostMemory,
   meminfo: string,
-  read = readOptional,
-  mounts = ownMounts,
+  { read, ownMounts, initMounts, isInSystemContainer } = thisSystem,
 ): Promise<HostMemory> {
-  const init = parseMountinfo(await read('/proc/1/mountinfo'));
+  const init = await initMounts();
   if (!isInSystemContainer(init)) return memory;
-  const mount = meminfoMountOf(await mounts());
+  const mount = meminfoMountOf(await ownMounts());
   const unknown = (unknownReason: string) => ({ ...memory, unknownReason });
   if (meminfo === '')
     return unknown('/proc/meminfo cannot be read. If lxcfs has stopped on the host, restart the container');

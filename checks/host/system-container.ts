@@ -3,15 +3,17 @@ import { existsSync, readFileSync } from 'node:fs';
 import { isInImage } from './image.ts';
 import type { Mount } from './mounts.ts';
 
+/** systemd writes this file in a container, and also in WSL, which has its own memory and disks. */
+const markerPath = '/run/systemd/container';
+let hasMarker: boolean | undefined;
+
 /**
  * Whether this process runs in a system container. `init` lists the mounts of process 1. The image of
  * rollcall does not count, because it is there to watch its host.
  */
 export function isInSystemContainer(init: readonly Mount[] = []): boolean {
-  if (isInImage()) return false;
-  // systemd also writes this file in WSL, which is a virtual machine with its own memory and disks.
-  const path = '/run/systemd/container';
-  return meminfoMountOf(init) !== undefined || (existsSync(path) && !/^wsl/.test(readFileSync(path, 'utf8')));
+  hasMarker ??= existsSync(markerPath) && !readFileSync(markerPath, 'utf8').startsWith('wsl');
+  return !isInImage() && (hasMarker || meminfoMountOf(init) !== undefined);
 }
 
 /** Returns the mount with which lxcfs replaces the memory of the host by that of the container. */

@@ -10,6 +10,7 @@ export const nestingAdvice =
 const installDropIn =
   '`sudo install -D -m 644 /usr/lib/rollcall/examples/systemd/no-mounts.conf /etc/systemd/system/rollcall.service.d/no-mounts.conf`, then `sudo systemctl daemon-reload`';
 const journal = '`journalctl -u rollcall`';
+const missingPathAdvice = `If ${journal} names a path that is missing, create the path, or remove it from its drop-in.`;
 
 /** Returns a finding if systemd has refused the last start of rollcall.service, and otherwise none. */
 export async function examineStart(): Promise<Finding[]> {
@@ -34,9 +35,9 @@ export function explainExitCode(code: number, isInContainer: boolean): Finding[]
   if (code === 226)
     return finding(
       'it cannot make the mounts of the sandbox (226/NAMESPACE)',
-      (isInContainer
-        ? `A container must allow them: ${nestingAdvice}. Or do without them: ${installDropIn}. `
-        : '') + `If ${journal} names a path that is missing, create the path, or remove it from its drop-in.`,
+      isInContainer
+        ? `A container must allow them: ${nestingAdvice}. Or do without them: ${installDropIn}. ${missingPathAdvice}`
+        : missingPathAdvice,
     );
   if (code === 243)
     return finding(

@@ -208,3 +208,41 @@ test('a missing dataset is forgotten once a complete list lacks it', async () =>
     expect(await problemsWith(list)).toEqual(['tank critical']);
   for (const list of ['tank\n', '']) expect(await problemsWith(list)).toEqual([]);
 });
+
+const inContainer = (host: Answers): Answers => ({ ...host, table: { ...host.table, isOfContainer: true } });
+
+test.each([
+  ['failed-device', []],
+  ['failed-array', ['/a critical']],
+])(
+  'a container leaves an array to its host, and reports only its own file system: %s',
+  async (name, problems) => {
+    const mdstat = mdstats.find((each) => each.startsWith(name))!;
+    const files = { '/proc/mdstat': mdstat, '/sys/dev/block/9:0/uevent': 'DEVNAME=md0\n' };
+    const host = hostWith(['/a xfs 9:0'], { files });
+    const run = runsOf('*');
+    expect(problemsOf(await run(host))).toEqual([expect.stringContaining('/dev/md0')]);
+    expect(problemsOf(await run(inContainer(host)))).toEqual(problems);
+    expect((await runsOf('/a')(inContainer(host))).status).toBe(problems.length > 0 ? 'critical' : 'passing');
+  },
+);
+
+test('a container leaves a pool to its host, and reports its dataset if that is full or has failed', async () => {
+  const mounts = ['/a zfs tank/a'];
+  const run = runsOf('*');
+  expect(problemsOf(await run(withPool('DEGRADED', mounts)))).toEqual(['tank warning']);
+  expect(problemsOf(await run(inContainer(withPool('DEGRADED', mounts, '2'))))).toEqual([]);
+  expect(problemsOf(await run(inContainer(withPool('SUSPENDED', mounts))))).toEqual(['/a critical']);
+  expect(problemsOf(await run(inContainer(withPool('ONLINE', mounts))))).toEqual([]);
+  expect(problemsOf(await run(inContainer(hostWith(mounts, {}, ['/a']))))).toEqual(['/a critical']);
+});
+
+test('a container leaves a Btrfs mirror to its host', async () => {
+  const host = hostWith(['/a btrfs'], {
+    folders: { '/sys/fs/btrfs': ['a-b'], '/sys/fs/btrfs/a-b/devinfo': ['1', '2'] },
+    files: { '/sys/fs/btrfs/a-b/devinfo/2/missing': '1' },
+  });
+  const run = runsOf('*');
+  expect(problemsOf(await run(host))).toEqual(['/a warning']);
+  expect(problemsOf(await run(inContainer(host)))).toEqual([]);
+});

@@ -147,6 +147,53 @@ step('the checks of the package find the unit in the crash loop, and nothing els
   expect(ids.filter((id) => /^host-\w+:/.test(id))).toEqual(['host-units:crash-loop.service']);
 });
 
+step('the service judges the memory that is mounted over /proc/meminfo, as lxcfs does', async () => {
+  expect(await runCheck('host-memory')).toContain("Memory of the container's host");
+  await host.write('/srv/meminfo', 'MemTotal: 524288 kB\nMemAvailable: 1024 kB\n');
+  await host.run('mount --bind /srv/meminfo /proc/meminfo; systemctl restart rollcall');
+  expect(await runCheck('host-memory')).toContain('99.8 % of 512');
+  await restartWith('ProtectKernelTunables=yes');
+  expect(await runCheck('host-memory')).toMatch(/warning.*its own \/proc/s);
+  await host.run('umount /proc/meminfo');
+});
+
+step("a degraded mirror of the container's host is not reported", async () => {
+  // A kernel without md has no /proc/mdstat to mount a file over, so the service gets a folder of links.
+  await host.write('/srv/proc/mdstat', 'md0 : active raid1 sdb[0]\n      49152 blocks [2/1] [U_]\n');
+  await host.run(
+    'mkdir /srv/real; for name in $(ls /proc | grep -vx mdstat); do ln -s /srv/real/$name /srv/proc; done',
+  );
+  await restartWith('BindPaths=/proc:/srv/real /srv/proc:/proc');
+  expect(await host.run(`cat /proc/${await agentPid(host)}/root/proc/mdstat`)).toContain('[U_]');
+  expect(await runCheck('host-disks')).toContain('Watching');
+  expect(await get(host, '/v1/agent/checks')).not.toHaveProperty(['host-disks:/dev/md0']);
+});
+
+step('doctor says why systemd refuses the start', async () => {
+  const doctor = () => host.run('rollcall doctor || true');
+  await restartWith('ReadWritePaths=/missing');
+  await expect.poll(doctor).toMatch(/226\/NAMESPACE.*nesting.*no-mounts\.conf/s);
+  await restartWith('LoadCredential=other:/missing');
+  await expect.poll(doctor).toContain('243/CREDENTIALS');
+});
+
+step('a host without credentials does not depend on them', async () => {
+  await host.run(
+    "rm -r /etc/credstore; sed -i '/^encrypt:/d' /etc/rollcall.d/agent.yaml; systemctl daemon-reload",
+  );
+  expect(await host.run('systemctl cat rollcall')).not.toMatch(/^LoadCredential=rollcall/m);
+});
+
+/** Restarts the service with this line as its only further setting. The start may fail. */
+async function restartWith(setting: string): Promise<void> {
+  await host.write('/etc/systemd/system/rollcall.service.d/step.conf', `[Service]\n${setting}\n`);
+  await host.run('systemctl daemon-reload; systemctl restart rollcall || true');
+}
+
+function runCheck(id: string): Promise<string> {
+  return host.run(`rollcall check run ${id} || true`);
+}
+
 /** Resolves with a text such as `passing: hello`. */
 async function resultOf(id: string): Promise<string> {
   const checks = await get<Record<string, { Status: string; Output: string }>>(host, '/v1/agent/checks');
