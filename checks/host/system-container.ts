@@ -1,7 +1,11 @@
 /** What differs if the agent runs in a system container, such as one of LXC or Proxmox. */
 import { existsSync, readFileSync } from 'node:fs';
 import { isInImage } from './image.ts';
-import type { Mount } from './mounts.ts';
+
+interface Mount {
+  readonly path: string;
+  readonly type: string;
+}
 
 /** systemd writes this file in a container, and also in WSL, which has its own memory and disks. */
 const markerPath = '/run/systemd/container';
