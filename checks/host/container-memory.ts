@@ -45,7 +45,11 @@ export async function containerMemory(
   const freeableBytes = ['MemFree', 'Active\\(file\\)', 'Inactive\\(file\\)', 'SReclaimable']
     .map((name) => meminfoBytes(meminfo, name))
     .reduce((sum, bytes) => sum + bytes);
-  return freeableBytes < memory.availableBytes ? { ...memory, availableBytes: freeableBytes } : memory;
+  // It also counts the kernel's caches as used. Only cgroup v2 says how large they are.
+  const stat = meminfoBytes(meminfo, 'SReclaimable') === 0 ? await read('/sys/fs/cgroup/memory.stat') : '';
+  const cacheBytes = Number(/^slab_reclaimable (\d+)/m.exec(stat)?.[1] ?? 0);
+  const availableBytes = freeableBytes < memory.availableBytes ? freeableBytes : memory.availableBytes;
+  return { ...memory, availableBytes: Math.min(memory.totalBytes, availableBytes + cacheBytes) };
 }
 
 /** Returns a number of /proc/meminfo in bytes, or NaN if it is missing. `name` is a regular expression. */

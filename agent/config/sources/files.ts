@@ -175,7 +175,10 @@ function reason(error: unknown): string {
 
 /** Says why the file of a secret or key cannot be read. For a missing right, it gives the command that helps. */
 export function unreadableText(error: unknown, path: string): string {
-  if ((error as NodeJS.ErrnoException).code !== 'EACCES') return messageOf(error);
+  const { code } = error as NodeJS.ErrnoException;
+  if (code !== undefined && path.startsWith('/run/credentials/') && !existsSync(path))
+    return 'the service has no such credential. If you have just added it, run `sudo systemctl daemon-reload`, and restart the agent';
+  if (code !== 'EACCES') return messageOf(error);
   const user = userName();
   const group = user === 'rollcall' ? user : process.getgid?.();
   const command = (file: string) => `\`sudo chgrp ${group} ${file} && sudo chmod g+r ${file}\``;

@@ -6,9 +6,17 @@ const lxcfs = parseMountinfo('90 80 0:50 /proc/meminfo /proc/meminfo rw - fuse.l
 const memory = { totalBytes: 1_024_000, availableBytes: 921_600 };
 const meminfo = 'MemFree: 10 kB\nActive(file): 20 kB\nInactive(file): 30 kB\nSReclaimable: 0 kB\n';
 
-function seenWith({ own = lxcfs, init = lxcfs, text = meminfo, limit = 'max\n', isInContainer = true }) {
+function seenWith({
+  own = lxcfs,
+  init = lxcfs,
+  text = meminfo,
+  limit = 'max\n',
+  isInContainer = true,
+  stat = '',
+}) {
   return containerMemory(memory, text, {
-    read: async (path) => (path === '/sys/fs/cgroup/memory.max' ? limit : ''),
+    read: async (path) =>
+      ({ 'memory.max': limit, 'memory.stat': stat })[path.replace('/sys/fs/cgroup/', '')] ?? '',
     ownMounts: async () => own,
     initMounts: async () => init,
     isInSystemContainer: () => isInContainer,
@@ -29,6 +37,10 @@ test('without lxcfs and without a limit, the numbers are marked as those of the 
 
 test('files in a tmpfs are not available, although lxcfs 5 says so', async () => {
   expect(await seenWith({ limit: '1024000\n' })).toEqual({ ...memory, availableBytes: 60 * 1_024 });
+});
+
+test('the caches of the kernel are available, although lxcfs 5 leaves them out', async () => {
+  expect((await seenWith({ stat: 'slab 9000\nslab_reclaimable 1024\n' })).availableBytes).toBe(61 * 1_024);
 });
 
 test('outside of a system container, a limit changes nothing', async () => {
