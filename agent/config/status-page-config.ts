@@ -1,4 +1,5 @@
 /** Converts the block `status_page`. A running agent does that too, so this file must not load zod. */
+import type { NoticeKind } from '../../proto/schema/constants.ts';
 import type { AppliedPage, StatusPageSettings } from '../../proto/schema/status-page-settings.ts';
 import { localTimezone } from '../../proto/text/period.ts';
 
@@ -22,7 +23,9 @@ export interface StatusPageConfig {
     }>;
   }>;
   /** Notices for visitors. A time without a zone is in `timezone`. `end` is '' if it is not known. */
-  readonly incidents: ReadonlyArray<Readonly<Record<'title' | 'text' | 'start' | 'end', string>>>;
+  readonly incidents: ReadonlyArray<
+    Readonly<Record<'title' | 'text' | 'start' | 'end', string> & { kind?: NoticeKind | undefined }>
+  >;
 }
 
 export function statusPageOf({
@@ -44,7 +47,7 @@ export function statusPageOf({
         return { kind, subject, name: name ?? subject, ...(!name && !service && { showsTitle: true }) };
       }),
     })),
-    incidents: incidents.map(({ title, text = '', start, end = '' }) => ({ title, text, start, end })),
+    incidents: incidents.map(({ text = '', end = '', ...rest }) => ({ ...rest, text, end })),
   };
 }
 

@@ -48,7 +48,7 @@ export async function containerMemory(
   // It also counts the kernel's caches as used. Only cgroup v2 says how large they are.
   const stat = meminfoBytes(meminfo, 'SReclaimable') === 0 ? await read('/sys/fs/cgroup/memory.stat') : '';
   const cacheBytes = Number(/^slab_reclaimable (\d+)/m.exec(stat)?.[1] ?? 0);
-  const availableBytes = freeableBytes < memory.availableBytes ? freeableBytes : memory.availableBytes;
+  const availableBytes = Math.min(freeableBytes || memory.availableBytes, memory.availableBytes);
   return { ...memory, availableBytes: Math.min(memory.totalBytes, availableBytes + cacheBytes) };
 }
 

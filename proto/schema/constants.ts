@@ -147,6 +147,11 @@ export const appliedKinds = [...fleetKinds, 'receivers', 'notify', 'status_page'
 export const appliedPageLevel = 3;
 /** The command level from which editors post notices, and an applied notice can have a time without a zone. */
 export const customerNoticeLevel = 4;
+/** Only an incident makes the headline of the status page say that something is wrong. It is the default. */
+export const noticeKinds = ['incident', 'maintenance', 'information'] as const;
+export type NoticeKind = (typeof noticeKinds)[number];
+/** The command level from which a notice can have another kind than `incident`. */
+export const noticeKindLevel = 5;
 /** How many posted notices the servers keep, and the characters that each may have. */
 export const customerNoticeLimits = { count: 50, titleLength: 200, textLength: 5_000 } as const;
 /** The command level from which a definition has an author, and can belong to the web page. */

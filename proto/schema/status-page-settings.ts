@@ -1,6 +1,7 @@
 /** The block `status_page`, in the file of an agent and in a file for `rollcall apply`. */
 import { z } from 'zod';
 import { Calendar, hasZone } from '../text/period.ts';
+import { noticeKinds } from './constants.ts';
 import { isTimezone } from './notify/hours.ts';
 
 /** Maximum length of the applied block as JSON, in characters. */
@@ -53,10 +54,16 @@ const group = z.strictObject({
 
 const incident = z
   .strictObject({
+    kind: z
+      .enum(noticeKinds)
+      .optional()
+      .describe(
+        'Only an `incident` makes the headline say so, and `information` leaves the headline alone; default: incident.',
+      ),
     title: name.describe('Heading of the notice.'),
     text: z.string().max(pageSizeMax.noticeLength).optional().describe('Plain text; line breaks are kept.'),
     start: time.describe(
-      "Start of the problem or work, such as `2027-01-01 14:15`; required. A time without a zone is in the page's `timezone`. A time in the future announces planned work.",
+      "Start of the problem or work, such as `2027-01-01 14:15`; required. A time without a zone is in the page's `timezone`.",
     ),
     end: time.optional().describe('End of the problem or work; default: it is ongoing.'),
   })

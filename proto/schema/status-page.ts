@@ -3,6 +3,7 @@
  * only the published names.
  */
 import { z } from 'zod';
+import { noticeKinds } from './constants.ts';
 import { figures } from './report.ts';
 
 const time = z.string().describe('RFC 3339.');
@@ -44,6 +45,7 @@ export type Availability = z.infer<typeof availability>;
 
 const incident = z.object({
   ID: z.string().describe('Stays the same. For a notice in a file, it follows from `title` and `start`.'),
+  Kind: z.enum(noticeKinds).optional().describe('Missing only before version 1.4, which has only incidents.'),
   Title: z.string(),
   Text: z.string(),
   Start: time,

@@ -8,6 +8,13 @@ export function stateOf({ Start, End }: Incident, nowWallMs: number): (typeof st
   return End === '' || Date.parse(End) > nowWallMs ? 'Ongoing' : 'Resolved';
 }
 
+/** Returns the word that customers read beside the title. */
+export function labelOf(incident: Incident, nowWallMs: number): string {
+  const state = stateOf(incident, nowWallMs);
+  if (incident.Kind === 'information') return state === 'Resolved' ? 'Ended' : 'Information';
+  return incident.Kind === 'maintenance' && state === 'Resolved' ? 'Completed' : state;
+}
+
 /** Returns the ongoing entries (newest first), the planned ones (soonest first), and the past ones (newest first). */
 export function inPageOrder<Entry extends Incident>(entries: readonly Entry[], nowWallMs: number): Entry[] {
   return states.flatMap((state) =>

@@ -50,7 +50,7 @@ export const kumaSchema = z.object({
   group: table({ name: text, status_page_id: number, weight: number }),
   monitor_group: table(columns(number, 'monitor_id group_id weight')),
   incident: table({
-    ...columns(text, 'title content created_date'),
+    ...columns(text, 'title content style created_date'),
     ...columns(number, 'status_page_id pin active'),
   }),
   maintenance: table({

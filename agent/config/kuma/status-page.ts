@@ -37,7 +37,8 @@ export function statusPageOf(
     );
   const incidents = kuma.incident
     .filter(({ status_page_id, pin, active }) => status_page_id === page.id && pin && active)
-    .map(({ title, content, created_date }) => ({
+    .map(({ title, content, style, created_date }) => ({
+      ...(['info', 'primary', 'light', 'dark'].includes(style) && { kind: 'information' as const }),
       title: line(title) || 'Incident',
       text: freeText(content, pageSizeMax.noticeLength),
       start: `${created_date.replace(' ', 'T')}Z`,

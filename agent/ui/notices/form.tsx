@@ -1,6 +1,7 @@
 /** The form that posts or updates a notice for customers. */
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import type { ApiCustomerNotice, ApiCustomerNotices } from '../../../proto/schema/api/customer-notices.ts';
+import type { NoticeKind } from '../../../proto/schema/constants.ts';
 import { stateOf } from '../../../proto/text/incident-state.ts';
 import { ApiError, request } from '../data/api.ts';
 import { agentNowWallMs } from '../data/status.ts';
@@ -11,13 +12,24 @@ import { IncidentCard } from '../status-page/incident.tsx';
 import { noticesPath, saveNotice } from './requests.ts';
 
 const zone = new Intl.DateTimeFormat().resolvedOptions().timeZone;
+const kinds = {
+  incident: 'Incident: something does not work',
+  maintenance: 'Maintenance: planned work',
+  information: 'Information',
+};
 const fields = [
+  {
+    label: 'Kind',
+    input: 'prose',
+    choices: kinds,
+    hint: 'Information leaves the headline of the status page alone.',
+  },
   { label: 'Title', input: 'prose', isRequired: true, hint: 'Such as “Orders fail in the shop”.' },
   { label: 'Text', input: 'lines', hint: 'Plain text. Write each update above the earlier ones.' },
   {
     label: 'Start',
     input: 'time',
-    hint: `Empty means now, and a later time plans work. Times are in ${zone}.`,
+    hint: `Empty means now. Times are in ${zone}.`,
   },
   { label: 'End', input: 'time', hint: 'Leave it empty while you do not know the end.' },
 ] as const;
@@ -41,6 +53,12 @@ export function NoticeForm({ opened }: { opened: ApiCustomerNotice | undefined }
     element.current!.querySelector<HTMLElement>('[aria-invalid=true], [role=alert]')?.focus();
   }, [mistakes, stored]);
 
+  // A new notice that starts later is planned work, unless its author says otherwise.
+  const startsLater = Date.parse(edits.Start ?? '') > agentNowWallMs.value;
+  const Kind = (edits.Kind ??
+    stored?.Kind ??
+    (startsLater && !stored ? 'maintenance' : 'incident')) as NoticeKind;
+
   const showNewest = async (error: unknown) => {
     if (!(error instanceof ApiError) || error.status !== 409) throw error;
     const newest = (await request<ApiCustomerNotices>(noticesPath)).Notices.find(
@@ -60,7 +78,7 @@ export function NoticeForm({ opened }: { opened: ApiCustomerNotice | undefined }
     const Message = 'needs both a date and a time';
     setMistakes(incomplete.map(({ labels }) => ({ Path: [labels![0]!.textContent!], Message })));
     if (incomplete.length > 0) return;
-    const changes = { ...edits };
+    const changes = { ...edits, Kind };
     for (const label of ['Start', 'End'] as const)
       if (edits[label]) changes[label] = new Date(edits[label]).toJSON() ?? edits[label];
     if (changes.Start === '') changes.Start = 'now';
@@ -75,7 +93,7 @@ export function NoticeForm({ opened }: { opened: ApiCustomerNotice | undefined }
     // The second click of a double click must not confirm a conflict that the first has found.
     <form class="definition" ref={element} onSubmit={save} onClickCapture={ignoreSecondClick} noValidate>
       {fields.map((field) => {
-        const saved = stored?.[field.label] ?? '';
+        const saved = field.label === 'Kind' ? Kind : (stored?.[field.label] ?? '');
         return (
           <FieldInput
             key={field.label}

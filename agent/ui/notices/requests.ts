@@ -11,8 +11,8 @@ function pathOf(stored: ApiCustomerNotice | undefined): string {
 
 /** Posts a notice, or changes some fields of `stored`. Rejects with status 409 if `stored` is out of date. */
 export function saveNotice(changes: Partial<ApiNoticeInput>, stored?: ApiCustomerNotice): Promise<unknown> {
-  const { Title = '', Text, Start, End } = stored ?? {};
-  const body = { Title, Text, Start, End, ...changes };
+  const { Kind, Title = '', Text, Start, End } = stored ?? {};
+  const body = { Kind, Title, Text, Start, End, ...changes };
   return request(pathOf(stored), { method: stored ? 'PUT' : 'POST', body });
 }
 

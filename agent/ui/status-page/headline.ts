@@ -16,10 +16,11 @@ export function headlineOf({ Stale, Time, Groups, Incidents }: StatusPage): { to
   if (statuses.has('critical'))
     return { tone: 'bad', text: `${statuses.size === 1 ? 'All' : 'Some'} services are down` };
   if (statuses.has('degraded')) return { tone: 'warn', text: 'Some services are degraded' };
-  if (statuses.has('maintenance')) return { tone: 'warn', text: 'Maintenance is in progress' };
-  if (Incidents.some((incident) => stateOf(incident, Date.parse(Time)) === 'Ongoing')) {
-    return { tone: 'warn', text: 'An incident is ongoing' };
-  }
+  const ongoing = Incidents.filter((incident) => stateOf(incident, Date.parse(Time)) === 'Ongoing');
+  const kinds = new Set(ongoing.map(({ Kind = 'incident' }) => Kind));
+  if (kinds.has('incident')) return { tone: 'warn', text: 'An incident is ongoing' };
+  if (statuses.has('maintenance') || kinds.has('maintenance'))
+    return { tone: 'warn', text: 'Maintenance is in progress' };
   if (statuses.has('')) return { tone: 'warn', text: 'The status of some services is unknown' };
   if (statuses.has('unmonitored') && statuses.size === 1)
     return { tone: 'quiet', text: 'No incidents are reported' };

@@ -1,6 +1,6 @@
 import type { ComponentChildren } from 'preact';
 import type { Incident } from '../../../proto/schema/status-page.ts';
-import { stateOf } from '../../../proto/text/incident-state.ts';
+import { labelOf } from '../../../proto/text/incident-state.ts';
 import { formatDateTime } from '../text/time.ts';
 
 interface Props {
@@ -12,15 +12,16 @@ interface Props {
 
 /** A notice or planned work, as customers see it. */
 export function IncidentCard({ incident, nowWallMs, heading: Heading, children }: Props) {
-  const { ID, Title, Text, Start, End } = incident;
-  const state = stateOf(incident, nowWallMs);
+  const { ID, Kind, Title, Text, Start, End } = incident;
+  const label = labelOf(incident, nowWallMs);
   return (
-    <li id={ID} class={state === 'Ongoing' ? 'incident warn' : 'incident'}>
+    <li id={ID} class={label === 'Ongoing' ? 'incident warn' : 'incident'}>
       <div class="title">
-        <Heading>{Title}</Heading> <b>{state}</b>
+        <Heading>{Title}</Heading> <b>{label}</b>
       </div>
       <div class="since">
-        From {formatDateTime(Date.parse(Start))}
+        {Kind === 'information' && End === '' ? '' : 'From '}
+        {formatDateTime(Date.parse(Start))}
         {End !== '' && ` to ${formatDateTime(Date.parse(End))}`}
       </div>
       <div class="note">{Text}</div>

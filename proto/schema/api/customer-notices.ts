@@ -1,6 +1,6 @@
 /** Schemas of the routes with which editors post notices for customers on the status page. */
 import { z } from 'zod';
-import { customerNoticeLimits } from '../constants.ts';
+import { customerNoticeLimits, noticeKinds } from '../constants.ts';
 import { count, text } from './fields.ts';
 import type { JsonOf } from './operation.ts';
 
@@ -17,6 +17,7 @@ const time = z.iso
   .refine((given) => /^2\d{3}/.test(given), 'must be in a year from 2000 to 2999');
 
 export const noticeInput = z.strictObject({
+  Kind: z.enum(noticeKinds).optional().describe('Default: `incident`.'),
   Title: plainText(customerNoticeLimits.titleLength, /^\P{Cc}*$/u).min(1, 'must not be empty'),
   Text: plainText(customerNoticeLimits.textLength, /^[\P{Cc}\t\r\n]*$/u)
     .default('')
@@ -24,7 +25,7 @@ export const noticeInput = z.strictObject({
   Start: z
     .union([time, z.literal('now')], timeError)
     .default('now')
-    .describe('RFC 3339, or `now`. A time in the future announces planned work.'),
+    .describe('RFC 3339, or `now`.'),
   End: z
     .union([time, z.literal(['now', ''])], timeError)
     .default('')
@@ -34,6 +35,7 @@ export type ApiNoticeInput = z.output<typeof noticeInput>;
 
 export const customerNotice = z.object({
   ID: text,
+  Kind: z.enum(noticeKinds).optional(),
   Title: text,
   Text: text,
   Start: text.describe('RFC 3339.'),

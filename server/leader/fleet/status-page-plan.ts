@@ -4,7 +4,7 @@
  */
 
 import { ExpectedError } from '../../../proto/errors.ts';
-import { appliedPageLevel, customerNoticeLevel } from '../../../proto/schema/constants.ts';
+import { appliedPageLevel, customerNoticeLevel, noticeKindLevel } from '../../../proto/schema/constants.ts';
 import { parseUntrusted } from '../../../proto/schema/parse-untrusted.ts';
 import type { FleetChange } from '../../../proto/schema/rpc/fleet.ts';
 import {
@@ -53,6 +53,8 @@ export function planStatusPage(
   const hasZones = (given.incidents ?? []).every(({ start, end = start }) => hasZone(start) && hasZone(end));
   if (!hasZones && state.level < customerNoticeLevel)
     throw invalid(['incidents'], notFinalizedText('a time without a zone'));
+  if (given.incidents?.some(({ kind }) => kind !== undefined) && state.level < noticeKindLevel)
+    throw invalid(['incidents'], notFinalizedText('the kind of a notice'));
   return {
     source: Object.keys(block).length === 0 ? '' : fitting(JSON.stringify(block)),
     changes,

@@ -616,6 +616,12 @@ export const generators: Readonly<Record<string, readonly Generator[]>> = {
       return request('customerNotice.put', { notice, seen, by: 'ada' });
     },
   ],
+  'customerNotice.put': [
+    (w) => {
+      const notice = { Kind: w.random.pick(['maintenance', 'information']), Title: 'New address' };
+      return request('customerNotice.put', { notice, seen: null, by: 'ada' });
+    },
+  ],
   'fleet.pause': [
     (w) =>
       request('definition.pause', {

@@ -31,6 +31,7 @@ export async function announcedIncidents(page: StatusPageConfig, { rpc }: RouteC
     });
   return announcements.map((each) => ({
     ID: `maintenance-${each.id}`,
+    Kind: 'maintenance' as const,
     Title: `Maintenance: ${joinNames(each.names)}`,
     Text: each.text,
     Start: isoTime(each.fromWallMs),

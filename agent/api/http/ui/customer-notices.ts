@@ -2,7 +2,7 @@
 import { requireEditing } from '../../../../proto/acl/editor.ts';
 import { ExpectedError } from '../../../../proto/errors.ts';
 import { lazyImport } from '../../../../proto/runtime/lazy-import.ts';
-import { customerNoticeLevel } from '../../../../proto/schema/constants.ts';
+import { customerNoticeLevel, noticeKindLevel } from '../../../../proto/schema/constants.ts';
 import { decodeJsonBody } from '../body.ts';
 import { requireLevel } from '../fleet/apply.ts';
 import { by, cas, forEditors, seenOf } from '../fleet/definitions.ts';
@@ -62,7 +62,14 @@ function saveHandler(readSeen: (request: ApiRequest) => ReturnType<typeof seenNo
       const Errors = error.issues.map(({ path, message }) => ({ Path: path, Message: message }));
       throw new ExpectedError('BAD_REQUEST', 'Invalid notice', { data: { Errors } });
     }
-    const params = { notice, seen: readSeen(request), by: request.get('by') };
+    // A server of version 1.3 refuses the field.
+    const { Kind = 'incident', ...withoutKind } = notice;
+    if (Kind !== 'incident') await requireLevel(rpc, noticeKindLevel, 'the kind of a notice');
+    const params = {
+      notice: Kind === 'incident' ? withoutKind : notice,
+      seen: readSeen(request),
+      by: request.get('by'),
+    };
     return json((await rpc.call('customerNotice.put', params)).id);
   };
 }

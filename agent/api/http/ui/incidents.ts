@@ -34,8 +34,8 @@ export class IncidentList {
       time === '' || hasZone(time) ? time : isoTime(calendar.parse(time, nowWallMs));
     const known = this.#changedWallMs;
     const changed = new Map<string, number>();
-    const entries = incidents.map(({ title, text, start, end }) => {
-      const entry = { Title: title, Text: text, Start: withZone(start), End: withZone(end) };
+    const entries = incidents.map(({ kind = 'incident', title, text, start, end }) => {
+      const entry = { Kind: kind, Title: title, Text: text, Start: withZone(start), End: withZone(end) };
       const content = JSON.stringify(entry);
       const wallMs =
         known === null ? Math.min(Date.parse(entry.Start), nowWallMs) : (known.get(content) ?? nowWallMs);

@@ -27,7 +27,10 @@ export const customerNoticeMethods = defineMethods(customerNoticesRpc, {
   },
   'customerNotice.put': {
     ...write,
-    handle: async ({ notice: { Title: title, Text: text, Start, End }, seen, by }, request) => {
+    handle: async (
+      { notice: { Kind: kind = 'incident', Title: title, Text: text, Start, End }, seen, by },
+      request,
+    ) => {
       const { consensus, context } = request;
       const nowWallMs = Math.floor(consensus.now().wallMs);
       // The form has only minutes, so an end in the same minute must not be before the start.
@@ -37,7 +40,10 @@ export const customerNoticeMethods = defineMethods(customerNoticesRpc, {
         throw invalidFields([{ path: ['End'], message: 'must not be before the start' }]);
       const { id, revision } = seen ?? { id: makeUuid(context.random), revision: 0 };
       const content = { title, text, startWallMs, endWallMs };
-      await consensus.raftNode.propose({ ...editBy(request, by), id, revision, content });
+      const edit = { ...editBy(request, by), id, revision, content };
+      await consensus.raftNode.propose(
+        kind === 'incident' ? edit : { ...edit, kind: 'customerNotice.put', content: { ...content, kind } },
+      );
       return { id };
     },
   },
@@ -58,6 +64,7 @@ function editBy(request: MethodRequest, by: string) {
 export function publishedNotice(row: CustomerNotice): Incident {
   return {
     ID: row.id,
+    Kind: row.kind ?? 'incident',
     Title: row.title,
     Text: row.text,
     Start: isoTime(row.startWallMs),

@@ -4,7 +4,12 @@
  */
 import { z } from 'zod';
 import { boundedName, unixMs } from '../../../../proto/schema/bounded.ts';
-import { customerNoticeLevel, customerNoticeLimits } from '../../../../proto/schema/constants.ts';
+import {
+  customerNoticeLevel,
+  customerNoticeLimits,
+  noticeKindLevel,
+  noticeKinds,
+} from '../../../../proto/schema/constants.ts';
 import type { Change } from '../change.ts';
 import { type ApplyResult, reject, unchanged } from '../outcome.ts';
 import { count, defineTable } from '../table.ts';
@@ -15,7 +20,13 @@ const content = z.object({
   startWallMs: unixMs,
   endWallMs: unixMs.nullable(),
 });
-const row = content.extend({ id: boundedName, revision: count, updatedWallMs: unixMs, by: boundedName });
+const contentWithKind = content.extend({ kind: z.enum(noticeKinds).optional() });
+const row = contentWithKind.extend({
+  id: boundedName,
+  revision: count,
+  updatedWallMs: unixMs,
+  by: boundedName,
+});
 export type CustomerNotice = z.infer<typeof row>;
 
 /** `revision` is the one that the author has read, or 0 for a new notice. A `content` of null removes it. */
@@ -25,6 +36,8 @@ const editBody = z.object({
   content: content.nullable(),
   author: z.object({ by: boundedName, token: boundedName, isEditor: z.boolean() }),
 });
+
+const putBody = editBody.extend({ content: contentWithKind });
 
 export interface CustomerNoticesState {
   customerNotices: Map<string, CustomerNotice>;
@@ -48,6 +61,7 @@ export const customerNoticesTable = defineTable({
   },
   commands: {
     'customerNotice.edit': { level: customerNoticeLevel, version: 1, schema: editBody, apply: applyEdit },
+    'customerNotice.put': { level: noticeKindLevel, version: 1, schema: putBody, apply: applyEdit },
   },
 });
 
