@@ -1,4 +1,5 @@
-import { useId, useRef } from 'preact/hooks';
+import type { RefObject } from 'preact';
+import { useId, useLayoutEffect, useRef } from 'preact/hooks';
 import type { Field } from './forms.ts';
 
 export interface FieldProps {
@@ -15,6 +16,18 @@ const goDurationError = / \(time: .*\)$/;
 /** A message that begins with the user's value in quotes keeps the spelling of that value. */
 export const asSentence = (mistake: string) =>
   mistake.replace(goDurationError, '').replace(/^[a-z]/, (letter) => letter.toUpperCase());
+
+/**
+ * Moves the focus to the first invalid field of `form`, or to a focusable alert, whenever `mistakes` is another value.
+ * Opens each closed `details` that holds a mistake.
+ */
+export function useMistakeFocus(form: RefObject<HTMLFormElement>, mistakes: unknown): void {
+  useLayoutEffect(() => {
+    const places = form.current?.querySelectorAll<HTMLElement>('[aria-invalid=true], [role=alert][tabindex]');
+    for (const place of places ?? []) place.closest('details')?.setAttribute('open', '');
+    places?.[0]?.focus();
+  }, [mistakes]);
+}
 
 /** With `new-password`, the browser does not fill in the token with which the user logs in to this page. */
 const password: object = { type: 'password', autocomplete: 'new-password' };

@@ -10,7 +10,7 @@ import { Status } from '../parts/status.tsx';
 import { navigate, nodeHref } from '../route.ts';
 import { CopyBox } from './copy.tsx';
 import { compoundMistakes, type Edits, fieldAt, keysWithoutField, textOf, withEdits } from './draft.ts';
-import { FieldInput } from './field.tsx';
+import { FieldInput, useMistakeFocus } from './field.tsx';
 import { type Definition, type Field, type Form, nameField, receiversField } from './forms.ts';
 import { listHref } from './links.tsx';
 import { defaultField } from './receiver-forms.ts';
@@ -44,7 +44,7 @@ export function DefinitionForm({ form, opened, extra }: Props) {
   const [result, setResult] = useState<{ of: Edits; view: ComponentChildren }>();
   const [conflict, setConflict] = useState<ComponentChildren>(null);
   const element = useRef<HTMLFormElement>(null);
-  useLayoutEffect(() => focusFirstMistake(element.current!), [mistakes]);
+  useMistakeFocus(element, mistakes);
 
   const isReceiver = form.kind === 'receivers';
   const choice = useReceiverChoice(isReceiver ? '' : (opened?.Name ?? ''));
@@ -189,12 +189,6 @@ export function DefinitionForm({ form, opened, extra }: Props) {
 
 function pageOf({ Kind, Name }: ApiDefinition): string {
   return Kind === 'receivers' ? listHref(Kind) : nodeHref(Name);
-}
-
-function focusFirstMistake(form: HTMLFormElement): void {
-  const inputs = form.querySelectorAll<HTMLElement>('[aria-invalid=true]');
-  for (const input of inputs) input.closest('details')?.setAttribute('open', '');
-  inputs[0]?.focus();
 }
 
 /** Scrolls into view when `version` changes, because the end of the form may be below the screen. */
