@@ -15,6 +15,7 @@ import { Events } from './pages/events.tsx';
 import { Checks, Nodes, NodesOfKind, Services } from './pages/lists.tsx';
 import { Locks } from './pages/locks.tsx';
 import { Login } from './pages/login.tsx';
+import { Maintenance } from './pages/maintenance.tsx';
 import { NoData } from './pages/no-data.tsx';
 import { NodePage } from './pages/node.tsx';
 import { Notices } from './pages/notices.tsx';
@@ -47,6 +48,7 @@ function View() {
   if (kind !== undefined) return <NodesOfKind key={kind} kind={kind} />;
   if (list === 'services') return name === undefined ? <Services /> : <ServicePage key={name} name={name} />;
   if (list === 'notices') return <Notices id={name} />;
+  if (list === 'maintenance') return <Maintenance id={name} />;
   if (list === 'locks') return <Locks />;
   if (list === 'events') return <Events />;
   if (list === 'report') return <Report />;

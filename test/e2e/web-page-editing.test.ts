@@ -261,6 +261,39 @@ status_page: {groups: [{name: Web, services: [{node: api, name: Orders}]}]}`,
     await see('Ada cancelled the planned maintenance of api');
   });
 
+  test('one plan for several things is one line of the table, and is changed and ended there', async () => {
+    const rows = page.locator('table.plans tbody tr');
+    await open('/maintenance');
+    await press('Plan maintenance');
+    await press('Start maintenance');
+    await seeMistake('What');
+    await field('api').check();
+    await field('server-1 host').check();
+    await field('Later').check();
+    await field('Start').fill('2099-01-01T03:00');
+    await field('Reason').fill('new switch');
+    await photograph(page, 'maintenance-plan');
+    expect(await findBarriers(page, 'dark', 'light')).toEqual([]);
+    await press('Plan maintenance');
+    await rows.filter({ hasText: /planned.*api, server-1.*for 2 h.*new switch/ }).waitFor();
+
+    await press('Change');
+    await field('Now').check();
+    await field('Length').fill('90 min');
+    await press('Save');
+    await rows.filter({ hasText: /running.*api, server-1.*for 1 h 30 min.*new switch/ }).waitFor();
+    expect(await rows.count()).toBe(1);
+    await photograph(page, 'maintenance-table');
+    expect(await findBarriers(page, 'dark', 'light')).toEqual([]);
+
+    await press('Change');
+    await field('server-1 host').uncheck();
+    await press('Save');
+    await rows.filter({ hasText: /running.*api\s*until.*for 1 h 30 min/ }).waitFor();
+    await press('End maintenance');
+    await see('Nothing is planned.');
+  });
+
   test('a device on loopback is refused at its field', async () => {
     await open('/websites');
     await press('Add a device');

@@ -2,7 +2,7 @@
 
 import type { KeyReport, KeyringOperation } from '../../../proto/gossip/keyring-operations.ts';
 import type { Rpc } from '../../../proto/rpc/rpc.ts';
-import type { Clock, Random } from '../../../proto/runtime/host.ts';
+import type { Clock, Random, StoredValue } from '../../../proto/runtime/host.ts';
 import type { Diagnosis } from '../../../proto/schema/doctor-finding.ts';
 import type { AgentConfig } from '../../config/agent-config.ts';
 import type { HttpsCertificates } from '../../config/https-certificates.ts';
@@ -20,6 +20,7 @@ import type { LocalServices } from '../../local/local-services.ts';
 import type { AgentLogger } from '../../logger.ts';
 import type { AccessControl } from '../acl/access-control.ts';
 import type { AgentTokens } from '../acl/agent-tokens.ts';
+import type { SavedFeeds } from './ui/feed-entries.ts';
 
 export interface AgentFacts {
   readonly node: string;
@@ -81,6 +82,7 @@ export interface HttpContext {
   readonly rpc: Rpc;
   readonly local: LocalServices;
   readonly cronReports: Pick<CronReports, 'submit'>;
+  readonly savedFeeds: Pick<StoredValue<SavedFeeds>, 'read' | 'write'>;
   /** Returns the state of this agent's connections to the servers. Null on a server. */
   linkStatus(): LinkStatus | null;
   syncStatus(): SyncStatus;

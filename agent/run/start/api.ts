@@ -86,6 +86,7 @@ function httpContext(context: AgentContext, parts: Parts, cluster: Cluster, agen
     rpc,
     local: local.services,
     cronReports,
+    savedFeeds: local.store.value('feeds'),
     onBug,
     facts: {
       node: nodeName,

@@ -1,14 +1,15 @@
 /** The form that posts or updates a notice for customers. */
-import { useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { useMemo, useRef, useState } from 'preact/hooks';
 import type { ApiCustomerNotice, ApiCustomerNotices } from '../../../proto/schema/api/customer-notices.ts';
 import type { NoticeKind } from '../../../proto/schema/constants.ts';
 import { stateOf } from '../../../proto/text/incident-state.ts';
 import { ApiError, request } from '../data/api.ts';
 import { agentNowWallMs } from '../data/status.ts';
-import { FieldInput } from '../edit/field.tsx';
+import { FieldInput, useMistakeFocus } from '../edit/field.tsx';
 import { type Mistakes, mistakesOf } from '../edit/requests.ts';
 import { href, navigate } from '../route.ts';
 import { IncidentCard } from '../status-page/incident.tsx';
+import { inputTime } from '../text/time.ts';
 import { noticesPath, saveNotice } from './requests.ts';
 
 const zone = new Intl.DateTimeFormat().resolvedOptions().timeZone;
@@ -35,12 +36,6 @@ const fields = [
 ] as const;
 type Label = (typeof fields)[number]['label'];
 
-/** Converts RFC 3339 to the value of a `datetime-local` input. */
-function localTime(time: string): string {
-  const date = new Date(time);
-  return time && new Date(date.getTime() - date.getTimezoneOffset() * 60_000).toISOString().slice(0, 16);
-}
-
 /** `opened` is the notice to update. Without it, the form posts one. */
 export function NoticeForm({ opened }: { opened: ApiCustomerNotice | undefined }) {
   const [stored, setStored] = useState(opened);
@@ -49,9 +44,10 @@ export function NoticeForm({ opened }: { opened: ApiCustomerNotice | undefined }
   const [hasConflict, setConflict] = useState(false);
   const [isBusy, setBusy] = useState(false);
   const element = useRef<HTMLFormElement>(null);
-  useLayoutEffect(() => {
-    element.current!.querySelector<HTMLElement>('[aria-invalid=true], [role=alert]')?.focus();
-  }, [mistakes, stored]);
+  useMistakeFocus(
+    element,
+    useMemo(() => ({}), [mistakes, stored]),
+  );
 
   // A new notice that starts later is planned work, unless its author says otherwise.
   const startsLater = Date.parse(edits.Start ?? '') > agentNowWallMs.value;
@@ -98,7 +94,7 @@ export function NoticeForm({ opened }: { opened: ApiCustomerNotice | undefined }
           <FieldInput
             key={field.label}
             field={{ ...field, keys: [] }}
-            text={edits[field.label] ?? (field.input === 'time' ? localTime(saved) : saved)}
+            text={edits[field.label] ?? (field.input === 'time' ? inputTime(saved) : saved)}
             mistake={mistakeAt(field.label)}
             onInput={(text) => setEdits((others) => ({ ...others, [field.label]: text }))}
           />

@@ -10,7 +10,6 @@ import { mayOperate } from '../data/rights.ts';
 import { silences } from '../data/silences.ts';
 import { MessageSettings } from '../edit/message-settings.tsx';
 import { Unnotified } from '../edit/who-is-told.tsx';
-import { PlanButtons } from '../parts/maintenance.tsx';
 import { EndSilence } from '../parts/silence-note.tsx';
 import { When } from '../parts/since.tsx';
 import { Status } from '../parts/status.tsx';
@@ -99,21 +98,23 @@ function Latest({ recent }: { recent: readonly ApiNotification[] }) {
 }
 
 function Silences() {
-  const shown = silences.value.filter(({ ActiveUntil, Next }) => ActiveUntil !== '' || Next !== '');
+  const shown = silences.value.filter(
+    ({ Maintenance, ActiveUntil, Next }) => !Maintenance && (ActiveUntil || Next),
+  );
   return (
     <section>
-      <h2>Silences and planned maintenance</h2>
-      {shown.length === 0 && (
-        <p class="quiet">
-          There are none. The page of each host, website, cron job, service and check has a button for it.
-        </p>
-      )}
+      <h2>Silences</h2>
+      <p class="quiet">
+        {shown.length === 0 &&
+          'There are none. The page of each host, website, cron job, service and check has a button for it. '}
+        Planned work is under <a href={href('maintenance')}>Maintenance</a>.
+      </p>
       <ul class="changes">
         {shown.map((silence) => (
           <li key={silence.ID}>
             <Status status="maintenance" short />
             <span>
-              <b>{describe(silence)}</b> {silence.Maintenance && 'in maintenance '}
+              <b>{describe(silence)}</b>{' '}
               {silence.ActiveUntil === '' ? (
                 <>
                   from <When ms={Date.parse(silence.Next)} isAhead />, {lengthText(silence)}
@@ -126,13 +127,9 @@ function Silences() {
               <span class="quiet">
                 by {silence.By}: {silence.Reason}
               </span>{' '}
-              {silence.Maintenance ? (
-                <PlanButtons plan={silence} />
-              ) : (
-                <EndSilence id={silence.ID}>
-                  End<span class="hidden-text"> the silence of {describe(silence)}</span>
-                </EndSilence>
-              )}
+              <EndSilence id={silence.ID}>
+                End<span class="hidden-text"> the silence of {describe(silence)}</span>
+              </EndSilence>
             </span>
           </li>
         ))}

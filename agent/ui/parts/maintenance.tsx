@@ -4,16 +4,16 @@ import { useEffect } from 'preact/hooks';
 import type { ApiDefinition } from '../../../proto/schema/api/definitions.ts';
 import type { ListedNode } from '../../../proto/schema/lists.ts';
 import type { ApiSilence } from '../../api/http/notify/silences-schemas.ts';
-import { request, userKey, withParams } from '../data/api.ts';
 import { reload } from '../data/live.ts';
 import { mayMaintain } from '../data/rights.ts';
 import { coversSubject } from '../data/silence-match.ts';
-import { loadSilences, reloadSilences, silences } from '../data/silences.ts';
+import { loadSilences, silences } from '../data/silences.ts';
 import { setPaused } from '../edit/requests.ts';
+import { MaintenanceForm } from '../maintenance/form.tsx';
+import { endSilences, type Plan } from '../maintenance/plans.ts';
 import { href } from '../route.ts';
 import { lengthText } from '../text/plans.ts';
 import { Actions, ChangeButton, MaintenanceBanner, setMaintenanceMode } from './actions.tsx';
-import { MaintenanceForm } from './maintenance-form.tsx';
 import { SilenceNote } from './silence-note.tsx';
 import { When } from './since.tsx';
 
@@ -70,7 +70,7 @@ export function NodeActions({ node, definition, children }: Props) {
         </MaintenanceBanner>
       )}
       {plans.map((plan) => (
-        <Plan key={plan.ID} plan={plan} name={Name} canEnd={!isInMode} />
+        <PlanBanner key={plan.ID} plan={plan} name={Name} canEnd={!isInMode} />
       ))}
       <SilenceNote {...subject} />
       <Actions
@@ -93,7 +93,7 @@ export function NodeActions({ node, definition, children }: Props) {
   );
 }
 
-function Plan({ plan, name, canEnd }: { plan: ApiSilence; name: string; canEnd: boolean }) {
+function PlanBanner({ plan, name, canEnd }: { plan: ApiSilence; name: string; canEnd: boolean }) {
   const { ActiveUntil, Next, Cron, Announcement } = plan;
   const pattern = plan.Labels.site ?? plan.Node;
   return (
@@ -117,32 +117,30 @@ function Plan({ plan, name, canEnd }: { plan: ApiSilence; name: string; canEnd: 
         {Announcement && <span class="line">On the status page: “{Announcement}”</span>}
       </span>
       {pattern.toLowerCase() === name.toLowerCase() ? (
-        <PlanButtons plan={plan} canEnd={canEnd} />
+        <PlanButtons plan={[plan]} canEnd={canEnd} />
       ) : (
-        <a href={href('notifications')}>Planned for {pattern}</a>
+        <a href={href('maintenance')}>Planned for {pattern}</a>
       )}
     </p>
   );
 }
 
 /** A repeated plan has one button for the running occurrence, and one for the whole plan. */
-export function PlanButtons({
-  plan: { ID, ActiveUntil, Cron },
-  canEnd = true,
-}: {
-  plan: ApiSilence;
-  canEnd?: boolean;
-}) {
-  const end = (current?: true) => {
-    const path = withParams(`/v1/silences/${encodeURIComponent(ID)}`, {
+export function PlanButtons({ plan, canEnd = true }: { plan: Plan; canEnd?: boolean }) {
+  const [{ ID, ActiveUntil, Cron }] = plan;
+  const end = (current?: true) =>
+    endSilences(
+      plan.map((each) => each.ID),
       current,
-      by: localStorage.getItem(userKey) ?? '',
-    });
-    return request(path, { method: 'DELETE' }).then(reloadSilences);
-  };
+    );
   const offersEnd = canEnd && ActiveUntil !== '';
   return (
-    <span>
+    <span class="plan-buttons">
+      {mayMaintain.value && (
+        <a class="button" href={href('maintenance', ID)}>
+          Change
+        </a>
+      )}
       {offersEnd && (
         <ChangeButton change={() => end(Cron ? true : undefined)}>
           {Cron ? 'End it this time' : 'End maintenance'}

@@ -11,6 +11,10 @@ export function weeklyFrom(first: Date) {
   return { Cron: `${first.getMinutes()} ${first.getHours()} * * ${first.getDay()}`, Timezone: browserZone };
 }
 
+export function isWeekly(cron: string): boolean {
+  return /^\d+ \d+ \* \* [0-7]$/.test(cron);
+}
+
 /** Such as `for 1 h`, or `for 1 h every Sunday at 03:00`. Only a time zone other than the browser's is named. */
 export function lengthText({ For, Cron, Timezone }: Pick<ApiSilence, 'For' | 'Cron' | 'Timezone'>): string {
   const parsed = parseDuration(For);

@@ -92,3 +92,9 @@ export function formatInterval(seconds: number): string {
   if (seconds % 3_600 === 0) return `${seconds / 3_600} h`;
   return seconds % 60 === 0 ? `${seconds / 60} min` : `${seconds} s`;
 }
+
+/** Converts RFC 3339 to the value of a `datetime-local` input. */
+export function inputTime(time: string): string {
+  const date = new Date(time);
+  return time && new Date(date.getTime() - date.getTimezoneOffset() * 60_000).toISOString().slice(0, 16);
+}

@@ -27,8 +27,10 @@ export const maintenanceRpc = {
   'maintenance.affected': call(z.object({ node: boundedName, entries })).returns<{
     names: readonly string[];
   }>(),
-  /** Returns the announcements that affect any of the readable entries. */
-  'maintenance.announced': call(z.object({ entries })).returns<{ announcements: readonly Announcement[] }>(),
+  /** Returns the announcements that affect any of the readable entries. `withPast` adds the last time of each that has ended within a week. */
+  'maintenance.announced': call(z.object({ entries, withPast: z.boolean().optional() })).returns<{
+    announcements: readonly Announcement[];
+  }>(),
   /**
    * Lists the maintenance of a node and of its readable services, also while the node is shut down. `service`
    * is '' for the node.

@@ -89,17 +89,19 @@ test('an announcement is for the host, its services and what depends on them, un
     ),
     { kind: 'service', subject: 'db', name: 'Database' } as const,
   ];
-  const announced = async () =>
-    (await callLeader(system, 'maintenance.announced', { entries })).announcements;
+  const announced = async (withPast = false) =>
+    (await callLeader(system, 'maintenance.announced', { entries, withPast })).announcements;
   const fromWallMs = Math.round(clock.wallMs()) + 10_000;
   await plan('a1', { startWallMs: fromWallMs, durationMs: 10_000 }, 'Back soon');
+  await plan('a2', { startWallMs: fromWallMs, durationMs: 10_000 }, 'Back soon');
   await plan('blog');
   const times = { fromWallMs, untilWallMs: fromWallMs + 10_000, updatedWallMs: expect.any(Number) };
   expect(await announced()).toEqual([
-    { id: 'a1', text: 'Back soon', ...times, names: ['a1', 'Online shop', 'Database'] },
+    { id: 'a1', text: 'Back soon', ...times, names: ['a1', 'a2', 'Online shop', 'Database'] },
   ]);
   await clock.settleFor(21_000);
   expect(await announced()).toEqual([]);
+  expect(await announced(true)).toMatchObject([{ id: 'a1', fromWallMs }]);
 });
 
 /** The file of a host with an instance of the service `db`, whose check connects to `device`. */

@@ -52,7 +52,17 @@ export const silenceRoutes = defineRoutes(schemas, {
     access: changeAccess,
     body: 'silenceBody',
     answer: 'addedSilence',
-    handler: add,
+    handler: (request, context) => add(request, context, makeUuid(context.random).slice(0, 8)),
+  },
+  'PUT /v1/silences/{id}': {
+    summary: 'Replaces a silence or a planned maintenance, or creates one with this id.',
+    access: { inHandler: silencePermissions },
+    body: 'silenceBody',
+    answer: 'addedSilence',
+    handler: (request, context) => {
+      requireSilencing(request.access);
+      return add(request, context, request.required('Missing silence id'));
+    },
   },
   'DELETE /v1/silences/{id}': {
     summary:
@@ -75,9 +85,13 @@ async function list({ rpc }: RouteContext, params: { host?: string }): Promise<A
 /**
  * Adds a silence. `Nodes` and `Checks` in the response count the nodes and checks that it currently matches.
  */
-async function add(request: ApiRequest, context: RouteContext): Promise<ApiResponse<AddedSilence>> {
+async function add(
+  request: ApiRequest,
+  context: RouteContext,
+  id: string,
+): Promise<ApiResponse<AddedSilence>> {
   requireChange(request, context);
-  const params = await parseSilence(request, context);
+  const params = await parseSilence(request, context, id);
   if (params.isMaintenance && (params.silence.match.node !== '' || params.announcement))
     await requirePlannedMaintenance(context);
   const { silence: stored, nodes, checks } = await context.rpc.call('silence.put', params);
@@ -114,8 +128,8 @@ function requireChange({ access }: ApiRequest, { facts }: RouteContext): void {
   if (!access.allows('node:write', facts.node)) requireSilencing(access);
 }
 
-async function parseSilence(request: ApiRequest, context: RouteContext) {
-  const { random, rpc } = context;
+async function parseSilence(request: ApiRequest, context: RouteContext, id: string) {
+  const { rpc } = context;
   const {
     by: givenName,
     reason,
@@ -154,7 +168,7 @@ async function parseSilence(request: ApiRequest, context: RouteContext) {
   if (lastWallMs !== null && lastWallMs <= (await rpc.call('leader.time', {})).wallMs)
     throw invalid('For: the silence would be over already');
   const silence: SilenceDraft = {
-    id: makeUuid(random).slice(0, 8),
+    id,
     by,
     reason,
     match: { ...names, labels },

@@ -4,6 +4,7 @@ import { isoTime } from '../../../../proto/text/iso-time.ts';
 import { joinNames } from '../../../../proto/text/join-names.ts';
 import { type StatusPageConfig, withAppliedPage } from '../../../config/status-page-config.ts';
 import type { RouteContext } from '../route.ts';
+import { announcementIdPrefix } from './feed-entries.ts';
 
 const timeoutMs = 3_000;
 
@@ -19,18 +20,21 @@ export async function entriesAffectedBy(
   return [...(await rpc.call('maintenance.affected', { node, entries })).names];
 }
 
-/** Returns the running or next time of each announced maintenance, as entries of `Incidents`. */
-export async function announcedIncidents(page: StatusPageConfig, { rpc }: RouteContext) {
+/**
+ * Returns the running or next time of each announced maintenance, as entries of `Incidents`, or undefined if no
+ * server has answered. With `withPast`, the last time that has ended within a week is among them.
+ */
+export async function announcedIncidents(page: StatusPageConfig, { rpc }: RouteContext, withPast: boolean) {
   const entries = entriesOf(page);
   const { announcements } = await rpc
-    .call('maintenance.announced', { entries }, { timeoutMs })
+    .call('maintenance.announced', { entries, withPast }, { timeoutMs })
     .catch((error: unknown) => {
       // The rest of the page is shown without a leader too, and a server of version 1.2 lacks the method.
-      if (isExpected(error)) return { announcements: [] };
+      if (isExpected(error)) return { announcements: undefined };
       throw error;
     });
-  return announcements.map((each) => ({
-    ID: `maintenance-${each.id}`,
+  return announcements?.map((each) => ({
+    ID: announcementIdPrefix + each.id,
     Kind: 'maintenance' as const,
     Title: `Maintenance: ${joinNames(each.names)}`,
     Text: each.text,

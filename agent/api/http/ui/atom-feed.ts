@@ -1,9 +1,8 @@
 /** The Atom feed of the status page. Import this file lazily, because it loads a library. */
 import { Feed } from 'feed';
-import type { Incident } from '../../../../proto/schema/status-page.ts';
-import { stateOf } from '../../../../proto/text/incident-state.ts';
 import { Calendar } from '../../../../proto/text/period.ts';
 import type { StatusPageConfig } from '../../../config/status-page-config.ts';
+import type { FeedEntry } from './feed-entries.ts';
 
 /**
  * The agent does not know its public address, so the links must be relative, which Atom allows. The library
@@ -16,8 +15,7 @@ const notInXml = /[^\t\n\r -\uD7FF\uE000-\uFFFD\u{10000}-\u{10FFFF}]/gu;
 
 export function atomFeed(
   { title, timezone }: Pick<StatusPageConfig, 'title' | 'timezone'>,
-  incidents: readonly Incident[],
-  nowWallMs: number,
+  entries: readonly FeedEntry[],
 ): string {
   const calendar = new Calendar(timezone);
   const local = (time: string) => calendar.text(Date.parse(time)).slice(0, 16);
@@ -27,18 +25,19 @@ export function atomFeed(
     author: { name: title },
     link: `${origin}status`,
     feed: `${origin}feed.atom`,
-    updated: new Date(Math.max(0, ...incidents.map(({ Updated }) => Date.parse(Updated)))),
+    updated: new Date(entries[0]?.wallMs ?? 0),
     generator: false,
   });
-  for (const entry of incidents) {
-    const { ID, Title, Text, Start, End, Updated } = entry;
+  for (const { id, label, wallMs, notice } of entries) {
+    const { ID, Title, Text, Start, End } = notice;
     const period = `From ${local(Start)}${End && ` to ${local(End)}`} (${timezone})`;
     feed.addItem({
-      id: `urn:rollcall:notice:${encodeURIComponent(ID)}`,
-      link: `${origin}status#${ID}`,
-      title: asHtml(`${stateOf(entry, nowWallMs)}: ${Title}`),
+      id: `urn:rollcall:notice:${id}`,
+      // feed2imap takes an entry with a known link for an old one.
+      link: `${origin}status?entry=${id}#${ID}`,
+      title: asHtml(`${label}: ${Title}`),
       content: asHtml(`${period}\n\n${Text}`.trim()).replace(/\r?\n/g, '<br>'),
-      date: new Date(Updated),
+      date: new Date(wallMs),
     });
   }
   return feed.atom1().replaceAll(`href="${origin}`, 'href="').replace(notInXml, '\uFFFD');

@@ -3,6 +3,7 @@
  * published. A request cannot ask for anything else. Only `ports.status_page` serves what `rollcall apply`
  * has stored, so that an `apply` publishes nothing on a port that the host has opened for another purpose.
  */
+import { isDeepStrictEqual } from 'node:util';
 import { ExpectedError, isExpected } from '../../../../proto/errors.ts';
 import { lazyImport } from '../../../../proto/runtime/lazy-import.ts';
 import type { Availability, StatusPage } from '../../../../proto/schema/status-page.ts';
@@ -17,6 +18,7 @@ import { page, rootRoutes } from '../root.ts';
 import { defineRoutes, type RouteContext, type Routes } from '../route.ts';
 import { announcedIncidents } from './announcements.ts';
 import { AppliedPageReader, type AppliedSource, nothingApplied } from './applied-page-reader.ts';
+import { feedEntries, type SavedFeeds } from './feed-entries.ts';
 import { IncidentList } from './incidents.ts';
 
 const daysShown = 90;
@@ -47,7 +49,7 @@ export const statusPageRoutes = defineRoutes(() => import('../../../../proto/sch
     summary: 'Serves the notices and the planned work of the public status page as an Atom feed.',
     answer: feedType,
     ...forAnyone,
-    handler: async (_request, context) => feed(context, await onlyNotices(context)),
+    handler: async (_request, context) => feed(context, await onlyNotices(context), 'otherPorts'),
   },
 });
 
@@ -111,14 +113,22 @@ async function data(context: RouteContext, applied: AppliedSource): Promise<ApiR
   return json<StatusPage>(await cache.get(key, version, read), { 'Cache-Control': 'no-cache' });
 }
 
-async function feed(context: RouteContext, applied: AppliedSource): Promise<ApiResponse> {
+async function feed(
+  context: RouteContext,
+  applied: AppliedSource,
+  ports: keyof SavedFeeds = 'statusPort',
+): Promise<ApiResponse> {
   requirePage(context, applied);
   const shared = sharedBy(context);
   const build = async () => {
     const { atomFeed } = await feedModule();
     const config = configOf(context, applied);
-    const incidents = await readIncidents(config, context, applied);
-    const plain = Buffer.from(atomFeed(config, incidents, context.clock.wallMs()));
+    const { incidents, isComplete } = await readIncidents(config, context, applied, true);
+    const saved = context.savedFeeds.read() ?? {};
+    const entries = feedEntries(saved[ports] ?? [], incidents, isComplete, context.clock.wallMs());
+    if (!isDeepStrictEqual(entries, saved[ports] ?? []))
+      context.savedFeeds.write({ ...saved, [ports]: entries });
+    const plain = Buffer.from(atomFeed(config, entries));
     return { plain, gzipped: await compress(plain) };
   };
   const nowMs = context.clock.nowMs();
@@ -128,9 +138,21 @@ async function feed(context: RouteContext, applied: AppliedSource): Promise<ApiR
   return { status: 200, headers, constant: await shared.feed.body };
 }
 
-async function readIncidents(config: StatusPageConfig, context: RouteContext, applied: AppliedSource) {
-  const stored = [...applied.notices, ...(applied.isStale ? [] : await announcedIncidents(config, context))];
-  return sharedBy(context).incidents.build(config, stored, applied.isStale, context.clock.wallMs());
+async function readIncidents(
+  config: StatusPageConfig,
+  context: RouteContext,
+  applied: AppliedSource,
+  withPast = false,
+) {
+  const announced = applied.isStale ? undefined : await announcedIncidents(config, context, withPast);
+  const stored = [...applied.notices, ...(announced ?? [])];
+  const incidents = sharedBy(context).incidents.build(
+    config,
+    stored,
+    applied.isStale,
+    context.clock.wallMs(),
+  );
+  return { incidents, isComplete: announced !== undefined };
 }
 
 function configOf({ config }: RouteContext, { source }: AppliedSource): StatusPageConfig {
@@ -181,7 +203,7 @@ async function readPage(context: RouteContext, applied: AppliedSource): Promise<
         ...(found?.get(entry) ?? unknown),
       })),
     })),
-    Incidents: await readIncidents(config, context, applied),
+    Incidents: (await readIncidents(config, context, applied)).incidents,
   };
 }
 

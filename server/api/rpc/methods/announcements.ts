@@ -3,6 +3,8 @@ import type { Access } from '../../../../proto/acl/access.ts';
 import type { ParamsOf } from '../../../../proto/rpc/rpc.ts';
 import { isSite } from '../../../../proto/schema/catalog.ts';
 import type { Announcement } from '../../../../proto/schema/rpc/maintenance.ts';
+import type { Silence } from '../../../../proto/schema/rpc/silences.ts';
+import { groupPlans } from '../../../../proto/text/plan-groups.ts';
 import { maintainedNodes } from '../../../leader/closing-hours.ts';
 import { anyService } from '../../../state/catalog/dependents.ts';
 import { servicesOn } from '../../../state/fsm/causes/declared.ts';
@@ -13,6 +15,8 @@ import type { State } from '../../../state/fsm/state.ts';
 type Entries = ParamsOf<'maintenance.announced'>['entries'];
 
 const weekMs = 7 * 24 * 3_600_000;
+/** Enough for a plan that repeats every hour. */
+const pastOccurrencesMax = 200;
 
 /**
  * Returns the names of the readable entries that work on these nodes affects: the nodes, the members of a
@@ -44,28 +48,49 @@ export function affectedEntries(
   return [...new Set(names)];
 }
 
-/** The result is published, so it has neither the reason nor the author of a silence. */
+/**
+ * The result is published, so it has neither the reason nor the author of a silence. A plan for several nodes
+ * is one announcement.
+ */
 export function announcementsOf(
   state: Readonly<State>,
-  entries: Entries,
+  { entries, withPast }: ParamsOf<'maintenance.announced'>,
   access: Access,
   nowWallMs: number,
 ): Announcement[] {
-  return [...state.silences.values()].flatMap((silence) => {
-    const { id, announcement, recurring } = silence;
-    const times = announcement && upcomingOccurrence(silence, nowWallMs);
-    if (!times) return [];
-    const names = affectedEntries(state, maintainedNodes(state, silence), entries, access);
+  const parts = [...state.silences.values()].flatMap((silence) => {
+    const { announcement } = silence;
+    if (announcement === undefined) return [];
+    const past = withPast ? lastOccurrence(silence, announcement.atWallMs, nowWallMs) : null;
+    return [past, upcomingOccurrence(silence, nowWallMs)].flatMap((times) =>
+      times ? { silence, ...announcement, times } : [],
+    );
+  });
+  const plans = groupPlans(
+    parts,
+    ({ silence, text }) => [text, silence.durationMs],
+    ({ times }) => times.fromWallMs,
+  );
+  return plans.flatMap((plan) => {
+    const [{ silence, text, atWallMs, times }] = plan;
+    const nodes = plan.flatMap((part) => maintainedNodes(state, part.silence));
+    const names = affectedEntries(state, nodes, entries, access);
     if (names.length === 0) return [];
     // The next time of a weekly maintenance appears when the previous time ends.
-    const listedWallMs = recurring ? times.untilWallMs - weekMs : 0;
-    const updatedWallMs = Math.max(announcement.atWallMs, listedWallMs <= nowWallMs ? listedWallMs : 0);
-    return {
-      id: recurring ? `${id}-${times.fromWallMs}` : id,
-      text: announcement.text,
-      ...times,
-      updatedWallMs,
-      names,
-    };
+    const listedWallMs = silence.recurring ? times.untilWallMs - weekMs : 0;
+    const updatedWallMs = Math.max(atWallMs, listedWallMs <= nowWallMs ? listedWallMs : 0);
+    const id = silence.recurring ? `${silence.id}-${times.fromWallMs}` : silence.id;
+    return { id, text, ...times, updatedWallMs, names };
   });
+}
+
+/** Returns the last time of a plan that has ended within a week, and after the plan was saved. */
+function lastOccurrence(silence: Silence, savedWallMs: number, nowWallMs: number) {
+  let last: ReturnType<typeof upcomingOccurrence> = null;
+  for (let count = 0; count < pastOccurrencesMax; count++) {
+    const next = upcomingOccurrence(silence, last?.untilWallMs ?? Math.max(savedWallMs, nowWallMs - weekMs));
+    if (next === null || next.untilWallMs > nowWallMs) return last;
+    last = next;
+  }
+  return null;
 }

@@ -151,6 +151,7 @@ export async function startApi(
     },
     rpc: server,
     local,
+    savedFeeds: { read: () => undefined, write() {} },
     cronReports: { submit: () => Promise.reject(new ExpectedError('NOT_FOUND', 'no cron job has this URL')) },
     linkStatus: () => ({
       known: [{ name: 's1', address: '127.0.0.1:8300' }],

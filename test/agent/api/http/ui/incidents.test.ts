@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { atomFeed } from '../../../../../agent/api/http/ui/atom-feed.ts';
+import { feedEntries } from '../../../../../agent/api/http/ui/feed-entries.ts';
 import { IncidentList } from '../../../../../agent/api/http/ui/incidents.ts';
 import { statusPageOf } from '../../../../../agent/config/status-page-config.ts';
 
@@ -50,9 +51,12 @@ test('an entry of a file keeps its id, and is updated only when it changes or en
 test('the feed has no markup of a notice, no character that XML forbids, and relative links', () => {
   const text = '<b>&amp;]]>]]>\u0001\ud800\n😀';
   const page = pageOf([{ title: text, text, start: '2027-01-01 10:00' }]);
-  const feed = atomFeed(page, new IncidentList().build(page, [], false, at('12:00')), at('12:00'));
+  const feed = atomFeed(
+    page,
+    feedEntries([], new IncidentList().build(page, [], false, at('12:00')), true, at('12:00')),
+  );
   const escaped = '&lt;b&gt;&amp;amp;]]&gt;]]&gt;\uFFFD\uFFFD';
   expect(feed).toContain(`<title type="html"><![CDATA[Ongoing: ${escaped}\n😀]]></title>`);
   expect(feed).toContain(`From 2027-01-01 10:00 (Europe/Berlin)<br><br>${escaped}<br>😀]]></content>`);
-  expect(feed.match(/(?<=href=")[^"#]*/g)).toEqual(['status', 'feed.atom', 'status']);
+  expect(feed.match(/(?<=href=")[^"?]*/g)).toEqual(['status', 'feed.atom', 'status']);
 });

@@ -186,6 +186,16 @@ test('a paused or removed entry does not change the headline, but maintenance wi
     .toBe('Maintenance is in progress: maintenance,maintenance');
 });
 
+test.each([
+  [['information'], 'All services are operational'],
+  [['maintenance', 'information'], 'Maintenance is in progress'],
+  [['maintenance', undefined], 'An incident is ongoing'],
+])('the headline with ongoing notices of the kinds %j', async (kinds, headline) => {
+  const incidents = kinds.map((kind, at) => ({ kind, title: `No. ${at}`, start: '2020-01-01 10:00' }));
+  await publish(`status_page: ${JSON.stringify({ incidents })}`);
+  expect(headlineOf((await pageOn(readOnlyPort)) as StatusPage).text).toBe(headline);
+});
+
 test('a posted notice is published without its author, survives --prune, and is not overwritten', async () => {
   await publish('');
   const send = (method: 'GET' | 'POST' | 'PUT' | 'DELETE', path: string, body?: object) =>

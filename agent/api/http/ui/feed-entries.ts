@@ -1,0 +1,97 @@
+/**
+ * Decides what subscribers of the feed are told. Feed readers do not show an entry again when it changes, so
+ * each step of a notice or of planned work is a new entry, which replaces the one before.
+ */
+import { createHash } from 'node:crypto';
+import type { Incident } from '../../../../proto/schema/status-page.ts';
+import { labelOf, stateOf } from '../../../../proto/text/incident-state.ts';
+
+/** The newest entry about one notice, or about one time of a planned maintenance. */
+export interface FeedEntry {
+  readonly id: string;
+  /** Such as `Ongoing`, `Ongoing (updated)` or `Cancelled`. */
+  readonly label: string;
+  /** In whole seconds, and later than that of each earlier entry. */
+  readonly wallMs: number;
+  readonly notice: Incident;
+  /** A hash of what the entry has told, or '' if it has told of a removal. */
+  readonly step: string;
+  /** Whether no further entry is expected. */
+  readonly isLast: boolean;
+}
+
+/** What the agent keeps on disk. Only `ports.status_page` serves the applied page, so it has its own feed. */
+export type SavedFeeds = Partial<Record<'statusPort' | 'otherPorts', readonly FeedEntry[]>>;
+
+export const announcementIdPrefix = 'maintenance-';
+const lastEntryKeptMs = 7 * 24 * 3_600_000;
+const entriesMax = 2_000;
+
+const hashOf = (value: unknown) =>
+  createHash('sha256').update(JSON.stringify(value)).digest('hex').slice(0, 32);
+
+/**
+ * Returns the entries of the feed, newest first. `before` is the previous result. Unless `isComplete`, a notice
+ * may be missing in `notices` only because no server has answered.
+ */
+export function feedEntries(
+  before: readonly FeedEntry[],
+  notices: readonly Incident[],
+  isComplete: boolean,
+  nowWallMs: number,
+): FeedEntry[] {
+  const earlier = new Map(before.map((entry) => [entry.notice.ID, entry]));
+  const entries = notices.map((notice) => {
+    const last = earlier.get(notice.ID);
+    earlier.delete(notice.ID);
+    return currentEntry(notice, last, nowWallMs);
+  });
+  for (const last of earlier.values()) entries.push(isComplete ? entryAfterRemoval(last, nowWallMs) : last);
+  // Some readers go by the time of an entry instead of its id.
+  const knownIds = new Set(before.map(({ id }) => id));
+  let newestWallMs = before[0]?.wallMs ?? 0;
+  return entries
+    .filter(({ isLast, wallMs }) => !isLast || nowWallMs - wallMs <= lastEntryKeptMs)
+    .sort((a, b) => a.wallMs - b.wallMs)
+    .map((entry) => {
+      if (knownIds.has(entry.id)) return entry;
+      newestWallMs = Math.max(newestWallMs + 1_000, entry.wallMs - (entry.wallMs % 1_000));
+      return { ...entry, wallMs: newestWallMs };
+    })
+    .sort((a, b) => b.wallMs - a.wallMs)
+    .slice(0, entriesMax);
+}
+
+function currentEntry(notice: Incident, last: FeedEntry | undefined, nowWallMs: number): FeedEntry {
+  const { ID, Title, Text, Start, End, Updated } = notice;
+  const label = labelOf(notice, nowWallMs);
+  const step = hashOf([ID, label, Title, Text, Start, End]);
+  if (step === last?.step) return last;
+  return {
+    // With the time, an incident that is opened again gets a new id.
+    id: hashOf([step, Updated]),
+    label: last?.label.startsWith(label) ? `${label} (updated)` : label,
+    wallMs: Date.parse(Updated),
+    notice,
+    step,
+    isLast: stateOf(notice, nowWallMs) === 'Resolved',
+  };
+}
+
+/** The text is no longer published, because it may be the reason for the removal. */
+function entryAfterRemoval(last: FeedEntry, nowWallMs: number): FeedEntry {
+  if (last.step === '') return last;
+  const notice = { ...last.notice, Text: '' };
+  if (last.isLast) return { ...last, notice };
+  const isPlanned = notice.Kind === 'maintenance' && stateOf(notice, nowWallMs) === 'Planned';
+  const wasRunning = notice.ID.startsWith(announcementIdPrefix) && last.label.startsWith('Ongoing');
+  return {
+    id: hashOf([last.id]),
+    label: isPlanned ? 'Cancelled' : wasRunning ? 'Completed' : 'Withdrawn',
+    wallMs: Math.floor(nowWallMs),
+    // The agent does not know when somebody has ended the work.
+    notice: wasRunning ? { ...notice, End: '', Text: 'The work has ended earlier than planned.' } : notice,
+    step: '',
+    isLast: true,
+  };
+}
