@@ -30,7 +30,7 @@ for row in sqlite3.connect(sys.argv[1]).execute('select title from rss_item orde
   }
 
   async function send(method: string, path: string, body?: object) {
-    const headers = { 'X-Consul-Token': server.read('etc/admin.token') };
+    const headers = { 'X-Consul-Token': server.read('etc/operator.token') };
     const url = `http://127.0.0.1:${server.ports.http}/v1/${path}`;
     const response = await fetch(url, { method, headers, ...(body && { body: JSON.stringify(body) }) });
     expect(response.status).toBe(200);

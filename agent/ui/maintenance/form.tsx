@@ -102,7 +102,7 @@ export function MaintenanceForm({ node, plan, startEndless, onDone }: Props) {
   const [isBusy, setBusy] = useState(false);
   const [typed, setTyped] = useState(first);
   const [mistake, setMistake] = useState({ field: '', text: '' });
-  const ids = useRef(plan?.map(({ ID }) => ID) ?? []);
+  const ids = useRef(new Map(plan?.map((each) => [subjectOfPlan(each).name, each.ID])));
   const form = useRef<HTMLFormElement>(null);
   useMistakeFocus(form, mistake);
   const entries = useAffected(subjects);
@@ -125,6 +125,12 @@ export function MaintenanceForm({ node, plan, startEndless, onDone }: Props) {
     if (times.field !== undefined) return times;
     if (announces && Announcement === '')
       return { field: 'announcement', text: 'Enter what customers should read.' };
+    const isMoved = way !== firstWay || typed.start !== first.start;
+    if (plan?.[0].ActiveUntil && isMoved && Date.parse(times.Start ?? '') > agentNowWallMs.value)
+      return {
+        field: 'start',
+        text: 'A later start would end the maintenance that is running. End it first.',
+      };
     // A start that was not changed keeps its seconds and its time zone, and a running time goes on.
     const { Start, Cron, Timezone, End } = plan?.[0] ?? {};
     const stored =

@@ -30,16 +30,18 @@ export function plansIn(silences: readonly ApiSilence[]): Plan[] {
 }
 
 /**
- * Stores one silence with these fields for each subject, in place of the silences `ids`. New ids are added to
- * that list, so that a second attempt after a failure plans nothing twice.
+ * Stores one silence with these fields for each subject, and ends the other silences of the plan. `ids` has the
+ * silences by the names of their subjects. It gets the new ones, so that a second attempt plans nothing twice.
  */
-export async function savePlan(subjects: readonly Subject[], fields: object, ids: string[]): Promise<void> {
-  for (const [at, { name, isSite }] of subjects.entries()) {
-    ids[at] ??= crypto.getRandomValues(new Uint32Array(1))[0]!.toString(16).padStart(8, '0');
+export async function savePlan(subjects: readonly Subject[], fields: object, ids: Map<string, string>) {
+  for (const { name, isSite } of subjects) {
+    const id = ids.get(name) ?? crypto.getRandomValues(new Uint32Array(1))[0]!.toString(16).padStart(8, '0');
+    ids.set(name, id);
     const body = { [isSite ? 'Site' : 'Node']: name, Maintenance: true, ...fields };
-    await request(`/v1/silences/${encodeURIComponent(ids[at])}`, { method: 'PUT', body });
+    await request(`/v1/silences/${encodeURIComponent(id)}`, { method: 'PUT', body });
   }
-  await endSilences(ids.slice(subjects.length));
+  const removed = [...ids].filter(([name]) => !subjects.some((subject) => subject.name === name));
+  await endSilences(removed.map(([, id]) => id));
 }
 
 /** With `current`, a repeated plan only ends for this time. */

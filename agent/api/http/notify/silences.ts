@@ -61,7 +61,10 @@ export const silenceRoutes = defineRoutes(schemas, {
     answer: 'addedSilence',
     handler: (request, context) => {
       requireSilencing(request.access);
-      return add(request, context, request.required('Missing silence id'));
+      const id = request.required('Missing silence id');
+      // The id appears in commands that people are told to run.
+      if (!/^\w[\w-]*$/.test(id)) throw invalid('id: it may have only letters, digits, _ and -');
+      return add(request, context, id);
     },
   },
   'DELETE /v1/silences/{id}': {

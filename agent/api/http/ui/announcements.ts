@@ -29,9 +29,10 @@ export async function announcedIncidents(page: StatusPageConfig, { rpc }: RouteC
   const { announcements } = await rpc
     .call('maintenance.announced', { entries, withPast }, { timeoutMs })
     .catch((error: unknown) => {
-      // The rest of the page is shown without a leader too, and a server of version 1.2 lacks the method.
-      if (isExpected(error)) return { announcements: undefined };
-      throw error;
+      if (!isExpected(error)) throw error;
+      // A server of version 1.2 lacks the method, and a remote agent may not call it.
+      const hasNone = error.code === 'PROTOCOL' || error.code === 'PERMISSION_DENIED';
+      return { announcements: hasNone ? [] : undefined };
     });
   return announcements?.map((each) => ({
     ID: announcementIdPrefix + each.id,

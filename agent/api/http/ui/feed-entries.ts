@@ -5,6 +5,7 @@
 import { createHash } from 'node:crypto';
 import type { Incident } from '../../../../proto/schema/status-page.ts';
 import { labelOf, stateOf } from '../../../../proto/text/incident-state.ts';
+import { isSameStart } from '../../../../proto/text/plan-groups.ts';
 
 /** The newest entry about one notice, or about one time of a planned maintenance. */
 export interface FeedEntry {
@@ -41,9 +42,13 @@ export function feedEntries(
   nowWallMs: number,
 ): FeedEntry[] {
   const earlier = new Map(before.map((entry) => [entry.notice.ID, entry]));
+  const ids = new Set(notices.map(({ ID }) => ID));
   const entries = notices.map((notice) => {
-    const last = earlier.get(notice.ID);
-    earlier.delete(notice.ID);
+    // A plan for several nodes has the id of the first, which may have left the plan.
+    const last =
+      earlier.get(notice.ID) ??
+      [...earlier.values()].find((entry) => !ids.has(entry.notice.ID) && isSamePlan(entry, notice));
+    if (last !== undefined) earlier.delete(last.notice.ID);
     return currentEntry(notice, last, nowWallMs);
   });
   for (const last of earlier.values()) entries.push(isComplete ? entryAfterRemoval(last, nowWallMs) : last);
@@ -62,14 +67,23 @@ export function feedEntries(
     .slice(0, entriesMax);
 }
 
+function isAnnouncement({ ID }: Incident): boolean {
+  return ID.startsWith(announcementIdPrefix);
+}
+
+function isSamePlan({ notice, isLast }: FeedEntry, other: Incident): boolean {
+  const isSame = notice.Text === other.Text && isSameStart(Date.parse(notice.Start), Date.parse(other.Start));
+  return isSame && !isLast && isAnnouncement(notice) && isAnnouncement(other);
+}
+
 function currentEntry(notice: Incident, last: FeedEntry | undefined, nowWallMs: number): FeedEntry {
   const { ID, Title, Text, Start, End, Updated } = notice;
   const label = labelOf(notice, nowWallMs);
-  const step = hashOf([ID, label, Title, Text, Start, End]);
-  if (step === last?.step) return last;
+  const step = hashOf([label, Title, Text, Start, End]);
+  if (step === last?.step) return { ...last, notice: { ...last.notice, ID } };
   return {
-    // With the time, an incident that is opened again gets a new id.
-    id: hashOf([step, Updated]),
+    // An incident that is opened again, or returns after its removal, must get a new id.
+    id: hashOf([ID, step, Updated, last?.step === '' && last.id]),
     label: last?.label.startsWith(label) ? `${label} (updated)` : label,
     wallMs: Date.parse(Updated),
     notice,
@@ -83,15 +97,15 @@ function entryAfterRemoval(last: FeedEntry, nowWallMs: number): FeedEntry {
   if (last.step === '') return last;
   const notice = { ...last.notice, Text: '' };
   if (last.isLast) return { ...last, notice };
-  const isPlanned = notice.Kind === 'maintenance' && stateOf(notice, nowWallMs) === 'Planned';
-  const wasRunning = notice.ID.startsWith(announcementIdPrefix) && last.label.startsWith('Ongoing');
+  const entry = { id: hashOf([last.id]), wallMs: Math.floor(nowWallMs), notice, step: '', isLast: true };
+  if (notice.Kind === 'maintenance' && stateOf(notice, nowWallMs) === 'Planned')
+    return { ...entry, label: 'Cancelled' };
+  if (!isAnnouncement(notice)) return { ...entry, label: 'Withdrawn' };
+  // The agent does not know when the work has ended, and perhaps not whether it has begun.
+  const label = last.label.startsWith('Ongoing') ? 'Completed' : 'Ended';
   return {
-    id: hashOf([last.id]),
-    label: isPlanned ? 'Cancelled' : wasRunning ? 'Completed' : 'Withdrawn',
-    wallMs: Math.floor(nowWallMs),
-    // The agent does not know when somebody has ended the work.
-    notice: wasRunning ? { ...notice, End: '', Text: 'The work has ended earlier than planned.' } : notice,
-    step: '',
-    isLast: true,
+    ...entry,
+    label,
+    notice: { ...notice, End: '', Text: 'This work is no longer planned or running.' },
   };
 }

@@ -30,8 +30,8 @@ export const silenceMethods = defineMethods(silenceRpc, {
         isMaintenance ? 'not use --maintenance' : brokenHostRule(silence, request),
       );
       if (isMaintenance && silence.match.node !== '') requireRemoteMaintenance(access, silence.match.node);
-      // Being on call gives no right to write to customers.
-      if (announcement) requireEditing(access);
+      // Being on call gives no right to write to customers, but announced work may have to take longer.
+      if (announcement && !isAnnounced(silence, announcement, request)) requireEditing(access);
     },
     ...idempotentWrite,
     handle: async ({ silence, isMaintenance, announcement = '' }, request) => {
@@ -95,6 +95,12 @@ export const silenceMethods = defineMethods(silenceRpc, {
 });
 
 type SilenceCommand = Extract<CommandBody, { kind: `silence.${string}` }>;
+
+/** Whether the stored silence with this id has this announcement, and is for the same nodes. */
+function isAnnounced({ id, match }: SilenceDraft, text: string, { consensus }: MethodRequest): boolean {
+  const stored = consensus.fsm.state.silences.get(id);
+  return stored?.announcement?.text === text && JSON.stringify(stored.match) === JSON.stringify(match);
+}
 
 function maintenanceCommand(
   silence: SilenceDraft,

@@ -61,6 +61,14 @@ test.each([
   },
 );
 
+test('work is not cancelled when the first of its nodes leaves the plan', () => {
+  const { read } = subscriber();
+  read(0, [work]);
+  expect(read(1, [{ ...work, ID: 'maintenance-c' }])).toBe('');
+  expect(read(2, [{ ...work, ID: 'maintenance-d', Title: 'Less' }])).toBe('Planned (updated)');
+  expect(read(6, [])).toBe('Ended');
+});
+
 test('nothing is withdrawn while no server answers', () => {
   const { feed, read } = subscriber();
   read(0, [incident, work]);

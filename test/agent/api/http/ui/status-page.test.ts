@@ -248,10 +248,14 @@ test('planned maintenance of a host is announced without its reason, and leaves 
     Reason: 'leak',
     Announcement: 'Back soon',
   });
-  const plan = (token: string) => fetch(`${harness.url}/v1/silences?token=${token}`, { method: 'PUT', body });
+  const plan = (token: string, path = '', text = body) =>
+    fetch(`${harness.url}/v1/silences${path}?token=${token}`, { method: 'PUT', body: text });
   const onCall = JSON.parse(await run('acl', 'token', 'create', '--on-call', '--format', 'json')).SecretID;
   expect(await (await plan(onCall)).text()).toContain('editor:write');
   const { ID } = (await (await plan(secret)).json()) as { ID: string };
+  expect((await plan(onCall, `/${ID}`, body.replace('1h', '2h'))).status).toBe(200);
+  expect((await plan(onCall, `/${ID}`, body.replace('soon', 'never'))).status).toBe(403);
+  expect((await plan(secret, '/a%20b')).status).toBe(400);
   // A reload empties the cache of the page.
   const read = () => publish(page).then(() => pageOn(readOnlyPort));
   const published = () => expect.poll(read, { timeout: 20_000 });
