@@ -6,7 +6,7 @@ import { hasData, isStale, startLive } from './data/live.ts';
 import { startRights } from './data/rights.ts';
 import { isSigningIn, resumeSignIn, signInError } from './data/sign-in.ts';
 import { startSilences } from './data/silences.ts';
-import { startStatus, status } from './data/status.ts';
+import { startStatus } from './data/status.ts';
 import { forms } from './edit/forms.ts';
 import { CheckPage } from './pages/check.tsx';
 import { Cluster } from './pages/cluster.tsx';
@@ -24,7 +24,7 @@ import { ReceiverPage } from './pages/receivers.tsx';
 import { Report } from './pages/report.tsx';
 import { ServicePage } from './pages/service.tsx';
 import { Freshness, TroubleBanner } from './parts/freshness.tsx';
-import { Navigation } from './parts/navigation.tsx';
+import { Header } from './parts/navigation.tsx';
 import { ReadOnlyNotice, TokenForm } from './parts/token-form.tsx';
 import { href, path, query, startRouting } from './route.ts';
 import { kindLists } from './text/names.ts';
@@ -82,12 +82,7 @@ function Page() {
       <a class="skip" href="#main">
         Skip to the content
       </a>
-      <header>
-        <a class="brand" href={href()}>
-          rollcall <span>{status.value?.Datacenter}</span>
-        </a>
-        <Navigation />
-      </header>
+      <Header />
       {list !== '' && hasData.value && <ProblemCounter />}
       <TroubleBanner />
       <main id="main" class={isStale.value && list !== 'cluster' ? 'stale' : ''}>

@@ -78,8 +78,13 @@ describeWithNamespace('editing on the web page', ['chromium'], () => {
     await see('200 OK');
     await photograph(page, 'edit-test');
     expect(await findBarriers(page, 'dark', 'light')).toEqual([]);
+    await field('Group').fill('Our customers');
     await press('Save');
     await see('Saved by Ada');
+    expect(await page.locator('.lead a').getAttribute('href')).toBe(`http://${address}`);
+    await page.getByRole('link', { name: 'group Our customers' }).click();
+    await page.getByRole('rowheader', { name: 'Our customers' }).waitFor();
+    await page.goBack();
 
     await press('Edit');
     expect(await field('Password').inputValue()).toBe('(hidden)');

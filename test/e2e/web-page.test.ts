@@ -137,9 +137,38 @@ describeWithPeers('the web page', ['chromium'], () => {
     await page.getByText('1 of 2 checks match').waitFor();
     expect(await page.locator('tbody a').allTextContents()).toEqual(['mail queue']);
     await open('/ui/checks?tag=http&group=team', 'Checks');
-    await page.locator('summary', { hasText: 'No team' }).press('Enter');
+    await page.locator('summary', { hasText: 'No team' }).waitFor();
     await page.getByRole('link', { name: 'shop answers' }).waitFor();
     expect(await page.locator('.group').count()).toBe(1);
+  });
+
+  test('the header has one row at every width, and "More" works with the keyboard', async () => {
+    await open('/ui', '1 problem');
+    const more = page.getByRole('button', { name: 'More', exact: true });
+    // The narrowest window for each number of entries.
+    for (const [at, width] of [320, 368, 464, 560, 768, 896].entries()) {
+      await page.setViewportSize({ width, height: 800 });
+      await expect.poll(() => page.locator('nav > a').count()).toBe(at + 1);
+      const box = (await more.boundingBox())!;
+      expect(box.x + box.width).toBeLessThanOrEqual(width);
+      expect((await page.locator('header').boundingBox())!.height).toBeLessThan(2 * box.height);
+    }
+    const isOpen = () => page.getByRole('link', { name: 'Cluster' }).isVisible();
+    await more.press('Enter');
+    await expect.poll(isOpen).toBe(true);
+    expect(await findBarriers(page, 'light')).toEqual([]);
+    await page.keyboard.press('ArrowDown');
+    await page.keyboard.press('Escape');
+    await expect.poll(isOpen).toBe(false);
+    await page.keyboard.press('Space');
+    await expect.poll(isOpen).toBe(true);
+    await page.locator('h1').click();
+    await expect.poll(isOpen).toBe(false);
+    await more.press('Enter');
+    await page.keyboard.press('End');
+    await page.keyboard.press('Enter');
+    await waitForHeading('Cluster');
+    expect(await isOpen()).toBe(false);
   });
 
   test('the events drop a selected status that no problem can have', async () => {
@@ -299,6 +328,7 @@ notify: {page_url: "${pageUrl}", receivers: [{name: ops, type: exec, args: [tee,
       .filter({ hasNotText: ' of 120' })
       .first()
       .waitFor();
+    await page.getByRole('button', { name: 'More', exact: true }).click();
     await page.getByRole('link', { name: 'Checks', exact: true }).click();
     await page.getByText('1 to 100 of 120 are shown').waitFor();
     await page.getByRole('searchbox').fill('host-99');

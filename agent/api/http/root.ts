@@ -14,8 +14,7 @@ const contentTypes: Readonly<Record<string, string>> = {
 
 /**
  * Response headers of the web page. The Content Security Policy allows only this agent's files, so a script
- * in a check's output cannot run. `data:` images are allowed for the tab icon that shows the number of
- * failures.
+ * in a check's output cannot run. `data:` images are allowed for the mark, which is also the tab's icon.
  */
 const pageHeaders: Headers = {
   'Content-Type': 'text/html; charset=utf-8',

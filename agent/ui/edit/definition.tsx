@@ -4,11 +4,13 @@ import { useEffect, useState } from 'preact/hooks';
 import type { ApiDefinition } from '../../../proto/schema/api/definitions.ts';
 import type { ListedNode } from '../../../proto/schema/lists.ts';
 import { usePolled } from '../data/polled.ts';
-import { mayOperate } from '../data/rights.ts';
+import { mayEdit, mayOperate } from '../data/rights.ts';
 import { NodeActions } from '../parts/maintenance.tsx';
 import { When } from '../parts/since.tsx';
 import { href, navigate } from '../route.ts';
 import { CopyBox } from './copy.tsx';
+import { textOf } from './draft.ts';
+import { requiredTextField } from './forms.ts';
 import { listHref } from './links.tsx';
 import { base, definitionPath, justSaved, removeDefinition } from './requests.ts';
 import { RemovalQuestion } from './who-is-told.tsx';
@@ -17,52 +19,72 @@ const everyMs = 10_000;
 
 export const ownedByFile = 'This is defined in a file, so it cannot be changed on this page.';
 
-type Part = 'definition' | 'crontab';
-
 export function DefinitionActions({ node }: { node: ListedNode }) {
   const name = node.Name;
   const [answer] = usePolled<ApiDefinition>(definitionPath(name), everyMs, node.Maintenance);
   const [saved] = useState(justSaved.peek()?.Name === name ? justSaved.peek() : null);
-  const [shown, show] = useState<Part | null>(saved && 'crontab');
+  const [showsCrontab, showCrontab] = useState(saved !== null);
   useEffect(() => {
     justSaved.value = null;
   }, []);
   // A node that was registered through the catalog's API has no definition.
   const found = typeof answer === 'object' ? answer : undefined;
-  const toggle = (part: Part, label: string) => (
-    <button
-      type="button"
-      class="link"
-      aria-expanded={shown === part}
-      onClick={() => show(shown === part ? null : part)}
-    >
-      {label}
-    </button>
-  );
+  const required = found && textOf(requiredTextField, found.Definition);
   return (
     <>
+      {required && <p class="aside">The page must contain “{required}”.</p>}
       <NodeActions node={node} definition={found}>
         {found?.Owner === 'page' && (
           <a class="button" href={href('nodes', name, 'edit')}>
             Edit
           </a>
         )}
+        {found?.Owner === 'file' && (
+          <button type="button" disabled title={ownedByFile}>
+            Defined in a file
+          </button>
+        )}
+        {found?.Crontab && (
+          <button type="button" aria-expanded={showsCrontab} onClick={() => showCrontab(!showsCrontab)}>
+            Line for the crontab
+          </button>
+        )}
       </NodeActions>
-      {found && (
-        <p class="actions quiet">
-          <span>{found.Owner === 'file' ? ownedByFile : <LastChange of={found} />}</span>
-          {found.Owner === 'file' && toggle('definition', 'Show the definition')}
-          {found.Crontab !== '' && toggle('crontab', 'Line for the crontab')}
-        </p>
-      )}
       {saved?.Warnings.map((text) => (
         <p key={text} class="banner warn" role="alert">
           {text}
         </p>
       ))}
-      {shown === 'definition' && found && <CopyBox text={found.YAML} />}
-      {shown === 'crontab' && found?.Crontab && <Crontab job={found} />}
+      {showsCrontab && found?.Crontab && <Crontab job={found} />}
     </>
+  );
+}
+
+/** Says how a website, a device or a cron job is stored. Only editors may read more than the name. */
+export function DefinitionDetails({ name }: { name: string }) {
+  return (
+    <section class="quiet">
+      Name in files and commands: <code>{name}</code>
+      {mayEdit.value && <Origin name={name} />}
+    </section>
+  );
+}
+
+function Origin({ name }: { name: string }) {
+  const [found] = usePolled<ApiDefinition>(definitionPath(name), everyMs);
+  if (typeof found !== 'object') return null;
+  if (found.Owner === 'page')
+    return (
+      <div>
+        <LastChange of={found} />
+      </div>
+    );
+  return (
+    <details>
+      <summary>Show the definition</summary>
+      <p>{ownedByFile}</p>
+      <CopyBox text={found.YAML} />
+    </details>
   );
 }
 

@@ -115,7 +115,8 @@ export function fieldAt(
   draft: Definition = {},
 ): Field | undefined {
   const at = `${path.join('.')}.`;
-  const found = fields.filter(
+  const exact = fields.filter(({ keys }) => keys.includes(path.join('.')));
+  const found = (exact.length > 0 ? exact : fields).filter(
     ({ keys, label }) =>
       label === path[0] || keys.some((key) => at.startsWith(`${key}.`) || key.startsWith(at)),
   );

@@ -38,7 +38,7 @@ export function FieldInput({ field, text, mistake, onInput }: FieldProps) {
   // An `input` would remove the line breaks of a stored text.
   const hasLines = useRef(field.input === 'lines');
   hasLines.current ||= text.includes('\n');
-  const shared = { id, 'aria-invalid': mistake !== '', 'aria-describedby': `${id}-help` };
+  const shared = { id, name: field.name, 'aria-invalid': mistake !== '', 'aria-describedby': `${id}-help` };
   return (
     <div class="field">
       <label for={id}>{field.label}</label>
@@ -65,6 +65,7 @@ export function FieldInput({ field, text, mistake, onInput }: FieldProps) {
           {...(field.isPassword && !isHidden && password)}
           value={text}
           required={field.isRequired}
+          maxLength={field.lengthMax}
           placeholder={field.placeholder}
           list={field.suggestions && `${id}-list`}
           autocapitalize="off"

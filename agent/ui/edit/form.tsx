@@ -11,7 +11,7 @@ import { navigate, nodeHref } from '../route.ts';
 import { CopyBox } from './copy.tsx';
 import { compoundMistakes, type Edits, fieldAt, keysWithoutField, textOf, withEdits } from './draft.ts';
 import { FieldInput, useMistakeFocus } from './field.tsx';
-import { type Definition, type Field, type Form, nameField, receiversField } from './forms.ts';
+import { type Definition, type Field, type Form, groupField, nameField, receiversField } from './forms.ts';
 import { listHref } from './links.tsx';
 import { defaultField } from './receiver-forms.ts';
 import {
@@ -24,6 +24,7 @@ import {
   sendSample,
 } from './requests.ts';
 import { SampleAnswer } from './sample-answer.tsx';
+import { Sections, useGroupNames } from './sections.tsx';
 import { ReceiverSwitches, Sentences, useReceiverChoice } from './who-is-told.tsx';
 
 const testTimeoutMs = 70_000;
@@ -46,6 +47,7 @@ export function DefinitionForm({ form, opened, extra }: Props) {
   const element = useRef<HTMLFormElement>(null);
   useMistakeFocus(element, mistakes);
 
+  const groupNames = useGroupNames();
   const isReceiver = form.kind === 'receivers';
   const choice = useReceiverChoice(isReceiver ? '' : (opened?.Name ?? ''));
   // Saving too early would leave out `default`.
@@ -129,7 +131,11 @@ export function DefinitionForm({ form, opened, extra }: Props) {
   const mistakesAt = (field?: Field) => mistakes.filter(({ Path }) => fieldAt(fields, Path, draft) === field);
   const input = (field: Field) => {
     const props = {
-      field: field === nameField ? { ...field, placeholder: String(draft.name) } : field,
+      field: {
+        ...field,
+        ...(field === nameField && { placeholder: String(draft.name) }),
+        ...(field === groupField && { suggestions: groupNames }),
+      },
       text: edits[field.label] ?? textOf(field, base),
       mistake: mistakesAt(field)
         .map(({ Message }) => Message)
@@ -145,11 +151,11 @@ export function DefinitionForm({ form, opened, extra }: Props) {
   };
   return (
     <form class="definition" ref={element} onSubmit={submit} autocomplete="off" noValidate>
-      {fields.filter((field) => !field.isAdvanced).map(input)}
+      <div class="fields">{fields.filter((field) => !field.isAdvanced).map(input)}</div>
       {extra?.view}
       <details>
         <summary>More settings</summary>
-        {fields.filter((field) => field.isAdvanced).map(input)}
+        <Sections fields={fields.filter((field) => field.isAdvanced)} input={input} />
       </details>
       {keptKeys.length > 0 && (
         <p class="quiet">

@@ -13,6 +13,9 @@ export interface Field {
   /** One line of words, several lines, or a date with a time. Default: one line without a spelling check. */
   readonly input?: 'prose' | 'lines' | 'time';
   readonly hint?: string;
+  /** The key of the field in the `FormData` of its form. */
+  readonly name?: string;
+  readonly lengthMax?: number;
   /** What applies while the field is empty. */
   readonly placeholder?: string;
   readonly suggestions?: readonly string[];
@@ -24,6 +27,8 @@ export interface Field {
   readonly choices?: Readonly<Record<string, string>>;
   /** Whether the field is under "More settings". */
   readonly isAdvanced?: boolean;
+  /** Its heading under "More settings". */
+  readonly section?: string;
   /** A key without which this field is neither shown nor stored. */
   readonly needs?: string;
   /** Chooses among several `keys`. */
@@ -73,6 +78,10 @@ export const duration = (text: string) =>
     .replace(/(?<=\D) +| +(?=\D)/g, '');
 const isCron = (text: string) => /^@|\*|^(\S+\s+){4}/.test(text);
 
+const under = (section: string) => ({ section, isAdvanced: true });
+const [answer, certificate, timing] = [under('Answer'), under('Certificate'), under('Timing')];
+const [origin, description] = [under('Where it is checked from'), under('Notes and labels')];
+
 const title: Field = {
   label: 'Title',
   keys: ['title'],
@@ -83,7 +92,7 @@ export const nameField: Field = {
   label: 'Name',
   keys: ['name'],
   hint: 'For links, files and commands. It cannot be changed later.',
-  isAdvanced: true,
+  ...description,
   parse: (text) => text.replace(/\s+/g, '-'),
 };
 
@@ -98,13 +107,39 @@ const interval: Field = {
 /** `ReceiverSwitches` shows this field. */
 export const receiversField: Field = { label: 'Who is told', keys: ['receivers'], parse: list };
 
+export const groupField: Field = {
+  label: 'Group',
+  keys: ['labels.group'],
+  hint: 'Its heading in the lists and on the overview. Customers do not see it.',
+};
+
+/** All labels but `group`, which has its own field. */
+const otherLabels: Compound = {
+  split(value) {
+    const { group, ...others } = Object(value);
+    return { Group: group, Labels: itemsOf(others).join(', ') };
+  },
+  join({ Group = '', Labels = '' }, stored) {
+    const pairs = list(Labels, stored).map((pair) => [...pair.split(/\s*[=:]\s*(.*)/), '']);
+    return { ...Object.fromEntries(pairs), ...(Group.trim() && { group: Group.trim() }) };
+  },
+  mistakes: () => ({}),
+};
+
 const labels: Field = {
   label: 'Labels',
   keys: ['labels'],
   hint: 'Such as team=shop, tier=1. Labels can decide who is notified.',
-  isAdvanced: true,
-  parse: (text, stored) =>
-    Object.fromEntries(list(text, stored).map((pair) => [...pair.split(/\s*[=:]\s*(.*)/), ''])),
+  compound: otherLabels,
+  ...description,
+};
+
+const notes = { label: 'Notes', hint: 'Shown on its page, and in the messages about it.', ...description };
+
+export const requiredTextField: Field = {
+  label: 'Text that the page must contain',
+  keys: ['checks.0.assert.body'],
+  parse: textOrList,
 };
 
 const targetFields: readonly Field[] = [
@@ -114,27 +149,27 @@ const targetFields: readonly Field[] = [
     keys: ['checks.0.failures_before_critical'],
     hint: 'Automatic repeats a failed check after 3 seconds. With a number, the repeats wait for the next check.',
     placeholder: 'automatic',
-    isAdvanced: true,
+    ...timing,
     parse: number,
   },
-  { label: 'Timeout', keys: ['checks.0.timeout'], placeholder: '10s', isAdvanced: true, parse: duration },
+  { label: 'Timeout', keys: ['checks.0.timeout'], placeholder: '10s', ...timing, parse: duration },
   {
     label: 'Check from these hosts',
     keys: ['from.select.node'],
     hint: 'If only some hosts can reach it, such as office-1, berlin-*. For localhost, rollcall fills in the host that serves this page.',
-    isAdvanced: true,
+    ...origin,
     parse: list,
   },
-  { label: 'Check from this site', keys: ['from.site'], isAdvanced: true },
+  { label: 'Check from this site', keys: ['from.site'], ...origin },
+  { ...notes, keys: ['checks.0.notes'] },
   labels,
-  { label: 'Notes', keys: ['checks.0.notes'], isAdvanced: true },
   nameField,
 ];
 
 const newTarget = (id: string) => ({ checks: [{ id, interval: '30s' }] });
 
-const json = { keys: ['checks.0.assert.json'], compound: jsonAssertion, isAdvanced: true };
-const login = { keys: ['checks.0.header.Authorization'], compound: authorization, isAdvanced: true };
+const json = { keys: ['checks.0.assert.json'], compound: jsonAssertion, ...answer };
+const login = { keys: ['checks.0.header.Authorization'], compound: authorization, ...under('Login') };
 
 const website: Form = {
   noun: 'website',
@@ -149,13 +184,22 @@ const website: Form = {
       parse: (text) => (/^\w+:?\/\/|^https?:/i.test(text) ? text : `https://${text}`),
     },
     title,
+    groupField,
     interval,
-    { label: 'Text that the page must contain', keys: ['checks.0.assert.body'], parse: textOrList },
+    requiredTextField,
     {
       label: 'Text that the page must not contain',
       keys: ['checks.0.assert.body_not'],
-      isAdvanced: true,
+      ...answer,
       parse: textOrList,
+    },
+    {
+      label: 'Accepted status codes',
+      keys: ['checks.0.assert.status'],
+      hint: 'Such as 200-299, 401.',
+      placeholder: '200-299',
+      ...answer,
+      parse: (text) => list(text).map(number),
     },
     { ...json, label: 'JSON path', hint: 'If the answer is JSON: such as status, or checks[0].state.' },
     {
@@ -163,14 +207,6 @@ const website: Form = {
       label: 'JSON value',
       hint: 'What must be at that path, such as ok, true or 3. A condition such as {"max": 100} also works.',
       placeholder: 'any value',
-    },
-    {
-      label: 'Accepted status codes',
-      keys: ['checks.0.assert.status'],
-      hint: 'Such as 200-299, 401.',
-      placeholder: '200-299',
-      isAdvanced: true,
-      parse: (text) => list(text).map(number),
     },
     {
       ...login,
@@ -188,14 +224,14 @@ const website: Form = {
       keys: ['checks.0.assert.certificate_days.warning'],
       hint: 'A number of days, or 0 for no warning. Automatic is 21 days, or a quarter of the lifetime if that is less.',
       placeholder: 'automatic',
-      isAdvanced: true,
+      ...certificate,
       parse: number,
     },
     {
       label: 'Accept an invalid certificate',
       keys: ['checks.0.tls_skip_verify'],
       isCheckbox: true,
-      isAdvanced: true,
+      ...certificate,
       parse: () => true,
     },
     ...targetFields,
@@ -215,6 +251,7 @@ const device: Form = {
       keyFor: (text) => (/^[^:]*:[^:]*$|\]:/.test(text) ? 'checks.0.tcp' : 'checks.0.icmp'),
     },
     title,
+    groupField,
     interval,
     ...targetFields,
   ],
@@ -226,6 +263,7 @@ const cronJob: Form = {
   initial: {},
   fields: [
     { ...title, isRequired: true },
+    groupField,
     {
       label: 'Schedule',
       keys: ['cron', 'every'],
@@ -251,8 +289,8 @@ const cronJob: Form = {
       parse: duration,
     },
     receiversField,
+    { ...notes, keys: ['notes'] },
     labels,
-    { label: 'Notes', keys: ['notes'], isAdvanced: true },
     nameField,
   ],
 };
@@ -265,7 +303,7 @@ export const forms: ReadonlyMap<string, Form> = new Map([
 ]);
 
 /** For a target with another type of check, which only `apply --for-page` and the HTTP API can add. */
-export const otherTarget: Form = { ...device, fields: [title, interval, ...targetFields] };
+export const otherTarget: Form = { ...device, fields: [title, groupField, interval, ...targetFields] };
 
 /** For those of the other types that have an address. */
 export const addressForms = Object.entries({

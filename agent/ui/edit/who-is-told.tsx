@@ -25,7 +25,7 @@ export function WhoIsTold({ node }: { node: string }) {
   const told = choice.Receivers.filter(({ Told, Routed }) => Told || Routed);
   if (told.length === 0) return <p class="banner warn">Nobody is told when it fails.</p>;
   return (
-    <p>
+    <p class="aside">
       Told when it fails: {told.map(({ Name, Routed }) => Name + (Routed ? ' (by a route)' : '')).join(', ')}
     </p>
   );

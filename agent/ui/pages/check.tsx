@@ -2,6 +2,7 @@ import type { ListedCheck } from '../../../proto/schema/lists.ts';
 import { hasRuns, useCheckFigures, useList, useProblems } from '../data/lists.ts';
 import { CheckHistory } from '../history/history.tsx';
 import { Values } from '../history/values.tsx';
+import { Address, Labels, Notes } from '../parts/about.tsx';
 import { Acknowledge } from '../parts/acknowledge.tsx';
 import { Actions, MaintenanceBanner } from '../parts/actions.tsx';
 import { ResultAge, resultText } from '../parts/check-list.tsx';
@@ -54,7 +55,10 @@ export function CheckPage({ node, id }: { node: string; id: string }) {
           )}
           <a href={nodeHref(node)}>{nodeTitle ?? node}</a>
         </span>
+        {check?.Address && <Address text={check.Address} />}
       </p>
+      <Notes texts={[check?.Notes ?? '']} />
+      {check && <Labels list="checks" labels={check.Labels} tags={check.Tags} />}
       {isFailed && (
         <p class="banner bad">
           <a href={nodeHref(node)}>{node}</a> does not respond: this check has no new results.
@@ -76,7 +80,6 @@ export function CheckPage({ node, id }: { node: string; id: string }) {
           />
           {check.NodeKind === 'job' && <Job name={node} />}
           <NewestResult check={check} />
-          {check.Notes !== '' && <p>{check.Notes}</p>}
           {check.NodeKind === 'target' && <TargetAgents target={node} check={id} />}
           <Values checks={[check]} />
         </>

@@ -104,7 +104,14 @@ export function Checks() {
       title="Checks"
       list="checks"
       countOf={(count) => countText(count, 'check')}
-      table={(rows) => <Table rows={rows} keyOf={({ Node, ID }) => `${Node} ${ID}`} columns={checkColumns} />}
+      table={(rows) => (
+        <Table
+          rows={rows}
+          keyOf={({ Node, ID }) => `${Node} ${ID}`}
+          groupOf={({ Labels }) => Labels.group}
+          columns={checkColumns}
+        />
+      )}
     />
   );
 }

@@ -1,14 +1,15 @@
-import type { ListedNode } from '../../../proto/schema/lists.ts';
+import type { ListedCheck, ListedNode } from '../../../proto/schema/lists.ts';
 import { shutdownText } from '../../../proto/text/shutdown-text.ts';
 import { kindTitles } from '../../api/text/report.ts';
 import { useList } from '../data/lists.ts';
 import { mayEdit } from '../data/rights.ts';
-import { DefinitionActions } from '../edit/definition.tsx';
+import { DefinitionActions, DefinitionDetails } from '../edit/definition.tsx';
 import { WhoIsTold } from '../edit/who-is-told.tsx';
 import { FailureStorySection } from '../history/failure.tsx';
 import { AvailabilityHistory } from '../history/history.tsx';
 import { RecordedEvents } from '../history/recorded-events.tsx';
 import { TargetValues, Values } from '../history/values.tsx';
+import { Address, Labels, Notes } from '../parts/about.tsx';
 import { CheckList } from '../parts/check-list.tsx';
 import { KeyFigures } from '../parts/figures.tsx';
 import { Job } from '../parts/job.tsx';
@@ -22,7 +23,7 @@ import { Since, When } from '../parts/since.tsx';
 import { Status } from '../parts/status.tsx';
 import { TargetAgents } from '../parts/target-agents.tsx';
 import { serviceHref } from '../route.ts';
-import { ownServices } from '../text/names.ts';
+import { kindLists, ownServices } from '../text/names.ts';
 import { resourceRank } from '../text/resources.ts';
 import { useTabTitle } from '../title.ts';
 
@@ -39,8 +40,6 @@ export function NodePage({ name }: { name: string }) {
   const [node] = found.Rows;
   const version = `${node?.Status} ${node?.Since}`;
   const isTarget = node?.Kind === 'target';
-  const owned = isTarget || node?.Kind === 'job' ? checks?.Rows : [];
-  const notes = owned?.map(({ ID, Notes }) => (ID.startsWith('_') ? '' : Notes));
   const measuring = checks?.Rows.toSorted((a, b) => resourceRank(a) - resourceRank(b)) ?? [];
   return (
     <>
@@ -48,9 +47,8 @@ export function NodePage({ name }: { name: string }) {
       {node === undefined ? (
         <p>There is no host, site, website, device or cron job with this name now.</p>
       ) : (
-        <Summary node={node} />
+        <Summary node={node} checks={checks?.Rows ?? []} />
       )}
-      {[...new Set(notes)].map((text) => text && <p key={text}>{text}</p>)}
       {node?.Remote !== undefined && <RemoteConnection host={name} />}
       {node?.State === 'alive' && node.Kind === 'host' && <Resources host={name} />}
       <ProblemList selection={{ node: name }} />
@@ -74,7 +72,6 @@ export function NodePage({ name }: { name: string }) {
           <SiteMembers site={name} kind="job" />
         </>
       )}
-      {node !== undefined && <Services node={node} />}
       {checks !== undefined && checks.Matching > 0 && node?.Kind !== 'job' && (
         <section>
           <h2>Checks</h2>
@@ -89,30 +86,33 @@ export function NodePage({ name }: { name: string }) {
       {node?.Kind === 'target' && <TargetAgents target={name} version={version} />}
       {node?.State !== 'failed' && <FailureStorySection node={name} isFailed={false} />}
       <RecordedEvents params={{ node: name }} />
+      {(isTarget || node?.Kind === 'job') && <DefinitionDetails name={name} />}
     </>
   );
 }
 
-function Summary({ node }: { node: ListedNode }) {
-  const { Name, State, Address, Meta } = node;
+function Summary({ node, checks }: { node: ListedNode; checks: readonly ListedCheck[] }) {
+  const { Name, Kind, State, Addresses = [] } = node;
+  const isDefined = Kind === 'target' || Kind === 'job';
+  const addresses = [...new Set([...Addresses, node.Address])].filter(Boolean);
+  // Only with one check is it known since when a node that is alive has had its status.
+  const only = isDefined && checks.length === 1 && checks[0]!.Status === node.Status ? checks[0] : undefined;
+  const since = State === 'alive' ? only?.Since : node.Since;
   return (
     <>
       <p class="lead">
-        <Status status={node.Status} /> {State !== 'alive' && <Since ms={Date.parse(node.Since)} />}
-        <span class="quiet">
-          {kindTitles[node.Kind]}
-          {node.Title && node.Title !== Name && ` · ${Name}`}
-          {Address && ` · ${Address}`}
-          {Object.entries(Meta).map(([key, value]) => value && ` · ${key}=${value}`)}
-        </span>
+        <Status status={node.Status} /> {since && <Since ms={Date.parse(since)} />}
+        {(Kind !== 'target' || addresses.length === 0) && <span class="quiet">{kindTitles[Kind]}</span>}
+        {addresses.map((text) => (
+          <Address key={text} text={text} />
+        ))}
       </p>
-      {(node.Kind === 'target' || node.Kind === 'job') && <WhoIsTold node={Name} />}
+      {isDefined && <Notes texts={checks.map(({ ID, Notes }) => (ID.startsWith('_') ? '' : Notes))} />}
+      <Labels list={kindLists[Kind].page} labels={{ ...node.Meta, ...node.Labels }} />
+      <Services node={node} />
+      {isDefined && <WhoIsTold node={Name} />}
       {(node.Status === 'shutdown' || node.Status === 'missing') && <Absence node={node} />}
-      {mayEdit.value && (node.Kind === 'target' || node.Kind === 'job') ? (
-        <DefinitionActions node={node} />
-      ) : (
-        <NodeActions node={node} />
-      )}
+      {mayEdit.value && isDefined ? <DefinitionActions node={node} /> : <NodeActions node={node} />}
     </>
   );
 }

@@ -5,6 +5,7 @@ import { useList } from '../data/lists.ts';
 import { AvailabilityHistory } from '../history/history.tsx';
 import { RecordedEvents } from '../history/recorded-events.tsx';
 import { Values } from '../history/values.tsx';
+import { Labels } from '../parts/about.tsx';
 import { Actions, MaintenanceBanner } from '../parts/actions.tsx';
 import { CheckList } from '../parts/check-list.tsx';
 import { usePager } from '../parts/pager.tsx';
@@ -13,7 +14,7 @@ import { SearchBar, searchParams } from '../parts/search.tsx';
 import { Since } from '../parts/since.tsx';
 import { Status } from '../parts/status.tsx';
 import { href, nodeHref } from '../route.ts';
-import { listText, serviceTitle } from '../text/names.ts';
+import { serviceTitle } from '../text/names.ts';
 
 /** Number of instances per page. It is small because each instance requests the history of its checks. */
 const instancesPerPage = 10;
@@ -34,12 +35,13 @@ export function ServicePage({ name }: { name: string }) {
       {service === undefined ? (
         <p>There is no service with this name now.</p>
       ) : (
-        <p class="lead">
-          <Status status={service.Status} /> {service.Healthy} of {service.Expected} instances are healthy
-          {service.TagCount > 0 && (
-            <span class="quiet">Tags: {listText(service.Tags, service.TagCount)}</span>
-          )}
-        </p>
+        <>
+          <p class="lead">
+            <Status status={service.Status} /> <span class="quiet">Service</span> {service.Healthy} of{' '}
+            {service.Expected} instances are healthy
+          </p>
+          <Labels list="services" tags={service.Tags} />
+        </>
       )}
       {name === consulServiceName && (
         <p>

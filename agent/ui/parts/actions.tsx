@@ -8,6 +8,8 @@ import type { NodeCheckRun } from '../../api/http/ui/node-actions-schemas.ts';
 import { type Params, request, userKey, withParams } from '../data/api.ts';
 import { mayChangeNodes, mayMaintain, maySilence, userName } from '../data/rights.ts';
 import { reloadSilences } from '../data/silences.ts';
+import { FieldInput } from '../edit/field.tsx';
+import type { Field } from '../edit/forms.ts';
 import { formatTime } from '../text/time.ts';
 
 const lengths = {
@@ -176,14 +178,24 @@ export function ChangeButton({
   );
 }
 
+/** A field that its form reads with `FormData`. The browser refuses to submit the form while it is empty. */
+function RequiredInput({ initial = '', ...field }: Omit<Field, 'keys'> & { initial?: string }) {
+  const [text, setText] = useState(initial);
+  return (
+    <FieldInput field={{ ...field, keys: [], isRequired: true }} text={text} mistake="" onInput={setText} />
+  );
+}
+
 /** Asks for the user's name, unless the token has one. */
 export function NameField() {
   if (userName.value !== '') return <input type="hidden" name="by" value={userName.value} />;
   return (
-    <label>
-      Your name{' '}
-      <input name="by" required maxLength={100} defaultValue={localStorage.getItem(userKey) ?? ''} />
-    </label>
+    <RequiredInput
+      label="Your name"
+      name="by"
+      lengthMax={100}
+      initial={localStorage.getItem(userKey) ?? ''}
+    />
   );
 }
 
@@ -207,29 +219,21 @@ function ReasonForm({
   kind: 'silence' | 'maintenance';
   onSubmit: (fields: Fields) => void;
 }) {
-  const [length, setLength] = useState('2h');
+  const choices = { ...lengths, ...(kind === 'maintenance' && { '': 'as long as nobody ends it' }) };
   const submit = (event: SubmitEvent) => {
     event.preventDefault();
     const data = new FormData(event.currentTarget as HTMLFormElement);
-    onSubmit({ reason: String(data.get('reason') ?? '').trim(), by: rememberName(data), length });
+    onSubmit({
+      reason: String(data.get('reason') ?? '').trim(),
+      by: rememberName(data),
+      length: String(data.get('length')),
+    });
   };
   return (
     <form onSubmit={submit}>
       <p class="quiet">{effects[kind]}</p>
-      <label>
-        For{' '}
-        <select name="length" value={length} onChange={(event) => setLength(event.currentTarget.value)}>
-          {Object.entries(lengths).map(([value, name]) => (
-            <option key={value} value={value}>
-              {name}
-            </option>
-          ))}
-          {kind === 'maintenance' && <option value="">as long as nobody ends it</option>}
-        </select>
-      </label>
-      <label>
-        Reason <input name="reason" required maxLength={500} />
-      </label>
+      <RequiredInput label="For" name="length" choices={choices} initial="2h" />
+      <RequiredInput label="Reason" name="reason" input="prose" lengthMax={500} />
       <NameField />
       <button type="submit">{kind === 'silence' ? 'Silence' : 'Start maintenance'}</button>
     </form>

@@ -13,6 +13,8 @@ import { Choice, SearchBar, searchParams } from './search.tsx';
 import { Status } from './status.tsx';
 
 const pageRows = 100;
+/** Each open group needs a request of its own. The worst groups are first. */
+const openGroupsMax = 6;
 const choicesEveryMs = 60_000;
 
 interface Props<Name extends keyof Rows> {
@@ -40,12 +42,14 @@ export function FilteredList<Name extends keyof Rows>({
   countOf,
   ...props
 }: Props<Name> & PageProps) {
+  // The tables of nodes and checks always have the headings of the label `group`.
+  const isChoice = (key: string) => key !== 'group' || props.list === 'services';
   const params = {
     ...searchParams(),
     kind: query('kind'),
     tag: query('tag'),
     label: query('label'),
-    group: query('group'),
+    group: isChoice(query('group')) ? query('group') : '',
     output: 0,
     ...fixed,
   };
@@ -54,7 +58,7 @@ export function FilteredList<Name extends keyof Rows>({
   const choicesPath = withParams(`/v1/lists/${props.list}`, { kind: fixed.kind, limit: 0, choices: true });
   const [choices] = usePolled<ListPage<never>>(choicesPath, choicesEveryMs);
   const { Tags, Labels, LabelKeys } = (typeof choices === 'object' && choices.Choices) || {};
-  const keys = [...(Tags?.Count ? ['tag'] : []), ...(LabelKeys?.Values ?? [])];
+  const keys = [...(Tags?.Count ? ['tag'] : []), ...(LabelKeys?.Values ?? [])].filter(isChoice);
   if (found?.Total === 0 && empty) {
     return (
       <>
@@ -83,7 +87,7 @@ export function FilteredList<Name extends keyof Rows>({
         <Choice
           name="group"
           label="Group by"
-          none="No groups"
+          none="Group by …"
           prefix="Group by "
           options={keys}
           count={LabelKeys?.Count}
@@ -93,8 +97,14 @@ export function FilteredList<Name extends keyof Rows>({
         {found === undefined ? 'Loading …' : matchingText(found, countOf(found.Total))}
       </p>
       {found !== undefined && found.Rows.length > 0 && props.table(found.Rows)}
-      {found?.Groups.map((group) => (
-        <Group key={group.Name} group={group} params={{ ...params, 'in-group': group.Name }} {...props} />
+      {found?.Groups.map((group, at) => (
+        <Group
+          key={group.Name}
+          startsOpen={at < openGroupsMax}
+          group={group}
+          params={{ ...params, 'in-group': group.Name }}
+          {...props}
+        />
       ))}
       {pager.buttons(params.group === '' ? found?.Matching : found?.GroupCount)}
     </>
@@ -110,13 +120,14 @@ function matchingText({ Matching, Total }: ListPage<unknown>, all: string): stri
 
 function Group<Name extends keyof Rows>({
   group,
+  startsOpen,
   ...props
-}: Props<Name> & { group: ListPage<never>['Groups'][number]; params: Params }) {
-  const [isOpen, setOpen] = useState(false);
+}: Props<Name> & { group: ListPage<never>['Groups'][number]; startsOpen: boolean; params: Params }) {
+  const [isOpen, setOpen] = useState(startsOpen);
   return (
-    <details class="group" onToggle={(event) => setOpen(event.currentTarget.open)}>
+    <details class="group" open={isOpen} onToggle={(event) => setOpen(event.currentTarget.open)}>
       <summary>
-        <Status status={group.Status} short /> <b>{group.Name}</b>{' '}
+        <Status status={group.Status} short /> <b>{group.Name.replace(/^group=/, '')}</b>{' '}
         <span class="quiet">
           {group.Passing.toLocaleString()} of {group.Count.toLocaleString()} passing
         </span>

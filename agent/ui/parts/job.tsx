@@ -28,7 +28,7 @@ export function Job({ name, version }: { name: string; version?: string }) {
   ] as const;
   return (
     <>
-      <section>
+      <section class="panel">
         <h2>Schedule</h2>
         <dl class="facts">
           <dt>Runs</dt>

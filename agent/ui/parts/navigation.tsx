@@ -1,31 +1,44 @@
-/** The links to all pages. On a phone, the pages that are needed less often are behind a button. */
+/** The header: the mark, and one row of links. The pages that do not fit, or are seldom needed, are under "More". */
 import { signal } from '@preact/signals';
-import { useEffect, useState } from 'preact/hooks';
+import { useEffect } from 'preact/hooks';
 import type { NodeKind } from '../../../proto/schema/node-kind.ts';
 import { isReadOnly } from '../data/api.ts';
 import { problemCounts } from '../data/lists.ts';
 import { isStale } from '../data/live.ts';
 import { mayEdit } from '../data/rights.ts';
+import { status } from '../data/status.ts';
+import { markUrl } from '../mark.ts';
 import { href, path } from '../route.ts';
 import { kindLists } from '../text/names.ts';
+import { Menu } from './menu.tsx';
 import { toneOf } from './status.tsx';
 
-const mainPages = [
-  { page: '', title: 'Overview' },
-  kindLists.host,
-  kindLists.target,
-  kindLists.job,
-  { page: 'services', title: 'Services' },
-];
+interface Entry {
+  readonly page: string;
+  readonly title: string;
+  /** The width of the window from which the entry is in the row. Default: it is always under "More". */
+  readonly fromRem?: number;
+}
+
 const named = (title: string) => ({ page: title.toLowerCase(), title });
-const otherPages = [
-  ...['Checks', 'Events', 'Report'].map(named),
+const entries: readonly Entry[] = [
+  { page: '', title: 'Overview', fromRem: 0 },
+  { ...kindLists.target, title: 'Websites', fromRem: 23 },
+  { ...kindLists.host, fromRem: 29 },
+  { ...kindLists.job, fromRem: 35 },
+  { ...named('Services'), fromRem: 48 },
   // "Notices" would be mistaken for "Notifications".
-  { page: 'notices', title: 'Status page' },
-  ...['Notifications', 'Locks', 'Cluster'].map(named),
+  { page: 'notices', title: 'Status page', fromRem: 56 },
+  ...['Maintenance', 'Notifications', 'Events', 'Report', 'Checks', 'Locks', 'Cluster'].map(named),
 ];
 
-function isOffered({ page }: { page: string }): boolean {
+const measureRem = () => innerWidth / Number.parseFloat(getComputedStyle(document.documentElement).fontSize);
+const widthRem = signal(measureRem());
+addEventListener('resize', () => {
+  widthRem.value = measureRem();
+});
+
+function isOffered({ page }: Entry): boolean {
   return page === 'notices' ? mayEdit.value : page !== 'locks' || !isReadOnly.value;
 }
 
@@ -41,10 +54,9 @@ export function useKindInNavigation(kind: NodeKind | undefined): void {
   }, [kind]);
 }
 
-export function Navigation() {
-  const [isOpen, setOpen] = useState(false);
+export function Header() {
   const current = shownKind.value ? kindLists[shownKind.value].page : (path.value[0] ?? '');
-  const link = ({ page, title }: { page: string; title: string }) => (
+  const link = ({ page, title }: Entry) => (
     <a
       key={page}
       href={page === '' ? href() : href(page)}
@@ -54,14 +66,24 @@ export function Navigation() {
       {page === '' && <ProblemBadge />}
     </a>
   );
+  const offered = entries.filter(isOffered);
+  const inRow = offered.filter(({ fromRem = Infinity }) => fromRem <= widthRem.value);
+  const others = offered.filter((entry) => !inRow.includes(entry));
+  const datacenter = status.value?.Datacenter;
   return (
-    <nav aria-label="Pages">
-      {mainPages.map(link)}
-      <button type="button" aria-expanded={isOpen} onClick={() => setOpen(!isOpen)}>
-        More
-      </button>
-      <div>{otherPages.filter(isOffered).map(link)}</div>
-    </nav>
+    <header>
+      <a class="brand" href={href()} aria-label="rollcall">
+        <img src={markUrl()} alt="" /> <span>rollcall</span>
+      </a>
+      <nav aria-label="Pages">
+        {inRow.map(link)}
+        <Menu label="More" isCurrent={others.some(({ page }) => page === current)}>
+          {others.map(link)}
+        </Menu>
+      </nav>
+      {/* The default name tells nothing. */}
+      {datacenter !== 'dc1' && <span class="datacenter quiet">{datacenter}</span>}
+    </header>
   );
 }
 

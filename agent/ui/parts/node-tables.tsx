@@ -50,6 +50,7 @@ export function NodeTable({
       layout={`figures ${kind}`}
       rows={rows}
       keyOf={(node) => node.Name}
+      groupOf={({ Labels, Meta }) => Labels?.group ?? Meta.group}
       columns={{ Name, ...figures[kind] }}
     />
   );
@@ -69,7 +70,13 @@ export function NetworkCheckTable({ rows }: { rows: readonly ListedCheck[] }) {
     ...networkColumns,
   };
   return (
-    <Table layout="figures target" rows={rows} keyOf={({ Node, ID }) => `${Node} ${ID}`} columns={columns} />
+    <Table
+      layout="figures target"
+      rows={rows}
+      keyOf={({ Node, ID }) => `${Node} ${ID}`}
+      groupOf={({ Labels }) => Labels.group}
+      columns={columns}
+    />
   );
 }
 
@@ -102,6 +109,7 @@ function noteOf({
   Since: since,
   ShutdownUnconfirmed,
   Address,
+  Addresses = [],
   Remote,
   Figures,
 }: ListedNode): ComponentChildren {
@@ -116,7 +124,7 @@ function noteOf({
   if (Failing && Kind === 'site') return `reachable, but ${Failing.Name} is ${status}`;
   if (Failing) return `${Failing.Name} is ${status}`;
   if (status === 'pending') return 'waiting for a result';
-  if (Kind !== 'host') return Address;
+  if (Kind !== 'host') return Addresses[0]?.replace(/^https?:\/\/|\/$/g, '') ?? Address;
   const place = Remote && (Remote.Site ? `in ${Remote.Site}` : 'remote');
   return [place, CheckCount > 0 && countText(CheckCount, 'check')].filter(Boolean).join(', ');
 }

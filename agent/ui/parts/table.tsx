@@ -1,5 +1,6 @@
 /** A table. On a phone, each row is laid out on several lines, so that no column is out of view. */
 import type { ComponentChildren } from 'preact';
+import { groupsIn } from '../text/groups.ts';
 import { useMore } from './more.tsx';
 
 /**
@@ -13,9 +14,11 @@ export interface TableProps<Item> {
   readonly columns: Columns<Item>;
   /** CSS classes for another layout than the default. */
   readonly layout?: string;
+  /** Returns the label `group` of a row. If any row has one, the rows get headings. */
+  readonly groupOf?: (item: Item) => string | undefined;
 }
 
-export function Table<Item>({ rows, keyOf, columns, layout }: TableProps<Item>) {
+export function Table<Item>({ rows, keyOf, columns, layout, groupOf }: TableProps<Item>) {
   const { shown, more } = useMore(rows);
   return (
     <>
@@ -27,17 +30,26 @@ export function Table<Item>({ rows, keyOf, columns, layout }: TableProps<Item>) 
             ))}
           </tr>
         </thead>
-        <tbody>
-          {shown.map((row) => (
-            <tr key={keyOf(row)}>
-              {Object.entries(columns).map(([name, cell]) => (
-                <td key={name} data-column={name}>
-                  {cell(row)}
-                </td>
-              ))}
-            </tr>
-          ))}
-        </tbody>
+        {groupsIn(shown, groupOf).map(([group, members], _, all) => (
+          <tbody key={group}>
+            {(group !== '' || all.length > 1) && (
+              <tr class="heading">
+                <th scope="rowgroup" colSpan={Object.keys(columns).length}>
+                  {group || 'No group'}
+                </th>
+              </tr>
+            )}
+            {members.map((row) => (
+              <tr key={keyOf(row)}>
+                {Object.entries(columns).map(([name, cell]) => (
+                  <td key={name} data-column={name}>
+                    {cell(row)}
+                  </td>
+                ))}
+              </tr>
+            ))}
+          </tbody>
+        ))}
       </table>
       {more}
     </>

@@ -24,8 +24,10 @@ import {
   pairs,
 } from './hosts.ts';
 import { byName, byWorst, cutText, type List, pageOf } from './page.ts';
+import { addressesOf } from './target-addresses.ts';
 
 const nodeServicesMax = 100;
+const nodeAddressesMax = 5;
 const instanceChecksMax = 20;
 const namesMax = 10_000;
 const namesPerStep = 256;
@@ -61,6 +63,7 @@ export function listChecks(
       check.serviceName,
       check.node,
       host.node.title ?? '',
+      addressesOf(host.target).get(check.id) ?? '',
       check.output,
       check.status,
     ],
@@ -72,7 +75,7 @@ export function listChecks(
 }
 
 function checkJson(host: Host, check: CheckRow, outputMax: number): ListedCheck {
-  const labels = Object.entries(labelsOf(check)).filter(([, value]) => typeof value === 'string');
+  const Address = addressesOf(host.target).get(check.id);
   return {
     Node: check.node,
     ...(host.node.title && { NodeTitle: host.node.title }),
@@ -82,16 +85,22 @@ function checkJson(host: Host, check: CheckRow, outputMax: number): ListedCheck 
     ID: check.id,
     Name: shownCheckName(check.name) || check.id,
     Type: check.type,
+    ...(Address && { Address }),
     Notes: cutText(check.notes, outputMax),
     ServiceID: check.serviceId,
     ServiceName: check.serviceName,
     Tags: check.serviceTags,
-    Labels: Object.fromEntries(labels),
+    Labels: labelsJson([check]),
     Status: rollcallStatus(check),
     Since: check.lastChange,
     Output: cutText(check.output, outputMax),
     ...maintenanceJson(host, check.serviceId),
   };
+}
+
+function labelsJson(checks: readonly CheckRow[]): Record<string, string> {
+  const labels = checks.flatMap((check) => Object.entries(labelsOf(check)));
+  return Object.fromEntries(labels.filter(([, value]) => typeof value === 'string'));
 }
 
 /** Returns the node's metadata and the labels of the given checks, each as `key=value`. */
@@ -107,7 +116,13 @@ function serviceNamesOf({ services, absence }: Host): readonly string[] {
 
 const nodeList: List<Host, ListedNode> = {
   statusOf: nodeStatus,
-  textsOf: (host) => [host.node.name, host.node.title ?? '', host.node.address, ...serviceNamesOf(host)],
+  textsOf: (host) => [
+    host.node.name,
+    host.node.title ?? '',
+    host.node.address,
+    ...addressesOf(host.target).values(),
+    ...serviceNamesOf(host),
+  ],
   tagsOf: ({ services }) => services.flatMap(({ tags }) => tags),
   labelsOf: (host) => labelsIn(host, host.checks),
   rowOf: (host) => {
@@ -116,7 +131,11 @@ const nodeList: List<Host, ListedNode> = {
       Name: host.node.name,
       ...(host.node.title && { Title: host.node.title }),
       Address: host.node.address,
+      ...(host.target && {
+        Addresses: [...new Set(addressesOf(host.target).values())].slice(0, nodeAddressesMax),
+      }),
       Meta: host.node.meta ?? {},
+      ...(['target', 'job'].includes(nodeKindOf(host.node)) && { Labels: labelsJson(host.checks) }),
       Kind: nodeKindOf(host.node),
       State: host.node.state,
       Since: nodeSinceOf(host),

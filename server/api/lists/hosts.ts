@@ -20,6 +20,7 @@ import { nodeKindOf } from '../../../proto/schema/node-kind.ts';
 import { isoTime } from '../../../proto/text/iso-time.ts';
 import { sortedBy, sortKeyOf } from '../../../proto/text/node-title.ts';
 import { maintenanceEndWallMs } from '../../state/fsm/catalog/maintenance-limits.ts';
+import type { SourceRow } from '../../state/fsm/parsed-rows.ts';
 import type { AbsentNode } from '../../state/fsm/problems/state.ts';
 import { plannedReason } from '../../state/fsm/silences/maintenance.ts';
 import { siteOf } from '../../state/fsm/site-members.ts';
@@ -34,6 +35,8 @@ export interface Host {
   readonly absence: Absence | null;
   /** Set for a host that runs a remote agent. */
   readonly remote?: RemoteHost | undefined;
+  /** The stored definition of a target. */
+  readonly target?: SourceRow | undefined;
   readonly isInPlannedMaintenance?: boolean;
   readonly maintenanceLimits?: ReturnType<State['maintenanceLimits']['get']>;
 }
@@ -116,6 +119,7 @@ export function hostsOf(
         services,
         checks,
         absence: null,
+        target: row.appliedAs === 'targets' ? state.fleet.targets.get(name) : undefined,
         remote,
         isInPlannedMaintenance,
         maintenanceLimits,

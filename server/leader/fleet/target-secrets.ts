@@ -62,7 +62,7 @@ function hideWhole(value: unknown): unknown {
 }
 
 /** The rest of the URL is no secret, because every viewer sees it in the output of the check. */
-function hideInUrl(text: string): string {
+export function hideInUrl(text: string): string {
   if (!URL.canParse(text)) return hidden;
   const url = new URL(text);
   if (url.password !== '' && hasUnencodedPassword(text))

@@ -153,3 +153,17 @@ test('the form names the keys that it does not show', () => {
   expect(keysWithoutField(formOf('targets', target), target)).toEqual(['method', 'header.X-Key', 'checks.1']);
   for (const form of forms.values()) expect(keysWithoutField(form, form.initial)).toEqual([]);
 });
+
+test.each<[Record<string, string>, object | undefined]>([
+  [{ Group: 'Office' }, { group: 'Office', team: 'a' }],
+  [{ Group: '' }, { team: 'a' }],
+  [{ Labels: '' }, { group: 'Shop' }],
+  [
+    { Group: 'Office', Labels: 'team=b' },
+    { group: 'Office', team: 'b' },
+  ],
+  [{ Group: '', Labels: '' }, undefined],
+])('the group and the other labels are edited apart: %j', (edits, labels) => {
+  const job = { name: 'job', every: '1h', labels: { group: 'Shop', team: 'a' } };
+  expect(withEdits(formOf('cron_jobs', job), job, edits).labels).toEqual(labels);
+});

@@ -258,3 +258,24 @@ test('checks are selected by their type', () => {
   register(2, checkOf('ram', { type: 'memory' }));
   expect(checks({ types: ['load', 'memory'] })).toEqual(['web-2/ram']);
 });
+
+test.each([
+  [{ http: 'https://shop.test/cart?page=2' }, ['https://shop.test/cart?page=2']],
+  [{ http: 'https://ann:s3cret@shop.test/' }, ['https://shop.test/']],
+  [{ http: 'https://ann:p@ss/s3cret@shop.test/' }, ['https://shop.test/']],
+  [{ http: 'https://shop.test/?token=s3cret' }, ['https://shop.test/?token=(hidden)']],
+  [{ http: 'https://shop.test/s3cret', header: { 'X-Key': ['s3cret'] } }, ['https://shop.test/(hidden)']],
+  [{ http: `https://shop.test/$\{file:/s3cret}` }, []],
+  [{ args: ['probe', 'shop.test', 's3cret'] }, []],
+  [{ tcp: 'shop.test:22' }, ['shop.test:22']],
+  [{ icmp: 'shop.test' }, ['shop.test']],
+  [{ dns: 'shop.test' }, ['shop.test']],
+])('a target with %j shows and finds the addresses %j, and no secret', (check, Addresses) => {
+  const { harness, read } = cluster();
+  const labels = { group: 'Customers' };
+  harness.define({ targets: [{ name: 'one', labels, checks: [{ id: 'c', interval: '10s', ...check }] }] });
+  expect(read(listNodes, { node: 'one' }).Rows).toMatchObject([{ Addresses, Labels: labels }]);
+  const found = (text: string) => [read(listNodes, { text }).Matching, read(listChecks, { text }).Matching];
+  expect(found('shop.test')).toEqual([Addresses.length, Addresses.length]);
+  expect(found('s3cret')).toEqual([0, 0]);
+});
