@@ -2,6 +2,7 @@
 import type { CheckSpec } from '../../../proto/schema/definitions/check-types.ts';
 import { formatAddress } from '../../../proto/text/address.ts';
 import { secretHider } from '../../../proto/text/literal-secrets.ts';
+import { checksOf } from '../../leader/fleet/editor-keys.ts';
 import { hideInUrl } from '../../leader/fleet/target-secrets.ts';
 import { parsedOrNull, type SourceRow } from '../../state/fsm/parsed-rows.ts';
 
@@ -18,11 +19,15 @@ const known = new WeakMap<SourceRow, Addresses>();
 export function addressesOf(row: SourceRow | undefined): Addresses {
   if (row === undefined) return none;
   if (!known.has(row)) {
-    const hide = secretHider(JSON.parse(row.source));
-    const entries = (parsedOrNull('targets', row)?.checks ?? []).flatMap(({ definition: { id, spec } }) => {
-      const address = addressIn(spec);
-      return address === '' || /\$(\{|%7B)/.test(address) ? [] : [[id, String(hide(address))] as const];
-    });
+    const [, sources] = checksOf(JSON.parse(row.source));
+    const entries = (parsedOrNull('targets', row)?.checks ?? []).flatMap(
+      ({ definition: { id, spec } }, at) => {
+        // With the secrets of the other checks, an editor could add guesses and see which of them is hidden.
+        const hide = secretHider(sources[at]);
+        const address = addressIn(spec);
+        return address === '' || /\$(\{|%7B)/.test(address) ? [] : [[id, String(hide(address))] as const];
+      },
+    );
     known.set(row, new Map(entries));
   }
   return known.get(row)!;
