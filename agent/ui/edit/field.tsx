@@ -21,7 +21,7 @@ export const asSentence = (mistake: string) =>
  * Moves the focus to the first invalid field of `form`, or to a focusable alert, whenever `mistakes` is another value.
  * Opens each closed `details` that holds a mistake.
  */
-export function useMistakeFocus(form: RefObject<HTMLFormElement>, mistakes: unknown): void {
+export function useMistakeFocus(form: RefObject<HTMLFormElement | null>, mistakes: unknown): void {
   useLayoutEffect(() => {
     const places = form.current?.querySelectorAll<HTMLElement>('[aria-invalid=true], [role=alert][tabindex]');
     for (const place of places ?? []) place.closest('details')?.setAttribute('open', '');
