@@ -97,7 +97,7 @@ export const bond = checkTypeSchema({
   },
   spec({ bond: include = '', exclude = [] }, refuse) {
     if (!include.includes('*')) refuse('bond', 'must be a pattern with *, such as "*"');
-    return { pattern: { include, exclude } };
+    return { pattern: { include, exclude: exclude.map(String) } };
   },
 });
 
@@ -116,7 +116,7 @@ export const listeners = checkTypeSchema({
   },
   spec({ listeners: include = '', exclude = [] }, refuse) {
     if (!include.includes('*')) refuse('listeners', 'must be a pattern with *, such as "*"');
-    return { pattern: { include, exclude } };
+    return { pattern: { include, exclude: exclude.map(String) } };
   },
 });
 

@@ -11,6 +11,7 @@ import { isRecord } from '../../encoding/type-guards.ts';
  *
  *     'check.websocket': 2            a new check type
  *     'check.dns_type=HTTPS': 2       a new value of a key
+ *     'check.exclude=number': 2       a new type of a value
  *     'targets.from.zone': 2          a new key inside another one
  */
 export const keyLevels: Record<string, number> = {
@@ -35,6 +36,7 @@ export const keyLevels: Record<string, number> = {
   'targets.receivers': 5,
   'cron_jobs.receivers': 5,
   'check.listeners': 5,
+  'check.exclude=number': 5,
   'check.replaces_default=host-listeners': 5,
 };
 
@@ -44,7 +46,8 @@ export function levelOfKeys(subject: 'check' | 'targets' | 'cron_jobs' | 'notify
   for (const [entry, level] of Object.entries(keyLevels)) {
     const [path = '', value] = entry.split('=');
     const found = path.split('.').reduce(valuesOfKey, [{ [subject]: decoded }] as unknown[]);
-    if (found.some((each) => value === undefined || each === value)) needed = Math.max(needed, level);
+    if (found.some((each) => value === undefined || each === value || typeof each === value))
+      needed = Math.max(needed, level);
   }
   return subject === 'check' && namesNewKind(decoded) ? Math.max(needed, 4) : needed;
 }

@@ -33,14 +33,14 @@ export const kubernetes = checkTypeSchema({
   ) {
     const includeError = patternError(include);
     if (includeError) refuse('kubernetes', includeError);
-    for (const text of exclude) {
+    for (const text of exclude.map(String)) {
       const error = patternError(text);
       if (error) refuse('exclude', `has "${text}", which ${error}`);
     }
     if (kubeconfig !== '' && !kubeconfig.startsWith('/')) refuse('kubeconfig', 'must be an absolute path');
     if (graceMs < 5_000) refuse('kubernetes_grace', 'must be at least 5s');
     // Even a single name is a pattern, because a Deployment and a CronJob can share it.
-    const pattern: ItemPattern = { include, exclude };
+    const pattern: ItemPattern = { include, exclude: exclude.map(String) };
     return { pattern, kubeconfigFile: kubeconfig, graceMs };
   },
 });

@@ -16,7 +16,7 @@ export interface ItemPattern {
 export const excludeKey = z
   // A port is written as a number.
   .array(
-    z.union([z.string().min(1).max(1_024), z.int().transform(String)], {
+    z.union([z.string().min(1).max(1_024), z.int()], {
       error: 'must be a name or a pattern',
     }),
   )
@@ -33,10 +33,10 @@ export const excludeKey = z
  */
 export function patternOf(
   name: string,
-  exclude: readonly string[] | undefined,
+  exclude: readonly (string | number)[] | undefined,
   refuse: Refuse,
 ): { readonly pattern?: ItemPattern } {
-  if (name.includes('*')) return { pattern: { include: name, exclude: exclude ?? [] } };
+  if (name.includes('*')) return { pattern: { include: name, exclude: exclude?.map(String) ?? [] } };
   if (exclude !== undefined) refuse('exclude', `needs a pattern, but "${name}" has no *`);
   return {};
 }
