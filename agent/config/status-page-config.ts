@@ -5,6 +5,10 @@ import { localTimezone } from '../../proto/text/period.ts';
 
 export interface StatusPageConfig {
   readonly title: string;
+  readonly description?: string | undefined;
+  readonly link?: string | undefined;
+  /** A `data:` URL. */
+  readonly logo?: string | undefined;
   readonly timezone: string;
   /** Whether `ports.status_page` also serves the URLs to which cron jobs report. */
   readonly takesCronReports: boolean;
@@ -34,8 +38,10 @@ export function statusPageOf({
   groups = [],
   incidents = [],
   cron_reports: takesCronReports = false,
+  ...header
 }: StatusPageSettings): StatusPageConfig {
   return {
+    ...header,
     title,
     timezone,
     takesCronReports,
@@ -64,6 +70,9 @@ export function withAppliedPage(inFiles: StatusPageConfig | null, block: Applied
   return {
     ...inFiles,
     title: block.title ?? inFiles.title,
+    description: block.description ?? inFiles.description,
+    link: block.link ?? inFiles.link,
+    logo: block.logo ?? inFiles.logo,
     timezone: block.timezone ?? inFiles.timezone,
     groups: block.groups === undefined ? inFiles.groups : applied.groups,
     incidents: [...applied.incidents, ...ownNotes],

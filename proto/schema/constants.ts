@@ -160,6 +160,10 @@ export const editingLevel = 3;
 export const pageReceiversLevel = 4;
 /** The command level from which the web page can set the address and the time zone of messages. */
 export const messageSettingsLevel = 5;
+/** The command level from which the web page edits the status page, and that has a description, a link and a logo. */
+export const publishingLevel = 5;
+/** The keys of `status_page` that can belong to the web page. */
+export const editablePageKeys = ['title', 'description', 'link', 'logo', 'timezone', 'groups'] as const;
 /** The words for one definition of each kind in a sentence. */
 export const fleetKindNames = {
   fleet_checks: 'fleet check',

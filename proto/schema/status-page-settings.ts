@@ -1,14 +1,20 @@
 /** The block `status_page`, in the file of an agent and in a file for `rollcall apply`. */
 import { z } from 'zod';
+import { logoRule, readLogo } from '../text/logo.ts';
 import { Calendar, hasZone } from '../text/period.ts';
 import { noticeKinds } from './constants.ts';
 import { isTimezone } from './notify/hours.ts';
 
 /** Maximum length of the applied block as JSON, in characters. */
 export const appliedPageLengthMax = 256 * 1024;
-export const pageSizeMax = { groups: 20, entries: 50, noticeLength: 10_000 } as const;
+export const pageSizeMax = {
+  groups: 20,
+  entries: 50,
+  noticeLength: 10_000,
+  descriptionLength: 1_000,
+} as const;
 
-const name = z.string().min(1).max(200);
+const name = z.string().min(1).max(200, 'must have at most 200 characters');
 const utc = new Calendar('UTC');
 const timeError = {
   error: 'must be a date with a time, such as 2027-01-01 14:15 or 2027-01-01T14:15:00+01:00',
@@ -48,7 +54,7 @@ const group = z.strictObject({
   services: z
     .array(service)
     .min(1)
-    .max(pageSizeMax.entries)
+    .max(pageSizeMax.entries, `a group has at most ${pageSizeMax.entries} entries`)
     .describe('Services and nodes of the group, in the order of the page.'),
 });
 
@@ -76,13 +82,31 @@ const incident = z
 export const statusPageSchema = z
   .strictObject({
     title: name.describe('Title of the page; default: Status.'),
+    description: z
+      .string()
+      .max(pageSizeMax.descriptionLength, `must have at most ${pageSizeMax.descriptionLength} characters`)
+      .describe('Plain text below the title, such as how to reach your support.'),
+    link: z
+      .string()
+      .max(512)
+      .refine((url) => /^https?:\/\/[^\s/@\\]+(?:\/\S*)?$/i.test(url) && URL.canParse(url), {
+        error: 'must be an address such as https://example.com, without a password',
+      })
+      .describe('Address of your home page, to which the status page links.'),
+    logo: z
+      .string()
+      .refine((url) => readLogo(url) !== null, { error: `${logoRule}, written as data:image/png;base64,…` })
+      .describe('A PNG, JPEG or WebP image of at most 32 KiB, as `data:image/png;base64,…`.'),
     timezone: z
       .string()
       .refine(isTimezone, { error: 'must be a time zone such as Europe/Berlin' })
       .describe(
         'Time zone in which the days on the status page begin and end, and of times without a zone in `incidents`; default: the time zone of this host.',
       ),
-    groups: z.array(group).max(pageSizeMax.groups).describe('Groups of published services.'),
+    groups: z
+      .array(group)
+      .max(pageSizeMax.groups, `a page has at most ${pageSizeMax.groups} groups`)
+      .describe('Groups of published services.'),
     incidents: z.array(incident).max(100).describe('Notices for visitors about problems and planned work.'),
     cron_reports: z
       .boolean()

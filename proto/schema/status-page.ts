@@ -56,6 +56,9 @@ export type Incident = z.infer<typeof incident>;
 
 export const statusPage = z.object({
   Title: z.string(),
+  Description: z.string().optional(),
+  Link: z.string().optional().describe('Address of the home page.'),
+  Logo: z.string().optional().describe('URL of the logo, relative to the status page.'),
   Time: time,
   Timezone: z.string().describe('Of the days.'),
   Stale: z.boolean().describe("The servers cannot record changes, so every `Status` is ''."),

@@ -225,6 +225,51 @@ describeWithNamespace('editing on the web page', ['chromium'], () => {
     await see('Ada ended the notice “The target group cannot order”.');
   });
 
+  test('an operator publishes a website, and gives the status page a logo', async () => {
+    const editorsTab = page;
+    page = await browser.newPage();
+    page.on('pageerror', (error) => errors.push(error.message));
+    await page.addInitScript(`localStorage.setItem('rollcall-token', '${managementToken}')`);
+    await open('');
+    await press('Add a website');
+    await field('URL').fill(`http://${address}/shop`);
+    await field('Title').fill('Bike shop');
+    await field('Show on the status page').check();
+    await field('Public group').fill('Shopping');
+    await press('Save');
+    await see(/^Saved/);
+
+    await open('/notices');
+    await see('status-port.yaml');
+    await press('Edit the status page');
+    await field('Title').fill('Bikes & Co');
+    await field('Link home').fill('javascript:void 0');
+    await field('Logo').setInputFiles({
+      name: 'a.png',
+      mimeType: 'image/png',
+      buffer: Buffer.from('<svg/>'),
+    });
+    await see('That file was not taken');
+    const buffer = await page.screenshot({ clip: { x: 0, y: 0, width: 120, height: 48 } });
+    await field('Logo').setInputFiles({ name: 'a.png', mimeType: 'image/png', buffer });
+    await press('Save');
+    await seeMistake('Link home');
+    await photograph(page, 'status-settings');
+    expect(await findBarriers(page, 'dark', 'light')).toEqual([]);
+    await field('Link home').fill('https://bikes.example');
+    await page.keyboard.press('Enter');
+    await see('Bike shop');
+    await page.getByRole('link', { name: 'bikes.example' }).waitFor();
+    await page.waitForFunction('document.querySelector(".masthead img").naturalWidth === 120');
+    await photograph(page, 'status-preview');
+    expect(await findBarriers(page, 'dark', 'light')).toEqual([]);
+    await press('Edit the status page');
+    await press('Take off');
+    await page.getByRole('heading', { name: 'Shopping' }).waitFor({ state: 'detached' });
+    await page.close();
+    page = editorsTab;
+  });
+
   test('weekly maintenance is planned, announced, ended for today, and cancelled', async () => {
     const file = join(agent.folder, 'api.yaml');
     await writeFile(

@@ -43,6 +43,7 @@ import { gossipStatusRoutes } from './ui/gossip-status.ts';
 import { nodeActionRoutes } from './ui/node-actions.ts';
 import { ssoRoutes } from './ui/sso.ts';
 import { statusPageRoutes } from './ui/status-page.ts';
+import { statusSettingsRoutes } from './ui/status-settings.ts';
 
 /**
  * The route table. The router, the OpenAPI document and the response types that the CLI commands use
@@ -66,6 +67,7 @@ export const allRoutes = {
   ...clusterStatusRoutes,
   ...gossipStatusRoutes,
   ...statusPageRoutes,
+  ...statusSettingsRoutes,
   ...customerNoticeRoutes,
   ...checkValueRoutes,
   ...nodeActionRoutes,

@@ -35,7 +35,7 @@ export function command(io: Io): Command {
       new Option('--test', 'only run the new and changed checks once on their hosts').conflicts('dryRun'),
     )
     .option('--prune', 'remove what these files do not have, unless the web page owns it')
-    .option('--for-page', 'give the targets, cron jobs and receivers to the web page')
+    .option('--for-page', 'give targets, cron jobs, receivers and the status page to the web page')
     .option('--by <name>', 'the author, for the event (default: your user name)')
     .action(async (paths: string[], options: Options) => {
       if (paths.indexOf('-') !== paths.lastIndexOf('-'))

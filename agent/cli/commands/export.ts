@@ -40,11 +40,16 @@ export function command(io: Io): Command {
         // An empty list would say that nobody is to be notified.
         else delete notify.receivers;
       }
+      const page: Record<string, unknown> = Object(definitions.status_page);
+      const pageKeys = definitions.status_page === undefined ? [] : await statusKeysOfPage(api);
+      for (const key of options.onlyFiles ? pageKeys : []) delete page[key];
+      if (Object.keys(page).length === 0) delete definitions.status_page;
+      const taken = [...ofPage.map(({ Name }) => Name), ...pageKeys.map((key) => `status_page.${key}`)];
       if (Object.keys(notify).length === 0) delete definitions.notify;
       await io.print(toYaml(definitions, comments));
-      if (ofPage.length > 0 && !options.onlyFiles)
+      if (taken.length > 0 && !options.onlyFiles)
         await io.printError(
-          `note: if you apply this output, your file takes over ${stripControlChars(joinNames(ofPage.map(({ Name }) => Name)))} from the web page. To avoid that, export with --only-files.\n`,
+          `note: if you apply this output, your file takes over ${stripControlChars(joinNames(taken))} from the web page. To avoid that, export with --only-files.\n`,
         );
       const names = fleetKinds.flatMap((kind) =>
         (definitions[kind] ?? [])
@@ -68,6 +73,16 @@ async function definitionsOfPage(api: Api, { onlyFiles }: Options, hasReceivers:
   } catch (error) {
     // Release 1.1 does not have this route, and the export is complete without it.
     if (error instanceof HttpError && !onlyFiles) return [];
+    throw error;
+  }
+}
+
+async function statusKeysOfPage(api: Api): Promise<readonly string[]> {
+  try {
+    return (await api.json('/v1/status/settings')).FromPage;
+  } catch (error) {
+    // An agent of release 1.3 does not have this route, and before command level 5 the page owns no key.
+    if (error instanceof HttpError && [400, 404].includes(error.status)) return [];
     throw error;
   }
 }

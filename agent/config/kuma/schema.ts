@@ -46,7 +46,7 @@ export const kumaSchema = z.object({
   docker_host: table({ docker_type: text, docker_daemon: text }),
   notification: table({ name: text, is_default: number, config: text }),
   monitor_notification: table({ monitor_id: number, notification_id: number }),
-  status_page: table({ slug: text, title: text }),
+  status_page: table({ slug: text, title: text, description: text }),
   group: table({ name: text, status_page_id: number, weight: number }),
   monitor_group: table(columns(number, 'monitor_id group_id weight')),
   incident: table({

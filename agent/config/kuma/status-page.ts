@@ -1,4 +1,5 @@
 /** Converts a status page of Kuma to the block `status_page`. */
+import { customerNoticeLimits } from '../../../proto/schema/constants.ts';
 import { type AppliedPage, pageSizeMax } from '../../../proto/schema/status-page-settings.ts';
 import { type ConvertedMonitor, membersOf } from './monitors.ts';
 import type { Kuma } from './schema.ts';
@@ -19,7 +20,7 @@ export function statusPageOf(
   const page = kuma.status_page.find(({ slug }) => entryPage === `statusPage-${slug}`) ?? kuma.status_page[0];
   if (page === undefined) return undefined;
   note(
-    `"${page.title}" is converted without its logo, description, past incidents and announcements of maintenance. To publish it, put "{ports: {status_page: 8081}, addresses: {status_page: 0.0.0.0}}" into /etc/rollcall.d/status-port.yaml, and restart the agent.`,
+    `"${page.title}" is converted without its logo, footer, past incidents and announcements of maintenance. After "apply --for-page", upload the logo on the web page, under Status page. To publish it, put "{ports: {status_page: 8081}, addresses: {status_page: 0.0.0.0}}" into /etc/rollcall.d/status-port.yaml, and restart the agent.`,
   );
   for (const { title } of kuma.status_page.filter((other) => other !== page))
     note(`"${title}" is left out, because rollcall has one status page. Add its groups to status_page.`);
@@ -40,14 +41,20 @@ export function statusPageOf(
     .map(({ title, content, style, created_date }) => ({
       ...(['info', 'primary', 'light', 'dark'].includes(style) && { kind: 'information' as const }),
       title: line(title) || 'Incident',
-      text: freeText(content, pageSizeMax.noticeLength),
+      text: freeText(content, customerNoticeLimits.textLength),
       start: `${created_date.replace(' ', 'T')}Z`,
     }));
   for (const { title } of incidents)
     note(
-      `The notice "${title}" stays until you run: echo 'status_page: {incidents: []}' | sudo rollcall apply -`,
+      `The notice "${title}" stays until you end it on the web page, under Status page. Without --for-page, give it an end in the file.`,
     );
-  return { title: line(page.title) || 'Status', groups, ...(incidents.length > 0 && { incidents }) };
+  const description = freeText(page.description, pageSizeMax.descriptionLength);
+  return {
+    title: line(page.title) || 'Status',
+    ...(description && { description }),
+    groups,
+    ...(incidents.length > 0 && { incidents }),
+  };
 }
 
 function publishedFor(
@@ -64,7 +71,7 @@ function publishedFor(
     );
   else if (type === 'group')
     note(
-      `In place of the group "${name}", visitors see the title of each of its monitors. Remove the private ones from status_page.`,
+      `In place of the group "${name}", visitors see the title of each of its monitors. Remove the private ones from status_page before you apply the file.`,
     );
   return members;
 }

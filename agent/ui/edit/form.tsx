@@ -7,6 +7,7 @@ import type { ApiTargetTest } from '../../api/http/fleet/apply-schemas.ts';
 import { ApiError, type Params, request } from '../data/api.ts';
 import { Output } from '../parts/output.tsx';
 import { Status } from '../parts/status.tsx';
+import { usePublishing } from '../publishing/fields.tsx';
 import { navigate, nodeHref } from '../route.ts';
 import { CopyBox } from './copy.tsx';
 import { compoundMistakes, type Edits, fieldAt, keysWithoutField, textOf, withEdits } from './draft.ts';
@@ -48,6 +49,7 @@ export function DefinitionForm({ form, opened, extra }: Props) {
 
   const isReceiver = form.kind === 'receivers';
   const choice = useReceiverChoice(isReceiver ? '' : (opened?.Name ?? ''));
+  const publishing = usePublishing(isReceiver ? '' : (opened?.Name ?? ''));
   // Saving too early would leave out `default`.
   if (choice === undefined && isReceiver) return <form ref={element}>Loading …</form>;
   const hasDefault = isReceiver && choice?.CanChoose;
@@ -97,7 +99,8 @@ export function DefinitionForm({ form, opened, extra }: Props) {
     stored ? replaceDefinition(body, stored, params) : addDefinition(body, mayNumber, params);
   const save = async () => {
     await extra?.save();
-    justSaved.value = await send();
+    const saved = await send();
+    justSaved.value = (await publishing?.save(saved)) ?? saved;
     navigate(pageOf(justSaved.value));
     return null;
   };
@@ -147,6 +150,7 @@ export function DefinitionForm({ form, opened, extra }: Props) {
     <form class="definition" ref={element} onSubmit={submit} autocomplete="off" noValidate>
       {fields.filter((field) => !field.isAdvanced).map(input)}
       {extra?.view}
+      {!isReceiver && publishing?.view(String(draft.title ?? draft.name ?? ''))}
       <details>
         <summary>More settings</summary>
         {fields.filter((field) => field.isAdvanced).map(input)}

@@ -3,23 +3,41 @@ import { useState } from 'preact/hooks';
 import type { ApiCustomerNotice, ApiCustomerNotices } from '../../../proto/schema/api/customer-notices.ts';
 import { inPageOrder, stateOf } from '../../../proto/text/incident-state.ts';
 import { usePolled } from '../data/polled.ts';
-import { mayEdit, rights } from '../data/rights.ts';
+import { mayEdit, mayOperate, rights } from '../data/rights.ts';
 import { agentNowWallMs } from '../data/status.ts';
 import { NoticeForm } from '../notices/form.tsx';
 import { deleteNotice, noticesPath, saveNotice } from '../notices/requests.ts';
 import { At } from '../parts/since.tsx';
+import { Preview, PublicPort } from '../publishing/preview.tsx';
+import { StatusSettings } from '../publishing/settings.tsx';
 import { href } from '../route.ts';
 import { IncidentCard } from '../status-page/incident.tsx';
 
 const everyMs = 10_000;
 
-/** `id` selects the form: for `new`, or for the notice with that id. Without it, the page has the list. */
+const titles = new Map([
+  [undefined, 'Status page'],
+  ['preview', 'Preview of the status page'],
+  ['settings', 'Edit the status page'],
+  ['new', 'Post a notice'],
+]);
+
+/** `id` is a key of `titles`, or the id of the notice to update. */
 export function Notices({ id }: { id: string | undefined }) {
-  const title = id === undefined ? 'Notices for customers' : `${id === 'new' ? 'Post' : 'Update'} a notice`;
+  const isSettings = id === 'settings';
+  const view = isSettings ? (
+    <StatusSettings />
+  ) : id === 'preview' ? (
+    <Preview />
+  ) : (
+    <Content key={id} id={id} />
+  );
   return (
     <>
-      <h1 tabIndex={-1}>{title}</h1>
-      {mayEdit.value ? <Content key={id} id={id} /> : rights.value && <p>Only an editor can do this.</p>}
+      <h1 tabIndex={-1}>{titles.get(id) ?? 'Update a notice'}</h1>
+      {(isSettings ? mayOperate : mayEdit).value
+        ? view
+        : rights.value && <p>Only an {isSettings ? 'operator' : 'editor'} can do this.</p>}
     </>
   );
 }
@@ -35,18 +53,12 @@ function Content({ id }: { id: string | undefined }) {
   return (
     <>
       {shown.HasPage ? (
-        <p class="quiet">
-          A notice appears on the public status page and in its feed, without your name.{' '}
-          {shown.Port > 0 && (
-            <a href={`http://${location.hostname}:${shown.Port}/`}>
-              Open the status page (port {shown.Port} of this agent)
-            </a>
-          )}
-        </p>
+        <p class="quiet">A notice appears on the public status page and in its feed, without your name.</p>
       ) : (
         <NoPage />
       )}
       {id === undefined && <List notices={shown.Notices} onChange={readAgain} />}
+      {id === undefined && <PublicPort />}
       {id !== undefined && (opened || id === 'new' ? <NoticeForm opened={opened} /> : <p>It was deleted.</p>)}
     </>
   );
@@ -56,10 +68,8 @@ function NoPage() {
   return (
     <p class="banner warn">
       <strong>There is no status page, so customers see no notices</strong>, unless another agent has a page
-      in its own files. To make one, an operator adds <code>{'ports: {status_page: 8081}'}</code> to the
-      configuration of an agent, restarts that agent, and runs:
-      <br />
-      <code>echo 'status_page: {'{title: Status}'}' | sudo rollcall apply -</code>
+      in its own files. To make one, an operator gives it a title, or chooses “Show on the status page” in the
+      form of a website.
     </p>
   );
 }
@@ -115,6 +125,14 @@ function List({ notices, onChange }: { notices: readonly ApiCustomerNotice[]; on
         <a class="button primary" href={href('notices', 'new')}>
           Post a notice
         </a>
+        <a class="button" href={href('notices', 'preview')}>
+          Preview
+        </a>
+        {mayOperate.value && (
+          <a class="button" href={href('notices', 'settings')}>
+            Edit the status page
+          </a>
+        )}
       </div>
       {notices.length > 0 && <ol class="problems">{inPageOrder(notices, nowWallMs).map(card)}</ol>}
       <p class="quiet">

@@ -197,9 +197,14 @@ export const fleetRpc = {
     notify: string;
     statusPage?: string;
   }>(),
-  /** Returns the JSON of the applied `status_page`, or '', and the posted notices to the agent of `node`. */
-  'fleet.statusPage': call(z.object({ node: name })).returns<{
+  /**
+   * Returns the JSON of the applied `status_page` without its logo, or '', and the posted notices to the agent of
+   * `node`. An agent that shows logos sends the `logoId` that it has, or '', and gets `logo` if that has changed.
+   */
+  'fleet.statusPage': call(z.object({ node: name, logoId: z.string().max(64).optional() })).returns<{
     source: string;
+    logoId?: string;
+    logo?: string;
     notices?: readonly Incident[];
   }>(),
   /**

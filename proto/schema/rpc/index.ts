@@ -33,3 +33,4 @@ export * from './silences.ts';
 export * from './site-checks.ts';
 export * from './snapshots.ts';
 export * from './sso.ts';
+export * from './status-settings.ts';

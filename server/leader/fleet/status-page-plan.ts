@@ -1,10 +1,18 @@
 /**
  * Compares the `status_page` of a `rollcall apply` with the stored block. Each key is one definition, so a
- * file with only the notes leaves the groups as they are, unless it is applied with `--prune`.
+ * file with only the notes leaves the groups as they are, unless it is applied with `--prune`. Each key
+ * belongs to a file or to the web page.
  */
 
+import { isDeepStrictEqual } from 'node:util';
 import { ExpectedError } from '../../../proto/errors.ts';
-import { appliedPageLevel, customerNoticeLevel, noticeKindLevel } from '../../../proto/schema/constants.ts';
+import {
+  appliedPageLevel,
+  customerNoticeLevel,
+  editablePageKeys,
+  noticeKindLevel,
+  publishingLevel,
+} from '../../../proto/schema/constants.ts';
 import { parseUntrusted } from '../../../proto/schema/parse-untrusted.ts';
 import type { FleetChange } from '../../../proto/schema/rpc/fleet.ts';
 import {
@@ -14,16 +22,25 @@ import {
 } from '../../../proto/schema/status-page-settings.ts';
 import { formatPath, type Path } from '../../../proto/text/key-path.ts';
 import { hasZone } from '../../../proto/text/period.ts';
-import { publishesNode, stillPublishedText } from '../../../proto/text/published-nodes.ts';
+import { entriesOfNode, stillPublishedText } from '../../../proto/text/published-nodes.ts';
 import { tryParseJson } from '../../../proto/text/try-parse-json.ts';
 import { notFinalizedText } from '../../../proto/version.ts';
+import { storedPage } from '../../state/fsm/fleet/state.ts';
 import type { State } from '../../state/fsm/state.ts';
+import { type NoticeMove, planNoticeMoves, whyNotPosted } from './notice-handover.ts';
+import { takenOverText } from './notify-plan.ts';
 import type { Plan } from './plan.ts';
+
+type PageState = Pick<State, 'appliedStatusPage' | 'statusKeysOfPage'>;
 
 export interface StatusPagePlan {
   /** The JSON to store, or '' if no key is left. */
   readonly source: string;
+  /** The keys that belong to the web page afterwards. */
+  readonly statusKeys: readonly string[];
   readonly changes: readonly FleetChange[];
+  readonly notices: readonly NoticeMove[];
+  readonly warnings: readonly string[];
   readonly unchanged: number;
   /** The nodes and services that the submitted block publishes. */
   readonly names: ReadonlyArray<readonly ['node' | 'service', string]>;
@@ -34,20 +51,32 @@ export interface StatusPagePlan {
  * begins with the invalid key.
  */
 export function planStatusPage(
-  state: Pick<State, 'appliedStatusPage' | 'level'>,
+  state: PageState & Pick<State, 'level' | 'customerNotices'>,
   submitted: string | undefined,
   prune: boolean,
+  isForPage = false,
 ): StatusPagePlan {
+  const { appliedStatusPage, statusKeysOfPage } = state;
   if (submitted === undefined)
-    return { source: state.appliedStatusPage, changes: [], unchanged: 0, names: [] };
+    return {
+      source: appliedStatusPage,
+      statusKeys: statusKeysOfPage,
+      notices: [],
+      warnings: [],
+      changes: [],
+      unchanged: 0,
+      names: [],
+    };
   const { data: given, error } = parseUntrusted(appliedPageSchema, tryParseJson(fitting(submitted)));
   if (given === undefined) throw invalid(error.issues[0]!.path as Path, error.issues[0]!.message);
-  const stored: AppliedPage = JSON.parse(state.appliedStatusPage || '{}');
-  const block = prune ? given : { ...stored, ...given };
-  const changes = appliedPageSchema.keyof().options.flatMap((name): FleetChange[] => {
-    const [before = null, after = null] = [stored, block].map((each) => JSON.stringify(each[name]));
-    return before === after ? [] : [{ kind: 'status_page', name, before, after, hosts: null }];
-  });
+  const handsOver = isForPage && state.level >= publishingLevel;
+  const kept = Object.entries(storedPage(state)).filter(([key]) => !prune || statusKeysOfPage.includes(key));
+  const block: AppliedPage = { ...Object.fromEntries(kept), ...given };
+  if (handsOver && given.incidents) delete block.incidents;
+  const statusKeys = editablePageKeys.filter((key) =>
+    key in given ? handsOver : statusKeysOfPage.includes(key),
+  );
+  const changes = pageChanges(state, block, statusKeys);
   if (changes.length > 0 && state.level < appliedPageLevel)
     throw new ExpectedError('BAD_REQUEST', notFinalizedText('applying status_page'));
   const hasZones = (given.incidents ?? []).every(({ start, end = start }) => hasZone(start) && hasZone(end));
@@ -55,22 +84,80 @@ export function planStatusPage(
     throw invalid(['incidents'], notFinalizedText('a time without a zone'));
   if (given.incidents?.some(({ kind }) => kind !== undefined) && state.level < noticeKindLevel)
     throw invalid(['incidents'], notFinalizedText('the kind of a notice'));
+  const newKey = ['description', 'link', 'logo'].find((key) => key in given);
+  if (newKey !== undefined && state.level < publishingLevel)
+    throw invalid([newKey], notFinalizedText('this key'));
+  const notices = planNoticeMoves(state, { ...block, incidents: given.incidents }, handsOver);
+  const refusal = whyNotPosted(notices);
+  if (refusal !== null) throw invalid(['incidents'], refusal);
   return {
-    source: Object.keys(block).length === 0 ? '' : fitting(JSON.stringify(block)),
-    changes,
-    unchanged: Object.keys(given).length - changes.filter(({ after }) => after !== null).length,
+    source: sourceOfPage(block),
+    statusKeys,
+    changes: [...changes, ...notices.map(({ change }) => change)],
+    notices,
+    warnings: [
+      ...changes.flatMap(({ name, wasFromPage, isForPage }) =>
+        wasFromPage && !isForPage ? `status_page.${name}: ${takenOverText}` : [],
+      ),
+      ...(isForPage && !handsOver && Object.keys(given).length > 0
+        ? [notFinalizedText('giving status_page to the web page')]
+        : []),
+    ],
+    unchanged: Object.keys(given).filter((key) => key in block && !changes.some(({ name }) => name === key))
+      .length,
     names: (given.groups ?? [])
       .flatMap(({ services }) => services)
       .map(({ service, node }) => (service === undefined ? ['node', node!] : ['service', service])),
   };
 }
 
-/** Returns a warning for each removed target or cron job that the block with the JSON `source` still names. */
-export function stillPublishedWarnings(source: string, { removed }: Plan): string[] {
+/** Returns the keys that get another value or another owner. `statusKeys` will belong to the web page. */
+export function pageChanges(
+  state: PageState,
+  block: AppliedPage,
+  statusKeys: readonly string[],
+): FleetChange[] {
+  const stored = storedPage(state);
+  return appliedPageSchema.keyof().options.flatMap((name): FleetChange[] => {
+    const [wasFromPage, isForPage] = [state.statusKeysOfPage.includes(name), statusKeys.includes(name)];
+    if (isDeepStrictEqual(stored[name], block[name]) && wasFromPage === isForPage) return [];
+    // The bytes of a logo would fill the terminal.
+    const shown = (page: AppliedPage) =>
+      name === 'logo' ? page.logo && `(an image, ${page.logo.length} characters)` : page[name];
+    const [before = null, after = null] = [stored, block].map((page) => JSON.stringify(shown(page)));
+    return [
+      {
+        kind: 'status_page',
+        name,
+        before,
+        after,
+        hosts: null,
+        ...(wasFromPage && { wasFromPage }),
+        ...(isForPage && { isForPage }),
+      },
+    ];
+  });
+}
+
+/** Returns the JSON to store. Throws BAD_REQUEST if it is too large. */
+export function sourceOfPage(block: AppliedPage): string {
+  return Object.keys(block).length === 0 ? '' : fitting(JSON.stringify(block));
+}
+
+/** Says for each removed target or cron job what becomes of its entry in the block with the JSON `source`. */
+export function stillPublishedWarnings(
+  source: string,
+  { removed }: Plan,
+  statusKeys: readonly string[] = [],
+): string[] {
   const page: AppliedPage = JSON.parse(source || '{}');
-  const isNamed = ({ kind, name }: Plan['removed'][number]) =>
-    kind !== 'fleet_checks' && publishesNode(page, name);
-  return removed.filter(isNamed).map(({ name }) => stillPublishedText(name));
+  return removed
+    .filter(({ kind, name }) => kind !== 'fleet_checks' && entriesOfNode(page, name).length > 0)
+    .map(({ name }) =>
+      statusKeys.includes('groups')
+        ? `the status page will no longer show ${name}`
+        : stillPublishedText(name),
+    );
 }
 
 function fitting(json: string): string {

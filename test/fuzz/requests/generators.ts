@@ -607,6 +607,13 @@ export const generators: Readonly<Record<string, readonly Generator[]>> = {
     },
   ],
   'notify.settings': [(w) => request('notify.settings', { timezone: w.random.pick(['', 'Europe/Berlin']) })],
+  'fleet.publish': [
+    (w) => {
+      const groups = [{ name: 'Jobs', services: [{ node: keyOf(w, w.state.cronRuns) }] }];
+      const Values = w.random.pick<object>([{ title: 'Status' }, { title: null }, { groups }]);
+      return request('statusPage.edit', { edit: JSON.stringify({ Values }), by: 'ada' });
+    },
+  ],
   'customerNotice.edit': [
     (w) => {
       const row = w.random.pick([undefined, ...w.state.customerNotices.values()]);

@@ -69,7 +69,7 @@ export const applyRoutes = defineRoutes(schemas, {
   // An agent of release 1.2 would ignore a parameter, and store the definitions for a file.
   'PUT /v1/apply/for-page': {
     summary:
-      'Like `PUT /v1/apply`, but gives the targets, cron jobs and receivers to the web page, as `rollcall apply --for-page` does.',
+      'Like `PUT /v1/apply`, but gives the targets, cron jobs, receivers and the status page to the web page, as `rollcall apply --for-page` does.',
     access: 'operator:write',
     ...applying,
     handler: (request, context) => apply(request, context, true),

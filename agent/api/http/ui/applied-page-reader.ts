@@ -10,6 +10,9 @@ const timeoutMs = 3_000;
 export interface AppliedSource {
   /** The JSON of the block, or '' if none is applied. */
   readonly source: string;
+  /** The logo of the block, which is not in `source`. */
+  readonly logo?: string | undefined;
+  readonly logoId?: string;
   readonly notices: readonly Incident[];
   /** Changes when `source` or `notices` does. */
   readonly version: string;
@@ -35,8 +38,15 @@ export class AppliedPageReader {
 
   async #ask({ rpc, config }: RouteContext): Promise<AppliedSource> {
     try {
-      const answer = await rpc.call('fleet.statusPage', { node: config().nodeName }, { timeoutMs });
-      this.#last = { notices: [], ...answer, version: JSON.stringify(answer), isStale: false };
+      const params = { node: config().nodeName, logoId: this.#last.logoId ?? '' };
+      const { logo = this.#last.logo, ...answer } = await rpc.call('fleet.statusPage', params, { timeoutMs });
+      this.#last = {
+        notices: [],
+        ...answer,
+        logo: answer.logoId && logo,
+        version: JSON.stringify(answer),
+        isStale: false,
+      };
     } catch (error) {
       if (!isExpected(error)) throw error;
       // A server of release 1.1 lacks the method, and a remote agent may not call it.

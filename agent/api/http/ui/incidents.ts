@@ -1,8 +1,9 @@
 /** Builds the list `Incidents` of the status page, from which its feed is made too. */
-import { createHash } from 'node:crypto';
+
 import type { Incident } from '../../../../proto/schema/status-page.ts';
 import { inPageOrder } from '../../../../proto/text/incident-state.ts';
 import { isoTime } from '../../../../proto/text/iso-time.ts';
+import { fileNoticeId } from '../../../../proto/text/notice-id.ts';
 import { Calendar, hasZone } from '../../../../proto/text/period.ts';
 import type { StatusPageConfig } from '../../../config/status-page-config.ts';
 
@@ -40,7 +41,7 @@ export class IncidentList {
       const wallMs =
         known === null ? Math.min(Date.parse(entry.Start), nowWallMs) : (known.get(content) ?? nowWallMs);
       changed.set(content, wallMs);
-      const ID = createHash('sha256').update(`${start} ${title}`).digest('hex').slice(0, 32);
+      const ID = fileNoticeId({ start, title });
       return { ID, ...entry, Updated: isoTime(wallMs) };
     });
     // Before the first answer of a server, the applied entries are missing. They would later look new.

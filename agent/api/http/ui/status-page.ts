@@ -3,16 +3,19 @@
  * published. A request cannot ask for anything else. Only `ports.status_page` serves what `rollcall apply`
  * has stored, so that an `apply` publishes nothing on a port that the host has opened for another purpose.
  */
+import { createHash } from 'node:crypto';
 import { ExpectedError, isExpected } from '../../../../proto/errors.ts';
 import { lazyImport } from '../../../../proto/runtime/lazy-import.ts';
 import type { Availability, StatusPage } from '../../../../proto/schema/status-page.ts';
 import { isoTime } from '../../../../proto/text/iso-time.ts';
+import { readLogo } from '../../../../proto/text/logo.ts';
 import { Calendar } from '../../../../proto/text/period.ts';
 import { type StatusPageConfig, withAppliedPage } from '../../../config/status-page-config.ts';
 import { ResponseCache } from '../consul/response-cache.ts';
 import { type Days, daysSince, readAvailability } from '../events/history.ts';
 import { compress } from '../json/json-body.ts';
-import { type ApiResponse, json } from '../response.ts';
+import type { ApiRequest } from '../request.ts';
+import { type ApiResponse, json, stream } from '../response.ts';
 import { page, rootRoutes } from '../root.ts';
 import { defineRoutes, type RouteContext, type Routes } from '../route.ts';
 import { announcedIncidents } from './announcements.ts';
@@ -43,6 +46,13 @@ export const statusPageRoutes = defineRoutes(() => import('../../../../proto/sch
     ...forAnyone,
     handler: async (_request, context) => data(context, await onlyNotices(context)),
   },
+  'GET /v1/status/logo': {
+    summary: 'Serves the logo of the public status page: a PNG, JPEG or WebP image.',
+    query: { v: 'The version in `Logo`, with which browsers keep the image.' },
+    answer: 'application/octet-stream',
+    ...forAnyone,
+    handler: (request, context) => logo(context, nothingApplied, request),
+  },
   'GET /feed.atom': {
     summary: 'Serves the notices and the planned work of the public status page as an Atom feed.',
     answer: feedType,
@@ -53,15 +63,16 @@ export const statusPageRoutes = defineRoutes(() => import('../../../../proto/sch
 
 /** Returns all routes that one listener on `ports.status_page` serves. */
 export function statusListenerRoutes(): Routes {
-  const routeOf = (respond: typeof html | typeof data | typeof feed) => ({
+  const routeOf = (respond: typeof html | typeof data | typeof feed | typeof logo) => ({
     ...forAnyone,
-    handler: async (_request: unknown, context: RouteContext) =>
-      respond(context, await sharedBy(context).reader.read(context)),
+    handler: async (request: ApiRequest, context: RouteContext) =>
+      respond(context, await sharedBy(context).reader.read(context), request),
   });
   return {
     'GET /': routeOf(html),
     'GET /status': routeOf(html),
     'GET /v1/status/page': routeOf(data),
+    'GET /v1/status/logo': routeOf(logo),
     'GET /feed.atom': routeOf(feed),
     'GET /ui/assets/{file}': rootRoutes['GET /ui/assets/{file}'],
   };
@@ -86,7 +97,7 @@ function sharedBy(context: RouteContext): Shared {
 /** On other ports, the page in the agent's files gets the posted notices, but not the applied block. */
 async function onlyNotices(context: RouteContext): Promise<AppliedSource> {
   requirePage(context, nothingApplied);
-  return { ...(await sharedBy(context).reader.read(context)), source: '' };
+  return { ...(await sharedBy(context).reader.read(context)), source: '', logo: undefined };
 }
 
 /**
@@ -111,6 +122,31 @@ async function data(context: RouteContext, applied: AppliedSource): Promise<ApiR
   return json<StatusPage>(await cache.get(key, version, read), { 'Cache-Control': 'no-cache' });
 }
 
+const versionOf = (logo: string) => createHash('sha256').update(logo).digest('hex').slice(0, 16);
+
+function logo(context: RouteContext, applied: AppliedSource, request: ApiRequest): ApiResponse {
+  const url = applied.logo ?? context.config().statusPage?.logo ?? '';
+  const image = readLogo(url);
+  if (image === null) throw new ExpectedError('NOT_FOUND', 'The status page has no logo.');
+  const bytes = Buffer.from(image.base64, 'base64');
+  const headers = {
+    'Content-Type': image.type,
+    'Content-Length': String(bytes.length),
+    'Cache-Control': request.get('v') === versionOf(url) ? 'public, max-age=31536000, immutable' : 'no-cache',
+    'X-Content-Type-Options': 'nosniff',
+    'Content-Security-Policy': "default-src 'none'; sandbox",
+  };
+  return stream(headers, async (response) => void response.end(bytes));
+}
+
+/** Returns what the public port would serve. An `img` cannot send a token, so the logo is included. */
+export async function previewPage(ofCaller: RouteContext): Promise<StatusPage> {
+  const context = { ...ofCaller, rpc: ofCaller.agentRpc };
+  const applied = await sharedBy(context).reader.read(context);
+  const { logo } = configOf(context, applied);
+  return { ...(await readPage(context, applied)), ...(logo && { Logo: logo }) };
+}
+
 async function feed(context: RouteContext, applied: AppliedSource): Promise<ApiResponse> {
   requirePage(context, applied);
   const shared = sharedBy(context);
@@ -133,8 +169,8 @@ async function readIncidents(config: StatusPageConfig, context: RouteContext, ap
   return sharedBy(context).incidents.build(config, stored, applied.isStale, context.clock.wallMs());
 }
 
-function configOf({ config }: RouteContext, { source }: AppliedSource): StatusPageConfig {
-  return withAppliedPage(config().statusPage, JSON.parse(source || '{}'));
+function configOf({ config }: RouteContext, { source, logo }: AppliedSource): StatusPageConfig {
+  return withAppliedPage(config().statusPage, { ...JSON.parse(source || '{}'), logo });
 }
 
 /** Throws NOT_FOUND if it is certain that there is no page. */
@@ -171,6 +207,9 @@ async function readPage(context: RouteContext, applied: AppliedSource): Promise<
   };
   return {
     Title: config.title,
+    ...(config.description && { Description: config.description }),
+    ...(config.link && { Link: config.link }),
+    ...(config.logo && { Logo: `v1/status/logo?v=${versionOf(config.logo)}` }),
     Time: now,
     Timezone: config.timezone,
     Stale: found === null,

@@ -8,20 +8,28 @@ import type { ApiDefinitionSummary, EditableKind } from '../../../../proto/schem
 import { editingLevel } from '../../../../proto/schema/constants.ts';
 import { definitionsRpc, type ShownDefinition } from '../../../../proto/schema/rpc/definitions.ts';
 import { isoTime } from '../../../../proto/text/iso-time.ts';
-import { publishesNode } from '../../../../proto/text/published-nodes.ts';
+import { entriesOfNode } from '../../../../proto/text/published-nodes.ts';
 import { tryParseJson } from '../../../../proto/text/try-parse-json.ts';
 import { notFinalizedText } from '../../../../proto/version.ts';
 import { editCommand, invalidFields, planEdit, requireUnchanged } from '../../../leader/fleet/edit-plan.ts';
 import { effectsOf } from '../../../leader/fleet/effects.ts';
 import type { Author, Plan } from '../../../leader/fleet/plan.ts';
+import { findExposure } from '../../../leader/fleet/status-page-edit.ts';
 import { findLosses, lossTexts, noRules, unknownReceiverText } from '../../../leader/fleet/who-is-told.ts';
 import { userNameOf } from '../../../state/fsm/acl/user-name.ts';
 import { parsed } from '../../../state/fsm/fleet/definitions.ts';
 import { editableRow, isPaused } from '../../../state/fsm/fleet/edit-commands.ts';
-import type { FleetRow } from '../../../state/fsm/fleet/state.ts';
+import { type FleetRow, storedPage } from '../../../state/fsm/fleet/state.ts';
 import type { State } from '../../../state/fsm/state.ts';
 import { defineMethods, leaderRead, type MethodRequest } from '../method.ts';
-import { editorOf, editors, maySeeJobSecret, requireRemovable, sourceFor } from './editor-access.ts';
+import {
+  editorOf,
+  editors,
+  maySeeJobSecret,
+  requireRemovable,
+  requireUnexposed,
+  sourceFor,
+} from './editor-access.ts';
 
 // A second attempt would report a conflict with the first one.
 const write = { access: editors, ...leaderRead, idempotency: 'notIdempotent' } as const;
@@ -61,6 +69,8 @@ export const definitionMethods = defineMethods(definitionsRpc, {
       const { plan, name } = edit;
       const message = unknownReceiverText(plan.given[0]!.definition, context.notify.config() ?? noRules);
       if (message !== null) throw invalidFields([{ path: ['receivers'], message }]);
+      const exposure = author.isEditor ? findExposure(state, plan) : null;
+      if (exposure !== null) throw invalidFields([{ path: [exposure.key], message: exposure.message }]);
       const losses = await lossesOf(plan, request);
       const effects = await runSliced(context.clock, effectsOf(state, plan));
       const warnings = [...edit.warnings, ...effects.warnings];
@@ -85,6 +95,7 @@ export const definitionMethods = defineMethods(definitionsRpc, {
       requireUnchanged(fsm.state, seen);
       requireRemovable([row], editorOf(request));
       const plan = { after: fsm.state.fleetRevision, given: [], changed: [], removed: [row] };
+      requireUnexposed(fsm.state, plan, editorOf(request));
       await raftNode.propose(editCommand(plan, seen, authorOf(request, by), request.context.datacenter));
       return {};
     },
@@ -151,7 +162,7 @@ function shown(row: FleetRow, request: MethodRequest): ShownDefinition {
   return {
     summary: summaryOf(state, row),
     source: sourceFor(editor, row.source),
-    ...(publishesNode(JSON.parse(state.appliedStatusPage || '{}'), row.name) && { isPublished: true }),
+    ...(entriesOfNode(storedPage(state), row.name).length > 0 && { isPublished: true }),
     ...(run && { job: { secret: run.secret, schedule: parsed('cron_jobs', row).schedule } }),
   };
 }

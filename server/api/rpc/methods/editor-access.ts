@@ -5,8 +5,11 @@ import { mapSliced } from '../../../../proto/runtime/slices/lists.ts';
 import { runSliced } from '../../../../proto/runtime/slices/scheduler.ts';
 import type { FleetChange } from '../../../../proto/schema/rpc/fleet.ts';
 import { type Editor, whyProtected } from '../../../leader/fleet/editor-rules.ts';
+import type { Plan } from '../../../leader/fleet/plan.ts';
+import { findExposure } from '../../../leader/fleet/status-page-edit.ts';
 import { hideSecrets } from '../../../leader/fleet/target-secrets.ts';
 import type { FleetRow } from '../../../state/fsm/fleet/state.ts';
+import type { State } from '../../../state/fsm/state.ts';
 import { denied } from '../../acl/denied.ts';
 import type { MethodRequest } from '../method.ts';
 
@@ -45,6 +48,12 @@ export function requireRemovable(rows: readonly FleetRow[], editor: Editor): voi
     const reason = whyProtected(row);
     if (reason !== null) throw denied(reason);
   }
+}
+
+/** Throws PERMISSION_DENIED if an editor's change would publish something. */
+export function requireUnexposed(state: Readonly<State>, plan: Plan, editor: Editor): void {
+  const found = editor === null ? null : findExposure(state, plan);
+  if (found !== null) throw denied(`the ${found.key} of "${found.name}" ${found.message}`);
 }
 
 /** Whoever knows the URL of a cron job can hide its failures, also after their token has expired. */

@@ -45,9 +45,11 @@ import {
   maySeeJobSecret,
   requireApplying,
   requireRemovable,
+  requireUnexposed,
   sourceFor,
 } from './editor-access.ts';
 import { proposeUnlessRefused } from './propose-unless-refused.ts';
+import { servedPage } from './status-settings.ts';
 import { testChanges } from './test-changes.ts';
 import { testTarget } from './test-target.ts';
 
@@ -84,7 +86,13 @@ export const fleetMethods = defineMethods(fleetRpc, {
         ),
       );
       const { changes, warnings } = await runSliced(context.clock, effectsOf(fsm.state, plan));
-      const page = planStatusPage(fsm.state, editor === null ? params.statusPage : undefined, prune);
+      requireUnexposed(fsm.state, plan, editor);
+      const page = planStatusPage(
+        fsm.state,
+        editor === null ? params.statusPage : undefined,
+        prune,
+        params.isForPage,
+      );
       const unknownOnPage = await runSliced(
         context.clock,
         findUnknownNames(fsm.state, plan, 'status_page.groups', page.names),
@@ -95,13 +103,14 @@ export const fleetMethods = defineMethods(fleetRpc, {
         changes: [...(await changesFor(editor, changes, request)), ...notify.changes, ...page.changes],
         warnings: [
           ...takeoverWarnings(fsm.state, plan),
-          ...replacementWarnings([...changes, ...notify.changes]),
+          ...replacementWarnings([...changes, ...notify.changes, ...page.changes]),
+          ...page.warnings,
           ...restrictionWarnings(plan),
           ...(prune && editor !== null ? unprunedWarnings(fsm.state, plan) : []),
           ...warnings,
           ...notify.warnings,
           ...unknownOnPage,
-          ...(page.names.length === 0 ? stillPublishedWarnings(page.source, plan) : []),
+          ...(page.names.length === 0 ? stillPublishedWarnings(page.source, plan, page.statusKeys) : []),
         ],
         unchanged: plan.given.length - plan.changed.length + notify.unchanged + page.unchanged,
         rerouted: notify.rerouted,
@@ -109,17 +118,34 @@ export const fleetMethods = defineMethods(fleetRpc, {
       if (dryRun || answer.changes.length === 0) return { ...answer, offset: 0 };
       request.authorize();
       const command = commandOf(plan, author, context.datacenter, notify, page.changes);
+      const applyKind = page.changes.some((each) => each.wasFromPage || each.isForPage)
+        ? ({
+            fromPage: [],
+            toPage: [],
+            ...applyKindFor(answer.changes),
+            kind: 'fleet.publish',
+            statusKeys: page.statusKeys,
+          } as const)
+        : applyKindFor(answer.changes);
       const { event } = await raftNode.propose(
         fsm.state.level < editingLevel
           ? { kind: 'fleet.put', v: 1, ...command }
           : {
-              ...applyKindFor(answer.changes),
+              ...applyKind,
               v: 1,
               ...command,
               author: storedAuthorOf(plan, author),
               ...(page.changes.length > 0 && { statusPage: page.source }),
             },
       );
+      for (const { id, revision, content } of page.notices) {
+        const edit = { v: 1, id, revision, author } as const;
+        await raftNode.propose(
+          content === null
+            ? { kind: 'customerNotice.edit', ...edit, content }
+            : { kind: 'customerNotice.put', ...edit, content },
+        );
+      }
       return { ...answer, offset: event };
     },
   },
@@ -151,8 +177,8 @@ export const fleetMethods = defineMethods(fleetRpc, {
   'fleet.statusPage': {
     access: ({ node }, { caller }) => caller.access().require('node:write', node),
     ...localRead,
-    handle: (_, { consensus }) => ({
-      source: consensus.fsm.state.appliedStatusPage,
+    handle: ({ logoId }, { consensus }) => ({
+      ...servedPage(consensus.fsm.state, logoId),
       notices: Array.from(consensus.fsm.state.customerNotices.values(), publishedNotice),
     }),
   },
@@ -169,8 +195,9 @@ export const fleetMethods = defineMethods(fleetRpc, {
       const { plan, warnings } = await runSliced(context.clock, planRemoval(fsm.state, kind, names));
       const editor = editorOf(request);
       requireRemovable(plan.removed, editor);
+      requireUnexposed(fsm.state, plan, editor);
       warnings.push(
-        ...stillPublishedWarnings(fsm.state.appliedStatusPage, plan),
+        ...stillPublishedWarnings(fsm.state.appliedStatusPage, plan, fsm.state.statusKeysOfPage),
         ...(await lossesOf(plan, request)),
       );
       const effects = await runSliced(context.clock, effectsOf(fsm.state, plan));

@@ -33,6 +33,7 @@ import { silenceMethods } from './silences.ts';
 import { siteCheckMethods } from './site-checks.ts';
 import { snapshotMethods } from './snapshots.ts';
 import { ssoMethods } from './sso.ts';
+import { statusSettingsMethods } from './status-settings.ts';
 
 export const methods: Readonly<Record<RpcMethod, Method>> = {
   ...acknowledgementMethods,
@@ -45,6 +46,7 @@ export const methods: Readonly<Record<RpcMethod, Method>> = {
   ...clusterMethods,
   ...cursorMethods,
   ...customerNoticeMethods,
+  ...statusSettingsMethods,
   ...enrollmentMethods,
   ...eventMethods,
   ...journalMethods,

@@ -18,6 +18,7 @@ import { fleetKinds } from '../../../../proto/schema/constants.ts';
 import { appliedNotifyMax } from '../../../../proto/schema/notify/applied.ts';
 import { maintenanceDuration } from '../../../../proto/schema/rpc/agents.ts';
 import { appliedPageLengthMax } from '../../../../proto/schema/status-page-settings.ts';
+import { withoutEntries } from '../../../../proto/text/published-nodes.ts';
 import type { AclState } from '../acl/state.ts';
 import { maintenanceAuthor } from '../acl/user-name.ts';
 import { registerNode } from '../catalog/catalog-register.ts';
@@ -40,6 +41,7 @@ import {
   fleetSelector,
   setAgents,
   setCronRun,
+  storedPage,
   workTopics,
 } from './state.ts';
 
@@ -142,7 +144,7 @@ export function applyDefinitions(
 /** Stores and removes definitions. The caller has verified that they are the ones that the leader has seen. */
 export function storeDefinitions(
   change: Change<FleetState & EnrollmentState>,
-  body: Omit<Definitions, 'after'>,
+  body: Omit<Definitions, 'after'> & { statusPage?: string; statusKeys?: readonly string[] },
   origin: Origin,
 ): ApplyResult<{ event: number }> {
   const { state, catalog, index, wallMs } = change;
@@ -175,6 +177,9 @@ export function storeDefinitions(
     setCronRun(state, name, rescheduled(run, wallMs));
   }
   state.appliedNotify = body.notify ?? state.appliedNotify;
+  state.appliedStatusPage = body.statusPage ?? state.appliedStatusPage;
+  state.statusKeysOfPage = body.statusKeys ?? state.statusKeysOfPage;
+  unpublish(change, body.remove);
   state.fleetRevision = index;
   if ([...body.put, ...body.remove].some(({ kind }) => kind === 'fleet_checks'))
     dropRemovedFleetChecks(change);
@@ -189,9 +194,18 @@ export function applyFiles(
 ): ApplyResult<{ event: number }> {
   const { state, wallMs } = change;
   if (state.fleetRevision !== body.after) return changedMeanwhile;
-  const result = storeDefinitions(change, body, authorFields(body.author, wallMs, isForPage));
-  if ('event' in result) state.appliedStatusPage = body.statusPage ?? state.appliedStatusPage;
-  return result;
+  return storeDefinitions(change, body, authorFields(body.author, wallMs, isForPage));
+}
+
+/** Takes removed nodes off the status page, unless a file owns its entries. */
+function unpublish({ state, catalog }: FleetChange, removed: readonly Named[]): void {
+  if (removed.length === 0 || !state.statusKeysOfPage.includes('groups')) return;
+  const gone = new Set(
+    removed.flatMap(({ kind, name }) => (kind === 'fleet_checks' || catalog.node(name) ? [] : name)),
+  );
+  const page = storedPage(state);
+  const groups = withoutEntries(page.groups ?? [], ({ node = '' }) => gone.has(node));
+  state.appliedStatusPage = JSON.stringify({ ...page, groups });
 }
 
 /**

@@ -74,6 +74,10 @@ export const receiversBody = filesBody.extend({
   isForPage: z.boolean().exactOptional(),
 });
 
+export const statusKeys = z.array(boundedName).max(64).readonly();
+/** `statusKeys` is the new value of `statusKeysOfPage`. */
+export const publishBody = receiversBody.extend({ statusKeys });
+
 /** Like `applyFiles`, but also records which definitions belong to the page. */
 export function applyReceivers(
   change: Change<FleetState & EnrollmentState>,

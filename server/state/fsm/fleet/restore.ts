@@ -48,6 +48,7 @@ export function restoreFleet(
     );
     state.fleetRevision = index;
   }
+  state.statusKeysOfPage = saved.statusKeysOfPage;
   if (saved.appliedStatusPage !== state.appliedStatusPage) {
     state.appliedStatusPage = saved.appliedStatusPage;
     state.fleetRevision = index;

@@ -8,6 +8,7 @@ import { z } from 'zod';
 import { boundedCheckId } from '../../../../proto/schema/bounded.ts';
 import type { FleetKind } from '../../../../proto/schema/definitions/fleet.ts';
 import { fleetSource } from '../../../../proto/schema/rpc/fleet.ts';
+import type { AppliedPage } from '../../../../proto/schema/status-page-settings.ts';
 import { commandList, count } from '../table.ts';
 
 /** No text in a selector is longer than the source of its definition may be. */
@@ -145,6 +146,8 @@ export interface FleetState {
   pageReceivers: Map<string, PageReceiver>;
   /** The JSON of the applied `status_page` block, or ''. */
   appliedStatusPage: string;
+  /** The keys of that block that belong to the web page. The others belong to files. */
+  statusKeysOfPage: readonly string[];
   /** Raft index of the last change of `fleet` or of an applied block; 0 if there was none. */
   fleetRevision: number;
   /**
@@ -156,6 +159,11 @@ export interface FleetState {
   /** The state of each cron job, by job name. `cronSecrets` maps a job's secret to its name. */
   readonly cronRuns: Map<string, CronRun>;
   readonly cronSecrets: Map<string, string>;
+}
+
+/** Returns a new copy of the applied `status_page`. */
+export function storedPage({ appliedStatusPage }: Pick<FleetState, 'appliedStatusPage'>): AppliedPage {
+  return JSON.parse(appliedStatusPage || '{}');
 }
 
 /** The id of the only check of a cron job. */

@@ -3,7 +3,12 @@
  */
 
 import { z } from 'zod';
-import { editingLevel, fleetKinds, pageReceiversLevel } from '../../../../proto/schema/constants.ts';
+import {
+  editingLevel,
+  fleetKinds,
+  pageReceiversLevel,
+  publishingLevel,
+} from '../../../../proto/schema/constants.ts';
 import { findAppliedError } from '../../../../proto/schema/notify/applied.ts';
 import { appliedPageSchema } from '../../../../proto/schema/status-page-settings.ts';
 import { tryParseJson } from '../../../../proto/text/try-parse-json.ts';
@@ -41,7 +46,9 @@ import {
   applyReceivers,
   editBody,
   pauseBody,
+  publishBody,
   receiversBody,
+  statusKeys,
 } from './edit-commands.ts';
 import { restoreFleet } from './restore.ts';
 import {
@@ -61,6 +68,7 @@ export const fleetTable = defineTable({
     appliedNotify: '',
     pageReceivers: new Map(),
     appliedStatusPage: '',
+    statusKeysOfPage: [],
     fleetRevision: 0,
     targetAgents: new Map(),
     agentTargets: new Map(),
@@ -90,6 +98,13 @@ export const fleetTable = defineTable({
       save: ({ appliedStatusPage }) => (appliedStatusPage === '' ? [] : [appliedStatusPage]),
       load(state, source) {
         state.appliedStatusPage = source;
+      },
+    },
+    statusKeysOfPage: {
+      schema: statusKeys,
+      save: ({ statusKeysOfPage }) => (statusKeysOfPage.length === 0 ? [] : [statusKeysOfPage]),
+      load(state, keys) {
+        state.statusKeysOfPage = keys;
       },
     },
     appliedIndex: {
@@ -132,6 +147,7 @@ export const fleetTable = defineTable({
       schema: receiversBody,
       apply: applyReceivers,
     },
+    'fleet.publish': { level: publishingLevel, version: 1, schema: publishBody, apply: applyReceivers },
     'fleet.maintenance': { level: 1, version: 1, schema: maintenanceBody, apply: applyMaintenance },
     'site.closed': { level: 3, version: 1, schema: siteClosedBody, apply: applySiteClosed },
     'targets.assign': { level: 1, version: 1, schema: targetAgentsBody, apply: applyTargetAgents },

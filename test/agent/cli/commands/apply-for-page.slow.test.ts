@@ -67,12 +67,16 @@ test('--prune removes only what belongs to files, and the page removes the rest'
     '- fleet check root',
     '- receiver script',
     '- notify routes',
-    '- status page title',
   ]);
   expect(await ofPage()).toHaveLength(4);
   for (const { Kind, Name, Revision } of await ofPage()) {
     const query = `cas=${Revision}&kind=${Kind === 'receivers' ? Kind : ''}`;
     await fetch(`${harness.url}/v1/definitions/${Name}?${query}`, { method: 'DELETE' });
   }
-  expect(await get('apply')).toEqual({ fleet_checks: [], targets: [], cron_jobs: [] });
+  expect(await get('apply')).toEqual({
+    fleet_checks: [],
+    targets: [],
+    cron_jobs: [],
+    status_page: { title: 'Status' },
+  });
 });

@@ -343,7 +343,7 @@ test.each([
 test('the status page keeps its order, and shows the monitors of a group', () => {
   const { file } = convert({
     monitor: [{}, { type: 'group' }, { name: 'child', parent: 2 }, { active: 0 }],
-    status_page: [{ title: 'Internal' }, { title: 'Public', slug: 'public' }],
+    status_page: [{ title: 'Internal' }, { title: 'Public', slug: 'public', description: 'Write to us.' }],
     setting: [{ key: 'entryPage', value: '"statusPage-public"' }],
     group: [
       { name: 'Web', status_page_id: 2 },
@@ -352,7 +352,12 @@ test('the status page keeps its order, and shows the monitors of a group', () =>
     monitor_group: [1, 2, 4].map((monitor_id) => ({ monitor_id, group_id: 1, weight: -monitor_id })),
   });
   const groups = [{ name: 'Web', services: [{ node: 'child' }, { node: 'shop' }] }];
-  expect(file.status_page).toEqual({ title: 'Public', timezone: 'Europe/Lisbon', groups });
+  expect(file.status_page).toEqual({
+    title: 'Public',
+    description: 'Write to us.',
+    timezone: 'Europe/Lisbon',
+    groups,
+  });
 });
 
 test('maintenance that has not ended becomes commands, with the times of its zone', () => {

@@ -118,6 +118,8 @@ const table: { [M in RpcMethod]: [allowed: Who[], params: ParamsOf<M>] } = {
   'receiver.remove': [operators, { seen: { name: 'ops', revision: 1 }, by: '' }],
   'receiver.removeNamed': [operators, { names: ['ops'], dryRun: true, by: '' }],
   'notify.settings': [operators, {}],
+  'statusPage.read': [operators, {}],
+  'statusPage.edit': [operators, { edit: '{"Values":{}}', by: '' }],
   'receiver.test': [operators, { source: '{}', by: '' }],
   'fleet.indexes': [ownNode, member],
   'fleet.remove': [operators, { kind: 'targets', names: ['blog'], dryRun: true, by: '' }],

@@ -42,6 +42,7 @@ test('invalid parameters of any method give an expected error', async () => {
     'notify.settings',
     'problems.list',
     'sso.status',
+    'statusPage.read',
     'upgrade.finalize',
   ];
   for (const [method, call] of Object.entries(calls)) {

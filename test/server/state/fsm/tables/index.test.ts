@@ -144,7 +144,8 @@ function filled(): FsmHarness {
   harness.define({ targets: [{ name: 'blog', checks: [{ id: 'port', tcp: 'blog:80', interval: '5s' }] }] });
   harness.define({ cron_jobs: [{ name: 'backup', every: '24h' }] });
   harness.commit({
-    kind: 'fleet.receivers',
+    kind: 'fleet.publish',
+    statusKeys: ['title'],
     fromPage: [],
     toPage: ['ops'],
     v: 1,

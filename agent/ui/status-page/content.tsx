@@ -1,0 +1,105 @@
+/** What customers see on the status page. The preview shows it too. */
+import type { ComponentChildren } from 'preact';
+import type { Incident, StatusPage } from '../../../proto/schema/status-page.ts';
+import { stateOf } from '../../../proto/text/incident-state.ts';
+import { Uptime } from '../history/uptime.tsx';
+import { Status } from '../parts/status.tsx';
+import { formatFull } from '../text/time.ts';
+import { headlineOf, shownStatus } from './headline.ts';
+import { IncidentCard } from './incident.tsx';
+
+const labels: Readonly<Record<string, string>> = {
+  passing: 'Operational',
+  degraded: 'Degraded',
+  critical: 'Down',
+  maintenance: 'Maintenance',
+  unmonitored: 'Not monitored',
+  '': 'Unknown',
+};
+
+interface Props {
+  readonly page: StatusPage;
+  readonly heading: 'h1' | 'h2';
+  /** The end of the last line. */
+  readonly children?: ComponentChildren;
+}
+
+export function Content({ page, heading: Heading, children }: Props) {
+  const { Title, Description, Link, Logo, Time, Stale, Groups, Incidents } = page;
+  const { tone, text } = headlineOf(page);
+  const nowWallMs = Date.parse(Time);
+  const past = Incidents.filter((incident) => stateOf(incident, nowWallMs) === 'Resolved');
+  return (
+    <>
+      <div class="masthead">
+        {Logo && <img class="logo" src={Logo} alt="" />}
+        <Heading>{Title}</Heading>
+        {Link && (
+          <a href={Link} rel="noreferrer">
+            {new URL(Link).hostname}
+          </a>
+        )}
+      </div>
+      {Description && <p class="note">{Description}</p>}
+      <p class={`banner headline ${tone}`} role="status">
+        <strong>{text}</strong>
+      </p>
+      <Notes
+        title="Notices"
+        incidents={Incidents.filter((incident) => !past.includes(incident))}
+        nowWallMs={nowWallMs}
+      />
+      {Groups.map((group) => (
+        <Group key={group.Name} group={group} isStale={Stale} />
+      ))}
+      <Notes title="Past incidents" incidents={past} nowWallMs={nowWallMs} />
+      <p class="freshness">
+        Updated {formatFull(nowWallMs)}. Days are in the time zone {page.Timezone}. {children}
+      </p>
+    </>
+  );
+}
+
+function Group({ group, isStale }: { group: StatusPage['Groups'][number]; isStale: boolean }) {
+  return (
+    <section>
+      <h2>{group.Name}</h2>
+      <ul class="checks">
+        {group.Services.map((service) => {
+          const status = isStale ? '' : shownStatus(service);
+          return (
+            <li key={service.Name}>
+              <div class="title">
+                <h3>{service.Name}</h3>
+                <Status status={status} label={labels[status] ?? status} />
+              </div>
+              {service.Spans.length > 0 && <Uptime days={service.Days} />}
+            </li>
+          );
+        })}
+      </ul>
+    </section>
+  );
+}
+
+function Notes({
+  title,
+  incidents,
+  nowWallMs,
+}: {
+  title: string;
+  incidents: readonly Incident[];
+  nowWallMs: number;
+}) {
+  if (incidents.length === 0) return null;
+  return (
+    <section>
+      <h2>{title}</h2>
+      <ol class="problems">
+        {incidents.map((incident) => (
+          <IncidentCard key={incident.ID} incident={incident} nowWallMs={nowWallMs} heading="h3" />
+        ))}
+      </ol>
+    </section>
+  );
+}
