@@ -34,7 +34,7 @@ beforeAll(async () => {
 ports: {status_page: ${port}}
 acl: {enabled: true, default_policy: deny, tokens: {initial_management: ${root}}}`);
   await harness.start();
-  await expect.poll(() => ask(root, 'GET', 'status/settings'), patience).toMatch(/^200/);
+  await vi.waitUntil(async () => (await ask(root, 'GET', 'status/settings')).startsWith('200'), patience);
   await asRoot('acl', 'token', 'create', '--editor', '--secret', editor);
 });
 
