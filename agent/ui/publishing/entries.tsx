@@ -1,4 +1,4 @@
-/** The list of what the status page shows, in which an operator adds, moves and removes entries. */
+/** The list of what the status page shows, in which an operator adds and removes entries. */
 import { useState } from 'preact/hooks';
 import type { ApiStatusSettings } from '../../../proto/schema/api/status-settings.ts';
 import { type PublicGroups, withNodeIn, withoutEntries } from '../../../proto/text/published-nodes.ts';
@@ -14,13 +14,6 @@ const nameField = {
   hint: 'Of a host, or of something that a file defines. Other things have “Show on the status page” in their form.',
 };
 
-const movedUp = <Item,>(items: readonly Item[], at: number) => [
-  ...items.slice(0, at - 1),
-  items[at]!,
-  items[at - 1]!,
-  ...items.slice(at + 1),
-];
-
 export function Entries({ settings, onChange }: { settings: ApiStatusSettings; onChange(): void }) {
   const [added, setAdded] = useState({ name: '', heading: '' });
   const [error, setError] = useState('');
@@ -33,17 +26,8 @@ export function Entries({ settings, onChange }: { settings: ApiStatusSettings; o
         (error: unknown) => setError(mistakesOf(error)[0]!.Message),
       )
       .finally(onChange);
-  const button = (text: string, of: string, result: () => PublicGroups) =>
-    !isInFile && (
-      <button
-        type="button"
-        class="link"
-        aria-label={`${text}: ${of}`}
-        onClick={() => attempt(saveSettings({ groups: result() }, { groups }))}
-      >
-        {text}
-      </button>
-    );
+  const takeOff = (entry: object) =>
+    attempt(saveSettings({ groups: withoutEntries(groups, (each) => each === entry) }, { groups }));
   const field = groupField(settings);
   const add = (event: SubmitEvent) => {
     event.preventDefault();
@@ -55,23 +39,19 @@ export function Entries({ settings, onChange }: { settings: ApiStatusSettings; o
   return (
     <section class="definition">
       <h2>Entries</h2>
-      {groups.map((group, groupAt) => (
+      {groups.map((group) => (
         <div key={group.name} class="story entries">
-          <div>
-            <h3>{group.name}</h3>
-            {groupAt > 0 && button('Move up', group.name, () => movedUp(groups, groupAt))}
-          </div>
-          {group.services.map((entry, at) => {
+          <h3>{group.name}</h3>
+          {group.services.map((entry) => {
             const name = entry.node ?? entry.service!;
-            const moved = () =>
-              groups.map((each) =>
-                each === group ? { ...group, services: movedUp(group.services, at) } : each,
-              );
             return (
-              <div key={name}>
+              <div key={name} class="title">
                 <a href={entry.node ? nodeHref(name) : serviceHref(name)}>{entry.name ?? name}</a>
-                {at > 0 && button('Move up', name, moved)}
-                {button('Take off', name, () => withoutEntries(groups, (each) => each === entry))}
+                {!isInFile && (
+                  <button type="button" aria-label={`Take off ${name}`} onClick={() => takeOff(entry)}>
+                    Take off
+                  </button>
+                )}
               </div>
             );
           })}

@@ -50,7 +50,7 @@ export function usePublishing(name: string) {
         {mayOperate.value && <EntriesInFile />}
       </>
     ) : (
-      <>
+      <div class="fields">
         <FieldInput
           field={{ label: 'Show on the status page', keys: [], isCheckbox: true, hint }}
           text={isShown ? 'true' : ''}
@@ -65,7 +65,7 @@ export function usePublishing(name: string) {
             onInput={(text) => setEdits({ ...edits, heading: text })}
           />
         )}
-      </>
+      </div>
     );
   };
   /** A failure becomes a warning, because the definition is already saved. */
