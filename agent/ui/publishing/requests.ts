@@ -13,7 +13,7 @@ const everyMs = 600_000;
 export function useStatusSettings() {
   const [found, readAgain] = usePolled<ApiStatusSettings>(path, everyMs);
   // A failed read must not close an open form.
-  const last = useRef<ApiStatusSettings>();
+  const last = useRef<ApiStatusSettings | null>(null);
   if (typeof found === 'object') last.current = found;
   return [last.current ?? found, readAgain] as const;
 }
