@@ -4,6 +4,7 @@
  * has stored, so that an `apply` publishes nothing on a port that the host has opened for another purpose.
  */
 import { createHash } from 'node:crypto';
+import { isDeepStrictEqual } from 'node:util';
 import { ExpectedError, isExpected } from '../../../../proto/errors.ts';
 import { lazyImport } from '../../../../proto/runtime/lazy-import.ts';
 import type { Availability, StatusPage } from '../../../../proto/schema/status-page.ts';
@@ -20,6 +21,7 @@ import { page, rootRoutes } from '../root.ts';
 import { defineRoutes, type RouteContext, type Routes } from '../route.ts';
 import { announcedIncidents } from './announcements.ts';
 import { AppliedPageReader, type AppliedSource, nothingApplied } from './applied-page-reader.ts';
+import { feedEntries, type SavedFeeds } from './feed-entries.ts';
 import { IncidentList } from './incidents.ts';
 
 const daysShown = 90;
@@ -57,13 +59,17 @@ export const statusPageRoutes = defineRoutes(() => import('../../../../proto/sch
     summary: 'Serves the notices and the planned work of the public status page as an Atom feed.',
     answer: feedType,
     ...forAnyone,
-    handler: async (_request, context) => feed(context, await onlyNotices(context)),
+    handler: async (_request, context) => feed(context, await onlyNotices(context), 'otherPorts'),
   },
 });
 
 /** Returns all routes that one listener on `ports.status_page` serves. */
 export function statusListenerRoutes(): Routes {
-  const routeOf = (respond: typeof html | typeof data | typeof feed | typeof logo) => ({
+  const routeOf = (
+    respond: (
+      ...given: Parameters<typeof logo>
+    ) => ApiResponse<StatusPage> | Promise<ApiResponse<StatusPage>>,
+  ) => ({
     ...forAnyone,
     handler: async (request: ApiRequest, context: RouteContext) =>
       respond(context, await sharedBy(context).reader.read(context), request),
@@ -73,7 +79,7 @@ export function statusListenerRoutes(): Routes {
     'GET /status': routeOf(html),
     'GET /v1/status/page': routeOf(data),
     'GET /v1/status/logo': routeOf(logo),
-    'GET /feed.atom': routeOf(feed),
+    'GET /feed.atom': routeOf((context, applied) => feed(context, applied)),
     'GET /ui/assets/{file}': rootRoutes['GET /ui/assets/{file}'],
   };
 }
@@ -147,14 +153,22 @@ export async function previewPage(ofCaller: RouteContext): Promise<StatusPage> {
   return { ...(await readPage(context, applied)), ...(logo && { Logo: logo }) };
 }
 
-async function feed(context: RouteContext, applied: AppliedSource): Promise<ApiResponse> {
+async function feed(
+  context: RouteContext,
+  applied: AppliedSource,
+  ports: keyof SavedFeeds = 'statusPort',
+): Promise<ApiResponse> {
   requirePage(context, applied);
   const shared = sharedBy(context);
   const build = async () => {
     const { atomFeed } = await feedModule();
     const config = configOf(context, applied);
-    const incidents = await readIncidents(config, context, applied);
-    const plain = Buffer.from(atomFeed(config, incidents, context.clock.wallMs()));
+    const { incidents, isComplete } = await readIncidents(config, context, applied, true);
+    const saved = context.savedFeeds.read() ?? {};
+    const entries = feedEntries(saved[ports] ?? [], incidents, isComplete, context.clock.wallMs());
+    if (!isDeepStrictEqual(entries, saved[ports] ?? []))
+      context.savedFeeds.write({ ...saved, [ports]: entries });
+    const plain = Buffer.from(atomFeed(config, entries));
     return { plain, gzipped: await compress(plain) };
   };
   const nowMs = context.clock.nowMs();
@@ -164,9 +178,21 @@ async function feed(context: RouteContext, applied: AppliedSource): Promise<ApiR
   return { status: 200, headers, constant: await shared.feed.body };
 }
 
-async function readIncidents(config: StatusPageConfig, context: RouteContext, applied: AppliedSource) {
-  const stored = [...applied.notices, ...(applied.isStale ? [] : await announcedIncidents(config, context))];
-  return sharedBy(context).incidents.build(config, stored, applied.isStale, context.clock.wallMs());
+async function readIncidents(
+  config: StatusPageConfig,
+  context: RouteContext,
+  applied: AppliedSource,
+  withPast = false,
+) {
+  const announced = applied.isStale ? undefined : await announcedIncidents(config, context, withPast);
+  const stored = [...applied.notices, ...(announced ?? [])];
+  const incidents = sharedBy(context).incidents.build(
+    config,
+    stored,
+    applied.isStale,
+    context.clock.wallMs(),
+  );
+  return { incidents, isComplete: announced !== undefined };
 }
 
 function configOf({ config }: RouteContext, { source, logo }: AppliedSource): StatusPageConfig {
@@ -220,7 +246,7 @@ async function readPage(context: RouteContext, applied: AppliedSource): Promise<
         ...(found?.get(entry) ?? unknown),
       })),
     })),
-    Incidents: await readIncidents(config, context, applied),
+    Incidents: (await readIncidents(config, context, applied)).incidents,
   };
 }
 
