@@ -18,9 +18,9 @@ export function withoutEntries(
     .filter(({ services }) => services.length > 0);
 }
 
-/** Moves a node to the end of the group `heading`, which may be new. The entry keeps its public name. */
-export function withNodeIn(groups: PublicGroups, node: string, heading: string): PublicGroups {
-  const [entry = { node }] = entriesOfNode({ groups }, node);
+/** Moves a node to the end of the group `heading`, which may be new. Without `name`, the entry keeps its public name. */
+export function withNodeIn(groups: PublicGroups, node: string, heading: string, name = ''): PublicGroups {
+  const entry = { ...entriesOfNode({ groups }, node)[0], node, ...(name !== '' && { name }) };
   const others = withoutEntries(groups, (each) => each.node === node);
   const group = others.findLast(({ name }) => name === heading);
   if (group === undefined) return [...others, { name: heading, services: [entry] }];

@@ -14,8 +14,14 @@ const nameField = {
   hint: 'Of a host, or of something that a file defines. Other things have “Show on the status page” in their form.',
 };
 
+const publicNameField = {
+  label: 'Public name',
+  keys: [],
+  hint: 'Without it, customers see the title, or else the name.',
+};
+
 export function Entries({ settings, onChange }: { settings: ApiStatusSettings; onChange(): void }) {
-  const [added, setAdded] = useState({ name: '', heading: '' });
+  const [added, setAdded] = useState({ name: '', publicName: '', heading: '' });
   const [error, setError] = useState('');
   const groups = (settings.Values.groups ?? []) as PublicGroups;
   const isInFile = settings.FromFile.includes('groups');
@@ -32,9 +38,9 @@ export function Entries({ settings, onChange }: { settings: ApiStatusSettings; o
   const add = (event: SubmitEvent) => {
     event.preventDefault();
     const work = changeGroups((all) =>
-      withNodeIn(all, added.name.trim(), added.heading.trim() || field.placeholder),
+      withNodeIn(all, added.name.trim(), added.heading.trim() || field.placeholder, added.publicName.trim()),
     );
-    void attempt(work.then(() => setAdded({ ...added, name: '' })));
+    void attempt(work.then(() => setAdded({ ...added, name: '', publicName: '' })));
   };
   return (
     <section class="definition">
@@ -69,6 +75,12 @@ export function Entries({ settings, onChange }: { settings: ApiStatusSettings; o
             text={added.name}
             mistake=""
             onInput={(name) => setAdded({ ...added, name })}
+          />
+          <FieldInput
+            field={publicNameField}
+            text={added.publicName}
+            mistake=""
+            onInput={(publicName) => setAdded({ ...added, publicName })}
           />
           <FieldInput
             field={field}

@@ -8,11 +8,13 @@ import { FieldInput } from '../edit/field.tsx';
 import { mistakesOf } from '../edit/requests.ts';
 import { changeGroups, useStatusSettings } from './requests.ts';
 
-export function groupField({ Values: { groups = [] } }: ApiStatusSettings) {
+export function groupField({ Values: { groups = [] }, FromPage, Port }: ApiStatusSettings) {
+  // This agent does not know the files of the agent that serves the page.
+  const mayReplace = Port === 0 && !FromPage.includes('groups');
   return {
     label: 'Public group',
     keys: [],
-    hint: 'The heading under which customers see it.',
+    hint: `The heading under which customers see it.${mayReplace ? ' If another agent has entries in its own configuration, the first entry here replaces them.' : ''}`,
     suggestions: [...new Set(groups.map(({ name }) => name))],
     placeholder: groups[0]?.name ?? 'Services',
   };

@@ -15,7 +15,7 @@ export interface NoticeMove {
   readonly content: Omit<CustomerNotice, 'id' | 'revision' | 'updatedWallMs' | 'by'> | null;
 }
 
-/** A notice that the web page already has is left alone, so that applying a file again reopens no incident. */
+/** A notice that the web page already has is left alone, so that `--for-page` does not undo its end. */
 export function planNoticeMoves(
   { customerNotices }: Pick<State, 'customerNotices'>,
   { incidents = [], timezone = localTimezone() }: AppliedPage,

@@ -99,6 +99,11 @@ export function planStatusPage(
       ...changes.flatMap(({ name, wasFromPage, isForPage }) =>
         wasFromPage && !isForPage ? `status_page.${name}: ${takenOverText}` : [],
       ),
+      ...notices.flatMap(({ change, content }) =>
+        content === null
+          ? `the ${change.name} is shown as this file has it, without what was changed or ended on the web page`
+          : [],
+      ),
       ...(isForPage && !handsOver && Object.keys(given).length > 0
         ? [notFinalizedText('giving status_page to the web page')]
         : []),

@@ -22,11 +22,14 @@ export class IncidentList {
     nowWallMs: number,
   ): Incident[] {
     const all = [...this.#fromFiles(config, isStale, nowWallMs), ...stored];
-    return inPageOrder(all, nowWallMs).map((entry) => {
-      // An entry also changes when its start or its end passes.
-      const passed = [entry.Start, entry.End].map(Date.parse).filter((wallMs) => wallMs <= nowWallMs);
-      return { ...entry, Updated: isoTime(Math.max(Date.parse(entry.Updated), ...passed)) };
-    });
+    // A notice that `apply --for-page` has posted replaces its copy in a file.
+    return inPageOrder([...new Map(all.map((entry) => [entry.ID, entry])).values()], nowWallMs).map(
+      (entry) => {
+        // An entry also changes when its start or its end passes.
+        const passed = [entry.Start, entry.End].map(Date.parse).filter((wallMs) => wallMs <= nowWallMs);
+        return { ...entry, Updated: isoTime(Math.max(Date.parse(entry.Updated), ...passed)) };
+      },
+    );
   }
 
   #fromFiles({ incidents, timezone }: StatusPageConfig, isStale: boolean, nowWallMs: number): Incident[] {

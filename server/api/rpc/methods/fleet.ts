@@ -117,6 +117,10 @@ export const fleetMethods = defineMethods(fleetRpc, {
       };
       if (dryRun || answer.changes.length === 0) return { ...answer, offset: 0 };
       request.authorize();
+      // A notice is stored at its new place first, so that a failure in between does not take it off the page.
+      for (const { id, revision, content } of page.notices)
+        if (content !== null)
+          await raftNode.propose({ kind: 'customerNotice.put', v: 1, id, revision, author, content });
       const command = commandOf(plan, author, context.datacenter, notify, page.changes);
       const applyKind = page.changes.some((each) => each.wasFromPage || each.isForPage)
         ? ({
@@ -138,14 +142,9 @@ export const fleetMethods = defineMethods(fleetRpc, {
               ...(page.changes.length > 0 && { statusPage: page.source }),
             },
       );
-      for (const { id, revision, content } of page.notices) {
-        const edit = { v: 1, id, revision, author } as const;
-        await raftNode.propose(
-          content === null
-            ? { kind: 'customerNotice.edit', ...edit, content }
-            : { kind: 'customerNotice.put', ...edit, content },
-        );
-      }
+      for (const { id, revision, content } of page.notices)
+        if (content === null)
+          await raftNode.propose({ kind: 'customerNotice.edit', v: 1, id, revision, author, content });
       return { ...answer, offset: event };
     },
   },

@@ -74,8 +74,8 @@ test('--for-page hands over the keys and the notices, and a second time reopens 
   expect((await asRoot('export', '--only-files')).out).not.toContain('status_page');
   expect((await asRoot('export')).error).toContain('status_page.title');
 
-  expect(await ask(root, 'PUT', 'apply', { status_page: { title: 'Shop', incidents } })).toContain(
-    'status_page.title: the web page can no longer',
+  expect(await ask(root, 'PUT', 'apply', { status_page: { title: 'Shop', incidents } })).toMatch(
+    /status_page.title: the web page can no longer.*without what was changed or ended/,
   );
   expect((await read('status/preview')).Incidents).toMatchObject([{ ID, End: '' }]);
   expect(await edit({ title: 'Mine' })).toMatch(/^409.*belongs to a file/);
