@@ -36,6 +36,13 @@ export class Readiness {
     return this.#hasCaughtUp && this.#hasLeader;
   }
 
+  /** Whether the state may be much older than before the restart, because the Raft log is not applied yet. */
+  get isBehind(): boolean {
+    const consensus = this.#ports.consensus();
+    const isOfThisTerm = consensus?.fsm.state.electedTerm === consensus?.raftNode.softState.term;
+    return !this.#hasCaughtUp && !(this.#hasLeader && isOfThisTerm);
+  }
+
   /** Runs until the server has caught up. It asks the leader, which alone knows who counts for the quorum. */
   run(signal: AbortSignal): Promise<void> {
     const { id, clock, consensus, localRpc } = this.#ports;

@@ -244,6 +244,7 @@ export class Server {
       consensus,
       receive: (messages) => this.#receive(messages),
       leaderTasks: () => this.#leaderTasks,
+      isBehind: () => this.#readiness.isBehind,
       monitor: () => this.#monitor,
       notify: this.notifyRules,
       otherServers: () => this.#others(),

@@ -2,7 +2,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { execa } from 'execa';
-import { afterAll, expect, test } from 'vitest';
+import { afterAll, expect, test, vi } from 'vitest';
 import { type EnrolledHost, EnrolledHosts } from '../e2e/enrolled-hosts.ts';
 import { describeWithPeers } from '../peers.ts';
 import { freePort } from '../ports.ts';
@@ -54,10 +54,12 @@ for row in sqlite3.connect(sys.argv[1]).execute('select title from rss_item orde
     const port = await freePort();
     await server.runInProcess('init', ...server.flags);
     const page = 'status_page: {groups: [{name: Web, services: [{node: s1, name: Shop}]}]}';
-    writeFileSync(join(server.home, 'etc/page.yaml'), `ports: {status_page: ${port}}\n${page}`);
+    writeFileSync(join(server.home, 'etc/port.yaml'), `ports: {status_page: ${port}}`);
+    writeFileSync(join(server.home, 'page.yaml'), page);
     writeFileSync(join(server.home, 'urls'), `http://127.0.0.1:${port}/feed.atom\n`);
     server.start();
     await expect.poll(() => server.runInProcess('checks', 's1'), patiently).toMatch(/^0 .*passing/s);
+    expect(await server.runInProcess('apply', join(server.home, 'page.yaml'))).toMatch(/^0 /);
   });
 
   test('a subscriber hears that an incident began, was updated and is resolved', async () => {
@@ -84,8 +86,14 @@ for row in sqlite3.connect(sys.argv[1]).execute('select title from rss_item orde
   test('a restart repeats nothing, and work that is cancelled after the restart is told', async () => {
     await plan('b', { Start: inSeconds(3_600), For: '1h' });
     await expectNew('Planned: Maintenance: Shop');
+    const feed = () => fetch(server.read('urls')).then((response) => response.text());
+    const before = await feed();
     await server.agent!.stop();
     server.start();
+    // The first answer comes before the server has applied its Raft log.
+    expect((await vi.waitFor(feed, { ...patiently, interval: 20 })).match(/<entry>.*/s)?.[0]).toBe(
+      before.match(/<entry>.*/s)![0],
+    );
     await expect.poll(() => server.runInProcess('silence', 'remove', 'b'), patiently).toMatch(/^0 /);
     await expectNew('Cancelled: Maintenance: Shop');
   });

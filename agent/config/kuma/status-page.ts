@@ -41,20 +41,25 @@ export function statusPageOf(
     .map(({ title, content, style, created_date }) => ({
       ...(['info', 'primary', 'light', 'dark'].includes(style) && { kind: 'information' as const }),
       title: line(title) || 'Incident',
-      text: freeText(content, customerNoticeLimits.textLength),
+      text: freeText(withoutMarkdown(content), customerNoticeLimits.textLength),
       start: `${created_date.replace(' ', 'T')}Z`,
     }));
   for (const { title } of incidents)
     note(
       `The notice "${title}" stays until you end it on the web page, under Status page. Without --for-page, give it an end in the file.`,
     );
-  const description = freeText(page.description, pageSizeMax.descriptionLength);
+  const description = freeText(withoutMarkdown(page.description), pageSizeMax.descriptionLength);
   return {
     title: line(page.title) || 'Status',
     ...(description && { description }),
     groups,
     ...(incidents.length > 0 && { incidents }),
   };
+}
+
+/** The status page shows plain text. This removes the usual Markdown: bold text, headings and links. */
+function withoutMarkdown(text: string): string {
+  return text.replaceAll(/\*\*|^#+ /gm, '').replaceAll(/\[([^[\]\n]+)\]\(([^()\s]+)\)/g, '$1 ($2)');
 }
 
 function publishedFor(

@@ -77,6 +77,9 @@ export function DefinitionForm({ form, opened, extra }: Props) {
     const found = [
       ...missing.map(({ keys }) => ({ Path: [keys[0]!], Message: 'must not be empty' })),
       ...compoundMistakes(fields, base, edits),
+      ...(publishing?.needsTitle && !draft.title && missing.length === 0
+        ? [{ Path: ['title'], Message: 'must not be empty, because customers see it' }]
+        : []),
     ];
     setMistakes(found);
     if (found.length > 0) return;

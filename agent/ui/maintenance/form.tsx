@@ -198,13 +198,14 @@ export function MaintenanceForm({ node, plan, startEndless, onDone }: Props) {
         )}
       {way !== 'endless' && field('length', 'Length', 'Such as 30 min, 2 h or 1 day.')}
       {field('reason', 'Reason', 'For your colleagues. It is never published.', 'prose')}
-      {offersAnnouncement && (
+      {offersAnnouncement && mayEdit.value && (
         <label>
           <input type="checkbox" checked={isAnnounced} onInput={() => setAnnounced(!isAnnounced)} /> Announce
           it on the status page{entries.length > 0 && `, for ${entries.join(', ')}`}
         </label>
       )}
       {announces &&
+        mayEdit.value &&
         field(
           'announcement',
           'Text for customers',

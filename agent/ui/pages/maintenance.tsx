@@ -37,7 +37,7 @@ const columns: Columns<Plan> = {
   Reason: ([{ Reason, By, Announcement }]) => (
     <>
       {Reason} <span class="quiet">by {By}</span>
-      {Announcement && <div class="quiet">On the status page: “{Announcement}”</div>}
+      {Announcement && <div class="quiet">For customers: “{Announcement}”</div>}
     </>
   ),
   Actions: (plan) => <PlanButtons plan={plan} />,

@@ -1,7 +1,7 @@
 /** The pages on which an editor posts, updates, ends and deletes the notices for customers. */
 import { useState } from 'preact/hooks';
 import type { ApiCustomerNotice, ApiCustomerNotices } from '../../../proto/schema/api/customer-notices.ts';
-import { inPageOrder, stateOf } from '../../../proto/text/incident-state.ts';
+import { inPageOrder, labelOf, stateOf } from '../../../proto/text/incident-state.ts';
 import { usePolled } from '../data/polled.ts';
 import { mayEdit, mayOperate, rights } from '../data/rights.ts';
 import { agentNowWallMs } from '../data/status.ts';
@@ -110,7 +110,8 @@ function List({ notices, onChange }: { notices: readonly ApiCustomerNotice[]; on
         </div>
         {deleting === ID && (
           <p class="banner bad actions">
-            The notice disappears from the status page. Subscribers of the feed keep what they have received.
+            The notice disappears from the status page. Its title stays in the feed for a week, and
+            subscribers keep what they have received.
             <button type="button" onClick={() => attempt(ID, deleteNotice(notice))}>
               Delete the notice
             </button>
@@ -136,8 +137,8 @@ function List({ notices, onChange }: { notices: readonly ApiCustomerNotice[]; on
       </div>
       {notices.length > 0 && <ol class="problems">{inPageOrder(notices, nowWallMs).map(card)}</ol>}
       <p class="quiet">
-        Notices from files are not listed here. Announced maintenance is under{' '}
-        <a href={href('notifications')}>Notifications</a>.
+        To tell customers how it ended, press Update, and then “Save and end now”. Notices from files are not
+        listed here. Announced maintenance is under <a href={href('maintenance')}>Maintenance</a>.
       </p>
     </>
   );
@@ -147,7 +148,7 @@ function List({ notices, onChange }: { notices: readonly ApiCustomerNotice[]; on
 export function NoticeLinks({ hasProblems }: { hasProblems: boolean }) {
   const [found] = usePolled<ApiCustomerNotices>(noticesPath, everyMs);
   if (typeof found !== 'object' || !found.HasPage) return null;
-  const ongoing = found.Notices.filter((notice) => stateOf(notice, agentNowWallMs.value) === 'Ongoing');
+  const ongoing = found.Notices.filter((notice) => labelOf(notice, agentNowWallMs.value) === 'Ongoing');
   if (ongoing.length > 0) {
     return (
       <p class="banner incident">

@@ -114,7 +114,7 @@ function PlanBanner({ plan, name, canEnd }: { plan: ApiSilence; name: string; ca
             {ActiveUntil && `, ${lengthText(plan)}`}
           </span>
         )}
-        {Announcement && <span class="line">On the status page: “{Announcement}”</span>}
+        {Announcement && <span class="line">For customers: “{Announcement}”</span>}
       </span>
       {pattern.toLowerCase() === name.toLowerCase() ? (
         <PlanButtons plan={[plan]} canEnd={canEnd} />

@@ -34,6 +34,24 @@ export function Entries({ settings, onChange }: { settings: ApiStatusSettings; o
       .finally(onChange);
   const takeOff = (entry: object) =>
     attempt(saveSettings({ groups: withoutEntries(groups, (each) => each === entry) }, { groups }));
+  /** `within` is the list of groups, or the entries of one group. */
+  const upButton = (within: readonly object[], item: object, name: string) => {
+    const at = within.indexOf(item);
+    const moved = within.with(at - 1, item).with(at, within.at(at - 1)!);
+    const changed =
+      within === groups
+        ? moved
+        : groups.map((each) => (each.services === within ? { ...each, services: moved } : each));
+    const move = () => attempt(saveSettings({ groups: changed }, { groups }));
+    return (
+      !isInFile &&
+      at > 0 && (
+        <button type="button" aria-label={`Move up ${name}`} onClick={move}>
+          Move up
+        </button>
+      )
+    );
+  };
   const field = groupField(settings);
   const add = (event: SubmitEvent) => {
     event.preventDefault();
@@ -47,12 +65,16 @@ export function Entries({ settings, onChange }: { settings: ApiStatusSettings; o
       <h2>Entries</h2>
       {groups.map((group) => (
         <div key={group.name} class="story entries">
-          <h3>{group.name}</h3>
+          <div class="title">
+            <h3>{group.name}</h3>
+            {upButton(groups, group, group.name)}
+          </div>
           {group.services.map((entry) => {
             const name = entry.node ?? entry.service!;
             return (
               <div key={name} class="title">
                 <a href={entry.node ? nodeHref(name) : serviceHref(name)}>{entry.name ?? name}</a>
+                {upButton(group.services, entry, name)}
                 {!isInFile && (
                   <button type="button" aria-label={`Take off ${name}`} onClick={() => takeOff(entry)}>
                     Take off

@@ -86,5 +86,6 @@ export function usePublishing(name: string) {
       return { ...saved, Warnings: [...saved.Warnings, text] };
     }
   };
-  return { view, save };
+  // Without a title, customers would read the name, which is made from the address.
+  return { view, save, needsTitle: isShown && group === undefined };
 }

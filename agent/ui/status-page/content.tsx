@@ -17,6 +17,8 @@ const labels: Readonly<Record<string, string>> = {
   '': 'Unknown',
 };
 
+const isInformation = ({ Kind }: Incident) => Kind === 'information';
+
 interface Props {
   readonly page: StatusPage;
   readonly heading: 'h1' | 'h2';
@@ -46,13 +48,19 @@ export function Content({ page, heading: Heading, children }: Props) {
       </p>
       <Notes
         title="Notices"
-        incidents={Incidents.filter((incident) => !past.includes(incident))}
+        incidents={Incidents.filter((incident) => !past.includes(incident)).sort(
+          (a, b) => Number(isInformation(a)) - Number(isInformation(b)),
+        )}
         nowWallMs={nowWallMs}
       />
       {Groups.map((group) => (
         <Group key={group.Name} group={group} isStale={Stale} />
       ))}
-      <Notes title="Past incidents" incidents={past} nowWallMs={nowWallMs} />
+      <Notes
+        title="Past incidents"
+        incidents={past.filter((incident) => !isInformation(incident))}
+        nowWallMs={nowWallMs}
+      />
       <p class="freshness">
         Updated {formatFull(nowWallMs)}. Days are in the time zone {page.Timezone}. {children}
       </p>

@@ -30,6 +30,8 @@ export const maintenanceRpc = {
   /** Returns the announcements that affect any of the readable entries. `withPast` adds the last time of each that has ended within a week. */
   'maintenance.announced': call(z.object({ entries, withPast: z.boolean().optional() })).returns<{
     announcements: readonly Announcement[];
+    /** With `withPast`: the ids of the planned maintenance that is not announced for these entries. */
+    unlisted?: readonly string[];
   }>(),
   /**
    * Lists the maintenance of a node and of its readable services, also while the node is shut down. `service`

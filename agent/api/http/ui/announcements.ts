@@ -21,20 +21,20 @@ export async function entriesAffectedBy(
 }
 
 /**
- * Returns the running or next time of each announced maintenance, as entries of `Incidents`, or undefined if no
+ * Returns the running or next time of each announced maintenance, as `incidents` of the page, or undefined if no
  * server has answered. With `withPast`, the last time that has ended within a week is among them.
  */
 export async function announcedIncidents(page: StatusPageConfig, { rpc }: RouteContext, withPast: boolean) {
   const entries = entriesOf(page);
-  const { announcements } = await rpc
+  const answer = await rpc
     .call('maintenance.announced', { entries, withPast }, { timeoutMs })
     .catch((error: unknown) => {
       if (!isExpected(error)) throw error;
       // A server of version 1.2 lacks the method, and a remote agent may not call it.
       const hasNone = error.code === 'PROTOCOL' || error.code === 'PERMISSION_DENIED';
-      return { announcements: hasNone ? [] : undefined };
+      return hasNone ? { announcements: [], unlisted: [] } : undefined;
     });
-  return announcements?.map((each) => ({
+  const incidents = answer?.announcements.map((each) => ({
     ID: announcementIdPrefix + each.id,
     Kind: 'maintenance' as const,
     Title: `Maintenance: ${joinNames(each.names)}`,
@@ -43,4 +43,5 @@ export async function announcedIncidents(page: StatusPageConfig, { rpc }: RouteC
     End: isoTime(each.untilWallMs),
     Updated: isoTime(each.updatedWallMs),
   }));
+  return incidents && { incidents, unlisted: answer?.unlisted };
 }

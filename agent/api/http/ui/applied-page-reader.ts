@@ -16,7 +16,7 @@ export interface AppliedSource {
   readonly notices: readonly Incident[];
   /** Changes when `source` or `notices` does. */
   readonly version: string;
-  /** True if no server has answered. The other fields are then those of the last answer. */
+  /** True if no server with a current state has answered. The other fields are then those of the last answer. */
   readonly isStale: boolean;
 }
 

@@ -33,13 +33,15 @@ const hashOf = (value: unknown) =>
 
 /**
  * Returns the entries of the feed, newest first. `before` is the previous result. Unless `isComplete`, a notice
- * may be missing in `notices` only because no server has answered.
+ * may be missing in `notices` only because no server has answered. `unlisted` has the ids of the plans that
+ * still exist, but are not announced.
  */
 export function feedEntries(
   before: readonly FeedEntry[],
   notices: readonly Incident[],
   isComplete: boolean,
   nowWallMs: number,
+  unlisted: readonly string[] = [],
 ): FeedEntry[] {
   const earlier = new Map(before.map((entry) => [entry.notice.ID, entry]));
   const ids = new Set(notices.map(({ ID }) => ID));
@@ -51,7 +53,8 @@ export function feedEntries(
     if (last !== undefined) earlier.delete(last.notice.ID);
     return currentEntry(notice, last, nowWallMs);
   });
-  for (const last of earlier.values()) entries.push(isComplete ? entryAfterRemoval(last, nowWallMs) : last);
+  for (const last of earlier.values())
+    entries.push(isComplete ? entryAfterRemoval(last, nowWallMs, unlisted) : last);
   // Some readers go by the time of an entry instead of its id.
   const knownIds = new Set(before.map(({ id }) => id));
   let newestWallMs = before[0]?.wallMs ?? 0;
@@ -80,7 +83,7 @@ function currentEntry(notice: Incident, last: FeedEntry | undefined, nowWallMs: 
   const { ID, Title, Text, Start, End, Updated } = notice;
   const label = labelOf(notice, nowWallMs);
   const step = hashOf([label, Title, Text, Start, End]);
-  if (step === last?.step) return { ...last, notice: { ...last.notice, ID } };
+  if (step === last?.step) return { ...last, notice };
   return {
     // An incident that is opened again, or returns after its removal, must get a new id.
     id: hashOf([ID, step, Updated, last?.step === '' && last.id]),
@@ -93,11 +96,13 @@ function currentEntry(notice: Incident, last: FeedEntry | undefined, nowWallMs: 
 }
 
 /** The text is no longer published, because it may be the reason for the removal. */
-function entryAfterRemoval(last: FeedEntry, nowWallMs: number): FeedEntry {
+function entryAfterRemoval(last: FeedEntry, nowWallMs: number, unlisted: readonly string[]): FeedEntry {
   if (last.step === '') return last;
   const notice = { ...last.notice, Text: '' };
   if (last.isLast) return { ...last, notice };
   const entry = { id: hashOf([last.id]), wallMs: Math.floor(nowWallMs), notice, step: '', isLast: true };
+  if (unlisted.some((id) => `${notice.ID}-`.startsWith(`${announcementIdPrefix}${id}-`)))
+    return { ...entry, label: 'Withdrawn' };
   if (notice.Kind === 'maintenance' && stateOf(notice, nowWallMs) === 'Planned')
     return { ...entry, label: 'Cancelled' };
   if (!isAnnouncement(notice)) return { ...entry, label: 'Withdrawn' };

@@ -163,9 +163,9 @@ async function feed(
   const build = async () => {
     const { atomFeed } = await feedModule();
     const config = configOf(context, applied);
-    const { incidents, isComplete } = await readIncidents(config, context, applied, true);
+    const { incidents, isComplete, unlisted } = await readIncidents(config, context, applied, true);
     const saved = context.savedFeeds.read() ?? {};
-    const entries = feedEntries(saved[ports] ?? [], incidents, isComplete, context.clock.wallMs());
+    const entries = feedEntries(saved[ports] ?? [], incidents, isComplete, context.clock.wallMs(), unlisted);
     if (!isDeepStrictEqual(entries, saved[ports] ?? []))
       context.savedFeeds.write({ ...saved, [ports]: entries });
     const plain = Buffer.from(atomFeed(config, entries));
@@ -185,14 +185,14 @@ async function readIncidents(
   withPast = false,
 ) {
   const announced = applied.isStale ? undefined : await announcedIncidents(config, context, withPast);
-  const stored = [...applied.notices, ...(announced ?? [])];
+  const stored = [...applied.notices, ...(announced?.incidents ?? [])];
   const incidents = sharedBy(context).incidents.build(
     config,
     stored,
     applied.isStale,
     context.clock.wallMs(),
   );
-  return { incidents, isComplete: announced !== undefined };
+  return { incidents, isComplete: announced !== undefined, unlisted: announced?.unlisted };
 }
 
 function configOf({ config }: RouteContext, { source, logo }: AppliedSource): StatusPageConfig {

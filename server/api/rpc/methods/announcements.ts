@@ -1,6 +1,6 @@
 /** Decides which entries of the status page a planned maintenance affects, and what is published about it. */
 import type { Access } from '../../../../proto/acl/access.ts';
-import type { ParamsOf } from '../../../../proto/rpc/rpc.ts';
+import type { ParamsOf, ResultOf } from '../../../../proto/rpc/rpc.ts';
 import { isSite } from '../../../../proto/schema/catalog.ts';
 import type { Announcement } from '../../../../proto/schema/rpc/maintenance.ts';
 import type { Silence } from '../../../../proto/schema/rpc/silences.ts';
@@ -57,10 +57,14 @@ export function announcementsOf(
   { entries, withPast }: ParamsOf<'maintenance.announced'>,
   access: Access,
   nowWallMs: number,
-): Announcement[] {
+): ResultOf<'maintenance.announced'> {
+  const unlisted: string[] = [];
   const parts = [...state.silences.values()].flatMap((silence) => {
     const { announcement } = silence;
-    if (announcement === undefined) return [];
+    if (announcement === undefined) {
+      if (silence.isMaintenance) unlisted.push(silence.id);
+      return [];
+    }
     const past = withPast ? lastOccurrence(silence, announcement.atWallMs, nowWallMs) : null;
     return [past, upcomingOccurrence(silence, nowWallMs)].flatMap((times) =>
       times ? { silence, ...announcement, times } : [],
@@ -71,17 +75,21 @@ export function announcementsOf(
     ({ silence, text }) => [text, silence.durationMs],
     ({ times }) => times.fromWallMs,
   );
-  return plans.flatMap((plan) => {
+  const announcements = plans.flatMap((plan): Announcement[] => {
     const [{ silence, text, atWallMs, times }] = plan;
     const nodes = plan.flatMap((part) => maintainedNodes(state, part.silence));
     const names = affectedEntries(state, nodes, entries, access);
-    if (names.length === 0) return [];
+    if (names.length === 0) {
+      unlisted.push(...plan.map((part) => part.silence.id));
+      return [];
+    }
     // The next time of a weekly maintenance appears when the previous time ends.
     const listedWallMs = silence.recurring ? times.untilWallMs - weekMs : 0;
     const updatedWallMs = Math.max(atWallMs, listedWallMs <= nowWallMs ? listedWallMs : 0);
     const id = silence.recurring ? `${silence.id}-${times.fromWallMs}` : silence.id;
-    return { id, text, ...times, updatedWallMs, names };
+    return [{ id, text, ...times, updatedWallMs, names }];
   });
+  return { announcements, ...(withPast && { unlisted }) };
 }
 
 /** Returns the last time of a plan that has ended within a week, and after the plan was saved. */

@@ -32,6 +32,8 @@ export interface MethodContext {
   readonly logger: Logger;
   readonly gossip: GossipView;
   readonly leader: ForwardToLeader;
+  /** See `Readiness.isBehind`. */
+  isBehind(): boolean;
   readonly keyWrites: KeyWrites;
   /** Groups the agents' writes of their services and checks. */
   readonly journalWrites: CallGroups;

@@ -176,10 +176,15 @@ export const fleetMethods = defineMethods(fleetRpc, {
   'fleet.statusPage': {
     access: ({ node }, { caller }) => caller.access().require('node:write', node),
     ...localRead,
-    handle: ({ logoId }, { consensus }) => ({
-      ...servedPage(consensus.fsm.state, logoId),
-      notices: Array.from(consensus.fsm.state.customerNotices.values(), publishedNotice),
-    }),
+    handle: ({ logoId }, { consensus, context }) => {
+      // Visitors would find no page, and subscribers would be told of old notices.
+      if (context.isBehind()) throw new ExpectedError('NO_LEADER');
+      const { state } = consensus.fsm;
+      return {
+        ...servedPage(state, logoId),
+        notices: Array.from(state.customerNotices.values(), publishedNotice),
+      };
+    },
   },
   'fleet.remove': {
     access: (params, request) =>

@@ -30,9 +30,8 @@ export const maintenanceMethods = defineMethods(maintenanceRpc, {
   'maintenance.announced': {
     access: 'filtered',
     ...leaderRead,
-    handle: (params, { caller, consensus, context }) => ({
-      announcements: announcementsOf(consensus.fsm.state, params, caller.access(), context.clock.wallMs()),
-    }),
+    handle: (params, { caller, consensus, context }) =>
+      announcementsOf(consensus.fsm.state, params, caller.access(), context.clock.wallMs()),
   },
   'maintenance.list': {
     access: 'filtered',

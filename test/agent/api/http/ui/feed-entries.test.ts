@@ -69,6 +69,11 @@ test('work is not cancelled when the first of its nodes leaves the plan', () => 
   expect(read(6, [])).toBe('Ended');
 });
 
+test('work that goes on without its announcement is not said to be completed', () => {
+  const before = feedEntries([], [work], true, Date.parse(at(6)));
+  expect(feedEntries(before, [], true, Date.parse(at(6)), ['b'])).toMatchObject([{ label: 'Withdrawn' }]);
+});
+
 test('nothing is withdrawn while no server answers', () => {
   const { feed, read } = subscriber();
   read(0, [incident, work]);
