@@ -2,6 +2,7 @@
  * Ties the warning about connections that wait at a port to the checks that connect there. While such a check is
  * critical, its message has told of the frozen program, and the warning is held back.
  */
+import { networkInterfaces } from 'node:os';
 import type { Dependency } from '../../proto/schema/check-labels.ts';
 import type { CheckDefinition, CheckSpec } from '../../proto/schema/definitions.ts';
 import { isLoopback } from '../../proto/text/address.ts';
@@ -17,18 +18,28 @@ export function dependenciesOfListener(listener: string, checks: readonly CheckD
 }
 
 function connectsTo(spec: CheckSpec, listener: string): boolean {
-  const isHere = (host: string) => host === 'localhost' || isLoopback(host.replace(/^\[|\]$/g, ''));
   if (spec.type === 'script') {
     const after = (flags: RegExp) => spec.args.find((_, at) => flags.test(spec.args[at - 1] ?? ''));
     if (listener.startsWith('/')) return spec.args.includes(listener);
     return after(/^(-p|-P|--port)$/) === listener && isHere(after(/^(-h|-H|--host)$/) ?? 'localhost');
   }
   if (spec.type === 'tcp' || spec.type === 'tls')
-    return isHere(spec.target.host) && String(spec.target.port) === listener;
+    return String(spec.target.port) === listener && isHere(spec.target.host);
   const url = spec.type === 'http' ? URL.parse(spec.url) : null;
   return (
     url !== null &&
-    isHere(url.hostname) &&
-    (url.port || (url.protocol === 'https:' ? '443' : '80')) === listener
+    (url.port || (url.protocol === 'https:' ? '443' : '80')) === listener &&
+    isHere(url.hostname)
   );
+}
+
+function isHere(host: string): boolean {
+  const address = host.replace(/^\[|\]$/g, '');
+  if (address === 'localhost' || isLoopback(address)) return true;
+  try {
+    return Object.values(networkInterfaces()).some((all) => all?.some((own) => own.address === address));
+  } catch {
+    // Without a free file descriptor, the warning is only not held back.
+    return false;
+  }
 }

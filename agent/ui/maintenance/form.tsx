@@ -121,6 +121,8 @@ export function MaintenanceForm({ node, plan, startEndless, onDone }: Props) {
     const [reason, Announcement] = [typed.reason.trim(), announces ? typed.announcement.trim() : ''];
     if (way === 'endless') return startEndless?.(reason, By);
     if (subjects.length === 0) return { field: 'subjects', text: 'Choose what is maintained.' };
+    if (announces && !mayEdit.value && subjects.some(({ name }) => !ids.current.has(name)))
+      return { field: '', text: 'Only an editor can add to announced work. Plan the rest separately.' };
     const times = timesOf(way, typed.start, typed.length);
     if (times.field !== undefined) return times;
     if (announces && Announcement === '')

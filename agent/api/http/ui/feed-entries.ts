@@ -51,7 +51,8 @@ export function feedEntries(
       earlier.get(notice.ID) ??
       [...earlier.values()].find((entry) => !ids.has(entry.notice.ID) && isSamePlan(entry, notice));
     if (last !== undefined) earlier.delete(last.notice.ID);
-    return currentEntry(notice, last, nowWallMs);
+    // Without the servers, an old copy in this agent's files may stand for a notice that has ended.
+    return !isComplete && last?.isLast ? last : currentEntry(notice, last, nowWallMs);
   });
   for (const last of earlier.values())
     entries.push(isComplete ? entryAfterRemoval(last, nowWallMs, unlisted) : last);
