@@ -10,8 +10,10 @@ const tcpListener = /:(\w{4}) \w+:\w{4} 0A \w+:(\w+) \S+ \w+ +(\d+) +\d+ (\d+)/g
 /** An established or half-closed connection without an inode. The groups are the port and the client. */
 const tcpWaiting = /:(\w{4}) (\w+:\w{4}) 0[18] \S+ \S+ \w+ +\d+ +\d+ 0 /g;
 const tcpConnection = /:\w{4} \w+:\w{4} 0[^A] /;
-/** The number of connections that have arrived since the boot, over IPv4 and IPv6. */
-const passiveOpens = /^Tcp:(?: -?\d+){5} (\d+)/m;
+/** The groups are the connections that have arrived since the boot, and those that are open, over IPv4 and IPv6. */
+const tcpCounters = /^Tcp:(?: -?\d+){5} (\d+) \d+ \d+ (\d+)/m;
+/** Beside more connections than this, empty queues are read only in every fourth run. */
+const manyConnections = 5_000;
 const unixListener = / 00010000 \w{4} 01 +(\d+) (.+)/g;
 const unixWaiting = / 00000000 \w{4} 02 +0 (.+)/g;
 
@@ -22,13 +24,17 @@ const unixWaiting = / 00000000 \w{4} 02 +0 (.+)/g;
 export function listenersReader(folder: string): () => Listener[] {
   let tcp: Listener[] = [];
   let lastOpens: string | undefined;
+  let runsToSkip = 0;
   return () => {
-    // To read a TCP table, the kernel walks through a hash table whose size depends on the memory of the
-    // host: 2 ms for 24 GiB. Empty queues are still empty if no connection has arrived.
-    const opens = passiveOpens.exec(readIfPresent(`${folder}/snmp`))?.[1];
-    if (opens === undefined || opens !== lastOpens || tcp.some(({ waiting }) => waiting > 0))
+    // To read a TCP table, the kernel walks through the hash table of all connections. That takes 2 ms on an idle host
+    // with 24 GiB, and 12 ms beside 40,000 sockets. Empty queues are still empty if no connection has arrived.
+    const [, opens, established] = tcpCounters.exec(readIfPresent(`${folder}/snmp`)) ?? [];
+    const isDue = runsToSkip-- <= 0 && (opens === undefined || opens !== lastOpens);
+    if (isDue || tcp.some(({ waiting }) => waiting > 0)) {
       tcp = tcpListeners(folder);
-    lastOpens = opens;
+      lastOpens = opens;
+      runsToSkip = Number(established) > manyConnections ? 3 : 0;
+    }
     return [...tcp, ...unixListeners(folder)];
   };
 }

@@ -1,11 +1,12 @@
 /** The tables of the real kernel and the real `ss`, with a program that is frozen. */
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { connect, type NetConnectOpts } from 'node:net';
 import { tmpdir } from 'node:os';
 import { expect, onTestFinished, test } from 'vitest';
 import { hostFacts } from '../../../checks/host/host-facts.ts';
+import { listenersReader } from '../../../checks/host/listeners.ts';
 import { listenersCheck } from '../../../checks/types/listeners.ts';
 import type { SpecOf } from '../../../proto/schema/definitions.ts';
 import { define } from '../fakes.ts';
@@ -70,4 +71,22 @@ test('connections wait at the port and the socket of a frozen program, until it 
 
   child.kill('SIGCONT');
   await expect.poll(() => results(15_000)).toEqual(healthy);
+});
+
+test.for([
+  { established: 5_000, seen: [0, 1, 2, 3, 4, 5] },
+  { established: 5_001, seen: [0, 0, 0, 0, 4, 5] },
+])('beside $established connections, a queue that grows by one in each run is seen as $seen', (row) => {
+  const folder = mkdtempSync(`${tmpdir()}/rollcall-listeners-`);
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const read = listenersReader(folder);
+  const seen = row.seen.map((_, run) => {
+    writeFileSync(`${folder}/snmp`, `Tcp: 1 200 120000 -1 7 ${run} 0 0 ${row.established} 90 90 0 0 0 0\n`);
+    writeFileSync(
+      `${folder}/tcp`,
+      `   0: 00000000:0050 00000000:0000 0A 00000000:0000000${run} 00:00000000 00000000     0        0 4711 1\n`,
+    );
+    return read()[0]?.waiting;
+  });
+  expect(seen).toEqual(row.seen);
 });
