@@ -1,21 +1,13 @@
 /**
- * Limits how many checks run at the same time, in total and per run class. A run's class names the resource
- * that the run mostly uses. Runs start in the order in which they were requested, but a class that has
- * reached its limit does not delay the runs of other classes.
+ * Limits how many checks of each run class run at the same time. A run's class names the resource that the run
+ * mostly uses. The runs of a class start in the order in which they were requested, and never delay the runs of
+ * another class.
  */
 import type { LightAbortSignal } from '../proto/runtime/tasks/light-abort.ts';
 
-export type RunClass = 'process' | 'network' | 'host';
+export type RunClass = 'process' | 'ping' | 'network' | 'host';
 
-export interface ConcurrencyLimits {
-  readonly runsMax: number;
-  readonly runsMaxByClass: Readonly<Record<RunClass, number>>;
-}
-
-interface Waiter {
-  readonly order: number;
-  readonly start: () => void;
-}
+export type ConcurrencyLimits = Readonly<Record<RunClass, number>>;
 
 /**
  * Hands out the slots in which checks run. The queue of waiting runs needs no size limit, because each check
@@ -23,24 +15,11 @@ interface Waiter {
  */
 export class ConcurrencyLimiter {
   readonly #limits: ConcurrencyLimits;
-  readonly #running: Record<RunClass, number> = { process: 0, network: 0, host: 0 };
-  readonly #waiting: Record<RunClass, Set<Waiter>> = {
-    process: new Set(),
-    network: new Set(),
-    host: new Set(),
-  };
-  #requests = 0;
+  readonly #running: Record<RunClass, number> = { process: 0, ping: 0, network: 0, host: 0 };
+  readonly #waiting: Partial<Record<RunClass, Set<() => void>>> = {};
 
   constructor(limits: ConcurrencyLimits) {
     this.#limits = limits;
-  }
-
-  get running(): number {
-    return this.#running.process + this.#running.network + this.#running.host;
-  }
-
-  get waiting(): number {
-    return this.#waiting.process.size + this.#waiting.network.size + this.#waiting.host.size;
   }
 
   /**
@@ -49,8 +28,7 @@ export class ConcurrencyLimiter {
    */
   tryAcquire(runClass: RunClass): (() => void) | null {
     // This cannot overtake a waiting run, because waiting runs start as soon as a slot is free for them.
-    const isFree = this.running < this.#limits.runsMax && this.#hasRoom(runClass);
-    return isFree ? this.take(runClass) : null;
+    return this.#hasRoom(runClass) ? this.take(runClass) : null;
   }
 
   /**
@@ -59,12 +37,13 @@ export class ConcurrencyLimiter {
    */
   acquire(runClass: RunClass, signal: LightAbortSignal): Promise<() => void> {
     return new Promise((resolve) => {
-      const waiter = { order: this.#requests++, start: () => resolve(this.take(runClass)) };
-      this.#waiting[runClass].add(waiter);
+      const start = () => resolve(this.take(runClass));
+      const waiting = (this.#waiting[runClass] ?? new Set()).add(start);
+      this.#waiting[runClass] = waiting;
       signal.addEventListener('abort', () => {
-        if (this.#waiting[runClass].delete(waiter)) resolve(() => {});
+        if (waiting.delete(start)) resolve(() => {});
       });
-      this.#startWaiting();
+      this.#startWaiting(runClass);
     });
   }
 
@@ -76,33 +55,20 @@ export class ConcurrencyLimiter {
     this.#running[runClass]++;
     return () => {
       this.#running[runClass]--;
-      this.#startWaiting();
+      this.#startWaiting(runClass);
     };
   }
 
   #hasRoom(runClass: RunClass): boolean {
-    return this.#running[runClass] < this.#limits.runsMaxByClass[runClass];
+    return this.#running[runClass] < this.#limits[runClass];
   }
 
-  #startWaiting(): void {
-    while (this.waiting > 0 && this.running < this.#limits.runsMax) {
-      const runClass = this.#nextClass();
-      if (runClass === undefined) return;
-      const [waiter] = this.#waiting[runClass];
-      this.#waiting[runClass].delete(waiter!);
-      waiter!.start();
+  #startWaiting(runClass: RunClass): void {
+    const waiting = this.#waiting[runClass];
+    for (const start of waiting ?? []) {
+      if (!this.#hasRoom(runClass)) return;
+      waiting!.delete(start);
+      start();
     }
-  }
-
-  /**
-   * Picks the class that may start a run next: among the classes below their limit, the class with the
-   * longest-waiting run.
-   */
-  #nextClass(): RunClass | undefined {
-    const firstOrder = (runClass: RunClass) => this.#waiting[runClass].values().next().value!.order;
-    return (['process', 'network', 'host'] as const)
-      .filter((runClass) => this.#waiting[runClass].size > 0)
-      .filter((runClass) => this.#hasRoom(runClass))
-      .toSorted((one, other) => firstOrder(one) - firstOrder(other))[0];
   }
 }

@@ -23,6 +23,9 @@ export class OutputBuffer {
   #tail = noBytes;
   #total = 0;
 
+  /** Called after each chunk. */
+  onPush: (() => void) | null = null;
+
   constructor(bytesMax: number) {
     assert(bytesMax > 0, 'an output buffer needs a size');
     this.#headBytesMax = Math.floor(bytesMax / 2);
@@ -39,6 +42,7 @@ export class OutputBuffer {
     if (forHead.length > 0) this.#pushHead(forHead);
     this.#total += forHead.length;
     if (chunk.length > forHead.length) this.#pushTail(chunk.subarray(forHead.length));
+    this.onPush?.();
   }
 
   #pushHead(chunk: Uint8Array): void {

@@ -12,13 +12,10 @@ import type { CheckResult } from './types/check-type.ts';
 
 /**
  * Default limits for concurrent check runs. The `host` class (disk, memory …) has a low limit, because these
- * checks use Node's small thread pool. A run that waits for a file system that hangs gives up its slot
- * (`RunContext.freeSlot`).
+ * checks use Node's small thread pool. A run gives up its slot (`RunContext.freeSlot`) while it waits for a file
+ * system that hangs, or for a device that does not answer a ping.
  */
-export const defaultConcurrencyLimits: ConcurrencyLimits = {
-  runsMax: 300,
-  runsMaxByClass: { process: 50, network: 250, host: 16 },
-};
+export const defaultConcurrencyLimits: ConcurrencyLimits = { process: 50, ping: 50, network: 250, host: 16 };
 
 /** Consul's default for `check_output_max_size`. */
 export const defaultOutputBytesMax = 4_096;

@@ -36,6 +36,8 @@ const freeSlotAfterMs = 3_000;
 const hasHung = 'has-hung';
 /** Maximum number of paths in the arguments of a script that are examined after a timeout. */
 const namedPathsMax = 10;
+/** For how long the path of a system tool is used again. The search takes about 15 calls of `lstat`. */
+const toolKeptMs = 10_000;
 /** The agent's environment variables that scripts inherit. Other variables may contain secrets. */
 const inheritedVariables = /^(?:PATH|HOME|USER|LOGNAME|SHELL|TZ|TMPDIR)$/;
 /**
@@ -102,6 +104,9 @@ export class Sandbox {
   readonly #reaper: OrphanReaper;
   /** The variables that every script gets from the agent. */
   readonly #inherited: { PATH: string } & Record<string, string> = { PATH: defaultPath };
+
+  /** The system tools that have been found and verified, by name. */
+  readonly #tools = new Map<string, { readonly path: string; readonly untilMs: number }>();
 
   constructor(options: SandboxOptions) {
     this.#options = options;
@@ -176,10 +181,13 @@ export class Sandbox {
    * that might never end.
    */
   async #verify(
-    { args, cwd, sha256 = '' }: ProgramRequest,
+    { args, cwd, sha256 = '', isSystemTool }: ProgramRequest,
     path: string,
     context: RunContext,
   ): Promise<ExaminedProgram> {
+    const nowMs = this.#options.clock.nowMs();
+    const tool = isSystemTool && this.#tools.get(args[0]!);
+    if (tool && nowMs < tool.untilMs) return { ok: true, argv: args.with(0, tool.path), mayHang: false };
     try {
       return await this.#withFacts<ExaminedProgram>(context, async (facts) => {
         if (context.memory?.has(hasHung)) await touchNamedPaths([cwd, ...args], facts);
@@ -193,7 +201,10 @@ export class Sandbox {
         if (interpreter !== undefined) await facts.firstLine(interpreter).catch(nullIfUnusable);
         const needed = [cwd, program.argv[0]!, ...(interpreter === undefined ? [] : [interpreter])];
         const areDirect = await Promise.all(needed.map((each) => facts.isDirectlyAccessible(each)));
-        return { ok: true, argv: program.argv, mayHang: areDirect.includes(false) };
+        const mayHang = areDirect.includes(false);
+        if (isSystemTool && !mayHang)
+          this.#tools.set(args[0]!, { path: program.argv[0]!, untilMs: nowMs + toolKeptMs });
+        return { ok: true, argv: program.argv, mayHang };
       });
     } catch (error) {
       if (error instanceof FileSystemHangError)
@@ -225,7 +236,7 @@ export class Sandbox {
     try {
       const env = { ...request.env, [runVariable]: run };
       const result = await this.#options.spawner.run({ ...request, env });
-      hasOrphans = result.timedOut || result.leftProcesses === true;
+      hasOrphans = (result.timedOut && !request.isSystemTool) || result.leftProcesses === true;
       return result;
     } finally {
       await this.#reaper.endRun(run, hasOrphans, !request.isSystemTool);

@@ -104,6 +104,8 @@ function bodyFailures({ bodyContains, bodyLacks }: HttpAssertion, response: Http
  * `{"city":"Köln"}`. Returns null for any other body, and for JSON that is nested too deeply to be written.
  */
 function compactJson(body: string): string | null {
+  // A failed parse is expensive, because V8 looks for the line of the error in the whole page.
+  if (!/^\s*[[{"]/.test(body)) return null;
   try {
     return JSON.stringify(JSON.parse(body));
   } catch {

@@ -2,11 +2,12 @@
  * Sends a ping every second until the first response, with the host's `ping` program: raw sockets need
  * privileges that the agent should not have.
  */
+import type { Clock } from '../../proto/runtime/host.ts';
 import type { SpecOf } from '../../proto/schema/definitions.ts';
 import { hostLimits } from '../../proto/schema/host-limits.ts';
 import { textOf } from '../output-buffer.ts';
 import type { Sandbox } from '../script/sandbox.ts';
-import { type CheckType, cannotCheck, critical, type RunContext } from './check-type.ts';
+import { type CheckResult, type CheckType, cannotCheck, critical, type RunContext } from './check-type.ts';
 import { compareToThresholds, metric } from './thresholds.ts';
 
 /** The line of a response, with the round-trip time in milliseconds. */
@@ -15,6 +16,11 @@ const response = /time[=<]([\d.]+) ?ms(?!.*BAD CHECKSUM)/;
 const outputBytesMin = 1_024;
 /** Allows for several ICMP errors per packet, because iputils counts each error toward the limit of `-c`. */
 const countPerSecond = 10;
+/**
+ * A ping that has waited this long gives up its slot, so that devices that are down do not delay the others.
+ * With 50 slots and a timeout of 10 s, at most 500 pings wait at the same time.
+ */
+const freeSlotAfterMs = 1_000;
 
 interface PingOutcome {
   readonly output: string;
@@ -41,40 +47,46 @@ export function isPingForbidden(text: string): boolean {
   );
 }
 
-export function icmpCheck(sandbox: Sandbox, service?: PingService): CheckType<SpecOf<'icmp'>> {
+export function icmpCheck(sandbox: Sandbox, clock: Clock, service?: PingService): CheckType<SpecOf<'icmp'>> {
   return {
-    async run({ host, warningMs, criticalMs }, context) {
-      // With `-w` or `-c 1`, iputils ends at the first ICMP error, even a redirect that is followed by the
-      // response. So the agent stops ping. The count only ends a ping whose agent was killed.
-      const count = countPerSecond * Math.ceil(context.timeoutMs / 1_000);
-      // The `ping` of macOS takes an IPv6 address for an unknown name.
-      const program = process.platform === 'darwin' && host.includes(':') ? 'ping6' : 'ping';
-      const args = [program, '-n', '-c', String(count), host];
-      const limits = { ...context, outputBytesMax: Math.max(context.outputBytesMax, outputBytesMin) };
-      const run = await sandbox.run(
-        { args, cwd: '/', env: { LC_ALL: 'C' }, isSystemTool: true, stopAtOutput: response },
-        limits,
-      );
-      if (!run.ok) return cannotCheck(`icmp checks need the host's ping program: ${run.reason}`);
-      const { startError, output, timedOut, durationMs } = run.result;
-      const own = { output: startError ?? textOf(output), timedOut };
-      const timeoutMs = Math.max(1, context.timeoutMs - durationMs);
-      const ping = isPingForbidden(own.output)
-        ? await service?.(host, response, { ...limits, timeoutMs })
-        : own;
-      if (!ping) return cannotCheck(`ICMP ${host}: ${hostLimits.ping_socket}\n${own.output}`);
-      const roundTrip = response.exec(ping.output)?.[1];
-      if (roundTrip === undefined) {
-        if (hasTried(ping)) return critical(`ICMP ${host}: no response\n${ping.output}`);
-        return cannotCheck(`ICMP ${host}: this host could not send a ping\n${ping.output}`);
-      }
-      const thresholds = { warning: warningMs, critical: criticalMs };
-      const rtt = { ...metric('rtt', Number(roundTrip), 'ms', thresholds), min: 0 };
-      return compareToThresholds(rtt.value, thresholds, `ICMP ${host}: response after ${roundTrip} ms`, [
-        rtt,
-      ]);
+    run(spec, context) {
+      const timer = clock.after(freeSlotAfterMs, () => context.freeSlot?.());
+      return runPing(spec, context, sandbox, service).finally(() => timer.cancel());
     },
   };
+}
+
+async function runPing(
+  { host, warningMs, criticalMs }: SpecOf<'icmp'>,
+  context: RunContext,
+  sandbox: Sandbox,
+  service: PingService | undefined,
+): Promise<CheckResult> {
+  // With `-w` or `-c 1`, iputils ends at the first ICMP error, even a redirect that is followed by the
+  // response. So the agent stops ping. The count only ends a ping whose agent was killed.
+  const count = countPerSecond * Math.ceil(context.timeoutMs / 1_000);
+  // The `ping` of macOS takes an IPv6 address for an unknown name.
+  const program = process.platform === 'darwin' && host.includes(':') ? 'ping6' : 'ping';
+  const args = [program, '-n', '-c', String(count), host];
+  const limits = { ...context, outputBytesMax: Math.max(context.outputBytesMax, outputBytesMin) };
+  const run = await sandbox.run(
+    { args, cwd: '/', env: { LC_ALL: 'C' }, isSystemTool: true, stopAtOutput: response },
+    limits,
+  );
+  if (!run.ok) return cannotCheck(`icmp checks need the host's ping program: ${run.reason}`);
+  const { startError, output, timedOut, durationMs } = run.result;
+  const own = { output: startError ?? textOf(output), timedOut };
+  const timeoutMs = Math.max(1, context.timeoutMs - durationMs);
+  const ping = isPingForbidden(own.output) ? await service?.(host, response, { ...limits, timeoutMs }) : own;
+  if (!ping) return cannotCheck(`ICMP ${host}: ${hostLimits.ping_socket}\n${own.output}`);
+  const roundTrip = response.exec(ping.output)?.[1];
+  if (roundTrip === undefined) {
+    if (hasTried(ping)) return critical(`ICMP ${host}: no response\n${ping.output}`);
+    return cannotCheck(`ICMP ${host}: this host could not send a ping\n${ping.output}`);
+  }
+  const thresholds = { warning: warningMs, critical: criticalMs };
+  const rtt = { ...metric('rtt', Number(roundTrip), 'ms', thresholds), min: 0 };
+  return compareToThresholds(rtt.value, thresholds, `ICMP ${host}: response after ${roundTrip} ms`, [rtt]);
 }
 
 /** What the ping programs of iputils, BusyBox and GNU print for a host name that has no address. */

@@ -101,7 +101,7 @@ const entries: { readonly [Name in RunnableName]: Entry<SpecOf<Name>> } = {
   h2ping: entry('network', () => import('./h2ping.ts'), (m, host) => m.h2pingCheck(host.http2)),
   dns: entry('network', () => import('./dns.ts'), (m, host) => m.dnsCheck(host.resolver)),
   tls: entry('network', () => import('./tls.ts'), (m, host) => m.tlsCheck(host.dialer, host.clock)),
-  icmp: entry('process', () => import('./icmp.ts'), (m, host) => m.icmpCheck(host.sandbox, host.pingService)),
+  icmp: entry('ping', () => import('./icmp.ts'), (m, host) => m.icmpCheck(host.sandbox, host.clock, host.pingService)),
   snmp: entry('network', () => import('./snmp.ts'), (m, host) => m.snmpCheck(host.dialer, host.clock)),
   alias: entry('network', () => import('./alias.ts'), (m, host) => m.aliasCheck(host.aliases)),
   disk: entry('host', () => import('./disk.ts'), (m, host) => m.diskCheck(host)),

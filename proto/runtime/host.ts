@@ -177,7 +177,7 @@ export interface SpawnRequest {
    * examined these paths. By default the spawner examines them.
    */
   readonly mayHang?: boolean;
-  /** Kills a system tool as soon as the output that is kept matches. Default: the tool runs to its end. */
+  /** Sends SIGINT to a system tool as soon as the output that is kept matches. Default: the tool runs to its end. */
   readonly stopAtOutput?: RegExp;
   /** AbortSignal that stops the process, in the same way as a timeout does. */
   readonly signal?: LightAbortSignal;

@@ -2,8 +2,8 @@ import { expect, test } from 'vitest';
 import { ConcurrencyLimiter, type RunClass } from '../../checks/concurrency-limiter.ts';
 
 /** Requests slots for named runs and records which runs have started. */
-function harness(runsMax = 3) {
-  const limiter = new ConcurrencyLimiter({ runsMax, runsMaxByClass: { process: 1, network: 2, host: 2 } });
+function harness() {
+  const limiter = new ConcurrencyLimiter({ process: 1, ping: 1, network: 2, host: 2 });
   const started: string[] = [];
   const request = (runClass: RunClass, name: string) => {
     const abort = new AbortController();
@@ -18,12 +18,11 @@ function harness(runsMax = 3) {
 }
 
 test('runs start at once below the limit, and in the order of their requests above it', async () => {
-  const { limiter, started, request, settle } = harness();
+  const { started, request, settle } = harness();
   const first = request('network', 'a');
   for (const name of ['b', 'c', 'd']) request('network', name);
   await settle();
   expect(started).toEqual(['a', 'b']);
-  expect([limiter.running, limiter.waiting]).toEqual([2, 2]);
   await first.release();
   await settle();
   expect(started).toEqual(['a', 'b', 'c']);
@@ -38,17 +37,6 @@ test('a full class does not delay other classes', async () => {
   expect(started).toEqual(['script 1', 'url']);
 });
 
-test('the limit for all classes together gives a free slot to the run that has waited longest', async () => {
-  const { started, request, settle } = harness(2);
-  const first = request('network', 'url 1');
-  request('network', 'url 2');
-  request('host', 'disk');
-  request('network', 'url 3');
-  await first.release();
-  await settle();
-  expect(started).toEqual(['url 1', 'url 2', 'disk']);
-});
-
 test('an aborted request never starts and takes no slot', async () => {
   const { limiter, started, request, settle } = harness();
   const running = request('process', 'a');
@@ -58,5 +46,5 @@ test('an aborted request never starts and takes no slot', async () => {
   await running.release();
   await settle();
   expect(started).toEqual(['a']);
-  expect([limiter.running, limiter.waiting]).toEqual([0, 0]);
+  expect(limiter.tryAcquire('process')).not.toBeNull();
 });

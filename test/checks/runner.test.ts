@@ -116,7 +116,7 @@ test('a run that takes longer than its interval does not overlap with the next o
 });
 
 test('runs above the concurrency limits wait, and none is lost', async () => {
-  const limits = { runsMax: 3, runsMaxByClass: { process: 1, network: 2, host: 1 } };
+  const limits = { process: 1, ping: 1, network: 2, host: 1 };
   const { clock, checkTypes, runner } = host({ limits });
   checkTypes.tookMs = 300;
   for (let i = 0; i < 20; i++) runner.put(every10s({ id: `c${i}` }));
@@ -231,7 +231,7 @@ test("a long output of a TTL update is truncated with Consul's text", () => {
 });
 
 test('a check becomes stale when its runs wait too long for a slot', async () => {
-  const limits = { runsMax: 1, runsMaxByClass: { process: 1, network: 1, host: 1 } };
+  const limits = { process: 1, ping: 1, network: 1, host: 1 };
   const { clock, checkTypes, runner, changeTexts } = host({ limits });
   runner.put(every10s({ timeout: '1s' }));
   await clock.settleFor(12_000);

@@ -114,7 +114,7 @@ export function withStartError(result: SpawnResult): SpawnResult {
   return { ...result, exitCode: null, startError, output: new Uint8Array(), outputBytes: 0 };
 }
 
-/** Names the two usual reasons why a script did not start. For others, the shell's message remains. */
+/** Names the usual reasons why a script did not start. For others, the shell's message remains. */
 function startErrorOf({ exitCode, output }: SpawnResult): string | undefined {
   if (exitCode !== 1 && exitCode !== 126 && exitCode !== 127) return undefined;
   const text = new TextDecoder().decode(output);
@@ -122,5 +122,6 @@ function startErrorOf({ exitCode, output }: SpawnResult): string | undefined {
   // bash 3.2, the shell of macOS, exits with 1 if an interpreter is missing, and with 126 if a program is.
   if (exitCode === 1 && !text.includes('bad interpreter')) return undefined;
   if (exitCode === 127 || text.includes('No such file or directory')) return 'ENOENT';
+  if (text.includes('Operation not permitted')) return 'EPERM';
   return text.includes('Permission denied') ? 'EACCES' : undefined;
 }

@@ -109,16 +109,20 @@ export class ShellProcess {
    * Reads the remaining output of a script whose processes have all ended. Returns false if the shell cannot
    * run another script. The output is then complete only after `close`.
    */
-  async finishRun(): Promise<boolean> {
+  async finishRun(mayChangeOutput: boolean): Promise<boolean> {
     if (this.#pipe.isPaused) return false;
     // Between these two steps, the event loop reads every pipe that has data.
     await afterPoll().then(afterPoll);
     if (this.#pipe.isPaused || this.#run!.output.totalBytes >= bytesPerRead) return false;
     // The next script would inherit an output that this one has shut down or made non-blocking.
-    const flags = readKernelNumber(`/proc/${this.#child.pid}/fdinfo/4`, /^flags:\s+(\d+)/m, 8);
-    if (flags === null || (flags & constants.O_NONBLOCK) !== 0 || !this.#output.readable) return false;
+    if (!this.#output.readable || (mayChangeOutput && !this.#hasBlockingOutput())) return false;
     this.#run = null;
     return true;
+  }
+
+  #hasBlockingOutput(): boolean {
+    const flags = readKernelNumber(`/proc/${this.#child.pid}/fdinfo/4`, /^flags:\s+(\d+)/m, 8);
+    return flags !== null && (flags & constants.O_NONBLOCK) === 0;
   }
 
   /** Lets the watchdog and the shell exit, and kills the rest. Returns whether any process was left behind. */

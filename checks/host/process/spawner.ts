@@ -42,15 +42,27 @@ export function hostSpawner(pool = new ShellPool()): Required<Spawner> {
 async function run(original: SpawnRequest, pool: ShellPool, pipes: PipePool): Promise<SpawnResult> {
   const mayHang = original.mayHang ?? (await startMayHang(original).catch(() => true));
   const request = { ...original, mayHang };
-  // System tools run on every host and use no real-time signals, so they do without the extra process.
-  if (request.isSystemTool || !shellKeeps(request)) return runWithoutShell(request, pipes);
-  const mayShare = request.input === undefined && pool.countRun();
-  const result = mayShare ? await runInSharedShell(request, pool, pipes) : null;
-  return withStartError(result ?? (await runInOwnShell(request, pipes)));
+  if (!shellKeeps(request)) return runWithoutShell(request, pipes);
+  const shared = await pool.share(request, () => runInSharedShell(request, pool, pipes));
+  // System tools run on every host and use no real-time signals, so they need no shell of their own.
+  if (shared === null && request.isSystemTool) return runWithoutShell(request, pipes);
+  return withStartError(shared ?? (await runInOwnShell(request, pipes)));
+}
+
+/** Returns the buffer for a program's output, which interrupts the program at `stopAtOutput`. */
+function outputOf({ outputBytesMax, stopAtOutput }: SpawnRequest, group: ProcessGroup): OutputBuffer {
+  const output = new OutputBuffer(outputBytesMax);
+  if (stopAtOutput === undefined) return output;
+  output.onPush = () => {
+    if (!stopAtOutput.test(textOf(output.bytes()))) return;
+    output.onPush = null;
+    // A shared shell outlives this signal.
+    group.signal('SIGINT');
+  };
+  return output;
 }
 
 async function runWithoutShell(request: SpawnRequest, pipes: PipePool): Promise<SpawnResult> {
-  const { stopAtOutput } = request;
   const steps = setupSteps(request);
   // This shell replaces itself with the program.
   const wrapper = steps.length === 0 ? [] : ['/bin/sh', '-c', `${steps.join(' && ')} && exec "$@"`, 'sh'];
@@ -61,14 +73,9 @@ async function runWithoutShell(request: SpawnRequest, pipes: PipePool): Promise<
   const stdin = streams.input ?? child.stdin;
   stdin?.on('error', () => {}).end(request.input ?? '');
   const group = new ProcessGroup(child.pid);
-  const output = new OutputBuffer(request.outputBytesMax);
+  const output = outputOf(request, group);
   const sources = streams.output ? [streams.output] : [child.stdout!, child.stderr!];
   const outputs = sources.map((stream) => new OutputPipe(stream, output));
-  if (stopAtOutput !== undefined) {
-    sources[0]!.on('data', () => {
-      if (stopAtOutput.test(textOf(output.bytes()))) group.signal('SIGKILL');
-    });
-  }
   const exited = new Promise<Exit>((resolve) => {
     child.once('exit', (exitCode, signal) => resolve({ exitCode, signal }));
   });
@@ -96,14 +103,16 @@ async function runInSharedShell(
   pool: ShellPool,
   pipes: PipePool,
 ): Promise<SpawnResult | null> {
-  const pidBefore = lastPid();
+  // A system tool leaves no process behind, and does not change its output.
+  const isTool = request.isSystemTool === true;
+  const pidBefore = isTool ? 0 : lastPid();
   if (pidBefore === null) return null;
-  // A shell cannot change these for its child.
-  const kind = `${request.uid}:${request.gid}:${request.nice}`;
+  // A shell cannot change these for its child. The shell of a system tool has a socket for the output.
+  const kind = `${request.uid}:${request.gid}:${request.nice}:${isTool}`;
   const shell =
     pool.take(kind) ?? (await startShell({ ...request, cwd: '/', mayHang: false, env: {} }, pipes));
   if (shell instanceof Error) return null;
-  const output = new OutputBuffer(request.outputBytesMax);
+  const output = outputOf(request, shell.group);
   const startedAtMs = performance.now();
   const { hasStarted, exited } = await shell.run(sharedShellCode(request, setupSteps(request)), output);
   if (!hasStarted) {
@@ -113,8 +122,8 @@ async function runInSharedShell(
   const end = await waitForEnd(request, shell.group, exited, startedAtMs);
   // A process that the script has left behind could write into the output of the next script, and SIGKILL
   // for its group also ends the shell.
-  const isClean = end.exitCode !== null && !end.timedOut && !mayHaveOrphansAfter(pidBefore);
-  const isKept = isClean && (await shell.finishRun()) && pool.keep(kind, shell);
+  const isClean = isTool || (end.exitCode !== null && !end.timedOut && !mayHaveOrphansAfter(pidBefore));
+  const isKept = isClean && (await shell.finishRun(!isTool)) && pool.keep(kind, shell);
   return resultOf(end, output, !isKept && (await shell.close()));
 }
 

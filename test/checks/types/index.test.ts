@@ -30,7 +30,7 @@ const types = checkTypes({
 test.each(checkTypeSchemas.map((schema) => schema.type))(
   'check type %s has a run class and can be loaded',
   async (name) => {
-    expect(['process', 'network', 'host']).toContain(types.classOf(name));
+    expect(['process', 'ping', 'network', 'host']).toContain(types.classOf(name));
     if (name === 'ttl') await expect(types.load(name)).rejects.toThrow('does not run TTL checks');
     else expect(await types.load(name)).toHaveProperty('run');
   },

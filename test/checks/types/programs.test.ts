@@ -1,10 +1,11 @@
 import { chmodSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
-import { afterAll, expect, test } from 'vitest';
+import { afterAll, expect, test, vi } from 'vitest';
 import { icmpCheck } from '../../../checks/types/icmp.ts';
 import { osServiceCheck } from '../../../checks/types/os-service.ts';
 import type { SpecOf } from '../../../proto/schema/definitions.ts';
+import { VirtualClock } from '../../sim/machine/clock.ts';
 import { define } from '../fakes.ts';
 import { context, realSandbox } from '../real-host.ts';
 
@@ -33,6 +34,7 @@ program(
      10.9.0.1) echo "From 10.8.0.1 icmp_seq=1 Redirect Host(New nexthop: 10.8.0.2)"
        case "$*" in *-w*|*"-c 1 "*) exit 1;; esac
        echo "64 bytes from 10.9.0.1: icmp_seq=1 ttl=64 time=0.100 ms"; exec sleep 600;;
+     192.0.2.4) exec sleep 600;;
      192.0.2.3) echo "/usr/bin/ping: socket: Operation not permitted" >&2; exit 2;;
      2001:db8::1) echo "ping: connect: Network is unreachable" >&2; exit 2;;
      gone.test) echo "ping: gone.test: Name or service not known" >&2; exit 2;;
@@ -43,7 +45,7 @@ program(
 // macOS has a separate program for IPv6.
 program('ping6', 'exec ping "$@"');
 
-const clock = { nowMs: () => 0 };
+const clock = new VirtualClock();
 const facts = {
   file: () => Promise.reject(new Error('only a pattern needs files')),
   mounts: async () => ({ mounts: [], fstab: [] }),
@@ -131,7 +133,7 @@ test.each([
   ['192.0.2.2', {}, 'critical'],
 ])('icmp: %s with %j is %s', async (icmp, limits, status) => {
   const { spec } = define({ icmp, interval: '10s', ...limits });
-  expect(await icmpCheck(sandbox).run(spec as SpecOf<'icmp'>, context())).toMatchObject({ status });
+  expect(await icmpCheck(sandbox, clock).run(spec as SpecOf<'icmp'>, context())).toMatchObject({ status });
 });
 
 test.each([
@@ -141,25 +143,38 @@ test.each([
   ['2001:db8::1', true],
 ])('icmp: the failure for %s is a fault of this host: %s', async (icmp, isOwn) => {
   const { spec } = define({ icmp, interval: '10s' });
-  const { cannotCheck = false } = await icmpCheck(sandbox).run(spec as SpecOf<'icmp'>, context());
+  const { cannotCheck = false } = await icmpCheck(sandbox, clock).run(spec as SpecOf<'icmp'>, context());
   expect(cannotCheck).toBe(isOwn);
 });
 
 test('icmp: a response after a redirect passes, and ends the run', async () => {
   const { spec } = define({ icmp: '10.9.0.1', interval: '10s' });
-  const result = await icmpCheck(sandbox).run(spec as SpecOf<'icmp'>, context({ timeoutMs: 600_000 }));
+  const result = await icmpCheck(sandbox, clock).run(spec as SpecOf<'icmp'>, context({ timeoutMs: 600_000 }));
   expect(result).toMatchObject({ status: 'passing', output: 'ICMP 10.9.0.1: response after 0.100 ms' });
+});
+
+test('icmp: a ping that has waited for a second gives up its slot', async () => {
+  const { spec } = define({ icmp: '192.0.2.4', interval: '10s' });
+  const [stop, freeSlot] = [new AbortController(), vi.fn()];
+  const limits = context({ timeoutMs: 600_000, signal: stop.signal, freeSlot });
+  const run = icmpCheck(sandbox, clock).run(spec as SpecOf<'icmp'>, limits);
+  clock.runFor(999);
+  expect(freeSlot).not.toHaveBeenCalled();
+  clock.runFor(1);
+  expect(freeSlot).toHaveBeenCalledOnce();
+  stop.abort();
+  await run;
 });
 
 test('icmp: a missing permission is not reported as a host that does not respond', async () => {
   const { spec } = define({ icmp: '192.0.2.3', interval: '10s' });
-  const { output } = await icmpCheck(sandbox).run(spec as SpecOf<'icmp'>, context());
+  const { output } = await icmpCheck(sandbox, clock).run(spec as SpecOf<'icmp'>, context());
   expect(output).toMatch(/^ICMP 192.0.2.3: ping may not open a socket: the sysctl net.ipv4.ping_group_range/);
 });
 
 test('icmp and os_service checks name the missing program', async () => {
   const ping = define({ icmp: '127.0.0.1', interval: '10s' }).spec as SpecOf<'icmp'>;
-  expect(await icmpCheck(bare).run(ping, context())).toMatchObject({
+  expect(await icmpCheck(bare, clock).run(ping, context())).toMatchObject({
     status: 'critical',
     cannotCheck: true,
     output: expect.stringMatching(

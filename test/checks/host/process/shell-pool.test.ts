@@ -46,17 +46,48 @@ function sharedShells() {
   return { clock, spawner, sh, idleShell };
 }
 
-test('one script a second is not frequent, and two are', () => {
+/** Starts 30 runs, and returns for each whether it got a shared shell. */
+async function runEvery(intervalMs: number, request: Pick<SpawnRequest, 'isSystemTool'>) {
   const clock = new VirtualClock();
   const pool = new ShellPool({ clock });
-  const runEvery = (intervalMs: number) =>
-    Array.from({ length: 30 }, () => {
-      clock.runFor(intervalMs);
-      return pool.countRun();
-    });
-  expect(runEvery(1_000)).not.toContain(true);
-  expect(runEvery(500).at(-1)).toBe(true);
-  expect(runEvery(1_000).at(-1)).toBe(false);
+  const areShared: boolean[] = [];
+  for (let run = 0; run < 30; run++) {
+    clock.runFor(intervalMs);
+    areShared.push((await pool.share(request, async () => true)) ?? false);
+  }
+  return areShared;
+}
+
+test('one script a second is not frequent, and two are', async () => {
+  expect(await runEvery(1_000, {})).not.toContain(true);
+  expect((await runEvery(500, {})).at(-1)).toBe(true);
+});
+
+test('a system tool every 3 s is not frequent, and one every 2 s is', async () => {
+  expect(await runEvery(3_000, { isSystemTool: true })).not.toContain(true);
+  expect((await runEvery(2_000, { isSystemTool: true })).at(-1)).toBe(true);
+});
+
+test('at most 32 system tools wait in shells', () => {
+  const pool = new ShellPool({ clock: new VirtualClock() });
+  let shells = 0;
+  for (let run = 0; run < 500; run++)
+    void pool.share({ isSystemTool: true }, () => new Promise(() => shells++));
+  expect(shells).toBe(32);
+});
+
+test('a system tool keeps its shell when it is stopped at its output, and after its timeout', async () => {
+  const { sh } = sharedShells();
+  const tool = { isSystemTool: true, stopAtOutput: /time=/ };
+  for (let run = 0; run < 5; run++) await sh('', tool);
+  const answered = await sh('echo $PPID time=1; exec sleep 600', tool);
+  const silent = await sh('exec sleep 600', { ...tool, timeoutMs: 50, killAfterMs: 60_000 });
+  expect([answered.timedOut, silent.timedOut, silent.text]).toEqual([false, true, '']);
+  const pid = Number.parseInt(answered.text, 10);
+  expect(pid).not.toBe(process.pid);
+  expect((await sh('echo $PPID', tool)).text).toBe(`${pid}\n`);
+  // A script needs a real pipe for this, which the shell of a system tool lacks.
+  expect((await sh('echo failed >/dev/stderr')).text).toBe('failed\n');
 });
 
 test('the next script gets the same shell, but not the variables, folder or limits', async () => {
