@@ -10,7 +10,7 @@ import { dirname } from 'node:path';
 import { ExpectedError, isExpected, messageOf } from '../proto/errors.ts';
 import type { Entry, RaftMessage, ServerId } from '../proto/raft/raft.ts';
 import type { ClusterIdentity, Rpc, RpcHandlers, RpcPeer, ServerLoad } from '../proto/rpc/rpc.ts';
-import type { Clock, Disk, Endpoint, Random } from '../proto/runtime/host.ts';
+import type { Clock, Disk, Endpoint, Random, RuntimeFolder } from '../proto/runtime/host.ts';
 import type { Logger } from '../proto/runtime/logger.ts';
 import { KeyWrites, serverWaitMs } from '../proto/runtime/slices/key-writes.ts';
 import { startTask } from '../proto/runtime/tasks/tasks.ts';
@@ -92,6 +92,8 @@ export interface ServerPorts {
   readonly clock: Clock;
   /** Changes with each boot of the host. Default: unknown. */
   readonly bootId?: string | null | undefined;
+  /** Lets a single server write to its disk less often. Default: none. */
+  readonly runtimeFolder?: RuntimeFolder | undefined;
   readonly random: Random;
   readonly gossip: GossipView;
   /**
@@ -560,6 +562,7 @@ export class Server {
         folders: this.#folders(),
         clock: this.#hostClock,
         bootId: this.#ports.bootId ?? null,
+        runtimeFolder: this.#ports.runtimeFolder,
         random,
         logger,
         skipped: this.#skipped,
@@ -632,7 +635,7 @@ export class Server {
         guard.run(signal),
         this.notifyRules.run(signal),
         findServers({ name, clock, gossip, state: () => consensus.fsm.state }, signal),
-        lastLeader.follow(clock, () => raftNode.leaderMoment(), signal),
+        lastLeader.follow(clock, raftNode, signal),
       ]);
     });
     this.#followAddresses();

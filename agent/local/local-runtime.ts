@@ -270,7 +270,6 @@ export class LocalRuntime {
 
   async #saveUnlessIdle(): Promise<void> {
     const isIdle =
-      !this.#ports.config.server &&
       !this.#isProbing &&
       this.#clock.nowMs() < this.#nextIdleSaveMs &&
       this.#version() === this.#rowsVersion &&

@@ -190,6 +190,12 @@ export interface Spawner {
   stop?(): Promise<void>;
 }
 
+/** A folder whose files outlast the process, and cost no writes to disk. A boot may delete them. */
+export interface RuntimeFolder {
+  readonly disk: Disk;
+  readonly path: string;
+}
+
 /** Handle for one value that `PersistedValues` keeps on disk. */
 export interface StoredValue<T> {
   read(): T | undefined;

@@ -6,7 +6,7 @@
 import type { RemoteNetwork } from '../../../proto/remote/network.ts';
 import type { Handlers, StreamNetwork } from '../../../proto/rpc/client.ts';
 import type { Rpc } from '../../../proto/rpc/rpc.ts';
-import type { Clock, Disk, Endpoint, Random } from '../../../proto/runtime/host.ts';
+import type { Clock, Disk, Endpoint, Random, RuntimeFolder } from '../../../proto/runtime/host.ts';
 import type { OnRefused } from '../../../proto/runtime/listeners/connection-budget.ts';
 import type { Logger } from '../../../proto/runtime/logger.ts';
 import type { DataFolder } from '../../../proto/runtime/store/data-dir.ts';
@@ -27,6 +27,7 @@ export interface ServerContext {
   readonly clock: Clock;
   /** Changes with each boot of the host. Default: unknown. */
   readonly bootId?: string | null | undefined;
+  readonly runtimeFolder?: RuntimeFolder | undefined;
   readonly random: Random;
   /** Called for each connection that the RPC port refuses. */
   readonly onRefused: OnRefused;
@@ -89,6 +90,8 @@ export interface EmbeddedServer {
   /** Returns the Raft status for `/v1/agent/self`. */
   raftStatus(): Readonly<Record<string, unknown>>;
   hasLeader(): boolean;
+  /** Whether this server is the leader and the only voter. */
+  leadsAlone(): boolean;
   /** Returns the notification rules of `rollcall apply`, or null if the server uses its files. */
   appliedNotify(): AgentConfig['notify'];
   /** Returns the secrets of the applied notification rules. */

@@ -8,7 +8,7 @@
  * needs no free space, and the new name tells the next run that the content is outdated.
  */
 import type { ResultOf } from '../../../proto/rpc/rpc.ts';
-import type { Disk } from '../../../proto/runtime/host.ts';
+import type { Disk, RuntimeFolder } from '../../../proto/runtime/host.ts';
 import { overwriteJson, readJson, writeJsonAtomically } from '../../../proto/runtime/store/atomic-file.ts';
 import { verifiedContent, withChecksum } from '../../../proto/runtime/store/json-checksum.ts';
 import type { Downtime } from '../../../proto/schema/rpc/liveness.ts';
@@ -46,12 +46,6 @@ export interface SavedRun {
 }
 
 const idleIntervalMs = 600_000;
-
-/** A folder whose files outlast the process. A boot may delete them. */
-export interface RuntimeFolder {
-  readonly disk: Disk;
-  readonly path: string;
-}
 
 export interface RunFile {
   /** What the previous run saved last; null if there is no file, or the file is damaged. */

@@ -129,7 +129,8 @@ export class RunHistory {
   /**
    * Reports long downtimes until the run ends. A downtime stays in the file, and is sent again, until a
    * leader has accepted it. `hasLeader` says whether the agent is in contact with a server that has a
-   * leader. Such a leader can date a power cut, so the agent then writes to its disk only rarely.
+   * leader, or is the only server and leads. Such a leader can date a power cut, so the agent then writes to its
+   * disk only rarely.
    */
   startReports(rpc: Pick<Rpc, 'call'>, hasLeader = () => false): void {
     this.#hasLeader = hasLeader;

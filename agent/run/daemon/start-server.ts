@@ -135,6 +135,7 @@ export async function startServer(
     folder,
     clock,
     bootId: context.bootId,
+    runtimeFolder: context.runtimeFolder,
     random,
     gossip,
     authority,
@@ -250,6 +251,7 @@ function embeddedServer(server: Server, address: Endpoint): EmbeddedServer {
   return {
     rpc: server.localRpc(),
     address,
+    leadsAlone: () => server.consensus?.raftNode.leadsAlone ?? false,
     hasLeader: () => hasLeader(server),
     raftStatus: () => raftStatus(server),
     ready: () => server.ready(),

@@ -57,10 +57,10 @@ export interface Cluster {
   diagnose(agent: RunningAgent): Promise<Diagnosis>;
 }
 
-/** Reads the record of the previous run. A server keeps no copy, because its own times must stay exact. */
-export function readLastRun({ config, host, folder }: AgentContext): Promise<RunFile> {
+/** Reads the record of the previous run. */
+export function readLastRun({ host, folder }: AgentContext): Promise<RunFile> {
   const { bootId, runtimeFolder } = host;
-  const runtime = runtimeFolder && bootId && !config.server ? { ...runtimeFolder, bootId } : undefined;
+  const runtime = runtimeFolder && bootId ? { ...runtimeFolder, bootId } : undefined;
   return openRunFile(host.directDisk ?? host.disk, folder.part('local'), runtime);
 }
 

@@ -33,7 +33,7 @@ export async function startGossipCluster(context: AgentContext, local: LocalPart
   const rpc = server?.rpc ?? link!;
   const clusterSize = followCluster(context, parts, rpc);
   const reporter = reportOtherNodes(context, parts, rpc);
-  runHistory.startReports(rpc, () => link?.hasLeader ?? false);
+  runHistory.startReports(rpc, () => server?.leadsAlone() ?? link!.hasLeader);
   return {
     rpc,
     link,

@@ -129,6 +129,7 @@ export async function startGossipParts(
     keyring,
     onBug,
     bootId: host.bootId,
+    runtimeFolder: host.runtimeFolder,
     handlers,
     apiPorts,
     currentConfig: () => current.config,

@@ -8,6 +8,7 @@ import type { NodeRow } from '../../../proto/schema/catalog.ts';
 import { serfHealth } from '../../../proto/schema/constants.ts';
 import { isCordoned } from '../../../proto/schema/kubernetes-nodes.ts';
 import type { Downtime, RunReport } from '../../../proto/schema/rpc/liveness.ts';
+import { diskSaveMsMax } from '../../raft/consensus/last-leader.ts';
 import { isReturnRecorded, type NodeExit } from '../../state/fsm/catalog/node-exits.ts';
 import type { CommandBody } from '../../state/fsm/command.ts';
 import type { State } from '../../state/fsm/state.ts';
@@ -80,7 +81,8 @@ function boundsOf({ catalog }: Log, node: string, absence: Absence, wallMs: numb
 /**
  * Dates the start of a downtime before which the agent was idle, and had saved its record up to ten minutes
  * earlier. The start is `contactWallMs`, the last contact with the servers. If the servers went down together
- * with the host, the start is the time at which they lost their leader. Returns null if neither is known.
+ * with the host, the start is the time at which they lost their leader, which a single server dates up to a
+ * minute early. Returns null if neither is known.
  */
 function dateByServers(
   log: Log,
@@ -94,7 +96,7 @@ function dateByServers(
   const bootedWallMs = uptimeMs < fromAgoMs - untilAgoMs ? returnedWallMs - uptimeMs : returnedWallMs;
   const lost = log.leaderless.find(
     ([lostWallMs, electedWallMs]) =>
-      lostWallMs > savedWallMs - serversMissedMs &&
+      lostWallMs > savedWallMs - serversMissedMs - diskSaveMsMax &&
       lostWallMs < returnedWallMs &&
       electedWallMs >= Math.min(bootedWallMs, Math.max(lostWallMs, savedWallMs) + serversMissedMs),
   );

@@ -1,6 +1,7 @@
 /**
  * Tests a server's disk with a small write. While nothing is written to the Raft log, a hanging disk would
- * otherwise go unnoticed.
+ * otherwise go unnoticed. To spare SD cards, most probes of an idle server only open the file, which finds a
+ * file system that is read-only or gone.
  */
 import { messageOf } from '../../../proto/errors.ts';
 import type { Clock, Disk } from '../../../proto/runtime/host.ts';
@@ -14,6 +15,8 @@ export const diskTimeoutMs = 5_000;
 /** A write that takes longer than `slowMs` is logged, at most once in `logEveryMs`. */
 const slowMs = 500;
 const logEveryMs = 600_000;
+/** How long an idle server writes nothing after a good probe. The next probe follows within 5 s. */
+const idleMs = 55_000;
 export const slowDiskAdvice =
   'Move data_dir to a faster disk. If the leader changes often, raise `performance.raft_multiplier` on all servers.';
 const hanging: Result = {
@@ -27,6 +30,7 @@ export class DiskProbe {
   readonly #folder: string;
   readonly #logger: Logger;
   #isTooSlow = false;
+  #nextWriteMs = Number.NEGATIVE_INFINITY;
   #loggedMs = Number.NEGATIVE_INFINITY;
   /**
    * The probe in progress. It is reused until its write has finished, so that writes do not pile up on a
@@ -47,7 +51,8 @@ export class DiskProbe {
   }
 
   /** Probes the disk. Resolves within `diskTimeoutMs`, and never rejects. */
-  run(): Promise<Result> {
+  run(isIdle = false): Promise<Result> {
+    if (!isIdle) this.#nextWriteMs = Number.NEGATIVE_INFINITY;
     this.#pending ??= new Promise<Result>((resolve) => {
       const timer = afterRunning(this.#clock, diskTimeoutMs, () => resolve(hanging));
       const slow = afterRunning(this.#clock, slowMs, () => this.#logSlowWrite());
@@ -59,6 +64,7 @@ export class DiskProbe {
       });
     }).then((result) => {
       this.#isTooSlow = result === hanging;
+      if (result.problem !== '') this.#nextWriteMs = Number.NEGATIVE_INFINITY;
       return result;
     });
     return this.#pending;
@@ -73,11 +79,13 @@ export class DiskProbe {
   }
 
   async #examine(): Promise<Result> {
+    const writes = this.#clock.nowMs() >= this.#nextWriteMs;
+    if (writes) this.#nextWriteMs = this.#clock.nowMs() + idleMs;
     // Read the free space if possible. Some file systems do not report their size.
     const space = (await this.#disk.space?.(this.#folder).catch(() => null)) ?? null;
     try {
       const file = await this.#disk.open(`${this.#folder}/write-test`, { create: true, durable: true });
-      await file.write(0, new Uint8Array(1)).finally(() => file.close());
+      await (writes ? file.write(0, new Uint8Array(1)).finally(() => file.close()) : file.close());
       return { problem: '', space };
     } catch (error) {
       return { problem: `it cannot write to data_dir (${messageOf(error)})`, space };

@@ -22,6 +22,8 @@ export class ServerMonitor {
   readonly alarm: QuorumAlarm;
   readonly #options: ServerMonitorOptions;
   readonly #disk: DiskProbe;
+  /** The end of the Raft log at the last probe. */
+  #lastIndex = 0;
 
   constructor(options: ServerMonitorOptions) {
     this.#options = options;
@@ -39,7 +41,10 @@ export class ServerMonitor {
     if (period !== '') this.alarm.noteProgress(period);
     if (isWaiting())
       throw new ExpectedError('NO_LEADER', 'this server is still waiting for the other servers');
-    const { problem, space } = await this.#disk.run();
+    const { lastIndex } = consensus.raftNode.status();
+    const isIdle = period !== '' && lastIndex === this.#lastIndex;
+    this.#lastIndex = lastIndex;
+    const { problem, space } = await this.#disk.run(isIdle);
     const ofRaft = consensus.isDamaged ? 'its Raft log is corrupt' : consensus.raftNode.halted?.message;
     return {
       padding,

@@ -7,7 +7,7 @@ import { dirname } from 'node:path';
 import { ExpectedError } from '../../../proto/errors.ts';
 import type { Entry, Membership, ServerId } from '../../../proto/raft/raft.ts';
 import type { ClusterIdentity, Rpc } from '../../../proto/rpc/rpc.ts';
-import type { Disk, Random } from '../../../proto/runtime/host.ts';
+import type { Disk, Random, RuntimeFolder } from '../../../proto/runtime/host.ts';
 import type { Logger } from '../../../proto/runtime/logger.ts';
 import { writeError } from '../../../proto/runtime/store/disk-errors.ts';
 import { EventLog } from '../../events/event-log.ts';
@@ -48,6 +48,7 @@ export interface ConsensusPorts
   > {
   readonly disk: Disk;
   readonly folders: ConsensusFolders;
+  readonly runtimeFolder?: RuntimeFolder | undefined;
   readonly random: Random;
   readonly logger: Logger;
   readonly skipped: SkippedEntries;
@@ -148,7 +149,12 @@ export class Consensus {
       limits.snapshots,
     );
     const indexNotifier = new IndexNotifier(clock, () => fsm.state);
-    const lastLeader = await LastLeader.open(disk, dirname(folders.raft), identity.logId);
+    const lastLeader = await LastLeader.open(
+      disk,
+      dirname(folders.raft),
+      identity.logId,
+      ports.runtimeFolder,
+    );
     const raftNode = new RaftNode(
       {
         ...ports,

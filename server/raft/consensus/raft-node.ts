@@ -235,6 +235,11 @@ export class RaftNode {
     return this.#lastLedWallMs;
   }
 
+  /** Whether this server is the leader and the only voter. */
+  get leadsAlone(): boolean {
+    return this.isLeader && this.status().membership.voters.length === 1;
+  }
+
   /**
    * Returns the present moment on the clocks of the cluster, or null while no leader has logged its election
    * or the leader is silent.
