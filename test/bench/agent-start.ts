@@ -22,7 +22,7 @@ import type { AddressInfo } from 'node:net';
 import { join, resolve } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { parseArgs, promisify } from 'node:util';
-import { mallocEnvOfService, nodeFlagsOfService, ownCheckout } from './service-flags.ts';
+import { mallocEnvOfService, nodeFlagsOf, ownCheckout } from './service-flags.ts';
 import { childrenCpuMs, cpuMs, machineLine, median, privateMiB } from './support/figures.ts';
 import { Program, temporaryFolder, until } from './support/program.ts';
 
@@ -99,7 +99,7 @@ class Host {
   async start(): Promise<void> {
     await this.program?.stop('SIGTERM');
     this.startedAtMs = performance.now();
-    const args = [...(values.npm ? [] : nodeFlagsOfService(this.checkout)), ...this.command];
+    const args = [...(values.npm ? [] : nodeFlagsOf(false, this.checkout)), ...this.command];
     this.program = new Program(process.execPath, args, {
       ...this.#env,
       ...(values.npm ? {} : mallocEnvOfService(this.checkout)),

@@ -26,25 +26,16 @@ export function nodeFlagsOfService(checkout = ownCheckout): string[] {
   return words.slice(1, programAt);
 }
 
-/**
- * The flags that the launcher script gives a server. A server of 1.1.0 starts with those of the service, and
- * changes them itself.
- */
-export function nodeFlagsOfServer(checkout = ownCheckout): string[] {
-  const launcher = readFileSync(join(checkout, 'agent/package/rollcall'), 'utf8');
-  const flags = [...launcher.matchAll(/^(?:common|server)_flags='(.*)'$/gm)].flatMap(([, words]) =>
-    words!.split(' '),
-  );
-  if (flags.length === 0) return nodeFlagsOfService(checkout);
-  // Older versions than that of the packages lack this flag.
-  return flags.filter(
-    (flag) => Number.parseInt(process.versions.node, 10) >= 24 || !flag.startsWith('--external-memory'),
-  );
-}
-
-/** Returns the flags that the packages give a server, or another agent. */
+/** Returns the flags that the launcher script of the packages gives a server, or another agent. */
 export function nodeFlagsOf(isServer: boolean, checkout = ownCheckout): string[] {
-  return isServer ? nodeFlagsOfServer(checkout) : nodeFlagsOfService(checkout);
+  const launcher = readFileSync(join(checkout, 'agent/package/rollcall'), 'utf8');
+  const lines = launcher.matchAll(
+    new RegExp(`^(?:common|${isServer ? 'server' : 'client'})_flags='(.*)'$`, 'gm'),
+  );
+  // Older versions of Node.js than that of the packages lack some flags.
+  const isKnown = (flag: string) =>
+    Number.parseInt(process.versions.node, 10) >= 24 || !/^--(external-memory|memory-saver)/.test(flag);
+  return [...lines].flatMap(([, words]) => words!.split(' ')).filter(isKnown);
 }
 
 /** The variables of the service that change the memory of an agent. */

@@ -7,7 +7,7 @@
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
-import { nodeFlagsOfService } from '../service-flags.ts';
+import { nodeFlagsOf } from '../service-flags.ts';
 import { cpuMs, median, rssMiB } from '../support/figures.ts';
 import { Program, until } from '../support/program.ts';
 import { runLoad } from '../support/raw-client.ts';
@@ -45,7 +45,7 @@ async function measure(cluster: Cluster, { port }: Agent, request: () => string)
 async function printBareReads(): Promise<void> {
   const port = 17_900;
   const script = fileURLToPath(new URL('bare-key-server.js', import.meta.url));
-  const program = new Program(process.execPath, [...nodeFlagsOfService(), script, String(port)]);
+  const program = new Program(process.execPath, [...nodeFlagsOf(false), script, String(port)]);
   await until('the bare server answers', () => fetch(`http://${host}:${port}`));
   const rates: number[] = [];
   while (rates.length <= rounds) {

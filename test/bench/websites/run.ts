@@ -1,7 +1,8 @@
 /**
  * What it costs to check HTTPS websites by name: a lookup, a chain of two RSA certificates, and a compressed
  * page of 58 kB. All programs check the same nginx at the same time. Each rollcall is one server from
- * `agent --init`, with the Node.js and the launcher of the packages. The ratios are to the first program.
+ * `agent --init`, with the Node.js, the launcher and the default checks of the packages, and looks for a text in
+ * each page. The ratios are to the first program.
  *
  * It needs root, and the Debian packages nginx, dnsmasq-base and prometheus-blackbox-exporter. It sets
  * `OPENSSL_CONF=/dev/null`, because a machine's own settings can triple the cost of a handshake.
@@ -17,16 +18,19 @@
  *     --http2          nginx offers HTTP/2, which `bare` does not use
  *     --profile FOLDER each rollcall writes a CPU profile of the measured time there, which costs CPU time
  */
-import { execFileSync, spawnSync } from 'node:child_process';
-import { mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { spawnSync } from 'node:child_process';
+import { mkdirSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { sumOverTree } from '../checks/process-tree.ts';
-import { nodeFlagsOfServer, ownCheckout } from '../service-flags.ts';
-import { cpuMs, machineLine, median, privateMiB } from '../support/figures.ts';
+import { nodeFlagsOf } from '../service-flags.ts';
+import { wholeCpuMs } from '../small/meters.ts';
+import { machineLine, median, privateMiB } from '../support/figures.ts';
+import { extractPreviousRelease, install, startSingleServer } from '../support/packages.ts';
 import { Program, temporaryFolder, until } from '../support/program.ts';
+import { provideSystemctl } from '../support/systemctl.ts';
 import { startInternet, urlOf } from './internet.ts';
 import { spreadOver } from './spread.ts';
 
@@ -42,26 +46,21 @@ const { values } = parseArgs({
     'in-namespaces-with': { type: 'string' },
   },
 });
-const packages = values['in-namespaces-with'];
-if (packages === undefined) {
-  // The first build of the previous release needs the real network.
-  const built = execFileSync(join(ownCheckout, 'test/hosts/previous-release'), {
-    stdio: ['ignore', 'pipe', 'inherit'],
-  });
-  const again = [...process.argv, '--in-namespaces-with', built.toString().trim()];
+const previous = values['in-namespaces-with'] ?? runInNamespaces();
+
+function runInNamespaces(): never {
+  const again = [...process.argv, '--in-namespaces-with', extractPreviousRelease()];
   process.exit(spawnSync('unshare', ['--net', '--mount', ...again], { stdio: 'inherit' }).status ?? 1);
 }
 
 const folder = temporaryFolder();
 // Leave out the variables of this machine that name proxies and CA bundles.
 const env = { PATH: process.env.PATH, HOME: folder, OPENSSL_CONF: '/dev/null' };
-process.env = env;
+process.env = { ...env, BENCH_PROFILES: resolve(values.profile ?? '') };
+provideSystemctl();
 const intervalMs = Number(values.interval) * 1_000;
 const fileOf = (path: string) => fileURLToPath(new URL(path, import.meta.url));
 
-const deb = readdirSync(packages).find((name) => name.endsWith('.deb'))!;
-execFileSync('dpkg', ['--extract', join(packages, deb), join(folder, 'previous')]);
-const previous = join(folder, 'previous/usr/lib/rollcall');
 const node = join(previous, 'bin/node');
 
 interface Checker {
@@ -71,45 +70,16 @@ interface Checker {
 }
 
 async function startRollcall(name: string, urls: readonly string[], port: number): Promise<Checker> {
-  const home = join(folder, `server-${port}`);
-  const checkout = name === 'previous' ? previous : name === 'rollcall' ? ownCheckout : resolve(name);
-  const launcher = join(home, 'bin/rollcall');
-  let script = readFileSync(
-    join(checkout, name === 'previous' ? 'bin' : 'agent/package', 'rollcall'),
-    'utf8',
+  const profiler = `$role_flags --import ${fileOf('../changes/profiler.js')}`;
+  const { launcher, defaultChecks } = install(name, previous, (script) =>
+    values.profile === undefined ? script : script.replace(/\$role_flags( --disable-sigusr1)?/, profiler),
   );
-  if (values.profile !== undefined)
-    script = script.replace(
-      /\$role_flags( --disable-sigusr1)?/,
-      `$role_flags --import ${fileOf('../changes/profiler.js')}`,
-    );
-  mkdirSync(join(home, 'bin'), { recursive: true });
-  writeFileSync(launcher, script, { mode: 0o755 });
-  symlinkSync(node, join(home, 'bin/node'));
-  symlinkSync(join(checkout, 'dist'), join(home, 'dist'));
-  const ports = `--http-port ${port} --serf-port ${port + 1} --server-port ${port + 2} --dns-port ${port + 3}`;
-  const program = new Program(
-    launcher,
-    `agent --init --node bench --bind 127.0.0.1 --log-level error --data-dir ${home}/data ${ports}`.split(
-      ' ',
-    ),
-    { ...env, HOME: home, BENCH_PROFILES: resolve(values.profile ?? '') },
-  );
-  const token = () => readFileSync(join(home, 'data/operator.token'), 'utf8').trim();
-  const get = async (path: string) =>
-    (await fetch(`http://127.0.0.1:${port}/v1/${path}`, { headers: { 'X-Consul-Token': token() } })).json();
-  await until(`a leader of ${name}`, async () => (await get('status/leader')) || undefined);
-  const targets = urls.map((http, index) => ({
-    name: `site-${index}`,
-    checks: [{ id: 'website', http, interval: `${values.interval}s` }],
-  }));
-  writeFileSync(join(home, 'websites.json'), JSON.stringify({ targets }));
-  execFileSync(launcher, ['apply', join(home, 'websites.json')], {
-    env: { ...env, CONSUL_HTTP_ADDR: `127.0.0.1:${port}`, CONSUL_HTTP_TOKEN: token() },
-  });
+  const { program, checksIn, apply } = await startSingleServer(launcher, port, ['--config', defaultChecks]);
+  const check = { id: 'website', interval: `${values.interval}s`, assert: { body: 'in stock' } };
+  apply(urls.map((http, index) => ({ name: `site-${index}`, checks: [{ ...check, http }] })));
   const failures = async () => {
-    const passing = (await get('health/state/passing')) as Array<{ Output: string }>;
-    return urls.length - passing.filter(({ Output }) => Output.includes('Output: <!doctype html>')).length;
+    const passing = await checksIn('passing');
+    return urls.length - passing.filter(({ Output }) => Output!.includes('Output: <!doctype html>')).length;
   };
   return { program, failures };
 }
@@ -133,7 +103,7 @@ async function startBlackbox(urls: readonly string[], port: number): Promise<Che
 }
 
 function startBare(urls: readonly string[]): Checker {
-  const program = new Program(node, [...nodeFlagsOfServer(), fileOf('bare.js'), `${intervalMs}`, ...urls], {
+  const program = new Program(node, [...nodeFlagsOf(true), fileOf('bare.js'), `${intervalMs}`, ...urls], {
     ...env,
     MALLOC_MMAP_THRESHOLD_: '131072',
   });
@@ -164,7 +134,7 @@ async function toggleProfiles(): Promise<void> {
 
 const counters = () =>
   checkers.map(({ program }, index) => ({
-    cpuMs: sumOverTree(program.pid, cpuMs),
+    cpuMs: wholeCpuMs(program.pid),
     requests: requestsOf(domains[index]!),
   }));
 

@@ -1,0 +1,62 @@
+/** Runs rollcall as the packages do: with their Node.js, their launcher and their default checks. */
+import { execFileSync } from 'node:child_process';
+import { mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { ownCheckout } from '../service-flags.ts';
+import { Program, temporaryFolder, until } from './program.ts';
+
+/** Returns the `/usr/lib/rollcall` of the previous release. The first call in a clone builds it, and needs the network. */
+export function extractPreviousRelease(): string {
+  const script = join(ownCheckout, 'test/hosts/previous-release');
+  const packages = execFileSync(script, { stdio: ['ignore', 'pipe', 'inherit'], encoding: 'utf8' }).trim();
+  const deb = readdirSync(packages).find((name) => name.endsWith('.deb'))!;
+  const root = temporaryFolder();
+  execFileSync('dpkg', ['--extract', join(packages, deb), root]);
+  return join(root, 'usr/lib/rollcall');
+}
+
+export interface Installed {
+  readonly launcher: string;
+  readonly defaultChecks: string;
+}
+
+/**
+ * `name` is `previous`, `rollcall` for this checkout, or the path of another built checkout. All get the Node.js of
+ * the previous release. `edit` changes the text of the launcher.
+ */
+export function install(name: string, previous: string, edit = (script: string) => script): Installed {
+  const checkout = name === 'previous' ? previous : name === 'rollcall' ? ownCheckout : resolve(name);
+  const [bin, etc] = name === 'previous' ? ['bin', 'etc'] : ['agent/package', 'agent/package/etc'];
+  const home = temporaryFolder();
+  const launcher = join(home, 'bin/rollcall');
+  mkdirSync(join(home, 'bin'));
+  writeFileSync(launcher, edit(readFileSync(join(checkout, bin, 'rollcall'), 'utf8')), { mode: 0o755 });
+  symlinkSync(join(previous, 'bin/node'), join(home, 'bin/node'));
+  symlinkSync(join(checkout, 'dist'), join(home, 'dist'));
+  return { launcher, defaultChecks: join(checkout, etc, 'checks.yaml') };
+}
+
+/** Starts one server with `agent --init` on four ports from `port`. `args` are further options. */
+export async function startSingleServer(launcher: string, port: number, args: readonly string[] = []) {
+  const home = temporaryFolder();
+  const runtime = join(temporaryFolder('/dev/shm'), 'rollcall');
+  mkdirSync(runtime);
+  const ports = `--http-port ${port} --serf-port ${port + 1} --server-port ${port + 2} --dns-port ${port + 3}`;
+  const options = `--node bench --bind 127.0.0.1 --log-level error --data-dir ${home}/data ${ports}`;
+  const env = { ...process.env, HOME: home, RUNTIME_DIRECTORY: runtime };
+  const program = new Program(launcher, ['agent', '--init', ...options.split(' '), ...args], env);
+  const token = () => readFileSync(join(home, 'data/operator.token'), 'utf8').trim();
+  const get = async (path: string): Promise<unknown> =>
+    (await fetch(`http://127.0.0.1:${port}/v1/${path}`, { headers: { 'X-Consul-Token': token() } })).json();
+  await until('a leader', async () => (await get('status/leader')) || undefined);
+  return {
+    program,
+    checksIn: (status: string) => get(`health/state/${status}`) as Promise<Array<Record<string, string>>>,
+    apply(targets: readonly unknown[]) {
+      writeFileSync(join(home, 'targets.json'), JSON.stringify({ targets }));
+      execFileSync(launcher, ['apply', join(home, 'targets.json')], {
+        env: { ...env, CONSUL_HTTP_ADDR: `127.0.0.1:${port}`, CONSUL_HTTP_TOKEN: token() },
+      });
+    },
+  };
+}
