@@ -16,7 +16,12 @@ export type ConcurrencyLimits = Readonly<Record<RunClass, number>>;
 export class ConcurrencyLimiter {
   readonly #limits: ConcurrencyLimits;
   readonly #running: Record<RunClass, number> = { process: 0, ping: 0, network: 0, host: 0 };
-  readonly #waiting: Partial<Record<RunClass, Set<() => void>>> = {};
+  readonly #waiting: Record<RunClass, Set<() => void>> = {
+    process: new Set(),
+    ping: new Set(),
+    network: new Set(),
+    host: new Set(),
+  };
 
   constructor(limits: ConcurrencyLimits) {
     this.#limits = limits;
@@ -38,8 +43,7 @@ export class ConcurrencyLimiter {
   acquire(runClass: RunClass, signal: LightAbortSignal): Promise<() => void> {
     return new Promise((resolve) => {
       const start = () => resolve(this.take(runClass));
-      const waiting = (this.#waiting[runClass] ?? new Set()).add(start);
-      this.#waiting[runClass] = waiting;
+      const waiting = this.#waiting[runClass].add(start);
       signal.addEventListener('abort', () => {
         if (waiting.delete(start)) resolve(() => {});
       });
@@ -65,9 +69,9 @@ export class ConcurrencyLimiter {
 
   #startWaiting(runClass: RunClass): void {
     const waiting = this.#waiting[runClass];
-    for (const start of waiting ?? []) {
+    for (const start of waiting) {
       if (!this.#hasRoom(runClass)) return;
-      waiting!.delete(start);
+      waiting.delete(start);
       start();
     }
   }

@@ -21,7 +21,7 @@ const startLine = 'started\n';
 /** `open` connects to the service. Closing that connection ends the ping. */
 export const pingServiceAt =
   (open: () => Duplex = () => connect(pingSocket)): PingService =>
-  (host, stopAtOutput, { timeoutMs, outputBytesMax, signal }) =>
+  (host, stopAtOutput, { timeoutMs, outputBytesMax, signal }, onStart) =>
     new Promise((resolve) => {
       let output = '';
       let timedOut = false;
@@ -40,6 +40,7 @@ export const pingServiceAt =
         if (startedMs === Infinity && output.includes(startLine)) {
           startedMs = performance.now();
           output = output.replace(startLine, '');
+          onStart?.();
         }
         output = output.slice(-outputBytesMax);
         if (stopAtOutput.test(output)) stop();

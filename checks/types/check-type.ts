@@ -93,7 +93,7 @@ export interface RunContext {
   readonly stopSignal?: LightAbortSignal | undefined;
   /**
    * Stops counting this run against the limits for concurrent checks, so that another check can start. Call
-   * it while waiting for a file system that hangs, so that healthy checks are not delayed. Returns a function
+   * it while waiting for a file system that hangs or a device that is down, so that healthy checks are not delayed. Returns a function
    * that makes the run count again.
    */
   readonly freeSlot?: (() => () => void) | undefined;

@@ -2,7 +2,7 @@
  * Sends a ping every second until the first response, with the host's `ping` program: raw sockets need
  * privileges that the agent should not have.
  */
-import type { Clock } from '../../proto/runtime/host.ts';
+import type { Clock, Timer } from '../../proto/runtime/host.ts';
 import type { SpecOf } from '../../proto/schema/definitions.ts';
 import { hostLimits } from '../../proto/schema/host-limits.ts';
 import { textOf } from '../output-buffer.ts';
@@ -17,10 +17,10 @@ const outputBytesMin = 1_024;
 /** Allows for several ICMP errors per packet, because iputils counts each error toward the limit of `-c`. */
 const countPerSecond = 10;
 /**
- * A ping that has waited this long gives up its slot, so that devices that are down do not delay the others.
- * With 50 slots and a timeout of 10 s, at most 500 pings wait at the same time.
+ * A ping that has waited for this share of its timeout gives up its slot, so that devices that are down do not
+ * delay the others. With 50 slots, at most 500 pings wait at the same time.
  */
-const freeSlotAfterMs = 1_000;
+const shareInSlot = 0.1;
 
 interface PingOutcome {
   readonly output: string;
@@ -35,6 +35,7 @@ export type PingService = (
   host: string,
   stopAtOutput: RegExp,
   context: Pick<RunContext, 'timeoutMs' | 'outputBytesMax' | 'signal'>,
+  onStart?: () => void,
 ) => Promise<PingOutcome | null>;
 
 /**
@@ -50,8 +51,12 @@ export function isPingForbidden(text: string): boolean {
 export function icmpCheck(sandbox: Sandbox, clock: Clock, service?: PingService): CheckType<SpecOf<'icmp'>> {
   return {
     run(spec, context) {
-      const timer = clock.after(freeSlotAfterMs, () => context.freeSlot?.());
-      return runPing(spec, context, sandbox, service).finally(() => timer.cancel());
+      let timer: Timer | undefined;
+      const onWaiting = (isWaiting: boolean) => {
+        timer?.cancel();
+        if (isWaiting) timer = clock.after(shareInSlot * context.timeoutMs, () => context.freeSlot?.());
+      };
+      return runPing(spec, context, { sandbox, service, onWaiting }).finally(() => onWaiting(false));
     },
   };
 }
@@ -59,8 +64,11 @@ export function icmpCheck(sandbox: Sandbox, clock: Clock, service?: PingService)
 async function runPing(
   { host, warningMs, criticalMs }: SpecOf<'icmp'>,
   context: RunContext,
-  sandbox: Sandbox,
-  service: PingService | undefined,
+  {
+    sandbox,
+    service,
+    onWaiting,
+  }: { sandbox: Sandbox; service: PingService | undefined; onWaiting(isWaiting: boolean): void },
 ): Promise<CheckResult> {
   // With `-w` or `-c 1`, iputils ends at the first ICMP error, even a redirect that is followed by the
   // response. So the agent stops ping. The count only ends a ping whose agent was killed.
@@ -69,15 +77,20 @@ async function runPing(
   const program = process.platform === 'darwin' && host.includes(':') ? 'ping6' : 'ping';
   const args = [program, '-n', '-c', String(count), host];
   const limits = { ...context, outputBytesMax: Math.max(context.outputBytesMax, outputBytesMin) };
+  onWaiting(true);
   const run = await sandbox.run(
     { args, cwd: '/', env: { LC_ALL: 'C' }, isSystemTool: true, stopAtOutput: response },
     limits,
   );
+  // A ping keeps its slot until the service has started it, so that systemd gets no more than it can start.
+  onWaiting(false);
   if (!run.ok) return cannotCheck(`icmp checks need the host's ping program: ${run.reason}`);
   const { startError, output, timedOut, durationMs } = run.result;
   const own = { output: startError ?? textOf(output), timedOut };
   const timeoutMs = Math.max(1, context.timeoutMs - durationMs);
-  const ping = isPingForbidden(own.output) ? await service?.(host, response, { ...limits, timeoutMs }) : own;
+  const ping = isPingForbidden(own.output)
+    ? await service?.(host, response, { ...limits, timeoutMs }, () => onWaiting(true))
+    : own;
   if (!ping) return cannotCheck(`ICMP ${host}: ${hostLimits.ping_socket}\n${own.output}`);
   const roundTrip = response.exec(ping.output)?.[1];
   if (roundTrip === undefined) {

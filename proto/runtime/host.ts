@@ -190,7 +190,7 @@ export interface Spawner {
   stop?(): Promise<void>;
 }
 
-/** A folder whose files outlast the process, and cost no writes to disk. A boot may delete them. */
+/** A folder whose files outlast the process, and need no sync. A boot may delete them. */
 export interface RuntimeFolder {
   readonly disk: Disk;
   readonly path: string;

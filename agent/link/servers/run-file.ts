@@ -1,7 +1,7 @@
 /**
  * The files of `run-history.ts`. Every save goes to a copy that outlasts the process, but not a boot. The
  * file in the data directory gets every save too, except while the agent is idle: the servers' last contact
- * then dates a power cut, and a save every ten minutes spares SD cards.
+ * then dates a power cut, and a save every `idleIntervalMs` spares SD cards.
  *
  * When a save fails, for example on a full disk, the file keeps saying that the agent ran until some earlier
  * time and did not stop. The next run would take that for a crash. So a failed save renames the file, which
@@ -45,8 +45,6 @@ export interface SavedRun {
   readonly gaps: ReadonlyArray<Downtime & { readonly isUnsent: boolean }>;
 }
 
-const idleIntervalMs = 600_000;
-
 export interface RunFile {
   /** What the previous run saved last; null if there is no file, or the file is damaged. */
   readonly found: { readonly run: SavedRun; readonly isOutdated: boolean } | null;
@@ -70,6 +68,7 @@ export async function openRunFile(
   disk: Disk,
   folder: string,
   runtime?: RuntimeFolder & { readonly bootId: string },
+  idleIntervalMs = 600_000,
 ): Promise<RunFile> {
   const path = `${folder}/run-history.json`;
   const outdatedPath = `${folder}/run-history.outdated.json`;

@@ -57,11 +57,19 @@ export interface Cluster {
   diagnose(agent: RunningAgent): Promise<Diagnosis>;
 }
 
+/** No other server dates the power cut of a single server, so its next save follows within a minute. */
+const serverIdleMs = 54_000;
+
 /** Reads the record of the previous run. */
-export function readLastRun({ host, folder }: AgentContext): Promise<RunFile> {
+export function readLastRun({ config, host, folder }: AgentContext): Promise<RunFile> {
   const { bootId, runtimeFolder } = host;
   const runtime = runtimeFolder && bootId ? { ...runtimeFolder, bootId } : undefined;
-  return openRunFile(host.directDisk ?? host.disk, folder.part('local'), runtime);
+  return openRunFile(
+    host.directDisk ?? host.disk,
+    folder.part('local'),
+    runtime,
+    config.server ? serverIdleMs : undefined,
+  );
 }
 
 /** Records from now on when this agent runs. Call it when the cluster can notice the agent. */

@@ -15,8 +15,7 @@ const idleShellsMax = 16;
  */
 const toolRunsMin = 5;
 /**
- * Further system tools run without a shell. A shell has two processes, and systemd lets a service on a small
- * machine have only a few hundred, which the pings to devices that are down may need.
+ * Further system tools run without a shell. A shell adds two processes, and hundreds of pings can wait at once.
  */
 const toolsInShellsMax = 32;
 

@@ -101,7 +101,9 @@ function dateByServers(
       electedWallMs >= Math.min(bootedWallMs, Math.max(lostWallMs, savedWallMs) + serversMissedMs),
   );
   const startWallMs = contactWallMs ?? lost?.[0];
-  if (startWallMs === undefined) return null;
+  // The record of a single server is exact enough by itself.
+  if (startWallMs === undefined)
+    return startWithinMs <= diskSaveMsMax ? startingAt(downtime, fromAgoMs) : null;
   // The record is older than an idle agent lets it become, so it is from a backup or a read-only disk.
   if (startWallMs > savedWallMs + startWithinMs + heardInDowntimeMs) return downtime;
   return startingAt(downtime, wallMs - startWallMs);

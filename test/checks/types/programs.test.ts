@@ -2,7 +2,7 @@ import { chmodSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import { afterAll, expect, test, vi } from 'vitest';
-import { icmpCheck } from '../../../checks/types/icmp.ts';
+import { icmpCheck, type PingService } from '../../../checks/types/icmp.ts';
 import { osServiceCheck } from '../../../checks/types/os-service.ts';
 import type { SpecOf } from '../../../proto/schema/definitions.ts';
 import { VirtualClock } from '../../sim/machine/clock.ts';
@@ -153,17 +153,34 @@ test('icmp: a response after a redirect passes, and ends the run', async () => {
   expect(result).toMatchObject({ status: 'passing', output: 'ICMP 10.9.0.1: response after 0.100 ms' });
 });
 
-test('icmp: a ping that has waited for a second gives up its slot', async () => {
+test('icmp: a ping that has waited for a tenth of its timeout gives up its slot', async () => {
   const { spec } = define({ icmp: '192.0.2.4', interval: '10s' });
   const [stop, freeSlot] = [new AbortController(), vi.fn()];
   const limits = context({ timeoutMs: 600_000, signal: stop.signal, freeSlot });
   const run = icmpCheck(sandbox, clock).run(spec as SpecOf<'icmp'>, limits);
-  clock.runFor(999);
+  clock.runFor(59_999);
   expect(freeSlot).not.toHaveBeenCalled();
   clock.runFor(1);
   expect(freeSlot).toHaveBeenCalledOnce();
   stop.abort();
   await run;
+});
+
+test('icmp: a ping keeps its slot until the ping service has started it', async () => {
+  const { spec } = define({ icmp: '192.0.2.3', interval: '10s' });
+  const freeSlot = vi.fn();
+  const service: PingService = async (_host, _response, _limits, onStart) => {
+    clock.runFor(600_000);
+    expect(freeSlot).not.toHaveBeenCalled();
+    onStart!();
+    clock.runFor(60_000);
+    return { output: '', timedOut: true };
+  };
+  await icmpCheck(sandbox, clock, service).run(
+    spec as SpecOf<'icmp'>,
+    context({ timeoutMs: 600_000, freeSlot }),
+  );
+  expect(freeSlot).toHaveBeenCalledOnce();
 });
 
 test('icmp: a missing permission is not reported as a host that does not respond', async () => {

@@ -28,6 +28,8 @@ export interface Absence extends Period {
   readonly saveMs: number;
   /** Set for an agent that is not a server. If its host boots, the servers date the end of the agent. */
   readonly isClient?: boolean;
+  /** Set if the cluster has a single server, which was this host or was down too. */
+  readonly withOnlyServer?: boolean;
 }
 
 /**
@@ -48,7 +50,8 @@ const saveIntervalMs = 5_100;
 const contactMs = 2 * keepaliveMs + 100;
 
 /** How much too early a crash may be dated. */
-export function earlyMsOf({ isClient, hasBooted, saveMs }: Absence): number {
+export function earlyMsOf({ isClient, hasBooted, saveMs, withOnlyServer }: Absence): number {
+  if (withOnlyServer && hasBooted) return 60_000 + saveMs;
   return (isClient && hasBooted ? contactMs : saveIntervalMs) + saveMs;
 }
 /**
@@ -101,7 +104,7 @@ export class NodeHistory {
     this.name = name;
   }
 
-  left(cause: Absence['cause'], nowMs: number, saveMs = 0, isClient = false): void {
+  left(cause: Absence['cause'], nowMs: number, saveMs = 0, isClient = false, withOnlyServer = false): void {
     if (this.absences.at(-1)?.untilMs === Number.POSITIVE_INFINITY) return;
     const kind = cause === 'stop' ? 'left' : 'failed';
     this.absences.push({
@@ -109,6 +112,7 @@ export class NodeHistory {
       cause,
       saveMs,
       isClient,
+      withOnlyServer,
       hasBooted: false,
       fromMs: nowMs,
       untilMs: Number.POSITIVE_INFINITY,

@@ -132,6 +132,7 @@ export class WholeSystem {
       logger: silent,
       receivers: this.receivers,
       devices: this.devices,
+      isOnlyServerDown: () => this.servers.length === 1 && !this.servers[0]!.up,
       onReturn: () => this.truth.sample(),
       onEnd: (ended, error) => this.onEnd(ended, error),
     });

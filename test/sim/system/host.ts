@@ -47,6 +47,7 @@ export interface SystemHostPorts {
   readonly devices: Devices;
   /** The agent has started or was resumed. */
   onReturn(): void;
+  isOnlyServerDown(): boolean;
   /** The agent ended by itself, and not because of a full disk. */
   onEnd(host: SystemHost, error: Error | null): void;
 }
@@ -198,7 +199,13 @@ export class SystemHost {
     // A save flushes the file and its folder.
     const saveMs = 2 * this.host.disk.slowFlushMs;
     if (!this.#stopping || this.#isDraining)
-      this.history.left('kill', this.#ports.clock.nowMs(), saveMs, !this.isServer);
+      this.history.left(
+        'kill',
+        this.#ports.clock.nowMs(),
+        saveMs,
+        !this.isServer,
+        this.#ports.isOnlyServerDown(),
+      );
   }
 
   /** Returns a copy of the disk, as a snapshot of the virtual machine makes it. */
