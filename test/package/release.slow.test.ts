@@ -6,6 +6,7 @@ import { cpSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } fr
 import { tmpdir } from 'node:os';
 import { execa } from 'execa';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
+import { parse } from 'yaml';
 import { read, root } from '../docs/documents.ts';
 import { describeWithPeers } from '../peers.ts';
 import { createSigningKey } from './signing-key.ts';
@@ -14,6 +15,18 @@ describeWithPeers('the workflows', ['actionlint'], () => {
   test('pass actionlint', async () => {
     await execa({ cwd: root })`actionlint .github/workflows/ci.yml .github/workflows/release.yml`;
   });
+});
+
+test('the job that builds a release has no secret and no right to write, and the job that signs runs no npm', () => {
+  const { permissions, jobs } = parse(read('.github/workflows/release.yml'));
+  expect(jobs.build.permissions ?? permissions).toEqual({ contents: 'read' });
+  expect(JSON.stringify(jobs.build)).not.toMatch(/secrets\.|github\.token|environment/);
+  expect(JSON.stringify(jobs.publish)).not.toMatch(/npm|npx|build-release/);
+});
+
+test.each(['ci', 'release'])('the workflow %s names each action by its commit', (name) => {
+  const actions = read(`.github/workflows/${name}.yml`).match(/(?<=uses: )\S+/g)!;
+  expect(actions.filter((action) => !/@[0-9a-f]{40}$/.test(action))).toEqual([]);
 });
 
 describeWithPeers('a folder of releases', ['apt-get', 'apt-ftparchive', 'gpg', 'gpgv', 'rpmbuild'], () => {
@@ -76,7 +89,13 @@ describeWithPeers('a folder of releases', ['apt-get', 'apt-ftparchive', 'gpg', '
     key = await createSigningKey(`${base}/key`);
     await createSigningKey(`${base}/other-key`);
     cwd = `${base}/first`;
-    for (const path of ['agent/package/release', 'agent/package/debian', '.ci/publish', 'examples/helm'])
+    for (const path of [
+      'agent/package/release',
+      'agent/package/build-release',
+      'agent/package/debian',
+      '.ci/publish',
+      'examples/helm',
+    ])
       cpSync(root + path, `${cwd}/clone/${path}`, { recursive: true });
     cpSync(`${root}test/package/fake-build`, `${cwd}/clone/agent/package/build`);
     for (const name of ['site', 'bin']) mkdirSync(`${cwd}/${name}`);
@@ -149,12 +168,17 @@ describeWithPeers('a folder of releases', ['apt-get', 'apt-ftparchive', 'gpg', '
 
   describe('on GitHub', () => {
     const publish = (variables = '') =>
-      run(`rm -rf site
+      run(`rm -rf site files
+        clone/agent/package/build-release files
+        # The step that has the key must not build.
+        mv clone/agent/package/build{,.off}
+        trap 'mv clone/agent/package/build{.off,}' EXIT
         export ROLLCALL_SECRET_KEY=$(gpg --armor --export-secret-keys)
-        GITHUB_REPOSITORY=Owner/rollcall GITHUB_REF_NAME=v7.1.0 ${variables} clone/.ci/publish site`);
+        GITHUB_REPOSITORY=Owner/rollcall GITHUB_REF_NAME=v7.1.0 ${variables} clone/.ci/publish files site`);
 
     beforeEach(async () => {
       await run('mkdir github; mv site/releases/7.0.0 github/v7.0.0; touch images');
+      fake('npm', 'exit 1');
       fake('docker', `echo "$*" >>${cwd}/images`);
       fake(
         'gh',
