@@ -6,7 +6,7 @@ import { unescape as percentDecode } from 'node:querystring';
  * so `PASSWORD_FILE` and `KEYSPACE` do not match.
  */
 const secretName =
-  /(?:auth|authorization|community|cookie|credentials?|key|pass|passphrase|passwd|password|_pwd|secret|sig|signature|token)$/i;
+  /(?:auth|authorization|community|cookie|credentials?|key|pass|passphrase|passwd|password|passcode|psk|psw|pswd|pw|pwd|secret|sig|signature|token)$/i;
 const publicHeader = /^(?:accept.*|connection|content-.*|host|user-agent)$/i;
 /**
  * Matches words that are not treated as secret in a receiver's URL. They are common in such URLs, and also
@@ -51,6 +51,8 @@ export function credentialsIn(pairs: Iterable<readonly [name: string, value: unk
     if (typeof value !== 'string' || flag.test(value)) return [];
     if (/authorization$/i.test(name)) return ofAuthorization(value);
     if (/cookie$/i.test(name)) return value.split(';').map((cookie) => cookie.slice(cookie.indexOf('=') + 1));
+    // These variables of a shell hold folders.
+    if (/^(OLD)?PWD$/.test(name) && value.startsWith('/')) return [];
     if (secretName.test(name)) return [value.replace(/^(?:Bearer |whsec_)/, '')];
     return value.includes('://') && URL.canParse(value) ? ofUrl(new URL(value)) : [];
   });

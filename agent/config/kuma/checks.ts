@@ -88,6 +88,9 @@ function addressOf(host: string, port: number): string {
 }
 
 function onlyPortKeys(type: string, address: string, note: Note, givenPort = 0): Keys {
+  // After a `?`, an `@` may be a part of a password in the query, or end a password that contains the `?`.
+  if (/\?.*=.*@/.test(address))
+    throw new Unconvertible(`rollcall cannot tell its host from its password. Instead, ${useScript}.`);
   // Remove the login first, because a password may contain characters that end the host of a URL.
   const url = urlOf(
     address.includes('://') ? address.replace(/\/\/[^/]*:.*@/, '//') : `${type}://${address}`,

@@ -43,6 +43,7 @@ export function convertKuma(kuma: Kuma, host: ThisHost): { text: string; summary
   const page = statusPageOf(kuma, nodes, setting('entryPage'), (text) => pageNotes.push(text));
   const leftOut = allMonitors.filter(({ keys }) => keys === null);
   const groupCount = kuma.monitor.length - allMonitors.length;
+  const maintenance = maintenanceCommands(kuma, monitors, timezone, host.nowWallMs);
   const summary = [
     ...section('Monitors that are left out:', notesOf(leftOut)),
     ...section('Monitors that are converted, but need your attention:', notesOf(monitors)),
@@ -53,9 +54,10 @@ export function convertKuma(kuma: Kuma, host: ThisHost): { text: string; summary
     ...section('Notifications that are left out:', notesOf(allReceivers.filter(({ keys }) => keys === null))),
     ...section('Notifications that are converted, but need your attention:', notesOf(receivers)),
     ...section('Status page:', pageNotes),
+    ...section('Maintenance that is left out:', maintenance.leftOut),
     ...section(
       'Maintenance is not in the file. Run these commands after rollcall apply:',
-      maintenanceCommands(kuma, monitors, timezone, host.nowWallMs),
+      maintenance.commands,
     ),
     ...section('In general:', generalNotes(monitors, receivers.length > 0, defaults)),
     `Monitors: ${kuma.monitor.length} in Uptime Kuma, ${monitors.length} converted, ${leftOut.length} left out, ${paused.length} paused` +

@@ -11,21 +11,26 @@ import { duration, line } from './values.ts';
 
 type Maintenance = Kuma['maintenance'][number];
 
-/** Returns lines for a shell, for each maintenance that is active and has not ended at `nowWallMs`. */
+/**
+ * Returns lines for a shell, for each maintenance that is active and has not ended at `nowWallMs`. `leftOut` has
+ * sentences with Kuma's titles, which must stay out of a shell.
+ */
 export function maintenanceCommands(
   kuma: Kuma,
   monitors: readonly ConvertedMonitor[],
   serverTimezone: string,
   nowWallMs: number,
-): string[] {
+): { commands: string[]; leftOut: string[] } {
   const room = { silences: silencesMax };
-  return kuma.maintenance.flatMap((plan) => {
+  const leftOut: string[] = [];
+  const commands = kuma.maintenance.flatMap((plan) => {
     if (!plan.active) return [];
     const links = kuma.monitor_maintenance.filter(({ maintenance_id }) => maintenance_id === plan.id);
     const members = new Set(links.flatMap(({ monitor_id }) => membersOf(monitor_id, monitors)));
     const timezone = plan.timezone !== '' && isTimezone(plan.timezone) ? plan.timezone : serverTimezone;
-    return commandsOf({ ...plan, timezone }, [...members], nowWallMs, room);
+    return commandsOf({ ...plan, timezone }, [...members], nowWallMs, room, leftOut);
   });
+  return { commands, leftOut };
 }
 
 function commandsOf(
@@ -33,14 +38,16 @@ function commandsOf(
   members: readonly ConvertedMonitor[],
   nowWallMs: number,
   room: { silences: number },
+  leftOut: string[],
 ): string[] {
   const { strategy, timezone } = plan;
   const title = line(plan.title) || 'Maintenance';
   const command = (...words: string[]) => ['rollcall', ...words, '--reason', title].map(quoted).join(' ');
-  const byHand = (names: string[]) =>
-    names.length === 0
-      ? []
-      : [`# "${title}" is not converted for ${names.join(', ')}. Plan it with: rollcall silence add`];
+  const byHand = (names: string[]) => {
+    if (names.length > 0)
+      leftOut.push(`"${title}" for ${names.join(', ')}. Plan it with: rollcall silence add`);
+    return [];
+  };
   const nodes = members.filter(({ kind }) => kind !== 'fleet_checks').map(({ name }) => name);
   const checks = members.filter(({ kind }) => kind === 'fleet_checks').map(({ name }) => name);
   if (strategy === 'manual')
@@ -64,10 +71,12 @@ function commandsOf(
     when.push('--cron', cron, '--timezone', timezone, '--for', duration(plan.duration));
     if (endWallMs !== null) when.push('--end', timeText(endWallMs));
   }
-  if (members.length > room.silences)
-    return [
-      `# "${title}" is not converted, because the servers store at most ${silencesMax} silences, one for each monitor. Plan it with a pattern: rollcall silence add --node 'web-*'`,
-    ];
+  if (members.length > room.silences) {
+    leftOut.push(
+      `"${title}", because the servers store at most ${silencesMax} silences, one for each monitor. Plan it with a pattern: rollcall silence add --node 'web-*'`,
+    );
+    return [];
+  }
   room.silences -= members.length;
   const silence = (option: string, names: string[], ...more: string[]) =>
     Array.from({ length: Math.ceil(names.length / addedSilencesMax) }, (_, at) => {

@@ -1,6 +1,7 @@
 /** Converts Kuma's notifications to receivers, and tells each of them of the same monitors as in Kuma. */
 
 import addressparser from 'nodemailer/lib/addressparser';
+import { appriseReadsFile } from '../../../proto/schema/notify/applied.ts';
 import { receiverConfig } from '../../../proto/schema/notify/receivers.ts';
 import { formatAddress } from '../../../proto/text/address.ts';
 import { tryParseJson } from '../../../proto/text/try-parse-json.ts';
@@ -150,7 +151,7 @@ function receiverKeys(config: Config, note: Note): Keys {
       };
     default:
       note(
-        'It needs the program Apprise. On each server, run "sudo apt-get install apprise" and "sudo rollcall enroll --allow apprise", and restart the agent.',
+        'It needs the program Apprise. On each server, run "sudo apt-get install apprise" and "sudo rollcall enroll --allow apprise", and restart the agent. That right can give away files of the server (docs/reference/notifications.md#what-a-server-allows).',
       );
       return { type: 'apprise', url: appriseUrl(config, note) };
   }
@@ -206,6 +207,10 @@ function appriseUrl(config: Config, note: Note): string | undefined {
   const server = (scheme: string, url = '') => urlOf(url).href.replace(/^http/, scheme).replace(/\/$/, '');
   switch (config.type) {
     case 'apprise':
+      if (appriseReadsFile(config.appriseURL ?? ''))
+        throw new Unconvertible(
+          'Its URL names a file, which Apprise would read on the server and may send. If you trust it, add the receiver yourself.',
+        );
       return config.appriseURL?.trim();
     case 'gotify':
       return `${server('gotify', config.gotifyserverurl)}/${part('gotifyapplicationToken')}?priority=${part('gotifyPriority') || 8}`;

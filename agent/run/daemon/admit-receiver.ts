@@ -11,6 +11,7 @@ import { isDirectlyAccessible } from '../../../checks/host/path-access.ts';
 import { defaultPath, interpreters } from '../../../checks/script/verify-program.ts';
 import { type FleetPolicy, refusalOf } from '../../../proto/schema/fleet-rights.ts';
 import {
+  appriseReadsFile,
   destinationRights,
   isApprise,
   type NotifyDestination,
@@ -58,6 +59,8 @@ export async function admitDestination<Destination extends NotifyDestination>(
     const { host, port } = endpointOf(new URL(text));
     return isIP(host) === 0 ? [] : rightsFor(host, port, apiPorts);
   });
+  // A variable can have completed the name of a parameter.
+  if (isApprise(given) && appriseReadsFile(url!)) needed.push('file');
   const ofAddress = receiverRefusal(policy, [...new Set(needed)]);
   if (ofAddress !== null) return { reason: ofAddress };
   const ofFile = await unusableFile(resolved);

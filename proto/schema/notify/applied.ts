@@ -63,6 +63,22 @@ export function isApprise(destination: NotifyDestination): boolean {
   return 'type' in destination && destination.type === 'apprise';
 }
 
+/**
+ * Whether an Apprise URL has a parameter with which Apprise reads a local file, such as `template=/etc/card.json`.
+ * A template that is only a word is the name of a template at the service. The names are those of Apprise 1.9.
+ */
+export function appriseReadsFile(url: string): boolean {
+  return url
+    .split(/[?&;]/)
+    .slice(1)
+    .some((pair) => {
+      const [name = '', ...value] = pair.split('=');
+      if (/template/i.test(name)) return !/^[\w-]*$/.test(value.join('='));
+      // A name that is percent-encoded could be any of them.
+      return /%|file\W*$|pgp(key|pub|prv)/i.test(name);
+    });
+}
+
 /** Returns `the receiver NAME` or `the heartbeat`. */
 export function destinationName(destination: NotifyDestination | { readonly name: string }): string {
   return 'name' in destination ? `the receiver ${destination.name}` : 'the heartbeat';
@@ -76,6 +92,9 @@ export function destinationRights(destination: NotifyDestination): FleetRight[] 
   return [
     ...('args' in destination ? (['programs'] as const) : []),
     ...(isApprise(destination) ? (['apprise'] as const) : []),
+    ...(isApprise(destination) && appriseReadsFile((destination as { url: string }).url)
+      ? (['file'] as const)
+      : []),
     ...(namesFile ? (['key_files'] as const) : []),
     ...referencesIn(JSON.stringify(destination)),
   ];

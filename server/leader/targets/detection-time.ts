@@ -4,7 +4,7 @@ import type { CheckDefinition } from '../../../proto/schema/definitions.ts';
 /** Time for the agents to report a result, and for the leader to commit the status. */
 const reportMs = 5_000;
 /** Stands in for the interval of a check with `cron`. */
-const cronIntervalMs = 60_000;
+export const cronIntervalMs = 60_000;
 const detectionMsMax = 86_400_000;
 
 /** Returns how many runs in a row must fail to make the check critical. */

@@ -14,12 +14,15 @@ import {
 } from '../../../proto/schema/rpc/response-times.ts';
 import { recentAgents, responseTimesLevel } from '../../state/fsm/availability/response-times.ts';
 import { byHour, merged } from '../../state/fsm/availability/time-buckets.ts';
+import { parsedOrNull } from '../../state/fsm/parsed-rows.ts';
 import type { LeaderContext } from '../context.ts';
+import { cronIntervalMs } from './detection-time.ts';
 
 /** Short, because a server without a quorum waits this long when it stops. */
 const saveTimeoutMs = 2_000;
 /** Enough for three hours of 20,000 checks. Older batches are dropped. */
 const batchesMax = 120;
+const lastRunKeptMs = 86_400_000;
 
 type Ports = Pick<LeaderContext, 'id' | 'clock' | 'logger' | 'state'> & { readonly localRpc: Rpc };
 
@@ -29,6 +32,8 @@ export class ResponseTimes {
   readonly #collected = new Map<string, HourlyTimes[]>();
   /** For each agent, the number of the next time that it has not reported yet. */
   readonly #reported = new Map<string, { readonly runId: string; readonly next: number }>();
+  /** For each agent and `targetCheckId`, when the last run that counts has ended, on the monotonic clock. */
+  readonly #lastRunsMs = new Map<string, number>();
   /** The batches that the leader has not confirmed yet. */
   readonly #batches: TimesBatch[] = [];
   #batchCount = 0;
@@ -45,7 +50,7 @@ export class ResponseTimes {
     );
   }
 
-  /** Adds the times in a report, if they are new and the agent is assigned to their target. */
+  /** Adds the times in a report, if they are new and possible, and the agent is assigned to their target. */
   receive({ node, runId, times }: Pick<ParamsOf<'targets.report'>, 'node' | 'runId' | 'times'>): void {
     const { level, targetAgents, responseTimes, catalog } = this.#ports.state();
     if (times === undefined || level < responseTimesLevel) return;
@@ -58,6 +63,7 @@ export class ResponseTimes {
       // After a restart, the only agent of a target runs its checks before the leader has assigned them again.
       const agents = targetAgents.get(target) ?? responseTimes.get(id)?.agents;
       if (!agents?.includes(node) || catalog.check(target, check) === undefined) continue;
+      if (!this.#isPossible(node, target, check, ageMs, ms)) continue;
       const atWallMs = Math.max(0, Math.floor((nowWallMs - ageMs) / byHour.stepMs)) * byHour.stepMs;
       const run = { atWallMs, count: 1, lowMs: ms, meanMs: ms, highMs: ms };
       const hours = this.#collected.get(id) ?? [];
@@ -68,6 +74,24 @@ export class ResponseTimes {
         if (!hour.agents.includes(node)) hour.agents = recentAgents([node], hour.agents);
       }
     }
+  }
+
+  /**
+   * Whether a run has kept the timeout of its check, and follows the agent's last run after at least a third of
+   * the interval. Otherwise one stolen host could decide the mean.
+   */
+  #isPossible(node: string, target: string, check: string, ageMs: number, ms: number): boolean {
+    const row = this.#ports.state().fleet.targets.get(target);
+    const checks = (row && parsedOrNull('targets', row)?.checks) ?? [];
+    const definition = checks.find((each) => each.definition.id === check)?.definition;
+    if (definition === undefined || ms > definition.timeoutMs) return false;
+    const key = `${node}\0${targetCheckId(target, check)}`;
+    const endedMs = this.#ports.clock.nowMs() - ageMs;
+    const earliestMs =
+      (this.#lastRunsMs.get(key) ?? Number.NEGATIVE_INFINITY) + (definition.intervalMs || cronIntervalMs) / 3;
+    if (endedMs < earliestMs) return false;
+    this.#lastRunsMs.set(key, endedMs);
+    return true;
   }
 
   /** Returns the times of a check that are not in this server's state yet, oldest first. */
@@ -91,6 +115,8 @@ export class ResponseTimes {
   async #save(): Promise<void> {
     const { id, clock, logger, state, localRpc } = this.#ports;
     for (const node of this.#reported.keys()) if (!state().catalog.node(node)) this.#reported.delete(node);
+    for (const [key, endedMs] of this.#lastRunsMs)
+      if (clock.nowMs() - endedMs > lastRunKeptMs) this.#lastRunsMs.delete(key);
     const entries = [...this.#collected.values()].flat();
     this.#collected.clear();
     while (entries.length > 0) {

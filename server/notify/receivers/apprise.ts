@@ -5,13 +5,15 @@
 import { missingAppriseText } from '../../../proto/text/missing-apprise.ts';
 import type { DeliveryResult } from '../notification.ts';
 import { linksOf } from './common/links.ts';
-import { oneLine } from './common/one-line.ts';
+import { oneLine, truncatedBytes } from './common/one-line.ts';
 import { phaseOf } from './common/phase.ts';
 import { timeoutMsOf } from './common/settings.ts';
 import { environment, failure, killAfterMs } from './exec.ts';
 import type { MakeReceiver } from './host.ts';
 
 const titleCharsMax = 250;
+/** Apprise cuts nothing, and a service such as ntfy refuses a longer message. */
+const messageBytesMax = 4_000;
 const notificationTypes = {
   critical: 'failure',
   warning: 'warning',
@@ -28,14 +30,20 @@ export const apprise: MakeReceiver<'apprise'> = (config, ports) => ({
   async send(notification, signal): Promise<DeliveryResult> {
     const { title, text, kind, severity } = notification;
     const timeoutMs = timeoutMsOf(config);
-    const links = linksOf(notification).map(({ label, url }) => `${label}: ${url}`);
+    const links = linksOf(notification)
+      .map(({ label, url }) => `\n${label}: ${url}`)
+      .join('');
+    // Apprise sends no message with an empty body.
+    const body = truncatedBytes(
+      text.trim() || title,
+      Math.max(titleCharsMax, messageBytesMax - Buffer.byteLength(links)),
+    );
     const run = (...options: string[]) =>
       ports.spawner.run({
         argv: ['apprise', ...options],
         // Every user of the host can read the arguments of a process, but not its environment.
         env: { ...environment(ports.environment, proxyVariables), APPRISE_URLS: config.url, PYTHONUTF8: '1' },
-        // Apprise sends no message with an empty body.
-        input: [text.trim() || title, ...links].join('\n'),
+        input: body + links,
         timeoutMs,
         killAfterMs,
         outputBytesMax: 1,

@@ -110,6 +110,23 @@ describeWithNamespace('the token of an editor', [], () => {
       .toMatch(new RegExp(`token ${AccessorID} asks server-1 to test http .*/logged\\?token=\\(hidden\\)`));
   });
 
+  test('the server logs who has set and ended a silence, and who has tested an unsaved receiver', async () => {
+    const { AccessorID } = (await ask(root, 'GET', 'acl/token/self')).json<{ AccessorID: string }>();
+    const silence = { Node: 'shop', Duration: '1h', Reason: 'repair', By: 'Ada' };
+    const { ID } = (await ask(root, 'PUT', 'silences', silence)).json<{ ID: string }>();
+    await ask(root, 'DELETE', `silences/${ID}?by=Bob`);
+    await ask(root, 'PUT', 'notify/test-unsaved?by=Cy', {
+      name: 'hook',
+      type: 'webhook',
+      url: `${http}SEKRET`,
+    });
+    await expect
+      .poll(() => agent.log)
+      .toContain(`${AccessorID} tests an unsaved receiver: webhook ${new URL(http).host}`);
+    expect(agent.log).toMatch(new RegExp(`Ada.* ${AccessorID} has set the silence ${ID} for .*shop`));
+    expect(agent.log).toMatch(new RegExp(`Bob.* ${AccessorID} has ended the silence ${ID}`));
+  });
+
   test.each(['agent/maintenance', 'health/maintenance/server-1', 'health/maintenance/shop'])(
     'the events of %s name the author, whatever the reason says',
     async (path) => {

@@ -136,6 +136,12 @@ export function authorOf({ caller, consensus }: MethodRequest, by: string): Requ
   return { by: isEditor ? own || by : by || own, token, isEditor };
 }
 
+/** Names the person and the token of a request for the log. `given` is the unverified name that the client has sent. */
+export function callerText(request: MethodRequest, given: string): string {
+  const { by, token } = authorOf(request, given);
+  return `${by === '' ? 'a caller' : JSON.stringify(by)} with ${token === '' ? 'no token' : `the token ${token}`}`;
+}
+
 function storedRow(name: string, { consensus }: MethodRequest): FleetRow {
   const row = editableRow(consensus.fsm.state, name);
   if (row !== undefined) return row;

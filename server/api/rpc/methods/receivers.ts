@@ -7,6 +7,7 @@ import { isTimezone } from '../../../../proto/schema/notify/hours.ts';
 import { notifyConfigOf, type ReceiverConfig } from '../../../../proto/schema/notify/settings.ts';
 import { receiversRpc, type ShownDefinition } from '../../../../proto/schema/rpc/definitions.ts';
 import { isoTime } from '../../../../proto/text/iso-time.ts';
+import type { Destination } from '../../../../proto/text/secrets.ts';
 import { tryParseJson } from '../../../../proto/text/try-parse-json.ts';
 import { hideSecrets } from '../../../leader/fleet/notify-secrets.ts';
 import {
@@ -24,7 +25,7 @@ import { findLosses, lossTexts } from '../../../leader/fleet/who-is-told.ts';
 import type { State } from '../../../state/fsm/state.ts';
 import { defineMethods, leaderRead, type MethodRequest } from '../method.ts';
 import { askServers } from './apply-notify.ts';
-import { authorOf } from './definitions.ts';
+import { authorOf, callerText } from './definitions.ts';
 import { testReceiver } from './notify.ts';
 
 const read = { access: 'operator:write', ...leaderRead } as const;
@@ -108,6 +109,13 @@ export const receiverMethods = defineMethods(receiversRpc, {
       const config = parseReceiver(consensus.fsm.state, tryParseJson(source));
       const receiver = await context.notify.makeUnsaved(config);
       if ('reason' in receiver) throw unusable(config, context.name, receiver.reason);
+      // The rest of a URL may be a secret, and so may the host of an Apprise URL.
+      const { url, urls = [url], server } = config as Destination & { server?: string };
+      const hosts =
+        config.type === 'apprise' ? [] : urls.flatMap((each) => URL.parse(each ?? '')?.host ?? server ?? []);
+      context.logger.info(
+        `${callerText(request, by)} tests an unsaved receiver: ${[config.type, ...hosts].join(' ')}`,
+      );
       // PagerDuty would keep the incident open, and escalate it.
       const resolve = config.type === 'pagerduty';
       const sample = { severity: 'warning', resolve, by: authorOf(request, by).by } as const;

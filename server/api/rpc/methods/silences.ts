@@ -19,7 +19,7 @@ import { subjectOf } from '../../../state/fsm/silences/planned-suppression.ts';
 import type { State } from '../../../state/fsm/state.ts';
 import { defineMethods, idempotentWrite, leaderRead, type MethodRequest } from '../method.ts';
 import { leaderTasksOf } from './context.ts';
-import { authorOf } from './definitions.ts';
+import { authorOf, callerText } from './definitions.ts';
 import { proposeUnlessRefused } from './propose-unless-refused.ts';
 
 export const silenceMethods = defineMethods(silenceRpc, {
@@ -44,6 +44,7 @@ export const silenceMethods = defineMethods(silenceRpc, {
         ? maintenanceCommand(silence, announcement, request)
         : ({ kind: 'silence.put', v: 1, silence } as const);
       await write(request, silence.match.node, command);
+      log(request, silence.by, 'has set', silence);
       const stored = fsm.state.silences.get(silence.id);
       if (stored === undefined)
         throw new ExpectedError(
@@ -71,6 +72,7 @@ export const silenceMethods = defineMethods(silenceRpc, {
       );
       if (stored === undefined) throw new ExpectedError('NOT_FOUND', `No silence "${id}"`);
       await write(request, host, removalCommand(stored, by, keepsLater, request));
+      log(request, by, 'has ended', stored);
       return {};
     },
   },
@@ -93,6 +95,18 @@ export const silenceMethods = defineMethods(silenceRpc, {
     },
   },
 });
+
+/** A silence stops notifications and has no event, so the leader's log says who has set or ended it. */
+function log(
+  request: MethodRequest,
+  by: string,
+  action: string,
+  { id, match }: Pick<Silence, 'id' | 'match'>,
+): void {
+  request.context.logger.info(
+    `${callerText(request, by)} ${action} the silence ${id} for ${JSON.stringify(match)}`,
+  );
+}
 
 type SilenceCommand = Extract<CommandBody, { kind: `silence.${string}` }>;
 

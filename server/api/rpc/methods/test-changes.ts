@@ -8,9 +8,10 @@ import { planApply } from '../../../leader/fleet/plan.ts';
 import { planTests } from '../../../leader/fleet/test-plan.ts';
 import { maintenanceReason } from '../../../state/fsm/silences/maintenance.ts';
 import type { MethodRequest } from '../method.ts';
+import { callerText } from './definitions.ts';
 import { editorOf, requireApplying } from './editor-access.ts';
 import { type HostAnswer, TestAnswers } from './test-answers.ts';
-import { askToTest, asRunningTest, describeRequests, testerOf } from './test-target.ts';
+import { askToTest, asRunningTest, describeRequests } from './test-target.ts';
 
 const hostsAtOnceMax = 32;
 const checksMax = 2_000;
@@ -40,7 +41,7 @@ export async function* testChanges(
     const tests = await runSliced(context.clock, planTests(state, changed));
     if (tests.reduce((sum, { checks }) => sum + checks.length, 0) > checksMax)
       throw new ExpectedError('BAD_REQUEST', `a test can run at most ${checksMax} checks: test fewer files`);
-    const tester = testerOf(request, by);
+    const tester = callerText(request, by);
     const answers = new TestAnswers((node) => maintenanceReason(state, node, '') !== undefined);
     const runsByHost = new Map<string, Run[]>();
     const results: Array<ResultOf<'fleet.test'>['checks'][number]> = [];

@@ -21,7 +21,7 @@ import type { State } from '../../../state/fsm/state.ts';
 import type { MethodRequest } from '../method.ts';
 import { askAgent } from './agents.ts';
 import type { MethodContext } from './context.ts';
-import { authorOf } from './definitions.ts';
+import { callerText } from './definitions.ts';
 import { editorOf } from './editor-access.ts';
 
 type Answer = ResultOf<'targets.test'>;
@@ -50,7 +50,7 @@ export async function testTarget(
   if (target.checks.length > testedChecksMax)
     throw new ExpectedError('BAD_REQUEST', `a test can run at most ${testedChecksMax} checks`);
   return asRunningTest(context, async () => {
-    const who = testerOf(request, '');
+    const who = callerText(request, '');
     const requests = describeRequests(target.checks, parsed.definition.source);
     const log = (node: string) => context.logger.info(`${who} asks ${node} to test ${requests}`);
     return runOnFirst(await runSliced(context.clock, agentsFor(state, target)), target, context, log);
@@ -68,12 +68,6 @@ export async function asRunningTest<Result>(context: MethodContext, test: () => 
   } finally {
     running.set(context, running.get(context)! - 1);
   }
-}
-
-/** Names the person and the token for the log. `given` is the unverified name that the client has sent. */
-export function testerOf(request: MethodRequest, given: string): string {
-  const { by, token } = authorOf(request, given);
-  return `${by === '' ? 'a caller' : JSON.stringify(by)} with ${token === '' ? 'no token' : `the token ${token}`}`;
 }
 
 /** Lists the type and the address or program of each check of a target or fleet check, without secrets. */

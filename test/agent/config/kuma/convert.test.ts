@@ -378,6 +378,30 @@ test('maintenance that has not ended becomes commands, with the times of its zon
   ]);
 });
 
+test('a maintenance that cannot be converted is not among the commands, which get pasted into a shell', () => {
+  const plan = { active: 1, strategy: 'recurring-interval', cron: '0 2 * * *', duration: 600 };
+  const { summary } = convert({
+    maintenance: [3, 1].map((interval_day) => ({ ...plan, interval_day, title: `every ${interval_day}` })),
+    monitor_maintenance: [1, 2].map((maintenance_id) => ({ monitor_id: 1, maintenance_id })),
+  });
+  expect(summary).toMatch(/Maintenance that is left out:\n +"every 3" for shop/);
+  expect(summary).toMatch(/Run these commands after rollcall apply:\n( +rollcall .*\n)+\n/);
+});
+
+test('a database whose address has a password with @ in its query is left out without quoting it', () => {
+  const database_connection_string = 'postgres://db.example.com:5432/x?user=u&password=ab@MARKER';
+  const converted = convert({ monitor: [{}, { type: 'postgres', database_connection_string }] });
+  expect(converted.summary).toContain('cannot tell its host from its password');
+  expect(JSON.stringify(converted)).not.toMatch(/marker/i);
+});
+
+test('a notification whose Apprise URL names a file is left out', () => {
+  const config = { type: 'apprise', appriseURL: 'msteams://a/b/c?template=/etc/card.json' };
+  const { summary, file } = convert({ notification: [notification('Cards', config)] });
+  expect(summary).toContain('Its URL names a file');
+  expect(file.notify).toBeUndefined();
+});
+
 test('a daily maintenance of a beta of Kuma 2 gets its time, in commands that rollcall accepts', () => {
   const monitor = Array.from({ length: 120 }, (_, at) => ({ name: `m${at}` }));
   const plan = { active: 1, strategy: 'recurring-interval', cron: '* * * * *', start_time: '02:55' };

@@ -12,7 +12,7 @@ import { AvailabilityHarness } from '../../state/fsm/availability/harness.ts';
 const [hourMs, dayMs] = [3_600_000, 86_400_000];
 const midnightMs = Date.UTC(2027, 0, 1);
 const checks = [
-  { id: 'ping', icmp: 'shop', interval: '1m' },
+  { id: 'ping', icmp: 'shop', interval: '1m', timeout: '30s' },
   { id: 'port', tcp: 'shop:80', interval: '1m' },
 ];
 
@@ -41,12 +41,18 @@ function started(level = 4) {
   };
   const times = new ResponseTimes(ports as never);
   let runs = 0;
-  const report = (node: string, ...all: number[]) =>
+  const receive = (node: string, all: Array<[ageMs: number, ms: number]>) =>
     times.receive({
       node,
       runId: `${runs++}`,
-      times: { first: 0, runs: all.map((ms) => ['shop', 'ping', 0, ms]) },
+      times: { first: 0, runs: all.map((run) => ['shop', 'ping', ...run]) },
     });
+  /** Reports runs that were half a minute apart. */
+  const report = (node: string, ...all: number[]) =>
+    receive(
+      node,
+      all.map((ms, at) => [(all.length - 1 - at) * 30_000, ms]),
+    );
   const request = { consensus: harness, context: { clock, leaderTasks: () => ({ responseTimes: times }) } };
   const read = (answers: Record<string, ValueSeries[]> = {}, check = 'ping') =>
     targetValues({ node: 'shop', check }, request as never, async ({ node }) => {
@@ -55,11 +61,12 @@ function started(level = 4) {
     });
   const points = async (stepMs: number) =>
     (await read())[0]!.periods.find((period) => period.stepMs === stepMs)!.points;
-  return { harness, add, faults, clock, times, report, read, points };
+  return { harness, add, faults, clock, times, receive, report, read, points };
 }
 
 test('hours and days have the lowest, the weighted mean and the highest time, saved or not', async () => {
   const { harness, times, report, read, points } = started();
+  harness.pass(60);
   report('a', 10, 20);
   await times.save();
   report('b', 60);
@@ -92,8 +99,10 @@ test('a repeated report and a repeated command count once, in the hour of their 
   faults.losesAnswer = true;
   await times.save();
   faults.losesAnswer = false;
-  unsent.add('shop', 'port', 20);
-  unsent.add('shop', 'port', 40);
+  for (const ms of [20, 40]) {
+    harness.pass(60);
+    unsent.add('shop', 'port', ms);
+  }
   send();
   for (const _ of ['unconfirmed', 'repeated']) {
     const [{ periods, unit }] = (await read({}, 'port')) as [ValueSeries];
@@ -106,8 +115,19 @@ test('a repeated report and a repeated command count once, in the hour of their 
   }
 });
 
+test('times above the timeout, and more runs than the interval allows, are dropped', async () => {
+  const { harness, receive, report, points } = started();
+  harness.pass(600);
+  report('a', 7, 7, 7);
+  receive('b', [[0, 30_001]]);
+  receive('b', Array(300).fill([0, 27]));
+  receive('b', [[60_000, 7_800]]);
+  expect(await points(hourMs)).toEqual([[midnightMs, 7, 12, 27]]);
+});
+
 test('35 days and 400 days are kept, also if the clock was years ahead', async () => {
   const { harness, times, report, points } = started();
+  harness.pass(60);
   const run = async (count: number, seconds: number) => {
     for (let step = 0; step < count; step++) {
       harness.pass(seconds);
@@ -122,7 +142,7 @@ test('35 days and 400 days are kept, also if the clock was years ahead', async (
   const { hours, days } = harness.fsm.state.responseTimes.get('shop/ping')!;
   expect(hours.length + days.length).toBe(12_420);
   harness.wallMs += 1_000 * dayMs;
-  await run(1, 1);
+  await run(1, 60);
   harness.wallMs -= 1_000 * dayMs;
   expect([(await points(hourMs)).length, (await points(dayMs)).length]).toEqual([35 * 24, 400]);
 });

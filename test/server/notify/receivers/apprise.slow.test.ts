@@ -49,6 +49,32 @@ test('a server names the commands for the right and the program that it lacks', 
 });
 
 test.each([
+  ['workflows://host/a/b?template=/etc/card.json', true],
+  ['workflows://host/a/b?wrap=no;Template=card.json', true],
+  ['fcm://project/device?keyfile=key', true],
+  ['mailto://u:p@example.com?pgpkey=/etc/key.asc', true],
+  // biome-ignore lint/suspicious/noTemplateCurlyInString: this is a reference of rollcall
+  ['workflows://host/a/b?tem${env:LETTER}late=/etc/card.json', true],
+  ['sendgrid://key:a@example.com?template=d-e624763c', false],
+  ['ntfy://topic?filename=a.txt&tags=a%2Cb', false],
+])('%s needs the right `file`: %s', async (url, needsFile) => {
+  vi.stubEnv('LETTER', 'p');
+  install('');
+  const admitWith = (...more: string[]) =>
+    admitDestination({ ...phone, url }, { enabled: true, allow: ['apprise', 'env', ...more] }, new Set());
+  expect('reason' in (await admitWith())).toBe(needsFile);
+  expect(await admitWith('file')).toHaveProperty('resolved');
+});
+
+test('a long message is cut, and keeps its links', async () => {
+  install(`/bin/cat >${folder}/body`);
+  await send(phone, { ...firing, text: 'ü'.repeat(5_000), url: 'https://rollcall.example/ui' });
+  const body = readFileSync(`${folder}/body`);
+  expect(body.length).toBeLessThanOrEqual(4_000);
+  expect(body.toString()).toMatch(/^ü{500}.*\nOpen: https:\/\/rollcall.example\/ui/s);
+});
+
+test.each([
   ['mailto://u:p@example.com?to=a@b,c@d&from=On call', true],
   ['pover://user@token?url=https://example.com', true],
   ['gotify://a/b,gotify://c/d', false],
