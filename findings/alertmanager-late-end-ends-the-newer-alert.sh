@@ -4,7 +4,7 @@
 #
 # Seen with Debian's prometheus-alertmanager 0.25.0-1+b4. The second alert starts 30 minutes after the end of the first one:
 #   firing before the late end: 1, after it: 0
-# rollcall asks for the current alert before it posts an end (server/notify/receivers/alertmanager.ts).
+# rollcall asks for the current alert before it posts an end (server/notify/deliver/receivers/alertmanager.ts).
 #
 # Needs root, Node.js, and Debian 12 (bookworm) in the apt sources.
 set -eu

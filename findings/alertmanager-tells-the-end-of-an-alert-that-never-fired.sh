@@ -4,7 +4,7 @@
 #
 # Seen with Debian's prometheus-alertmanager 0.25.0-1+b4:
 #   told: disk critical firing, disk warning resolved
-# rollcall posts an end only for alerts that Alertmanager has (server/notify/receivers/alertmanager.ts).
+# rollcall posts an end only for alerts that Alertmanager has (server/notify/deliver/receivers/alertmanager.ts).
 #
 # Needs root, Node.js, and Debian 12 (bookworm) in the apt sources.
 set -eu

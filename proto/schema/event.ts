@@ -183,7 +183,7 @@ export type HealthEvent = z.infer<typeof healthEvent>;
 /** An event without offset and time, which the event log adds. */
 export type EventDraft = Omit<HealthEvent, 'Schema' | 'Offset' | 'Time'>;
 
-const gapNotice = z.strictObject({
+const gapMessage = z.strictObject({
   Gap: z
     .strictObject({
       From: count.describe('First offset that is missing.'),
@@ -196,12 +196,12 @@ const gapNotice = z.strictObject({
       'A range of offsets for which the stream cannot deliver events, for example because they were deleted as too old.',
     ),
 });
-const positionNotice = z.strictObject({
+const positionMessage = z.strictObject({
   Position: count.describe(
     'The offset that the stream has reached: every event up to it was sent, or did not match the filter. The agent sends this record regularly, so that the client sees that the connection works.',
   ),
 });
-const errorNotice = z.strictObject({
+const errorMessage = z.strictObject({
   Error: z
     .strictObject({
       Code: z.string().describe('Error code, such as NO_LEADER.'),
@@ -214,13 +214,13 @@ const errorNotice = z.strictObject({
  * A message in an event stream that is not an event: a gap in the log, the offset that the stream has
  * reached, or an error.
  */
-export type StreamNotice = z.infer<typeof gapNotice | typeof positionNotice | typeof errorNotice>;
+export type StreamMessage = z.infer<typeof gapMessage | typeof positionMessage | typeof errorMessage>;
 
 /** Any message in an event stream. Only events have an `Offset`, which tells them from the other messages. */
 export const streamRecord = z.union([
   healthEvent.meta({ id: 'event' }),
-  gapNotice.meta({ id: 'gap' }),
-  positionNotice.meta({ id: 'position' }),
-  errorNotice.meta({ id: 'error' }),
+  gapMessage.meta({ id: 'gap' }),
+  positionMessage.meta({ id: 'position' }),
+  errorMessage.meta({ id: 'error' }),
 ]);
-export type StreamRecord = HealthEvent | StreamNotice;
+export type StreamRecord = HealthEvent | StreamMessage;

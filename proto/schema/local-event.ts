@@ -3,7 +3,7 @@
  * Gossip is unreliable, so such an event may arrive late, be incomplete, or never arrive.
  */
 import { z } from 'zod';
-import { healthEvent, type StreamNotice } from './event.ts';
+import { healthEvent, type StreamMessage } from './event.ts';
 
 export const localEvent = healthEvent.omit({ Offset: true }).extend({
   Time: healthEvent.shape.Time.describe('Time at which the agent received the change, by its own clock.'),
@@ -18,4 +18,4 @@ export const localEvent = healthEvent.omit({ Offset: true }).extend({
 });
 export type LocalEvent = z.infer<typeof localEvent>;
 
-export type LocalRecord = LocalEvent | StreamNotice;
+export type LocalRecord = LocalEvent | StreamMessage;

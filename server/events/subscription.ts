@@ -11,7 +11,7 @@ import type { RpcCalls } from '../../proto/rpc/rpc.ts';
 import type { Clock } from '../../proto/runtime/host.ts';
 import { runPromptly } from '../../proto/runtime/slices/scheduler.ts';
 import { sleep } from '../../proto/runtime/tasks/notifier.ts';
-import type { HealthEvent, StreamNotice } from '../../proto/schema/event.ts';
+import type { HealthEvent, StreamMessage } from '../../proto/schema/event.ts';
 import { type PageLimits, StoredEvent } from './event-cache.ts';
 import type { EventLog } from './event-log.ts';
 
@@ -52,10 +52,10 @@ export interface SubscriptionRequest {
 }
 
 /**
- * One item of the stream: either an event, or a message (`notice`) that reports the offset that the stream
+ * One item of the stream: either an event, or a message that reports the offset that the stream
  * has reached or a range of offsets that is not available.
  */
-export type SubscriptionItem = { readonly event: StoredEvent } | { readonly notice: StreamNotice };
+export type SubscriptionItem = { readonly event: StoredEvent } | { readonly message: StreamMessage };
 
 /** Size of one page of events. Even a slow subscriber needs no more memory than this. */
 const page: PageLimits = { limit: 256, bytesMax: 256 * 1024 };
@@ -140,7 +140,7 @@ class Cursor {
 
   position(): SubscriptionItem {
     this.#noteTold();
-    return { notice: { Position: this.#at } };
+    return { message: { Position: this.#at } };
   }
 
   /** Whether the filter has skipped events since the subscriber was last sent anything. */
@@ -256,7 +256,7 @@ class Cursor {
     const Gap = { From: this.#at + 1, To: to, Reason: reason };
     this.#at = to;
     this.#noteTold();
-    return { notice: { Gap } };
+    return { message: { Gap } };
   }
 
   #noteTold(): void {

@@ -1,8 +1,8 @@
 /** Ends maintenance whose time limit is over, so that a host that has not returned is reported. */
 import { every } from '../../proto/runtime/tasks/tasks.ts';
 import { dueLimits } from '../state/fsm/catalog/maintenance-limits.ts';
-import { closingCommands } from './closing-hours.ts';
 import type { LeaderContext } from './context.ts';
+import { plannedMaintenanceCommands } from './planned-maintenance.ts';
 
 /**
  * Delay before the first run, so that a new leader first learns of maintenance that was extended while there
@@ -16,8 +16,8 @@ export function expireMaintenance(
 ): Promise<void> {
   return every({ clock, signal, firstMs, intervalMs: 1_000 }, async () => {
     const nowWallMs = clock.wallMs();
-    // Closing hours come first, so that maintenance has no break where two of them meet.
-    await Promise.all(closingCommands(state(), nowWallMs).map((command) => propose(command)));
+    // Planned maintenance comes first, so that there is no break where two plans meet.
+    await Promise.all(plannedMaintenanceCommands(state(), nowWallMs).map((command) => propose(command)));
     if (dueLimits(state(), nowWallMs).length > 0) await propose({ kind: 'maintenance.expire', v: 1 });
   });
 }

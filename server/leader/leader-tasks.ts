@@ -13,7 +13,7 @@ import { isRemoteHost } from '../../proto/schema/catalog.ts';
 import type { AgentIdentity } from '../../proto/schema/journal.ts';
 import { storeBytesDefault } from '../../proto/schema/kv.ts';
 import { type NodeLimits, nodeLimitsDefault } from '../../proto/schema/node-limits.ts';
-import { NotifyTask } from '../notify/notify-task.ts';
+import { NotifyTask } from '../notify/leader-task.ts';
 import type { Consensus } from '../raft/consensus/consensus.ts';
 import { transferLeadership } from '../raft/consensus/transfer-leadership.ts';
 import type { SoftState } from '../raft/core/ready.ts';

@@ -1,6 +1,6 @@
 /**
  * The types of notifications and of receivers (destinations such as Slack or PagerDuty). The code in this
- * folder decides what to send, and the files in `receivers/` send it.
+ * folder decides what to send, and the files in `deliver/receivers/` send it.
  */
 import type { DeliveryResult } from '../../proto/schema/rpc/notify.ts';
 import type { NodeFacts } from '../../proto/text/problem-title.ts';

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { json } from 'node:stream/consumers';
-import type { toJson } from '../../server/notify/receivers/common/notification-json.ts';
+import type { toJson } from '../../server/notify/deliver/receivers/common/notification-json.ts';
 
 export type Received = ReturnType<typeof toJson>;
 

@@ -5,9 +5,9 @@ import { toPlain } from '../../agent/config/sources/source-tree.ts';
 import { validateSettings } from '../../agent/config/validate.ts';
 import { notificationPlaceholders } from '../../proto/schema/notify/placeholders.ts';
 import { receiverTypes } from '../../proto/schema/notify/receivers.ts';
-import { toJson } from '../../server/notify/receivers/common/notification-json.ts';
+import { toJson } from '../../server/notify/deliver/receivers/common/notification-json.ts';
 import { read } from '../docs/documents.ts';
-import { firing } from '../server/notify/receivers/notifications.ts';
+import { firing } from '../server/notify/deliver/receivers/notifications.ts';
 
 const text = read('docs/reference/receivers.md') + read('docs/reference/notifications.md');
 const blocks = (language: string) =>

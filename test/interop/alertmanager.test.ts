@@ -10,7 +10,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { until } from '../e2e/agents.ts';
 import { describeWithPeers, findProgram } from '../peers.ts';
 import { freePort } from '../ports.ts';
-import { alert, firing, resolved, send } from '../server/notify/receivers/notifications.ts';
+import { alert, firing, resolved, send } from '../server/notify/deliver/receivers/notifications.ts';
 
 const program = 'prometheus-alertmanager';
 

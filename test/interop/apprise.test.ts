@@ -2,8 +2,8 @@
 import { afterEach, expect, test, vi } from 'vitest';
 import { closeServers } from '../checks/host/servers.ts';
 import { describeWithPeers } from '../peers.ts';
-import { firing, resolved, send } from '../server/notify/receivers/notifications.ts';
-import { server } from '../server/notify/receivers/recording-server.ts';
+import { firing, resolved, send } from '../server/notify/deliver/receivers/notifications.ts';
+import { server } from '../server/notify/deliver/receivers/recording-server.ts';
 
 const receiver = (scheme: string, url: string) =>
   ({ type: 'apprise', url: `${url.replace('http', scheme)}/T0KEN` }) as const;

@@ -9,11 +9,11 @@ import { tmpdir, userInfo } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { hostClock } from '../../proto/runtime/host-clock.ts';
-import { PartialDeliveries } from '../../server/notify/senders/partial-deliveries.ts';
+import { PartialDeliveries } from '../../server/notify/deliver/partial-deliveries.ts';
 import { until } from '../e2e/agents.ts';
 import { describeWithPeers, findProgram } from '../peers.ts';
 import { freePort } from '../ports.ts';
-import { firing, send } from '../server/notify/receivers/notifications.ts';
+import { firing, send } from '../server/notify/deliver/receivers/notifications.ts';
 
 /** Exim does not deliver as root. */
 const { uid, gid } = userInfo().uid === 0 ? { uid: 65534, gid: 65534 } : userInfo();

@@ -6,7 +6,7 @@ import type { Clock, Timer } from '../../proto/runtime/host.ts';
 import { DataFolder } from '../../proto/runtime/store/data-dir.ts';
 import type { HealthEvent } from '../../proto/schema/event.ts';
 import type { Authority } from '../../server/authority.ts';
-import type { NotifyPorts } from '../../server/notify/notify-task.ts';
+import type { NotifyPorts } from '../../server/notify/leader-task.ts';
 import type { AppliedNotifyPorts } from '../../server/notify/rules.ts';
 import type { Consensus } from '../../server/raft/consensus/consensus.ts';
 import { Server, type ServerConfig, type ServerTransport, type TransportHost } from '../../server/server.ts';

@@ -1,14 +1,14 @@
 /** The types of records in an event stream: events, gaps and positions. */
-import type { HealthEvent, StreamNotice } from '../../../proto/schema/event.ts';
+import type { HealthEvent, StreamMessage } from '../../../proto/schema/event.ts';
 
 /**
  * Stands for events that are no longer stored or were never written. After a gap, read the current state from
  * `/v1/events/snapshot`.
  */
-export type GapRecord = Extract<StreamNotice, { Gap: unknown }>;
+export type GapRecord = Extract<StreamMessage, { Gap: unknown }>;
 export type Gap = GapRecord['Gap'];
 /** A record that says that every event up to this offset was either sent or did not match the filter. */
-export type PositionRecord = Extract<StreamNotice, { Position: unknown }>;
+export type PositionRecord = Extract<StreamMessage, { Position: unknown }>;
 export type LogRecord = HealthEvent | GapRecord | PositionRecord;
 
 /** Builds the gap record that tells the consumer about a new event log, whose offsets start at 1 again. */

@@ -12,7 +12,7 @@ import { secureContext } from '../../../checks/host/network/trusted-cas.ts';
 import { hostSpawner } from '../../../checks/host/process/spawner.ts';
 import { NetworkError } from '../../../proto/runtime/check-host.ts';
 import { hostClock } from '../../../proto/runtime/host-clock.ts';
-import type { ReceiverHost } from '../../../server/notify/receivers/host.ts';
+import type { ReceiverHost } from '../../../server/notify/deliver/receivers/host.ts';
 import { receiverHttp } from './receiver-http.ts';
 
 /** Returns why no connection to this IP address and port is allowed, or null. */

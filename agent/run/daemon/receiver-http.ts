@@ -21,7 +21,7 @@ import type {
   ReceiverHost,
   ReceiverRequest,
   ReceiverResponse,
-} from '../../../server/notify/receivers/host.ts';
+} from '../../../server/notify/deliver/receivers/host.ts';
 
 /**
  * Maximum size of a response body that is read. It is enough for an error message, or for the alerts that

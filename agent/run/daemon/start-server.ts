@@ -9,7 +9,7 @@ import type { PortTester } from '../../../proto/schema/rpc/liveness.ts';
 import { EnrollmentExchanges } from '../../../server/api/enrollment/exchanges.ts';
 import { RpcTransport } from '../../../server/api/rpc/transport.ts';
 import { checkCertificate } from '../../../server/authority.ts';
-import type { NotifyPorts } from '../../../server/notify/notify-task.ts';
+import type { NotifyPorts } from '../../../server/notify/leader-task.ts';
 import { outdatedKey } from '../../../server/raft/consensus/history-rules.ts';
 import { Server } from '../../../server/server.ts';
 import { outdatedServerAdvice } from '../../link/enrollment/advice.ts';
@@ -46,11 +46,11 @@ function realPorts(context: ServerContext, refusalOf?: AddressRefusal): ServerHo
     loadAuthority,
     testPorts: (target) => testPorts(target, context.config, context.keyring().keys),
     async makeReceiver(config, secrets?: readonly string[]) {
-      const { makeReceiver } = await import('../../../server/notify/receivers/index.ts');
+      const { makeReceiver } = await import('../../../server/notify/deliver/receivers/index.ts');
       return makeReceiver(config, await loadHost(context, refusalOf, secrets));
     },
     async ping(url) {
-      const { ping } = await import('../../../server/notify/receivers/ping.ts');
+      const { ping } = await import('../../../server/notify/deliver/receivers/ping.ts');
       await ping(url, await loadHost(context, refusalOf));
     },
   };

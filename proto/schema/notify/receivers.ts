@@ -1,6 +1,6 @@
 /**
  * Receivers of notifications (`notify.receivers` in configuration files), one schema per type. The files in
- * `server/notify/receivers/` send to them. Parsing changes no value: durations stay text.
+ * `server/notify/deliver/receivers/` send to them. Parsing changes no value: durations stay text.
  */
 import { z } from 'zod';
 import { parseAddress } from '../../text/address.ts';

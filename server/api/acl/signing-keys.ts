@@ -7,7 +7,7 @@ import type { Clock } from '../../../proto/runtime/host.ts';
 import type { Logger } from '../../../proto/runtime/logger.ts';
 import { sleep } from '../../../proto/runtime/tasks/notifier.ts';
 import type { AclAuthMethod, JwtConfig } from '../../../proto/schema/acl.ts';
-import type { ReceiverHost } from '../../notify/receivers/host.ts';
+import type { ReceiverHost } from '../../notify/deliver/receivers/host.ts';
 
 export type HttpRequester = ReceiverHost['request'];
 

@@ -17,7 +17,7 @@ import type { NotifyFindings } from '../../../proto/schema/rpc/notify.ts';
 import { joinNames } from '../../../proto/text/join-names.ts';
 import type { Path } from '../../../proto/text/key-path.ts';
 import { notFinalizedText } from '../../../proto/version.ts';
-import { receiverHint } from '../../notify/sample.ts';
+import { receiverHint } from '../../notify/deliver/sample.ts';
 import { conflictWith } from '../../state/fsm/fleet/edit-commands.ts';
 import type { FleetRow } from '../../state/fsm/fleet/state.ts';
 import { parsedOrNull } from '../../state/fsm/parsed-rows.ts';

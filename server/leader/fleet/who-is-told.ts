@@ -8,15 +8,15 @@ import { fleetKindNames, fleetKinds } from '../../../proto/schema/constants.ts';
 import type { FleetDefinitions, FleetKind } from '../../../proto/schema/definitions/fleet.ts';
 import { receiversIn } from '../../../proto/schema/notify/mistakes.ts';
 import type { NotifyConfig, RouteConfig } from '../../../proto/schema/notify/settings.ts';
-import { destinationOf } from '../../notify/renamed-receivers.ts';
-import type { Subject } from '../../notify/route-match.ts';
-import { recipientsOf } from '../../notify/routing.ts';
-import { receiverHint } from '../../notify/sample.ts';
+import type { Subject } from '../../notify/decide/routing/route-match.ts';
+import { recipientsOf } from '../../notify/decide/routing/routing.ts';
+import { receiverHint } from '../../notify/deliver/sample.ts';
+import { destinationOf } from '../../notify/records/renamed-receivers.ts';
 import { agentNodes } from '../../state/fsm/fleet/definitions.ts';
 import { cronCheckId, type FleetRow } from '../../state/fsm/fleet/state.ts';
 import { isSelected } from '../../state/fsm/fleet-selection.ts';
 import { parsedOrNull } from '../../state/fsm/parsed-rows.ts';
-import { subjectOf } from '../../state/fsm/problems/subject.ts';
+import { problemSubjectOf } from '../../state/fsm/problems/subject.ts';
 import { withSite } from '../../state/fsm/site-members.ts';
 import type { State } from '../../state/fsm/state.ts';
 import { cronCheckName, type Plan } from './plan.ts';
@@ -66,7 +66,7 @@ export function subjectsOf(state: Readonly<State>, definition: Definition, datac
   if ('definition' in definition) {
     const { id, name, labels = {} } = definition.definition;
     const host = agentNodes(state).find((row) => isSelected(definition.select, row));
-    const subject = host && withSite(state, subjectOf(state.catalog, host.name, id));
+    const subject = host && withSite(state, problemSubjectOf(state.catalog, host.name, id));
     return subject ? [{ ...subject, checkName: name, labels, receivers }] : [];
   }
   const checks =
@@ -74,7 +74,7 @@ export function subjectsOf(state: Readonly<State>, definition: Definition, datac
       ? definition.checks.map((each) => each.definition)
       : [{ ...definition, id: cronCheckId, name: cronCheckName }];
   const { name: node, meta } = definition;
-  const ofNode = withSite(state, { ...subjectOf(state.catalog, node), meta, datacenter, receivers });
+  const ofNode = withSite(state, { ...problemSubjectOf(state.catalog, node), meta, datacenter, receivers });
   return checks.map(({ id, name, labels = {} }) => ({ ...ofNode, check: id, checkName: name, labels }));
 }
 
@@ -92,7 +92,7 @@ export function* unroutedHosts(state: Readonly<State>, { routes }: Rules): Work<
       ? catalog.checksOf(name).flatMap(({ id }) => (isReservedCheckId(id) ? [] : id))
       : [''];
     const missed = checks.filter((id) =>
-      reachesNobody(routes, withSite(state, subjectOf(catalog, name, id))),
+      reachesNobody(routes, withSite(state, problemSubjectOf(catalog, name, id))),
     );
     if (missed.length > 0)
       names.push(...(missed.length < checks.length ? missed.map((id) => `${name}/${id}`) : [name]));

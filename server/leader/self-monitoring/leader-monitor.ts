@@ -8,8 +8,8 @@ import type { ReceiverStatus } from '../../../proto/rpc/rpc.ts';
 import { runSliced } from '../../../proto/runtime/slices/scheduler.ts';
 import { every } from '../../../proto/runtime/tasks/tasks.ts';
 import { destinationName } from '../../../proto/schema/notify/applied.ts';
-import type { NotifyTask } from '../../notify/notify-task.ts';
-import { Delivery } from '../../notify/senders/delivery.ts';
+import { Delivery } from '../../notify/deliver/delivery.ts';
+import type { NotifyTask } from '../../notify/leader-task.ts';
 import {
   findOpenWarning,
   openWarnings,
@@ -24,7 +24,7 @@ import { findLimitWarnings } from './limit-warnings.ts';
 import { ProgressProbes } from './progress-probes.ts';
 import { findSubscriberWarnings, recordCursorWaits } from './subscriber-warnings.ts';
 import { findMemberWarning } from './unknown-members.ts';
-import { plannedForWarning, warningAnnouncements } from './warning-events.ts';
+import { plannedForWarning, warningUpdates } from './warning-events.ts';
 import { retryPauseMs, WarningSender } from './warning-sender.ts';
 
 const intervalMs = 2_500;
@@ -85,7 +85,7 @@ export function startLeaderMonitor(
     }
     await recordWarnings(leader, [...ofServers, ...ofLimits, ...ofSubscribers, ...ofMembers]);
     sender.run();
-    const announcements = warningAnnouncements(leader.state(), leader.clock.wallMs());
+    const announcements = warningUpdates(leader.state(), leader.clock.wallMs());
     if (announcements.length > 0)
       await leader.propose({ kind: 'notify.save', v: 1, put: [], remove: [], announcements });
   });

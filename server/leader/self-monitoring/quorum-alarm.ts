@@ -17,10 +17,10 @@ import { every } from '../../../proto/runtime/tasks/tasks.ts';
 import { isReachable } from '../../../proto/schema/member-report.ts';
 import type { ProgressAnswer } from '../../../proto/schema/rpc/self-monitoring.ts';
 import { type GossipView, memberWithId } from '../../gossip-view.ts';
-import type { NotifyPorts } from '../../notify/notify-task.ts';
-import type { Notice } from '../../notify/records.ts';
-import { PartialDeliveries } from '../../notify/senders/partial-deliveries.ts';
-import { notificationOf } from '../../notify/text/render.ts';
+import { PartialDeliveries } from '../../notify/deliver/partial-deliveries.ts';
+import type { NotifyPorts } from '../../notify/leader-task.ts';
+import type { QueuedNotification } from '../../notify/records/records.ts';
+import { notificationOf } from '../../notify/word/render.ts';
 import type { Consensus } from '../../raft/consensus/consensus.ts';
 import type { SkippedEntries } from '../../raft/consensus/skipped-entries.ts';
 import { isEnrolledAgent, verifiedAddress } from '../../state/catalog/verified-address.ts';
@@ -43,7 +43,7 @@ export interface QuorumAlarmOptions {
   isWaiting(): boolean;
 }
 
-type Loss = Pick<Notice, 'incident' | 'alerts' | 'total' | 'createdWallMs' | 'context'>;
+type Loss = Pick<QueuedNotification, 'incident' | 'alerts' | 'total' | 'createdWallMs' | 'context'>;
 type Kind = 'quorum_lost' | 'quorum_back';
 
 const checkMs = 2_500;
@@ -408,8 +408,8 @@ export class QuorumAlarm {
       kind,
       severity: 'critical' as const,
     };
-    const notice = kind === 'quorum_lost' ? { ...common, number: 1 } : { ...common, number: 2, context: '' };
-    const rendered = notificationOf(notice, config, { logId: consensus.identity.logId, linkKey: '' });
+    const queued = kind === 'quorum_lost' ? { ...common, number: 1 } : { ...common, number: 2, context: '' };
+    const rendered = notificationOf(queued, config, { logId: consensus.identity.logId, linkKey: '' });
     const notification = { ...rendered, key: `${rendered.key}${keySuffix}` };
     const receiver = await notify.makeReceiver(found);
     const result = await this.#partial.attempt(notification, (rest) =>

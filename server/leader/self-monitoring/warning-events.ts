@@ -5,33 +5,37 @@
 
 import { everything } from '../../../proto/schema/affected.ts';
 import type { ProblemEvidence } from '../../../proto/schema/event.ts';
-import { announcementOf, endWithoutProblem, suppressedText } from '../../notify/subscribers/event-content.ts';
-import { plainTitle } from '../../notify/text/render.ts';
+import {
+  endWithoutProblem,
+  subscriberUpdateOf,
+  suppressedText,
+} from '../../notify/decide/subscribers/event-content.ts';
+import { plainTitle } from '../../notify/word/render.ts';
 import { namesOf, serverProblem } from '../../state/fsm/problems/servers.ts';
 import { plannedOf } from '../../state/fsm/silences/planned-suppression.ts';
 import type { State } from '../../state/fsm/state.ts';
-import { type Announcement, affectsLevel, titled } from '../../state/fsm/tables/announcements.ts';
 import { openWarnings, type ServerWarning } from '../../state/fsm/tables/server-warnings.ts';
+import { affectsLevel, type SubscriberUpdate, titled } from '../../state/fsm/tables/subscriber-updates.ts';
 import { isTooShort, warningContent } from './warning-sender.ts';
 
 /** Returns what subscribers do not know yet about the warnings at `wallMs` (Unix milliseconds). */
-export function warningAnnouncements(state: Readonly<State>, wallMs: number): Announcement[] {
+export function warningUpdates(state: Readonly<State>, wallMs: number): SubscriberUpdate[] {
   const titleOf = (warning: ServerWarning, isEnd: boolean) =>
     titled(state, () => plainTitle(undefined, warningContent(state, warning, isEnd, wallMs)));
   const current = openWarnings(state).flatMap((warning) => {
     const problem = serverProblem(state, warning, wallMs);
     const planned = plannedForWarning(state, warning, wallMs);
     const suppressed = planned === null ? '' : suppressedText(problem, planned);
-    const alert = announcementOf(`alert ${problem.id}`, problem, problem.severity);
+    const alert = subscriberUpdateOf(`alert ${problem.id}`, problem, problem.severity);
     // This warning stands for all remote hosts, and receivers get it whatever their routes are.
     if (warning.kind === 'remote' && state.level >= affectsLevel)
       alert.subject!.Evidence.Affects = [everything];
     return [
-      announcementOf(`problem ${problem.id}`, problem, problem.severity, suppressed),
+      subscriberUpdateOf(`problem ${problem.id}`, problem, problem.severity, suppressed),
       ...(isTooShort(warning, wallMs) ? [] : [{ ...alert, ...titleOf(warning, false) }]),
     ];
   });
-  const ends: Announcement[] = [];
+  const ends: SubscriberUpdate[] = [];
   for (const [name, { Evidence, Output }] of state.announced) {
     const { Kind, ID } = Evidence as ProblemEvidence;
     if (Kind !== 'server' || current.some((each) => each.name === name)) continue;
@@ -41,7 +45,7 @@ export function warningAnnouncements(state: Readonly<State>, wallMs: number): An
       ...(ended && titleOf(ended, true)),
     });
   }
-  const isKnown = ({ name, Suppressed }: Announcement) => {
+  const isKnown = ({ name, Suppressed }: SubscriberUpdate) => {
     const known = state.announced.get(name);
     return known?.Suppressed === Suppressed && known.Offset > state.lostHistory.offset;
   };

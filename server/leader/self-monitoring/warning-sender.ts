@@ -6,9 +6,9 @@
 import { isExpected, messageOf } from '../../../proto/errors.ts';
 import { sleep } from '../../../proto/runtime/tasks/notifier.ts';
 import type { NotifyConfig, ReceiverConfig } from '../../../proto/schema/notify/settings.ts';
+import type { Delivery } from '../../notify/deliver/delivery.ts';
 import type { Alert, DeliveryResult, Notification, Receiver } from '../../notify/notification.ts';
-import type { Delivery } from '../../notify/senders/delivery.ts';
-import { notificationOf } from '../../notify/text/render.ts';
+import { notificationOf } from '../../notify/word/render.ts';
 import { namesOf, severityOf } from '../../state/fsm/problems/servers.ts';
 import type { State } from '../../state/fsm/state.ts';
 import type { ServerWarning } from '../../state/fsm/tables/server-warnings.ts';
@@ -112,7 +112,7 @@ export class WarningSender {
     const { logId } = this.#leader.events;
     const content = warningContent(this.#leader.state(), warning, number === 2, this.#leader.clock.wallMs());
     const alert = { ...content.alerts[0]!, labels: { datacenter: this.#leader.datacenter } };
-    const notice = {
+    const queued = {
       ...content,
       sequence: 0,
       lane: '',
@@ -122,7 +122,7 @@ export class WarningSender {
       alerts: [alert],
       createdWallMs: alert.resolvedWallMs ?? warning.sinceWallMs,
     };
-    return notificationOf(notice, config, { logId, linkKey: '', path: '/ui/events' });
+    return notificationOf(queued, config, { logId, linkKey: '', path: '/ui/events' });
   }
 }
 

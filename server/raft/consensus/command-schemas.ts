@@ -4,7 +4,7 @@
 import { z } from 'zod';
 import { ExpectedError } from '../../../proto/errors.ts';
 import { aclCommand, catalogCommand } from '../../../proto/schema/command.ts';
-import { announcement, notifyRecord, recordKey } from '../../notify/record-schemas.ts';
+import { notifyRecord, recordKey, subscriberUpdate } from '../../notify/records/record-schemas.ts';
 import { sizeLimit } from '../../state/fsm/catalog/size-limit.ts';
 import type { CommandBody } from '../../state/fsm/command.ts';
 import { tables } from '../../state/fsm/state.ts';
@@ -27,7 +27,7 @@ export const commandSchemas: ReadonlyMap<string, z.ZodType> = new Map<string, z.
     z.object({
       put: commandList(notifyRecord),
       remove: commandList(recordKey),
-      announcements: commandList(announcement),
+      announcements: commandList(subscriberUpdate),
     }),
   ],
 ]);

@@ -3,8 +3,8 @@
  * can cause it.
  */
 import { notifyConfigOf, notifySchema } from '../../../proto/schema/notify/settings.ts';
-import { registeredSubjects } from '../../../server/notify/instance-subjects.ts';
-import { serviceRecipientsOf } from '../../../server/notify/routing.ts';
+import { registeredSubjects } from '../../../server/notify/decide/routing/instance-subjects.ts';
+import { serviceRecipientsOf } from '../../../server/notify/decide/routing/routing.ts';
 import { serviceSubject } from '../../../server/state/fsm/problems/subject.ts';
 import { ProblemsHarness } from '../../server/state/fsm/problems/harness.ts';
 import { measureBlocks } from '../support/block-meter.ts';

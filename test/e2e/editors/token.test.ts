@@ -112,7 +112,7 @@ describeWithNamespace('the token of an editor', [], () => {
 
   test('the server logs who has set and ended a silence, and who has tested an unsaved receiver', async () => {
     const { AccessorID } = (await ask(root, 'GET', 'acl/token/self')).json<{ AccessorID: string }>();
-    const silence = { Node: 'shop', Duration: '1h', Reason: 'repair', By: 'Ada' };
+    const silence = { Node: 'shop', For: '1h', Reason: 'repair', By: 'Ada' };
     const { ID } = (await ask(root, 'PUT', 'silences', silence)).json<{ ID: string }>();
     await ask(root, 'DELETE', `silences/${ID}?by=Bob`);
     await ask(root, 'PUT', 'notify/test-unsaved?by=Cy', {

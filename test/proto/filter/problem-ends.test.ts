@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { everyEvent } from '../../../proto/filter/event-filter.ts';
 import { compileSubscription, requireProblemEnds } from '../../../proto/filter/problem-ends.ts';
 import type { EventFilter } from '../../../proto/rpc/rpc.ts';
-import { JudgedCluster } from '../../server/notify/subscribers/harness.ts';
+import { JudgedCluster } from '../../server/notify/decide/subscribers/harness.ts';
 import { silenceCommand } from '../../sim/histories/commands.ts';
 
 /** One problem for each sequence of three steps. */

@@ -5,7 +5,7 @@ import { hostRandom } from '../../../proto/runtime/host-random.ts';
 import { makeSecret } from '../../../proto/text/own-secrets.ts';
 import { redactor } from '../../../proto/text/redact.ts';
 import { isUuid } from '../../../proto/text/uuid.ts';
-import { ackUrl } from '../../../server/notify/ack-links.ts';
+import { ackUrl } from '../../../server/notify/word/ack-links.ts';
 
 const secret = makeSecret(hostRandom());
 const joinToken = formatJoinToken({

@@ -62,7 +62,7 @@ class Reader {
     };
     try {
       for await (const item of subscribe(ports, request, this.abort.signal)) {
-        this.records.push('event' in item ? item.event.event : item.notice);
+        this.records.push('event' in item ? item.event.event : item.message);
       }
     } catch (error) {
       this.failure = error;

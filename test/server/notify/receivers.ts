@@ -4,8 +4,8 @@ import {
   type NotifySettings,
   notifyConfigOf,
 } from '../../../proto/schema/notify/settings.ts';
+import type { NotifyPorts } from '../../../server/notify/leader-task.ts';
 import type { DeliveryResult, Notification, Receiver } from '../../../server/notify/notification.ts';
-import type { NotifyPorts } from '../../../server/notify/notify-task.ts';
 
 const delivered: DeliveryResult = { kind: 'delivered', detail: 'HTTP 200' };
 

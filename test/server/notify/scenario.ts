@@ -5,7 +5,7 @@ import type { OwnCheck, OwnService } from '../../../proto/schema/catalog.ts';
 import type { NotifySettings } from '../../../proto/schema/notify/settings.ts';
 import { commandLevels } from '../../../proto/version.ts';
 import { checkOf, serviceOf } from '../fsm-harness.ts';
-import { CoreHarness } from './core-harness.ts';
+import { CoreHarness } from './decide/decider-harness.ts';
 import { Fleet, type HostRecord } from './fleet.ts';
 import { webhook } from './receivers.ts';
 
@@ -67,6 +67,6 @@ export class Scenario extends CoreHarness {
 
   /** What was sent since the last call. */
   titles(): string[] {
-    return this.sent.splice(0).map((notice) => `${notice.receiver} ${this.render(notice).title}`);
+    return this.sent.splice(0).map((queued) => `${queued.receiver} ${this.render(queued).title}`);
   }
 }

@@ -1,7 +1,7 @@
 import { requireEventRead } from '../../../../proto/acl/event-access.ts';
 import { ExpectedError, isExpected } from '../../../../proto/errors.ts';
 import type { EventFilter } from '../../../../proto/rpc/rpc.ts';
-import type { HealthEvent, StreamNotice } from '../../../../proto/schema/event.ts';
+import type { HealthEvent, StreamMessage } from '../../../../proto/schema/event.ts';
 import { isRewind, positionOf } from '../../../../proto/schema/stream-position.ts';
 import { eventLogStatus, followEvents } from '../../../link/servers/event-feed.ts';
 import type { HttpContext } from '../context.ts';
@@ -26,7 +26,7 @@ const gatherMs = 10;
 /** Extra time beyond `?wait` that a request may spend reading events that already existed when it arrived. */
 const catchUpMs = 10_000;
 
-type GapNotice = Extract<StreamNotice, { Gap: unknown }>;
+type GapNotice = Extract<StreamMessage, { Gap: unknown }>;
 
 interface PageRequest {
   readonly after: number;

@@ -5,7 +5,7 @@ import { isSite } from '../../../../proto/schema/catalog.ts';
 import type { Announcement } from '../../../../proto/schema/rpc/maintenance.ts';
 import type { Silence } from '../../../../proto/schema/rpc/silences.ts';
 import { groupPlans } from '../../../../proto/text/plan-groups.ts';
-import { maintainedNodes } from '../../../leader/closing-hours.ts';
+import { maintainedNodes } from '../../../leader/planned-maintenance.ts';
 import { anyService } from '../../../state/catalog/dependents.ts';
 import { servicesOn } from '../../../state/fsm/causes/declared.ts';
 import { upcomingOccurrence } from '../../../state/fsm/silences/match.ts';

@@ -5,7 +5,7 @@ import { hasOnlyChecks } from '../../../../proto/schema/node-kind.ts';
 import { type AvailabilityAnswer, availabilityRpc } from '../../../../proto/schema/rpc/availability.ts';
 import { readAvailability, readReport } from '../../../state/fsm/availability/read.ts';
 import { trackOf } from '../../../state/fsm/availability/state.ts';
-import { isPause } from '../../../state/fsm/silences/maintenance.ts';
+import { hasEndlessMaintenance } from '../../../state/fsm/silences/maintenance.ts';
 import type { State } from '../../../state/fsm/state.ts';
 import { defineMethods, idempotentWrite, type MethodRequest } from '../method.ts';
 
@@ -72,5 +72,7 @@ export const availabilityMethods = defineMethods(availabilityRpc, {
 
 /** Whether this is a target or cron job that is paused or was removed. Its uptime history outlasts a removal. */
 function isUnmonitored(state: Readonly<State>, name: string): boolean {
-  return state.catalog.node(name) ? isPause(state, name) : hasOnlyChecks(trackOf(state.tracks.node, name));
+  return state.catalog.node(name)
+    ? hasEndlessMaintenance(state, name)
+    : hasOnlyChecks(trackOf(state.tracks.node, name));
 }

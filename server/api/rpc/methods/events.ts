@@ -142,7 +142,7 @@ async function* subscribeHere(
       fetchFromPeers(context, { after: from, logId: consensus.events.logId }, until),
   };
   for await (const item of subscribe(ports, { after, logId, matches, positions }, signal))
-    yield 'event' in item ? selected! : item.notice;
+    yield 'event' in item ? selected! : item.message;
 }
 
 /**

@@ -6,7 +6,7 @@ import type { ResultOf } from '../../../../proto/rpc/rpc.ts';
 import { isMaintenanceId } from '../../../../proto/schema/built-in-checks.ts';
 import { nodeMaintenance } from '../../../../proto/schema/constants.ts';
 import { maintenanceRpc } from '../../../../proto/schema/rpc/maintenance.ts';
-import { maintainedNodes } from '../../../leader/closing-hours.ts';
+import { maintainedNodes } from '../../../leader/planned-maintenance.ts';
 import {
   maintenanceEndWallMs,
   maintenanceOfAbsent,

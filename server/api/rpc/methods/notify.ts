@@ -27,17 +27,17 @@ import {
   unroutedHosts,
   usedReceivers,
 } from '../../../leader/fleet/who-is-told.ts';
-import { explain, knownSubject } from '../../../notify/explain.ts';
+import { explain, knownSubject } from '../../../notify/decide/explain.ts';
+import { recipientsOf } from '../../../notify/decide/routing/routing.ts';
+import { relay } from '../../../notify/deliver/relay.ts';
+import { receiverHint, sendSample } from '../../../notify/deliver/sample.ts';
 import type { Receiver } from '../../../notify/notification.ts';
-import type { FailedNotice, RecentNotification } from '../../../notify/records.ts';
-import { recipientsOf } from '../../../notify/routing.ts';
+import type { FailedNotification, RecentNotification } from '../../../notify/records/records.ts';
 import { parseApplied } from '../../../notify/rules.ts';
-import { receiverHint, sendSample } from '../../../notify/sample.ts';
-import { relay } from '../../../notify/senders/relay.ts';
 import { editableRow } from '../../../state/fsm/fleet/edit-commands.ts';
 import { countEvents } from '../../../state/fsm/offset-gaps.ts';
 import { parsedOrNull } from '../../../state/fsm/parsed-rows.ts';
-import { subjectOf } from '../../../state/fsm/problems/subject.ts';
+import { problemSubjectOf } from '../../../state/fsm/problems/subject.ts';
 import { recordsOf } from '../../../state/fsm/tables/notify.ts';
 import { openWarnings } from '../../../state/fsm/tables/server-warnings.ts';
 import { defineMethods, idempotentWrite, localRead } from '../method.ts';
@@ -91,7 +91,7 @@ export const notifyMethods = defineMethods(notifyRpc, {
       const { pageUrl, timezone, fromFile } = context.notify.messageSettings();
       const recent = recordsOf<RecentNotification>(notify, 'recent').sort((a, b) => b.atWallMs - a.atWallMs);
       const { monitor } = leaderTasksOf(context);
-      const running = leaderTasksOf(context).notify.core;
+      const running = leaderTasksOf(context).notify.decider;
       return {
         Configured: receivers.length > 0,
         Applied: context.notify.isApplied,
@@ -146,7 +146,7 @@ export const notifyMethods = defineMethods(notifyRpc, {
       const { datacenter } = context;
       const subjects = definition
         ? subjectsOf(state, definition, datacenter)
-        : [{ ...subjectOf(state.catalog, '', 'new'), datacenter }];
+        : [{ ...problemSubjectOf(state.catalog, '', 'new'), datacenter }];
       const told = subjects.flatMap((each) => recipientsOf(routes, each, 'critical'));
       const isTold = (name: string, byDefault: boolean) =>
         told.some(({ receiver, route }) => receiver === name && (route.nameable !== undefined) === byDefault);
@@ -179,7 +179,7 @@ export const notifyMethods = defineMethods(notifyRpc, {
     runsOn: 'leader',
     idempotency: 'read',
     handle: (_, { consensus }) => {
-      const failed = recordsOf<FailedNotice>(consensus.fsm.state.notify, 'failed').map(
+      const failed = recordsOf<FailedNotification>(consensus.fsm.state.notify, 'failed').map(
         ({ result }) => result,
       );
       return failed.sort((a, b) => a.sequence - b.sequence).map(resultJson);

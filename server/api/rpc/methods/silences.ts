@@ -15,7 +15,7 @@ import { notFinalizedText } from '../../../../proto/version.ts';
 import { costOf } from '../../../leader/rate-limits.ts';
 import type { CommandBody } from '../../../state/fsm/command.ts';
 import { activeUntil, matchesSubject, statusOf } from '../../../state/fsm/silences/match.ts';
-import { subjectOf } from '../../../state/fsm/silences/planned-suppression.ts';
+import { silenceSubjectOf } from '../../../state/fsm/silences/planned-suppression.ts';
 import type { State } from '../../../state/fsm/state.ts';
 import { defineMethods, idempotentWrite, leaderRead, type MethodRequest } from '../method.ts';
 import { leaderTasksOf } from './context.ts';
@@ -205,11 +205,11 @@ async function countAffected(
   let checks = 0;
   const countNode = (node: string) => {
     const ofNode = { node, service: '', check: '', name: '', labels: {} };
-    if (matchesSubject(match, subjectOf(state, ofNode))) nodes += 1;
+    if (matchesSubject(match, silenceSubjectOf(state, ofNode))) nodes += 1;
     for (const check of state.catalog.checksOf(node)) {
       if (check.id === serfHealth || check.type === 'maintenance') continue;
       const alert = { ...ofNode, service: check.serviceId, check: check.id, name: check.name };
-      if (matchesSubject(match, subjectOf(state, { ...alert, labels: labelsOf(check) }))) checks += 1;
+      if (matchesSubject(match, silenceSubjectOf(state, { ...alert, labels: labelsOf(check) }))) checks += 1;
     }
   };
   for (const name of host === undefined ? state.catalog.names() : [host]) {

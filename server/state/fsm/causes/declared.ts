@@ -6,7 +6,7 @@ import { afterParentMs } from '../../../../proto/schema/constants.ts';
 import { isHostDependency } from '../../../../proto/schema/kubernetes-nodes.ts';
 import type { Catalog } from '../../catalog/catalog.ts';
 import { nodeDependenciesKey } from '../../catalog/dependents.ts';
-import { isPause, maintenanceReason, plannedReason } from '../silences/maintenance.ts';
+import { hasEndlessMaintenance, maintenanceReason, plannedReason } from '../silences/maintenance.ts';
 import { isNodeDown, verdictAbout } from './link.ts';
 import {
   byStart,
@@ -144,7 +144,7 @@ export function nodeFailures(walk: Walk, name: string): readonly Failure[] {
 /** A pause does not count, because it says nothing about whether the target or cron job works. */
 function isInMaintenance({ state, isAsInRelease12 }: Walk, node: string, service: string): boolean {
   if (maintenanceReason(state, node, service) === undefined) return false;
-  if (isAsInRelease12 || !isPause(state, node)) return true;
+  if (isAsInRelease12 || !hasEndlessMaintenance(state, node)) return true;
   return plannedReason(state, node) !== undefined;
 }
 

@@ -11,8 +11,8 @@ import { hostSilenceLimits } from '../../../../proto/schema/rpc/silences.ts';
 import { inertTitle } from '../../../../proto/text/node-title.ts';
 import { isExpectedToAnswer } from '../../catalog/site-counts.ts';
 import type { Inputs } from '../problems/change-feed.ts';
-import { subjectOf } from '../problems/subject.ts';
-import { isPause, runningPlan, siteMaintenanceReason } from '../silences/maintenance.ts';
+import { problemSubjectOf } from '../problems/subject.ts';
+import { hasEndlessMaintenance, runningPlan, siteMaintenanceReason } from '../silences/maintenance.ts';
 import {
   isSilencedByHost,
   maintenanceOf,
@@ -70,7 +70,7 @@ export function holdingRootOf(
     (subject.lastedMs ?? 0) >= parentMaintenanceMsMax &&
     failure.node !== subject.node &&
     (state.catalog.node(failure.node)?.external !== true ||
-      (isPause(state, failure.node) && runningPlan(state, failure.node) === undefined)) &&
+      (hasEndlessMaintenance(state, failure.node) && runningPlan(state, failure.node) === undefined)) &&
     siteMaintenanceReason(state, siteOf(state, failure.node)) === undefined &&
     (failure.maintenance !== undefined || maintenanceOf(state, named(failure)) !== null);
   const isPlanned = (failure: Failure) =>
@@ -97,7 +97,7 @@ export function plannedOfFailure(state: Readonly<State>, subject: Named, nowWall
   for (const name of state.catalog.lookups.nodeSite.nodes(subject.node).keys()) {
     const row = state.catalog.node(name);
     if (!isRemoteHost(row) || !isExpectedToAnswer(row)) continue;
-    planned = plannedOf(state, namedOf(subjectOf(state.catalog, name)), nowWallMs);
+    planned = plannedOf(state, namedOf(problemSubjectOf(state.catalog, name)), nowWallMs);
     if (planned === null) break;
   }
   return planned;

@@ -7,7 +7,7 @@ import type { Change } from '../change.ts';
 import type { CoreState } from '../core-state.ts';
 import type { EnrollmentState } from '../enrollment/state.ts';
 import { type ApplyResult, reject, unchanged } from '../outcome.ts';
-import { isPause } from '../silences/maintenance.ts';
+import { hasEndlessMaintenance } from '../silences/maintenance.ts';
 import { commandList, count } from '../table.ts';
 import {
   applyFiles,
@@ -95,7 +95,7 @@ export function applyReceivers(
 /** A pause is maintenance mode without a time limit. In addition, no run of a paused cron job is expected. */
 export function isPaused(state: CoreState & FleetState & MaintenanceLimitsState, name: string): boolean {
   const run = state.cronRuns.get(name);
-  return run === undefined ? isPause(state, name) : run.isPaused === true;
+  return run === undefined ? hasEndlessMaintenance(state, name) : run.isPaused === true;
 }
 
 export const pauseBody = z.object({ node: boundedName, enable: z.boolean(), reason: shortenedText });

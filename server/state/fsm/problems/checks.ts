@@ -28,7 +28,7 @@ import {
   type ProblemRow,
   rowsOf,
 } from './state.ts';
-import { subjectOf } from './subject.ts';
+import { problemSubjectOf } from './subject.ts';
 
 const badStatuses: ReadonlySet<string> = new Set(['warning', 'critical', 'stale']);
 /**
@@ -49,7 +49,7 @@ export function onCheckStatus(change: ProblemChange, event: HealthEvent): void {
   // the names and labels of the check from its stored problem.
   const known = catalog.check(node, check) === undefined ? state.problems.get(node)?.get(check) : undefined;
   const subject = {
-    ...(known?.subject ?? subjectOf(catalog, node, check)),
+    ...(known?.subject ?? problemSubjectOf(catalog, node, check)),
     service: event.Service,
     serviceName: event.ServiceName,
   };
@@ -205,7 +205,7 @@ export function resumeChecks(change: ProblemChange, node: string, at: Moment): v
     if (row !== undefined && isFailing(row)) continue;
     if (row !== undefined) put(change, afterShutdown(row, at.clusterMs));
     setIn(state.checkStarts, node, id, at.clusterMs);
-    observe(change, subjectOf(catalog, node, id), status, output, at);
+    observe(change, problemSubjectOf(catalog, node, id), status, output, at);
   }
 }
 
@@ -230,7 +230,7 @@ export function refreshChecks(change: ProblemChange, node: string): void {
     if (!isWritten) continue;
     put(change, {
       ...row,
-      subject: subjectOf(catalog, node, check.id),
+      subject: problemSubjectOf(catalog, node, check.id),
       output: storedOutput(check.output),
       fleetCheck: fleetCheckOf(check),
       start:

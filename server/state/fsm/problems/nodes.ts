@@ -20,7 +20,7 @@ import { siteMaintenanceReason } from '../silences/maintenance.ts';
 import { resumeChecks } from './checks.ts';
 import { end, fail, momentOf, pause, put, storedOutput } from './lifecycle.ts';
 import { type AbsentNode, type ProblemChange, type ProblemRow, rowsOf } from './state.ts';
-import { serviceSubject, subjectOf } from './subject.ts';
+import { problemSubjectOf, serviceSubject } from './subject.ts';
 
 /**
  * Maximum number of nodes that are expected back. Beyond this number, the node that stopped first is retired.
@@ -46,7 +46,7 @@ export function expectBack(
   const missingAfterMs = settings?.missingAfterMs ?? missingAfterDefaultMs;
   const maintenance = catalog.checksOf(name).filter(({ id }) => isMaintenanceId(id));
   state.absentNodes.set(name, {
-    subject: subjectOf(catalog, name),
+    subject: problemSubjectOf(catalog, name),
     missingClusterMs: nodeState === 'failed' ? null : state.clusterMs + missingAfterMs,
     missingAfterMs,
     ...(isUnconfirmed && { isUnconfirmed }),
@@ -115,7 +115,7 @@ export function onNodeEvent(change: ProblemChange, event: HealthEvent): void {
   switch (event.Kind) {
     case 'node.failed':
     case 'node.missing': {
-      const subject = absent?.subject ?? subjectOf(catalog, node);
+      const subject = absent?.subject ?? problemSubjectOf(catalog, node);
       fail(change, { subject, status: event.To || 'missing', output, start: null, causes: [] }, at);
       return;
     }

@@ -6,7 +6,7 @@ import type { Problem } from '../../../../proto/schema/rpc/problems.ts';
 import { isLimitName, sharedLimits } from '../shared-limits.ts';
 import type { State } from '../state.ts';
 import type { ServerWarning } from '../tables/server-warnings.ts';
-import { subjectOf } from './subject.ts';
+import { problemSubjectOf } from './subject.ts';
 
 /**
  * Returns the node, check id and check name under which a warning of the servers is listed, as if the warning
@@ -42,7 +42,7 @@ export function serverProblem({ catalog }: Readonly<State>, warning: ServerWarni
   const severity = severityOf(warning);
   const failingMs = Math.max(0, wallMs - sinceWallMs);
   return {
-    ...subjectOf(catalog, node),
+    ...problemSubjectOf(catalog, node),
     check,
     checkName: name,
     kind: 'server',

@@ -112,7 +112,7 @@ function fittingTags(tags: readonly string[]): readonly string[] {
  * Returns the names, tags and labels of a check from the catalog, or those of the node itself if `check` is
  * ''. Fields that the catalog does not have are empty.
  */
-export function subjectOf(catalog: Catalog, node: string, check = ''): ProblemSubject {
+export function problemSubjectOf(catalog: Catalog, node: string, check = ''): ProblemSubject {
   const nodeRow = catalog.node(node);
   const row = catalog.check(node, check);
   const service = catalog.service(node, row?.serviceId ?? '');

@@ -52,8 +52,8 @@ export function maintenanceReason(
   );
 }
 
-/** Whether a target or cron job is paused, that is, in maintenance without an end. */
-export function isPause(
+/** Whether a target or cron job is in maintenance without an end. `isPaused` says whether it is paused. */
+export function hasEndlessMaintenance(
   { catalog, maintenanceLimits }: Pick<MaintenanceState, 'catalog' | 'maintenanceLimits'>,
   node: string,
 ): boolean {

@@ -89,7 +89,7 @@ function silenceOf(
 ): PlannedSuppression | null {
   let found: PlannedSuppression | null = null;
   let untilWallMs = 0;
-  const subject = state.silences.size === 0 ? null : subjectOf(state, alert);
+  const subject = state.silences.size === 0 ? null : silenceSubjectOf(state, alert);
   for (const silence of subject === null ? [] : state.silences.values()) {
     // Match the patterns first, because computing the times of a recurring silence is slower.
     const endWallMs = covers(silence, subject!) ? (endOf(silence) ?? 0) : 0;
@@ -127,7 +127,7 @@ export function markOf(
   return found && `${found.kind}: ${found.reason}`;
 }
 
-export function subjectOf(state: Readonly<State>, alert: Named): Subject {
+export function silenceSubjectOf(state: Readonly<State>, alert: Named): Subject {
   const { catalog } = state;
   const service = alert.service === '' ? undefined : catalog.service(alert.node, alert.service);
   return {

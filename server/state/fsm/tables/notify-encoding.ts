@@ -1,21 +1,21 @@
 /**
- * The form of the command `notify.save` in the Raft log. Announcements and the members of incidents are lists
+ * The form of the command `notify.save` in the Raft log. The updates for subscribers and the members of incidents are lists
  * of values without their keys, because they are three quarters of the command, and keys take longer to
  * decode than values. Other lists need a new command.
  */
 import type { ProblemEvidence } from '../../../../proto/schema/event.ts';
-import type { Announcement } from './announcements.ts';
 import type { Incident, Member, RecordBatch } from './notify.ts';
+import type { SubscriberUpdate } from './subscriber-updates.ts';
 
 export type PackedBatch = ReturnType<typeof packBatch>;
 export type PackedMember = ReturnType<typeof packMember>;
 
 export function packBatch({ put, announcements }: RecordBatch) {
-  return { put: mapMembers(put, packMember), announcements: announcements.map(packAnnouncement) };
+  return { put: mapMembers(put, packMember), announcements: announcements.map(packUpdate) };
 }
 
 export function unpackBatch({ put, announcements }: PackedBatch): Omit<RecordBatch, 'remove'> {
-  return { put: mapMembers(put, unpackMember), announcements: announcements.map(unpackAnnouncement) };
+  return { put: mapMembers(put, unpackMember), announcements: announcements.map(unpackUpdate) };
 }
 
 function mapMembers<From>(
@@ -83,14 +83,14 @@ function unpackMember([
   return earlierHealthyMs === undefined ? member : Object.assign(member, { earlierHealthyMs });
 }
 
-function packAnnouncement({ name, subject, To, Output, Suppressed, ObservedAt, Title }: Announcement) {
+function packUpdate({ name, subject, To, Output, Suppressed, ObservedAt, Title }: SubscriberUpdate) {
   const packed = [name, subject && packSubject(subject), To, Output, Suppressed, ObservedAt] as const;
   return Title === undefined ? packed : ([...packed, Title] as const);
 }
 
-function unpackAnnouncement(packed: ReturnType<typeof packAnnouncement>): Announcement {
+function unpackUpdate(packed: ReturnType<typeof packUpdate>): SubscriberUpdate {
   const [name, subject, To, Output, Suppressed, ObservedAt, Title] = packed;
-  const announcement = {
+  const update = {
     name,
     subject: subject && unpackSubject(subject),
     To,
@@ -98,10 +98,10 @@ function unpackAnnouncement(packed: ReturnType<typeof packAnnouncement>): Announ
     Suppressed,
     ObservedAt,
   };
-  return Title === undefined ? announcement : { ...announcement, Title };
+  return Title === undefined ? update : { ...update, Title };
 }
 
-type Subject = NonNullable<Announcement['subject']>;
+type Subject = NonNullable<SubscriberUpdate['subject']>;
 
 function packSubject({ Node, Service, ServiceName, Check, Evidence }: Subject) {
   const { ID, Kind, Since, Tags, Labels, Services, Affects } = Evidence;

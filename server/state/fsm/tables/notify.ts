@@ -1,6 +1,6 @@
 /**
  * The state machine's table for what the leader has notified and still has to notify.
- * `server/notify/records.ts` lists its keys. When an operator restores a snapshot, only the incidents are
+ * `server/notify/records/records.ts` lists its keys. When an operator restores a snapshot, only the incidents are
  * taken from it.
  */
 
@@ -12,8 +12,8 @@ import { withMovedTimes } from '../move-times.ts';
 import type { ApplyResult } from '../outcome.ts';
 import type { MemberState } from '../site-members.ts';
 import { count, defineTable, sortedEntries } from '../table.ts';
-import { type Announcement, type AnnouncementsState, announce } from './announcements.ts';
 import type { SkippedIndexesState } from './skipped-indexes.ts';
+import { applyUpdate, type SubscriberUpdate, type SubscriberUpdatesState } from './subscriber-updates.ts';
 
 /**
  * Schema of a text in the saved notification state. The length limit is generous, because only the leader
@@ -42,7 +42,7 @@ export const alertFields = {
   offset: number,
 };
 
-/** Short hashes of the kinds of findings in the output of a warning. See `server/notify/reconcile/warnings.ts`. */
+/** Short hashes of the kinds of findings in the output of a warning. See `server/notify/decide/reconcile/warnings.ts`. */
 export const findings = z.array(text).max(100).readonly();
 
 const severity = z.enum(['critical', 'warning']);
@@ -113,7 +113,7 @@ export type Member = Readonly<z.infer<typeof member>>;
 export const incident = z.object({
   id: text,
   receiver: text,
-  /** Name of the queue that keeps this incident's notifications in order. See `Notice.lane`. */
+  /** Name of the queue that keeps this incident's notifications in order. See `QueuedNotification.lane`. */
   lane: text,
   /**
    * How the incident groups problems. `single` holds one problem. `group` holds the problems that have the
@@ -141,15 +141,15 @@ type WrittenIncident = z.infer<typeof writtenIncident>;
 
 /**
  * Schema of one key-value pair of the notification state in a snapshot. It validates only incidents, because
- * a restore uses nothing else. The schemas of the other values are in `server/notify/record-schemas.ts`.
+ * a restore uses nothing else. The schemas of the other values are in `server/notify/records/record-schemas.ts`.
  */
 const savedRecord: z.ZodType<[string, unknown]> = z.union([
   z.tuple([z.string().startsWith('incident/'), incident]),
   z.tuple([z.string().regex(/^(?!incident\/)/), z.unknown()]),
 ]);
 
-export interface NotifyState extends AnnouncementsState {
-  /** The saved notification state as key-value pairs. `server/notify/records.ts` lists the keys. */
+export interface NotifyState extends SubscriberUpdatesState {
+  /** The saved notification state as key-value pairs. `server/notify/records/records.ts` lists the keys. */
   notify: Map<string, unknown>;
 }
 
@@ -184,7 +184,7 @@ export const notifyTable = defineTable({
 export interface RecordBatch {
   readonly put: Array<[string, unknown]>;
   readonly remove: string[];
-  readonly announcements: Announcement[];
+  readonly announcements: SubscriberUpdate[];
 }
 
 function applyNotifySave(
@@ -192,7 +192,7 @@ function applyNotifySave(
   { put, remove, announcements }: RecordBatch,
 ): ApplyResult {
   const { state } = change;
-  for (const announcement of announcements) announce(change, announcement);
+  for (const update of announcements) applyUpdate(change, update);
   for (const key of remove) state.notify.delete(key);
   for (const [key, value] of put) {
     const isIncident = key.startsWith('incident/');
@@ -260,9 +260,9 @@ function mergeRecords(
   if (isSameLog && present.size > 0) return new Map(present);
   // Find the incidents whose first notification was still undelivered. Check the field types here, because a
   // restore validates only the incidents and not the queued notifications.
-  const undelivered = recordsOf<Record<string, unknown> | null>(restored, 'notice').flatMap((notice) =>
-    notice?.number === 1 && typeof notice.receiver === 'string' && typeof notice.incident === 'string'
-      ? incidentKey({ receiver: notice.receiver, id: notice.incident })
+  const undelivered = recordsOf<Record<string, unknown> | null>(restored, 'notice').flatMap((queued) =>
+    queued?.number === 1 && typeof queued.receiver === 'string' && typeof queued.incident === 'string'
+      ? incidentKey({ receiver: queued.receiver, id: queued.incident })
       : [],
   );
   const merged = new Map<string, unknown>();

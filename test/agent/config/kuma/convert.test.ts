@@ -6,7 +6,7 @@ import { levelOfDefinition } from '../../../../proto/schema/definitions/fleet.ts
 import { reportNotifyMistakes } from '../../../../proto/schema/notify/mistakes.ts';
 import { notifyConfigOf, notifySchema, type Severity } from '../../../../proto/schema/notify/settings.ts';
 import { leavesNoGap } from '../../../../proto/text/cron.ts';
-import { recipientsOf } from '../../../../server/notify/routing.ts';
+import { recipientsOf } from '../../../../server/notify/decide/routing/routing.ts';
 
 type Tables = { [Name in keyof Kuma]?: Array<Partial<Kuma[Name][number]>> };
 

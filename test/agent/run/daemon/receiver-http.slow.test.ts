@@ -3,7 +3,7 @@ import { pipeline } from 'node:stream';
 import { afterEach, expect, test } from 'vitest';
 import { receiverHttp } from '../../../../agent/run/daemon/receiver-http.ts';
 import { hostLookup } from '../../../../checks/host/dns/lookup.ts';
-import type { ReceiverRequest } from '../../../../server/notify/receivers/host.ts';
+import type { ReceiverRequest } from '../../../../server/notify/deliver/receivers/host.ts';
 import {
   closeServers,
   httpServer,

@@ -3,7 +3,7 @@ import { runAtOnce } from '../../../../proto/runtime/slices/scheduler.ts';
 import { notifyConfigOf, notifySchema } from '../../../../proto/schema/notify/settings.ts';
 import { type JoinTokenDraft, nodePatterns } from '../../../../proto/schema/rpc/enrollment.ts';
 import { workOf } from '../../../../server/leader/fleet/agent-work.ts';
-import { recipientsOf } from '../../../../server/notify/routing.ts';
+import { recipientsOf } from '../../../../server/notify/decide/routing/routing.ts';
 import { metaOf } from '../../../../server/state/fsm/catalog/host-fields.ts';
 import { applicant, joinTokenOf, tokenFields } from '../../api/enrollment/fixtures.ts';
 import { FsmHarness } from '../../fsm-harness.ts';

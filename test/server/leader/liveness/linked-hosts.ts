@@ -11,7 +11,7 @@ import { RemoteLiveness } from '../../../../server/leader/liveness/remote/remote
 import { readAvailability } from '../../../../server/state/fsm/availability/read.ts';
 import { VirtualClock } from '../../../sim/machine/clock.ts';
 import { checkOf, membershipOf } from '../../fsm-harness.ts';
-import { CoreHarness } from '../../notify/core-harness.ts';
+import { CoreHarness } from '../../notify/decide/decider-harness.ts';
 import { webhook } from '../../notify/receivers.ts';
 import { contextOf } from './fixtures.ts';
 import { enrollRemote, remoteIdentityOf } from './remote-fixtures.ts';

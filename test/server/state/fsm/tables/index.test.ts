@@ -4,7 +4,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { expect, onTestFinished, test } from 'vitest';
 import { encode } from '../../../../../proto/encoding/codec.ts';
 import { commandLevels } from '../../../../../proto/version.ts';
-import { announcementOf } from '../../../../../server/notify/subscribers/event-content.ts';
+import { subscriberUpdateOf } from '../../../../../server/notify/decide/subscribers/event-content.ts';
 import type { StateRecord } from '../../../../../server/state/fsm/core-state.ts';
 import { listProblems } from '../../../../../server/state/fsm/problems/list.ts';
 import { isRestored, recordsIn } from '../../../../../server/state/fsm/restore-snapshot.ts';
@@ -132,7 +132,7 @@ function filled(): FsmHarness {
     members: [],
   };
   const announcements = [
-    announcementOf('problem 1', listProblems(harness.fsm.state, harness)[0]!, 'critical'),
+    subscriberUpdateOf('problem 1', listProblems(harness.fsm.state, harness)[0]!, 'critical'),
   ];
   harness.commit({
     kind: 'notify.save',

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { type Command, encodeCommand, readCommand } from '../../../../../server/state/fsm/command.ts';
-import type { Announcement } from '../../../../../server/state/fsm/tables/announcements.ts';
 import type { Member } from '../../../../../server/state/fsm/tables/notify.ts';
+import type { SubscriberUpdate } from '../../../../../server/state/fsm/tables/subscriber-updates.ts';
 
 const alert = {
   node: 'web-1',
@@ -43,7 +43,7 @@ const fullMember: Required<Member> = {
   warning: { endsAfterMs: 7, findings: ['0a1b2c3d'], addedClusterMs: null },
 };
 
-const subject: NonNullable<Announcement['subject']> = {
+const subject: NonNullable<SubscriberUpdate['subject']> = {
   Node: 'web-1',
   Service: 'shop-1',
   ServiceName: 'shop',
@@ -56,7 +56,7 @@ const subject: NonNullable<Announcement['subject']> = {
     Labels: { team: 'web' },
   },
 };
-const announcement: Required<Announcement> = {
+const announcement: Required<SubscriberUpdate> = {
   name: 'alert 7',
   subject,
   To: 'critical',

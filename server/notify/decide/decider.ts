@@ -1,0 +1,245 @@
+/**
+ * Decides which notifications the leader sends, and when. This class does no I/O and reads no clock. Its
+ * caller passes in the state, the time and the receivers' responses. The caller also writes the returned
+ * changes to Raft, and sends the returned notifications.
+ *
+ *   problems ──▶ reconcile ──▶ queued ──▶ saved in Raft ──▶ sent ──▶ result saved in Raft
+ *
+ * A notification is saved before it is sent. If the next leader cannot
+ * tell whether a notification was delivered, it can therefore send the same text again with the same idempotency
+ * key.
+ */
+
+import type { ReceiverStatus } from '../../../proto/rpc/rpc.ts';
+import { groupBy } from '../../../proto/runtime/group-by.ts';
+import type { NotifyConfig } from '../../../proto/schema/notify/settings.ts';
+import { ChangeFeed, noChanges } from '../../state/fsm/problems/change-feed.ts';
+import { type Incident, type RecordBatch, recordsOf } from '../../state/fsm/tables/notify.ts';
+import { Deliveries, type DeliveriesOptions } from '../deliver/deliveries.ts';
+import { alertsMax } from '../notification.ts';
+import { type Position, RecordChanges } from '../records/records.ts';
+import { withCurrentNames } from '../records/renamed-receivers.ts';
+import { type Now, never } from './now.ts';
+import { Reconciler } from './reconcile/reconcile.ts';
+import type { Steps } from './reconcile/steps.ts';
+import { notifiedOf, type ReceiverInput, type Reconciled, type ReconcileInput } from './reconcile/types.ts';
+import { eventLogReceiver, eventLogRoutes } from './subscribers/alert-events.ts';
+import { isBeforeLoss } from './suppression/lost-history.ts';
+
+export interface CoreOptions extends DeliveriesOptions, Pick<ReconcileInput, 'isConfirmed' | 'isRechecked'> {
+  readonly config: Pick<NotifyConfig, 'routes' | 'outage'>;
+}
+
+/**
+ * Limits how often passes (see `reconcile/reconcile.ts`) run while the cluster keeps changing, because nearly
+ * every pass writes a Raft entry. A pass counts as 250 ms, or as 0.2 ms for each item that it has looked at
+ * if that is more, up to 2 s. The next pass waits only when the passes are more than 2 s ahead of the clock.
+ * So eight passes can follow each other at once, and after that there are four a second, or one a second
+ * while 5,000 failures wait to be combined.
+ */
+const pace = { minMs: 250, perItemMs: 0.2, maxMs: 2_000, aheadMs: 2_000 };
+
+/**
+ * Interval at which `Decider` checks whether the server's state has changed. Polling is needed because
+ * some changes, such as the removal of a silence, add no event to the event log.
+ */
+const pollMs = 1_000;
+
+/**
+ * Interval at which a pass looks at all open problems and incidents, and not only at those that have changed.
+ * If a bug keeps a change from being noticed, its notification is then late instead of missing.
+ */
+export const reviewMs = 300_000;
+
+/**
+ * The settings of the event log, and of a receiver that was removed from the configuration and therefore has
+ * no routes. The incidents of such a receiver are kept until they end, because the operator may add the
+ * receiver again.
+ */
+const withoutOutbox: Omit<ReceiverInput, 'name'> = {
+  refreshMs: null,
+  refreshResolvedMs: 0,
+  ungrouped: true,
+  isForPeople: false,
+  waitingMax: never,
+  outbox: { count: 0, isWaiting: () => false },
+};
+
+export class Decider {
+  readonly deliveries: Deliveries;
+  readonly #options: CoreOptions;
+  readonly #receivers: readonly ReceiverInput[];
+  readonly #changes = new RecordChanges();
+  #reconciler: Reconciler;
+  #feed: ChangeFeed;
+  /** The remaining steps of the work that `#reconciler` has begun; null if there are none. */
+  #steps: Steps | null = null;
+  #offset: number;
+  /** Raft index at the last pass. */
+  #index = 0;
+  /** Cluster time of the last pass. `#dueClusterMs` below is the time at which the next pass is due. */
+  #reconciledClusterMs = -never;
+  #dueClusterMs = 0;
+  /** The time up to which the passes so far count. See `pace`. */
+  #pacedClusterMs = -never;
+  /**
+   * The first pass from this cluster time on looks at all open problems. A pass runs at least once a minute.
+   */
+  #reviewClusterMs: number;
+
+  /** Loads the notification state that the previous leader saved in Raft, and continues from there. */
+  constructor(options: CoreOptions, now: Now) {
+    const state = options.state();
+    const records = withCurrentNames(state.notify, options.receivers, this.#changes);
+    const config = { ...options.config, routes: [...options.config.routes, ...eventLogRoutes] };
+    this.#options = { ...options, config };
+    this.#reviewClusterMs = now.clusterMs + reviewMs;
+    const notified = notifiedOf(records);
+    this.#offset = (records.get('position') as Position | undefined)?.offset ?? 0;
+    this.deliveries = new Deliveries(options, records, this.#changes, now);
+    const { outboxes } = this.deliveries;
+    const names = new Set([...notified.incident.values()].map(({ receiver }) => receiver)).add(
+      eventLogReceiver,
+    );
+    this.#receivers = [
+      ...options.receivers.map((traits) => ({ ...traits, outbox: outboxes.get(traits.name)! })),
+      ...[...names].filter((name) => !outboxes.has(name)).map((name) => ({ ...withoutOutbox, name })),
+    ];
+    this.#feed = new ChangeFeed(state);
+    this.#reconciler = new Reconciler({ config, receivers: this.#receivers });
+    this.#runStep(this.#reconciler.load(state, notified));
+  }
+
+  /** Stops collecting the changes of the state. Call it when this decider is no longer used. */
+  close(): void {
+    this.#feed.close();
+  }
+
+  /** Number of problems that have changed since the last step that looked at them. */
+  get changedProblems(): number {
+    return this.#feed.rowCount;
+  }
+
+  /** Offset of the newest event that has been taken into account in deciding which notifications to send. */
+  get offset(): number {
+    return this.#offset;
+  }
+
+  /**
+   * Decides on new notifications by running the next step of a pass, if one is due. Returns the changes to
+   * the notification state that must be written to Raft, or null if there are none. After writing the
+   * changes, the caller must call `deliveries.saved` before it calls `run` again.
+   */
+  run(now: Now): Iterable<RecordBatch> | null {
+    if (this.passClusterMs() <= now.clusterMs) this.#runStep(this.#steps ?? this.#reconcile(now));
+    this.deliveries.combine(now);
+    const position: Position = { offset: this.#offset, sequence: this.deliveries.sequence };
+    if (!this.#changes.isEmpty) this.#changes.put('position', position);
+    return this.takeChanges();
+  }
+
+  /**
+   * Returns the changes that must be written to Raft, such as delivery results, or null if there are none.
+   * Unlike `run`, this method creates no new notifications.
+   */
+  takeChanges(): Iterable<RecordBatch> | null {
+    return this.#changes.isEmpty ? null : this.#changes.take();
+  }
+
+  /** Returns the cluster time at which `run` or `deliveries.toSend` next has something to do. */
+  dueClusterMs(now: Now): number {
+    return this.#changes.isEmpty
+      ? Math.min(this.passClusterMs(), this.deliveries.dueClusterMs(now), now.clusterMs + pollMs)
+      : now.clusterMs;
+  }
+
+  status(): ReceiverStatus[] {
+    const incidents = recordsOf<Incident>(this.#options.state().notify, 'incident');
+    const open = groupBy(
+      incidents.filter(({ hasEnded }) => !hasEnded),
+      ({ receiver }) => receiver,
+    );
+    return this.deliveries
+      .status()
+      .map((status) => ({ ...status, openIncidents: open.get(status.name)?.length ?? 0 }));
+  }
+
+  /** Returns the cluster time at which the next pass, or the next step of the current pass, is due. */
+  passClusterMs(): number {
+    if (this.#steps !== null || this.#reconciler.isInPass) return 0;
+    const { events, index } = this.#options.state();
+    const dueClusterMs = Math.min(
+      this.#dueClusterMs,
+      index === this.#index ? never : this.#reconciledClusterMs + pollMs,
+    );
+    return Math.max(events.last === this.#offset ? dueClusterMs : 0, this.#pacedClusterMs - pace.aheadMs);
+  }
+
+  #runStep(steps: Steps): void {
+    this.#steps = steps.next().done ? null : steps;
+  }
+
+  *#reconcile(now: Now): Steps {
+    const { config, logId, isConfirmed, isRechecked } = this.#options;
+    const state = this.#options.state();
+    const previous = {
+      atClusterMs: this.#reconciledClusterMs,
+      offset: this.#offset,
+      sequence: this.deliveries.sequence,
+    };
+    const receivers = this.#receivers;
+    const input = { state, config, receivers, logId, now, previous, isConfirmed, isRechecked };
+    const changes = this.#feed.take(state);
+    if (changes === null) {
+      this.#feed = new ChangeFeed(state);
+      this.#reconciler = this.#reconciler.anew(input);
+    }
+    if (isBeforeLoss(state, this.#offset)) this.#reviewClusterMs = 0;
+    if (now.clusterMs >= this.#reviewClusterMs && !this.#reconciler.isInPass) {
+      this.#reconciler.reviewAll(state);
+      this.#reviewClusterMs = now.clusterMs + reviewMs;
+    }
+    // The pass does not see what is applied between its remaining steps.
+    const seen = { offset: state.events.last, index: state.index };
+    const result = yield* this.#reconciler.advance(input, changes ?? noChanges());
+    if (result === null) return;
+    this.#record(result, now);
+    this.#offset = seen.offset;
+    this.#index = seen.index;
+    this.#reconciledClusterMs = now.clusterMs;
+    this.#dueClusterMs = result.dueClusterMs;
+    const countedMs = Math.min(Math.max(pace.minMs, result.work * pace.perItemMs), pace.maxMs);
+    this.#pacedClusterMs = Math.max(this.#pacedClusterMs, now.clusterMs) + countedMs;
+  }
+
+  #record({ updates, notifications, refreshes }: Reconciled, now: Now): void {
+    const changes = this.#changes;
+    for (const [name, { before, holder }] of updates.incident) {
+      if (holder === null) changes.remove(`incident/${name}`);
+      else if (before === null || !isSaved(before, holder.incident))
+        changes.put(`incident/${name}`, holder.incident);
+    }
+    for (const queued of notifications)
+      if (queued.receiver !== eventLogReceiver) this.deliveries.add(queued, now);
+    for (const queued of refreshes)
+      this.deliveries.outboxes.get(queued.receiver)!.refresh({ ...queued, sequence: 0 });
+    // The progress says what was notified. It must come after the notifications, in case only the first
+    // commands are saved.
+    for (const each of updates.announcements) changes.addUpdate(...each);
+    for (const prefix of ['progress', 'flap'] as const) {
+      for (const [key, value] of updates[prefix]) {
+        if (value === null) changes.remove(`${prefix}/${key}`);
+        else changes.put(`${prefix}/${key}`, value);
+      }
+    }
+  }
+}
+
+/**
+ * Whether a change to an incident (from `before` to `after`) can be left out of the Raft log. To keep the log
+ * small, an incident with more than `alertsMax` problems is written only when it produces a notification. The
+ * next leader rebuilds the skipped changes from the current problems.
+ */
+function isSaved(before: Incident, after: Incident): boolean {
+  return after.members.length > alertsMax && before.number === after.number;
+}

@@ -1,0 +1,298 @@
+/**
+ * Builds the content of a notification from the failing nodes, checks and services that an incident covers.
+ * The code calls these the incident's members.
+ */
+
+import { groupBy } from '../../../../proto/runtime/group-by.ts';
+import type { Problem, ProblemSubject } from '../../../../proto/schema/rpc/problems.ts';
+import { causeLength } from '../../../../proto/text/check-output.ts';
+import { withoutMiddle } from '../../../../proto/text/shorten.ts';
+import { isCausedBy } from '../../../state/fsm/causes/held-back.ts';
+import type { Incident, Member } from '../../../state/fsm/tables/notify.ts';
+import { mayStateDurations } from '../../../state/fsm/unconfirmed-stop.ts';
+import { type Alert, alertsMax, type NotificationKind } from '../../notification.ts';
+import type { QueuedNotification } from '../../records/records.ts';
+import {
+  causeLines,
+  commonMeta,
+  heldBackLines,
+  kubernetesLines,
+  noteLines,
+  problemLines,
+  releaseLines,
+} from '../../word/context-text.ts';
+import { downMsOf, isAboutNode } from '../../word/message-text.ts';
+import {
+  alertsPerHost,
+  hostOfAlert,
+  hostOfProblem,
+  namedAlertsMax,
+  orderedAlerts,
+  sharedLabels,
+} from '../alert-list.ts';
+import { instancesLostWith } from '../routing/instance-subjects.ts';
+import { forRoutes } from '../routing/named-receivers.ts';
+import { activeRecipient, recipientsOf } from '../routing/routing.ts';
+import { confirmedMembers, spansLoss } from '../suppression/lost-history.ts';
+import { cutOffSubjects, problemsHeldBy } from './inherited-recipients.ts';
+import type { Pass } from './pass.ts';
+import type { NewNotification } from './types.ts';
+import { toldWarning } from './warnings.ts';
+
+type Content = Pick<
+  QueuedNotification,
+  'kind' | 'severity' | 'alerts' | 'total' | 'note' | 'context' | 'open'
+>;
+
+/**
+ * Maximum length of a check's output in each kind of incident. The limit is lower for incidents that can
+ * cover many problems, so that they stay small when they are saved in Raft.
+ */
+const outputLengthMax = { single: 2_000, group: 200, combined: 200 };
+const causeLengthMax = 400;
+
+export function shortOutput(output: string, kind: Incident['kind']): string {
+  // The status of a response follows a URL and failed assertions, and must stay in the first half.
+  const neededLength = 2 * Math.min(causeLength(output), causeLengthMax) + 20;
+  return withoutMiddle(output, Math.max(outputLengthMax[kind], neededLength));
+}
+
+export function alertOf(problem: Problem, kind: Incident['kind']): Alert {
+  const {
+    node,
+    service,
+    serviceName,
+    check,
+    checkName: name,
+    status,
+    sinceWallMs,
+    offset,
+    datacenter,
+  } = problem;
+  const labels = { ...(kind === 'single' ? problem.labels : sharedLabels(problem.labels)), datacenter };
+  const output = shortOutput(problem.output, kind);
+  return {
+    node,
+    service,
+    serviceName,
+    check,
+    name,
+    status,
+    output,
+    sinceWallMs,
+    resolvedWallMs: null,
+    healthyMs: problem.healthyMs ?? 0,
+    labels,
+    offset,
+    ...(node === '' && { host: hostOfProblem(problem) }),
+  };
+}
+
+/** Whether the receiver was told of an outage that has since become a warning. */
+export function hasImproved({ severity, current }: Pick<Member, 'severity' | 'current'>): boolean {
+  return severity === 'critical' && current === 'warning';
+}
+
+/**
+ * Remembers that a notification has shown this failure with its current severity. An outage that was shown as
+ * a warning has ended for the receiver, with its acknowledgement, and the member now stands for the warning.
+ */
+export function asListed(pass: Pass, receiver: string, member: Member): Member {
+  if (!hasImproved(member)) return member;
+  const problem = pass.problem(member.problem)!;
+  const told = toldWarning(pass, problem, receiver);
+  const warning = told && { ...told, improvedClusterMs: member.changedClusterMs };
+  const listed = { ...member, severity: 'warning', flapping: 'no', ...(warning && { warning }) } as const;
+  // Below command level 5, an acknowledgement lasts until the problem ends.
+  if (problem.improvedOffset === undefined) return listed;
+  return { ...listed, isAcknowledged: false, notifiedOffset: problem.improvedOffset };
+}
+
+/**
+ * Chooses the alerts that a notification lists. The title is built from these alerts only, and must also be
+ * true of the others. So the list has an example of each check name and status, and the ended alert that was
+ * failing longest. A host with many check names gets only a few examples, so that there is room for the other
+ * hosts.
+ */
+function listedAlerts(all: readonly Alert[]): Alert[] {
+  const isHealthy = ({ status }: Alert) => Number(status === 'passing' || status === 'alive');
+  const sorted = orderedAlerts(all, isHealthy);
+  if (sorted.length <= alertsMax) return sorted;
+  const longest = sorted.reduce((a, b) => (downMsOf(b, 0) > downMsOf(a, 0) ? b : a));
+  const examples = [...groupBy(sorted, ({ name, status }) => `${status} ${name}`).values()].map(
+    (same) => same[0]!,
+  );
+  const firstOfEach = (keyOf: (alert: Alert) => string, count: number) =>
+    [...groupBy(examples, keyOf).values()].flatMap((same) => same.slice(0, count));
+  const preferred = new Set([
+    longest,
+    ...examples.filter(isAboutNode),
+    ...firstOfEach(({ status, node }) => `${status} ${node === ''}`, 1),
+    ...sorted.slice(0, namedAlertsMax),
+    ...firstOfEach(hostOfAlert, alertsPerHost),
+    ...sorted,
+  ]);
+  const chosen = new Set([...preferred].slice(0, alertsMax));
+  return sorted.filter((alert) => chosen.has(alert));
+}
+
+export function contentOf(kind: NotificationKind, members: readonly Member[]): Content {
+  const alerts = listedAlerts(members.map(({ alert }) => alert));
+  // Use the severity that the receiver was told about rather than the current one, so that the notification
+  // about the end of a problem has the same severity as the one about its start.
+  const isCritical = members.some(({ severity }) => severity === 'critical');
+  return { kind, severity: isCritical ? 'critical' : 'warning', alerts, total: members.length };
+}
+
+/** Returns the kind of the notification that tells of the end of these members. */
+export function endKindOf(members: readonly Member[]): NotificationKind {
+  const isSteady = ({ flapping, alert }: Member) =>
+    flapping === 'yes' && ['passing', 'alive'].includes(alert.status);
+  return members.every(isSteady) ? 'steady' : 'resolved';
+}
+
+/**
+ * Returns what the message about `root` stands for, as far as the receiver's routes select it: the problems that
+ * the root holds back, and the services of a failed host. What is cut off with the root, or has failed before it, counts only if the receiver is
+ * told because of that.
+ */
+function standsFor(pass: Pass, receiver: string, root: Problem): ProblemSubject[] {
+  const { state, config } = pass.input;
+  const { wallMs } = pass.now;
+  const isSelected = (subject: ProblemSubject) =>
+    activeRecipient(recipientsOf(config.routes, subject, 'critical'), receiver, wallMs) !== undefined;
+  const { subjects, instances } = cutOffSubjects(state, root, wallMs);
+  const cutOff = new Set(subjects.map(({ node, check }) => `${node}/${check}`));
+  const held = problemsHeldBy(pass, root).filter(
+    (each) => !cutOff.has(`${each.node}/${each.check}`) && pass.recipient(each, receiver),
+  );
+  const selected = subjects.filter(isSelected);
+  const hosts = new Set(selected.flatMap(({ node, check }) => (check === '' ? node : [])));
+  const own = root.kind === 'node' ? instancesLostWith(state, root) : [];
+  const all = isSelected(forRoutes(state, root))
+    ? [...own.map((each) => ({ ...each, node: '' })), ...held.filter((each) => isCausedBy(state, each, root))]
+    : [...held, ...selected, ...instances.filter((each) => !hosts.has(each.node) && isSelected(each))];
+  // The check or instance of a service says more than the whole service.
+  const named = new Set(all.flatMap(({ node, serviceName }) => (node === '' ? [] : serviceName)));
+  return all.filter(({ node, serviceName }) => node !== '' || !named.has(serviceName));
+}
+
+/**
+ * Lets a message about a critical problem that has become a warning count from that change. The stored
+ * member keeps its start, so that the recovery gives the length of the whole problem.
+ */
+function sinceImprovement(pass: Pass, member: Member): Member {
+  const { current, changedClusterMs, notifiedClusterMs } = member;
+  if (current !== 'warning' || changedClusterMs <= notifiedClusterMs) return member;
+  if (pass.problem(member.problem)?.criticalSinceWallMs == null) return member;
+  return { ...member, alert: { ...member.alert, sinceWallMs: changedWallMsOf(pass, member), healthyMs: 0 } };
+}
+
+/** A warning can be open for weeks, so each message about its group says what is wrong now. */
+function withCurrentWarning(pass: Pass, member: Member, kind: Incident['kind']): Member {
+  const problem = member.current === 'warning' ? pass.problem(member.problem) : undefined;
+  if (problem === undefined || pass.suppression(problem) !== null) return member;
+  return { ...member, alert: { ...member.alert, output: shortOutput(problem.output, kind) } };
+}
+
+/** Returns when the member got its current severity, in Unix milliseconds. */
+export function changedWallMsOf({ now }: Pass, { changedClusterMs }: Member): number {
+  return now.wallMs - (now.clusterMs - changedClusterMs);
+}
+
+/** Builds the content of a `firing` or `outage` notification, including what is known about the cause. */
+export function failingContent(pass: Pass, incident: Incident, failing: readonly Member[]): Content {
+  return contentWithCauses(pass, incident, confirmedMembers(pass.input.state, failing));
+}
+
+/** Like `failingContent`, but also lists the members that no agent has confirmed since a restore. */
+export function contentWithCauses(
+  pass: Pass,
+  { scope, receiver, kind }: Incident,
+  all: readonly Member[],
+): Content {
+  const { state } = pass.input;
+  const members = all.map((member) => withCurrentWarning(pass, sinceImprovement(pass, member), kind));
+  const only = members.length === 1 ? pass.problem(members[0]!.problem) : undefined;
+  const causes = causeLines({
+    failures: members.map(({ problem: id, alert }) => {
+      const problem = scope === '' ? undefined : pass.problem(id);
+      const root = problem && pass.suppression(problem)?.parent;
+      const isCause = root !== undefined && isCausedBy(state, problem!, root);
+      return { node: alert.node, parent: pass.progress(id)?.parent ?? '', isCause };
+    }),
+    meta: commonMeta(state.catalog, new Set(members.map(({ alert }) => alert.node))),
+  });
+  const unacknowledged = members.flatMap((each) =>
+    each.isAcknowledged ? [] : (pass.problem(each.problem) ?? []),
+  );
+  // No agent renews the explanation of a failed host, which may have returned and failed again in the lost time.
+  const isOutdated = members.some(({ alert }) => isAboutNode(alert) && spansLoss(state, alert));
+  const listed = new Set(members.map(({ alert }) => `${alert.node}/${alert.check}`));
+  const held = members
+    .slice(0, alertsMax)
+    .flatMap(({ problem, current }) => (current === 'critical' ? (pass.problem(problem) ?? []) : []))
+    .flatMap((root) => standsFor(pass, receiver, root))
+    .filter(
+      ({ node, check, serviceName }) =>
+        (check === '' && serviceName !== '') || !listed.has(`${node}/${check}`),
+    );
+  // Notes are not meant for a receiver that is told of a root only because of what that root holds back.
+  const isOwn = (problem: Problem | undefined) =>
+    problem !== undefined &&
+    pass.recipients(problem).some((each) => each.receiver === receiver && each.instance === undefined);
+  const context = [
+    ...heldBackLines(state.catalog, held),
+    ...releaseLines(state, unacknowledged),
+    ...(isOutdated
+      ? ['These details may be out of date, because the servers have lost their latest events']
+      : []),
+    ...causes,
+    ...kubernetesLines(
+      state,
+      members.map(({ alert }) => alert),
+      held.length > 0,
+    ),
+    ...(only ? problemLines(state, only, pass.now.wallMs) : []),
+    ...noteLines(
+      state.catalog,
+      members
+        .slice(0, alertsMax)
+        .flatMap(({ problem, alert }) => (isOwn(pass.problem(problem)) ? alert : [])),
+    ),
+  ].join('\n');
+  return {
+    ...contentOf(scope === '' ? 'firing' : 'outage', members),
+    ...(only &&
+      pass.suppression(only) === null && {
+        alerts: [{ ...members[0]!.alert, output: shortOutput(only.output, 'single') }],
+      }),
+    ...(scope !== '' && { note: scope }),
+    ...(context !== '' && { context }),
+  };
+}
+
+export function newNotificationOf(
+  { now, input }: Pass,
+  { id, receiver, lane, number }: Incident,
+  content: Content,
+): NewNotification {
+  const queued = { ...content, receiver, lane, number, incident: id, createdWallMs: now.wallMs };
+  if (
+    mayStateDurations(input.state, now.wallMs) &&
+    ![...content.alerts, ...(content.open?.alerts ?? [])].some((alert) => spansLoss(input.state, alert))
+  )
+    return queued;
+  return { ...withoutDurations(queued), ...(queued.open && { open: withoutDurations(queued.open) }) };
+}
+
+function withoutDurations<Part extends Pick<Content, 'alerts'>>(part: Part): Part {
+  return { ...part, alerts: part.alerts.map((alert) => ({ ...alert, isDurationUncertain: true })) };
+}
+
+/** Adds the incident's next notification to `pass.notifications`, and returns the updated incident. */
+export function notify(pass: Pass, incident: Incident, content: Content): Incident {
+  const next = { ...incident, number: incident.number + 1, notifiedClusterMs: pass.now.clusterMs };
+  pass.notifications.push(newNotificationOf(pass, next, content));
+  return next;
+}

@@ -1,0 +1,175 @@
+/**
+ * Keeps the number of notifications small when many hosts fail and the servers learn of them one by one. For
+ * each receiver, the rule counts the hosts that have had a failure of the same kind (see `kindOf`) in the
+ * last two minutes, or whose failure is older and still unsent, as after a time without a leader or with an
+ * overloaded one:
+ *
+ * - The failures of the first two hosts are sent at once.
+ * - From the third host on (half of `outage.min`), failures wait up to 10 s for further failures.
+ * - From the fifth host on (`outage.min`), or in an outage, the failures that have waited join one combined
+ *   incident.
+ *
+ * Times are cluster time in milliseconds.
+ */
+
+import { groupBy } from '../../../../proto/runtime/group-by.ts';
+import type { Incident } from '../../../state/fsm/tables/notify.ts';
+import { hostOfProblem } from '../alert-list.ts';
+import { earliest, never } from '../now.ts';
+import { defaultDelayMs } from '../routing/routing.ts';
+import { outageOf } from '../suppression/outage-guard.ts';
+import type { News } from './due.ts';
+import type { IndexedIncident } from './incident-index.ts';
+import { type Batch, kindOf, type NewsQueue } from './news-queue.ts';
+import type { Pass } from './pass.ts';
+
+export const combinedLane = '*';
+/**
+ * How long a failure is counted, and how long after its last new failure a combined incident accepts more. A
+ * later mass failure opens a new incident, so that people are paged again.
+ */
+export const recentMs = 120_000;
+/** How long a failure waits for further failures, including up to 3 s of its route's `delay`. */
+const holdMs = 9_500;
+/** Time between the updates of a large incident. Gossip needs about this long to detect 200 failed nodes. */
+export const updateMs = 60_000;
+/** An incident about checks that are no outage counts as large after this many notifications. */
+const promptUpdatesMax = 10;
+/** Failures that are at most this far apart count as simultaneous. */
+export const simultaneousMs = 5_000;
+
+/**
+ * Applies the rule to `batches`, which have only failures that are new to the receiver. Returns the batches
+ * to send now as `due`, and those that wait to join a combined incident as `waiting`. `combined` are the
+ * receiver's combined incidents that accept more failures.
+ */
+export function limitMassFailures(
+  pass: Pass,
+  queue: NewsQueue,
+  combined: readonly IndexedIncident[],
+  batches: readonly Batch[],
+): { due: Batch[]; waiting: Batch[] } {
+  const due: Batch[] = [];
+  const waiting: Batch[] = [];
+  const { min } = pass.input.config.outage;
+  for (const { kind, alike, hosts } of byKind(pass, queue, batches)) {
+    const isHeld = hosts >= Math.max(2, min / 2);
+    const heldClusterMs = isHeld ? holdEndClusterMs(alike.flatMap(({ news }) => news)) : -never;
+    const large = hosts < min ? [] : combined.filter(({ incident }) => isWidespreadIn(pass, incident, kind));
+    for (const batch of alike) {
+      const { problem, severity } = mainNewsOf(batch);
+      const scope = (isHeld && severity === 'critical' && outageOf(pass.input.state, problem)?.scope) || '';
+      // A route's `group` has already made a few messages of these checks.
+      const isGrouped = batch.kind === 'group' && problem.kind !== 'node' && alike.length < min;
+      if (scope === '' && (!isHeld || hosts < min || isGrouped)) {
+        if (pass.hasReached(heldClusterMs)) due.push(batch);
+        continue;
+      }
+      const joined = combine(combined, batch.news, scope);
+      const holder = large.find(({ incident }) => incident === joined.incident);
+      const isUpdate = holder !== undefined && batch.news.every((each) => kindOf(each) === kind);
+      const atClusterMs = isUpdate ? updateClusterMs(holder, scope) : heldClusterMs;
+      (pass.hasReached(atClusterMs) ? due : waiting).push(joined);
+    }
+  }
+  return { due, waiting };
+}
+
+/** Returns the failure by which the batch of a route's group is counted. */
+function mainNewsOf({ news }: Batch): News {
+  return news.find(({ severity }) => severity === 'critical') ?? news[0]!;
+}
+
+/**
+ * Returns until when `news` waits for further failures. Checks stop waiting when none has failed for 5 s.
+ * Nodes do not, because the more hosts are dead, the fewer are left to probe them, so gossip finds them many
+ * seconds apart.
+ */
+function holdEndClusterMs(news: readonly News[]): number {
+  const quietClusterMs = simultaneousMs - earliest(news, ({ atClusterMs }) => -atClusterMs);
+  return Math.min(
+    earliest(
+      news,
+      ({ atClusterMs, recipient }) => atClusterMs + holdMs - Math.min(recipient.delayMs, defaultDelayMs),
+    ),
+    news[0]!.problem.kind === 'node' ? never : quietClusterMs,
+  );
+}
+
+/**
+ * Groups the batches by kind, and counts the hosts with a recent failure of each kind. Checks that fail on
+ * fewer than `outage.min` hosts each are counted together if they fail simultaneously, because one database
+ * can break 50 services whose checks all have different names. The `kind` of that group is only its severity.
+ */
+function byKind(
+  pass: Pass,
+  queue: NewsQueue,
+  batches: readonly Batch[],
+): Array<{ kind: string; alike: Batch[]; hosts: number }> {
+  if (batches.length === 0) return [];
+  const { min } = pass.input.config.outage;
+  const fromClusterMs = Math.max(0, pass.now.clusterMs - recentMs);
+  // The update of an open group is left out, because it is old only by the `group_interval` of its route.
+  const unsent = batches
+    .filter(({ incident }) => incident === undefined)
+    .map(mainNewsOf)
+    .filter(({ atClusterMs }) => atClusterMs < fromClusterMs);
+  const times = [...queue.recent(fromClusterMs, min), ...unsent];
+  pass.work += times.length;
+  const hostsByKind = new Map(
+    [...groupBy(times, kindOf)].map(([kind, alike]) => [
+      kind,
+      Math.min(min, new Set(alike.map(({ problem }) => problem.node)).size),
+    ]),
+  );
+  const countedAs = (failure: Pick<News, 'problem' | 'severity'>) => {
+    const kind = kindOf(failure);
+    return failure.problem.kind === 'node' || hostsByKind.get(kind) === min ? kind : failure.severity;
+  };
+  return [...groupBy(batches, (batch) => countedAs(mainNewsOf(batch)))].map(([kind, alike]) => {
+    if (hostsByKind.has(kind)) return { kind, alike, hosts: hostsByKind.get(kind)! };
+    const firstClusterMs = earliest(alike, (batch) => mainNewsOf(batch).atClusterMs);
+    const simultaneous = times.filter(
+      (time) => Math.abs(time.atClusterMs - firstClusterMs) < simultaneousMs && countedAs(time) === kind,
+    );
+    const nodes = new Set(simultaneous.map(({ problem }) => problem.node));
+    // All whole services count as one more host, unless their hosts are counted already. One host must not
+    // count twice.
+    if (simultaneous.every(({ problem }) => nodes.has(hostOfProblem(problem)))) nodes.delete('');
+    return { kind, alike, hosts: nodes.size };
+  });
+}
+
+/**
+ * Whether the receiver knows from `incident` that failures of this kind are widespread, so that more of them
+ * can wait for the next update. A full disk therefore never waits for an update about dead hosts.
+ */
+function isWidespreadIn(pass: Pass, { members, scope, number }: Incident, kind: string): boolean {
+  const member = members.find(({ current, problem }) => {
+    pass.work += 1;
+    return current !== null && kindOf({ problem: pass.problem(problem)!, severity: current }) === kind;
+  });
+  return member !== undefined && (member.alert.check === '' || scope !== '' || number >= promptUpdatesMax);
+}
+
+/**
+ * Returns when an incident is updated with further failures. The news that they are an outage (`scope`) does
+ * not wait.
+ */
+function updateClusterMs({ head, summary }: IndexedIncident, scope: string): number {
+  return head.scope === scope ? summary.addedClusterMs + updateMs : -never;
+}
+
+/**
+ * Returns the batch that adds `news` to one of the `combined` incidents, or that opens a new one. `scope`
+ * names the outage, or is ''. Critical failures do not join an incident of warnings, for which PagerDuty
+ * would not page again.
+ */
+export function combine(combined: readonly IndexedIncident[], news: readonly News[], scope: string): Batch {
+  const isCritical = scope !== '' || news.some(({ severity }) => severity === 'critical');
+  const open = combined
+    .filter(({ summary }) => summary.hasCritical || !isCritical)
+    .map(({ incident }) => incident);
+  const incident = open.find((each) => each.scope === scope) ?? open.find((each) => each.scope === '');
+  return { kind: 'combined', lane: combinedLane, scope, news, incident };
+}

@@ -1,0 +1,333 @@
+/**
+ * Gives the rules their view of one call of `Reconciler.advance` (see `reconcile.ts`), and collects their
+ * results. The rules read problems, routes and times through this class, which notes what they have read and
+ * until when their result holds.
+ */
+
+import type { Severity } from '../../../../proto/schema/notify/settings.ts';
+import { lastedMs } from '../../../../proto/schema/problem-json.ts';
+import type { Problem } from '../../../../proto/schema/rpc/problems.ts';
+import { parentMaintenanceMsMax } from '../../../state/fsm/causes/held-back.ts';
+import { type Inputs, inputKinds } from '../../../state/fsm/problems/change-feed.ts';
+import { endClusterMsOf } from '../../../state/fsm/problems/start-period.ts';
+import type { Member } from '../../../state/fsm/tables/notify.ts';
+import { earliest, type Now, never } from '../now.ts';
+import { canRecheck, recheckPollMs } from '../rechecks.ts';
+import { formerSubjects } from '../routing/instance-subjects.ts';
+import { forRoutes, namedReceivers } from '../routing/named-receivers.ts';
+import {
+  activeRecipient,
+  defaultDelayMs,
+  type Recipient,
+  selectsInstances,
+  serviceRecipientsOf,
+} from '../routing/routing.ts';
+import { type Flap, flapName, lastingMs, withChange } from '../suppression/flapping.ts';
+import { needsConfirmation } from '../suppression/lost-history.ts';
+import {
+  acknowledgedBy,
+  hidesOtherHosts,
+  type Suppression,
+  suppressionOf,
+} from '../suppression/suppression.ts';
+import type { IncidentIndex, Membership } from './incident-index.ts';
+import { withInherited } from './inherited-recipients.ts';
+import { inputOf } from './inputs.ts';
+import { isRow, type KnownProblems, oldestFirst, problemAt, type StoredProblem } from './known-problems.ts';
+import { StepBudget } from './steps.ts';
+import type { NewNotification, Notified, Progress, ReconcileInput } from './types.ts';
+
+/** The problems, and what the receivers were told before this step. */
+export interface Known extends Pick<Notified, 'progress' | 'flap'> {
+  readonly problems: KnownProblems;
+  readonly incidents: IncidentIndex;
+}
+
+export class Pass {
+  readonly input: ReconcileInput;
+  readonly now: Now;
+  readonly before: Known;
+  readonly changedProgress = new Map<string, Progress>();
+  readonly changedFlaps = new Map<string, Flap>();
+  readonly notifications: NewNotification[] = [];
+  readonly refreshes: NewNotification[] = [];
+  readonly budget: StepBudget;
+  /** Offset of the newest event that the problems in `before` reflect. */
+  readonly offset: number;
+  /** See `Reconciled.work`. */
+  work = 0;
+  /** Offset of the newest event at the time when the current key was last evaluated. */
+  seenOffset: number;
+  /** The inputs that were read for the current key. See `inputs.ts`. */
+  readonly inputs = new Set<string>();
+  /** The earliest time that `hasReached` was asked about in vain. */
+  dueClusterMs = never;
+  #lastStartWallMs: number | null = null;
+  readonly #problems = new Map<StoredProblem, Problem>();
+  readonly #combinedRecipients = new Map<Problem, readonly Recipient[]>();
+  readonly #inherited = new Map<Problem, readonly Recipient[]>();
+  readonly #suppressions = new Map<Problem, Suppression | null>();
+  readonly #dependencies: Inputs = { nodes: new Set(), nodeSettings: new Set(), services: new Set() };
+
+  constructor(input: ReconcileInput, before: Known, budget = new StepBudget()) {
+    this.budget = budget;
+    this.input = input;
+    this.now = input.now;
+    this.before = before;
+    this.offset = input.state.events.last;
+    this.seenOffset = input.previous.offset;
+  }
+
+  /** Forgets what was read so far, before the next key is evaluated or the notifications are created. */
+  begin(seenOffset = this.input.previous.offset): void {
+    this.seenOffset = seenOffset;
+    this.dueClusterMs = never;
+    this.inputs.clear();
+    // A remembered suppression would hide from the next key which inputs that suppression has.
+    this.#suppressions.clear();
+    this.#inherited.clear();
+  }
+
+  /**
+   * Whether the cluster time `atClusterMs` has been reached. If not, the current key, incident or batch is
+   * looked at again no later than that time.
+   */
+  hasReached(atClusterMs: number): boolean {
+    if (atClusterMs <= this.now.clusterMs) return true;
+    this.dueClusterMs = Math.min(this.dueClusterMs, atClusterMs);
+    return false;
+  }
+
+  problem(id: string): Problem | undefined {
+    const stored = this.before.problems.get(id);
+    return stored && this.#current(stored);
+  }
+
+  /**
+   * Returns for how many milliseconds a problem has had its status without a break; 0 if it has ended or is
+   * paused.
+   */
+  unchangedMs(id: string): number {
+    const stored = this.before.problems.get(id);
+    if (stored?.ended !== null || stored.paused !== '' || !isRow(stored)) return 0;
+    return this.now.clusterMs - stored.countedClusterMs;
+  }
+
+  /** Returns the problems of one node, check or service, oldest first. */
+  problemsWithKey(key: string): Problem[] {
+    return this.before.problems.withKey(key).map((stored) => this.#current(stored));
+  }
+
+  /**
+   * Returns the newest problem of a node, check or service. An open problem takes precedence over ended ones.
+   */
+  newest(key: string): Problem | undefined {
+    const all = this.before.problems.withKey(key);
+    const stored = all.find(({ ended }) => ended === null) ?? all.at(-1);
+    return stored && this.#current(stored);
+  }
+
+  /** Returns the open problems for which `fits` is true, oldest first. This looks at all problems. */
+  openProblems(fits: (problem: StoredProblem) => boolean): Problem[] {
+    const found: StoredProblem[] = [];
+    for (const stored of this.before.problems.values()) {
+      if (stored.ended !== null) continue;
+      this.work += 1;
+      if (fits(stored)) found.push(stored);
+    }
+    return found.sort(oldestFirst).map((stored) => this.#current(stored));
+  }
+
+  /** Returns when the newest problem began, in Unix milliseconds. This looks at all problems. */
+  lastStartWallMs(): number {
+    this.#lastStartWallMs ??= -earliest(
+      this.before.problems.values(),
+      ({ criticalSinceWallMs, sinceWallMs }) => -(criticalSinceWallMs ?? sinceWallMs),
+    );
+    return this.#lastStartWallMs;
+  }
+
+  #current(stored: StoredProblem): Problem {
+    const problem = this.#problems.get(stored) ?? problemAt(this.input.state, stored, this.now);
+    this.#problems.set(stored, problem);
+    if (problem.isStarting && isRow(stored)) this.hasReached(endClusterMsOf(stored.start));
+    return problem;
+  }
+
+  progress(id: string): Progress | undefined {
+    return this.changedProgress.get(id) ?? this.before.progress.get(id);
+  }
+
+  /**
+   * Returns the `receivers` of the problem's definition. They outlast that definition, because its removal must
+   * not tell of the failure those whom it has left out.
+   */
+  named(problem: Problem): readonly string[] {
+    const named = namedReceivers(this.input.state, problem);
+    if (named !== undefined) this.inputs.add(inputOf('definitions', ''));
+    const isFailing = problem.ended === null && problem.paused === '';
+    return named ?? (isFailing ? [] : (this.before.progress.get(problem.id)?.receivers ?? []));
+  }
+
+  recipients(problem: Problem, severity = problem.severity): readonly Recipient[] {
+    const { routes } = this.input.config;
+    const recipients =
+      problem.kind === 'service' && selectsInstances(routes)
+        ? this.#recipientsOfService(problem)
+        : this.#withInherited(problem, severity);
+    for (const { route } of recipients)
+      if (route.hours !== null) this.inputs.add(inputOf('hours', routes.indexOf(route)));
+    return recipients;
+  }
+
+  #withInherited(problem: Problem, severity: Severity): readonly Recipient[] {
+    const { state, config } = this.input;
+    const subject = forRoutes(state, problem, this.named(problem));
+    const own = this.before.problems.recipients(config.routes, subject, severity);
+    if (severity === 'warning') return own;
+    const recipients = this.#inherited.get(problem) ?? withInherited(this, problem, own);
+    this.#inherited.set(problem, recipients);
+    return recipients;
+  }
+
+  #recipientsOfService(problem: Problem): readonly Recipient[] {
+    const { state, config } = this.input;
+    this.inputs.add(inputOf('services', problem.serviceName));
+    const subject = forRoutes(state, problem, this.named(problem));
+    const recipients =
+      this.#combinedRecipients.get(problem) ??
+      serviceRecipientsOf(config.routes, subject, [
+        ...this.before.problems.routedInstances(config.routes, state, problem),
+        ...formerSubjects(state, problem),
+      ]);
+    this.#combinedRecipients.set(problem, recipients);
+    return recipients;
+  }
+
+  recipient(problem: Problem, receiver: string, severity?: Severity): Recipient | undefined {
+    return activeRecipient(this.recipients(problem, severity), receiver, this.now.wallMs);
+  }
+
+  /**
+   * Returns the places of the problem's node, check or service in open incidents, with the members before
+   * this step.
+   */
+  memberships({ key }: Problem): readonly Membership[] {
+    return this.before.incidents.memberships(key);
+  }
+
+  causes({ causes }: Problem): Problem[] {
+    for (const key of causes) this.inputs.add(inputOf('key', key));
+    return causes.flatMap((key) => this.newest(key) ?? []);
+  }
+
+  suppression(problem: Problem): Suppression | null {
+    if (!this.#suppressions.has(problem))
+      this.#suppressions.set(problem, this.#ownSuppression(problem) ?? this.#suppressionOfCauses(problem));
+    return this.#suppressions.get(problem)!;
+  }
+
+  #ownSuppression(problem: Problem): Suppression | null {
+    if (
+      needsConfirmation(this.input.state, problem, this.now.clusterMs) &&
+      !this.input.isConfirmed?.(problem)
+    ) {
+      // An agent that finds the catalog up to date writes nothing, so look again in a second.
+      this.hasReached(this.now.clusterMs + 1_000);
+      return {
+        kind: 'unconfirmed',
+        reason: 'the servers have lost recent changes, and wait for a current result',
+      };
+    }
+    const read = this.#dependencies;
+    const found = suppressionOf(this.input.state, problem, this.now.wallMs, read);
+    // The silence of any parent can change the root.
+    if (read.nodes.size > 0) this.inputs.add(inputOf('silences', ''));
+    // A failing check updates its problem when its `depends_on` changes, so the other checks of the node do
+    // not matter.
+    const isFailing = problem.ended === null && problem.paused === '';
+    read[isFailing ? 'nodeSettings' : 'nodes'].add(problem.node);
+    for (const host of this.input.state.catalog.lookups.nodeSite.nodes(problem.node).keys())
+      read.nodeSettings.add(host);
+    // No input changes when the maintenance of a parent stops holding the problem back.
+    if (isFailing && found?.kind === 'parent')
+      this.hasReached(this.now.clusterMs + parentMaintenanceMsMax - lastedMs(problem));
+    for (const kind of inputKinds) {
+      if (read[kind].size === 0) continue;
+      for (const name of read[kind]) if (name !== '') this.inputs.add(inputOf(kind, name));
+      read[kind].clear();
+    }
+    return found ?? this.#untilRechecked(problem);
+  }
+
+  /** Continues a suppression that has ended until the check has a new result, because the old one may be wrong. */
+  #untilRechecked(problem: Problem): Suppression | null {
+    const { state, isRechecked } = this.input;
+    const { suppressedBy, releasedClusterMs } = this.before.progress.get(problem.id) ?? {};
+    // Without a record, the problem began after the last pass, and its event says whether it was suppressed.
+    const kind = suppressedBy === undefined && problem.isMarked ? 'silence' : suppressedBy;
+    if (kind !== 'silence' && kind !== 'maintenance' && kind !== 'parent') return null;
+    // A stale check can become critical while it has time to recover, and then needs a new result too.
+    const isStale = kind === 'parent' && problem.ended === null && problem.status === 'stale';
+    const mayFail = isStale && (releasedClusterMs == null || !this.hasReached(releasedClusterMs));
+    if (isRechecked === undefined || !(mayFail || canRecheck(state, problem))) return null;
+    // `progressOf` stores the time of the release in the first pass. After a parent, that time is later, because
+    // what depends on the parent may need a while to recover.
+    if (releasedClusterMs == null || this.hasReached(releasedClusterMs)) {
+      if (releasedClusterMs != null && isRechecked(problem, releasedClusterMs)) return null;
+      this.hasReached(this.now.clusterMs + recheckPollMs);
+    }
+    return { kind, reason: 'rollcall waits for a new result', isRechecking: true };
+  }
+
+  /**
+   * Returns why the problem of a whole service is suppressed through its causes, or null. The service is
+   * suppressed if all check and node failures that keep it down are suppressed, for example by a silence. The
+   * start period of a new instance does not count as a suppression if an earlier instance already failed to
+   * start, because a crash loop would otherwise never be notified.
+   */
+  #suppressionOfCauses(problem: Problem): Suppression | null {
+    if (problem.causes.length === 0) return null;
+    this.inputs.add(inputOf('failedStarts', problem.serviceName));
+    const failedWallMs = earliest(
+      this.before.problems.failedStarts.get(problem.serviceName),
+      ({ sinceWallMs, failingMs }) =>
+        sinceWallMs >= problem.sinceWallMs - defaultDelayMs ? sinceWallMs + failingMs : never,
+    );
+    const all = this.causes(problem).map((cause) => {
+      const found = this.suppression(cause);
+      return found?.kind === 'start_period' && cause.sinceWallMs > failedWallMs ? null : found;
+    });
+    if (all.includes(null)) return null;
+    this.inputs.add(inputOf('services', problem.serviceName));
+    if (hidesOtherHosts(this.input.state, problem, this.causes(problem), this.now.wallMs)) return null;
+    // As for a check, a root that can be notified wins.
+    return all.find((each) => each?.parent?.isSilenced === false) ?? all[0] ?? null;
+  }
+
+  /**
+   * Returns who has acknowledged the problem, or null. The problem of a whole service also counts as
+   * acknowledged when all the check and node failures that cause it are acknowledged.
+   */
+  acknowledgedBy(problem: Problem): string | null {
+    const causes = this.causes(problem);
+    if (this.input.state.acknowledgements.size === 0) return null;
+    const isLasting = ({ current, changedClusterMs }: Member) =>
+      current !== null && this.hasReached(changedClusterMs + lastingMs);
+    const by = (each: Problem) => acknowledgedBy(this.input.state, each, this.memberships(each), isLasting);
+    // In lists, a check or node has its root as a cause, but is not acknowledged with that root.
+    const inherited = problem.kind === 'service' ? causes.map(by) : [];
+    return by(problem) ?? (inherited.includes(null) ? null : (inherited[0] ?? null));
+  }
+
+  /**
+   * Records a failure or recovery for flap detection, at most once per step. Returns whether the node,
+   * check or service is now flapping for this receiver.
+   */
+  countChange(receiver: string, key: string, severity: Severity): boolean {
+    const name = flapName(receiver, key, severity);
+    const flap = withChange(this.before.flap.get(name), this.now.clusterMs);
+    this.changedFlaps.set(name, flap);
+    return flap.flapping;
+  }
+}

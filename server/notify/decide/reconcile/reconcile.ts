@@ -1,0 +1,624 @@
+/**
+ * Compares what each receiver should know, according to the current problems and routes, with what the
+ * receiver has been told, and returns the missing notifications. One such comparison is called a pass.
+ *
+ * The first pass of a `Reconciler` looks at everything, and defines what is right. A later pass must give the
+ * same result as the first pass of a new `Reconciler` would, but looks only at what has changed:
+ *
+ * 1. It evaluates a key (the problems of one node, check or service) if one of its problems, members or
+ *    inputs has changed, or if its deadline has come. See `inputs.ts`.
+ * 2. It notifies the failures that have waited long enough. See `batches.ts`.
+ * 3. It follows up on an incident if one of its members was evaluated, or if its deadline has come. See
+ *    `follow-up.ts`.
+ *
+ * A large pass takes several steps (see `steps.ts`). It takes in changes of the problems only until all keys
+ * are evaluated. A change that arrives while the notifications are created is left to the next pass.
+ */
+
+import { groupBy } from '../../../../proto/runtime/group-by.ts';
+import { runAtOnce } from '../../../../proto/runtime/slices/scheduler.ts';
+import { isSameData } from '../../../state/fsm/plain-data.ts';
+import type { ProblemChanges } from '../../../state/fsm/problems/change-feed.ts';
+import { inputKinds } from '../../../state/fsm/problems/change-feed.ts';
+import { allRows, rowWithKey } from '../../../state/fsm/problems/state.ts';
+import { type State, tableIndex } from '../../../state/fsm/state.ts';
+import type { Incident, Member } from '../../../state/fsm/tables/notify.ts';
+import { never } from '../now.ts';
+import { additionTo, alertUpdate, eventLogReceiver, standInOf } from '../subscribers/alert-events.ts';
+import { endWithoutProblem } from '../subscribers/event-content.ts';
+import { addProblemUpdates } from '../subscribers/problem-events.ts';
+import { type Flap, hasExpired } from '../suppression/flapping.ts';
+import { batchesOf } from './batches.ts';
+import { Deadlines } from './deadlines.ts';
+import { type FoundNews, findNews, progressOf, receiversOf } from './due.ts';
+import { fire } from './fire.ts';
+import { currentMember, followUp, summaryOf } from './follow-up.ts';
+import { IncidentIndex, type IndexedIncident, type Membership, nameOf } from './incident-index.ts';
+import { AcknowledgementTracker, HoursTracker, inputOf, Readers, SilenceTracker } from './inputs.ts';
+import {
+  isFailedStart,
+  isRow,
+  KnownProblems,
+  type StoredProblem,
+  storedSubjectOf,
+} from './known-problems.ts';
+import { NewsQueue } from './news-queue.ts';
+import { Pass } from './pass.ts';
+import { costOfKey, costPerStep, recordCost, StepBudget, type Steps } from './steps.ts';
+import type {
+  Notified,
+  Progress,
+  ReceiverInput,
+  Reconciled,
+  ReconcileInput,
+  RecordUpdates,
+} from './types.ts';
+
+const minuteMs = 60_000;
+/**
+ * Interval between passes while a receiver has undelivered notifications. Some notifications are created only
+ * after the previous one was delivered.
+ */
+const sendingMs = 1_000;
+
+type Setup = Pick<ReconcileInput, 'state' | 'config' | 'receivers'>;
+
+interface Receiver extends ReceiverInput {
+  readonly queue: NewsQueue;
+}
+
+/**
+ * The last step of a pass evaluates the keys that changed during the pass, if they are at most this many
+ * steps' worth.
+ */
+const lateStepsMax = 3;
+
+export class Reconciler {
+  readonly #receivers: ReadonlyMap<string, Receiver>;
+  readonly #problems = new KnownProblems();
+  readonly #incidents = new IncidentIndex();
+  readonly #progress = new Map<string, Progress>();
+  /**
+   * The flap detection states, in the order of their last change. That is also the order in which they
+   * expire.
+   */
+  readonly #flap = new Map<string, Flap>();
+  /** What each key has added to the queues of the receivers. */
+  readonly #found = new Map<string, ReadonlyArray<readonly [NewsQueue, FoundNews]>>();
+  readonly #readers = new Readers();
+  readonly #hours: HoursTracker;
+  readonly #silences = new SilenceTracker();
+  readonly #acknowledgements = new AcknowledgementTracker();
+  #outagesIndex = -1;
+  #dependentsVersion = 0;
+  #fleetRevision = 0;
+  readonly #keyDeadlines = new Deadlines<string>();
+  readonly #incidentDeadlines = new Deadlines<IndexedIncident>();
+  /** The keys that the current pass still has to evaluate, or the next pass if none is running. */
+  #keys = new Set<string>();
+  /**
+   * The keys that have changed since the current pass began. The last step of the pass evaluates all of them.
+   */
+  readonly #lateKeys = new Set<string>();
+  /** Number of late keys that the current pass last moved to further steps. */
+  #postponedKeys = Infinity;
+  /** The keys whose records the current pass has changed. These records are inputs of the next pass. */
+  #nextKeys = new Set<string>();
+  /**
+   * For the keys that earlier steps of the current pass have evaluated, the offset of the newest event at
+   * that time.
+   */
+  readonly #seenOffsets = new Map<string, number>();
+  #toFollowUp = new Set<IndexedIncident>();
+  /** The incidents whose follow-up waits until the outbox has sent the notifications of their lane. */
+  readonly #behindOutbox = new Set<IndexedIncident>();
+  /** The keys whose alerts may stand for more than they list. */
+  readonly #alertKeys = new Set<string>();
+  #updates = noUpdates();
+  #work = 0;
+
+  /** `config` and `receivers` must stay the same in all passes. Call `load` before the first pass. */
+  constructor({ config, receivers }: Omit<Setup, 'state'>) {
+    this.#receivers = new Map(receivers.map((each) => [each.name, { ...each, queue: new NewsQueue() }]));
+    this.#hours = new HoursTracker(config.routes);
+  }
+
+  /**
+   * Continues from what the receivers were told, and from the problems as they are in the first of these
+   * steps.
+   */
+  *load(state: Readonly<State>, notified: Notified): Steps {
+    const rows = [...allRows(state)];
+    const budget = new StepBudget();
+    yield* budget.forEach(rows, costOfRecord, (row) => this.#problems.set(row));
+    yield* budget.forEach(notified.progress, costOfRecord, ([id, progress]) => {
+      this.#progress.set(id, progress);
+      if (this.#problems.get(id) === undefined) this.#onDeleted(id);
+    });
+    const flaps = [...notified.flap].sort(([, a], [, b]) => a.atClusterMs - b.atClusterMs);
+    for (const [name, flap] of flaps) this.#flap.set(name, flap);
+    for (const { key } of this.#problems.values()) this.#keys.add(key);
+    yield* budget.forEach(notified.incident.values(), costOfIncident, (incident) => {
+      this.#toFollowUp.add(this.#incidents.put(incident, true, (key) => this.#keys.add(key)));
+    });
+  }
+
+  /** Whether a pass has begun and needs further calls of `advance`. */
+  get isInPass(): boolean {
+    return this.#seenOffsets.size > 0;
+  }
+
+  /**
+   * Returns a `Reconciler` that continues from the same records, but looks at everything in its next step. It
+   * is needed when the changes since the last step are unknown.
+   */
+  anew(setup: Setup): Reconciler {
+    const next = new Reconciler(setup);
+    runAtOnce(next.load(setup.state, this.notified()));
+    for (const [key, offset] of this.#seenOffsets) next.#seenOffsets.set(key, offset);
+    const { incident, progress, flap, announcements } = this.#updates;
+    for (const each of [...announcements, ...next.#updates.announcements.splice(0)])
+      next.#updates.announcements.push(each);
+    for (const [name, { before, holder }] of incident)
+      next.#updates.incident.set(name, { before, holder: holder && next.#incidents.get(holder.head)! });
+    for (const [id, value] of progress)
+      if (!next.#updates.progress.has(id)) next.#updates.progress.set(id, value);
+    for (const [name, value] of flap) next.#updates.flap.set(name, value);
+    return next;
+  }
+
+  /**
+   * Makes the next pass look at all open problems, incidents and waiting failures, whether or not a change
+   * was reported for them. Unlike `anew`, this keeps the indexes and skips the finished problems. Call it
+   * only between two passes.
+   */
+  reviewAll(state: Readonly<State>): void {
+    const review = (stored: StoredProblem) => {
+      if (this.#problems.get(stored.id) !== stored) this.#problems.set(stored);
+      this.#keys.add(stored.key);
+    };
+    for (const row of state.problemIndex.open) review(row);
+    for (const id of this.#progress.keys()) {
+      const known = this.#problems.get(id)!;
+      review(state.earlierProblems.get(id) ?? rowWithKey(state, known.key) ?? known);
+    }
+    for (const holder of this.#incidents.values()) {
+      this.#toFollowUp.add(holder);
+      for (const { member } of holder.memberships) this.#keys.add(member.key);
+    }
+    for (const { queue } of this.#receivers.values())
+      for (const lane of queue.lanes.keys()) queue.review(lane);
+  }
+
+  /** Returns a copy of what the receivers were told. */
+  notified(): Notified {
+    const incident = new Map([...this.#incidents.values()].map((each) => [nameOf(each.head), each.incident]));
+    return { incident, progress: new Map(this.#progress), flap: new Map(this.#flap) };
+  }
+
+  /**
+   * Begins or continues a pass. `changes` is what has changed since the last call. Returns the result of the
+   * pass, or null if keys are left for another call. Changes during a pass add a bounded number of calls. The
+   * caller must run all returned steps before the next call.
+   */
+  *advance(input: ReconcileInput, changes: ProblemChanges, costMax = costPerStep): Steps<Reconciled | null> {
+    const known = {
+      problems: this.#problems,
+      incidents: this.#incidents,
+      progress: this.#progress,
+      flap: this.#flap,
+    };
+    const pass = new Pass(input, known, new StepBudget(costMax));
+    this.#findChangedKeys(input, changes, this.isInPass ? this.#lateKeys : this.#keys);
+    const keys = this.#takeKeys(input, costMax);
+    const isLastCall = this.#keys.size === 0;
+    // Read this now, because an outbox can become empty between two steps, after its incidents were looked
+    // at.
+    const isSending = input.receivers.some(({ outbox }) => outbox.count > 0);
+    // This first work of a step never waits, so the keys are evaluated with the state that `changes`
+    // describes.
+    yield* pass.budget.spend(keys.length);
+    const members = keys.flatMap((key) => this.#evaluate(pass, key));
+    for (const [{ holder }] of members) this.#toFollowUp.add(holder);
+    const incidents = isLastCall ? yield* this.#notify(pass) : [];
+    const { dueClusterMs, notifications, refreshes } = pass;
+    // Only now store the results, because every rule reads the records as they were before this call.
+    for (const [membership, member] of members) this.#storeMember(membership, member);
+    yield* pass.budget.forEach(
+      incidents,
+      ({ incident }) => (incident.receiver === eventLogReceiver ? 1 : costOfIncident(incident)),
+      (change) => this.#storeIncident(pass, change),
+    );
+    yield* pass.budget.forEach(pass.changedProgress, costOfRecord, ([id, progress]) =>
+      this.#storeProgress(id, progress, input.previous.offset),
+    );
+    if (isLastCall) yield* this.#addToAlerts(pass);
+    this.#storeFlaps(pass);
+    this.#work += keys.length + pass.work;
+    if (!isLastCall) {
+      for (const key of keys) this.#seenOffsets.set(key, pass.offset);
+      return null;
+    }
+    // The caller records all results in one step.
+    yield* pass.budget.spend((this.#updates.incident.size + this.#updates.progress.size) * recordCost);
+    const result = {
+      updates: this.#updates,
+      notifications,
+      refreshes,
+      work: this.#work,
+      dueClusterMs: Math.min(dueClusterMs, this.#dueClusterMs(pass, isSending || refreshes.length > 0)),
+    };
+    this.#updates = noUpdates();
+    this.#work = 0;
+    this.#seenOffsets.clear();
+    this.#postponedKeys = Infinity;
+    this.#keys = this.#nextKeys;
+    this.#nextKeys = new Set();
+    return result;
+  }
+
+  /** Applies `changes` to the index of problems, and adds the keys that must be evaluated again to `keys`. */
+  #findChangedKeys({ state, now }: ReconcileInput, changes: ProblemChanges, keys: Set<string>): void {
+    for (const [id, row] of changes.rows) {
+      const old = this.#problems.get(id);
+      if (row === null) this.#onDeleted(id);
+      else this.#problems.set(row);
+      for (const stored of [old, row]) if (stored) this.#markProblem(stored, keys);
+    }
+    const inputs = [
+      ...inputKinds.flatMap((kind) => [...changes[kind]].map((name) => inputOf(kind, name))),
+      ...this.#hours.changedInputs(now.wallMs),
+    ];
+    // A target can also depend on a member without `depends_on`.
+    const version = state.catalog.lookups.dependents.version + state.fleetRevision;
+    if (version !== this.#dependentsVersion) inputs.push(inputOf('dependents', ''));
+    this.#dependentsVersion = version;
+    if (state.fleetRevision !== this.#fleetRevision) inputs.push(inputOf('definitions', ''));
+    this.#fleetRevision = state.fleetRevision;
+    for (const input of inputs) this.#markReaders(input, keys);
+    for (const key of this.#silences.changedKeys(state, this.#problems, this.#readers, now.wallMs))
+      this.#mark(key, keys);
+    for (const key of this.#acknowledgements.changedKeys(state, this.#problems, this.#incidents))
+      this.#mark(key, keys);
+    for (const key of this.#keyDeadlines.takeDue(now.clusterMs)) keys.add(key);
+    const outagesIndex = tableIndex(state, 'outages');
+    if (outagesIndex !== this.#outagesIndex)
+      for (const { queue } of this.#receivers.values())
+        for (const lane of queue.lanes.keys()) queue.review(lane);
+    this.#outagesIndex = outagesIndex;
+  }
+
+  /**
+   * Handles a problem that the state machine no longer has. Its copy takes its place while a notification is
+   * outstanding.
+   */
+  #onDeleted(id: string): void {
+    const stored = this.#problems.get(id);
+    const copy = this.#progress.get(id)?.ended;
+    if (stored !== undefined) this.#problems.delete(stored);
+    if (copy) this.#problems.set(copy);
+    else if (this.#progress.delete(id)) {
+      this.#updates.progress.set(id, null);
+      this.#updates.announcements.push([endWithoutProblem(`problem ${id}`), `progress/${id}`]);
+    }
+  }
+
+  #mark(key: string, keys: Set<string>): void {
+    keys.add(key);
+    this.#markReaders(inputOf('key', key), keys);
+  }
+
+  #markReaders(input: string, keys: Set<string>): void {
+    for (const key of this.#readers.of(input)) keys.add(key);
+  }
+
+  #markProblem(stored: StoredProblem, keys: Set<string>): void {
+    this.#mark(stored.key, keys);
+    if (isFailedStart(stored))
+      this.#markReaders(inputOf('failedStarts', storedSubjectOf(stored).serviceName), keys);
+  }
+
+  /** Removes the keys for this step from `#keys`, and returns them. */
+  #takeKeys({ previous }: ReconcileInput, costMax: number): string[] {
+    const keys: string[] = [];
+    let visited = 0;
+    let cost = 0;
+    for (const key of this.#keys) {
+      // Skipping a finished key is cheap, but the removal of a node can finish thousands of keys.
+      if (cost >= costMax || visited++ * recordCost >= costMax) return keys;
+      this.#keys.delete(key);
+      if (this.#isFinished(key, previous.offset)) continue;
+      keys.push(key);
+      cost += costOfKey(key);
+    }
+    if (this.#lateKeys.size === 0) return keys;
+    let lateCost = 0;
+    for (const key of this.#lateKeys) lateCost += costOfKey(key);
+    // Many late keys get further steps. Their number must halve each time, so that constant changes cannot
+    // prolong the pass.
+    if (lateCost > lateStepsMax * costMax && this.#lateKeys.size <= this.#postponedKeys / 2) {
+      this.#postponedKeys = this.#lateKeys.size;
+      this.#keys = new Set(this.#lateKeys);
+      this.#lateKeys.clear();
+      return keys;
+    }
+    const all = [...new Set([...keys, ...this.#lateKeys])];
+    this.#lateKeys.clear();
+    return all;
+  }
+
+  /**
+   * Whether all problems of the key have ended and left nothing behind. In a large cluster, nearly all keys
+   * are like that.
+   */
+  #isFinished(key: string, seenOffset: number): boolean {
+    const isFinished = ({ id, ended, severityOffset }: StoredProblem) =>
+      ended !== null && severityOffset <= seenOffset && !this.#progress.has(id);
+    if (!this.#problems.withKey(key).every(isFinished) || this.#incidents.memberships(key).length > 0)
+      return false;
+    this.#remember(key, [], noInputs, never);
+    return true;
+  }
+
+  /**
+   * Brings the progress, the members and the news of one key up to date. Returns the key's members in their
+   * new state.
+   */
+  #evaluate(pass: Pass, key: string): Array<[Membership, Member]> {
+    pass.begin(this.#seenOffsets.get(key));
+    const problems = pass.problemsWithKey(key).filter((problem) => {
+      const progress = progressOf(pass, problem);
+      if (progress !== null)
+        pass.changedProgress.set(problem.id, addProblemUpdates(pass, problem, progress, this.#updates));
+      return progress !== null;
+    });
+    const members = this.#incidents
+      .memberships(key)
+      .map((membership): [Membership, Member] => [membership, this.#updateMember(pass, membership)]);
+    const found = receiversOf(pass, problems, members).flatMap((name) => {
+      const receiver = this.#receivers.get(name);
+      if (receiver === undefined) return [];
+      const known = members
+        .filter(([{ incident }, member]) => incident.receiver === name && member.key === key)
+        .map(([{ holder, incident }, member]) => ({ holder, incident, member }));
+      return [[receiver.queue, findNews(pass, receiver, problems, known)] as const];
+    });
+    if (members.length > 0) this.#alertKeys.add(key);
+    for (const standIn of problems.flatMap((problem) => standInOf(pass, problem) ?? [])) {
+      pass.inputs.add(inputOf('heldBy', standIn));
+      this.#alertKeys.add(standIn);
+    }
+    this.#remember(key, found, pass.inputs, pass.dueClusterMs);
+    return members;
+  }
+
+  *#addToAlerts(pass: Pass): Steps {
+    for (const key of this.#alertKeys) {
+      for (const { holder } of this.#incidents.memberships(key)) {
+        if (holder.head.receiver !== eventLogReceiver) continue;
+        yield* pass.budget.spend(1);
+        const addition = additionTo(pass, holder.incident, this.#heldKeys(holder.incident));
+        if (addition !== null)
+          this.#updates.announcements.push([addition, `incident/${nameOf(holder.head)}`]);
+      }
+    }
+    this.#alertKeys.clear();
+  }
+
+  #heldKeys({ members }: Incident): Iterable<string> {
+    return this.#readers.of(inputOf('heldBy', members[0]!.key));
+  }
+
+  #remember(
+    key: string,
+    found: ReadonlyArray<readonly [NewsQueue, FoundNews]>,
+    inputs: ReadonlySet<string>,
+    dueClusterMs: number,
+  ): void {
+    for (const [queue, each] of found) queue.add(each);
+    for (const [queue, each] of this.#found.get(key) ?? []) queue.delete(each);
+    if (found.length === 0) this.#found.delete(key);
+    else this.#found.set(key, found);
+    this.#readers.set(key, inputs);
+    this.#keyDeadlines.set(key, dueClusterMs);
+  }
+
+  #updateMember(pass: Pass, membership: Membership): Member {
+    const { holder, incident, position } = membership;
+    const receiver = this.#receivers.get(incident.receiver)!;
+    const member = currentMember(pass, receiver, incident, membership.member);
+    if (member !== membership.member) {
+      this.#noteUpdate(holder);
+      holder.setMember(position, member);
+    }
+    const before = holder.summary;
+    holder.summaries.set(position, summaryOf(pass, incident, member));
+    const after = holder.summary;
+    if (waitFields.some((field) => after[field] !== before[field])) receiver.queue.review(incident.lane);
+    return member;
+  }
+
+  /** Creates the notifications, and returns the changes to the incidents. */
+  *#notify(pass: Pass): Steps<IncidentChange[]> {
+    pass.begin();
+    const changes: IncidentChange[] = [];
+    const holders = this.#incidentsToFollowUp(pass);
+    const handled = new Set<IndexedIncident | undefined>();
+    for (const receiver of this.#receivers.values()) {
+      const fired: Incident[] = [];
+      for (const batch of yield* batchesOf(pass, receiver, receiver.queue)) {
+        yield* pass.budget.spend(1 + batch.news.length * recordCost);
+        fired.push(...fire(pass, receiver, batch));
+      }
+      for (const incident of fired) {
+        handled.add(this.#incidents.get(incident));
+        changes.push({ kind: 'fired', incident });
+        // Drop an ended incident if a new incident about the same check or group (`lane`) has just been
+        // notified. Otherwise the periodic repeat of the old `resolved` notification could resolve the new
+        // alert in Alertmanager.
+        for (const holder of this.#incidents.inLane(receiver.name, incident.lane)) {
+          if (!holder.head.hasEnded || handled.has(holder)) continue;
+          handled.add(holder);
+          changes.push({ kind: 'deleted', incident: holder.incident });
+        }
+      }
+      const { dueClusterMs } = pass;
+      for (const holder of holders.get(receiver.name) ?? []) {
+        if (handled.has(holder)) continue;
+        yield* pass.budget.spend(1);
+        changes.push(...this.#followUp(pass, receiver, holder));
+      }
+      pass.dueClusterMs = dueClusterMs;
+    }
+    return changes;
+  }
+
+  /** Returns the incidents that may need a follow-up, by receiver. */
+  #incidentsToFollowUp(pass: Pass): Map<string, IndexedIncident[]> {
+    const holders = this.#toFollowUp;
+    this.#toFollowUp = new Set();
+    for (const holder of this.#incidentDeadlines.takeDue(pass.now.clusterMs)) holders.add(holder);
+    for (const holder of this.#behindOutbox) {
+      const { receiver, lane } = holder.head;
+      if (!this.#receivers.get(receiver)!.outbox.isWaiting(lane)) holders.add(holder);
+    }
+    pass.work += holders.size + this.#behindOutbox.size;
+    return groupBy(
+      [...holders].sort((a, b) => a.order - b.order),
+      ({ head }) => head.receiver,
+    );
+  }
+
+  #followUp(pass: Pass, receiver: Receiver, holder: IndexedIncident): IncidentChange[] {
+    const { incident } = holder;
+    const refreshCount = pass.refreshes.length;
+    pass.dueClusterMs = never;
+    const next = followUp(pass, receiver, holder);
+    this.#incidentDeadlines.set(holder, pass.dueClusterMs);
+    if (pass.refreshes.length > refreshCount || receiver.outbox.isWaiting(incident.lane))
+      this.#behindOutbox.add(holder);
+    else this.#behindOutbox.delete(holder);
+    if (next === incident) return [];
+    return [next === null ? { kind: 'deleted', incident } : { kind: 'changed', incident: next }];
+  }
+
+  #noteUpdate(holder: IndexedIncident): void {
+    const name = nameOf(holder.head);
+    if (!this.#updates.incident.has(name))
+      this.#updates.incident.set(name, { before: holder.incident, holder });
+  }
+
+  #storeMember(membership: Membership, member: Member): void {
+    if (member === membership.member) return;
+    this.#mark(membership.member.key, this.#nextKeys);
+    this.#mark(member.key, this.#nextKeys);
+    this.#incidents.setMember(membership, member);
+  }
+
+  #storeIncident(pass: Pass, { kind, incident }: IncidentChange): void {
+    const name = nameOf(incident);
+    const old = this.#incidents.get(incident);
+    const before = this.#updates.incident.get(name)?.before ?? old?.incident ?? null;
+    const mark = (key: string) => this.#mark(key, this.#nextKeys);
+    this.#receivers.get(incident.receiver)!.queue.review(incident.lane);
+    // An acknowledgement is no news for subscribers, and must not open an alert from before a loss of history
+    // again.
+    const isNews = kind !== 'changed' || incident.members[0]?.severity !== old?.incident.members[0]?.severity;
+    if (incident.receiver === eventLogReceiver && isNews)
+      this.#updates.announcements.push([
+        alertUpdate(pass, incident, kind === 'deleted', this.#heldKeys(incident)),
+        `incident/${name}`,
+      ]);
+    if (kind === 'deleted') {
+      this.#incidents.delete(old!, mark);
+      this.#incidentDeadlines.set(old!, never);
+      this.#behindOutbox.delete(old!);
+      this.#updates.incident.set(name, { before, holder: null });
+      return;
+    }
+    const holder = this.#incidents.put(incident, kind === 'fired', mark);
+    this.#toFollowUp.add(holder);
+    this.#updates.incident.set(name, { before, holder });
+  }
+
+  #storeProgress(id: string, progress: Progress, seenOffset: number): void {
+    const before = this.#progress.get(id);
+    const { ended, due, announced } = progress;
+    // Keep the record of a failure that began after the last pass until the next pass. If this pass is saved
+    // only in part, the next leader would otherwise announce that failure again.
+    const isFinished =
+      ended !== null &&
+      due.every(({ isNotified }) => isNotified) &&
+      (announced === null || ended.severityOffset <= seenOffset);
+    if (!isFinished && isSameData(before, progress)) return;
+    const stored = this.#problems.get(id)!;
+    if (before !== undefined || !isPlainStart(stored, progress, seenOffset)) this.#nextKeys.add(stored.key);
+    if (isFinished) this.#progress.delete(id);
+    else this.#progress.set(id, progress);
+    if (!isFinished || before !== undefined) this.#updates.progress.set(id, isFinished ? null : progress);
+    if (!isFinished || isRow(stored)) return;
+    this.#problems.delete(stored);
+    this.#markProblem(stored, this.#nextKeys);
+  }
+
+  #storeFlaps({ changedFlaps, now }: Pass): void {
+    for (const [name, flap] of changedFlaps) {
+      this.#flap.delete(name);
+      this.#flap.set(name, flap);
+      this.#updates.flap.set(name, flap);
+    }
+    for (const [name, flap] of this.#flap) {
+      if (!hasExpired(flap, now.clusterMs)) break;
+      this.#flap.delete(name);
+      this.#updates.flap.set(name, null);
+    }
+  }
+
+  /** Returns the cluster time at which the next pass must run even if the state does not change. */
+  #dueClusterMs({ now, notifications }: Pass, isSending: boolean): number {
+    // After a notification, run again at once. The problem may have ended already, in which case its
+    // `resolved` notification must follow.
+    if (notifications.length > 0) return now.clusterMs;
+    return Math.min(
+      this.#keyDeadlines.nextClusterMs,
+      this.#incidentDeadlines.nextClusterMs,
+      now.clusterMs + this.#silences.untilWallMs - now.wallMs,
+      // The `hours` of a route can begin or end at each full minute.
+      now.clusterMs + (isSending ? sendingMs : minuteMs - (now.wallMs % minuteMs)),
+    );
+  }
+}
+
+interface IncidentChange {
+  /** `fired` means that problems were added to a new or existing incident. */
+  readonly kind: 'fired' | 'changed' | 'deleted';
+  readonly incident: Incident;
+}
+
+/** The fields of an incident's summary that decide how long further failures wait to join that incident. */
+const waitFields = ['hasCritical', 'hasAcknowledged'] as const;
+
+const noInputs: ReadonlySet<string> = new Set();
+
+/**
+ * Whether the first progress of a problem says no more than that a critical failure has begun and was
+ * announced. The rules conclude from such a record what they have concluded without it, so the next pass need
+ * not evaluate its key again. Most failures begin like that.
+ */
+function isPlainStart(stored: StoredProblem, progress: Progress, seenOffset: number): boolean {
+  const { severity, suppressedBy, due, announced } = progress;
+  const isNew = stored.severityOffset > seenOffset && !stored.isMarked;
+  return isNew && severity === 'critical' && suppressedBy === null && due.length === 0 && announced !== null;
+}
+
+function costOfRecord(): number {
+  return recordCost;
+}
+
+function costOfIncident({ members }: Incident): number {
+  return (1 + members.length) * recordCost;
+}
+
+function noUpdates(): RecordUpdates {
+  return { incident: new Map(), progress: new Map(), flap: new Map(), announcements: [] };
+}

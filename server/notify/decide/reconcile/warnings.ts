@@ -1,0 +1,163 @@
+/**
+ * Judges a warning by its share of a longer time, so that a value near its threshold is told once. The rules
+ * apply to a route that selects only warnings and has a `delay`. With the 15 minutes of the default route:
+ *
+ * - A warning is told once it has been present for 15 minutes within an hour.
+ * - Its end is told when the check has passed for 15 minutes.
+ *
+ * With any route, a further kind of finding is told like a new warning, at most once an hour.
+ *
+ * The records for these rules are written from command level 5.
+ */
+import { hash } from 'node:crypto';
+import { isReservedCheckId } from '../../../../proto/schema/built-in-checks.ts';
+import { warningsLevel } from '../../../../proto/schema/constants.ts';
+import type { RouteConfig } from '../../../../proto/schema/notify/settings.ts';
+import type { Problem } from '../../../../proto/schema/rpc/problems.ts';
+import { findingsOf } from '../../../../proto/text/findings.ts';
+import type { Member } from '../../../state/fsm/tables/notify.ts';
+import { never } from '../now.ts';
+import { type Recipient, waitMsOf } from '../routing/routing.ts';
+import { flapName, type WarningPeriod } from '../suppression/flapping.ts';
+import type { Pass } from './pass.ts';
+import type { Progress } from './types.ts';
+
+/** A period of a warning counts for this many times the wait of its route. */
+const waitsPerWindow = 4;
+const endsAfterMsMax = 15 * 60_000;
+const furtherFindingPauseMs = 3_600_000;
+/** Beyond these numbers, the oldest periods and findings are forgotten. */
+const periodsMax = 200;
+const findingsMax = 20;
+
+type Warning = Progress['warning'];
+
+/** Returns how many milliseconds a route for lasting warnings waits, and 0 for any other route. */
+function lastingWaitMs(route: RouteConfig | undefined): number {
+  const isForWarnings = route?.match.severity?.join() === 'warning';
+  return isForWarnings && route.delayMs ? route.delayMs + route.groupWaitMs : 0;
+}
+
+function hashedFindings({ input: { state } }: Pass, { node, check, output }: Problem): string[] {
+  const host = state.catalog.node(node);
+  // Another program writes the output of a node that was registered over HTTP.
+  if (isReservedCheckId(check) || (host?.external && host.appliedAs === undefined)) return [];
+  return findingsOf(state.catalog.check(node, check)?.type ?? '', output)
+    .slice(0, findingsMax)
+    .map((finding) => hash('sha256', finding).slice(0, 8));
+}
+
+/** Returns `Progress.warning` for a problem that nothing suppresses. */
+export function warningOf(pass: Pass, problem: Problem, isAcknowledged: boolean): Warning {
+  const isPresent = problem.severity === 'warning' && problem.ended === null && problem.paused === '';
+  if (!isPresent || pass.input.state.level < warningsLevel) return undefined;
+  const before = pass.before.progress.get(problem.id)?.warning;
+  const findings = hashedFindings(pass, problem);
+  return {
+    findings,
+    sinceClusterMs: before?.findings.join() === findings.join() ? before.sinceClusterMs : pass.now.clusterMs,
+    ...(isAcknowledged && { acknowledgedFindings: before?.acknowledgedFindings ?? findings }),
+  };
+}
+
+/**
+ * Whether the warning has a finding beyond those that the receiver was told of. If the receiver has no
+ * `member`, the findings that somebody has acknowledged count as told.
+ */
+export function hasFurtherFinding(warning: Warning, member: Member | undefined): boolean {
+  const known = member === undefined ? warning?.acknowledgedFindings : member.warning?.findings;
+  return known !== undefined && (warning?.findings ?? []).some((each) => !known.includes(each));
+}
+
+function memberOf(pass: Pass, problem: Problem, receiver: string): Member | undefined {
+  return pass.memberships(problem).find(({ incident }) => incident.receiver === receiver)?.member;
+}
+
+/** Returns the periods that still count, and the one that was running at the last pass, if that is untold. */
+function periodsOf(pass: Pass, problem: Problem, receiver: string) {
+  const { clusterMs } = pass.now;
+  const stored = pass.before.flap.get(flapName(receiver, problem.key, 'periods'))?.periods ?? [];
+  const warning = pass.before.progress.get(problem.id)?.warning;
+  const member = warning && memberOf(pass, problem, receiver);
+  const isUntold = (!member && !warning?.acknowledgedFindings) || hasFurtherFinding(warning, member);
+  const fromClusterMs = warning?.sinceClusterMs ?? clusterMs;
+  // The warning may have ended long before this pass, for example while there was no leader.
+  const lengthMs = Math.min(clusterMs - fromClusterMs, problem.failingMs);
+  return {
+    earlier: stored.filter(({ expiresClusterMs }) => clusterMs < expiresClusterMs),
+    running: warning && isUntold && { fromClusterMs, lengthMs },
+  };
+}
+
+/**
+ * Returns for how many milliseconds the check has recently had a warning that the receiver was not told of, and
+ * how many milliseconds ago the first of these periods began.
+ */
+export function untoldOf(pass: Pass, problem: Problem, receiver: string) {
+  const { earlier, running } = periodsOf(pass, problem, receiver);
+  const all = running ? [...earlier, running] : earlier;
+  return {
+    presentMs: all.reduce((sum, { lengthMs }) => sum + lengthMs, 0),
+    sinceMs: pass.now.clusterMs - (all[0]?.fromClusterMs ?? pass.now.clusterMs),
+  };
+}
+
+/** Stores the period of an untold warning when that period ends. Call it after `progressOf`. */
+export function notePeriod(pass: Pass, problem: Problem, receiver: string): void {
+  const { earlier, running } = periodsOf(pass, problem, receiver);
+  if (!running || running.fromClusterMs === pass.progress(problem.id)?.warning?.sinceClusterMs) return;
+  const windowMs = waitsPerWindow * lastingWaitMs(pass.recipient(problem, receiver, 'warning')?.route);
+  const period = { ...running, expiresClusterMs: running.fromClusterMs + windowMs };
+  if (windowMs > 0) storePeriods(pass, problem, receiver, [...earlier, period].slice(-periodsMax));
+}
+
+function storePeriods(pass: Pass, { key }: Problem, receiver: string, periods: WarningPeriod[]): void {
+  const record = { atClusterMs: pass.now.clusterMs, samples: 0, flapping: false, periods };
+  pass.changedFlaps.set(flapName(receiver, key, 'periods'), record);
+}
+
+/**
+ * Returns the cluster time at which a further finding is told, or null if the warning has none. An
+ * acknowledgement does not cover such a finding.
+ */
+export function furtherFindingClusterMs(pass: Pass, problem: Problem, recipient: Recipient): number | null {
+  const member = memberOf(pass, problem, recipient.receiver);
+  if (!hasFurtherFinding(pass.progress(problem.id)?.warning, member)) return null;
+  // The update of an open incident has no `group_wait`, which is a part of the 15 minutes.
+  const waitMs = waitMsOf(recipient) + (member === undefined ? 0 : recipient.route.groupWaitMs);
+  return Math.max(
+    pass.now.clusterMs + waitMs - untoldOf(pass, problem, recipient.receiver).presentMs,
+    (member?.warning?.addedClusterMs ?? -never) + furtherFindingPauseMs,
+  );
+}
+
+/**
+ * Returns `Member.warning` for a warning that the receiver is now told of, and forgets the untold periods.
+ * `known` is the member of the warning if it was told before.
+ */
+export function toldWarning(
+  pass: Pass,
+  problem: Problem,
+  receiver: string,
+  known?: Member,
+): Member['warning'] {
+  if (pass.input.state.level < warningsLevel) return undefined;
+  const name = flapName(receiver, problem.key, 'periods');
+  if (pass.before.flap.has(name) || pass.changedFlaps.has(name)) storePeriods(pass, problem, receiver, []);
+  const isFurther = hasFurtherFinding(pass.progress(problem.id)?.warning, known);
+  const findings = new Set([...(known?.warning?.findings ?? []), ...hashedFindings(pass, problem)]);
+  return {
+    endsAfterMs: Math.min(endsAfterMsMax, lastingWaitMs(pass.recipient(problem, receiver, 'warning')?.route)),
+    findings: [...findings].slice(-findingsMax),
+    addedClusterMs: isFurther ? pass.now.clusterMs : (known?.warning?.addedClusterMs ?? null),
+  };
+}
+
+/**
+ * Returns for how many milliseconds the end of a member's warning waits. Many outages end through a short
+ * warning, so a warning that remains of an outage waits no longer than it has lasted.
+ */
+export function endWaitMs({ warning, alert, key, changedClusterMs }: Member): number {
+  if (warning === undefined || alert.status !== 'passing' || key === '') return 0;
+  return Math.min(warning.endsAfterMs, changedClusterMs - (warning.improvedClusterMs ?? -never));
+}

@@ -1,0 +1,146 @@
+/**
+ * Applies the notification routes to a problem, to find out which receivers are notified and after which
+ * delay.
+ */
+import type { RouteConfig, Severity } from '../../../../proto/schema/notify/settings.ts';
+import { isActive } from './route-hours.ts';
+import { matches, type Subject } from './route-match.ts';
+
+/**
+ * Default `delay` of a route, which hides the brief check failures that deployments often cause. Failed nodes
+ * have no default delay, because gossip has already confirmed their failure.
+ */
+export const defaultDelayMs = 3_000;
+
+export interface Recipient {
+  readonly receiver: string;
+  readonly route: RouteConfig;
+  readonly delayMs: number;
+  /**
+   * For a receiver in the route's `escalate_to`, the additional wait after `delayMs` before that receiver is
+   * notified. An acknowledgement in this time prevents the escalation. 0 for all other receivers.
+   */
+  readonly escalatesAfterMs: number;
+  /**
+   * For a whole service, the instance that the route matches, unless that is the instance whose labels the
+   * problem has.
+   */
+  readonly instance?: Subject;
+}
+
+/**
+ * Returns the receivers of all matching routes in the order of the routes, ignoring the routes' `hours` and
+ * `weekdays`. `named` changes whom the default routes notify.
+ */
+export function recipientsOf(
+  routes: readonly RouteConfig[],
+  subject: Subject,
+  severity: Severity,
+  named = subject.receivers,
+): Recipient[] {
+  const isNode = subject.check === '' && subject.service === '';
+  return routes
+    .filter(({ match }) => matches(match, subject, severity))
+    .flatMap((route) => {
+      const delayMs = route.delayMs ?? (isNode ? 0 : defaultDelayMs);
+      const recipients = (names: readonly string[] = [], escalatesAfterMs = 0) =>
+        names.map((receiver) => ({ receiver, route, delayMs, escalatesAfterMs }));
+      const isTold = (name: string) =>
+        route.receivers.includes(name) ? !named?.includes(`!${name}`) : named?.includes(name);
+      return [
+        ...recipients(named && route.nameable ? route.nameable.filter(isTold) : route.receivers),
+        ...recipients(route.escalation?.receivers, route.escalation?.afterMs),
+      ];
+    });
+}
+
+/** Whether the instances of one service can match different routes. */
+export function selectsInstances(routes: readonly RouteConfig[]): boolean {
+  return routes.some(
+    ({ match }) => (match.tag ?? match.labels ?? match.meta ?? match.site ?? match.datacenter) !== undefined,
+  );
+}
+
+/**
+ * Like `recipientsOf`, for the problem of a whole service, which matches a route if any of its `instances`
+ * does.
+ */
+export function serviceRecipientsOf(
+  routes: readonly RouteConfig[],
+  service: Subject,
+  instances: Iterable<Subject>,
+): Recipient[] {
+  return differentlyRouted(routes, [service, ...instances]).flatMap((instance) =>
+    recipientsOf(routes, instance, 'critical', service.receivers).map((each) =>
+      instance === service ? each : { ...each, instance },
+    ),
+  );
+}
+
+/**
+ * The routes that each instance matches. When one of thousands of instances changes, only that one is
+ * compared again.
+ */
+const matchedRoutes = new WeakMap<readonly RouteConfig[], WeakMap<Subject, string>>();
+
+/** Leaves out each instance of one service that has the same routes and `receivers` as an earlier one. */
+export function differentlyRouted(routes: readonly RouteConfig[], instances: Iterable<Subject>): Subject[] {
+  const known = matchedRoutes.get(routes) ?? new WeakMap<Subject, string>();
+  matchedRoutes.set(routes, known);
+  const first = new Map<string, Subject>();
+  for (const instance of instances) {
+    const matched =
+      known.get(instance) ??
+      `${routes.map(({ match }) => Number(matches(match, instance, 'critical'))).join('')} ${instance.receivers}`;
+    known.set(instance, matched);
+    if (!first.has(matched)) first.set(matched, instance);
+  }
+  return [...first.values()];
+}
+
+/**
+ * Returns the routes in `recipients` by which the receiver is notified at `wallMs` (Unix milliseconds). These
+ * are the first route within its `hours` that names the receiver directly, and every route within its `hours`
+ * that escalates to the receiver. Each instance of a service has its own first route, so that one instance
+ * cannot delay the notification by matching an earlier, slower route.
+ */
+export function activeRecipients(
+  recipients: readonly Recipient[],
+  receiver: string,
+  wallMs: number,
+): Recipient[] {
+  const active = recipients.filter(
+    (recipient) => recipient.receiver === receiver && isActive(recipient.route.hours, wallMs),
+  );
+  const directOf = ({ instance }: Recipient) =>
+    active.find((each) => each.escalatesAfterMs === 0 && each.instance === instance);
+  return active.filter((recipient) => recipient === directOf(recipient) || recipient.escalatesAfterMs > 0);
+}
+
+/**
+ * Returns the route that notifies the receiver soonest, among the routes that are active at `wallMs`. Returns
+ * undefined if no route is active.
+ */
+export function activeRecipient(
+  recipients: readonly Recipient[],
+  receiver: string,
+  wallMs: number,
+): Recipient | undefined {
+  return activeRecipients(recipients, receiver, wallMs).sort((a, b) => waitMsOf(a) - waitMsOf(b))[0];
+}
+
+/** Returns how long a problem must last before this recipient is notified. */
+export function waitMsOf({ delayMs, escalatesAfterMs }: Recipient): number {
+  return delayMs + escalatesAfterMs;
+}
+
+/**
+ * Returns the name of the notification group that a problem belongs to. The name consists of the problem's
+ * values for the fields and labels in `names`, such as `datacenter=dc1 service=web`.
+ */
+export function groupOf(names: readonly string[], subject: Subject, severity: Severity): string {
+  const { node, check, datacenter, labels } = subject;
+  const service = subject.serviceName || subject.service;
+  const values = new Map(Object.entries({ ...labels, node, service, check, datacenter, severity }));
+  return names.map((name) => `${name}=${values.get(name) ?? ''}`).join(' ');
+}

@@ -1,0 +1,109 @@
+/**
+ * Decides when `problem.opened`, `problem.changed` and `problem.resolved` are written. Whether a problem is
+ * suppressed comes from the same `Progress` that decides the notifications.
+ *
+ * A problem that has begun to count does so until it ends. So a subscriber never hears of a recovery only
+ * because a failing check was restarted.
+ */
+
+import { stoppingMs } from '../../../../proto/schema/constants.ts';
+import { lastedMs } from '../../../../proto/schema/problem-json.ts';
+import type { Problem } from '../../../../proto/schema/rpc/problems.ts';
+import { isUnseenAs, parentWaitMs } from '../reconcile/due.ts';
+import type { Pass } from '../reconcile/pass.ts';
+import type { Progress, RecordUpdates } from '../reconcile/types.ts';
+import { isBeforeLoss } from '../suppression/lost-history.ts';
+import { endOf, subscriberUpdateOf, suppressedText } from './event-content.ts';
+
+/**
+ * Adds what subscribers do not know about the problem yet to `announcements`, and returns the progress that
+ * says so.
+ */
+export function addProblemUpdates(
+  pass: Pass,
+  problem: Problem,
+  progress: Progress,
+  { announcements }: RecordUpdates,
+): Progress {
+  const { id, severity, ended, serviceName } = problem;
+  const { announced } = progress;
+  const isOutdated = announced !== null && isBeforeLoss(pass.input.state, announced.offset);
+  const isUnconfirmed = progress.suppressedBy === 'unconfirmed' || (isOutdated && problem.paused !== '');
+  if (ended === null && isUnconfirmed) return progress;
+  const open = announced?.status === 'passing' ? null : announced;
+  const suppressed = currentSuppressedText(pass, problem, progress) ?? open?.suppressed;
+  if (suppressed === undefined) return progress;
+  if (open === null) {
+    const isAnnouncedEnd = ended !== null && announced !== null && problem.severityOffset <= announced.offset;
+    if (isAnnouncedEnd || !counts(pass, problem)) return progress;
+    if (
+      suppressed === '' &&
+      ended === null &&
+      !pass.hasReached(pass.now.clusterMs + parentWaitMs(pass, problem) - lastedMs(problem))
+    )
+      return progress;
+  }
+  const isKnown =
+    open?.status === severity &&
+    open.suppressed === suppressed &&
+    open.serviceName === serviceName &&
+    !isOutdated;
+  // A failure or its critical phase can begin and end between two passes, for example while there is no
+  // leader.
+  const wasCritical =
+    severity === 'warning' &&
+    problem.criticalSinceWallMs !== null &&
+    problem.severityOffset > (announced?.offset ?? 0) &&
+    isUnseenAs(pass, problem, 'critical');
+  if (ended === null && isKnown && !wasCritical) return progress;
+  const [name, record] = [`problem ${id}`, `progress/${id}`];
+  const { sinceWallMs, reopenedWallMs = sinceWallMs, healthyMs = 0 } = problem;
+  const earlierMs = open?.earlierMs ?? reopenedWallMs - sinceWallMs - healthyMs;
+  if (wasCritical)
+    announcements.push([
+      subscriberUpdateOf(name, { ...problem, status: 'critical', output: '' }, 'critical', suppressed),
+      record,
+    ]);
+  if (wasCritical || ended === null || open?.status !== severity)
+    announcements.push([subscriberUpdateOf(name, problem, severity, suppressed), record]);
+  if (ended !== null)
+    announcements.push([
+      endOf(pass, name, problem, { sinceWallMs: sinceWallMs + earlierMs, healthyMs }),
+      record,
+    ]);
+  const status = ended === null ? severity : 'passing';
+  return { ...progress, announced: { status, suppressed, serviceName, earlierMs, offset: pass.offset } };
+}
+
+/**
+ * Returns the `Suppressed` text for the problem, or null while a suppression outlasts its reason. For
+ * example, a host behind a router has 30 s to recover after the router.
+ */
+function currentSuppressedText(pass: Pass, problem: Problem, progress: Progress): string | null {
+  const suppression = pass.suppression(problem);
+  if (suppression?.isRechecking) return null;
+  if (suppression !== null)
+    return suppression.kind === 'start_period' ? '' : suppressedText(problem, suppression);
+  return progress.suppressedBy === null && pass.hasReached(progress.releasedClusterMs ?? 0) ? '' : null;
+}
+
+/** Whether the problem is more than a normal deployment or reboot would cause. */
+export function counts(pass: Pass, problem: Problem): boolean {
+  if (problem.isStarting || pass.suppression(problem)?.kind === 'start_period') return false;
+  const leftMs = mayFailInDeployment(problem) ? stoppingMs - (problem.failingMs - problem.earlierMs) : 0;
+  if (problem.ended === null && problem.paused === '') return pass.hasReached(pass.now.clusterMs + leftMs);
+  // The times of a whole service are those at which the servers learned of its changes. After an election, a
+  // service that is no longer failing may therefore seem to have failed for much longer than it did. Its
+  // checks have the real times.
+  return leftMs <= 0 && problem.kind !== 'service';
+}
+
+/**
+ * Whether a normal deployment can make this check or service fail for a moment outside a start period. Nomad
+ * stops an instance just before it deregisters the instance, and marks its instances with the metadata key
+ * `external-source`, as is the convention in Consul. A whole service can lack instances for a moment, because
+ * the agents of an old and a new instance report independently of each other.
+ */
+function mayFailInDeployment({ node, service, meta }: Problem): boolean {
+  return node === '' || (service !== '' && meta['external-source'] !== undefined);
+}

@@ -1,0 +1,68 @@
+/**
+ * What is told after the servers have lost history, as in a restore from a backup or a recovery of the
+ * quorum. The servers then do not know what anybody has heard last: a check may have recovered and failed
+ * again in the lost time. So earlier notifications, events and acknowledgements no longer count, and each
+ * problem is told again once it is known to be still real.
+ */
+import type { Problem } from '../../../../proto/schema/rpc/problems.ts';
+import type { State } from '../../../state/fsm/state.ts';
+import type { Member } from '../../../state/fsm/tables/notify.ts';
+
+/**
+ * How long the problems from before the loss wait for their agents. Restored servers find out in about a
+ * minute which hosts are gone. A host that was down already is told as soon as those hosts are, because no
+ * agent will ever confirm its problem.
+ */
+const confirmMs = { ofNode: 60_000, other: 90_000 };
+
+/**
+ * Whether something was told before the last loss of history. `offset` was the offset of the newest event at
+ * that time.
+ */
+export function isBeforeLoss({ lostHistory }: Readonly<State>, offset: number): boolean {
+  return offset < lostHistory.offset;
+}
+
+/**
+ * Returns the members of an incident that a notification may list as failing. A member from before the loss
+ * may have recovered, so it is left out until it is told again. If all members are from before the loss, they
+ * are all that is known.
+ */
+export function confirmedMembers(state: Readonly<State>, members: readonly Member[]): readonly Member[] {
+  if (state.lostHistory.offset === 0) return members;
+  const confirmed = members.filter(({ notifiedOffset }) => !isBeforeLoss(state, notifiedOffset));
+  return confirmed.length > 0 ? confirmed : members;
+}
+
+/**
+ * Whether a problem that began with the event `offset` may have recovered at an unknown time, so that its
+ * length is unknown.
+ */
+export function spansLoss({ lostHistory }: Readonly<State>, { offset }: Pick<Problem, 'offset'>): boolean {
+  return lostHistory.offset > 0 && offset <= lostHistory.offset;
+}
+
+/**
+ * Whether the problem is held back at `clusterMs` unless its agent has synced. A whole service waits through
+ * its causes.
+ */
+export function needsConfirmation(
+  { lostHistory }: Readonly<State>,
+  problem: Problem,
+  clusterMs: number,
+): boolean {
+  const waitMs = problem.kind === 'node' ? confirmMs.ofNode : confirmMs.other;
+  if (lostHistory.offset === 0 || clusterMs >= lostHistory.clusterMs + waitMs) return false;
+  return (
+    problem.ended === null && problem.causes.length === 0 && problem.severityOffset <= lostHistory.offset
+  );
+}
+
+/**
+ * Returns a number that keeps the key of a notification from repeating that of a lost one, or 0. Servers
+ * cannot tell a restored disk from a restart at first, so the number also rises with the indexes that they
+ * skip after a restart.
+ */
+export function epochOf({ lostHistory, indexOffset }: Readonly<State>): number {
+  return lostHistory.offset + indexOffset;
+}

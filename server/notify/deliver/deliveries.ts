@@ -1,0 +1,267 @@
+/**
+ * Tracks the notifications of all receivers from their creation until they are delivered or
+ * have failed. Each step is also collected in `RecordChanges`, which the leader writes to Raft.
+ */
+
+import type { ReceiverStatus } from '../../../proto/rpc/rpc.ts';
+import type { State } from '../../state/fsm/state.ts';
+import { incidentKey, recordsOf, type SavedRecords } from '../../state/fsm/tables/notify.ts';
+import { earliest, type Now, never } from '../decide/now.ts';
+import type { NewNotification, ReceiverTraits } from '../decide/reconcile/types.ts';
+import { epochOf } from '../decide/suppression/lost-history.ts';
+import type { DeliveryResult } from '../notification.ts';
+import type {
+  FailedNotification,
+  Position,
+  QueuedNotification,
+  ReceiverRecord,
+  RecentNotification,
+  RecordChanges,
+} from '../records/records.ts';
+import { summaryOf } from '../word/message-text.ts';
+import { summarize } from '../word/summary.ts';
+import { type Attempt, Outbox, summaryLane } from './outbox.ts';
+
+export interface DeliveriesOptions {
+  readonly receivers: readonly ReceiverTraits[];
+  readonly logId: string;
+  state(): Readonly<State>;
+  /** Returns a random number in [0, 1). */
+  random(): number;
+  /** Called when a notification fails because its receiver is not in the configuration. */
+  onUnknownReceiver?(name: string): void;
+}
+
+const recentMax = 100;
+const failedMax = 1_000;
+export const unknownReceiver = 'the configuration of the leader has no receiver of this name';
+
+export class Deliveries {
+  readonly outboxes: ReadonlyMap<string, Outbox>;
+  readonly #options: DeliveriesOptions;
+  readonly #changes: RecordChanges;
+  readonly #receivers = new Map<string, ReceiverRecord>();
+  readonly #failed = new Map<number, FailedNotification>();
+  #sequence: number;
+  /**
+   * Sequence number of the newest notification that is saved in Raft. Newer notifications must not be sent
+   * yet.
+   */
+  #savedSequence: number;
+
+  constructor(options: DeliveriesOptions, records: SavedRecords, changes: RecordChanges, now: Now) {
+    this.#options = options;
+    this.#changes = changes;
+    this.outboxes = new Map(
+      options.receivers.map(({ name, isForPeople, waitingMax }) => [
+        name,
+        new Outbox(options.random, isForPeople ? waitingMax : never),
+      ]),
+    );
+    for (const { name, destination = '' } of options.receivers) {
+      const saved = records.get(`receiver/${name}`) as ReceiverRecord | undefined;
+      const record = { delivered: 0, failed: 0, ...saved, destination };
+      this.#receivers.set(name, record);
+      if (saved?.destination !== destination) changes.put(`receiver/${name}`, record);
+    }
+    const failed = recordsOf<FailedNotification>(records, 'failed').sort(
+      (a, b) => a.notice.sequence - b.notice.sequence,
+    );
+    for (const one of failed) this.#failed.set(one.notice.sequence, one);
+    this.retryFailed(({ result }) => result.detail === unknownReceiver);
+    const notifications = recordsOf<QueuedNotification>(records, 'notice').sort(
+      (a, b) => a.sequence - b.sequence,
+    );
+    for (const queued of notifications) this.#route(queued, now);
+    // Continue from the highest saved sequence number. `position` alone is not enough, because the previous
+    // leader may have stopped after saving a notification but before saving `position`.
+    const position = records.get('position') as Position | undefined;
+    this.#sequence = Math.max(position?.sequence ?? 0, notifications.at(-1)?.sequence ?? 0);
+    this.#savedSequence = this.#sequence;
+  }
+
+  /** Sequence number of the most recently created notification. */
+  get sequence(): number {
+    return this.#sequence;
+  }
+
+  add(content: NewNotification, now: Now): void {
+    this.#sequence += 1;
+    const queued = { ...content, sequence: this.#sequence, epoch: epochOf(this.#options.state()) };
+    this.#save(queued);
+    this.#route(queued, now);
+  }
+
+  /**
+   * For each receiver that has too many queued notifications, replaces the queued notifications with one
+   * summary.
+   */
+  combine(now: Now): void {
+    for (const [receiver, outbox] of this.outboxes) {
+      const summary = summarize(outbox.takeBacklog());
+      if (summary === null) continue;
+      const incident = `${this.#options.logId.slice(0, 8)}-summary-${this.#sequence}`;
+      const queued = {
+        ...summary.content,
+        receiver,
+        incident,
+        lane: summaryLane,
+        number: 1,
+        createdWallMs: now.wallMs,
+      };
+      if (queued.total > 0) this.add(queued, now);
+      outbox.drop(summary.replaced);
+      // Remove the notifications in the Raft command that saves their summary. If an earlier command removed
+      // them, a change of the leader between the two commands would lose them.
+      for (const each of summary.replaced) this.#changes.remove(queuedKey(each.sequence), unitOf(queued));
+    }
+  }
+
+  /** Reports that all notifications created so far are saved in Raft, which allows them to be sent. */
+  saved(): void {
+    this.#savedSequence = this.#sequence;
+  }
+
+  /**
+   * Returns the delivery attempts to make now. The caller must report the result of each attempt to `settle`.
+   */
+  toSend(now: Now): Attempt[] {
+    const attempts = [...this.outboxes.values()].flatMap((outbox) =>
+      outbox.take(now.clusterMs, this.#savedSequence),
+    );
+    return attempts.filter((attempt) => {
+      const start = this.#failedStartOf(attempt.queued)?.result;
+      if (start === undefined) return true;
+      const reason = `not sent, because the first notification failed: ${start.detail}`;
+      this.settle(attempt, start.title, { kind: 'rejected', reason }, now);
+      return false;
+    });
+  }
+
+  /**
+   * Records the result of a delivery attempt: the receiver's response, or the reason why there was no
+   * response.
+   */
+  settle(attempt: Attempt, title: string, result: DeliveryResult, now: Now): void {
+    const outcome =
+      this.outboxes.get(attempt.queued.receiver)?.settle(attempt, result, now.clusterMs) ?? 'retry';
+    if (outcome === 'retry' || attempt.isRefresh) return;
+    const detail = result.kind === 'delivered' ? result.detail : result.reason;
+    this.#finish(attempt.queued, { title, detail, result: outcome, atWallMs: now.wallMs });
+  }
+
+  /**
+   * Puts the failed notifications for which `fits` returns true back into their receivers' queues, in order.
+   * Returns how many were queued.
+   */
+  retryFailed(fits: (failed: FailedNotification) => boolean = () => true): number {
+    const failed = [...this.#failed.values()].filter(
+      (each) => fits(each) && this.outboxes.has(each.notice.receiver),
+    );
+    for (const { notice: queued } of failed) {
+      this.#failed.delete(queued.sequence);
+      // Save first, because the two changes can end up in different Raft commands.
+      this.#save(queued);
+      this.#changes.remove(failedKey(queued.sequence));
+      this.outboxes.get(queued.receiver)!.add(queued);
+    }
+    return failed.length;
+  }
+
+  /** Returns the earliest cluster time at which `toSend` may have a notification to send. */
+  dueClusterMs({ clusterMs }: Now): number {
+    return earliest(this.outboxes.values(), (outbox) => outbox.dueClusterMs(clusterMs));
+  }
+
+  status(): Array<Omit<ReceiverStatus, 'openIncidents'>> {
+    return [...this.outboxes].map(([name, { count: waiting, oldestWallMs, isUnreachable, lastError }]) => {
+      const { delivered, failed } = this.#receivers.get(name)!;
+      return { name, delivered, failed, waiting, oldestWallMs, reachable: !isUnreachable, lastError };
+    });
+  }
+
+  #save(queued: QueuedNotification): void {
+    this.#changes.put(queuedKey(queued.sequence), queued, unitOf(queued));
+  }
+
+  #route(queued: QueuedNotification, now: Now): void {
+    const outbox = this.outboxes.get(queued.receiver);
+    outbox?.add(queued);
+    if (outbox !== undefined) return;
+    this.#finish(queued, {
+      title: summaryOf(queued),
+      detail: unknownReceiver,
+      result: 'failed',
+      atWallMs: now.wallMs,
+    });
+    this.#options.onUnknownReceiver?.(queued.receiver);
+  }
+
+  #finish(
+    queued: QueuedNotification,
+    end: Pick<RecentNotification, 'title' | 'detail' | 'result' | 'atWallMs'>,
+  ): void {
+    const { sequence, receiver, incident, number, kind } = queued;
+    this.#changes.remove(queuedKey(sequence), unitOf(queued));
+    const recent: RecentNotification = { sequence, receiver, incident, number, kind, ...end };
+    this.#changes.put(`recent/${sequence % recentMax}`, recent);
+    if (end.result === 'failed') this.#fail({ notice: queued, result: recent });
+    else this.#forgetFailed(queued);
+    const counts = this.#receivers.get(receiver);
+    if (counts === undefined) return;
+    const next = { ...counts, [end.result]: counts[end.result] + 1 };
+    this.#receivers.set(receiver, next);
+    this.#changes.put(`receiver/${receiver}`, next);
+  }
+
+  #fail(failed: FailedNotification): void {
+    const { sequence } = failed.notice;
+    this.#failed.set(sequence, failed);
+    this.#changes.put(failedKey(sequence), failed);
+    for (const oldest of this.#failed.keys()) {
+      if (this.#failed.size <= failedMax) break;
+      this.#failed.delete(oldest);
+      this.#changes.remove(failedKey(oldest));
+    }
+  }
+
+  /**
+   * If the given notification reports the end of an incident, and the incident's first notification could not
+   * be delivered, returns that first notification. Otherwise returns undefined.
+   */
+  #failedStartOf({ kind, receiver, incident }: QueuedNotification): FailedNotification | undefined {
+    if (kind !== 'resolved' && kind !== 'steady') return undefined;
+    return [...this.#failed.values()].find(
+      ({ notice: queued }) =>
+        queued.receiver === receiver && queued.incident === incident && queued.number === 1,
+    );
+  }
+
+  /**
+   * Removes an incident's undelivered notifications from the list of failed notifications. Called when a
+   * newer notification of that incident was delivered, which makes them obsolete.
+   */
+  #forgetFailed({ receiver, incident }: QueuedNotification): void {
+    for (const [sequence, { notice: queued }] of this.#failed) {
+      if (queued.receiver !== receiver || queued.incident !== incident) continue;
+      this.#failed.delete(sequence);
+      this.#changes.remove(failedKey(sequence));
+    }
+  }
+}
+
+/**
+ * Returns the key of the notification's incident. `RecordChanges` puts all changes with the same key into one
+ * Raft entry, so that a notification and its incident are saved atomically.
+ */
+function unitOf({ receiver, incident }: Pick<QueuedNotification, 'receiver' | 'incident'>): string {
+  return incidentKey({ receiver, id: incident });
+}
+
+function queuedKey(sequence: number): string {
+  return `notice/${sequence}`;
+}
+
+function failedKey(sequence: number): string {
+  return `failed/${sequence}`;
+}

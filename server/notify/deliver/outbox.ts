@@ -1,0 +1,335 @@
+/**
+ * The queue of notifications that wait to be delivered to one receiver. The queue is divided
+ * into lanes, such as one lane for each check or for each group of checks. Notifications in the same lane are sent
+ * in order, and lanes do not wait for each other. `lane-order.ts` decides which lane is next.
+ *
+ * A notification that failed is retried with back-off. If notifications of many lanes fail without a success in between,
+ * the outbox starts probing: it sends only one notification at a time until one succeeds, and then sends the rest.
+ * If the receiver reports a rate limit or wrong credentials, the outbox starts probing at once.
+ */
+
+import { Backoff } from '../../../proto/runtime/tasks/tasks.ts';
+import { hostOfAlert } from '../decide/alert-list.ts';
+import { combinedLane } from '../decide/reconcile/mass-failure.ts';
+import type { DeliveryResult } from '../notification.ts';
+import type { QueuedNotification } from '../records/records.ts';
+import { LaneOrder } from './lane-order.ts';
+
+export interface Attempt {
+  readonly queued: QueuedNotification;
+  /**
+   * True if this attempt only repeats the newest notification of an incident, for a receiver that needs
+   * periodic repeats (Alertmanager, see `refreshMs`). If such a repeat fails, it is dropped instead of
+   * retried.
+   */
+  readonly isRefresh: boolean;
+}
+
+interface Waiting extends Attempt {
+  attempts: number;
+  /** Cluster time before which this notification must not be retried. */
+  notBeforeClusterMs: number;
+  isSending: boolean;
+}
+
+/** Maximum number of concurrent requests to one receiver. */
+const sendingMax = 8;
+const retryMs = { first: 1_000, max: 60_000 };
+/**
+ * Maximum delay before a failed notification is retried while the receiver is accepting other notifications.
+ * With the normal, higher maximum, a notification that happens to fail several times would wait for minutes.
+ */
+const workingRetryMsMax = 4_000;
+/**
+ * Thresholds for failed delivery attempts in a row. After `unreachableAfter` failures, the status shows the
+ * receiver as unreachable. After `probingAfter` failures, the outbox may switch to sending only one
+ * notification at a time.
+ */
+const unreachableAfter = 3;
+const probingAfter = 10;
+/**
+ * Maximum pause between attempts while the receiver refuses all requests. The values suit ntfy 2.11, which
+ * allows one request every 5 s, and one request with a wrong token every minute.
+ */
+const refusedRetryMsMax = { rateLimited: 5_000, unauthorized: 240_000 };
+/**
+ * While the receiver is rate limiting, queued notifications are combined into one summary once this many are
+ * waiting.
+ */
+const limitedBacklog = 10;
+/**
+ * Maximum number of attempts to send a mail that the mail server accepts for only some of its recipients. The
+ * limit keeps such a mail from blocking the queue, and applies only while another notification is waiting
+ * behind the mail.
+ */
+const partialAttemptsMax = 6;
+
+export const summaryLane = '(summary)';
+
+/** Whether the notification reports a new critical problem. */
+export function isUrgent({ kind, severity }: QueuedNotification): boolean {
+  return severity === 'critical' && (kind === 'firing' || kind === 'outage' || kind === 'flapping');
+}
+
+export type Outcome = 'delivered' | 'failed' | 'retry';
+
+export class Outbox {
+  readonly #backoff: Backoff;
+  /**
+   * The queued notifications by lane. A lane holds the notifications that must be sent in order, such as
+   * those about one check.
+   */
+  readonly #lanes = new Map<string, Waiting[]>();
+  readonly #order = new LaneOrder<Waiting[]>();
+  readonly #backlog: number;
+  /**
+   * True if no notification was added since the last call of `takeBacklog`, so that there is nothing new to
+   * combine into a summary.
+   */
+  #isCombined = true;
+  /**
+   * Why the receiver refuses all requests (a rate limit or wrong credentials), or null if it does not. A rate
+   * limit is assumed to last until the queue is empty.
+   */
+  #refusal: keyof typeof refusedRetryMsMax | null = null;
+  #count = 0;
+  #sending = 0;
+  /** Number of failed delivery attempts since the last successful one. */
+  #failures = 0;
+  /**
+   * Names of the lanes (sub-queues) in which a delivery has failed since the last successful delivery. Holds
+   * at most `sendingMax` names.
+   */
+  readonly #failedLanes = new Set<string>();
+  /** Cluster time of the next attempt while the receiver is unreachable. */
+  #probeAtClusterMs = 0;
+  /**
+   * Cluster time before which nothing is sent, because the receiver has asked for a pause with `Retry-After`.
+   */
+  #retryAfterClusterMs = 0;
+  #lastError = '';
+  /** Cluster time of the last successful delivery. */
+  #succeededClusterMs = Number.NEGATIVE_INFINITY;
+
+  /**
+   * Queued notifications are combined into one summary once `backlog` of them are waiting. Pass Infinity to
+   * never combine them.
+   */
+  constructor(random: () => number, backlog: number) {
+    this.#backlog = backlog;
+    this.#backoff = new Backoff({ firstMs: retryMs.first, maxMs: retryMs.max, random: { unit: random } });
+  }
+
+  /** Number of notifications that have not been delivered yet. */
+  get count(): number {
+    return this.#count;
+  }
+
+  /** Why the last attempt failed; '' after a success. */
+  get lastError(): string {
+    return this.#lastError;
+  }
+
+  get isUnreachable(): boolean {
+    return this.#failures >= unreachableAfter;
+  }
+
+  /**
+   * Whether the outbox sends only one notification at a time because the whole receiver seems to be failing.
+   * Unless the receiver refuses all requests, this requires failures in many lanes (sub-queues). Otherwise a
+   * few notifications that always fail would slow down all others.
+   */
+  get #isProbing(): boolean {
+    return this.#refusal !== null || (this.#failures >= probingAfter && this.#failedLanes.size >= sendingMax);
+  }
+
+  get #hasBacklog(): boolean {
+    if (this.#isCombined || !Number.isFinite(this.#backlog)) return false;
+    return (
+      this.isWaiting(summaryLane) ||
+      this.#count >= (this.#refusal === 'rateLimited' ? limitedBacklog : this.#backlog)
+    );
+  }
+
+  /**
+   * Current limit of concurrent requests. The limit is 1 while the whole receiver seems to be failing. It is
+   * also 1 while a summary is due or queued, because a summary covers notifications from several lanes
+   * (sub-queues), which are otherwise sent in parallel.
+   */
+  get #sendingMax(): number {
+    return this.#isProbing || this.#hasBacklog || this.isWaiting(summaryLane) ? 1 : sendingMax;
+  }
+
+  /**
+   * If the queued notifications should be combined into a summary now, returns all of them in order.
+   * Otherwise returns an empty list.
+   */
+  takeBacklog(): QueuedNotification[] {
+    if (!this.#hasBacklog || this.#sending > 0) return [];
+    this.#isCombined = true;
+    return [...this.#lanes.values()]
+      .flat()
+      .map(({ queued }) => queued)
+      .sort((a, b) => a.sequence - b.sequence);
+  }
+
+  /**
+   * Removes the notifications that a summary has replaced. They must be at the front of their lanes
+   * (sub-queues).
+   */
+  drop(notifications: readonly QueuedNotification[]): void {
+    for (const { lane } of notifications) this.#remove(this.#lanes.get(lane)!, lane);
+    this.#isCombined = true;
+  }
+
+  /** Creation time of the oldest queued notification in Unix milliseconds; null if the outbox is empty. */
+  get oldestWallMs(): number | null {
+    const times = [...this.#lanes.values()].map(([first]) => first!.queued.createdWallMs);
+    return times.length === 0 ? null : times.reduce((a, b) => Math.min(a, b));
+  }
+
+  isWaiting(lane: string): boolean {
+    return this.#lanes.has(lane);
+  }
+
+  add(queued: QueuedNotification): void {
+    this.#add(queued, false);
+  }
+
+  /** Queues a periodic repeat of an incident's newest notification. See `Attempt.isRefresh`. */
+  refresh(queued: QueuedNotification): void {
+    this.#add(queued, true);
+  }
+
+  #add(queued: QueuedNotification, isRefresh: boolean): void {
+    const lane = this.#lanes.get(queued.lane) ?? [];
+    this.#lanes.set(queued.lane, lane);
+    lane.push({ queued, isRefresh, attempts: 0, notBeforeClusterMs: 0, isSending: false });
+    const hosts = queued.alerts.map(hostOfAlert);
+    const host = this.#order.hostOf(lane) ?? hosts[0] ?? '';
+    // A lane about several hosts is served like a host of its own. So is the combined lane, for which the new
+    // failures of all hosts wait while the queue is full.
+    const isShared = queued.lane === combinedLane || hosts.some((each) => each !== host);
+    const owner = isShared ? `lane ${queued.lane}` : host;
+    this.#order.set(lane, owner, this.#order.isUrgent(lane) || (!isRefresh && isUrgent(queued)));
+    this.#isCombined = false;
+    this.#count += 1;
+  }
+
+  /**
+   * Returns the notifications to send now. Notifications with a sequence number above `savedSequence` are
+   * left out, because they are not saved in Raft yet. The caller must report the result of each attempt to
+   * `settle`.
+   */
+  take(nowClusterMs: number, savedSequence: number): Attempt[] {
+    const taken: Attempt[] = [];
+    const max = this.#sendingMax;
+    if (nowClusterMs < this.#pausedUntilClusterMs || this.#sending >= max) return taken;
+    const isReady = ([first]: Waiting[]) =>
+      !first!.isSending &&
+      nowClusterMs >= first!.notBeforeClusterMs &&
+      first!.queued.sequence <= savedSequence;
+    while (this.#sending < max) {
+      const first = this.#order.next(isReady)?.[0];
+      if (first === undefined) break;
+      first.isSending = true;
+      this.#sending += 1;
+      taken.push(first);
+    }
+    return taken;
+  }
+
+  settle({ queued }: Attempt, result: DeliveryResult, nowClusterMs: number): Outcome {
+    const lane = this.#lanes.get(queued.lane) ?? [];
+    const [first] = lane;
+    if (first?.queued !== queued) return 'retry';
+    first.isSending = false;
+    this.#sending -= 1;
+    if (result.kind === 'retry' && result.accepted !== undefined) {
+      first.attempts += 1;
+      first.notBeforeClusterMs = nowClusterMs + this.#backoff.waitMs(first.attempts);
+      this.#noteAnswer(result.reason, nowClusterMs);
+      if (first.attempts < partialAttemptsMax || lane.length === 1) return 'retry';
+    } else if (result.kind === 'retry') {
+      this.#retry(first, result, nowClusterMs);
+      // The receiver may be refusing only this one notification. Move its lane (sub-queue) to the back, so
+      // that the other lanes are tried first.
+      const host = this.#order.hostOf(lane)!;
+      const staysUrgent = this.#order.isUrgent(lane) && this.#refusal !== null;
+      this.#order.delete(lane);
+      this.#order.set(lane, host, staysUrgent);
+      if (!first.isRefresh) return 'retry';
+    } else {
+      this.#noteAnswer(result.kind === 'rejected' ? result.reason : (result.warning ?? ''), nowClusterMs);
+    }
+    this.#remove(lane, queued.lane);
+    return result.kind === 'delivered' ? 'delivered' : 'failed';
+  }
+
+  /** Returns the earliest cluster time at which `take` may return a notification to send. */
+  dueClusterMs(nowClusterMs: number): number {
+    if (this.#count === 0 || this.#sending >= this.#sendingMax) return Number.POSITIVE_INFINITY;
+    if (this.#pausedUntilClusterMs > nowClusterMs) return this.#pausedUntilClusterMs;
+    let due = Number.POSITIVE_INFINITY;
+    for (const [first] of this.#lanes.values()) {
+      if (first !== undefined && !first.isSending) due = Math.min(due, first.notBeforeClusterMs);
+    }
+    return due;
+  }
+
+  get #pausedUntilClusterMs(): number {
+    return Math.max(this.#probeAtClusterMs, this.#retryAfterClusterMs);
+  }
+
+  /**
+   * Resets the failure counters after a response. A rejection counts too, because it proves that the receiver
+   * is reachable.
+   */
+  #noteAnswer(error: string, nowClusterMs: number): void {
+    this.#failures = 0;
+    this.#succeededClusterMs = nowClusterMs;
+    this.#failedLanes.clear();
+    this.#probeAtClusterMs = 0;
+    this.#lastError = error;
+    if (this.#refusal === 'unauthorized') this.#refusal = null;
+  }
+
+  #retry(
+    waiting: Waiting,
+    { reason, afterMs, unauthorized, rateLimited }: Extract<DeliveryResult, { kind: 'retry' }>,
+    nowClusterMs: number,
+  ): void {
+    this.#refusal = rateLimited ? 'rateLimited' : null;
+    if (unauthorized) this.#refusal = 'unauthorized';
+    waiting.attempts += 1;
+    this.#failures += 1;
+    if (this.#failedLanes.size < sendingMax) this.#failedLanes.add(waiting.queued.lane);
+    this.#lastError =
+      afterMs === undefined ? reason : `${reason} (Retry-After: ${Math.ceil(afterMs / 1_000)} s)`;
+    const isWorking = nowClusterMs - this.#succeededClusterMs < retryMs.max;
+    waiting.notBeforeClusterMs =
+      nowClusterMs + this.#backoff.waitMs(waiting.attempts, isWorking ? workingRetryMsMax : retryMs.max);
+    // `Retry-After` applies to all requests to this receiver, not only to this notification.
+    if (afterMs !== undefined) this.#retryAfterClusterMs = nowClusterMs + afterMs;
+    if (!this.#isProbing) return;
+    const pauseMs =
+      this.#refusal === null
+        ? this.#backoff.waitMs(this.#failures - probingAfter + 1)
+        : this.#backoff.waitMs(this.#failures, refusedRetryMsMax[this.#refusal]);
+    this.#probeAtClusterMs = nowClusterMs + pauseMs;
+    // Clear the retry delay of this notification. While the whole receiver is failing, the outbox pauses as a
+    // whole after each failure, and a second delay is not needed.
+    waiting.notBeforeClusterMs = 0;
+  }
+
+  #remove(lane: Waiting[], name: string): void {
+    lane.shift();
+    this.#count -= 1;
+    if (this.#count === 0) this.#refusal = null;
+    if (lane.length === 0) {
+      this.#lanes.delete(name);
+      this.#order.delete(lane);
+    } else if (!lane.some(({ queued }) => isUrgent(queued)))
+      this.#order.set(lane, this.#order.hostOf(lane)!, false);
+  }
+}

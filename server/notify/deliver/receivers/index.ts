@@ -1,0 +1,57 @@
+/** Creates receivers from the configuration. */
+import { messageOf } from '../../../../proto/errors.ts';
+import type { ReceiverConfig, ReceiverType } from '../../../../proto/schema/notify/receivers.ts';
+import type { DeliveryResult, Receiver } from '../../notification.ts';
+import { alertmanager } from './alertmanager.ts';
+import { apprise } from './apprise.ts';
+import { email } from './email.ts';
+import { exec } from './exec.ts';
+import { type MakeReceiver, type ReceiverContext, type ReceiverHost, receiverContext } from './host.ts';
+import { ntfy } from './ntfy.ts';
+import { pagerduty } from './pagerduty.ts';
+import { slack } from './slack.ts';
+import { teams } from './teams.ts';
+import { telegram } from './telegram.ts';
+import { webhook } from './webhook.ts';
+
+export type { ReceiverHost } from './host.ts';
+
+const makers: { readonly [Type in ReceiverType]: MakeReceiver<Type> } = {
+  webhook,
+  alertmanager,
+  slack,
+  email,
+  pagerduty,
+  ntfy,
+  telegram,
+  teams,
+  apprise,
+  exec,
+};
+
+/**
+ * Creates a receiver from a validated `config`. The results that the receiver returns never contain secrets
+ * from the configuration.
+ */
+export function makeReceiver(config: ReceiverConfig, host: ReceiverHost): Receiver {
+  const make = makers[config.type] as MakeReceiver<ReceiverType>;
+  const context = receiverContext(config, host);
+  const receiver = make(config, context);
+  return {
+    ...receiver,
+    name: config.name,
+    async send(notification, signal) {
+      try {
+        return redacted(await receiver.send(notification, signal), context);
+      } catch (error) {
+        return redacted({ kind: 'retry', reason: messageOf(error) }, context);
+      }
+    },
+  };
+}
+
+function redacted(result: DeliveryResult, { redact }: ReceiverContext): DeliveryResult {
+  if (result.kind !== 'delivered') return { ...result, reason: redact(result.reason) };
+  const { kind, detail, warning } = result;
+  return { kind, detail: redact(detail), ...(warning && { warning: redact(warning) }) };
+}

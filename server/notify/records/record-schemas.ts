@@ -1,0 +1,195 @@
+/**
+ * Schemas of the notification state that is saved in Raft, as listed in `records.ts`. The size limits are
+ * generous, because only the leader writes this state and its writes must never be refused.
+ */
+
+import { z } from 'zod';
+import type { ShapeOf } from '../../../proto/schema/bounded.ts';
+import type { Problem } from '../../../proto/schema/rpc/problems.ts';
+import {
+  alertFields,
+  findings,
+  number,
+  text,
+  texts,
+  writtenIncident,
+} from '../../state/fsm/tables/notify.ts';
+import type { SubscriberUpdate } from '../../state/fsm/tables/subscriber-updates.ts';
+import type { Due, Progress } from '../decide/reconcile/types.ts';
+import type { Flap } from '../decide/suppression/flapping.ts';
+import { type Alert, notificationKinds } from '../notification.ts';
+import type {
+  FailedNotification,
+  Position,
+  QueuedNotification,
+  ReceiverRecord,
+  RecentNotification,
+} from './records.ts';
+
+const flag = z.boolean();
+const list = <Item extends z.ZodType>(item: Item) => z.array(item).max(1_000_000);
+const severity = z.enum(['critical', 'warning']);
+
+const alert = z.object({ ...alertFields, criticalMs: number.optional() } satisfies ShapeOf<Alert>);
+
+const content = { severity: z.enum(['critical', 'warning', 'info']), alerts: list(alert), total: number };
+const queued = z.object({
+  sequence: number,
+  receiver: text,
+  incident: text,
+  lane: text,
+  epoch: number.optional(),
+  number,
+  kind: z.enum(notificationKinds),
+  ...content,
+  note: text.optional(),
+  context: text.optional(),
+  open: z.object(content).optional(),
+  createdWallMs: number,
+} satisfies ShapeOf<QueuedNotification>);
+
+const recent = z.object({
+  atWallMs: number,
+  receiver: text,
+  incident: text,
+  number,
+  kind: text,
+  title: text,
+  result: z.enum(['delivered', 'failed']),
+  detail: text,
+  sequence: number,
+} satisfies ShapeOf<RecentNotification>);
+
+const problem = z.object({
+  node: text,
+  service: text,
+  serviceName: text,
+  check: text,
+  checkName: text,
+  tags: list(text),
+  datacenter: text,
+  labels: texts,
+  meta: texts,
+  nodes: list(text).optional(),
+  kind: z.enum(['check', 'node', 'service', 'server']),
+  key: text,
+  id: text,
+  severity,
+  status: text,
+  output: text,
+  offset: number,
+  severityOffset: number,
+  sinceWallMs: number,
+  criticalSinceWallMs: number.nullable(),
+  failingMs: number,
+  criticalMs: number,
+  earlierMs: number,
+  healthyMs: number.optional(),
+  reopenedWallMs: number.optional(),
+  improvedOffset: number.optional(),
+  paused: z.enum(['', 'deregistered', 'left', 'pending']),
+  isStarting: flag,
+  startPeriodUntilWallMs: number.nullable(),
+  isMarked: flag,
+  causes: list(text),
+  ended: z.object({ atWallMs: number, status: text, output: text }).nullable(),
+} satisfies ShapeOf<Omit<Problem, 'site'>>);
+
+const due = z.object({
+  receiver: text,
+  severity,
+  severityOffset: number,
+  atClusterMs: number,
+  isNotified: flag,
+} satisfies ShapeOf<Due>);
+
+const status = z.enum(['critical', 'warning', 'passing']);
+
+export const subscriberUpdate = z.object({
+  name: text,
+  subject: z
+    .object({
+      Node: text,
+      Service: text,
+      ServiceName: text,
+      Check: text,
+      Evidence: z.object({
+        ID: text,
+        Kind: problem.shape.kind,
+        Since: text,
+        Tags: list(text),
+        Labels: texts,
+        Services: list(text).exactOptional(),
+        Affects: list(
+          z.object({
+            Node: text,
+            Service: text,
+            ServiceName: text,
+            Check: text,
+            Site: text,
+            Tags: list(text),
+            Labels: texts,
+          }),
+        ).exactOptional(),
+      }),
+    })
+    .nullable(),
+  To: status,
+  Output: text,
+  Suppressed: text,
+  ObservedAt: text,
+  Title: text.optional(),
+} satisfies ShapeOf<SubscriberUpdate>);
+
+const progress = z.object({
+  announced: z
+    .object({ status, suppressed: text, serviceName: text, earlierMs: number, offset: number })
+    .nullable(),
+  severity: severity.nullable(),
+  suppressedBy: text.nullable() as z.ZodType<Progress['suppressedBy']>,
+  isAcknowledged: flag,
+  releasedClusterMs: number.nullable(),
+  parent: text,
+  due: list(due),
+  ended: problem.nullable(),
+  warning: z
+    .object({ findings, sinceClusterMs: number, acknowledgedFindings: findings.optional() })
+    .optional(),
+  receivers: list(text).optional(),
+} satisfies ShapeOf<Progress>);
+
+const position = z.object({ offset: number, sequence: number } satisfies ShapeOf<Position>);
+const flap = z.object({
+  atClusterMs: number,
+  samples: number,
+  flapping: flag,
+  periods: list(z.object({ fromClusterMs: number, lengthMs: number, expiresClusterMs: number })).optional(),
+} satisfies ShapeOf<Flap>);
+const failed = z.object({ notice: queued, result: recent } satisfies ShapeOf<FailedNotification>);
+const receiver = z.object({
+  delivered: number,
+  failed: number,
+  destination: text,
+} satisfies ShapeOf<ReceiverRecord>);
+
+export const recordKey = text;
+
+/** The most frequent records come first, because the schemas are tried in this order. */
+const values = {
+  progress,
+  flap,
+  incident: writtenIncident,
+  position,
+  notice: queued,
+  failed,
+  recent,
+  receiver,
+};
+
+/**
+ * Schema of one entry of the saved notification state: a `[key, value]` pair in which the key's prefix
+ * determines the type of the value.
+ */
+export const notifyRecord: z.ZodType<[string, unknown]> = z.union(
+  Object.entries(values).map(([prefix, value]) => z.tuple([recordKey.startsWith(prefix), value])),
+);

@@ -1,0 +1,69 @@
+/**
+ * Detects that a receiver was renamed in the configuration, that is, has a new name but the same destination.
+ * A renamed receiver keeps its incidents and its queued notifications.
+ */
+import { createHash } from 'node:crypto';
+import type { ReceiverConfig } from '../../../proto/schema/notify/settings.ts';
+import {
+  entriesOf,
+  type Incident,
+  incidentKey,
+  recordsOf,
+  type SavedRecords,
+} from '../../state/fsm/tables/notify.ts';
+import type { ReceiverTraits } from '../decide/reconcile/types.ts';
+import type { FailedNotification, QueuedNotification, ReceiverRecord, RecordChanges } from './records.ts';
+
+const destinationKeys = ['type', 'url', 'urls', 'routing_key', 'channel', 'chat_id', 'to', 'args'];
+
+/**
+ * Returns a short hash of the receiver's destination, such as its URL or channel. The destination is hashed
+ * because the result is stored in snapshots, and URLs can contain secrets.
+ */
+export function destinationOf(config: ReceiverConfig): string {
+  return createHash('sha256').update(JSON.stringify(config, destinationKeys)).digest('hex').slice(0, 8);
+}
+
+/**
+ * Returns a copy of the saved notification state in which the data of each renamed receiver is moved to the
+ * new name. Also adds these moves to `changes`, so that they are written to Raft.
+ */
+export function withCurrentNames(
+  saved: SavedRecords,
+  receivers: readonly ReceiverTraits[],
+  changes: RecordChanges,
+): SavedRecords {
+  const records = new Map(saved);
+  const move = (from: string, to: string, value: unknown) => {
+    records.delete(from);
+    records.set(to, value);
+    changes.remove(from);
+    changes.put(to, value);
+  };
+  for (const [old, record] of entriesOf<ReceiverRecord>(saved, 'receiver')) {
+    if (receivers.some(({ name }) => name === old)) continue;
+    const receiver = receivers.find(
+      ({ name, destination }) => destination === record.destination && !records.has(`receiver/${name}`),
+    )?.name;
+    if (receiver === undefined) continue;
+    for (const incident of recordsOf<Incident>(saved, `incident/${old}`)) {
+      move(incidentKey(incident), incidentKey({ ...incident, receiver }), { ...incident, receiver });
+    }
+    for (const [id, queued] of entriesOf<QueuedNotification>(saved, 'notice').filter(
+      ([, each]) => each.receiver === old,
+    )) {
+      move(`notice/${id}`, `notice/${id}`, { ...queued, receiver });
+    }
+    const failed = entriesOf<FailedNotification>(saved, 'failed').filter(
+      ([, { notice: queued }]) => queued.receiver === old,
+    );
+    for (const [id, { notice: queued, result }] of failed) {
+      move(`failed/${id}`, `failed/${id}`, {
+        notice: { ...queued, receiver },
+        result: { ...result, receiver },
+      });
+    }
+    move(`receiver/${old}`, `receiver/${receiver}`, record);
+  }
+  return records;
+}

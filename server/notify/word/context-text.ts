@@ -1,0 +1,224 @@
+/**
+ * Builds the text for the `${context}` placeholder of notification templates. The text names the cause of the
+ * problems, or what is still failing.
+ */
+
+import { groupBy } from '../../../proto/runtime/group-by.ts';
+import { outputAgeMsMax, warningsLevel } from '../../../proto/schema/constants.ts';
+import type { Problem, ProblemSubject } from '../../../proto/schema/rpc/problems.ts';
+import { causeLength } from '../../../proto/text/check-output.ts';
+import { durationText } from '../../../proto/text/duration.ts';
+import { joinNames } from '../../../proto/text/join-names.ts';
+import { withoutMiddle } from '../../../proto/text/shorten.ts';
+import { shutdownText } from '../../../proto/text/shutdown-text.ts';
+import type { Catalog } from '../../state/catalog/catalog.ts';
+import { nodeDependenciesKey } from '../../state/catalog/dependents.ts';
+import { metaPair } from '../../state/catalog/lookups.ts';
+import { stoppedParents } from '../../state/fsm/causes/declared.ts';
+import { dependencyOnHost } from '../../state/fsm/causes/kubernetes.ts';
+import { releaseKey } from '../../state/fsm/problems/acknowledgements.ts';
+import { siteOf } from '../../state/fsm/site-members.ts';
+import type { State } from '../../state/fsm/state.ts';
+import { lastChangeWallMs } from '../../state/fsm/tables/clock.ts';
+import { mayStateDurations } from '../../state/fsm/unconfirmed-stop.ts';
+import type { Alert } from '../notification.ts';
+import { alertNameOf, isAboutNode, messageTitleOf } from './message-text.ts';
+import { nodeFactsOf, notesOf } from './node-facts.ts';
+
+/** A failure in a notification, and the dependency (from `depends_on`) that may explain it. */
+interface Dependent {
+  readonly node: string;
+  /** The name of the dependency, such as `node router-1`; '' if no dependency has failed. */
+  readonly parent: string;
+  /** Whether the failure belongs to an outage, and that dependency failed first and is still down. */
+  readonly isCause: boolean;
+}
+
+interface Causes {
+  readonly failures: readonly Dependent[];
+  /** Metadata that the failing nodes have in common. */
+  readonly meta: readonly string[];
+}
+
+/** A notification mentions the age of the check output if the output is at least this old. */
+const oldOutputMs = 30_000;
+/**
+ * A notification names the metadata that the failing nodes have in common only if at least this many nodes
+ * are failing. Fewer nodes often have something in common by chance.
+ */
+const commonNodesMin = 3;
+const commonShare = 0.8;
+/** Number of Kubernetes clusters that one notification names. */
+const clustersMax = 3;
+const nameLengthMax = 100;
+const notesMax = 3;
+
+/** Returns the lines that describe the cause of the problems; [] if nothing is known about the cause. */
+export function causeLines({ failures, meta }: Causes): string[] {
+  const causes = explainingParents(failures, ({ isCause }) => isCause);
+  const awaited = explainingParents(failures, () => true);
+  const lines: string[] = [];
+  if (causes.length > 0) lines.push(`Cause: ${joinNames(causes)}`);
+  else if (awaited.length > 0) lines.push(`Waited for ${joinNames(awaited)}, which was down too`);
+  if (meta.length > 0) lines.push(`The nodes have in common: ${joinNames(meta)}`);
+  return lines;
+}
+
+/**
+ * Chooses the failed dependencies that a notification names as the cause, such as a database that the failing
+ * checks depend on. Returns [] unless these dependencies together affect at least 80 % of the failing nodes,
+ * for example 4 of 5.
+ *
+ * If several nodes fail, a dependency that affects only one node is ignored: one agent that restarts does not
+ * explain why a check fails on six hosts.
+ */
+function explainingParents(
+  failures: readonly Dependent[],
+  counts: (failure: Dependent) => boolean,
+): string[] {
+  const nodeCount = new Set(failures.map(({ node }) => node)).size;
+  const nodesByParent = new Map<string, Set<string>>();
+  for (const { node, parent } of failures.filter((each) => each.parent !== '' && counts(each)))
+    nodesByParent.set(parent, (nodesByParent.get(parent) ?? new Set<string>()).add(node));
+  const shared = [...nodesByParent].filter(([, nodes]) => nodes.size >= Math.min(2, nodeCount));
+  const explained = new Set(shared.flatMap(([, nodes]) => [...nodes]));
+  return explained.size >= commonShare * nodeCount ? shared.map(([parent]) => parent) : [];
+}
+
+/** Says who has released one of these problems, which explains why a receiver hears of it again. */
+export function releaseLines({ acknowledgements }: Readonly<State>, problems: readonly Problem[]): string[] {
+  const names = problems.flatMap(({ key, severityOffset }) => {
+    const release = acknowledgements.get(releaseKey(key));
+    return release !== undefined && release.offset > severityOffset ? release.by : [];
+  });
+  return names.length === 0 ? [] : [`Acknowledgement released by ${joinNames([...new Set(names)])}`];
+}
+
+/** Returns up to three different notes of the checks. A note that not all of them have says whose it is. */
+export function noteLines(catalog: Catalog, alerts: readonly Alert[]): string[] {
+  const byNote = groupBy(alerts, (alert) => notesOf(catalog, alert));
+  const lines = [...byNote].flatMap(([note, own]) =>
+    note === '' ? [] : `Note${byNote.size > 1 ? ` for ${subjectsText(catalog, own)}` : ''}: ${note}`,
+  );
+  return lines.slice(0, notesMax);
+}
+
+/** Names up to five of the failures that a notification stands for, each in at most 100 characters. */
+export function heldBackLines(catalog: Catalog, subjects: readonly ProblemSubject[]): string[] {
+  const names = subjects.map((subject) => {
+    const { node, check, serviceName } = subject;
+    if (check === '' && serviceName !== '')
+      return node === '' ? serviceName : `service ${serviceName} on ${node}`;
+    const { owner, part } = messageTitleOf({ ...subject, ...nodeFactsOf(catalog, subject) }, '', '');
+    return part === '' ? owner : `${part} on ${owner}`;
+  });
+  const shown = [...new Set(names)].sort().map((name) => withoutMiddle(name, nameLengthMax));
+  return shown.length === 0 ? [] : [`Affects: ${joinNames(shown)}`];
+}
+
+/**
+ * Says that failed hosts are Kubernetes nodes. The check reports their workloads minutes after the hosts, so the
+ * first message usually cannot name them.
+ */
+export function kubernetesLines(
+  state: Readonly<State>,
+  alerts: readonly Alert[],
+  namesWorkloads: boolean,
+): string[] {
+  const hosts = alerts.filter((alert) => isAboutNode(alert) && dependencyOnHost(state, alert.node));
+  const advice = namesWorkloads ? '' : ' To list them after a few minutes, run: rollcall problems';
+  return [...groupBy(hosts, ({ node }) => siteOf(state, node))].slice(0, clustersMax).map(([site, own]) => {
+    const [are, them] = own.length === 1 ? ['is a node', 'it'] : ['are nodes', 'them'];
+    const cluster = site === '' ? 'a Kubernetes cluster' : `the Kubernetes cluster ${site}`;
+    return (
+      `${joinNames(own.map(({ node }) => node))} ${are} of ${cluster}. Workloads that fail with ${them} ` +
+      `are not notified separately.${advice}`
+    );
+  });
+}
+
+const pausedLines = {
+  deregistered: 'The check is not registered at the moment',
+  pending: 'The check has no new result yet',
+};
+
+/**
+ * Returns the additional context lines for a notification about a single problem. `wallMs` is in Unix
+ * milliseconds.
+ */
+export function problemLines(state: Readonly<State>, problem: Problem, wallMs: number): string[] {
+  const { catalog, problems } = state;
+  const lines = stoppedParents(state, problem).map(
+    ([name, isUnconfirmed]) => `Depends on ${name}, which ${shutdownText(isUnconfirmed)}`,
+  );
+  if (problem.ended !== null) return lines;
+  if (problem.paused === 'left')
+    lines.push(`Its node ${shutdownText(state.absentNodes.get(problem.node)?.isUnconfirmed)}`);
+  else if (problem.paused === 'pending' && problem.kind === 'node') lines.push('The site answers again');
+  else if (problem.paused !== '') lines.push(pausedLines[problem.paused]);
+  if (problem.kind === 'check' && problem.service === '') {
+    // Name the services that this node check takes down, because they get no notification of their own and
+    // would not be mentioned anywhere else. A service that was down before has another cause.
+    const names = [...new Set(catalog.servicesOf(problem.node).map(({ name }) => name))].filter((name) => {
+      const service = problems.get('')?.get(name);
+      return (
+        service?.ended === null &&
+        service.causes.includes(problem.key) &&
+        service.severityOffset >= problem.severityOffset
+      );
+    });
+    if (names.length > 0) lines.push(`Services that fail because of it: ${joinNames(names)}`);
+  }
+  // The output may be old, because an agent sends a new one only every 15 minutes, and before 1.4 only with a
+  // new status. The leader keeps the output of a target current.
+  const { nodeKind, isTie, isMainCheck } = nodeFactsOf(catalog, problem);
+  const row = problem.paused === '' ? catalog.check(problem.node, problem.check) : undefined;
+  const ageMs = wallMs - Math.max(lastChangeWallMs(state, row) || 0, problem.sinceWallMs);
+  if (
+    problem.kind === 'check' &&
+    (nodeKind !== 'target' || isTie) &&
+    problem.output !== '' &&
+    ageMs >= oldOutputMs &&
+    (ageMs < outputAgeMsMax || (catalog.node(problem.node)?.settings?.level ?? 1) < warningsLevel) &&
+    mayStateDurations(state, wallMs)
+  ) {
+    lines.push(`This result is up to ${durationText(ageMs)} old`);
+  }
+  // The title names only the service, which has other checks too.
+  if (
+    problem.service !== '' &&
+    isMainCheck === false &&
+    problem.output !== '' &&
+    causeLength(problem.output) === 0
+  )
+    lines.push(`Check: ${problem.checkName || problem.check}`);
+  return lines;
+}
+
+/**
+ * Returns the metadata, as `name=value`, that nearly all of the given nodes share and that few other nodes
+ * have. Such metadata, for example a rack, may point to the cause.
+ */
+export function commonMeta(catalog: Catalog, nodes: ReadonlySet<string>): string[] {
+  if (nodes.size < commonNodesMin) return [];
+  const counts = new Map<string, { all: number; failing: number }>();
+  for (const name of [...nodes].sort()) {
+    for (const [key, value] of Object.entries(catalog.node(name)?.meta ?? {})) {
+      if (value === '' || key === nodeDependenciesKey) continue;
+      const pair = `${key}=${value}`;
+      const all = catalog.lookups.nodeMeta.nodes(metaPair(key, value)).size;
+      counts.set(pair, { all, failing: (counts.get(pair)?.failing ?? 0) + 1 });
+    }
+  }
+  return [...counts]
+    .filter(([, { all, failing }]) => failing >= commonShare * Math.max(all, nodes.size))
+    .map(([pair]) => pair);
+}
+
+export function stillFailingText(catalog: Catalog, alerts: readonly Alert[]): string {
+  return `Still failing: ${subjectsText(catalog, alerts)}`;
+}
+
+function subjectsText(catalog: Catalog, alerts: readonly Alert[]): string {
+  return joinNames(alerts.map((alert) => alertNameOf({ ...alert, ...nodeFactsOf(catalog, alert) })));
+}

@@ -1,0 +1,87 @@
+/**
+ * Builds the notification that is sent to a receiver from its stored form (`QueuedNotification`), by applying the
+ * templates. Every attempt produces the same notification, even on another leader, unless the definitions
+ * have changed in between.
+ */
+
+import type { NotifyConfig } from '../../../proto/schema/notify/settings.ts';
+import { titleBreak } from '../../../proto/text/node-title.ts';
+import type { Catalog } from '../../state/catalog/catalog.ts';
+import { phaseOf } from '../deliver/receivers/common/phase.ts';
+import { type Alert, alertsMax, type Notification } from '../notification.ts';
+import type { QueuedNotification } from '../records/records.ts';
+import { ackUrl } from './ack-links.ts';
+import { nodeFactsOf } from './node-facts.ts';
+import { type Content, renderText, renderTitle } from './templates.ts';
+
+interface Sender {
+  readonly logId: string;
+  readonly linkKey: string;
+  readonly path?: string;
+  /** Without a catalog, every node is worded as a host. */
+  readonly catalog?: Catalog;
+}
+
+export function notificationOf(
+  queued: QueuedNotification,
+  config: NotifyConfig,
+  { logId, linkKey, path, catalog }: Sender,
+): Notification {
+  const { sequence: _, lane: __, createdWallMs, epoch, open, ...said } = queued;
+  const { receiver, incident, number } = queued;
+  const withFacts = (alert: Alert) => ({ ...alert, ...(catalog && nodeFactsOf(catalog, alert)) });
+  const alerts = queued.alerts.map(withFacts);
+  const url = config.pageUrl === '' ? '' : `${config.pageUrl}${path ?? pathOf(alerts)}`;
+  const canBeTaken = phaseOf(queued.kind) === 'firing' && queued.kind !== 'summary';
+  const content = {
+    ...said,
+    alerts: alerts.slice(0, alertsMax),
+    ...(config.timezone && { timezone: config.timezone }),
+    url,
+    ackUrl: canBeTaken ? ackUrl(config.pageUrl, linkKey, incident) : '',
+  };
+  const texts = (of: Content) => ({
+    title: renderTitle(of, config.templates, createdWallMs),
+    text: renderText(of, config.templates, createdWallMs),
+  });
+  return {
+    ...content,
+    // Render the texts from the full list of alerts, because a summary stores more alerts than it lists and
+    // its title must describe all of them.
+    ...texts({ ...content, alerts }),
+    key: `${logId}/${receiver}/${incident}/${number}${epoch ? `-${epoch}` : ''}`,
+    ...(open && {
+      open: {
+        ...open,
+        ...texts({ ...content, ...open, alerts: open.alerts.map(withFacts), kind: 'firing', context: '' }),
+      },
+    }),
+  };
+}
+
+/** Returns the title without `notify.templates`, which may hold what a subscriber must not see, such as a link. */
+export function plainTitle(
+  catalog: Catalog | undefined,
+  queued: Pick<QueuedNotification, 'kind' | 'severity' | 'alerts' | 'total'>,
+): string {
+  const alerts = queued.alerts.map((alert) => ({ ...alert, ...(catalog && nodeFactsOf(catalog, alert)) }));
+  return renderTitle(
+    { ...queued, alerts, receiver: '', incident: '', number: 0, url: '', ackUrl: '' },
+    {},
+    0,
+  ).replaceAll(titleBreak, '');
+}
+
+/**
+ * Returns the path of the web page to link to: the page of the node, service or check if there is exactly one
+ * alert. Several alerts link to the overview, where they can be acknowledged, or to the list of events if all
+ * have ended.
+ */
+export function pathOf(alerts: readonly Alert[]): string {
+  const [first] = alerts;
+  if (first === undefined || alerts.length > 1)
+    return alerts.some(({ resolvedWallMs }) => resolvedWallMs === null) ? '/ui' : '/ui/events';
+  if (first.node === '') return `/ui/services/${encodeURIComponent(first.service)}`;
+  const node = `/ui/nodes/${encodeURIComponent(first.node)}`;
+  return first.check === '' ? node : `${node}/checks/${encodeURIComponent(first.check)}`;
+}
