@@ -1,11 +1,12 @@
 /**
- * The queue of notifications that wait to be delivered to one receiver. The queue is divided
- * into lanes, such as one lane for each check or for each group of checks. Notifications in the same lane are sent
- * in order, and lanes do not wait for each other. `lane-order.ts` decides which lane is next.
+ * The queue of notifications that wait to be delivered to one receiver. The queue is divided into lanes, such
+ * as one lane for each check or for each group of checks. Notifications in the same lane are sent in order,
+ * and lanes do not wait for each other. `lane-order.ts` decides which lane is next.
  *
- * A notification that failed is retried with back-off. If notifications of many lanes fail without a success in between,
- * the outbox starts probing: it sends only one notification at a time until one succeeds, and then sends the rest.
- * If the receiver reports a rate limit or wrong credentials, the outbox starts probing at once.
+ * A notification that failed is retried with back-off. If notifications of many lanes fail without a success
+ * in between, the outbox starts probing: it sends only one notification at a time until one succeeds, and
+ * then sends the rest. If the receiver reports a rate limit or wrong credentials, the outbox starts probing
+ * at once.
  */
 
 import { Backoff } from '../../../proto/runtime/tasks/tasks.ts';

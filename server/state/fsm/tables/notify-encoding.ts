@@ -1,7 +1,7 @@
 /**
- * The form of the command `notify.save` in the Raft log. The updates for subscribers and the members of incidents are lists
- * of values without their keys, because they are three quarters of the command, and keys take longer to
- * decode than values. Other lists need a new command.
+ * The form of the command `notify.save` in the Raft log. The updates for subscribers and the members of
+ * incidents are lists of values without their keys, because they are three quarters of the command, and keys
+ * take longer to decode than values. Other lists need a new command.
  */
 import type { ProblemEvidence } from '../../../../proto/schema/event.ts';
 import type { Incident, Member, RecordBatch } from './notify.ts';

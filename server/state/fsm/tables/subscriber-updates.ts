@@ -1,7 +1,7 @@
 /**
- * Turns the leader's updates for subscribers into `problem.*` and `alert.*` events, and remembers which of them are
- * open. Nothing is decided here: see `server/notify/decide/subscribers/`. An update states how a problem is
- * now, so repeating it writes no second event.
+ * Turns the leader's updates for subscribers into `problem.*` and `alert.*` events, and remembers which of
+ * them are open. Nothing is decided here: see `server/notify/decide/subscribers/`. An update states how a
+ * problem is now, so repeating it writes no second event.
  */
 
 import { affectedKey } from '../../../../proto/schema/affected.ts';
