@@ -5,7 +5,7 @@
 #
 # Seen for 200 reads of 5 bytes from the TLS socket, with Node.js 24.24.0: "alternating: 12800 KiB, only TLS: 64 KiB"; with Node.js
 # 24.9.0: "alternating: 1 KiB, only TLS: 1 KiB".
-# A rollcall server tells V8 not to start a full garbage collection for every 64 MiB of buffers (agent/run/daemon/garbage-collector.ts),
+# A rollcall server tells V8 not to start a full garbage collection for every 64 MiB of buffers (agent/package/rollcall),
 # and keeps these buffers out of the old generation (proto/rpc/frames.ts).
 set -eu
 folder=$(mktemp -d)

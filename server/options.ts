@@ -1,3 +1,5 @@
+/** The settings of a server, and what it needs from its agent. */
+
 import type { Entry } from '../proto/raft/raft.ts';
 import type { Clock, Disk, Endpoint, Random, RuntimeFolder } from '../proto/runtime/host.ts';
 import type { Logger } from '../proto/runtime/logger.ts';

@@ -1,3 +1,8 @@
+/**
+ * The parts that a server has only while it belongs to a cluster: Raft with its storage, the tasks of the
+ * leader, and the monitoring of the quorum. `Replica` opens them in order, and stops them after a fault.
+ */
+
 import { dirname } from 'node:path';
 import { ExpectedError, isExpected, messageOf } from '../proto/errors.ts';
 import type { RaftMessage, ServerId } from '../proto/raft/raft.ts';
@@ -23,7 +28,7 @@ import type { SoftState } from './raft/core/ready.ts';
 import { findServers } from './raft/find-servers.ts';
 import { EntryFailure, outlineOf } from './state/fsm/entry-failure.ts';
 
-/** What these parts need from `Server`. */
+/** What `Replica` needs from `Server`. */
 export interface ReplicaServer {
   /** The clock of the host. The clock in the ports has the wall clock of the cluster. */
   readonly hostClock: Clock;

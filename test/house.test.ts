@@ -40,7 +40,8 @@ const mayImport: ReadonlyArray<readonly [from: RegExp, to: RegExp]> = [
 const orders = {
   agent:
     'no-debugger.ts program-files.ts startup-errors.ts gossip config logger.ts link local api run ui cli package',
-  server: 'host.ts gossip-view.ts state authority.ts events notify raft readiness.ts leader api server.ts',
+  server:
+    'host.ts gossip-view.ts state authority.ts events notify raft readiness.ts leader api options.ts replica.ts server.ts',
   'server/state': 'catalog fsm reads',
 };
 
@@ -55,7 +56,7 @@ const folderOf: Readonly<Record<string, RegExp>> = {
   'net-snmp': /^checks\/snmp\//,
   jose: /^server\/api\/acl\//,
   'openid-client': /^server\/api\/acl\/sso\/provider\.ts$/,
-  nodemailer: /^server\/notify\/receivers\/|^agent\/config\/kuma\/receivers\.ts$/,
+  nodemailer: /^server\/notify\/deliver\/receivers\/|^agent\/config\/kuma\/receivers\.ts$/,
   'sorted-btree': /^server\/state\/fsm\/kv\//,
   ws: /^(agent\/api\/http|proto\/remote)\//,
 };

@@ -68,15 +68,11 @@ export function isApprise(destination: NotifyDestination): boolean {
  * A template that is only a word is the name of a template at the service. The names are those of Apprise 1.9.
  */
 export function appriseReadsFile(url: string): boolean {
-  return url
-    .split(/[?&;]/)
-    .slice(1)
-    .some((pair) => {
-      const [name = '', ...value] = pair.split('=');
-      if (/template/i.test(name)) return !/^[\w-]*$/.test(value.join('='));
-      // A name that is percent-encoded could be any of them.
-      return /%|file\W*$|pgp(key|pub|prv)/i.test(name);
-    });
+  // Only the first `?` is a separator.
+  const query = /\?(.*)/s.exec(url)?.[1] ?? '';
+  return [...new URLSearchParams(query.replaceAll(';', '&'))].some(([name, value]) =>
+    /template/i.test(name) ? !/^[\w-]*$/.test(value) : /(?<!pro)file\W*$|pgp(key|pub|prv)/i.test(name),
+  );
 }
 
 /** Returns `the receiver NAME` or `the heartbeat`. */

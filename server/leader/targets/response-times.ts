@@ -78,7 +78,7 @@ export class ResponseTimes {
 
   /**
    * Whether a run has kept the timeout of its check, and follows the agent's last run after at least a third of
-   * the interval. Otherwise one stolen host could decide the mean.
+   * the interval. That limits the weight of a stolen host in the mean.
    */
   #isPossible(node: string, target: string, check: string, ageMs: number, ms: number): boolean {
     const row = this.#ports.state().fleet.targets.get(target);

@@ -225,7 +225,7 @@ export class Decider {
       this.deliveries.outboxes.get(queued.receiver)!.refresh({ ...queued, sequence: 0 });
     // The progress says what was notified. It must come after the notifications, in case only the first
     // commands are saved.
-    for (const each of updates.announcements) changes.addUpdate(...each);
+    for (const each of updates.subscriberUpdates) changes.addUpdate(...each);
     for (const prefix of ['progress', 'flap'] as const) {
       for (const [key, value] of updates[prefix]) {
         if (value === null) changes.remove(`${prefix}/${key}`);

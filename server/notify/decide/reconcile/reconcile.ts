@@ -156,9 +156,9 @@ export class Reconciler {
     const next = new Reconciler(setup);
     runAtOnce(next.load(setup.state, this.notified()));
     for (const [key, offset] of this.#seenOffsets) next.#seenOffsets.set(key, offset);
-    const { incident, progress, flap, announcements } = this.#updates;
-    for (const each of [...announcements, ...next.#updates.announcements.splice(0)])
-      next.#updates.announcements.push(each);
+    const { incident, progress, flap, subscriberUpdates } = this.#updates;
+    for (const each of [...subscriberUpdates, ...next.#updates.subscriberUpdates.splice(0)])
+      next.#updates.subscriberUpdates.push(each);
     for (const [name, { before, holder }] of incident)
       next.#updates.incident.set(name, { before, holder: holder && next.#incidents.get(holder.head)! });
     for (const [id, value] of progress)
@@ -299,7 +299,7 @@ export class Reconciler {
     if (copy) this.#problems.set(copy);
     else if (this.#progress.delete(id)) {
       this.#updates.progress.set(id, null);
-      this.#updates.announcements.push([endWithoutProblem(`problem ${id}`), `progress/${id}`]);
+      this.#updates.subscriberUpdates.push([endWithoutProblem(`problem ${id}`), `progress/${id}`]);
     }
   }
 
@@ -399,7 +399,7 @@ export class Reconciler {
         yield* pass.budget.spend(1);
         const addition = additionTo(pass, holder.incident, this.#heldKeys(holder.incident));
         if (addition !== null)
-          this.#updates.announcements.push([addition, `incident/${nameOf(holder.head)}`]);
+          this.#updates.subscriberUpdates.push([addition, `incident/${nameOf(holder.head)}`]);
       }
     }
     this.#alertKeys.clear();
@@ -525,7 +525,7 @@ export class Reconciler {
     // again.
     const isNews = kind !== 'changed' || incident.members[0]?.severity !== old?.incident.members[0]?.severity;
     if (incident.receiver === eventLogReceiver && isNews)
-      this.#updates.announcements.push([
+      this.#updates.subscriberUpdates.push([
         alertUpdate(pass, incident, kind === 'deleted', this.#heldKeys(incident)),
         `incident/${name}`,
       ]);
@@ -620,5 +620,5 @@ function costOfIncident({ members }: Incident): number {
 }
 
 function noUpdates(): RecordUpdates {
-  return { incident: new Map(), progress: new Map(), flap: new Map(), announcements: [] };
+  return { incident: new Map(), progress: new Map(), flap: new Map(), subscriberUpdates: [] };
 }

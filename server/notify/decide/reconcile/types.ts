@@ -170,7 +170,7 @@ export interface RecordUpdates {
   readonly progress: Map<string, Progress | null>;
   readonly flap: Map<string, Flap | null>;
   /** What subscribers must be told, in order, each with the key of the record with which it must be saved. */
-  readonly announcements: Array<readonly [SubscriberUpdate, record: string]>;
+  readonly subscriberUpdates: Array<readonly [SubscriberUpdate, record: string]>;
 }
 
 export interface Reconciled {

@@ -16,14 +16,14 @@ import { isBeforeLoss } from '../suppression/lost-history.ts';
 import { endOf, subscriberUpdateOf, suppressedText } from './event-content.ts';
 
 /**
- * Adds what subscribers do not know about the problem yet to `announcements`, and returns the progress that
+ * Adds what subscribers do not know about the problem yet to `subscriberUpdates`, and returns the progress that
  * says so.
  */
 export function addProblemUpdates(
   pass: Pass,
   problem: Problem,
   progress: Progress,
-  { announcements }: RecordUpdates,
+  { subscriberUpdates }: RecordUpdates,
 ): Progress {
   const { id, severity, ended, serviceName } = problem;
   const { announced } = progress;
@@ -60,14 +60,14 @@ export function addProblemUpdates(
   const { sinceWallMs, reopenedWallMs = sinceWallMs, healthyMs = 0 } = problem;
   const earlierMs = open?.earlierMs ?? reopenedWallMs - sinceWallMs - healthyMs;
   if (wasCritical)
-    announcements.push([
+    subscriberUpdates.push([
       subscriberUpdateOf(name, { ...problem, status: 'critical', output: '' }, 'critical', suppressed),
       record,
     ]);
   if (wasCritical || ended === null || open?.status !== severity)
-    announcements.push([subscriberUpdateOf(name, problem, severity, suppressed), record]);
+    subscriberUpdates.push([subscriberUpdateOf(name, problem, severity, suppressed), record]);
   if (ended !== null)
-    announcements.push([
+    subscriberUpdates.push([
       endOf(pass, name, problem, { sinceWallMs: sinceWallMs + earlierMs, healthyMs }),
       record,
     ]);

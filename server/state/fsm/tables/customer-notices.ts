@@ -1,7 +1,4 @@
-/**
- * The notices that editors post for customers on the status page. They are unrelated to the notices of
- * `server/notify/`, which are stored notifications.
- */
+/** The notices that editors post for customers on the status page. */
 import { z } from 'zod';
 import { boundedName, unixMs } from '../../../../proto/schema/bounded.ts';
 import {

@@ -51,6 +51,8 @@ test('a server names the commands for the right and the program that it lacks', 
 test.each([
   ['workflows://host/a/b?template=/etc/card.json', true],
   ['workflows://host/a/b?wrap=no;Template=card.json', true],
+  ['workflows://host/a/b?template=card?.json', true],
+  ['json://host/?%2BX-Profile=a', false],
   ['fcm://project/device?keyfile=key', true],
   ['mailto://u:p@example.com?pgpkey=/etc/key.asc', true],
   // biome-ignore lint/suspicious/noTemplateCurlyInString: this is a reference of rollcall
