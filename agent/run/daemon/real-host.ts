@@ -79,10 +79,8 @@ export async function openHost(
     enrollmentDialer: remoteNetwork,
     suspendedMs: measureSuspends(clock, () => uptime() * 1_000),
     checkHost,
-    ...(disk instanceof FallbackDisk && {
-      directDisk: new RealDisk(),
-      runtimeFolder: findRuntimeFolder(folder),
-    }),
+    ...(disk instanceof FallbackDisk && { directDisk: new RealDisk() }),
+    ...(config.dataDir !== null && { runtimeFolder: findRuntimeFolder(folder) }),
     bootId: await readBootId(prefixOf(config.hostRoot)),
     previousKill,
     limits: await findHostLimits(),

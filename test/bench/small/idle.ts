@@ -6,6 +6,7 @@
 import { execFile, execSync } from 'node:child_process';
 import { copyFileSync, mkdirSync, readFileSync, readlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { setTimeout as pause } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { privateMiB } from '../support/figures.ts';
 import type { Installed } from '../support/packages.ts';
@@ -90,6 +91,8 @@ export async function idle({ launcher, defaultChecks }: Installed, minutes: numb
   };
   const measure = async (role: string) => {
     const [{ pid, name }, traced] = [await startAgent(role), await startAgent(role)];
+    // strace would detach when the launcher script replaces itself with Node.js.
+    await pause(10_000);
     const syncs = countSyncs(traced.pid);
     const rates = await ratesPerDay(minutes, () => ({
       [`${role} agent, CPU time a day with its programs (s)`]: wholeCpuMs(pid) / 1_000,
