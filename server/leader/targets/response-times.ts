@@ -22,7 +22,7 @@ import { cronIntervalMs } from './detection-time.ts';
 const saveTimeoutMs = 2_000;
 /** Enough for three hours of 20,000 checks. Older batches are dropped. */
 const batchesMax = 120;
-const lastRunKeptMs = 86_400_000;
+const dueKeptMs = 86_400_000;
 
 type Ports = Pick<LeaderContext, 'id' | 'clock' | 'logger' | 'state'> & { readonly localRpc: Rpc };
 
@@ -32,8 +32,8 @@ export class ResponseTimes {
   readonly #collected = new Map<string, HourlyTimes[]>();
   /** For each agent, the number of the next time that it has not reported yet. */
   readonly #reported = new Map<string, { readonly runId: string; readonly next: number }>();
-  /** For each agent and `targetCheckId`, when the last run that counts has ended, on the monotonic clock. */
-  readonly #lastRunsMs = new Map<string, number>();
+  /** For each agent and `targetCheckId`, when the next run is due at the highest rate, on the monotonic clock. */
+  readonly #dueMs = new Map<string, number>();
   /** The batches that the leader has not confirmed yet. */
   readonly #batches: TimesBatch[] = [];
   #batchCount = 0;
@@ -77,8 +77,8 @@ export class ResponseTimes {
   }
 
   /**
-   * Whether a run has kept the timeout of its check, and follows the agent's last run after at least a third of
-   * the interval. That limits the weight of a stolen host in the mean.
+   * Whether a run has kept the timeout of its check, and the agent has not reported too many: two for each
+   * interval, and three at once, as after a restart. That limits the weight of a stolen host in the mean.
    */
   #isPossible(node: string, target: string, check: string, ageMs: number, ms: number): boolean {
     const row = this.#ports.state().fleet.targets.get(target);
@@ -87,10 +87,10 @@ export class ResponseTimes {
     if (definition === undefined || ms > definition.timeoutMs) return false;
     const key = `${node}\0${targetCheckId(target, check)}`;
     const endedMs = this.#ports.clock.nowMs() - ageMs;
-    const earliestMs =
-      (this.#lastRunsMs.get(key) ?? Number.NEGATIVE_INFINITY) + (definition.intervalMs || cronIntervalMs) / 3;
-    if (endedMs < earliestMs) return false;
-    this.#lastRunsMs.set(key, endedMs);
+    const intervalMs = definition.intervalMs || cronIntervalMs;
+    const dueMs = Math.max(endedMs, this.#dueMs.get(key) ?? endedMs);
+    if (dueMs > endedMs + intervalMs) return false;
+    this.#dueMs.set(key, dueMs + intervalMs / 2);
     return true;
   }
 
@@ -115,8 +115,7 @@ export class ResponseTimes {
   async #save(): Promise<void> {
     const { id, clock, logger, state, localRpc } = this.#ports;
     for (const node of this.#reported.keys()) if (!state().catalog.node(node)) this.#reported.delete(node);
-    for (const [key, endedMs] of this.#lastRunsMs)
-      if (clock.nowMs() - endedMs > lastRunKeptMs) this.#lastRunsMs.delete(key);
+    for (const [key, dueMs] of this.#dueMs) if (clock.nowMs() - dueMs > dueKeptMs) this.#dueMs.delete(key);
     const entries = [...this.#collected.values()].flat();
     this.#collected.clear();
     while (entries.length > 0) {

@@ -122,7 +122,7 @@ test('times above the timeout, and more runs than the interval allows, are dropp
   receive('b', [[0, 30_001]]);
   receive('b', Array(300).fill([0, 27]));
   receive('b', [[60_000, 7_800]]);
-  expect(await points(hourMs)).toEqual([[midnightMs, 7, 12, 27]]);
+  expect(await points(hourMs)).toEqual([[midnightMs, 7, 17, 27]]);
 });
 
 test('35 days and 400 days are kept, also if the clock was years ahead', async () => {
