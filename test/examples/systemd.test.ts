@@ -36,6 +36,7 @@ test.for<[string, string, boolean]>([
   ['--data-dir data --config etc', 'node_name: a\nserver: true', true],
   ['-c etc/agent.yaml', '{"node_name":"a","server":true}', true],
   ['--config=etc', 'server: true', true],
+  ['--data-dir .', 'server: true', true],
   ['--server', '', true],
 ])('the launcher script chooses the flags for `agent %s` with %j', async ([options, config, isServer], t) => {
   skipWithoutLinux(t);
@@ -45,6 +46,7 @@ test.for<[string, string, boolean]>([
   writeFileSync(`${cwd}/node`, '#!/bin/sh\necho "$MALLOC_MMAP_THRESHOLD_" "$@"', { mode: 0o755 });
   mkdirSync(`${cwd}/etc`);
   writeFileSync(`${cwd}/etc/agent.yaml`, config);
+  cpSync(`${cwd}/etc`, `${cwd}/config`, { recursive: true });
   const { stdout } = await promisify(execFile)('./rollcall', ['agent', ...options.split(' ')], { cwd });
   expect(stdout).toContain([mallocEnvOfService().MALLOC_MMAP_THRESHOLD_, ...nodeFlagsOf(isServer)].join(' '));
   expect(stdout).toContain(`main.js agent ${options}\n`);

@@ -71,7 +71,9 @@ export function appriseReadsFile(url: string): boolean {
   // Only the first `?` is a separator.
   const query = /\?(.*)/s.exec(url)?.[1] ?? '';
   return [...new URLSearchParams(query.replaceAll(';', '&'))].some(([name, value]) =>
-    /template/i.test(name) ? !/^[\w-]*$/.test(value) : /(?<!pro)file\W*$|pgp(key|pub|prv)/i.test(name),
+    /template/i.test(name)
+      ? !/^[\w-]*$/.test(value)
+      : /(?<!pro)file\W*$|pgp(key|pub|prv)/.test(name.toLowerCase()),
   );
 }
 

@@ -85,9 +85,10 @@ export class ResponseTimes {
     const checks = (row && parsedOrNull('targets', row)?.checks) ?? [];
     const definition = checks.find((each) => each.definition.id === check)?.definition;
     if (definition === undefined || ms > definition.timeoutMs) return false;
-    const key = `${node}\0${targetCheckId(target, check)}`;
-    const endedMs = this.#ports.clock.nowMs() - ageMs;
     const intervalMs = definition.intervalMs || cronIntervalMs;
+    // The runs at an earlier, longer interval must not hold back those at the new one.
+    const key = `${node}\0${targetCheckId(target, check)}\0${intervalMs}`;
+    const endedMs = this.#ports.clock.nowMs() - ageMs;
     const dueMs = Math.max(endedMs, this.#dueMs.get(key) ?? endedMs);
     if (dueMs > endedMs + intervalMs) return false;
     this.#dueMs.set(key, dueMs + intervalMs / 2);

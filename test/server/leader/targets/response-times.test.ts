@@ -125,6 +125,16 @@ test('times above the timeout, and more runs than the interval allows, are dropp
   expect(await points(hourMs)).toEqual([[midnightMs, 7, 17, 27]]);
 });
 
+test('the times count at once after the interval of a check has been shortened', async () => {
+  const { harness, add, receive, points } = started();
+  harness.define({ targets: [{ name: 'shop', checks: [{ ...checks[0], interval: '24h' }] }] });
+  receive('a', [[0, 10]]);
+  add();
+  harness.pass(60);
+  receive('a', [[0, 30]]);
+  expect(await points(hourMs)).toEqual([[midnightMs, 10, 20, 30]]);
+});
+
 test('35 days and 400 days are kept, also if the clock was years ahead', async () => {
   const { harness, times, report, points } = started();
   harness.pass(60);
