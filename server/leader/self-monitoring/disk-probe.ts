@@ -1,6 +1,6 @@
 /**
  * Tests a server's disk with a small write. While nothing is written to the Raft log, a hanging disk would
- * otherwise go unnoticed. To spare SD cards, most probes of an idle server only open the file, which finds a
+ * otherwise go unnoticed. To spare SD cards, a probe of an idle server only opens the file, which finds a
  * file system that is read-only or gone.
  */
 import { messageOf } from '../../../proto/errors.ts';
@@ -15,8 +15,6 @@ export const diskTimeoutMs = 5_000;
 /** A write that takes longer than `slowMs` is logged, at most once in `logEveryMs`. */
 const slowMs = 500;
 const logEveryMs = 600_000;
-/** How long an idle server writes nothing after a good probe. The next probe follows within 5 s. */
-const idleMs = 55_000;
 export const slowDiskAdvice =
   'Move data_dir to a faster disk. If the leader changes often, raise `performance.raft_multiplier` on all servers.';
 const hanging: Result = {
@@ -30,7 +28,7 @@ export class DiskProbe {
   readonly #folder: string;
   readonly #logger: Logger;
   #isTooSlow = false;
-  #nextWriteMs = Number.NEGATIVE_INFINITY;
+  #hasFailed = false;
   #loggedMs = Number.NEGATIVE_INFINITY;
   /**
    * The probe in progress. It is reused until its write has finished, so that writes do not pile up on a
@@ -50,13 +48,15 @@ export class DiskProbe {
     return this.#isTooSlow;
   }
 
-  /** Probes the disk. Resolves within `diskTimeoutMs`, and never rejects. */
+  /**
+   * Probes the disk. With `isIdle`, it writes only if the last probe has failed. Resolves within
+   * `diskTimeoutMs`, and never rejects.
+   */
   run(isIdle = false): Promise<Result> {
-    if (!isIdle) this.#nextWriteMs = Number.NEGATIVE_INFINITY;
     this.#pending ??= new Promise<Result>((resolve) => {
       const timer = afterRunning(this.#clock, diskTimeoutMs, () => resolve(hanging));
       const slow = afterRunning(this.#clock, slowMs, () => this.#logSlowWrite());
-      void this.#examine().then((result) => {
+      void this.#examine(!isIdle || this.#hasFailed).then((result) => {
         timer.cancel();
         slow.cancel();
         this.#pending = null;
@@ -64,7 +64,7 @@ export class DiskProbe {
       });
     }).then((result) => {
       this.#isTooSlow = result === hanging;
-      if (result.problem !== '') this.#nextWriteMs = Number.NEGATIVE_INFINITY;
+      this.#hasFailed = result.problem !== '';
       return result;
     });
     return this.#pending;
@@ -78,9 +78,7 @@ export class DiskProbe {
     );
   }
 
-  async #examine(): Promise<Result> {
-    const writes = this.#clock.nowMs() >= this.#nextWriteMs;
-    if (writes) this.#nextWriteMs = this.#clock.nowMs() + idleMs;
+  async #examine(writes: boolean): Promise<Result> {
     // Read the free space if possible. Some file systems do not report their size.
     const space = (await this.#disk.space?.(this.#folder).catch(() => null)) ?? null;
     try {

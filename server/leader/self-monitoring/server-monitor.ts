@@ -42,7 +42,8 @@ export class ServerMonitor {
     if (isWaiting())
       throw new ExpectedError('NO_LEADER', 'this server is still waiting for the other servers');
     const { lastIndex } = consensus.raftNode.status();
-    const isIdle = period !== '' && lastIndex === this.#lastIndex;
+    // An idle server still saves `last-leader.json` at least once a minute, which tests the disk well enough.
+    const isIdle = period !== '' && lastIndex === this.#lastIndex && consensus.lastLeader.isSavedToDisk;
     this.#lastIndex = lastIndex;
     const { problem, space } = await this.#disk.run(isIdle);
     const ofRaft = consensus.isDamaged ? 'its Raft log is corrupt' : consensus.raftNode.halted?.message;

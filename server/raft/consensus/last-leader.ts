@@ -45,6 +45,7 @@ export class LastLeader {
   readonly #logId: string;
   readonly #runtime: RuntimeFolder | undefined;
   #isNameDurable = false;
+  #isSavedToDisk = false;
   #moment: LeaderMoment = { wallMs: 0, clusterMs: 0, bootOffset: null };
   /** The last pause of this process, for example by SIGSTOP, on the monotonic clock. */
   pause: { readonly fromMs: number; readonly untilMs: number } | null = null;
@@ -78,6 +79,11 @@ export class LastLeader {
     return this.#moment;
   }
 
+  /** Whether the newest save to the disk has finished without an error. */
+  get isSavedToDisk(): boolean {
+    return this.#isSavedToDisk;
+  }
+
   /** Updates and saves the time in the background until `signal` aborts. */
   async follow(clock: Clock, raftNode: LeaderSource, signal: AbortSignal): Promise<void> {
     let savedMs = Number.NEGATIVE_INFINITY;
@@ -88,7 +94,8 @@ export class LastLeader {
       // The next save to disk must also be in time.
       const mayCopy = raftNode.leadsAlone && savedMs - onDiskMs < diskSaveMsMax - saveEveryMs - intervalMs;
       if (mayCopy && (await this.#saveCopy())) return;
-      if (await this.#saveToDisk()) onDiskMs = savedMs;
+      await this.#saveToDisk();
+      if (this.#isSavedToDisk) onDiskMs = savedMs;
     };
     await every({ clock, signal, intervalMs }, () => {
       if (clock.nowMs() - ranMs > intervalMs + pauseMsMin)
@@ -124,18 +131,15 @@ export class LastLeader {
     );
   }
 
-  /**
-   * Returns false after an error. An outdated or damaged file only makes more time count as leaderless, and
-   * other code reports a failing disk.
-   */
-  async #saveToDisk(): Promise<boolean> {
+  async #saveToDisk(): Promise<void> {
+    this.#isSavedToDisk = false;
     try {
       await overwriteJson(this.#disk, this.#path, this.#content, { create: true, durable: true });
       if (!this.#isNameDurable) await this.#disk.syncFolder(dirname(this.#path));
       this.#isNameDurable = true;
-      return true;
+      this.#isSavedToDisk = true;
     } catch {
-      return false;
+      // An outdated or damaged file only makes more time count as leaderless. The disk probe reports the error.
     }
   }
 }

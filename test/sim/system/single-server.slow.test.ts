@@ -19,7 +19,7 @@ async function start(idleMs: number) {
   return { system, clock: system.clock, server: system.servers[0]!, evidenceOf };
 }
 
-test('an idle server writes to each of three files about once a minute, and to no other', async () => {
+test('an idle server writes to each of two files about once a minute, and to no other', async () => {
   const { clock, server } = await start(120_000);
   const writes: Record<string, number> = {};
   server.host.disk.onOperation = ({ name, path }) => {
@@ -28,7 +28,7 @@ test('an idle server writes to each of three files about once a minute, and to n
   };
   await clock.settleFor(600_000);
   const once = expect.toBeOneOf([10, 11]);
-  expect(writes).toEqual({ 'last-leader.json': once, 'run-history.json': once, 'write-test': once });
+  expect(writes).toEqual({ 'last-leader.json': once, 'run-history.json': once });
 });
 
 const idleTimesMs = [130_000, 150_000, 170_000];
@@ -73,3 +73,18 @@ test('a server without a battery for its clock knows how long it was off, once N
   expect(Absence).toBe('host_crashed');
   expect(AbsentMs! - 40_000).toSatisfy((earlyMs) => earlyMs >= 0 && earlyMs <= 61_000);
 });
+
+test.each(idleTimesMs)(
+  'if writes fail after %i ms, the disk probe writes within a minute',
+  async (idleMs) => {
+    const { clock, server } = await start(idleMs);
+    let isProbed = false;
+    server.host.disk.onOperation = ({ name, path }) => {
+      if (name !== 'write') return;
+      isProbed ||= path.endsWith('/write-test');
+      throw new Error('EIO');
+    };
+    await clock.settleFor(61_000);
+    expect(isProbed).toBe(true);
+  },
+);
