@@ -34,7 +34,8 @@ export function nodeFlagsOf(isServer: boolean, checkout = ownCheckout): string[]
   );
   // Older versions of Node.js than that of the packages lack some flags.
   const isKnown = (flag: string) =>
-    Number.parseInt(process.versions.node, 10) >= 24 || !/^--(external-memory|memory-saver)/.test(flag);
+    Number.parseInt(process.versions.node, 10) >= 24 ||
+    !/^--(external-memory|memory-saver|flush-code|bytecode-old-time)/.test(flag);
   return [...lines].flatMap(([, words]) => words!.split(' ')).filter(isKnown);
 }
 
