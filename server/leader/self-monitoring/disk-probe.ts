@@ -1,7 +1,7 @@
 /**
  * Tests a server's disk with a small write. While nothing is written to the Raft log, a hanging disk would
  * otherwise go unnoticed. To spare SD cards, a probe of an idle server only opens the file, which finds a
- * file system that is read-only or gone.
+ * file system that is read-only or gone. The probe writes again if a save of `last-leader.json` fails or hangs.
  */
 import { messageOf } from '../../../proto/errors.ts';
 import type { Clock, Disk } from '../../../proto/runtime/host.ts';

@@ -1,7 +1,7 @@
 /**
  * Lets the leader test whether it could record an event, without writing to Raft. Merely having a leader does
  * not prove that, because Raft's heartbeats are small and need no disk. A round of probes succeeds if
- * - the leader and a majority of the voters have exchanged a large message and written to their disks, and
+ * - the leader and a majority of the voters have exchanged a large message and passed their disk probes, and
  * - all entries that were in the Raft log at the previous round have been applied.
  *
  * The cluster counts as making progress after two consecutive successful rounds within one term.

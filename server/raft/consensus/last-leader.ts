@@ -139,7 +139,7 @@ export class LastLeader {
       this.#isNameDurable = true;
       this.#isSavedToDisk = true;
     } catch {
-      // An outdated or damaged file only makes more time count as leaderless. The disk probe reports the error.
+      // An outdated or damaged file only makes more time count as leaderless. The disk probe tests the disk now.
     }
   }
 }

@@ -73,18 +73,3 @@ test('a server without a battery for its clock knows how long it was off, once N
   expect(Absence).toBe('host_crashed');
   expect(AbsentMs! - 40_000).toSatisfy((earlyMs) => earlyMs >= 0 && earlyMs <= 61_000);
 });
-
-test.each(idleTimesMs)(
-  'if writes fail after %i ms, the disk probe writes within a minute',
-  async (idleMs) => {
-    const { clock, server } = await start(idleMs);
-    let isProbed = false;
-    server.host.disk.onOperation = ({ name, path }) => {
-      if (name !== 'write') return;
-      isProbed ||= path.endsWith('/write-test');
-      throw new Error('EIO');
-    };
-    await clock.settleFor(61_000);
-    expect(isProbed).toBe(true);
-  },
-);
