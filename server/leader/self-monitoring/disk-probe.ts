@@ -27,8 +27,7 @@ export class DiskProbe {
   readonly #clock: Clock;
   readonly #folder: string;
   readonly #logger: Logger;
-  #isTooSlow = false;
-  #hasFailed = false;
+  #problem = '';
   #loggedMs = Number.NEGATIVE_INFINITY;
   /**
    * The probe in progress. It is reused until its write has finished, so that writes do not pile up on a
@@ -45,7 +44,12 @@ export class DiskProbe {
 
   /** Whether the newest probe has not finished within `diskTimeoutMs`. */
   get isTooSlow(): boolean {
-    return this.#isTooSlow;
+    return this.#problem === hanging.problem;
+  }
+
+  /** What the newest probe has found, such as `it cannot write to data_dir (EIO)`; '' if the disk works. */
+  get problem(): string {
+    return this.#problem;
   }
 
   /**
@@ -56,15 +60,14 @@ export class DiskProbe {
     this.#pending ??= new Promise<Result>((resolve) => {
       const timer = afterRunning(this.#clock, diskTimeoutMs, () => resolve(hanging));
       const slow = afterRunning(this.#clock, slowMs, () => this.#logSlowWrite());
-      void this.#examine(!isIdle || this.#hasFailed).then((result) => {
+      void this.#examine(!isIdle || this.#problem !== '').then((result) => {
         timer.cancel();
         slow.cancel();
         this.#pending = null;
         resolve(result);
       });
     }).then((result) => {
-      this.#isTooSlow = result === hanging;
-      this.#hasFailed = result.problem !== '';
+      this.#problem = result.problem;
       return result;
     });
     return this.#pending;

@@ -333,14 +333,14 @@ export class QuorumAlarm {
     this.#lastPeriod = period;
     const advice =
       'All servers are alive in gossip. Check their disks, and the firewall and the MTU between their RPC ports.';
-    const slowDisk = this.#disk.isTooSlow
+    const diskProblem = this.#disk.isTooSlow
       ? `The disk of server ${this.#name()} is slow: a write takes more than ${diskTimeoutMs / 1_000} s. ${slowDiskAdvice}`
-      : '';
+      : this.#disk.problem && `Server ${this.#name()} does not work: ${this.#disk.problem}.`;
     const context =
       cause ??
       (isWaiting()
         ? `Server ${this.#name()} has started and cannot reach enough other servers for a quorum. Start them. If they run and reach each other, they still notify failures.`
-        : `${this.#describeMinority()} ${slowDisk || (alerts.length === 0 ? advice : '')}`.trim());
+        : `${this.#describeMinority()} ${diskProblem || (alerts.length === 0 ? advice : '')}`.trim());
     return { incident, alerts, total: alerts.length, createdWallMs, context };
   }
 

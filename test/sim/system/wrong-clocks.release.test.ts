@@ -325,7 +325,10 @@ test.each([1, 3])(
     for (const { host } of system.servers) host.shiftWallClock(-2 * hourMs);
     await clock.settleFor(90_000);
     expect(['a1', 'interval', 'schedule'].flatMap((node) => pagedAfter(node, 0))).toEqual([]);
-    expect(statements(system)).toMatch(/Gone for (8|9|1[0-4]) s: the host lost power/);
+    // A single server saves the time to its disk only once a minute, and other servers every 5 s.
+    const goneSeconds = Number(/Gone for (\d+) s: the host lost power/.exec(statements(system))?.[1]);
+    expect(goneSeconds).toBeGreaterThanOrEqual(8);
+    expect(goneSeconds).toBeLessThanOrEqual(8 + (servers === 1 ? 61 : 6));
     expect(statements(system)).not.toMatch(/\d h\b/);
   },
 );

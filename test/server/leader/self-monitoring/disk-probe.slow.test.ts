@@ -15,20 +15,20 @@ const faults = {
 };
 
 test.each([
-  ['fail', 1, ['quorum_lost', 'quorum_back']],
-  ['hang', 1, ['quorum_lost', 'quorum_back']],
-  ['hang', 3, ['firing _server_voter', 'resolved _server_voter']],
+  ['fail', 1, ['quorum_lost', 'quorum_back'], 'Server s1 does not work: it cannot write to data_dir (EIO).'],
+  ['hang', 1, ['quorum_lost', 'quorum_back'], 'The disk of server s1 is slow'],
+  ['hang', 3, ['firing _server_voter', 'resolved _server_voter'], 'a write to data_dir takes more than 5 s'],
 ] as const)(
-  'if writes %s on one of %i idle servers, receivers are told',
-  async (fault, servers, expected) => {
-    const { leader, followers, wait, told } = await startSystem(servers);
+  'if writes %s on one of %i idle servers, people are told why',
+  async (fault, servers, kinds, why) => {
+    const { leader, followers, wait, told, received } = await startSystem(servers);
     const { disk } = (followers[0] ?? leader).host;
     await wait(120);
     faults[fault](disk, true);
     await wait(150);
-    expect(told()).toEqual([expected[0]]);
+    expect(received()).toMatchObject([{ text: expect.stringContaining(why) }]);
     faults[fault](disk, false);
     await wait(150);
-    expect(told()).toEqual(expected);
+    expect(told()).toEqual(kinds);
   },
 );
