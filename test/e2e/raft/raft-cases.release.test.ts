@@ -46,7 +46,10 @@ test('a partitioned leader steps down and removes its uncommitted entries', asyn
   const next = await cluster.leader(others);
   expect(Number((await cluster.raft(next))!.term)).toBeGreaterThan(Number(term));
   await cluster.writeUntilDone(next, 'kept');
-  await until('the old leader has stepped down', async () => (await cluster.raft(old))?.state === 'Follower');
+  // It is a follower only until its election timeout, and then asks for pre-votes in vain.
+  await until('the old leader has stepped down', async () =>
+    /Follower|PreCandidate/.test((await cluster.raft(old))?.state ?? ''),
+  );
   expect(await first).toMatchObject(unknown);
   await cluster.converge();
   expect(await cluster.effectCounts(tag)).toEqual([0, 0, 0, 0, 0]);
