@@ -93,7 +93,8 @@ step('a second run proposes nothing, and a third only a new site', async () => {
     '/root/fleet.yaml',
     'fleet_checks: [{id: host-site, http: "http://127.0.0.2/", header: {Host: [fleet.example]}, interval: 1h}]',
   );
-  await host.run('rollcall apply fleet.yaml && systemctl restart nginx');
+  // In the other order, the first run of the new check could find nginx stopped.
+  await host.run('systemctl restart nginx && rollcall apply fleet.yaml');
   await expect.poll(() => host.run('cat /var/lib/rollcall/local/applied.state.json')).toContain('host-site');
   await saveChecks();
   ids.push('http-new.example');
