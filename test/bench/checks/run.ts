@@ -123,8 +123,9 @@ async function start(product: string, at: number): Promise<Started> {
   }
   const failing = async () => {
     const response = await fetch(`http://127.0.0.1:${agent.port}/v1/agent/checks`);
-    const rows = Object.values((await response.json()) as Record<string, { Status: string }>);
-    return checks.length - rows.filter(({ Status }) => Status === 'passing').length;
+    const rows = (await response.json()) as Record<string, { Status: string }>;
+    // The agent can have further checks, about itself.
+    return checks.filter(({ name }) => rows[name]?.Status !== 'passing').length;
   };
   return { program: agent.program, failing };
 }
