@@ -75,6 +75,10 @@ function subscribe({ url }: TestAgent): readonly HealthEvent[] {
   const command = spawn(process.execPath, [program, ...args], { stdio: ['ignore', 'pipe', 'inherit'] });
   onTestFinished(() => void command.kill('SIGKILL'));
   const events: HealthEvent[] = [];
-  createInterface(command.stdout).on('line', (line) => events.push(JSON.parse(line)));
+  createInterface(command.stdout).on('line', (line) => {
+    const record = JSON.parse(line);
+    // On a slow machine, the stream can be idle for long enough to report its position.
+    if (!('Position' in record)) events.push(record);
+  });
   return events;
 }
