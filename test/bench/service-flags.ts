@@ -27,16 +27,20 @@ export function nodeFlagsOfService(checkout = ownCheckout): string[] {
 }
 
 /** Returns the flags that the launcher script of the packages gives a server, or another agent. */
-export function nodeFlagsOf(isServer: boolean, checkout = ownCheckout): string[] {
+export function launcherFlagsOf(isServer: boolean, checkout = ownCheckout): string[] {
   const launcher = readFileSync(join(checkout, 'agent/package/rollcall'), 'utf8');
   const lines = launcher.matchAll(
     new RegExp(`^(?:common|${isServer ? 'server' : 'client'})_flags='(.*)'$`, 'gm'),
   );
-  // Older versions of Node.js than that of the packages lack some flags.
+  return [...lines].flatMap(([, words]) => words!.split(' '));
+}
+
+/** Like `launcherFlagsOf`, but without the flags that an older Node.js than that of the packages lacks. */
+export function nodeFlagsOf(isServer: boolean, checkout = ownCheckout): string[] {
   const isKnown = (flag: string) =>
     Number.parseInt(process.versions.node, 10) >= 24 ||
     !/^--(external-memory|memory-saver|flush-code|bytecode-old-time)/.test(flag);
-  return [...lines].flatMap(([, words]) => words!.split(' ')).filter(isKnown);
+  return launcherFlagsOf(isServer, checkout).filter(isKnown);
 }
 
 /** The variables of the service that change the memory of an agent. */

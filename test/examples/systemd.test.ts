@@ -6,8 +6,8 @@ import { Command } from 'commander';
 import { expect, onTestFinished, test } from 'vitest';
 import { requestOf, withAgentFlags } from '../../agent/cli/commands/agent.ts';
 import {
+  launcherFlagsOf,
   mallocEnvOfService,
-  nodeFlagsOf,
   nodeFlagsOfService,
   serviceCommand,
 } from '../bench/service-flags.ts';
@@ -48,7 +48,9 @@ test.for<[string, string, boolean]>([
   writeFileSync(`${cwd}/etc/agent.yaml`, config);
   cpSync(`${cwd}/etc`, `${cwd}/config`, { recursive: true });
   const { stdout } = await promisify(execFile)('./rollcall', ['agent', ...options.split(' ')], { cwd });
-  expect(stdout).toContain([mallocEnvOfService().MALLOC_MMAP_THRESHOLD_, ...nodeFlagsOf(isServer)].join(' '));
+  expect(stdout).toContain(
+    [mallocEnvOfService().MALLOC_MMAP_THRESHOLD_, ...launcherFlagsOf(isServer)].join(' '),
+  );
   expect(stdout).toContain(`main.js agent ${options}\n`);
   expect(stdout).toContain(' --disable-sigusr1 ');
 });
