@@ -61,6 +61,8 @@ export default defineConfig({
           name: 'quick',
           include: ['test/**/*.test.ts'],
           exclude: [...slow, realProcesses, release],
+          // Fewer garbage collections save about 4 % of the time on Node.js 20.
+          execArgv: ['--max-semi-space-size=64'],
           ...inSharedWorkers,
         },
       },
