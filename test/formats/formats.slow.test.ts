@@ -14,20 +14,7 @@ import { ownRelease, pathIn, releasesWith } from './releases.ts';
  * Changes since the previous release that break a rule and are still safe, each as the failing test prints
  * it, without the advice in parentheses. Give the reason in a comment. Empty this list after a release.
  */
-const acceptedChanges: readonly string[] = [
-  // The leader writes `Announcement.Title` only from command level 5 on (`titleLevel`).
-  'Raft command notify.save: + .announcements[].Title?: string',
-  // The leader writes `Member.warning` only from command level 5 on (`warningsLevel`).
-  'Raft entry packed member of an incident: + [5].addedClusterMs: null',
-  'Raft entry packed member of an incident: + [5].addedClusterMs: number',
-  'Raft entry packed member of an incident: + [5].endsAfterMs: number',
-  'Raft entry packed member of an incident: + [5].findings: array',
-  'Raft entry packed member of an incident: + [5].findings[]: string',
-  'Raft entry packed member of an incident: + [5].improvedClusterMs?: number',
-  'Raft entry packed member of an incident: + [5]: object',
-  // This is `Announcement.Title` again.
-  'Raft entry packed notify.save: + .announcements[][6]: string',
-];
+const acceptedChanges: readonly string[] = [];
 
 const releases = releasesWith('formats.txt');
 const descriptionOf = (release: string) =>
