@@ -33,7 +33,7 @@ import { snapshotBytes } from '../../../../proto/runtime/store/snapshot-file.ts'
 import { encodeState, viewState } from '../../../../server/state/fsm/snapshot.ts';
 import { rollcall } from '../harness.ts';
 
-const fixture = readFileSync(new URL('../../../fixtures/releases/1.0.0/server.backup', import.meta.url));
+const fixture = readFileSync(new URL('../../../fixtures/releases/1.4.0/server.backup', import.meta.url));
 const original = await withoutServerAddresses((await unpackBackup(fixture))!);
 const oldConfig = original.configDir;
 const accounts = new Accounts();
