@@ -18,8 +18,13 @@ export const consulRevision = `rollcall-${programVersion}`;
  * `supported` by one and gives the new command or key that level. The cluster has a level too, and refuses
  * everything above it. The cluster's level rises when an upgrade is finalized, so until then servers can go
  * back to the previous release. See docs/internals/formats.md.
+ *
+ * `oldest` is the level of release 1.4. This program lacks the rules of lower levels, and refuses their data.
  */
-export const commandLevels: { readonly supported: number } = { supported: 5 };
+export const commandLevels: { readonly oldest: number; readonly supported: number } = {
+  oldest: 5,
+  supported: 5,
+};
 
 /**
  * Compares two versions for sorting, oldest first. A prerelease such as `1.0.0-rc.2` is older than `1.0.0`.
@@ -38,6 +43,11 @@ export function compareVersions(a: string, b: string): number {
  */
 export const earlyFormatAdvice =
   'an early development version wrote it, and only that version can read it. To keep your definitions and keys, run that version with this data, and save them with `rollcall export > definitions.yaml` and `rollcall kv export > keys.json`. Then set up a new cluster with empty data directories, and run `rollcall apply definitions.yaml` and `rollcall kv import @keys.json`';
+
+/** Returns the message that refuses data below `commandLevels.oldest`. `subject` names that data. */
+export function oldDataText(subject: string): string {
+  return `${subject} is too old for rollcall ${programVersion}, because it was written before the upgrade to 1.4 was finalized. Run the cluster with rollcall 1.4, and run \`rollcall operator finalize-upgrade\` and \`rollcall backup\`. Then restore that backup with ${programVersion}`;
+}
 
 /** Returns the message that refuses something new, such as a command, while an upgrade is not finalized. */
 export function notFinalizedText(subject: string): string {

@@ -1,6 +1,7 @@
 /**
  * Runs this version with the files that each release has written (`npm run fixtures`), and checks that
- * nothing is lost.
+ * nothing is lost. The files in `1.4.0-from-1.3` are from a cluster that began with 1.3.0 and had open problems.
+ * It was then upgraded to 1.4.0 (`not-finalized.*`), was finalized (`old-entries.*`), and took a Raft snapshot.
  */
 import { execFileSync } from 'node:child_process';
 import { createPrivateKey, X509Certificate } from 'node:crypto';
@@ -90,9 +91,8 @@ describe.each(releases)('the files of release %s', (release) => {
     await expect.poll(() => contentOf(server)).toMatchObject(expected.content);
 
     // The cluster has the command level of the backup until the upgrade is finalized.
-    const savedLevel = parseDescription(readFileSync(pathIn(release, 'formats.txt'), 'utf8')).get(
-      'command level',
-    );
+    const formats = readFileSync(pathIn(release.replace(/-.*/, ''), 'formats.txt'), 'utf8');
+    const savedLevel = parseDescription(formats).get('command level');
     const upgrade = () => request(server, 'GET', 'status/upgrade');
     await expect.poll(upgrade).toMatchObject({ Finalized: Number(savedLevel) === commandLevels.supported });
     expect(await server.runInProcess('operator', 'finalize-upgrade')).toMatch(/^0 /);
@@ -106,6 +106,49 @@ describe.each(releases)('the files of release %s', (release) => {
     await expect.poll(() => server.runInProcess('operator', 'raft', 'list-peers')).toContain('leader');
     expect(await server.run('snapshot', 'restore', pathIn(release, 'snapshot.snap'))).toMatch(/^0 /);
     expect(await contentOf(server)).toMatchObject(expected.content);
+  });
+});
+
+describe('a cluster that began with 1.3', () => {
+  const fixture = (file: string) => pathIn('1.4.0-from-1.3', file);
+  const advice = /too old .* rollcall 1\.4, .*finalize-upgrade.* restore that backup .* Nothing was changed/;
+  const checksums = ({ home }: EnrolledHost) =>
+    execFileSync('sh', ['-c', 'find . | sort; find . -type f -exec sha256sum {} + | sort'], {
+      cwd: home,
+    }).toString();
+
+  test.each(['not-finalized', 'old-entries'])(
+    'a server refuses %s.tar.gz, and changes nothing',
+    async (name) => {
+      const server = await hosts.add('server');
+      mkdirSync(server.home);
+      execFileSync('tar', ['-xzf', fixture(`${name}.tar.gz`), '-C', server.home, '--no-same-owner']);
+      const { home } = JSON.parse(readFileSync(fixture('expected.json'), 'utf8')).hosts.server;
+      const config = 'etc/enrollment.yaml';
+      writeFileSync(`${server.home}/${config}`, server.read(config).replaceAll(home, server.home));
+      const before = checksums(server);
+      expect(await server.start().ended).toBe(78);
+      expect(server.log()).toMatch(advice);
+      expect(await server.runInProcess('validate', `${server.home}/etc`)).toMatch(advice);
+      expect(checksums(server)).toBe(before);
+    },
+  );
+
+  test('a backup or snapshot from before the finalization is refused', async () => {
+    const server = await hosts.add('new-server');
+    const restored = await server.runInProcess('restore', fixture('not-finalized.backup'), ...server.flags);
+    expect(restored).toMatch(advice);
+    expect(existsSync(server.home)).toBe(false);
+    expect(await server.runInProcess('snapshot', 'restore', fixture('not-finalized.snap'))).toMatch(advice);
+  });
+
+  test('the backup of a server with old entries is restored, with its open problems', async () => {
+    const server = await hosts.add('new-server');
+    expect(await server.run('restore', fixture('old-entries.backup'), ...server.flags)).toMatch(/^0 /);
+    server.start();
+    const { content }: Expected = JSON.parse(readFileSync(fixture('expected.json'), 'utf8'));
+    await expect.poll(() => contentOf(server)).toMatchObject(content);
+    expect(await server.runInProcess('problems')).toContain('nas/raid');
   });
 });
 

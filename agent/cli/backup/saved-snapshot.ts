@@ -3,6 +3,7 @@ import { Readable } from 'node:stream';
 import { messageOf } from '../../../proto/errors.ts';
 import { type ArchiveHandler, readArchive } from '../../../proto/runtime/store/snapshot-archive.ts';
 import type { SnapshotHeader } from '../../../proto/runtime/store/snapshot-file.ts';
+import { commandLevels, oldDataText } from '../../../proto/version.ts';
 import type { SavedCluster } from '../../../server/raft/consensus/restore-cluster.ts';
 import { StateBuilder } from '../../../server/state/fsm/snapshot.ts';
 import type { Api } from '../http-api.ts';
@@ -54,4 +55,10 @@ export async function loadSnapshot(
 export function loadArchive(name: string, archive: Uint8Array | Readable): Promise<LoadedSnapshot> {
   const bytes = archive instanceof Uint8Array ? Readable.from([archive]) : archive;
   return loadSnapshot(name, (handler) => readArchive(bytes, handler));
+}
+
+/** Throws `Exit` if the snapshot in `file` has a command level whose rules this version lacks. */
+export function requireRestorable(file: string, { state }: LoadedSnapshot): void {
+  if (state.level < commandLevels.oldest)
+    throw new Exit(exitFailed, `${oldDataText(file)}. Nothing was changed.`);
 }

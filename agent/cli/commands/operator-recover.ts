@@ -7,7 +7,6 @@ import { z } from 'zod';
 import { messageOf } from '../../../proto/errors.ts';
 import { RealDisk } from '../../../proto/runtime/disk/disk.ts';
 import { MemoryDisk } from '../../../proto/runtime/disk/memory-disk.ts';
-import type { Disk } from '../../../proto/runtime/host.ts';
 import { hostRandom } from '../../../proto/runtime/host-random.ts';
 import { tryParseJson } from '../../../proto/text/try-parse-json.ts';
 import { makeUuid } from '../../../proto/text/uuid.ts';
@@ -50,7 +49,8 @@ async function run(options: Options, io: Io): Promise<void> {
   try {
     const remaining = await readPeers(options.peers, folder.meta.nodeId);
     if (!isRecovering(folder)) {
-      const copy = await copyOf(disk, [folder.part('raft'), folder.part('snapshots')]);
+      // Opening the real Raft log would truncate an incomplete last entry.
+      const copy = await MemoryDisk.copyOf(disk, [folder.part('raft'), folder.part('snapshots')]);
       const found = await inspectDisk(folder, copy);
       if (options.format === 'json') await printJson(io, found);
       else await io.print(formatReport(found, remaining));
@@ -123,21 +123,6 @@ async function readPeers(file: string | undefined, nodeId: string): Promise<Rema
     address: own.address,
     learners: Object.fromEntries(others.map(({ id, address }) => [id, address])),
   };
-}
-
-/**
- * Copies the folders to an in-memory disk for inspection. Opening the real Raft log could change it, because
- * opening truncates an incomplete last entry.
- */
-async function copyOf(disk: Disk, folders: readonly string[]): Promise<Disk> {
-  const copy = new MemoryDisk();
-  for (const folder of folders) {
-    for (const name of await disk.list(folder)) {
-      const bytes = await disk.readFile(`${folder}/${name}`);
-      if (bytes !== undefined) await (await copy.open(`${folder}/${name}`, { create: true })).write(0, bytes);
-    }
-  }
-  return copy;
 }
 
 function formatReport(found: DiskReport, { address, learners }: RemainingServers): string {

@@ -14,7 +14,7 @@ import { decrypt, isEncrypted } from '../backup/encryption.ts';
 import { restoreOnNewHost } from '../backup/new-host.ts';
 import { remainingSteps } from '../backup/remaining-steps.ts';
 import { type ConfirmOptions, restoreIntoCluster, withConfirmation } from '../backup/running-cluster.ts';
-import { loadArchive } from '../backup/saved-snapshot.ts';
+import { loadArchive, requireRestorable } from '../backup/saved-snapshot.ts';
 import { apiOf, collect, withAgent } from '../common-options.ts';
 import { type HostOptions, hostFlagsOf, withHostOptions } from '../enrollment/host-options.ts';
 import { findEnrolledConfig } from '../enrollment/local-tokens.ts';
@@ -60,6 +60,7 @@ export function command(io: Io): Command {
       );
       const snapshot = backup?.snapshot ?? bytes;
       const saved = await loadArchive(file, snapshot);
+      requireRestorable(file, saved);
       const namesConfig = restore.getOptionValueSource('config') === 'cli';
       if (await isForRunningCluster(options, namesConfig, io)) {
         const [unused] = options.allowOutsideWrites

@@ -24,6 +24,7 @@ import {
   type LoadedSnapshot,
   loadArchive,
   loadSnapshot,
+  requireRestorable,
 } from '../backup/saved-snapshot.ts';
 import { apiOf, printJson, type SharedOptions, withAgent, withFormat } from '../common-options.ts';
 import { requireReplaceable } from '../file-arguments.ts';
@@ -79,6 +80,7 @@ async function save(file: string, options: SharedOptions & { stale?: boolean }, 
 
 async function restore(file: string, options: ConfirmOptions, io: Io): Promise<void> {
   const saved = await load(file, io);
+  requireRestorable(file, saved);
   const archive = async () => ((await isArchive(file)) ? createReadStream(file) : archiveOf(file));
   await restoreIntoCluster({ file, saved, archive, needsYes: false }, options, io);
 }

@@ -9,6 +9,7 @@ import { join } from 'node:path';
 import { messageOf } from '../../../proto/errors.ts';
 import { RealDisk } from '../../../proto/runtime/disk/disk.ts';
 import { inspectDataDir, subfolders } from '../../../proto/runtime/store/data-dir.ts';
+import { refuseOldData } from '../../../server/raft/consensus/old-data.ts';
 import type { AgentConfig } from '../../config/agent-config.ts';
 import { type Problem, Problems } from '../../config/problems.ts';
 import { type ReadText, readText } from '../../config/sources/files.ts';
@@ -100,6 +101,7 @@ async function examineDataDir(
   }
   if (await stat(dataDir).catch(() => null))
     await inspectDataDir(new RealDisk(), dataDir, nodeId ?? undefined);
+  if (server) await refuseOldData(new RealDisk(), dataDir);
 }
 
 async function isBelowOneOf(path: string, folders: readonly string[]): Promise<boolean> {

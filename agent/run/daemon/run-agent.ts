@@ -3,6 +3,7 @@
 import { rm } from 'node:fs/promises';
 import { findOpenFileError } from '../../../checks/open-file-limits.ts';
 import { ExpectedError, isExpected } from '../../../proto/errors.ts';
+import { RealDisk } from '../../../proto/runtime/disk/disk.ts';
 import { timeBudget } from '../../../proto/runtime/listeners/time-budget.ts';
 import type { Logger } from '../../../proto/runtime/logger.ts';
 import type { DataFolder } from '../../../proto/runtime/store/data-dir.ts';
@@ -65,6 +66,11 @@ export async function runAgent(
     return { reason: oneLine(error), exitCode };
   };
   try {
+    // This comes first, because even opening the certificate can write to the data directory.
+    if (config.server && config.dataDir !== null) {
+      const { refuseOldData } = await import('../../../server/raft/consensus/old-data.ts');
+      await refuseOldData(new RealDisk(), config.dataDir);
+    }
     const certificate = await openOwnCertificate(config, tls);
     await tls.use(config);
     const opened = await openHost(config, logger, tls);

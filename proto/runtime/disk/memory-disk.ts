@@ -4,6 +4,19 @@
 import type { Disk, DiskFile, OpenOptions } from '../host.ts';
 
 export class MemoryDisk implements Disk {
+  /** Copies the files in these folders, for code that must examine them without changing them. */
+  static async copyOf(disk: Disk, folders: readonly string[]): Promise<Disk> {
+    const copy = new MemoryDisk();
+    for (const folder of folders) {
+      for (const name of await disk.list(folder)) {
+        const bytes = await disk.readFile(`${folder}/${name}`);
+        if (bytes !== undefined)
+          await (await copy.open(`${folder}/${name}`, { create: true })).write(0, bytes);
+      }
+    }
+    return copy;
+  }
+
   readonly #files = new Map<string, MemoryFile>();
 
   async open(path: string, options: OpenOptions = {}): Promise<DiskFile> {

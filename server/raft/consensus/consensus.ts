@@ -10,6 +10,7 @@ import type { ClusterIdentity, Rpc } from '../../../proto/rpc/rpc.ts';
 import type { Disk, Random, RuntimeFolder } from '../../../proto/runtime/host.ts';
 import type { Logger } from '../../../proto/runtime/logger.ts';
 import { writeError } from '../../../proto/runtime/store/disk-errors.ts';
+import { commandLevels } from '../../../proto/version.ts';
 import { EventLog } from '../../events/event-log.ts';
 import { History } from '../../events/history.ts';
 import type { Now } from '../../state/fsm/availability/read.ts';
@@ -106,7 +107,8 @@ export class Consensus {
     limits: Partial<ConsensusLimits> = {},
   ): Promise<Consensus> {
     const { id, disk, folders, clock, random, logger } = ports;
-    checkLevel(identity.level ?? 1, 'its Raft log');
+    const initial = initialState(identity);
+    checkLevel(initial.level, 'its Raft log');
     const snapshots = await SnapshotStore.open(disk, folders.snapshots);
     const newest = snapshots.newest;
     const { trailingEntries, segmentBytes } = limits;
@@ -116,8 +118,10 @@ export class Consensus {
       { nodeId: id, clusterId: identity.clusterId },
       { snapshot: newest?.header.meta ?? null, clock, segmentBytes, trailingEntries },
     );
-    const origin = firstMembership(identity);
-    const fsm = new Fsm({ ...identity, membership: origin }, (index) => ports.skipped.has(index));
+    // A new server cannot apply the first entries of such a cluster, so it must get the snapshot instead.
+    if (initial.level < commandLevels.oldest) storage.forgetTrailingEntries();
+    const origin = initial.membership;
+    const fsm = new Fsm(initial, (index) => ports.skipped.has(index));
     if (newest !== null) fsm.replace(await loadState(snapshots, newest));
     const events = await EventLog.open(disk, folders.events, fsm.state.events, { clock, segmentBytes });
     report(logger, storage, snapshots, events);
@@ -214,6 +218,14 @@ export class Consensus {
     await this.storage.close();
     await this.events.close();
   }
+}
+
+/**
+ * Returns the state before the first log entry. An identity has no level if the cluster began with release
+ * 1.0, or with the snapshot of a restore.
+ */
+export function initialState(identity: ClusterIdentity) {
+  return { logId: identity.logId, level: identity.level ?? 1, membership: firstMembership(identity) };
 }
 
 /** The membership before the first log entry. All servers start with it, including those that join later. */

@@ -28,7 +28,7 @@ import { afterLostHistory } from '../../state/fsm/offset-gaps.ts';
 import { encodeMembership } from '../core/membership.ts';
 import { RaftLogStore } from '../storage/raft-log-store.ts';
 import { SnapshotStore } from '../storage/snapshot-store.ts';
-import { firstMembership } from './consensus.ts';
+import { initialState } from './consensus.ts';
 import { outdatedKey } from './history-rules.ts';
 import { SkippedEntries } from './skipped-entries.ts';
 import { loadState } from './snapshotter.ts';
@@ -254,7 +254,7 @@ async function replay(
   seenOffset = 0,
 ): Promise<Replayed> {
   const skipped = new SkippedEntries(folder);
-  const fsm = new Fsm({ ...identity, membership: firstMembership(identity) }, (index) => skipped.has(index));
+  const fsm = new Fsm(initialState(identity), (index) => skipped.has(index));
   // Count the skipped entries as committed. Only a committed entry can have been skipped, and the recovery
   // must not change its index.
   const commit = Math.max(storage.hardState.commit, ...skipped.list.map(({ index }) => index));

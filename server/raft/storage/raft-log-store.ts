@@ -196,6 +196,11 @@ export class RaftLogStore implements LogView {
     await this.#trim();
   }
 
+  /** Stops offering the entries that the snapshot covers to followers. Writes nothing. */
+  forgetTrailingEntries(): void {
+    if (this.#snapshot && !this.#damage) this.#stored.compact(this.#snapshot.index, 0, 0);
+  }
+
   /**
    * Replaces the whole log with a snapshot from the leader, even if the two conflict (docs/internals/raft.md,
    * Snapshots). Call it once that snapshot is durable. This also clears `damage`, so a damaged server must

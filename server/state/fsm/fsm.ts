@@ -4,9 +4,10 @@
  */
 import { assert } from '../../../proto/assert.ts';
 import { decode } from '../../../proto/encoding/codec.ts';
-import { isExpected } from '../../../proto/errors.ts';
+import { ExpectedError, isExpected } from '../../../proto/errors.ts';
 import type { Entry, Membership } from '../../../proto/raft/raft.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
+import { commandLevels, oldDataText } from '../../../proto/version.ts';
 import { applyMembership } from './catalog/servers.ts';
 import type { ClockStep } from './change.ts';
 import { Change } from './change.ts';
@@ -40,7 +41,7 @@ export interface Applied {
 export interface InitialState {
   readonly logId: string;
   readonly membership: Membership;
-  /** The command level with which the cluster was created. Default: 1. */
+  /** The command level with which the cluster was created. Default: `commandLevels.oldest`. */
   readonly level?: number | undefined;
 }
 
@@ -59,7 +60,7 @@ export class Fsm {
     this.#origin = origin;
     this.#isSkipped = isSkipped;
     this.#state = emptyState(origin.logId);
-    this.#state.level = origin.level ?? 1;
+    this.#state.level = origin.level ?? commandLevels.oldest;
     const { voters, addresses } = origin.membership;
     for (const id of [...voters].sort()) {
       this.#state.servers.set(id, { address: addresses[id] ?? '', voter: true });
@@ -86,13 +87,15 @@ export class Fsm {
   }
 
   /**
-   * Applies one committed entry. Throws VERSION_TOO_OLD if this server does not support the command, and
-   * PROTOCOL if the entry cannot be decoded. Any other error is a bug and is thrown as an `EntryFailure`. The
-   * entry may then be half applied, so the state must not be used any more.
+   * Applies one committed entry. Throws VERSION_TOO_OLD if this server does not support the command or the
+   * cluster's command level, and PROTOCOL if the entry cannot be decoded. Any other error is a bug and is
+   * thrown as an `EntryFailure`. The entry may then be half applied, so the state must not be used any more.
    */
   apply(entry: Entry): Applied {
     const state = this.#state;
     assert(entry.index === state.index + 1, () => `entry ${entry.index} after ${state.index}`);
+    if (state.level < commandLevels.oldest)
+      throw new ExpectedError('VERSION_TOO_OLD', oldDataText(`Raft log entry ${entry.index}`));
     // Loading a snapshot leaves entries in the catalog's list of changes. Discard them, because the other
     // servers have not loaded that snapshot, and reacting to those changes would make this server diverge.
     state.catalog.takeChanges();

@@ -7,6 +7,7 @@ import { z } from 'zod';
 import { decode } from '../../../proto/encoding/codec.ts';
 import { ExpectedError } from '../../../proto/errors.ts';
 import { parseUntrusted } from '../../../proto/schema/parse-untrusted.ts';
+import { commandLevels, oldDataText } from '../../../proto/version.ts';
 import type { Change } from './change.ts';
 import type { StateRecord } from './core-state.ts';
 import { afterLostHistory } from './offset-gaps.ts';
@@ -102,7 +103,8 @@ function headProblem(row: unknown, clusterLevel: number): string | null {
   const { data, error } = parseUntrusted(head, row);
   if (error !== undefined) return z.prettifyError(error);
   const tooNew = `a newer version of rollcall saved it (it needs command level ${data.level}, but the cluster uses level ${clusterLevel}): upgrade all servers first, and run \`rollcall operator finalize-upgrade\``;
-  return formatProblem(data.format) ?? (data.level > clusterLevel ? tooNew : null);
+  const tooOld = data.level < commandLevels.oldest ? oldDataText('it') : null;
+  return formatProblem(data.format) ?? (data.level > clusterLevel ? tooNew : tooOld);
 }
 
 function rowProblem(kind: string, row: unknown): string | null {

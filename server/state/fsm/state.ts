@@ -1,4 +1,5 @@
 /** The replicated state. A snapshot contains all of it, and it is equal on all servers at the same index. */
+import { commandLevels } from '../../../proto/version.ts';
 import { type Change, tableTopic } from './change.ts';
 import type { StateHead } from './core-state.ts';
 import type { CommandDefinition, RecordDefinition, Table } from './table.ts';
@@ -36,7 +37,7 @@ export const tables: ReadonlyArray<
 
 export function emptyState(logId: string): State {
   const events = { logId, first: 1, last: 0, gaps: [], wallMs: 0, hours: [] };
-  const head: StateHead = { index: 0, term: 0, level: 1, clusterMs: 0, events };
+  const head: StateHead = { index: 0, term: 0, level: commandLevels.oldest, clusterMs: 0, events };
   return Object.assign(head, ...tables.map((table) => table.empty()));
 }
 

@@ -33,7 +33,7 @@ const advice: Readonly<Record<ErrorCode, string>> = {
   FOREIGN_CLUSTER:
     'Check `retry_join`. To move an agent to another cluster, start it with an empty data directory.',
   VERSION_TOO_OLD:
-    'Install the version that the other servers run, and start the agent again. No data is lost.',
+    'Install the version that the other servers run, and start the agent again. No data is lost. If the message says that the data is too old, follow its advice.',
   PROTOCOL: 'Check that the address is the RPC port of a rollcall server.',
   OFFSET_TRIMMED:
     'The requested events were deleted because of the retention limits in `event_log`. Read the current state from `/v1/events/snapshot`, and continue after the `Offset` in that response.',

@@ -1,12 +1,27 @@
-import { expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, test } from 'vitest';
 import { commandLevels } from '../../../proto/version.ts';
-import { silenceOf } from '../../sim/system/planned-work.ts';
+import { levelOf } from '../../../server/state/fsm/command.ts';
+import { enrollmentTable } from '../../../server/state/fsm/enrollment/table.ts';
 import { TestCluster, type TestServer, until } from '../cluster.ts';
-import { identityOf } from '../fsm-harness.ts';
 
 const hourMs = 3_600_000;
 
-/** Three servers of the old version, which supports command level 1. The new version supports level 2. */
+const oldLevel = commandLevels.supported;
+const newLevel = oldLevel + 1;
+
+// This version poses as the next one, which has added `joinToken.createRemote`.
+const newCommand = enrollmentTable.commands['joinToken.createRemote'];
+const realLevel = levelOf('joinToken.createRemote');
+beforeAll(() => {
+  Object.assign(commandLevels, { supported: newLevel });
+  Object.assign(newCommand, { level: newLevel });
+});
+afterAll(() => {
+  Object.assign(commandLevels, { supported: oldLevel });
+  Object.assign(newCommand, { level: realLevel });
+});
+
+/** Three servers of the old version. */
 class Upgrade {
   readonly cluster: TestCluster;
 
@@ -16,7 +31,7 @@ class Upgrade {
 
   static async begin(seed: string): Promise<Upgrade> {
     const upgrade = new Upgrade(seed);
-    await upgrade.cluster.grow(3, { commandLevel: 1 });
+    await upgrade.cluster.grow(3, { commandLevel: oldLevel });
     return upgrade;
   }
 
@@ -83,7 +98,7 @@ test('a new command is refused until an operator finalizes the upgrade, also whe
   const refusal = /"joinToken.createRemote" is new .* not finalized: .*rollcall operator finalize-upgrade/;
   expect(await upgrade.finalize()).toEqual({ isRaised: false });
 
-  await upgrade.install(2, [s1!]);
+  await upgrade.install(newLevel, [s1!]);
   for (const leader of [s2!, s1!]) {
     await upgrade.lead(leader);
     await expect(upgrade.finalize()).rejects.toThrow(
@@ -92,47 +107,36 @@ test('a new command is refused until an operator finalizes the upgrade, also whe
   }
   await expect(upgrade.useNewCommand()).rejects.toThrow(refusal);
 
-  await upgrade.install(2, [s2!, s3!]);
+  await upgrade.install(newLevel, [s2!, s3!]);
   await expect(upgrade.useNewCommand()).rejects.toThrow(refusal);
   expect(await upgrade.finalize()).toEqual({ isRaised: true });
   await upgrade.useNewCommand();
   expect(await upgrade.finalize()).toEqual({ isRaised: false });
   await upgrade.cluster.settle(1_000);
-  expect(upgrade.levels).toEqual([2, 2, 2]);
+  expect(upgrade.levels).toEqual([newLevel, newLevel, newLevel]);
   expect(upgrade.cluster.servers.map(({ halted }) => halted)).toEqual([null, null, null]);
-});
-
-test('until the finalization, no agent gets a setting of the new version into the Raft log', async () => {
-  const upgrade = await Upgrade.begin('new setting');
-  await upgrade.install(2);
-  const identity = { ...identityOf('web'), settings: { remote: { failedAfterMs: 60_000, sleeps: false } } };
-  const peer = { kind: 'agent', node: 'web', nodeId: 'id-web', clusterId: '', token: '' } as const;
-  const { handlers } = await upgrade.cluster.leader();
-  const params = { identity, journalId: 'j', revision: 0, services: [], checks: [] };
-  const sent = handlers!.calls['journal.compare'](params, peer);
-  await expect(until(upgrade.cluster, sent)).rejects.toThrow(/the setting remote is new .* not finalized/);
 });
 
 test('an upgrade is finalized a day after all servers are new, also if the leader changes', async () => {
   const upgrade = await Upgrade.begin('a day');
-  await upgrade.install(2, upgrade.cluster.servers.slice(0, 2));
+  await upgrade.install(newLevel, upgrade.cluster.servers.slice(0, 2));
   await upgrade.skip(30 * hourMs);
-  await upgrade.install(2, upgrade.cluster.servers.slice(2));
+  await upgrade.install(newLevel, upgrade.cluster.servers.slice(2));
   await upgrade.skip(12 * hourMs);
   await upgrade.lead(await upgrade.follower());
   await upgrade.skip(11.9 * hourMs);
-  expect(upgrade.levels).toEqual([1, 1, 1]);
+  expect(upgrade.levels).toEqual([oldLevel, oldLevel, oldLevel]);
   const status = await until(upgrade.cluster, (await upgrade.follower()).rpc.call('status', {}));
   expect(Math.ceil(status.finalizesInMs! / 60_000)).toBe(6);
   await upgrade.skip(0.1 * hourMs);
-  expect(upgrade.levels).toEqual([2, 2, 2]);
+  expect(upgrade.levels).toEqual([newLevel, newLevel, newLevel]);
 });
 
 test.each([48 * hourMs, -48 * hourMs])(
   'a step of all clocks by %i ms and a restart do not change when the upgrade is finalized',
   async (stepMs) => {
     const upgrade = await Upgrade.begin(`step ${stepMs}`);
-    await upgrade.install(2);
+    await upgrade.install(newLevel);
     await upgrade.skip(23 * hourMs);
     const { servers } = upgrade.cluster;
     for (const server of servers) server.wallOffsetMs += stepMs;
@@ -145,38 +149,38 @@ test.each([48 * hourMs, -48 * hourMs])(
     await upgrade.cluster.settle(10_000);
     const status = await until(upgrade.cluster, servers[0]!.rpc.call('status', {}));
     expect(status.finalizesInMs! / hourMs).toBeCloseTo(1, 1);
-    expect(upgrade.levels).toEqual([1, 1, 1]);
+    expect(upgrade.levels).toEqual([oldLevel, oldLevel, oldLevel]);
   },
 );
 
 test.each([
-  ['one server goes back', async (upgrade: Upgrade) => upgrade.install(1, [await upgrade.follower()])],
-  ['all servers go back', (upgrade: Upgrade) => upgrade.install(1)],
+  ['one server goes back', async (upgrade: Upgrade) => upgrade.install(oldLevel, [await upgrade.follower()])],
+  ['all servers go back', (upgrade: Upgrade) => upgrade.install(oldLevel)],
   ['a server fails', async (upgrade: Upgrade) => (await upgrade.follower()).crash()],
 ])('the day begins again when %s', async (name, interrupt) => {
   const upgrade = await Upgrade.begin(name);
-  await upgrade.install(2);
+  await upgrade.install(newLevel);
   await upgrade.skip(23 * hourMs);
   await interrupt(upgrade);
   await upgrade.cluster.settle(10_000);
   await upgrade.skip(48 * hourMs);
-  expect(upgrade.levels).not.toContain(2);
+  expect(upgrade.levels).not.toContain(newLevel);
   await upgrade.install(
-    2,
-    upgrade.cluster.servers.filter(({ isUp, config }) => !isUp || config.commandLevel === 1),
+    newLevel,
+    upgrade.cluster.servers.filter(({ isUp, config }) => !isUp || config.commandLevel === oldLevel),
   );
   await upgrade.skip(23.9 * hourMs);
-  expect(upgrade.levels).toEqual([1, 1, 1]);
+  expect(upgrade.levels).toEqual([oldLevel, oldLevel, oldLevel]);
   await upgrade.skip(0.1 * hourMs);
-  expect(upgrade.levels).toEqual([2, 2, 2]);
+  expect(upgrade.levels).toEqual([newLevel, newLevel, newLevel]);
 });
 
 test('an old leader ends the wait that a new leader has begun', async () => {
   const upgrade = await Upgrade.begin('old leader');
-  await upgrade.install(2);
+  await upgrade.install(newLevel);
   for (const server of upgrade.cluster.servers) server.crash();
   for (const server of upgrade.cluster.servers) {
-    Object.assign(server.config, { commandLevel: 1 });
+    Object.assign(server.config, { commandLevel: oldLevel });
     await server.start();
   }
   upgrade.cluster.updateGossip();
@@ -187,7 +191,7 @@ test('an old leader ends the wait that a new leader has begun', async () => {
 
 test('an operator cannot finalize while a server is down, because it may return with the old version', async () => {
   const upgrade = await Upgrade.begin('down');
-  await upgrade.install(2);
+  await upgrade.install(newLevel);
   const follower = await upgrade.follower();
   follower.crash();
   await expect(upgrade.finalize()).rejects.toThrow(`yet: ${follower.name} does not respond.`);
@@ -195,7 +199,7 @@ test('an operator cannot finalize while a server is down, because it may return 
 
 test('after the finalization, the old version refuses the data directory and changes nothing', async () => {
   const upgrade = await Upgrade.begin('too late');
-  await upgrade.install(2);
+  await upgrade.install(newLevel);
   await upgrade.finalize();
   await upgrade.cluster.settle(1_000);
   const server = await upgrade.follower();
@@ -204,7 +208,7 @@ test('after the finalization, the old version refuses the data directory and cha
     server.disk.paths().map((path) => [path, Buffer.from(server.disk.content(path)!).toString('hex')]);
   const before = files();
   const { supported } = commandLevels;
-  Object.assign(commandLevels, { supported: 1 });
+  Object.assign(commandLevels, { supported: oldLevel });
   try {
     await expect(server.start()).rejects.toMatchObject({
       code: 'VERSION_TOO_OLD',
@@ -217,9 +221,9 @@ test('after the finalization, the old version refuses the data directory and cha
 });
 
 test('a new cluster has the highest level that all its first servers support, from its first command on', async () => {
-  for (const lowest of [1, 2]) {
+  for (const lowest of [oldLevel, newLevel]) {
     const cluster = new TestCluster(`new cluster ${lowest}`);
-    for (const commandLevel of [2, lowest, 2]) await cluster.add({ commandLevel }).start();
+    for (const commandLevel of [newLevel, lowest, newLevel]) await cluster.add({ commandLevel }).start();
     cluster.updateGossip();
     await cluster.leader();
     expect(cluster.servers.map(({ consensus }) => consensus.fsm.state.level)).toEqual([
@@ -233,7 +237,7 @@ test('a new cluster has the highest level that all its first servers support, fr
 test('an old server cannot join a finalized cluster: it stops and says what to install', async () => {
   const cluster = new TestCluster('old learner');
   const leader = await cluster.grow(3);
-  const old = cluster.add({ commandLevel: 1 });
+  const old = cluster.add({ commandLevel: oldLevel });
   await old.start();
   cluster.updateGossip();
   await cluster.settle(5_000);
@@ -243,21 +247,4 @@ test('an old server cannot join a finalized cluster: it stops and says what to i
     code: 'VERSION_TOO_OLD',
     message: expect.stringMatching(/too old for its cluster. Install/),
   });
-});
-
-test('until the finalization, maintenance can be planned only for sites, and not announced', async () => {
-  const cluster = new TestCluster('planned maintenance');
-  const { rpc } = await cluster.grow(1, { commandLevel: 3 });
-  const plan = (match: object, announcement = '') =>
-    until(
-      cluster,
-      rpc.call('silence.put', { ...silenceOf('plan', match), isMaintenance: true, announcement }),
-    );
-  const site = { node: '', labels: { site: 'lisbon' } };
-  await expect(plan({ node: 'api' })).rejects.toThrow('not finalized');
-  await expect(plan(site, 'Back soon')).rejects.toThrow('not finalized');
-  expect(await plan(site)).toMatchObject({ silence: { isMaintenance: true } });
-  const end = (keepsLater: boolean) => until(cluster, rpc.call('silence.remove', { id: 'plan', keepsLater }));
-  await expect(end(true)).rejects.toThrow('not finalized');
-  await end(false);
 });

@@ -4,9 +4,7 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { parse } from 'yaml';
 import { LocalRuntime } from '../../../agent/local/local-runtime.ts';
 import { type CheckResult, critical, passing, warning } from '../../../checks/types/check-type.ts';
-import { commandLevels } from '../../../proto/version.ts';
 import { root } from '../../docs/documents.ts';
-import { callLeader } from '../system/applying.ts';
 import type { RemoteHostOptions } from './cluster.ts';
 import { minuteMs, started } from './scenario.ts';
 
@@ -77,22 +75,4 @@ test('each severity of a check, a host, a site and a service is sent within 20 m
     ]),
   );
   expect(observer.message('firing filling/host-disks').title).toBe('filling: file systems has a warning');
-});
-
-test('an old warning is sent when the upgrade is finalized, and not before', async () => {
-  const { supported } = commandLevels;
-  const setLevel = (level: number) => void Object.assign(commandLevels, { supported: level });
-  onTestFinished(() => setLevel(supported));
-  setLevel(3);
-  const { cluster, system, observer, run, results } = await startedWithDefaults({ web: host() });
-  results.set('web/disk', warning('86 % used'));
-  await run(18 * minuteMs);
-  cluster.host('s1').end('kill');
-  setLevel(supported);
-  cluster.host('s1').start();
-  await run(2 * minuteMs);
-  expect(observer.told()).toEqual([]);
-  await callLeader(system, 'upgrade.finalize', {});
-  await run(2 * minuteMs);
-  expect(observer.told()).toEqual(['firing web/host-disks']);
 });

@@ -1,24 +1,13 @@
 /** Remote hosts in an upgrade and in a restore, and a client agent that becomes a remote agent. */
-import { expect, onTestFinished, test } from 'vitest';
-import { commandLevels } from '../../../proto/version.ts';
+import { expect, test } from 'vitest';
 import { applicant, joinTokenOf } from '../../server/api/enrollment/fixtures.ts';
 import { callLeader } from '../system/applying.ts';
 import { tokenOf } from '../system/enrollment.ts';
 import { siteOf } from './cluster.ts';
 import { minuteMs, started } from './scenario.ts';
 
-test('28: remote hosts can enroll only after the upgrade is finalized, and client agents then list them', async () => {
-  const { supported } = commandLevels;
-  const setLevel = (level: number) => void Object.assign(commandLevels, { supported: level });
-  onTestFinished(() => setLevel(supported));
-  setLevel(1);
-  const { cluster, system, run } = await started({ servers: 1, clients: 1 });
-  cluster.host('s1').end('kill');
-  setLevel(supported);
-  cluster.host('s1').start();
-  await run(15_000);
-  await expect(cluster.enroll({ r1: {} })).rejects.toThrow(/finalize-upgrade/);
-  await callLeader(system, 'upgrade.finalize', {});
+test('28: client agents list the remote hosts', async () => {
+  const { cluster, run } = await started({ servers: 1, clients: 1 });
   for (const host of await cluster.enroll({ r1: { site: 'lisbon' } })) host.start();
   await run(15_000);
   const params = { query: { of: 'nodes' }, mode: 'stale', maxStaleMs: null } as const;
@@ -27,7 +16,7 @@ test('28: remote hosts can enroll only after the upgrade is finalized, and clien
   expect((await answer).rows.nodes).toContainEqual(expect.objectContaining({ name: 'r1', state: 'alive' }));
 });
 
-test('28: the evidence of a failure has what a client agent of 1.0 prints, and the catalog has no address', async () => {
+test('28: the evidence of a failure names the witnesses and the node, and the catalog has no address', async () => {
   const { cluster, system, observer, run } = await started({ servers: 1, hosts: siteOf('lisbon', 2) });
   cluster.link('lisbon').isUp = false;
   await run(70_000);

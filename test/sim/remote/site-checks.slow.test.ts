@@ -1,8 +1,7 @@
 /** What people are told about a check with `once_per_site` while it moves between the hosts of its site. */
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, test } from 'vitest';
 import { passing } from '../../../checks/types/check-type.ts';
 import type { ParamsOf } from '../../../proto/rpc/rpc.ts';
-import { commandLevels } from '../../../proto/version.ts';
 import { callLeader } from '../system/applying.ts';
 import { tokenOf } from '../system/enrollment.ts';
 import { minuteMs } from './scenario.ts';
@@ -60,23 +59,13 @@ test('a check that no host has any more goes away with its items', async () => {
   expect(observer.told()).toEqual(['resolved prod/apps:web']);
 });
 
-test('hosts warn until the upgrade is finalized, and while they have no site', async () => {
-  const { supported } = commandLevels;
-  const setLevel = (level: number) => void Object.assign(commandLevels, { supported: level });
-  onTestFinished(() => setLevel(supported));
-  setLevel(2);
+test('hosts warn while they have no site', async () => {
   const { cluster, system, run } = await startedSite({ hosts: { k1: member, r1: { file: member.file } } });
   const warnings = async () => {
     const params = { query: { of: 'all' }, mode: 'stale', maxStaleMs: null } as const;
     const { checks } = (await callLeader(system, 'catalog.query', params)).rows;
     return checks.filter(({ status }) => status === 'warning').map(({ node, output }) => `${node} ${output}`);
   };
-  expect(await warnings()).toEqual(Array(2).fill(expect.stringMatching(/is not run.*finalize-upgrade/)));
-  cluster.host('s1').end('kill');
-  setLevel(supported);
-  cluster.host('s1').start();
-  await run(15_000);
-  await callLeader(system, 'upgrade.finalize', {});
   await run(30_000);
   expect(await warnings()).toEqual([expect.stringMatching(/^r1 .*needs a site/)]);
   expect(await cluster.catalog()).toMatchObject({ 'prod/apps': 'passing' });

@@ -31,7 +31,6 @@ test('an existing name without records of this type is not answered with NXDOMAI
 
 test('a site is in no answer', async () => {
   const dns = await DnsHarness.create();
-  dns.fsmHarness.commit({ kind: 'level.raise', v: 1, level: 2 });
   addRemote(dns.fsmHarness, remoteIdentityOf('till-1'), 'lisbon');
   expect(dns.fsmHarness.fsm.state.catalog.node('lisbon')?.state).toBe('alive');
   expect(await dns.ask('lisbon.node.consul', 'TXT')).toMatchObject({ rcode: 'NXDOMAIN', answers: [] });

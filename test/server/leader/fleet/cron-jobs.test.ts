@@ -268,7 +268,6 @@ test.each([
   // The maintenance ends by itself, has no end, or is ended early.
   for (const durationMs of [lengthMs, undefined, 2 * lengthMs]) {
     const { at, commit } = await started(job);
-    commit({ kind: 'level.raise', v: 1, level: 4 });
     const maintenance = { kind: 'fleet.maintenance', v: 1, node: 'backup', reason: '' } as const;
     commit({ ...maintenance, enable: true, ...(durationMs && { durationMs }) });
     expect(await at(end)).toBe('pending');
@@ -284,7 +283,6 @@ test.each([300_000, undefined])(
   'a maintenance (for %s ms) that begins after a run was due only gives that run its grace time again',
   async (durationMs) => {
     const { at, commit } = await started({ cron: '0 3 * * *' });
-    commit({ kind: 'level.raise', v: 1, level: 4 });
     const maintenance = { kind: 'fleet.maintenance', v: 1, node: 'backup', reason: '' } as const;
     await at('23 03:30:00');
     commit({ ...maintenance, enable: true, ...(durationMs && { durationMs }) });

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { encode } from '../../../../proto/encoding/codec.ts';
+import { commandLevels } from '../../../../proto/version.ts';
 import { editCommand, planEdit } from '../../../../server/leader/fleet/edit-plan.ts';
 import { commandOf, planApply } from '../../../../server/leader/fleet/plan.ts';
 import { recordsIn } from '../../../../server/state/fsm/restore-snapshot.ts';
@@ -37,7 +38,6 @@ const commands = {
 
 function withBackup(): FsmHarness {
   const harness = new FsmHarness();
-  harness.commit({ kind: 'level.raise', v: 1, level: 3 });
   harness.commit(save(harness, backup));
   return harness;
 }
@@ -65,7 +65,6 @@ test.each([
 
 test('definitions that are added at the same time conflict only if they have the same name', () => {
   const harness = new FsmHarness();
-  harness.commit({ kind: 'level.raise', v: 1, level: 3 });
   const planned = ['a', 'a', 'A', 'b'].map((name) => save(harness, { ...backup, name }));
   expect(planned.map((command) => harness.commit(command).error === null)).toEqual([
     true,
@@ -88,9 +87,8 @@ test('prune leaves a job of the page alone until a file has taken it over, which
 test('a restore keeps the owner, the author, the restriction and the pause', () => {
   const old = withBackup();
   old.commit(commands.pause());
-  const records = encode(recordsIn(1, encode(viewState(old.fsm.state).records), 3));
+  const records = encode(recordsIn(1, encode(viewState(old.fsm.state).records), commandLevels.supported));
   const harness = new FsmHarness();
-  harness.commit({ kind: 'level.raise', v: 1, level: 3 });
   harness.commit({ kind: 'restore.begin', v: 1, id: 'r' });
   harness.commit({ kind: 'restore.piece', v: 1, id: 'r', number: 1, records });
   harness.commit({ kind: 'restore.finish', v: 1, id: 'r', pieces: 1 });

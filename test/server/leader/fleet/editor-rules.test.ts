@@ -20,7 +20,6 @@ const shop = (check: object, more = {}) => ({
 /** A cluster in which an operator has applied these targets. */
 function clusterWith(...stored: object[]) {
   const harness = new FsmHarness();
-  harness.commit({ kind: 'level.raise', v: 1, level: 3 });
   const { state } = harness.fsm;
   const apply = (editor: string | null, targets: object[], prune = false) => {
     const plan = finish(planApply(state, sourcesOf({ targets }), prune, editor));

@@ -17,21 +17,31 @@ import { planApply } from '../../../../server/leader/fleet/plan.ts';
 import { FsmHarness, identityOf } from '../../fsm-harness.ts';
 import { finish } from './sources.ts';
 
-const added = { 'check.udp': 2, 'check.method=PATCH': 2, 'targets.from.spread': 2 };
-beforeAll(() => void Object.assign(keyLevels, added));
+const oldLevel = commandLevels.supported;
+const newLevel = oldLevel + 1;
+const added = ['check.udp', 'check.method=PATCH', 'targets.from.spread', 'cron_jobs.receivers'];
+const realLevels = { ...keyLevels };
+beforeAll(() => {
+  Object.assign(commandLevels, { supported: newLevel });
+  for (const key of added) keyLevels[key] = newLevel;
+});
 afterAll(() => {
-  for (const key of Object.keys(added)) delete keyLevels[key];
+  Object.assign(commandLevels, { supported: oldLevel });
+  for (const key of added) delete keyLevels[key];
+  Object.assign(keyLevels, realLevels);
 });
 
 const udp = { id: 'syslog', udp: 'localhost:514', interval: '10s' };
 const http = { id: 'web', http: 'http://localhost/', interval: '10s' };
 
-/** A cluster at this level with the hosts `old`, whose agent supports level 1, and `new`. */
+/** A cluster at this level with the hosts `old`, whose agent supports only `oldLevel`, and `new`. */
 function warningsAt(level: number, kind: FleetKind, definition: object): string[] {
   const harness = new FsmHarness();
   harness.commit({ kind: 'level.raise', v: 1, level });
-  for (const identity of [identityOf('old'), { ...identityOf('new'), settings: { level: 2 } }])
+  for (const [node, level] of Object.entries({ old: oldLevel, new: newLevel })) {
+    const identity = { ...identityOf(node), settings: { level } };
     harness.commit({ kind: 'sync', v: 1, identity, journalId: 'j', revision: 0, services: [], checks: [] });
+  }
   const { state } = harness.fsm;
   const plan = finish(planApply(state, [{ kind, source: JSON.stringify(definition) }], false));
   return finish(effectsOf(state, plan)).warnings;
@@ -40,32 +50,33 @@ function warningsAt(level: number, kind: FleetKind, definition: object): string[
 test.each([
   ['fleet_checks', http, 1],
   ['fleet_checks', { ...http, labels: { udp: 'yes' }, method: 'POST' }, 1],
-  ['fleet_checks', udp, 2],
-  ['fleet_checks', { ID: 'syslog', UDP: 'localhost:514', Interval: '10s' }, 2],
-  ['fleet_checks', { ...http, method: 'PATCH' }, 2],
+  ['fleet_checks', udp, newLevel],
+  ['fleet_checks', { ID: 'syslog', UDP: 'localhost:514', Interval: '10s' }, newLevel],
+  ['fleet_checks', { ...http, method: 'PATCH' }, newLevel],
   ['targets', { name: 't', checks: [http], from: { agents: 1 } }, 1],
-  ['targets', { name: 't', checks: [http, udp] }, 2],
-  ['targets', { name: 't', checks: [http], from: { spread: 'zone' } }, 2],
+  ['targets', { name: 't', checks: [http, udp] }, newLevel],
+  ['targets', { name: 't', checks: [http], from: { spread: 'zone' } }, newLevel],
   ['cron_jobs', { name: 'backup', every: '1d' }, 1],
-  ['cron_jobs', { name: 'backup', every: '1d', receivers: 'mail' }, 5],
-  ['targets', { name: 't', checks: [http], receivers: [] }, 5],
-  ['fleet_checks', { ...http, receivers: ['mail'] }, 5],
+  ['cron_jobs', { name: 'backup', every: '1d', receivers: 'mail' }, newLevel],
+  ['cron_jobs', { name: 'backup', every: '1d', receivers: [] }, newLevel],
 ] as const)('%s %j needs level %i', (kind, definition, level) => {
   expect(levelOfDefinition(kind, definition)).toBe(level);
 });
 
 test('a new key is refused until the upgrade is finalized, because an old server could not read it', () => {
-  expect(warningsAt(1, 'fleet_checks', http)).toEqual([]);
-  expect(() => warningsAt(1, 'fleet_checks', udp)).toThrow(/"syslog" is new .*operator finalize-upgrade/);
+  expect(warningsAt(oldLevel, 'fleet_checks', http)).toEqual([]);
+  expect(() => warningsAt(oldLevel, 'fleet_checks', udp)).toThrow(
+    /"syslog" is new .*operator finalize-upgrade/,
+  );
 });
 
 test('apply names the hosts whose agent is too old for a check', () => {
-  expect(warningsAt(2, 'fleet_checks', udp)).toEqual([
+  expect(warningsAt(newLevel, 'fleet_checks', udp)).toEqual([
     'fleet_checks syslog: will not run on old, because the version of rollcall on the host is too old for the check: upgrade it',
   ]);
   const from = (node: string) => ({ name: 't', checks: [udp], from: { select: { node } } });
-  expect(warningsAt(2, 'targets', from('new'))).toEqual([]);
-  expect(warningsAt(2, 'targets', from('old'))).toEqual([
+  expect(warningsAt(newLevel, 'targets', from('new'))).toEqual([]);
+  expect(warningsAt(newLevel, 'targets', from('old'))).toEqual([
     expect.stringMatching(/no agent will check.*too old/),
   ]);
 });

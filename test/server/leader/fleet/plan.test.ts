@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { encode } from '../../../../proto/encoding/codec.ts';
+import { commandLevels } from '../../../../proto/version.ts';
 import { pingCommand } from '../../../../server/leader/fleet/cron-jobs.ts';
 import { recordsIn } from '../../../../server/state/fsm/restore-snapshot.ts';
 import { viewState } from '../../../../server/state/fsm/snapshot.ts';
@@ -125,7 +126,7 @@ test('a restore brings back the definitions, and keeps the newer statuses, probl
   const definitions = { targets: [blog], cron_jobs: [{ name: 'backup', every: '24h' }] };
   const old = new FsmHarness();
   old.define(definitions);
-  const records = encode(recordsIn(1, encode(viewState(old.fsm.state).records), 1));
+  const records = encode(recordsIn(1, encode(viewState(old.fsm.state).records), commandLevels.supported));
   const harness = withFailingBlog();
   harness.define({ cron_jobs: [...definitions.cron_jobs, { name: 'later', every: '1h' }] });
   const { secret } = harness.fsm.state.cronRuns.get('backup')!;

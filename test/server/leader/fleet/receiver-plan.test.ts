@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { encode } from '../../../../proto/encoding/codec.ts';
 import type { NotifyFindings } from '../../../../proto/schema/rpc/notify.ts';
+import { commandLevels } from '../../../../proto/version.ts';
 import { editCommand, planEdit } from '../../../../server/leader/fleet/edit-plan.ts';
 import { planNotify } from '../../../../server/leader/fleet/notify-plan.ts';
 import {
@@ -26,10 +27,6 @@ const eve = { by: 'eve', token: '' };
 class Cluster {
   readonly harness = new FsmHarness();
   answers: Array<[string, NotifyFindings | null]> = [['s1', noFiles]];
-
-  constructor(level = 4) {
-    this.harness.commit({ kind: 'level.raise', v: 1, level });
-  }
 
   get state() {
     return this.harness.fsm.state;
@@ -105,14 +102,6 @@ test.each([
   expect(cluster.names).toEqual([]);
 });
 
-test('before the finalization, receivers can be removed but not added', () => {
-  const cluster = new Cluster(3);
-  cluster.apply({ receivers: [ops, chat] });
-  expect(() => cluster.save({ ...chat, name: 'new' })).toThrow('finalize-upgrade');
-  cluster.remove('ops');
-  expect(cluster.names).toEqual(['chat']);
-});
-
 test.each([
   [{ routes: [{ receiver: 'chat' }] }],
   [{ routes: [{ receiver: 'ops', escalate_after: '1m', escalate_to: 'chat' }] }],
@@ -124,7 +113,7 @@ test.each([
 });
 
 test('a removed receiver leaves the definitions of the page, which keep their limits, but not those of a file', () => {
-  const cluster = new Cluster(5);
+  const cluster = new Cluster();
   for (const receiver of [chat, ops, { ...chat, name: 'mail' }]) cluster.save(receiver);
   const checks = [{ id: 'web', http: 'https://example.com', interval: '1m' }];
   const shop = { name: 'shop', Receivers: ['!chat', 'ops'], checks };
@@ -174,7 +163,7 @@ test('a restore brings back the receivers with their owners, and outdates open f
   const cluster = new Cluster();
   cluster.save(chat);
   const seen = cluster.state.pageReceivers.get('chat')!;
-  const records = encode(recordsIn(1, encode(viewState(cluster.state).records), 4));
+  const records = encode(recordsIn(1, encode(viewState(cluster.state).records), commandLevels.supported));
   cluster.apply({ receivers: [chat] });
   cluster.save(ops);
   cluster.harness.commit({ kind: 'restore.begin', v: 1, id: 'r' });

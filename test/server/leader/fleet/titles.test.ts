@@ -4,6 +4,7 @@ import { encode } from '../../../../proto/encoding/codec.ts';
 import { parseFleetDefinition } from '../../../../proto/schema/definitions/fleet.ts';
 import { notifyConfigOf } from '../../../../proto/schema/notify/settings.ts';
 import { inertTitle } from '../../../../proto/text/node-title.ts';
+import { commandLevels } from '../../../../proto/version.ts';
 import { hostsOf } from '../../../../server/api/lists/hosts.ts';
 import { planRemoval } from '../../../../server/leader/fleet/plan.ts';
 import { stillPublishedWarnings } from '../../../../server/leader/fleet/status-page-plan.ts';
@@ -17,9 +18,8 @@ import { finish } from './sources.ts';
 
 const job = (name: string, title?: string) => ({ name, title, every: '1h' });
 
-function clusterWith(jobs: object[], level = 4): FsmHarness {
+function clusterWith(jobs: object[]): FsmHarness {
   const harness = new FsmHarness();
-  harness.commit({ kind: 'level.raise', v: 1, level });
   harness.define({ cron_jobs: jobs });
   return harness;
 }
@@ -31,10 +31,6 @@ test.each([' ', '\u200b', 'a\nb', '\u001b[31m', 'a\u202eb', '\ud800a', 'a'.repea
     expect(parseFleetDefinition('cron_jobs', job('a', title))).toMatchObject({ ok: false, errors });
   },
 );
-
-test('a title is refused until the upgrade is finalized', () => {
-  expect(() => clusterWith([job('a', 'A')], 3)).toThrow('finalize');
-});
 
 test('a title is changed and removed without touching the check or the runs', () => {
   const harness = clusterWith([job('a', 'Old')]);
@@ -50,7 +46,7 @@ test('a title is changed and removed without touching the check or the runs', ()
 
 test('a restore brings back the titles of its snapshot', () => {
   const old = clusterWith([job('a', 'Old'), job('b'), job('c', 'Gone')]);
-  const records = encode(recordsIn(1, encode(viewState(old.fsm.state).records), 4));
+  const records = encode(recordsIn(1, encode(viewState(old.fsm.state).records), commandLevels.supported));
   const harness = clusterWith([job('a', 'New'), job('b', 'New')]);
   harness.commit({ kind: 'restore.begin', v: 1, id: 'r' });
   harness.commit({ kind: 'restore.piece', v: 1, id: 'r', number: 1, records });

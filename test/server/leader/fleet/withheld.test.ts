@@ -28,7 +28,6 @@ class Cluster extends FsmHarness {
 
 function clusterWith(token: Partial<JoinTokenDraft>): Cluster {
   const cluster = new Cluster();
-  Object.assign(cluster.fsm.state, { level: 3 });
   expect(cluster.enroll(token)).toBeNull();
   return cluster;
 }

@@ -33,7 +33,6 @@ export class LinkedHosts extends CoreHarness {
 
   constructor(settings: NotifySettings = { receivers: [webhook('ops')] }) {
     super(settings);
-    this.write({ kind: 'level.raise', v: 1, level: 2 });
     this.fsm.commitMembership(membershipOf(['s1', 's2', 's3']));
     this.elect();
     onTestFinished(() => this.#term.abort());

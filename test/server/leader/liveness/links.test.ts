@@ -4,6 +4,7 @@
  */
 import { expect, test, vi } from 'vitest';
 import { encode } from '../../../../proto/encoding/codec.ts';
+import { commandLevels } from '../../../../proto/version.ts';
 import { recordsIn } from '../../../../server/state/fsm/restore-snapshot.ts';
 import { viewState } from '../../../../server/state/fsm/snapshot.ts';
 import { silenceCommand } from '../../../sim/histories/commands.ts';
@@ -342,7 +343,7 @@ test('a restore keeps no failure of a site whose hosts have moved', async () => 
   old.cutOff(...hosts);
   await old.run(70);
   await old.connect(...hosts);
-  const records = encode(recordsIn(1, encode(viewState(old.state).records), 2));
+  const records = encode(recordsIn(1, encode(viewState(old.state).records), commandLevels.supported));
   const cluster = new LinkedHosts();
   await cluster.add(hosts[0]!);
   cluster.write({ kind: 'restore.begin', v: 1, id: 'a' });

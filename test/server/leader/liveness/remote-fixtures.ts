@@ -5,7 +5,6 @@ import { FsmHarness, identityOf } from '../../fsm-harness.ts';
 
 export function harnessAtLevel2(): FsmHarness {
   const harness = new FsmHarness();
-  harness.commit({ kind: 'level.raise', v: 1, level: 2 });
   return harness;
 }
 

@@ -94,7 +94,6 @@ test.each(Object.keys(tables) as Array<keyof typeof tables>)(
   '%s warns at four fifths and names its largest user',
   (name) => {
     const harness = new FsmHarness();
-    Object.assign(harness.fsm.state, { level: 2 });
     const [add, user] = tables[name];
     const builtInRows = name === 'tokens' || name === 'policies' ? harness.fsm.state.acl[name].size : 0;
     for (let n = builtInRows + 1; n < 0.8 * sharedLimits[name].max; n++) add(harness.fsm.state, n);

@@ -16,10 +16,9 @@ const checks = [
   { id: 'port', tcp: 'shop:80', interval: '1m' },
 ];
 
-function started(level = 4) {
+function started() {
   const harness = new AvailabilityHarness();
   harness.wallMs = midnightMs;
-  harness.apply({ kind: 'level.raise', v: 1, level });
   const add = () => {
     harness.define({ targets: [{ name: 'shop', checks }] });
     harness.apply({ kind: 'targets.assign', v: 1, moves: [['shop', ['a', 'b']]] });
@@ -217,12 +216,4 @@ test('the fine values of the present and the earlier agents are combined', async
     [midnightMs, 10, 20, 50],
     [midnightMs + 60_000, 50, 50, 50],
   ]);
-});
-
-test('nothing is written before the upgrade is finalized', async () => {
-  const { harness, times, report } = started(3);
-  const { index } = harness.fsm.state;
-  report('a', 10);
-  await times.save();
-  expect(harness.fsm.state.index).toBe(index);
 });

@@ -26,7 +26,6 @@ function heard({ fsm }: Scenario, filter: Partial<EventFilter>): string[] {
 /** `front/cart` depends on the service `shop` on `app`, which depends on `web/disk`. */
 function chain() {
   const scenario = new Scenario({ receiver: 'ops', match: { labels: { team: 'cart' } } });
-  Object.assign(scenario.fsm.fsm.state, { level: 3 });
   scenario.instance('a', 'passing', 'app');
   const setDependents = (status: 'passing' | 'critical') => {
     const ofShop = { DependsOn: [{ Node: 'web', Check: 'disk' }] };
@@ -95,14 +94,6 @@ test('a token for the dependent alone gets the alert without the names of the ot
   expect(seenBy('other')).toEqual([]);
 });
 
-test('an alert has no list before the upgrade is finalized', () => {
-  const { scenario, setDependents } = chain();
-  Object.assign(scenario.fsm.fsm.state, { level: 2 });
-  scenario.disk('critical', 20);
-  setDependents('critical');
-  expect(JSON.stringify(scenario.fsm.log)).not.toMatch(/Affects|alert.changed/);
-});
-
 test('an alert that stands for more than it can list reaches every filter once', () => {
   const { scenario } = chain();
   scenario.disk('critical', 20);
@@ -121,7 +112,6 @@ test('an alert that stands for more than it can list reaches every filter once',
 
 test('a filter by tag hears only of the host that takes the last instance down', () => {
   const scenario = new Scenario({ receiver: 'ops', match: { tag: 'blue' } });
-  Object.assign(scenario.fsm.fsm.state, { level: 3 });
   for (const node of ['app', 'web']) scenario.instance('a', 'passing', node, { tags: ['blue'] });
   for (const node of ['app', 'web']) {
     scenario.fsm.failed(node);
@@ -133,7 +123,6 @@ test('a filter by tag hears only of the host that takes the last instance down',
 
 test('a filter by tag hears that its service is below min_passing because of an instance without that tag', () => {
   const scenario = new Scenario({ receiver: 'ops', match: { tag: 'blue' } });
-  Object.assign(scenario.fsm.fsm.state, { level: 3 });
   scenario.instance('a', 'passing', 'app');
   scenario.instance('b', 'passing', 'web', { tags: ['blue'], minPassing: 2 });
   scenario.fsm.failed('app');
@@ -155,7 +144,6 @@ test('a receiver of whole services hears once of a service that takes another on
 
 test('a filter by site selects a host by its `meta.site`, as a route does', () => {
   const scenario = new Scenario({ receiver: 'ops', match: { site: 'rack' } });
-  Object.assign(scenario.fsm.fsm.state, { level: 3 });
   const identity = { ...identityOf('db'), meta: { site: 'rack' } };
   scenario.write({ kind: 'journal', v: 1, identity, journalId: 'db', records: [] });
   scenario.fsm.failed('db');

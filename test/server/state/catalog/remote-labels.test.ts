@@ -88,12 +88,10 @@ test('the problem of a remote host keeps the tags and metadata that routes and s
 });
 
 test.each([
-  [2, 'till-1', ['the host reports: keys', 'the host reports: clock']],
-  [3, 'till-1', ['the host reports: clock']],
-  [3, 'web-1', ['keys', 'clock']],
-])('at command level %i, the events of %s are %j', (level, node, outputs) => {
-  const { harness, state } = start();
-  Object.assign(state, { level });
+  ['till-1', ['the host reports: clock']],
+  ['web-1', ['keys', 'clock']],
+])('the events of %s are %j', (node, outputs) => {
+  const { harness } = start();
   harness.newEvents();
   const record = { kind: 'event', observedAtWallMs: startMs, evidence: {} } as const;
   const records = [

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { commandLevels } from '../../../../proto/version.ts';
 import { Change } from '../../../../server/state/fsm/change.ts';
 import type { CommandBody } from '../../../../server/state/fsm/command.ts';
 import { recordsIn, restoreSnapshot } from '../../../../server/state/fsm/restore-snapshot.ts';
@@ -155,7 +156,9 @@ test('a snapshot with an offset that the event log cannot store is refused', () 
   const state = copyOf(new FsmHarness());
   state.events.last = 2 ** 48;
   const [piece] = encodeState(viewState(state));
-  expect(() => recordsIn(1, piece!, 1)).toThrow(/piece 1 of the snapshot cannot be restored: .*Too big/);
+  expect(() => recordsIn(1, piece!, commandLevels.supported)).toThrow(
+    /piece 1 of the snapshot cannot be restored: .*Too big/,
+  );
 });
 
 test('a cron job whose check is missing in the snapshot is not restored', () => {

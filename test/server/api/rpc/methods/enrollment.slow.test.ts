@@ -161,12 +161,6 @@ test.each(['client', 'remote'] as const)(
   },
 );
 
-test('an unknown name cannot be revoked until the upgrade is finalized', async () => {
-  const { cluster, leader } = await start({ commandLevel: 2 });
-  const answer = leader.rpc.call('node.retire', { node: 'stolen', evenIfUnknown: true });
-  await expect(until(cluster, answer)).rejects.toThrow('finalize-upgrade');
-});
-
 test.each([{ role: 'remote' }, { nodes: ['web-*'] }])(
   'a join token with only %j cannot replace hosts',
   async (fields) => {
@@ -221,7 +215,6 @@ test.each([
     /^https:..a,https:..b$/,
   ],
   ['what to configure', [], /advertise_url/],
-  ['to finalize the upgrade first', [{ remoteUrl: 'https://a' }, { commandLevel: 1 }], /finalize-upgrade/],
 ])('the answer to a request for a remote join token has %s', async (_, configs, wanted) => {
   const { cluster, follower } = await start(...configs);
   const created = follower.rpc.call('joinToken.createRemote', { ...joinTokenOf('remote'), ttlMs: 1_000 });

@@ -254,10 +254,9 @@ describe.each([
   });
 
   /** The status in the uptime history of shop, which has failed behind a paused parent that works. */
-  function recordedAt(level: number): string | undefined {
+  function recorded(): string | undefined {
     const harness = new FsmHarness();
     const fleet = new Fleet(harness);
-    harness.commit({ kind: 'level.raise', v: 1, level });
     fleet.addHost('web');
     addBoth(fleet);
     fleet.setPaused('router', true);
@@ -269,7 +268,5 @@ describe.each([
     return spans.at(-1)?.status;
   }
 
-  test('at command level 3, a pause keeps the failure out of the uptime', () =>
-    expect(recordedAt(3)).toBe(''));
-  test('from command level 4, the failure counts', () => expect(recordedAt(4)).toBe('critical'));
+  test('the failure counts in the uptime', () => expect(recorded()).toBe('critical'));
 });

@@ -113,7 +113,6 @@ test.each([
 ])('the titles when the critical check %j of a target becomes a warning', (keys, title) => {
   const run = new Scenario({ receiver: 'ops' }, { receiver: 'boss', match: { severity: 'critical' } });
   const checks = [{ id: 'home', interval: '30s', ...keys }];
-  run.write({ kind: 'level.raise', v: 1, level: 4 });
   run.fsm.define({ targets: [{ name: 'blog', checks }] });
   const revision = run.fsm.fsm.state.fleetRevision;
   const titlesAfter = (status: string) => {

@@ -154,14 +154,6 @@ test('each step of an alert has the title that a receiver gets', () => {
   );
 });
 
-test('an alert has no title before the upgrade is finalized', () => {
-  const scenario = new Scenario();
-  Object.assign(scenario.fsm.fsm.state, { level: 4 });
-  for (const status of ['critical', 'passing'] as const) scenario.disk(status, 20);
-  const alerts = scenario.fsm.log.filter(({ Kind }) => Kind.startsWith('alert.'));
-  expect(alerts.map((event) => 'Title' in event)).toEqual([false, false]);
-});
-
 test('a token that may not read what has failed does not get its title', () => {
   const scenario = new Scenario();
   scenario.fleet.addHost('db');

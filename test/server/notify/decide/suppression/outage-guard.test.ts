@@ -173,7 +173,6 @@ test('a few new failures do not make the survey read all nodes, or all old failu
 
 test('remote hosts neither make an outage of the datacenter nor hide one', () => {
   const fleet = new Fleet(10);
-  fleet.commit({ kind: 'level.raise', v: 1, level: 2 });
   for (const node of names(10, 40)) addRemote(fleet, remoteIdentityOf(node));
   for (const node of names(10, 30)) fleet.failed(node);
   expect(fleet.survey().begun).toEqual([]);
@@ -183,7 +182,6 @@ test('remote hosts neither make an outage of the datacenter nor hide one', () =>
 
 test('the critical checks of remote hosts are an outage of their own', () => {
   const fleet = new Fleet(10);
-  fleet.commit({ kind: 'level.raise', v: 1, level: 2 });
   for (const node of names(10, 20)) addRemote(fleet, remoteIdentityOf(node));
   const records = [{ ...put(1, checkOf('disk', { status: 'critical' })), observedAtWallMs: fleet.wallMs }];
   for (const node of names(10, 15))

@@ -3,6 +3,7 @@ import { fullAccess } from '../../../../../proto/acl/access.ts';
 import { encode } from '../../../../../proto/encoding/codec.ts';
 import type { ReportQuery, SubjectKind } from '../../../../../proto/rpc/rpc.ts';
 import { runAtOnce } from '../../../../../proto/runtime/slices/scheduler.ts';
+import { commandLevels } from '../../../../../proto/version.ts';
 import { type Now, readAvailability, readReport } from '../../../../../server/state/fsm/availability/read.ts';
 import { recordsIn } from '../../../../../server/state/fsm/restore-snapshot.ts';
 import { viewState } from '../../../../../server/state/fsm/snapshot.ts';
@@ -64,7 +65,13 @@ export class AvailabilityHarness extends ProblemsHarness {
   restore(snapshot: Uint8Array): void {
     const id = `restore-${this.fsm.state.index}`;
     this.apply({ kind: 'restore.begin', v: 1, id });
-    this.apply({ kind: 'restore.piece', v: 1, id, number: 1, records: encode(recordsIn(1, snapshot, 1)) });
+    this.apply({
+      kind: 'restore.piece',
+      v: 1,
+      id,
+      number: 1,
+      records: encode(recordsIn(1, snapshot, commandLevels.supported)),
+    });
     this.apply({ kind: 'restore.finish', v: 1, id, pieces: 1 });
   }
 

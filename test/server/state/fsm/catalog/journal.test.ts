@@ -119,12 +119,9 @@ test('maintenance events have the reason', () => {
   ]);
 });
 
-test.each([
-  [3, null],
-  [4, { By: '', AccessorID: 'token-1' }],
-])('at the command level %i, maintenance events have the author %j', (level, Evidence) => {
+test('maintenance events have an author', () => {
+  const Evidence = { By: '', AccessorID: 'token-1' };
   const harness = new FsmHarness();
-  Object.assign(harness.fsm.state, { level });
   const common = { observedAtWallMs: startMs, accessorId: 'token-1' };
   harness.journal('web-1', [
     {

@@ -25,7 +25,6 @@ const hosts = {
 class Cluster extends FsmHarness {
   constructor() {
     super();
-    Object.assign(this.fsm.state, { level: 3 });
     const initial = { host: hostOf('s1', 'server'), caFingerprint: 'ca', joinTokens: [] };
     this.commit({ kind: 'enrollment.init', v: 1, ...initial, ...tokenFields() });
     for (const [secret, fields] of Object.entries(tokens))
@@ -89,14 +88,6 @@ test('the name of a removed host is free', () => {
   expect([cluster.enroll('web-1', 'remote'), cluster.enroll('manual-1', 'remote')]).toEqual([true, true]);
 });
 
-test('at command level 2 the leader refuses a known name, but an entry of release 1.1 keeps its result', () => {
-  const cluster = new Cluster();
-  Object.assign(cluster.fsm.state, { level: 2 });
-  const refusal = refusalOf(cluster.fsm.state, applicant('web-1', 'remote', 'remote', 'key'), startMs);
-  expect(refusal).toMatchObject({ message: expect.stringContaining('web-1 is taken') });
-  expect(cluster.enroll('web-1', 'remote')).toBe(true);
-});
-
 test('only a host that may replace a running host is told to wait', () => {
   const cluster = new Cluster();
   cluster.startAgent('till-1');
@@ -118,6 +109,4 @@ test('a host that an operator has removed enrolls by itself only with a later to
   cluster.commit({ kind: 'joinToken.createLimited', v: 1, token: joinTokenOf('later', { role: 'remote' }) });
   expect(returning('remote')).toEqual(['forgotten-1']);
   expect(returning('later')).toEqual(['laptop-1', 'forgotten-1']);
-  Object.assign(state, { level: 2 });
-  expect(returning('later')).toEqual([]);
 });

@@ -3,9 +3,11 @@ import { hashSecret } from '../../../../../proto/acl/secret.ts';
 import { encode } from '../../../../../proto/encoding/codec.ts';
 import { joinTokenId, type Role } from '../../../../../proto/enrollment/join-token.ts';
 import type { JoinTokenDraft } from '../../../../../proto/schema/rpc/enrollment.ts';
+import { commandLevels } from '../../../../../proto/version.ts';
 import { TokenAccess } from '../../../../../server/api/acl/token-access.ts';
 import { checkCertificate } from '../../../../../server/authority.ts';
 import { recordsIn } from '../../../../../server/state/fsm/restore-snapshot.ts';
+import { sharedLimits } from '../../../../../server/state/fsm/shared-limits.ts';
 import { viewState } from '../../../../../server/state/fsm/snapshot.ts';
 import { VirtualClock } from '../../../../sim/machine/clock.ts';
 import { applicant, hostOf, joinTokenOf, tokenFields } from '../../../api/enrollment/fixtures.ts';
@@ -88,7 +90,7 @@ class Cluster extends FsmHarness {
   }
 
   save(): Uint8Array {
-    return encode(recordsIn(1, encode(viewState(this.fsm.state).records), 1));
+    return encode(recordsIn(1, encode(viewState(this.fsm.state).records), commandLevels.supported));
   }
 
   restore(records: Uint8Array): void {
@@ -351,12 +353,12 @@ test('a target and an enrolled host that has not started cannot have the same na
   );
 });
 
-test('a cluster takes more than 25,000 hosts only after its upgrade from 1.0 is finalized', () => {
+test('a cluster refuses hosts beyond its limit', () => {
   const cluster = new Cluster();
   const { state } = cluster.fsm;
+  const { max } = sharedLimits.enrolled_nodes;
   const row = state.enrolledNodes.get('s1')!;
-  for (let n = 1; n < 25_000; n++) state.enrolledNodes.set(`h${n}`, { ...row, node: `h${n}` });
-  expect(cluster.enroll('web-1')).toContain('25000 enrolled nodes, which is the limit');
-  Object.assign(state, { level: 2 });
+  for (let n = 1; n < max - 1; n++) state.enrolledNodes.set(`h${n}`, { ...row, node: `h${n}` });
   expect(cluster.enroll('web-1')).toBe('enrolled');
+  expect(cluster.enroll('web-2')).toContain(`${max} enrolled nodes, which is the limit`);
 });

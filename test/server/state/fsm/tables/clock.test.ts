@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { hashSecret } from '../../../../../proto/acl/secret.ts';
 import { encode } from '../../../../../proto/encoding/codec.ts';
+import { commandLevels } from '../../../../../proto/version.ts';
 import { recordsIn } from '../../../../../server/state/fsm/restore-snapshot.ts';
 import { activeUntil } from '../../../../../server/state/fsm/silences/match.ts';
 import { viewState } from '../../../../../server/state/fsm/snapshot.ts';
@@ -106,7 +107,7 @@ test('a start with a wrong clock is recognized even after many more restarts', (
 test('a snapshot that was taken while the clock was wrong extends nothing', () => {
   const harness = started();
   step(harness, yearMs);
-  const records = encode(recordsIn(1, encode(viewState(harness.fsm.state).records), 1));
+  const records = encode(recordsIn(1, encode(viewState(harness.fsm.state).records), commandLevels.supported));
   step(harness, -yearMs);
   harness.commit({ kind: 'silence.remove', v: 1, id: 'now' });
   harness.commit({ kind: 'restore.begin', v: 1, id: 'r' });

@@ -102,7 +102,7 @@ function filled(): FsmHarness {
     term: 1,
     leaderlessSinceWallMs: 1,
   });
-  harness.commit({ kind: 'level.supported', v: 1, level: 2 });
+  harness.commit({ kind: 'level.supported', v: 1, level: commandLevels.supported + 1 });
   harness.commit({ kind: 'clock.step', v: 1, stepMs: 0 });
   harness.commit({ kind: 'server.ban', v: 1, id: 'id-s2', banned: true });
   harness.commit({
@@ -210,7 +210,7 @@ const bytesOf = (state: State) => encode(viewState(state).records);
 const kindsOf = (state: State) => [...new Set(viewState(state).records.map(([kind]) => kind))];
 
 function restore(harness: FsmHarness, saved: State): void {
-  const records = encode(recordsIn(1, bytesOf(saved), 1));
+  const records = encode(recordsIn(1, bytesOf(saved), commandLevels.supported));
   harness.commit({ kind: 'restore.begin', v: 1, id: 'r' });
   harness.commit({ kind: 'restore.piece', v: 1, id: 'r', number: 1, records });
   expect(harness.commit({ kind: 'restore.finish', v: 1, id: 'r', pieces: 1 }).error).toBeNull();
@@ -341,11 +341,11 @@ test.each([
   const [, head] = viewState(emptyState('log')).records[0]!;
   const records = [['head', { ...(head as object), ...fields }]] as const;
   expect(() => stateOf(records)).toThrow(message);
-  expect(() => recordsIn(1, encode(records), 1)).toThrow(message);
+  expect(() => recordsIn(1, encode(records), commandLevels.supported)).toThrow(message);
 });
 
 test('a restore cannot omit the header with an empty first piece', () => {
-  expect(() => recordsIn(1, encode([]), 1)).toThrow('expected a list of records');
+  expect(() => recordsIn(1, encode([]), commandLevels.supported)).toThrow('expected a list of records');
 });
 
 test('records of an unknown table are not dropped', () => {
