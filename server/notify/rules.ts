@@ -1,11 +1,3 @@
-/**
- * Decides which notification rules a server uses: those of `rollcall apply` if there are any, and otherwise
- * those in its files.
- *
- * The server keeps a copy of the applied rules next to its Raft log. After a restart it does not replay the
- * log until it reaches other servers, and it must be able to report that it reaches none.
- */
-
 import { z } from 'zod';
 import { messageOf } from '../../proto/errors.ts';
 import type { Clock, Disk } from '../../proto/runtime/host.ts';
@@ -25,8 +17,6 @@ import {
   type NotifySettings,
   notifyConfigOf,
   type ReceiverConfig,
-  warningRouteLevel,
-  withoutWarningRoute,
 } from '../../proto/schema/notify/settings.ts';
 import type { NotifyFindings } from '../../proto/schema/rpc/notify.ts';
 import { joinNames } from '../../proto/text/join-names.ts';
@@ -102,7 +92,6 @@ export class NotifyRules implements NotifyPorts {
   #block: NotifySettings | null = null;
   #config: NotifyConfig | null = null;
   #findings: NotifyFindings | null = null;
-  #hasWarningRoute = false;
   #ofPage: MessageSettings | null = null;
 
   constructor(ports: RulesPorts) {
@@ -130,12 +119,11 @@ export class NotifyRules implements NotifyPorts {
 
   config(): NotifyConfig | null {
     const [applied, own] = [this.#config, this.configInFiles()];
-    let config = applied ?? own;
+    const config = applied ?? own;
     if (config === null) return null;
     const { pageUrl, timezone } = this.messageSettings();
-    if (pageUrl !== config.pageUrl || timezone !== (config.timezone ?? ''))
-      config = { ...config, pageUrl, ...(timezone && { timezone }) };
-    return this.#hasWarningRoute ? config : withoutWarningRoute(config);
+    if (pageUrl === config.pageUrl && timezone === (config.timezone ?? '')) return config;
+    return { ...config, pageUrl, ...(timezone && { timezone }) };
   }
 
   /** Returns the address and the time zone in use, and the keys for which a file wins over the web page. */
@@ -170,13 +158,9 @@ export class NotifyRules implements NotifyPorts {
    */
   update(): void {
     if (this.#state === null) return;
-    const { term, index, level, appliedNotify: source, messageSettings } = this.#state();
+    const { term, index, appliedNotify: source, messageSettings } = this.#state();
     if (messageSettings !== this.#ofPage) {
       this.#ofPage = messageSettings;
-      this.#ports.onChange();
-    }
-    if (this.#hasWarningRoute !== level >= warningRouteLevel) {
-      this.#hasWarningRoute = !this.#hasWarningRoute;
       this.#ports.onChange();
     }
     const current = this.#current;

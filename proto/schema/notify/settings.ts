@@ -307,17 +307,6 @@ export function notifyConfigOf(settings: NotifySettings): NotifyConfig {
   };
 }
 
-/** The command level from which the default routes send all warnings. */
-export const warningRouteLevel = 4;
-
-/** Returns the configuration that applies below `warningRouteLevel`, while an upgrade is not finalized. */
-export function withoutWarningRoute(config: NotifyConfig): NotifyConfig {
-  return {
-    ...config,
-    routes: config.routes.filter(({ nameable, delayMs }) => !nameable || delayMs === null),
-  };
-}
-
 /** Returns the routes that are written in `notify.routes`. */
 export function writtenRoutes(routes: readonly RouteConfig[]): RouteConfig[] {
   return routes.filter(({ nameable }) => nameable === undefined);

@@ -16,8 +16,6 @@ import type { State } from '../../state/fsm/state.ts';
 
 /** Interval at which the leader asks the agents whether the runs have ended. */
 export const recheckPollMs = 250;
-/** The command level of the agents that know `agent.recheck`. */
-const agentLevel = 5;
 /** An agent states the timeout, and must not hold a problem back for long. */
 const timeoutMsMax = 10 * 60_000;
 /** How long the outcome is kept for a pass that is late. */
@@ -130,11 +128,7 @@ export class Rechecks {
     const checks = runs.map(({ id, recheck }) => ({ id, request: recheck.releasedClusterMs }));
     this.#asked.add(node);
     try {
-      // An agent from before 1.4 does not know the method, so its old results count.
-      const isOld = (this.#ports.state().catalog.node(node)?.settings?.level ?? 1) < agentLevel;
-      const { results } = isOld
-        ? { results: runs.map(() => null) }
-        : await this.#ports.localRpc.call('agent.recheck', { node, checks });
+      const { results } = await this.#ports.localRpc.call('agent.recheck', { node, checks });
       for (const [at, { recheck }] of runs.entries()) {
         const result = results[at];
         recheck.timeoutMs = Math.max(recheck.timeoutMs, Math.min(timeoutMsMax, result?.timeoutMs ?? 0));

@@ -4,7 +4,7 @@
  */
 
 import { groupBy } from '../../../proto/runtime/group-by.ts';
-import { outputAgeMsMax, warningsLevel } from '../../../proto/schema/constants.ts';
+import { outputAgeMsMax } from '../../../proto/schema/constants.ts';
 import type { Problem, ProblemSubject } from '../../../proto/schema/rpc/problems.ts';
 import { causeLength } from '../../../proto/text/check-output.ts';
 import { durationText } from '../../../proto/text/duration.ts';
@@ -169,8 +169,9 @@ export function problemLines(state: Readonly<State>, problem: Problem, wallMs: n
     });
     if (names.length > 0) lines.push(`Services that fail because of it: ${joinNames(names)}`);
   }
-  // The output may be old, because an agent sends a new one only every 15 minutes, and before 1.4 only with a
-  // new status. The leader keeps the output of a target current.
+  // The output may be old, because an agent sends a new one only every 15 minutes. Without an agent, as for a
+  // cron job, the output can have any age. The leader keeps the output of a target current.
+  const hasAgent = catalog.node(problem.node)?.settings?.level !== undefined;
   const { nodeKind, isTie, isMainCheck } = nodeFactsOf(catalog, problem);
   const row = problem.paused === '' ? catalog.check(problem.node, problem.check) : undefined;
   const ageMs = wallMs - Math.max(lastChangeWallMs(state, row) || 0, problem.sinceWallMs);
@@ -179,7 +180,7 @@ export function problemLines(state: Readonly<State>, problem: Problem, wallMs: n
     (nodeKind !== 'target' || isTie) &&
     problem.output !== '' &&
     ageMs >= oldOutputMs &&
-    (ageMs < outputAgeMsMax || (catalog.node(problem.node)?.settings?.level ?? 1) < warningsLevel) &&
+    (ageMs < outputAgeMsMax || !hasAgent) &&
     mayStateDurations(state, wallMs)
   ) {
     lines.push(`This result is up to ${durationText(ageMs)} old`);

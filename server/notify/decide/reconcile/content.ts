@@ -100,10 +100,9 @@ export function hasImproved({ severity, current }: Pick<Member, 'severity' | 'cu
 export function asListed(pass: Pass, receiver: string, member: Member): Member {
   if (!hasImproved(member)) return member;
   const problem = pass.problem(member.problem)!;
-  const told = toldWarning(pass, problem, receiver);
-  const warning = told && { ...told, improvedClusterMs: member.changedClusterMs };
-  const listed = { ...member, severity: 'warning', flapping: 'no', ...(warning && { warning }) } as const;
-  // Below command level 5, an acknowledgement lasts until the problem ends.
+  const warning = { ...toldWarning(pass, problem, receiver), improvedClusterMs: member.changedClusterMs };
+  const listed = { ...member, severity: 'warning', flapping: 'no', warning } as const;
+  // A problem that improved before the upgrade to 1.4 keeps its acknowledgement until it ends.
   if (problem.improvedOffset === undefined) return listed;
   return { ...listed, isAcknowledged: false, notifiedOffset: problem.improvedOffset };
 }

@@ -43,8 +43,6 @@ const steadyMs = 300_000;
  * improve to warnings also wait this long for each other.
  */
 const correctionMs = 30_000;
-/** The command level from which a stored notification may have `Alert.criticalMs`. */
-const improvedLevel = 4;
 /**
  * How long to collect recoveries before sending `partly_resolved` for an incident that combines problems from
  * several routes. Other incidents use the `group_interval` of their route.
@@ -70,11 +68,10 @@ export function currentMember(pass: Pass, receiver: ReceiverInput, incident: Hea
   return receiver.staysAcknowledged ? withoutEndedAcknowledgement(pass, current) : current;
 }
 
-/** Completes a warning that was told before the upgrade to command level 5. */
+/** Completes a warning that was told before the upgrade to 1.4. A backup of 1.4 can still hold one. */
 function withWarning(pass: Pass, { name }: ReceiverInput, member: Member): Member {
   if (member.severity !== 'warning' || member.current !== 'warning' || member.warning) return member;
-  const warning = toldWarning(pass, problemOf(pass, member), name);
-  return warning === undefined ? member : { ...member, warning };
+  return { ...member, warning: toldWarning(pass, problemOf(pass, member), name) };
 }
 
 /**
@@ -422,8 +419,7 @@ function correct(pass: Pass, holder: IndexedIncident): Incident {
     if (hasImproved(member)) return asListed(pass, incident.receiver, member);
     return outdated.has(member) ? { ...member, flapping: 'lasting' } : member;
   });
-  const statesLength = (at: number) =>
-    pass.input.state.level >= improvedLevel && hasImproved(incident.members[at]!);
+  const statesLength = (at: number) => hasImproved(incident.members[at]!);
   const listed = members
     .map((member, at) => {
       const criticalMs = downMsOf(member.alert, changedWallMsOf(pass, member));

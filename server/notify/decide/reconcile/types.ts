@@ -121,7 +121,7 @@ export interface Progress {
    * problems after a while, possibly before this notification is created.
    */
   readonly ended: Problem | null;
-  /** Set from command level 5 while the problem is a warning that nothing suppresses. See `warnings.ts`. */
+  /** Set while the problem is a warning that nothing suppresses. See `warnings.ts`. */
   readonly warning?:
     | {
         readonly findings: readonly string[];
@@ -131,7 +131,7 @@ export interface Progress {
         readonly acknowledgedFindings?: readonly string[] | undefined;
       }
     | undefined;
-  /** The `receivers` of the problem's definition, which exist from command level 5. */
+  /** The `receivers` of the problem's definition. */
   readonly receivers?: readonly string[] | undefined;
 }
 

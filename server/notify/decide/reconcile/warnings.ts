@@ -6,12 +6,9 @@
  * - Its end is told when the check has passed for 15 minutes.
  *
  * With any route, a further kind of finding is told like a new warning, at most once an hour.
- *
- * The records for these rules are written from command level 5.
  */
 import { hash } from 'node:crypto';
 import { isReservedCheckId } from '../../../../proto/schema/built-in-checks.ts';
-import { warningsLevel } from '../../../../proto/schema/constants.ts';
 import type { RouteConfig } from '../../../../proto/schema/notify/settings.ts';
 import type { Problem } from '../../../../proto/schema/rpc/problems.ts';
 import { findingsOf } from '../../../../proto/text/findings.ts';
@@ -50,7 +47,7 @@ function hashedFindings({ input: { state } }: Pass, { node, check, output }: Pro
 /** Returns `Progress.warning` for a problem that nothing suppresses. */
 export function warningOf(pass: Pass, problem: Problem, isAcknowledged: boolean): Warning {
   const isPresent = problem.severity === 'warning' && problem.ended === null && problem.paused === '';
-  if (!isPresent || pass.input.state.level < warningsLevel) return undefined;
+  if (!isPresent) return undefined;
   const before = pass.before.progress.get(problem.id)?.warning;
   const findings = hashedFindings(pass, problem);
   return {
@@ -140,8 +137,7 @@ export function toldWarning(
   problem: Problem,
   receiver: string,
   known?: Member,
-): Member['warning'] {
-  if (pass.input.state.level < warningsLevel) return undefined;
+): NonNullable<Member['warning']> {
   const name = flapName(receiver, problem.key, 'periods');
   if (pass.before.flap.has(name) || pass.changedFlaps.has(name)) storePeriods(pass, problem, receiver, []);
   const isFurther = hasFurtherFinding(pass.progress(problem.id)?.warning, known);

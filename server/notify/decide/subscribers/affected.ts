@@ -10,7 +10,6 @@ import { cutOffWith } from '../../../state/fsm/causes/graph.ts';
 import { problemSubjectOf } from '../../../state/fsm/problems/subject.ts';
 import { namedOf, plannedOf } from '../../../state/fsm/silences/planned-suppression.ts';
 import { siteOf, siteOrMetaOf, withSite } from '../../../state/fsm/site-members.ts';
-import { affectsLevel } from '../../../state/fsm/tables/subscriber-updates.ts';
 import { decisiveCauses } from '../reconcile/due.ts';
 import type { Pass } from '../reconcile/pass.ts';
 import { instanceSubjects, instancesLostWith } from '../routing/instance-subjects.ts';
@@ -34,7 +33,6 @@ export function affectedBy(
   const { state } = pass.input;
   const lost = [problem, ...cutOffWith(state, problem)].flatMap((each) => instancesLostWith(state, each));
   const Services = [...new Set(lost.map(({ serviceName }) => serviceName))].slice(0, servicesMax);
-  if (state.level < affectsLevel) return Services.length > 0 ? { Services } : {};
   const entries = new Map<string, Affected>();
   const lengths = new Map<string, number>();
   let length = 0;

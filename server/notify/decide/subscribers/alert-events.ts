@@ -8,7 +8,7 @@ import type { ProblemEvidence } from '../../../../proto/schema/event.ts';
 import { alertRoutesTo } from '../../../../proto/schema/notify/settings.ts';
 import type { Problem } from '../../../../proto/schema/rpc/problems.ts';
 import type { Incident } from '../../../state/fsm/tables/notify.ts';
-import { canGrow, type SubscriberUpdate, titled } from '../../../state/fsm/tables/subscriber-updates.ts';
+import { canGrow, type SubscriberUpdate } from '../../../state/fsm/tables/subscriber-updates.ts';
 import type { NotificationKind } from '../../notification.ts';
 import { downMsOf } from '../../word/message-text.ts';
 import { plainTitle } from '../../word/render.ts';
@@ -33,14 +33,14 @@ export function alertUpdate(
   const name = `alert ${incident.id}`;
   const problem = pass.problem(problemId);
   if (problem === undefined) return endWithoutProblem(name);
-  const title = titled(pass.input.state, () => titleOfStep(pass, incident, isEnd));
-  if (isEnd) return { ...endOf(pass, name, problem, alert), ...title };
+  const Title = titleOfStep(pass, incident, isEnd);
+  if (isEnd) return { ...endOf(pass, name, problem, alert), Title };
   const update = subscriberUpdateOf(name, { ...problem, status: alert.status }, severity);
   Object.assign(
     update.subject!.Evidence,
     affectedBy(pass, problem, heldKeys, listedIn(pass, name, problem)?.Affects),
   );
-  return { ...update, ...title };
+  return { ...update, Title };
 }
 
 /** Returns the title that a receiver with the default routes gets for the same step. */

@@ -90,7 +90,7 @@ const member = z.object({
    * notified the failure.
    */
   notifiesEnd: z.boolean(),
-  /** Set from command level 5 if the receiver was last told of a warning. */
+  /** Set if the receiver was last told of a warning. */
   warning: z
     .object({
       /** How long the check must pass before the end of the warning is told. */
