@@ -9,7 +9,7 @@ import type { Authority } from './authority.ts';
 import type { GossipView } from './gossip-view.ts';
 import type { ServerFolder, ServerTransport, TransportHost } from './host.ts';
 import type { LeaderTasksLimits } from './leader/leader-tasks.ts';
-import type { NotifyPorts } from './notify/leader-task.ts';
+import type { NotifyPorts } from './notify/notification.ts';
 import type { AppliedNotifyPorts } from './notify/rules.ts';
 import type { ConsensusLimits } from './raft/consensus/consensus.ts';
 import type { AllowedLabels } from './state/catalog/remote-labels.ts';

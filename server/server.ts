@@ -28,7 +28,7 @@ import { makeHandlers } from './api/rpc/dispatch.ts';
 import { localRpc } from './api/rpc/in-process.ts';
 import { withShiftedTimes } from './gossip-view.ts';
 import { requireCluster, type ServerTransport } from './host.ts';
-import type { NotifyPorts } from './notify/leader-task.ts';
+import type { NotifyPorts } from './notify/notification.ts';
 import { type AppliedNotifyPorts, NotifyRules } from './notify/rules.ts';
 import type { ServerPorts } from './options.ts';
 import { Bootstrap } from './raft/bootstrap.ts';

@@ -7,7 +7,7 @@ import type { Logger } from '../../proto/runtime/logger.ts';
 import type { InitialEnrollment } from '../../proto/schema/rpc/enrollment.ts';
 import type { EventLog } from '../events/event-log.ts';
 import type { GossipView } from '../gossip-view.ts';
-import type { NotifyPorts } from '../notify/leader-task.ts';
+import type { NotifyPorts } from '../notify/notification.ts';
 import type { RaftStatus } from '../raft/core/ready.ts';
 import type { CommandBody } from '../state/fsm/command.ts';
 import type { State } from '../state/fsm/state.ts';

@@ -2,28 +2,13 @@
  * Tells receivers and subscribers about problems while this server is the leader. The next leader continues
  * from the notification state that is saved in Raft.
  */
+
 import { isExpected, messageOf } from '../../proto/errors.ts';
 import { onAbort } from '../../proto/runtime/tasks/tasks.ts';
-import {
-  type NotifyConfig,
-  notifyConfigOf,
-  type ReceiverConfig,
-} from '../../proto/schema/notify/settings.ts';
+import { type NotifyConfig, notifyConfigOf } from '../../proto/schema/notify/settings.ts';
 import type { Decider } from './decide/decider.ts';
-import { Dispatcher, type DispatcherPorts } from './deliver/dispatcher.ts';
-import type { Receiver } from './notification.ts';
-
-/** The functions that the agent provides to its server for sending notifications. */
-export interface NotifyPorts {
-  /** Returns the current notification settings; null if the configuration has no `notify` section. */
-  config(): NotifyConfig | null;
-  /**
-   * Creates a receiver from its configuration. Called once for each receiver after an election or a reload.
-   */
-  makeReceiver(config: ReceiverConfig): Promise<Receiver>;
-  /** Sends a GET request. Rejects when the answer is not 2xx. */
-  ping(url: string): Promise<void>;
-}
+import { Dispatcher, type DispatcherPorts } from './dispatcher.ts';
+import type { NotifyPorts } from './notification.ts';
 
 type ReceiverSource = Pick<NotifyPorts, 'makeReceiver'>;
 

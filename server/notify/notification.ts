@@ -2,6 +2,9 @@
  * The types of notifications and of receivers (destinations such as Slack or PagerDuty). The code in this
  * folder decides what to send, and the files in `deliver/receivers/` send it.
  */
+
+import type { ReceiverConfig } from '../../proto/schema/notify/receivers.ts';
+import type { NotifyConfig } from '../../proto/schema/notify/settings.ts';
 import type { DeliveryResult } from '../../proto/schema/rpc/notify.ts';
 import type { NodeFacts } from '../../proto/text/problem-title.ts';
 
@@ -83,6 +86,28 @@ export const notificationKinds = [
 ] as const;
 export type NotificationKind = (typeof notificationKinds)[number];
 
+export type Phase = 'firing' | 'acknowledged' | 'resolved';
+
+const phases: Readonly<Record<NotificationKind, Phase>> = {
+  firing: 'firing',
+  repeat: 'firing',
+  partly_resolved: 'firing',
+  flapping: 'firing',
+  summary: 'firing',
+  outage: 'firing',
+  quorum_lost: 'firing',
+  test: 'firing',
+  acknowledged: 'acknowledged',
+  resolved: 'resolved',
+  steady: 'resolved',
+  quorum_back: 'resolved',
+};
+
+/** Returns the state of the incident after such a notification, for receivers that track incidents, such as PagerDuty. */
+export function phaseOf(kind: NotificationKind): Phase {
+  return phases[kind];
+}
+
 export interface Notification {
   /**
    * Idempotency key, built from the id of the event log, the receiver, the incident and `number`. All
@@ -156,4 +181,40 @@ export interface Receiver {
    * Sends one notification. The promise never rejects, and resolves early when the AbortSignal is aborted.
    */
   send(notification: Notification, signal: AbortSignal): Promise<DeliveryResult>;
+}
+
+/**
+ * The properties of a receiver that a pass needs. `refreshMs`, `refreshResolvedMs` and `ungrouped` are
+ * explained in the `Receiver` interface.
+ */
+export interface ReceiverTraits {
+  readonly name: string;
+  /** Hash of the receiver's destination, such as its URL. Used to recognize a receiver that was renamed. */
+  readonly destination?: string;
+  /** Interval at which open incidents are sent again; null if the receiver does not need that. */
+  readonly refreshMs: number | null;
+  readonly refreshResolvedMs: number;
+  readonly ungrouped: boolean;
+  /**
+   * Whether people read this receiver's messages (chat, mail, ntfy). A long queue of them becomes a summary.
+   */
+  readonly isForPeople: boolean;
+  /** Whether the receiver never pages again for an incident once it was acknowledged (PagerDuty). */
+  readonly staysAcknowledged?: boolean;
+  /** Whether the receiver ignores the end of an incident whose start it has not got (PagerDuty). */
+  readonly needsStart?: boolean;
+  /** Once this many notifications are queued for the receiver, rollcall combines notifications into one. */
+  readonly waitingMax: number;
+}
+
+/** The functions that the agent provides to its server for sending notifications. */
+export interface NotifyPorts {
+  /** Returns the current notification settings; null if the configuration has no `notify` section. */
+  config(): NotifyConfig | null;
+  /**
+   * Creates a receiver from its configuration. Called once for each receiver after an election or a reload.
+   */
+  makeReceiver(config: ReceiverConfig): Promise<Receiver>;
+  /** Sends a GET request. Rejects when the answer is not 2xx. */
+  ping(url: string): Promise<void>;
 }

@@ -23,8 +23,7 @@ import { joinNames } from '../../proto/text/join-names.ts';
 import { tryParseJson } from '../../proto/text/try-parse-json.ts';
 import type { State } from '../state/fsm/state.ts';
 import type { MessageSettings } from '../state/fsm/tables/message-settings.ts';
-import type { NotifyPorts } from './leader-task.ts';
-import type { Receiver } from './notification.ts';
+import type { NotifyPorts, Receiver } from './notification.ts';
 
 /** A receiver or the heartbeat with its references resolved, or the reason why this server cannot use it. */
 export type Admitted<Destination> =

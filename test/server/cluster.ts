@@ -1,4 +1,5 @@
 /** Whole servers on a virtual network, each with its own disk, gossip view and clock. */
+
 import { ExpectedError } from '../../proto/errors.ts';
 import type { RaftMessage } from '../../proto/raft/raft.ts';
 import type { CallOptions, Rpc, RpcHandlers, RpcPeer } from '../../proto/rpc/rpc.ts';
@@ -6,7 +7,7 @@ import type { Clock, Timer } from '../../proto/runtime/host.ts';
 import { DataFolder } from '../../proto/runtime/store/data-dir.ts';
 import type { HealthEvent } from '../../proto/schema/event.ts';
 import type { Authority } from '../../server/authority.ts';
-import type { NotifyPorts } from '../../server/notify/leader-task.ts';
+import type { NotifyPorts } from '../../server/notify/notification.ts';
 import type { AppliedNotifyPorts } from '../../server/notify/rules.ts';
 import type { Consensus } from '../../server/raft/consensus/consensus.ts';
 import { Server, type ServerConfig, type ServerTransport, type TransportHost } from '../../server/server.ts';

@@ -9,7 +9,7 @@ import type { PortTester } from '../../../proto/schema/rpc/liveness.ts';
 import { EnrollmentExchanges } from '../../../server/api/enrollment/exchanges.ts';
 import { RpcTransport } from '../../../server/api/rpc/transport.ts';
 import { checkCertificate } from '../../../server/authority.ts';
-import type { NotifyPorts } from '../../../server/notify/leader-task.ts';
+import type { NotifyPorts } from '../../../server/notify/notification.ts';
 import { outdatedKey } from '../../../server/raft/consensus/history-rules.ts';
 import { Server } from '../../../server/server.ts';
 import { outdatedServerAdvice } from '../../link/enrollment/advice.ts';

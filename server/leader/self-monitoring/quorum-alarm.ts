@@ -18,7 +18,7 @@ import { isReachable } from '../../../proto/schema/member-report.ts';
 import type { ProgressAnswer } from '../../../proto/schema/rpc/self-monitoring.ts';
 import { type GossipView, memberWithId } from '../../gossip-view.ts';
 import { PartialDeliveries } from '../../notify/deliver/partial-deliveries.ts';
-import type { NotifyPorts } from '../../notify/leader-task.ts';
+import type { NotifyPorts } from '../../notify/notification.ts';
 import type { QueuedNotification } from '../../notify/records/records.ts';
 import { notificationOf } from '../../notify/word/render.ts';
 import type { Consensus } from '../../raft/consensus/consensus.ts';

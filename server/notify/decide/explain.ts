@@ -25,9 +25,9 @@ import { problemSubjectOf, serviceSubject } from '../../state/fsm/problems/subje
 import { namedOf } from '../../state/fsm/silences/planned-suppression.ts';
 import type { State } from '../../state/fsm/state.ts';
 import { recordsOf } from '../../state/fsm/tables/notify.ts';
+import { type Now, never } from '../now.ts';
 import type { FailedNotification, QueuedNotification } from '../records/records.ts';
 import { listedTitle } from '../word/node-facts.ts';
-import { type Now, never } from './now.ts';
 import { notifiedCause, progressOf, readyClusterMsOf } from './reconcile/due.ts';
 import { IncidentIndex } from './reconcile/incident-index.ts';
 import { withCutOff } from './reconcile/inherited-recipients.ts';

@@ -6,12 +6,11 @@
 import type { ReceiverStatus } from '../../../proto/rpc/rpc.ts';
 import type { State } from '../../state/fsm/state.ts';
 import { incidentKey, recordsOf, type SavedRecords } from '../../state/fsm/tables/notify.ts';
-import { earliest, type Now, never } from '../decide/now.ts';
-import type { NewNotification, ReceiverTraits } from '../decide/reconcile/types.ts';
-import { epochOf } from '../decide/suppression/lost-history.ts';
-import type { DeliveryResult } from '../notification.ts';
+import type { DeliveryResult, ReceiverTraits } from '../notification.ts';
+import { earliest, type Now, never } from '../now.ts';
 import type {
   FailedNotification,
+  NewNotification,
   Position,
   QueuedNotification,
   ReceiverRecord,
@@ -264,4 +263,13 @@ function queuedKey(sequence: number): string {
 
 function failedKey(sequence: number): string {
   return `failed/${sequence}`;
+}
+
+/**
+ * Returns a number that keeps the key of a notification from repeating that of a lost one, or 0. Servers
+ * cannot tell a restored disk from a restart at first, so the number also rises with the indexes that they
+ * skip after a restart.
+ */
+function epochOf({ lostHistory, indexOffset }: Readonly<State>): number {
+  return lostHistory.offset + indexOffset;
 }

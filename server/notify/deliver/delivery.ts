@@ -4,6 +4,7 @@
  * takes over. This class never retries by itself and only routes each attempt to a server, so idempotency
  * keys and the order of notifications are unaffected.
  */
+
 import { isExpected } from '../../../proto/errors.ts';
 import type { ServerId } from '../../../proto/raft/raft.ts';
 import type { Rpc } from '../../../proto/rpc/rpc.ts';
@@ -11,8 +12,7 @@ import type { Clock } from '../../../proto/runtime/host.ts';
 import { sleep } from '../../../proto/runtime/tasks/notifier.ts';
 import type { ReceiverConfig } from '../../../proto/schema/notify/settings.ts';
 import type { State } from '../../state/fsm/state.ts';
-import type { NotifyPorts } from '../leader-task.ts';
-import type { DeliveryResult, Notification, Receiver } from '../notification.ts';
+import type { DeliveryResult, Notification, NotifyPorts, Receiver } from '../notification.ts';
 import { PartialDeliveries } from './partial-deliveries.ts';
 import { relayMsMax } from './relay.ts';
 

@@ -10,10 +10,10 @@
  */
 
 import { Backoff } from '../../../proto/runtime/tasks/tasks.ts';
-import { hostOfAlert } from '../decide/alert-list.ts';
-import { combinedLane } from '../decide/reconcile/mass-failure.ts';
+import { hostOfAlert } from '../alert-list.ts';
 import type { DeliveryResult } from '../notification.ts';
 import type { QueuedNotification } from '../records/records.ts';
+import { combinedLane, isUrgent } from '../records/records.ts';
 import { LaneOrder } from './lane-order.ts';
 
 export interface Attempt {
@@ -66,11 +66,6 @@ const limitedBacklog = 10;
 const partialAttemptsMax = 6;
 
 export const summaryLane = '(summary)';
-
-/** Whether the notification reports a new critical problem. */
-export function isUrgent({ kind, severity }: QueuedNotification): boolean {
-  return severity === 'critical' && (kind === 'firing' || kind === 'outage' || kind === 'flapping');
-}
 
 export type Outcome = 'delivered' | 'failed' | 'retry';
 

@@ -8,8 +8,7 @@ import type { ParamsOf } from '../../../proto/rpc/rpc.ts';
 import type { Clock } from '../../../proto/runtime/host.ts';
 import type { ReceiverConfig } from '../../../proto/schema/notify/settings.ts';
 import type { Fsm } from '../../state/fsm/fsm.ts';
-import type { NotifyPorts } from '../leader-task.ts';
-import type { DeliveryResult, Notification } from '../notification.ts';
+import type { DeliveryResult, Notification, NotifyPorts } from '../notification.ts';
 import { timeoutMsOf } from './receivers/common/settings.ts';
 
 interface RelayRequest {

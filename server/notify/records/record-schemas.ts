@@ -15,9 +15,8 @@ import {
   writtenIncident,
 } from '../../state/fsm/tables/notify.ts';
 import type { SubscriberUpdate } from '../../state/fsm/tables/subscriber-updates.ts';
-import type { Due, Progress } from '../decide/reconcile/types.ts';
-import type { Flap } from '../decide/suppression/flapping.ts';
 import { type Alert, notificationKinds } from '../notification.ts';
+import type { Due, Flap, Progress } from './problem-records.ts';
 import type {
   FailedNotification,
   Position,

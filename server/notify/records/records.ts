@@ -56,6 +56,16 @@ export interface QueuedNotification {
   readonly createdWallMs: number;
 }
 
+export type NewNotification = Omit<QueuedNotification, 'sequence'>;
+
+/** The lane of the incidents that combine the problems of a mass failure. */
+export const combinedLane = '*';
+
+/** Whether the notification reports a new critical problem. */
+export function isUrgent({ kind, severity }: QueuedNotification): boolean {
+  return severity === 'critical' && (kind === 'firing' || kind === 'outage' || kind === 'flapping');
+}
+
 export interface FailedNotification {
   /** The stored name is older than the notices of the status page. */
   readonly notice: QueuedNotification;

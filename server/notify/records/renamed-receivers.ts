@@ -2,6 +2,7 @@
  * Detects that a receiver was renamed in the configuration, that is, has a new name but the same destination.
  * A renamed receiver keeps its incidents and its queued notifications.
  */
+
 import { createHash } from 'node:crypto';
 import type { ReceiverConfig } from '../../../proto/schema/notify/settings.ts';
 import {
@@ -11,7 +12,7 @@ import {
   recordsOf,
   type SavedRecords,
 } from '../../state/fsm/tables/notify.ts';
-import type { ReceiverTraits } from '../decide/reconcile/types.ts';
+import type { ReceiverTraits } from '../notification.ts';
 import type { FailedNotification, QueuedNotification, ReceiverRecord, RecordChanges } from './records.ts';
 
 const destinationKeys = ['type', 'url', 'urls', 'routing_key', 'channel', 'chat_id', 'to', 'args'];

@@ -5,7 +5,7 @@ import { inertTitle } from '../../../proto/text/node-title.ts';
 import { type Title, titleOf, titleText } from '../../../proto/text/problem-title.ts';
 import { beginningOf, endOf, withoutEnd } from '../../../proto/text/shorten.ts';
 import { cronCheckId } from '../../state/fsm/fleet/state.ts';
-import { namedAlertsMax } from '../decide/alert-list.ts';
+import { namedAlertsMax } from '../alert-list.ts';
 import type { Alert, Notification, NotificationKind, ShownAlert } from '../notification.ts';
 import { outputLines } from './alert-output.ts';
 import { localTime, type ReaderClock } from './local-time.ts';

@@ -7,8 +7,7 @@
 import type { NotifyConfig } from '../../../proto/schema/notify/settings.ts';
 import { titleBreak } from '../../../proto/text/node-title.ts';
 import type { Catalog } from '../../state/catalog/catalog.ts';
-import { phaseOf } from '../deliver/receivers/common/phase.ts';
-import { type Alert, alertsMax, type Notification } from '../notification.ts';
+import { type Alert, alertsMax, type Notification, phaseOf } from '../notification.ts';
 import type { QueuedNotification } from '../records/records.ts';
 import { ackUrl } from './ack-links.ts';
 import { nodeFactsOf } from './node-facts.ts';

@@ -4,11 +4,10 @@
 
 import { dataSize } from '../../state/catalog/data-size.ts';
 import { inFairOrder } from '../../state/fsm/fair-order.ts';
-import { alertBytesMax, hostOfAlert, orderedAlerts, sharedLabels } from '../decide/alert-list.ts';
-import { shortOutput } from '../decide/reconcile/content.ts';
-import { isUrgent } from '../deliver/outbox.ts';
+import { alertBytesMax, hostOfAlert, orderedAlerts, sharedLabels, shortOutput } from '../alert-list.ts';
 import type { Alert } from '../notification.ts';
 import type { QueuedNotification } from '../records/records.ts';
+import { isUrgent } from '../records/records.ts';
 
 /**
  * When queued notifications are combined into a summary, up to this many of the newest notifications about

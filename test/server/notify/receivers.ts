@@ -1,11 +1,16 @@
 /** Receivers for tests: they keep what they are sent, and fail when the test wants it. */
+
 import {
   type NotifyConfig,
   type NotifySettings,
   notifyConfigOf,
 } from '../../../proto/schema/notify/settings.ts';
-import type { NotifyPorts } from '../../../server/notify/leader-task.ts';
-import type { DeliveryResult, Notification, Receiver } from '../../../server/notify/notification.ts';
+import type {
+  DeliveryResult,
+  Notification,
+  NotifyPorts,
+  Receiver,
+} from '../../../server/notify/notification.ts';
 
 const delivered: DeliveryResult = { kind: 'delivered', detail: 'HTTP 200' };
 

@@ -4,7 +4,7 @@
  */
 
 import type { HealthEvent, ProblemEvidence } from '../../../proto/schema/event.ts';
-import type { Progress } from '../../../server/notify/decide/reconcile/types.ts';
+import type { Progress } from '../../../server/notify/records/problem-records.ts';
 import { listOpenProblems } from '../../../server/state/fsm/problems/list.ts';
 import type { State } from '../../../server/state/fsm/state.ts';
 

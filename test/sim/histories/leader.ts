@@ -9,8 +9,8 @@ import { type NotifyConfig, notifyConfigOf } from '../../../proto/schema/notify/
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
 import { expireProblems } from '../../../server/leader/expire-problems.ts';
 import { suppressedBy } from '../../../server/notify/decide/suppression/suppression.ts';
-import { type NotifyPorts, NotifyTask } from '../../../server/notify/leader-task.ts';
-import type { DeliveryResult, Notification } from '../../../server/notify/notification.ts';
+import { NotifyTask } from '../../../server/notify/leader-task.ts';
+import type { DeliveryResult, Notification, NotifyPorts } from '../../../server/notify/notification.ts';
 import { type CommandBody, encodeCommand } from '../../../server/state/fsm/command.ts';
 import type { StateRecord } from '../../../server/state/fsm/core-state.ts';
 import { Fsm } from '../../../server/state/fsm/fsm.ts';

@@ -6,21 +6,15 @@
 import { groupBy } from '../../../../proto/runtime/group-by.ts';
 import { severitySinceWallMs } from '../../../../proto/schema/problem-json.ts';
 import type { Incident } from '../../../state/fsm/tables/notify.ts';
-import { alertBytesMax } from '../alert-list.ts';
-import { earliest, never } from '../now.ts';
+import { alertBytesMax } from '../../alert-list.ts';
+import { earliest, never } from '../../now.ts';
+import { combinedLane } from '../../records/records.ts';
 import { outageOf } from '../suppression/outage-guard.ts';
 import { isNew, isWorse, type News } from './due.ts';
 import type { IndexedIncident } from './incident-index.ts';
 import { oldestFirst } from './known-problems.ts';
 import { collectKubernetesNodes, isAboutKubernetesNode } from './kubernetes-nodes.ts';
-import {
-  combine,
-  combinedLane,
-  limitMassFailures,
-  recentMs,
-  simultaneousMs,
-  updateMs,
-} from './mass-failure.ts';
+import { combine, limitMassFailures, recentMs, simultaneousMs, updateMs } from './mass-failure.ts';
 import type { Batch, NewsQueue } from './news-queue.ts';
 import type { Pass } from './pass.ts';
 import { collectReturned, hasReturned } from './returned-nodes.ts';

@@ -5,13 +5,20 @@
 
 import { groupBy } from '../../../../proto/runtime/group-by.ts';
 import type { Problem, ProblemSubject } from '../../../../proto/schema/rpc/problems.ts';
-import { causeLength } from '../../../../proto/text/check-output.ts';
-import { withoutMiddle } from '../../../../proto/text/shorten.ts';
 import { isCausedBy } from '../../../state/fsm/causes/held-back.ts';
 import type { Incident, Member } from '../../../state/fsm/tables/notify.ts';
 import { mayStateDurations } from '../../../state/fsm/unconfirmed-stop.ts';
+import {
+  alertsPerHost,
+  hostOfAlert,
+  hostOfProblem,
+  namedAlertsMax,
+  orderedAlerts,
+  sharedLabels,
+  shortOutput,
+} from '../../alert-list.ts';
 import { type Alert, alertsMax, type NotificationKind } from '../../notification.ts';
-import type { QueuedNotification } from '../../records/records.ts';
+import type { NewNotification, QueuedNotification } from '../../records/records.ts';
 import {
   causeLines,
   commonMeta,
@@ -22,40 +29,18 @@ import {
   releaseLines,
 } from '../../word/context-text.ts';
 import { downMsOf, isAboutNode } from '../../word/message-text.ts';
-import {
-  alertsPerHost,
-  hostOfAlert,
-  hostOfProblem,
-  namedAlertsMax,
-  orderedAlerts,
-  sharedLabels,
-} from '../alert-list.ts';
 import { instancesLostWith } from '../routing/instance-subjects.ts';
 import { forRoutes } from '../routing/named-receivers.ts';
 import { activeRecipient, recipientsOf } from '../routing/routing.ts';
 import { confirmedMembers, spansLoss } from '../suppression/lost-history.ts';
 import { cutOffSubjects, problemsHeldBy } from './inherited-recipients.ts';
 import type { Pass } from './pass.ts';
-import type { NewNotification } from './types.ts';
 import { toldWarning } from './warnings.ts';
 
 type Content = Pick<
   QueuedNotification,
   'kind' | 'severity' | 'alerts' | 'total' | 'note' | 'context' | 'open'
 >;
-
-/**
- * Maximum length of a check's output in each kind of incident. The limit is lower for incidents that can
- * cover many problems, so that they stay small when they are saved in Raft.
- */
-const outputLengthMax = { single: 2_000, group: 200, combined: 200 };
-const causeLengthMax = 400;
-
-export function shortOutput(output: string, kind: Incident['kind']): string {
-  // The status of a response follows a URL and failed assertions, and must stay in the first half.
-  const neededLength = 2 * Math.min(causeLength(output), causeLengthMax) + 20;
-  return withoutMiddle(output, Math.max(outputLengthMax[kind], neededLength));
-}
 
 export function alertOf(problem: Problem, kind: Incident['kind']): Alert {
   const {

@@ -1,5 +1,5 @@
 /** A priority queue (binary heap) of items that each have one deadline. A change costs O(log n). */
-import { never } from '../now.ts';
+import { never } from '../../now.ts';
 
 interface Entry<Item> {
   readonly item: Item;

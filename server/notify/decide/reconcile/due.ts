@@ -9,12 +9,13 @@ import type { Problem } from '../../../../proto/schema/rpc/problems.ts';
 import { waitOf } from '../../../state/fsm/causes/graph.ts';
 import { beforeParentMs } from '../../../state/fsm/causes/parent-kind.ts';
 import type { Incident, Member } from '../../../state/fsm/tables/notify.ts';
-import { earliest, never } from '../now.ts';
+import { earliest, never } from '../../now.ts';
+import type { Due, Progress } from '../../records/problem-records.ts';
 import { activeRecipients, defaultDelayMs, groupOf, type Recipient, waitMsOf } from '../routing/routing.ts';
 import { isBeforeLoss } from '../suppression/lost-history.ts';
 import type { IndexedIncident, Membership } from './incident-index.ts';
 import type { Pass } from './pass.ts';
-import type { Due, Progress, ReceiverInput } from './types.ts';
+import type { ReceiverInput } from './types.ts';
 import { furtherFindingClusterMs, hasFurtherFinding, notePeriod, untoldOf, warningOf } from './warnings.ts';
 
 /** An open incident of the receiver, and the current state of the failure in that incident. */

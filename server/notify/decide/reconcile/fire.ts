@@ -3,7 +3,7 @@
 import { hash } from 'node:crypto';
 import { groupBy } from '../../../../proto/runtime/group-by.ts';
 import type { Incident, Member } from '../../../state/fsm/tables/notify.ts';
-import { alertBytesMax, memberBytes } from '../alert-list.ts';
+import { alertBytesMax, memberBytes } from '../../alert-list.ts';
 import { eventLogReceiver } from '../subscribers/alert-events.ts';
 import { lastingMs } from '../suppression/flapping.ts';
 import { outageOf } from '../suppression/outage-guard.ts';

@@ -8,10 +8,10 @@ import type { Problem } from '../../../../proto/schema/rpc/problems.ts';
 import { rowsOf } from '../../../state/fsm/problems/state.ts';
 import { endedChecksText } from '../../../state/fsm/sites/texts.ts';
 import type { Incident, Member } from '../../../state/fsm/tables/notify.ts';
+import { memberBytes, shortOutput } from '../../alert-list.ts';
+import { never } from '../../now.ts';
 import { stillFailingText } from '../../word/context-text.ts';
 import { downMsOf } from '../../word/message-text.ts';
-import { memberBytes } from '../alert-list.ts';
-import { never } from '../now.ts';
 import { activeRecipients } from '../routing/routing.ts';
 import { lastingMs } from '../suppression/flapping.ts';
 import { confirmedMembers } from '../suppression/lost-history.ts';
@@ -26,7 +26,6 @@ import {
   hasImproved,
   newNotificationOf,
   notify,
-  shortOutput,
 } from './content.ts';
 import { continuesWithNextProblem } from './due.ts';
 import type { IndexedIncident } from './incident-index.ts';

@@ -11,7 +11,7 @@ import type { Inputs } from '../../../state/fsm/problems/change-feed.ts';
 import { covers, statusOf } from '../../../state/fsm/silences/match.ts';
 import { namedOf, silenceSubjectOf } from '../../../state/fsm/silences/planned-suppression.ts';
 import { type State, tableIndex } from '../../../state/fsm/state.ts';
-import { earliest, never } from '../now.ts';
+import { earliest, never } from '../../now.ts';
 import { isActive } from '../routing/route-hours.ts';
 import type { IncidentIndex } from './incident-index.ts';
 import { type KnownProblems, storedSubjectOf } from './known-problems.ts';

@@ -9,7 +9,7 @@ import { listedProblem } from '../../../state/fsm/problems/list.ts';
 import { isStarting } from '../../../state/fsm/problems/start-period.ts';
 import type { ProblemRow } from '../../../state/fsm/problems/state.ts';
 import type { State } from '../../../state/fsm/state.ts';
-import type { Now } from '../now.ts';
+import type { Now } from '../../now.ts';
 import { registeredSubjects } from '../routing/instance-subjects.ts';
 import type { Subject } from '../routing/route-match.ts';
 import { differentlyRouted, type Recipient, recipientsOf } from '../routing/routing.ts';

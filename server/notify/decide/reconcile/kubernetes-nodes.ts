@@ -1,6 +1,6 @@
 /** Makes one notification of the Kubernetes nodes that fail together. */
 import { dependencyOnHost, hostOfNodeItem } from '../../../state/fsm/causes/kubernetes.ts';
-import { earliest } from '../now.ts';
+import { earliest } from '../../now.ts';
 import type { IndexedIncident } from './incident-index.ts';
 import { combine } from './mass-failure.ts';
 import type { Batch } from './news-queue.ts';

@@ -14,8 +14,9 @@
 
 import { groupBy } from '../../../../proto/runtime/group-by.ts';
 import type { Incident } from '../../../state/fsm/tables/notify.ts';
-import { hostOfProblem } from '../alert-list.ts';
-import { earliest, never } from '../now.ts';
+import { hostOfProblem } from '../../alert-list.ts';
+import { earliest, never } from '../../now.ts';
+import { combinedLane } from '../../records/records.ts';
 import { defaultDelayMs } from '../routing/routing.ts';
 import { outageOf } from '../suppression/outage-guard.ts';
 import type { News } from './due.ts';
@@ -23,7 +24,6 @@ import type { IndexedIncident } from './incident-index.ts';
 import { type Batch, kindOf, type NewsQueue } from './news-queue.ts';
 import type { Pass } from './pass.ts';
 
-export const combinedLane = '*';
 /**
  * How long a failure is counted, and how long after its last new failure a combined incident accepts more. A
  * later mass failure opens a new incident, so that people are paged again.

@@ -2,7 +2,7 @@
  * Sums up the members of an incident. Whether the incident needs a notification follows from this summary
  * alone, so a change of one member does not require a look at the other 1,999.
  */
-import { never } from '../now.ts';
+import { never } from '../../now.ts';
 
 /** Describes one member, or several members together. Times are cluster time in milliseconds. */
 export interface MemberSummary {

@@ -3,7 +3,7 @@
  * notification, and the times by which mass failures are detected.
  */
 import type { Incident } from '../../../state/fsm/tables/notify.ts';
-import { never } from '../now.ts';
+import { never } from '../../now.ts';
 import type { DueTime, FoundNews, News } from './due.ts';
 import { MultiMap } from './multi-map.ts';
 

@@ -11,7 +11,9 @@ import { parentMaintenanceMsMax } from '../../../state/fsm/causes/held-back.ts';
 import { type Inputs, inputKinds } from '../../../state/fsm/problems/change-feed.ts';
 import { endClusterMsOf } from '../../../state/fsm/problems/start-period.ts';
 import type { Member } from '../../../state/fsm/tables/notify.ts';
-import { earliest, type Now, never } from '../now.ts';
+import { earliest, type Now, never } from '../../now.ts';
+import type { Flap, Progress } from '../../records/problem-records.ts';
+import type { NewNotification } from '../../records/records.ts';
 import { canRecheck, recheckPollMs } from '../rechecks.ts';
 import { formerSubjects } from '../routing/instance-subjects.ts';
 import { forRoutes, namedReceivers } from '../routing/named-receivers.ts';
@@ -22,7 +24,7 @@ import {
   selectsInstances,
   serviceRecipientsOf,
 } from '../routing/routing.ts';
-import { type Flap, flapName, lastingMs, withChange } from '../suppression/flapping.ts';
+import { flapName, lastingMs, withChange } from '../suppression/flapping.ts';
 import { needsConfirmation } from '../suppression/lost-history.ts';
 import {
   acknowledgedBy,
@@ -35,7 +37,7 @@ import { withInherited } from './inherited-recipients.ts';
 import { inputOf } from './inputs.ts';
 import { isRow, type KnownProblems, oldestFirst, problemAt, type StoredProblem } from './known-problems.ts';
 import { StepBudget } from './steps.ts';
-import type { NewNotification, Notified, Progress, ReconcileInput } from './types.ts';
+import type { Notified, ReconcileInput } from './types.ts';
 
 /** The problems, and what the receivers were told before this step. */
 export interface Known extends Pick<Notified, 'progress' | 'flap'> {

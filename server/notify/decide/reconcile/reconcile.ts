@@ -23,11 +23,12 @@ import { inputKinds } from '../../../state/fsm/problems/change-feed.ts';
 import { allRows, rowWithKey } from '../../../state/fsm/problems/state.ts';
 import { type State, tableIndex } from '../../../state/fsm/state.ts';
 import type { Incident, Member } from '../../../state/fsm/tables/notify.ts';
-import { never } from '../now.ts';
+import { never } from '../../now.ts';
+import type { Flap, Progress } from '../../records/problem-records.ts';
 import { additionTo, alertUpdate, eventLogReceiver, standInOf } from '../subscribers/alert-events.ts';
 import { endWithoutProblem } from '../subscribers/event-content.ts';
 import { addProblemUpdates } from '../subscribers/problem-events.ts';
-import { type Flap, hasExpired } from '../suppression/flapping.ts';
+import { hasExpired } from '../suppression/flapping.ts';
 import { batchesOf } from './batches.ts';
 import { Deadlines } from './deadlines.ts';
 import { type FoundNews, findNews, progressOf, receiversOf } from './due.ts';
@@ -45,14 +46,7 @@ import {
 import { NewsQueue } from './news-queue.ts';
 import { Pass } from './pass.ts';
 import { costOfKey, costPerStep, recordCost, StepBudget, type Steps } from './steps.ts';
-import type {
-  Notified,
-  Progress,
-  ReceiverInput,
-  Reconciled,
-  ReconcileInput,
-  RecordUpdates,
-} from './types.ts';
+import type { Notified, ReceiverInput, Reconciled, ReconcileInput, RecordUpdates } from './types.ts';
 
 const minuteMs = 60_000;
 /**

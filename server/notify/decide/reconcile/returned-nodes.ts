@@ -3,7 +3,7 @@
  * cluster, each agent reports its own absence when it is back. Times are cluster time in milliseconds.
  */
 import type { Problem } from '../../../../proto/schema/rpc/problems.ts';
-import { earliest } from '../now.ts';
+import { earliest } from '../../now.ts';
 import { storedSubjectOf } from './known-problems.ts';
 import type { Batch } from './news-queue.ts';
 import type { Pass } from './pass.ts';

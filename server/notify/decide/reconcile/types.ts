@@ -1,39 +1,15 @@
 /** Input and output of a pass (see `reconcile.ts`). Times are cluster time in milliseconds. */
 
-import type { NotifyConfig, Severity } from '../../../../proto/schema/notify/settings.ts';
+import type { NotifyConfig } from '../../../../proto/schema/notify/settings.ts';
 import type { Problem } from '../../../../proto/schema/rpc/problems.ts';
 import type { State } from '../../../state/fsm/state.ts';
 import { entriesOf, type Incident, type SavedRecords } from '../../../state/fsm/tables/notify.ts';
 import type { SubscriberUpdate } from '../../../state/fsm/tables/subscriber-updates.ts';
-import type { QueuedNotification } from '../../records/records.ts';
-import type { Now } from '../now.ts';
-import type { Flap } from '../suppression/flapping.ts';
-import type { Suppression } from '../suppression/suppression.ts';
+import type { ReceiverTraits } from '../../notification.ts';
+import type { Now } from '../../now.ts';
+import type { Flap, Progress } from '../../records/problem-records.ts';
+import type { NewNotification } from '../../records/records.ts';
 import type { IndexedIncident } from './incident-index.ts';
-
-/**
- * The properties of a receiver that a pass needs. `refreshMs`, `refreshResolvedMs` and `ungrouped` are
- * explained in the `Receiver` interface.
- */
-export interface ReceiverTraits {
-  readonly name: string;
-  /** Hash of the receiver's destination, such as its URL. Used to recognize a receiver that was renamed. */
-  readonly destination?: string;
-  /** Interval at which open incidents are sent again; null if the receiver does not need that. */
-  readonly refreshMs: number | null;
-  readonly refreshResolvedMs: number;
-  readonly ungrouped: boolean;
-  /**
-   * Whether people read this receiver's messages (chat, mail, ntfy). A long queue of them becomes a summary.
-   */
-  readonly isForPeople: boolean;
-  /** Whether the receiver never pages again for an incident once it was acknowledged (PagerDuty). */
-  readonly staysAcknowledged?: boolean;
-  /** Whether the receiver ignores the end of an incident whose start it has not got (PagerDuty). */
-  readonly needsStart?: boolean;
-  /** Once this many notifications are queued for the receiver, rollcall combines notifications into one. */
-  readonly waitingMax: number;
-}
 
 export interface ReceiverInput extends ReceiverTraits {
   /** The receiver's queue of undelivered notifications. */
@@ -64,77 +40,6 @@ export interface ReconcileInput {
   readonly previous: { readonly atClusterMs: number; readonly offset: number; readonly sequence: number };
 }
 
-/**
- * Records when one receiver is to be notified of a failure. Once that time is reached, the failure is
- * notified even if it ends before the notification is created.
- */
-export interface Due {
-  readonly receiver: string;
-  readonly severity: Severity;
-  /**
-   * Offset of the event with which the problem last began to fail or became critical. Copied from
-   * `Problem.severityOffset`.
-   */
-  readonly severityOffset: number;
-  /**
-   * Cluster time at which the notification became due. It is -1 if no notification was needed, because the
-   * receiver had already been told that this check or node is failing.
-   */
-  readonly atClusterMs: number;
-  readonly isNotified: boolean;
-}
-
-/**
- * The notification state of one problem. It is kept until the problem has ended and no notification about it
- * is outstanding.
- */
-export interface Progress {
-  /** Severity of the problem at the last pass; null if the problem had ended. */
-  readonly severity: Severity | null;
-  readonly suppressedBy: Suppression['kind'] | null;
-  readonly isAcknowledged: boolean;
-  /**
-   * Earliest cluster time at which the problem may be notified after its suppression or acknowledgement has
-   * ended; null if no suppression or acknowledgement of this problem has ended.
-   */
-  readonly releasedClusterMs: number | null;
-  /**
-   * The failed parent (from `depends_on`) that suppresses or has suppressed the problem, such as
-   * `node router-1`; '' if there is none.
-   */
-  readonly parent: string;
-  readonly due: readonly Due[];
-  /**
-   * What the `problem.*` events last said, with the offset of the newest event when that was decided. Null
-   * before the first event.
-   */
-  readonly announced: {
-    readonly status: SubscriberUpdate['To'];
-    readonly suppressed: string;
-    readonly serviceName: string;
-    /** The length of the problem's failures before the one that was opened, which the end leaves out. */
-    readonly earlierMs: number;
-    readonly offset: number;
-  } | null;
-  /**
-   * A copy of the problem once it has ended; null before. The copy is needed because the server drops ended
-   * problems after a while, possibly before this notification is created.
-   */
-  readonly ended: Problem | null;
-  /** Set while the problem is a warning that nothing suppresses. See `warnings.ts`. */
-  readonly warning?:
-    | {
-        readonly findings: readonly string[];
-        /** Since when the warning has had these findings without a break. */
-        readonly sinceClusterMs: number;
-        /** What the warning said when it was acknowledged. */
-        readonly acknowledgedFindings?: readonly string[] | undefined;
-      }
-    | undefined;
-  /** The `receivers` of the problem's definition. */
-  readonly receivers?: readonly string[] | undefined;
-}
-
 /** What the receivers were told. All of it is saved in Raft. */
 export interface Notified {
   /** The incidents, keyed by `RECEIVER/ID`. */
@@ -156,8 +61,6 @@ export function notifiedOf(records: SavedRecords): Notified {
     flap: new Map(entriesOf(records, 'flap')),
   };
 }
-
-export type NewNotification = Omit<QueuedNotification, 'sequence'>;
 
 /**
  * The entries of `Notified` that a pass has changed. Null stands for an entry that does not exist (any more).

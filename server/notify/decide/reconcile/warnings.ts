@@ -7,17 +7,18 @@
  *
  * With any route, a further kind of finding is told like a new warning, at most once an hour.
  */
+
 import { hash } from 'node:crypto';
 import { isReservedCheckId } from '../../../../proto/schema/built-in-checks.ts';
 import type { RouteConfig } from '../../../../proto/schema/notify/settings.ts';
 import type { Problem } from '../../../../proto/schema/rpc/problems.ts';
 import { findingsOf } from '../../../../proto/text/findings.ts';
 import type { Member } from '../../../state/fsm/tables/notify.ts';
-import { never } from '../now.ts';
+import { never } from '../../now.ts';
+import type { Progress, WarningPeriod } from '../../records/problem-records.ts';
 import { type Recipient, waitMsOf } from '../routing/routing.ts';
-import { flapName, type WarningPeriod } from '../suppression/flapping.ts';
+import { flapName } from '../suppression/flapping.ts';
 import type { Pass } from './pass.ts';
-import type { Progress } from './types.ts';
 
 /** A period of a warning counts for this many times the wait of its route. */
 const waitsPerWindow = 4;

@@ -9,9 +9,10 @@
 import { stoppingMs } from '../../../../proto/schema/constants.ts';
 import { lastedMs } from '../../../../proto/schema/problem-json.ts';
 import type { Problem } from '../../../../proto/schema/rpc/problems.ts';
+import type { Progress } from '../../records/problem-records.ts';
 import { isUnseenAs, parentWaitMs } from '../reconcile/due.ts';
 import type { Pass } from '../reconcile/pass.ts';
-import type { Progress, RecordUpdates } from '../reconcile/types.ts';
+import type { RecordUpdates } from '../reconcile/types.ts';
 import { isBeforeLoss } from '../suppression/lost-history.ts';
 import { endOf, subscriberUpdateOf, suppressedText } from './event-content.ts';
 

@@ -2,33 +2,7 @@
  * Detects checks and nodes that fail and recover too often: the third failure within about 15 minutes counts
  * as flapping. A status changes only after `failures_before_critical` results, so short failures do not count.
  */
-
-/**
- * The flap detection state of one check or node. It is small, because it is stored for every check that has
- * changed in the last 20 minutes.
- */
-export interface Flap {
-  /** Time of the newest sample, in milliseconds. */
-  readonly atClusterMs: number;
-  /**
-   * The recent history as a bit field with one bit per sample, the newest in the lowest bit. A 1 is a status
-   * change, and a 0 is a minute without a change.
-   */
-  readonly samples: number;
-  readonly flapping: boolean;
-  /**
-   * The recent periods of a warning that the receiver has not been told of, oldest first. Such a record has a
-   * name of its own, and no samples. See `reconcile/warnings.ts`.
-   */
-  readonly periods?: readonly WarningPeriod[] | undefined;
-}
-
-export interface WarningPeriod {
-  readonly fromClusterMs: number;
-  readonly lengthMs: number;
-  /** When the period stops counting. */
-  readonly expiresClusterMs: number;
-}
+import type { Flap } from '../../records/problem-records.ts';
 
 /** Returns the name of a record. Warnings are counted apart, so that they make no outage flap. */
 export function flapName(receiver: string, key: string, subject: 'critical' | 'warning' | 'periods'): string {

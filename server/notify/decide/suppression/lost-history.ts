@@ -57,12 +57,3 @@ export function needsConfirmation(
     problem.ended === null && problem.causes.length === 0 && problem.severityOffset <= lostHistory.offset
   );
 }
-
-/**
- * Returns a number that keeps the key of a notification from repeating that of a lost one, or 0. Servers
- * cannot tell a restored disk from a restart at first, so the number also rises with the indexes that they
- * skip after a restart.
- */
-export function epochOf({ lostHistory, indexOffset }: Readonly<State>): number {
-  return lostHistory.offset + indexOffset;
-}

@@ -18,10 +18,11 @@ import {
 import { siteOf } from '../../../state/fsm/site-members.ts';
 import type { State } from '../../../state/fsm/state.ts';
 import type { Incident, Member } from '../../../state/fsm/tables/notify.ts';
+import type { SuppressionKind } from '../../records/problem-records.ts';
 import { instanceSubjects } from '../routing/instance-subjects.ts';
 
 export interface Suppression {
-  readonly kind: 'silence' | 'maintenance' | 'start_period' | 'parent' | 'unconfirmed';
+  readonly kind: SuppressionKind;
   /** Explanation for display, such as `router-1 is down`. */
   readonly reason: string;
   /** When the silence ends, in Unix milliseconds. Set only for the kind `silence`. */

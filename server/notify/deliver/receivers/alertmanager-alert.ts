@@ -2,8 +2,8 @@
 
 import { isoTime } from '../../../../proto/text/iso-time.ts';
 import type { Alert, Notification } from '../../notification.ts';
+import { phaseOf } from '../../notification.ts';
 import { outputLines } from '../../word/alert-output.ts';
-import { phaseOf } from './common/phase.ts';
 
 /**
  * Time after which Alertmanager resolves an alert by itself if rollcall has not posted the alert again. The

@@ -2,11 +2,12 @@
  * Sends through the program `apprise`. Its output is never used, because it quotes URLs with their tokens in
  * forms that cannot all be recognized.
  */
+
 import { missingAppriseText } from '../../../../proto/text/missing-apprise.ts';
 import type { DeliveryResult } from '../../notification.ts';
+import { phaseOf } from '../../notification.ts';
 import { linksOf } from './common/links.ts';
 import { oneLine, truncatedBytes } from './common/one-line.ts';
-import { phaseOf } from './common/phase.ts';
 import { timeoutMsOf } from './common/settings.ts';
 import { environment, failure, killAfterMs } from './exec.ts';
 import type { MakeReceiver } from './host.ts';

@@ -1,8 +1,9 @@
 /** Builds the plain text and the HTML body of a notification mail. */
+
 import type { Notification } from '../../notification.ts';
+import { phaseOf } from '../../notification.ts';
 import { escapeMarkup } from './common/escape-markup.ts';
 import { linksOf } from './common/links.ts';
-import { phaseOf } from './common/phase.ts';
 
 const colors = { critical: '#b00000', warning: '#a06000', info: '#205080' } as const;
 const resolvedColor = '#207030';

@@ -2,12 +2,13 @@
  * Publishes notifications to an ntfy topic. It uses ntfy's JSON format, because the header-based format
  * allows no line breaks.
  */
+
 import type { ReceiverOf } from '../../../../proto/schema/notify/receivers.ts';
 import type { DeliveryResult, Notification } from '../../notification.ts';
+import { phaseOf } from '../../notification.ts';
 import { type Message, post } from './common/http-post.ts';
 import { type Answer, fieldsOf, unconfirmed } from './common/http-result.ts';
 import { truncated, truncatedBytes } from './common/one-line.ts';
-import { phaseOf } from './common/phase.ts';
 import type { MakeReceiver } from './host.ts';
 
 /** ntfy turns a message of more than 4,095 bytes into an attachment, or rejects it. */

@@ -2,12 +2,13 @@
  * Sends notifications to PagerDuty's Events API v2. Each rollcall incident becomes one PagerDuty alert, which
  * keeps the same `dedup_key` from start to end.
  */
+
 import type { ReceiverOf } from '../../../../proto/schema/notify/receivers.ts';
 import type { Notification } from '../../notification.ts';
+import { phaseOf } from '../../notification.ts';
 import { type Message, post } from './common/http-post.ts';
 import { toJson } from './common/notification-json.ts';
 import { truncated } from './common/one-line.ts';
-import { phaseOf } from './common/phase.ts';
 import type { MakeReceiver } from './host.ts';
 
 const defaultUrl = 'https://events.pagerduty.com/v2/enqueue';

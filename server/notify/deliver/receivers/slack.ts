@@ -7,11 +7,11 @@ import type { ReceiverOf } from '../../../../proto/schema/notify/receivers.ts';
 import { titleBreak } from '../../../../proto/text/node-title.ts';
 import { withoutMiddle } from '../../../../proto/text/shorten.ts';
 import type { DeliveryResult, Notification } from '../../notification.ts';
+import { phaseOf } from '../../notification.ts';
 import { type Message, post } from './common/http-post.ts';
 import { type Answer, fieldsOf, isPage, unconfirmed } from './common/http-result.ts';
 import { linksOf } from './common/links.ts';
 import { truncated } from './common/one-line.ts';
-import { phaseOf } from './common/phase.ts';
 import type { MakeReceiver } from './host.ts';
 
 /** Length limits for the parts of a message. Discord rejects messages that exceed them. */

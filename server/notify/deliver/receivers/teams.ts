@@ -1,10 +1,11 @@
 /** Posts an Adaptive Card to a webhook of the Workflows app of Microsoft Teams. */
+
 import type { DeliveryResult, Notification } from '../../notification.ts';
+import { phaseOf } from '../../notification.ts';
 import { post } from './common/http-post.ts';
 import { type Answer, fieldsOf, isPage, unconfirmed } from './common/http-result.ts';
 import { linksOf } from './common/links.ts';
 import { truncated, truncatedBytes } from './common/one-line.ts';
-import { phaseOf } from './common/phase.ts';
 import type { MakeReceiver } from './host.ts';
 
 /**

@@ -2,12 +2,12 @@
  * The core with a real state machine, in virtual time and without servers: the harness writes its records and
  * answers as the receivers.
  */
+
 import { encode } from '../../../../proto/encoding/codec.ts';
 import type { NotifySettings } from '../../../../proto/schema/notify/settings.ts';
 import { notifyConfigOf } from '../../../../proto/schema/notify/settings.ts';
 import { Decider } from '../../../../server/notify/decide/decider.ts';
-import type { ReceiverTraits } from '../../../../server/notify/decide/reconcile/types.ts';
-import type { DeliveryResult, Notification } from '../../../../server/notify/notification.ts';
+import type { DeliveryResult, Notification, ReceiverTraits } from '../../../../server/notify/notification.ts';
 import type { QueuedNotification } from '../../../../server/notify/records/records.ts';
 import { destinationOf } from '../../../../server/notify/records/renamed-receivers.ts';
 import { notificationOf } from '../../../../server/notify/word/render.ts';

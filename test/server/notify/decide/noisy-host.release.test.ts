@@ -1,10 +1,11 @@
 /** The host `app` reports many or large failures, and the check `disk` on `web` really fails. */
+
 import { expect, test, vi } from 'vitest';
 import type { OwnCheck } from '../../../../proto/schema/catalog.ts';
-import { combinedLane } from '../../../../server/notify/decide/reconcile/mass-failure.ts';
 import { Outbox } from '../../../../server/notify/deliver/outbox.ts';
 import { alertsOf } from '../../../../server/notify/deliver/receivers/alertmanager-alert.ts';
 import type { QueuedNotification } from '../../../../server/notify/records/records.ts';
+import { combinedLane } from '../../../../server/notify/records/records.ts';
 import { rootOf } from '../../../../server/state/fsm/causes/graph.ts';
 import { checkOf, identityOf, serviceOf } from '../../fsm-harness.ts';
 import { Scenario } from '../scenario.ts';

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { AbsenceEvidence } from '../../../../../proto/schema/absence.ts';
-import { shortOutput } from '../../../../../server/notify/decide/reconcile/content.ts';
+import { shortOutput } from '../../../../../server/notify/alert-list.ts';
 import { memberLines } from '../../../../../server/notify/word/message-text.ts';
 import { declaredBy } from '../../../../proto/failures.ts';
 import { identityOf } from '../../../fsm-harness.ts';

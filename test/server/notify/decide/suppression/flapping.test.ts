@@ -1,9 +1,6 @@
 import { expect, test } from 'vitest';
-import {
-  type Flap,
-  hasExpired,
-  withChange,
-} from '../../../../../server/notify/decide/suppression/flapping.ts';
+import { hasExpired, withChange } from '../../../../../server/notify/decide/suppression/flapping.ts';
+import type { Flap } from '../../../../../server/notify/records/problem-records.ts';
 
 const minuteMs = 60_000;
 

@@ -4,26 +4,25 @@
  */
 
 import { setMaxListeners } from 'node:events';
-import { isExpected } from '../../../proto/errors.ts';
-import type { Clock, Random } from '../../../proto/runtime/host.ts';
-import type { Logger } from '../../../proto/runtime/logger.ts';
-import { Notifier, sleep } from '../../../proto/runtime/tasks/notifier.ts';
-import type { NotifyConfig, ReceiverConfig } from '../../../proto/schema/notify/settings.ts';
-import type { EventLog } from '../../events/event-log.ts';
-import type { CommandBody } from '../../state/fsm/command.ts';
-import type { State } from '../../state/fsm/state.ts';
-import { stepsAfter } from '../../state/fsm/tables/clock.ts';
-import { type RecordBatch, withMovedRecords } from '../../state/fsm/tables/notify.ts';
-import { Decider } from '../decide/decider.ts';
-import type { Now } from '../decide/now.ts';
-import { type RecheckPorts, Rechecks } from '../decide/rechecks.ts';
-import type { ReceiverTraits } from '../decide/reconcile/types.ts';
-import type { Receiver } from '../notification.ts';
-import { destinationOf } from '../records/renamed-receivers.ts';
-import { WrittenMembers } from '../records/written-members.ts';
-import { notificationOf } from '../word/render.ts';
-import { unknownReceiver } from './deliveries.ts';
-import type { Attempt } from './outbox.ts';
+import { isExpected } from '../../proto/errors.ts';
+import type { Clock, Random } from '../../proto/runtime/host.ts';
+import type { Logger } from '../../proto/runtime/logger.ts';
+import { Notifier, sleep } from '../../proto/runtime/tasks/notifier.ts';
+import type { NotifyConfig, ReceiverConfig } from '../../proto/schema/notify/settings.ts';
+import type { EventLog } from '../events/event-log.ts';
+import type { CommandBody } from '../state/fsm/command.ts';
+import type { State } from '../state/fsm/state.ts';
+import { stepsAfter } from '../state/fsm/tables/clock.ts';
+import { type RecordBatch, withMovedRecords } from '../state/fsm/tables/notify.ts';
+import { Decider } from './decide/decider.ts';
+import { type RecheckPorts, Rechecks } from './decide/rechecks.ts';
+import { unknownReceiver } from './deliver/deliveries.ts';
+import type { Attempt } from './deliver/outbox.ts';
+import type { Receiver, ReceiverTraits } from './notification.ts';
+import type { Now } from './now.ts';
+import { destinationOf } from './records/renamed-receivers.ts';
+import { WrittenMembers } from './records/written-members.ts';
+import { notificationOf } from './word/render.ts';
 
 export interface DispatcherPorts {
   readonly clock: Clock;

@@ -1,4 +1,3 @@
-/** The current time, which is passed to `Decider` because that class reads no clock itself. */
 export interface Now {
   /** Cluster time in milliseconds, for deadlines. It does not jump when a clock is set. */
   readonly clusterMs: number;

@@ -1,12 +1,14 @@
 /** Orders the alerts that share a notification or an incident, and limits their size. */
 
-import { groupBy } from '../../../proto/runtime/group-by.ts';
-import type { Problem } from '../../../proto/schema/rpc/problems.ts';
-import { dataSize } from '../../state/catalog/data-size.ts';
-import { inFairOrder } from '../../state/fsm/fair-order.ts';
-import { fittingLabels } from '../../state/fsm/problems/subject.ts';
-import type { Member } from '../../state/fsm/tables/notify.ts';
-import type { Alert } from '../notification.ts';
+import { groupBy } from '../../proto/runtime/group-by.ts';
+import type { Problem } from '../../proto/schema/rpc/problems.ts';
+import { causeLength } from '../../proto/text/check-output.ts';
+import { withoutMiddle } from '../../proto/text/shorten.ts';
+import { dataSize } from '../state/catalog/data-size.ts';
+import { inFairOrder } from '../state/fsm/fair-order.ts';
+import { fittingLabels } from '../state/fsm/problems/subject.ts';
+import type { Incident, Member } from '../state/fsm/tables/notify.ts';
+import type { Alert } from './notification.ts';
 
 /**
  * How many alerts with the same host and status a notification lists before those of the next host. The
@@ -62,4 +64,17 @@ export function memberBytes({
   alert: { node, service, serviceName = '', check, name, labels },
 }: Member): number {
   return Buffer.byteLength(key + node + service + serviceName + check + name) + dataSize(labels);
+}
+
+/**
+ * Maximum length of a check's output in each kind of incident. The limit is lower for incidents that can
+ * cover many problems, so that they stay small when they are saved in Raft.
+ */
+const outputLengthMax = { single: 2_000, group: 200, combined: 200 };
+const causeLengthMax = 400;
+
+export function shortOutput(output: string, kind: Incident['kind']): string {
+  // The status of a response follows a URL and failed assertions, and must stay in the first half.
+  const neededLength = 2 * Math.min(causeLength(output), causeLengthMax) + 20;
+  return withoutMiddle(output, Math.max(outputLengthMax[kind], neededLength));
 }

@@ -1,0 +1,105 @@
+import type { Severity } from '../../../proto/schema/notify/settings.ts';
+import type { Problem } from '../../../proto/schema/rpc/problems.ts';
+import type { SubscriberUpdate } from '../../state/fsm/tables/subscriber-updates.ts';
+
+/** What the leader stores about each problem between two passes. Times are cluster time in milliseconds. */
+
+export type SuppressionKind = 'silence' | 'maintenance' | 'start_period' | 'parent' | 'unconfirmed';
+
+/**
+ * The notification state of one problem. It is kept until the problem has ended and no notification about it
+ * is outstanding.
+ */
+export interface Progress {
+  /** Severity of the problem at the last pass; null if the problem had ended. */
+  readonly severity: Severity | null;
+  readonly suppressedBy: SuppressionKind | null;
+  readonly isAcknowledged: boolean;
+  /**
+   * Earliest cluster time at which the problem may be notified after its suppression or acknowledgement has
+   * ended; null if no suppression or acknowledgement of this problem has ended.
+   */
+  readonly releasedClusterMs: number | null;
+  /**
+   * The failed parent (from `depends_on`) that suppresses or has suppressed the problem, such as
+   * `node router-1`; '' if there is none.
+   */
+  readonly parent: string;
+  readonly due: readonly Due[];
+  /**
+   * What the `problem.*` events last said, with the offset of the newest event when that was decided. Null
+   * before the first event.
+   */
+  readonly announced: {
+    readonly status: SubscriberUpdate['To'];
+    readonly suppressed: string;
+    readonly serviceName: string;
+    /** The length of the problem's failures before the one that was opened, which the end leaves out. */
+    readonly earlierMs: number;
+    readonly offset: number;
+  } | null;
+  /**
+   * A copy of the problem once it has ended; null before. The copy is needed because the server drops ended
+   * problems after a while, possibly before this notification is created.
+   */
+  readonly ended: Problem | null;
+  /** Set while the problem is a warning that nothing suppresses. See `warnings.ts`. */
+  readonly warning?:
+    | {
+        readonly findings: readonly string[];
+        /** Since when the warning has had these findings without a break. */
+        readonly sinceClusterMs: number;
+        /** What the warning said when it was acknowledged. */
+        readonly acknowledgedFindings?: readonly string[] | undefined;
+      }
+    | undefined;
+  /** The `receivers` of the problem's definition. */
+  readonly receivers?: readonly string[] | undefined;
+}
+
+/**
+ * Records when one receiver is to be notified of a failure. Once that time is reached, the failure is
+ * notified even if it ends before the notification is created.
+ */
+export interface Due {
+  readonly receiver: string;
+  readonly severity: Severity;
+  /**
+   * Offset of the event with which the problem last began to fail or became critical. Copied from
+   * `Problem.severityOffset`.
+   */
+  readonly severityOffset: number;
+  /**
+   * Cluster time at which the notification became due. It is -1 if no notification was needed, because the
+   * receiver had already been told that this check or node is failing.
+   */
+  readonly atClusterMs: number;
+  readonly isNotified: boolean;
+}
+
+/**
+ * The flap detection state of one check or node. It is small, because it is stored for every check that has
+ * changed in the last 20 minutes.
+ */
+export interface Flap {
+  /** Time of the newest sample, in milliseconds. */
+  readonly atClusterMs: number;
+  /**
+   * The recent history as a bit field with one bit per sample, the newest in the lowest bit. A 1 is a status
+   * change, and a 0 is a minute without a change.
+   */
+  readonly samples: number;
+  readonly flapping: boolean;
+  /**
+   * The recent periods of a warning that the receiver has not been told of, oldest first. Such a record has a
+   * name of its own, and no samples. See `reconcile/warnings.ts`.
+   */
+  readonly periods?: readonly WarningPeriod[] | undefined;
+}
+
+export interface WarningPeriod {
+  readonly fromClusterMs: number;
+  readonly lengthMs: number;
+  /** When the period stops counting. */
+  readonly expiresClusterMs: number;
+}
