@@ -1,6 +1,6 @@
 /**
  * Detects the start and end of outages, in which a large share of the nodes fails at once (see
- * `server/notify/decide/suppression/outage-guard.ts`), and writes them to the Raft log. Examining the catalog is
+ * `server/notify/decide/incidents/outage-guard.ts`), and writes them to the Raft log. Examining the catalog is
  * expensive, so the task normally just counts new failures in the event log. It examines the catalog only
  * when there are enough failures or an outage is ongoing.
  */
@@ -16,7 +16,7 @@ import {
   type OutageSettings,
   outageDefaults,
   surveyOutages,
-} from '../notify/decide/suppression/outage-guard.ts';
+} from '../notify/decide/incidents/outage-guard.ts';
 import type { LeaderContext } from './context.ts';
 
 const intervalMs = 1_000;

@@ -7,7 +7,7 @@ import { withoutMiddle } from '../../proto/text/shorten.ts';
 import { dataSize } from '../state/catalog/data-size.ts';
 import { inFairOrder } from '../state/fsm/fair-order.ts';
 import { fittingLabels } from '../state/fsm/problems/subject.ts';
-import type { Incident, Member } from '../state/fsm/tables/notify.ts';
+import type { Incident, ToldAlert } from '../state/fsm/tables/notify.ts';
 import type { Alert } from './notification.ts';
 
 /**
@@ -59,10 +59,10 @@ export function sharedLabels(labels: Alert['labels']): Alert['labels'] {
  * Returns how many bytes a member of an incident counts toward `alertBytesMax`: the texts that its host has
  * chosen, except the short output.
  */
-export function memberBytes({
+export function alertBytes({
   key,
   alert: { node, service, serviceName = '', check, name, labels },
-}: Member): number {
+}: ToldAlert): number {
   return Buffer.byteLength(key + node + service + serviceName + check + name) + dataSize(labels);
 }
 

@@ -21,7 +21,7 @@ import type { Attempt } from './deliver/outbox.ts';
 import type { Receiver, ReceiverTraits } from './notification.ts';
 import type { Now } from './now.ts';
 import { destinationOf } from './records/renamed-receivers.ts';
-import { WrittenMembers } from './records/written-members.ts';
+import { WrittenAlerts } from './records/written-alerts.ts';
 import { notificationOf } from './word/render.ts';
 
 export interface DispatcherPorts {
@@ -76,7 +76,7 @@ export class Dispatcher {
   readonly #wake: Notifier;
   /** Earliest time at which the next failure may be logged, by receiver name. */
   readonly #nextWarningMs = new Map<string, number>();
-  readonly #written = new WrittenMembers();
+  readonly #written = new WrittenAlerts();
   #decider: Decider | null = null;
   /**
    * The `notify` map of the server's state from which `#decider` was loaded. Restoring a snapshot replaces that

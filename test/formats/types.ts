@@ -37,7 +37,7 @@ import type { SegmentHead } from '../../server/raft/storage/log-records.ts';
 import type { PackedRegister } from '../../server/state/fsm/catalog/register-encoding.ts';
 import type { Body, Command, CommandKind } from '../../server/state/fsm/command.ts';
 import type { StateHead } from '../../server/state/fsm/core-state.ts';
-import type { PackedBatch, PackedMember } from '../../server/state/fsm/tables/notify-encoding.ts';
+import type { PackedAlert, PackedBatch } from '../../server/state/fsm/tables/notify-encoding.ts';
 
 type RaftCommands = { [Kind in CommandKind as `Raft command ${Kind}`]: Body<Kind> };
 type RpcMethods = {
@@ -49,7 +49,7 @@ export interface Formats extends RaftCommands, RpcMethods {
   'Raft entry membership': Membership;
   'Raft entry packed catalog.register': PackedRegister;
   'Raft entry packed notify.save': PackedBatch;
-  'Raft entry packed member of an incident': PackedMember;
+  'Raft entry packed member of an incident': PackedAlert;
   'Raft message': RaftMessage;
   'snapshot header': SnapshotHeader;
   'snapshot record head': StateHead;

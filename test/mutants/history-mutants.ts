@@ -5,7 +5,7 @@ const bugs: readonly Mutant[] = [
   {
     name: 'first-route-kept',
     bug: 'a warning that becomes critical keeps the route of the warning',
-    file: 'server/notify/decide/reconcile/due.ts',
+    file: 'server/notify/decide/alerts/pending.ts',
     from: '  const recipient = pass.recipient(problem, receiver, severity);',
     to: "  const recipient = (problem.failingMs > problem.criticalMs && pass.recipient(problem, receiver, 'warning')) || pass.recipient(problem, receiver, severity);",
   },
@@ -19,21 +19,21 @@ const bugs: readonly Mutant[] = [
   {
     name: 'flapping-hides-failure',
     bug: 'a flapping check that fails for good is not notified as failing',
-    file: 'server/notify/decide/reconcile/follow-up.ts',
+    file: 'server/notify/decide/incidents/follow-up.ts',
     from: "flapping !== 'yes' || severity !== current",
     to: 'true',
   },
   {
     name: 'flapping-stops-repeats',
     bug: 'a flapping check gets no reminders',
-    file: 'server/notify/decide/reconcile/follow-up.ts',
+    file: 'server/notify/decide/incidents/follow-up.ts',
     from: 'if (!needsAttention(pass, member)) return never;',
     to: "if (!needsAttention(pass, member) || member.flapping !== 'no') return never;",
   },
   {
     name: 'no-start-period',
     bug: 'a healthy deployment is notified',
-    file: 'server/notify/decide/suppression/suppression.ts',
+    file: 'server/notify/decide/reasons/suppressions.ts',
     from: 'problem.isStarting',
     to: 'false',
   },

@@ -20,13 +20,13 @@ const bugs: readonly Mutant[] = [
     name: 'incident-not-saved',
     bug: 'the next leader notifies open problems again',
     file: 'server/notify/decide/decider.ts',
-    from: 'before === null || !isSaved(before, holder.incident)',
+    from: 'before === null || !isSaved(before, indexed.incident)',
     to: 'false',
   },
   {
     name: 'notifications-out-of-order',
     bug: 'a notification does not wait for the earlier ones of its incident',
-    file: 'server/notify/decide/reconcile/content.ts',
+    file: 'server/notify/decide/incidents/content.ts',
     from: 'lane, number, incident: id',
     to: 'lane: lane + number, number, incident: id',
   },
@@ -47,9 +47,9 @@ const bugs: readonly Mutant[] = [
   {
     name: 'recovery-silenced',
     bug: 'a silence suppresses the end of a notified problem',
-    file: 'server/notify/decide/reconcile/follow-up.ts',
-    from: 'if (members.length === 0) return null;',
-    to: 'if (members.every((member) => pass.suppression(problemOf(pass, member)))) return null;',
+    file: 'server/notify/decide/incidents/follow-up.ts',
+    from: 'if (alerts.length === 0) return null;',
+    to: 'if (alerts.every((told) => pass.suppression(problemOf(pass, told)))) return null;',
   },
   {
     name: 'restore-forgets-incidents',

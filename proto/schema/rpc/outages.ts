@@ -4,7 +4,7 @@ import { call, noParams } from './wire.ts';
 export const outageRpc = {
   /**
    * Lists the ongoing outages, in which many hosts fail together
-   * (`server/notify/decide/suppression/outage-guard.ts`). Rejects with NO_LEADER while there is no leader.
+   * (`server/notify/decide/incidents/outage-guard.ts`). Rejects with NO_LEADER while there is no leader.
    */
   'outage.list': call(noParams).returns<{ scopes: readonly string[] }>(),
 };

@@ -20,11 +20,11 @@ import { alertsMax } from '../notification.ts';
 import { type Now, never } from '../now.ts';
 import { type Position, RecordChanges } from '../records/records.ts';
 import { withCurrentNames } from '../records/renamed-receivers.ts';
+import { isBeforeLoss } from './lost-history.ts';
 import { Reconciler } from './reconcile/reconcile.ts';
 import type { Steps } from './reconcile/steps.ts';
 import { notifiedOf, type ReceiverInput, type Reconciled, type ReconcileInput } from './reconcile/types.ts';
 import { eventLogReceiver, eventLogRoutes } from './subscribers/alert-events.ts';
-import { isBeforeLoss } from './suppression/lost-history.ts';
 
 export interface CoreOptions extends DeliveriesOptions, Pick<ReconcileInput, 'isConfirmed' | 'isRechecked'> {
   readonly config: Pick<NotifyConfig, 'routes' | 'outage'>;
@@ -214,10 +214,10 @@ export class Decider {
 
   #record({ updates, notifications, refreshes }: Reconciled, now: Now): void {
     const changes = this.#changes;
-    for (const [name, { before, holder }] of updates.incident) {
-      if (holder === null) changes.remove(`incident/${name}`);
-      else if (before === null || !isSaved(before, holder.incident))
-        changes.put(`incident/${name}`, holder.incident);
+    for (const [name, { before, indexed }] of updates.incident) {
+      if (indexed === null) changes.remove(`incident/${name}`);
+      else if (before === null || !isSaved(before, indexed.incident))
+        changes.put(`incident/${name}`, indexed.incident);
     }
     for (const queued of notifications)
       if (queued.receiver !== eventLogReceiver) this.deliveries.add(queued, now);

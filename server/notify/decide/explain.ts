@@ -28,13 +28,15 @@ import { recordsOf } from '../../state/fsm/tables/notify.ts';
 import { type Now, never } from '../now.ts';
 import type { FailedNotification, QueuedNotification } from '../records/records.ts';
 import { listedTitle } from '../word/node-facts.ts';
-import { notifiedCause, progressOf, readyClusterMsOf } from './reconcile/due.ts';
+import { notifiedCause, readyClusterMsOf, recordOf } from './alerts/pending.ts';
+import { hasFurtherFinding } from './alerts/warnings.ts';
+import { outageDefaults } from './incidents/outage-guard.ts';
+import { suppressedBy } from './reasons/suppressions.ts';
 import { IncidentIndex } from './reconcile/incident-index.ts';
 import { withCutOff } from './reconcile/inherited-recipients.ts';
 import { KnownProblems } from './reconcile/known-problems.ts';
 import { Pass } from './reconcile/pass.ts';
 import { notifiedOf } from './reconcile/types.ts';
-import { hasFurtherFinding } from './reconcile/warnings.ts';
 import { instanceSubjects } from './routing/instance-subjects.ts';
 import { forRoutes } from './routing/named-receivers.ts';
 import type { Subject } from './routing/route-match.ts';
@@ -47,8 +49,6 @@ import {
 } from './routing/routing.ts';
 import { eventLogReceiver } from './subscribers/alert-events.ts';
 import { counts } from './subscribers/problem-events.ts';
-import { outageDefaults } from './suppression/outage-guard.ts';
-import { suppressedBy } from './suppression/suppression.ts';
 
 /**
  * Returns a function that tells, for any of the open `problems`, which receivers were notified, or why the
@@ -94,15 +94,15 @@ export function* notificationsOf(
     const waiting = new Set<string>();
     for (const {
       incident: { receiver, id },
-      member,
-    } of pass.memberships(problem)) {
+      told,
+    } of pass.alertsOf(problem)) {
       // A receiver that knows of a warning has not been told of an outage, or of a further finding.
       const isUntold =
-        (member.severity === 'warning' && problem.severity === 'critical') ||
-        hasFurtherFinding(progress.get(problem.id)?.warning, member);
+        (told.severity === 'warning' && problem.severity === 'critical') ||
+        hasFurtherFinding(progress.get(problem.id)?.warning, told);
       if (receiver === eventLogReceiver || isUntold) continue;
       const isWaiting =
-        undelivered.has(`${receiver} ${id}`) || undelivered.has(`${receiver} ${member.alert.offset}`);
+        undelivered.has(`${receiver} ${id}`) || undelivered.has(`${receiver} ${told.alert.offset}`);
       (isWaiting ? waiting : notified).add(receiver);
     }
     const warning = problem.kind === 'server' ? state.serverWarnings.get(problem.offset) : undefined;
@@ -126,7 +126,7 @@ export function* notificationsOf(
  * these events is stuck.
  */
 function isExpected(pass: Pass, problem: Problem): boolean {
-  const suppressedBy = progressOf(pass, problem)?.suppressedBy;
+  const suppressedBy = recordOf(pass, problem)?.suppressedBy;
   if (isPlanned(suppressedBy) || isCausedBySilencedRoot(pass, problem)) return true;
   return !pass.input.state.announced.has(`problem ${problem.id}`) && !counts(pass, problem);
 }
@@ -192,7 +192,7 @@ function withheldOf(
       reason: 'cause',
       text: `its cause is sent to ${recipients.map(({ receiver }) => receiver).join(', ')} instead`,
     };
-  pass.changedProgress.set(problem.id, progressOf(pass, problem)!);
+  pass.changedRecords.set(problem.id, recordOf(pass, problem)!);
   const texts = delayed.map(({ receiver, route }) => {
     const leftMs = readyClusterMsOf(pass, problem, receiver, problem.severity) - pass.now.clusterMs;
     if (leftMs === never) return `${receiver} if it fails again`;

@@ -10,7 +10,7 @@ export type SuppressionKind = 'silence' | 'maintenance' | 'start_period' | 'pare
  * The notification state of one problem. It is kept until the problem has ended and no notification about it
  * is outstanding.
  */
-export interface Progress {
+export interface ProblemRecord {
   /** Severity of the problem at the last pass; null if the problem had ended. */
   readonly severity: Severity | null;
   readonly suppressedBy: SuppressionKind | null;
@@ -25,7 +25,7 @@ export interface Progress {
    * `node router-1`; '' if there is none.
    */
   readonly parent: string;
-  readonly due: readonly Due[];
+  readonly due: readonly PendingRecord[];
   /**
    * What the `problem.*` events last said, with the offset of the newest event when that was decided. Null
    * before the first event.
@@ -61,7 +61,7 @@ export interface Progress {
  * Records when one receiver is to be notified of a failure. Once that time is reached, the failure is
  * notified even if it ends before the notification is created.
  */
-export interface Due {
+export interface PendingRecord {
   readonly receiver: string;
   readonly severity: Severity;
   /**

@@ -16,7 +16,7 @@ import {
 } from '../../state/fsm/tables/notify.ts';
 import type { SubscriberUpdate } from '../../state/fsm/tables/subscriber-updates.ts';
 import { type Alert, notificationKinds } from '../notification.ts';
-import type { Due, Flap, Progress } from './problem-records.ts';
+import type { Flap, PendingRecord, ProblemRecord } from './problem-records.ts';
 import type {
   FailedNotification,
   Position,
@@ -100,7 +100,7 @@ const due = z.object({
   severityOffset: number,
   atClusterMs: number,
   isNotified: flag,
-} satisfies ShapeOf<Due>);
+} satisfies ShapeOf<PendingRecord>);
 
 const status = z.enum(['critical', 'warning', 'passing']);
 
@@ -145,7 +145,7 @@ const progress = z.object({
     .object({ status, suppressed: text, serviceName: text, earlierMs: number, offset: number })
     .nullable(),
   severity: severity.nullable(),
-  suppressedBy: text.nullable() as z.ZodType<Progress['suppressedBy']>,
+  suppressedBy: text.nullable() as z.ZodType<ProblemRecord['suppressedBy']>,
   isAcknowledged: flag,
   releasedClusterMs: number.nullable(),
   parent: text,
@@ -155,7 +155,7 @@ const progress = z.object({
     .object({ findings, sinceClusterMs: number, acknowledgedFindings: findings.optional() })
     .optional(),
   receivers: list(text).optional(),
-} satisfies ShapeOf<Progress>);
+} satisfies ShapeOf<ProblemRecord>);
 
 const position = z.object({ offset: number, sequence: number } satisfies ShapeOf<Position>);
 const flap = z.object({

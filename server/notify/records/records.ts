@@ -7,7 +7,7 @@
  * | --- | --- |
  * | `position` | `Position` |
  * | `incident/RECEIVER/ID` | `Incident` |
- * | `progress/PROBLEM` | `Progress` |
+ * | `progress/PROBLEM` | `ProblemRecord` |
  * | `flap/RECEIVER/KEY` | `Flap`; see `flapName` for warnings |
  * | `notice/SEQUENCE` | `QueuedNotification` that was not delivered yet |
  * | `failed/SEQUENCE` | `FailedNotification`, until it is sent again |

@@ -8,7 +8,7 @@ import type { HealthEvent } from '../../../proto/schema/event.ts';
 import { type NotifyConfig, notifyConfigOf } from '../../../proto/schema/notify/settings.ts';
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
 import { expireProblems } from '../../../server/leader/expire-problems.ts';
-import { suppressedBy } from '../../../server/notify/decide/suppression/suppression.ts';
+import { suppressedBy } from '../../../server/notify/decide/reasons/suppressions.ts';
 import { NotifyTask } from '../../../server/notify/leader-task.ts';
 import type { DeliveryResult, Notification, NotifyPorts } from '../../../server/notify/notification.ts';
 import { type CommandBody, encodeCommand } from '../../../server/state/fsm/command.ts';

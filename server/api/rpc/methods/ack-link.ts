@@ -8,7 +8,7 @@ import { isSigned } from '../../../notify/word/ack-links.ts';
 import { summaryOf } from '../../../notify/word/message-text.ts';
 import { nodeFactsOf } from '../../../notify/word/node-facts.ts';
 import { pathOf } from '../../../notify/word/render.ts';
-import { incidentMembers, releasedOffset } from '../../../state/fsm/problems/acknowledgements.ts';
+import { incidentAlerts, releasedOffset } from '../../../state/fsm/problems/acknowledgements.ts';
 import { rowWithKey } from '../../../state/fsm/problems/state.ts';
 import type { State } from '../../../state/fsm/state.ts';
 import { recordsOf } from '../../../state/fsm/tables/notify.ts';
@@ -30,11 +30,11 @@ export async function readLink(
 ): Promise<LinkedProblems> {
   const { state } = request.consensus.fsm;
   requireSignature(state, incident, signature);
-  const open = incidentMembers(state, incident)?.filter(
+  const open = incidentAlerts(state, incident)?.filter(
     ({ current, flapping }) => current !== null || flapping !== 'no',
   );
-  const members = new Map(open?.map((member) => [member.key, member]));
-  const { problems } = await readProblems(request, ({ key }) => members.has(key), fullAccess);
+  const alerts = new Map(open?.map((told) => [told.key, told]));
+  const { problems } = await readProblems(request, ({ key }) => alerts.has(key), fullAccess);
   const names = new Set(problems.map(({ acknowledgedBy }) => acknowledgedBy));
   // A flapping check has no open problem at the moments when it passes.
   if (names.size === 0) names.add(acknowledgedByLink(state, incident));
@@ -42,7 +42,7 @@ export async function readLink(
     (each) => each.incident === incident,
   );
   return {
-    problems: [...members.values()].slice(0, listedMax).map(({ alert, flapping }) => ({
+    problems: [...alerts.values()].slice(0, listedMax).map(({ alert, flapping }) => ({
       title: summaryOf({
         kind: flapping === 'yes' ? 'flapping' : 'firing',
         alerts: [{ ...alert, ...nodeFactsOf(state.catalog, alert) }],
@@ -50,7 +50,7 @@ export async function readLink(
       }),
       path: pathOf([alert]),
     })),
-    total: members.size,
+    total: alerts.size,
     acknowledgedBy: names.has('') ? [] : [...names].slice(0, listedMax),
     lastTitle: sent.sort((a, b) => b.sequence - a.sequence)[0]?.title ?? '',
   };
@@ -59,7 +59,7 @@ export async function readLink(
 /** Returns who has acknowledged an incident after its newest failure, notification and release, or ''. */
 export function acknowledgedByLink(state: Readonly<State>, incident: string): string {
   let { offset } = state.lostHistory;
-  for (const { key, notifiedOffset } of incidentMembers(state, incident) ?? []) {
+  for (const { key, notifiedOffset } of incidentAlerts(state, incident) ?? []) {
     const failedOffset = rowWithKey(state, key)?.severityOffset ?? 0;
     offset = Math.max(offset, notifiedOffset, failedOffset, releasedOffset(state, key));
   }

@@ -6,11 +6,7 @@ import { serfHealth } from '../../../../proto/schema/constants.ts';
 import { hasOnlyChecks } from '../../../../proto/schema/node-kind.ts';
 import type { ListedProblem } from '../../../../proto/schema/rpc/problems.ts';
 import { storedCheckId } from '../../../../proto/text/plain-words.ts';
-import {
-  type AckTarget,
-  incidentMembers,
-  releasedMax,
-} from '../../../state/fsm/problems/acknowledgements.ts';
+import { type AckTarget, incidentAlerts, releasedMax } from '../../../state/fsm/problems/acknowledgements.ts';
 import type { State } from '../../../state/fsm/state.ts';
 import type { MethodRequest } from '../method.ts';
 import { readProblems } from './problems.ts';
@@ -47,7 +43,7 @@ function namedProblems(
   { incident, node, check }: AckTarget,
 ): ListedProblem[] {
   if (incident !== '') {
-    const keys = new Set(incidentMembers(state, incident)?.map(({ key }) => key));
+    const keys = new Set(incidentAlerts(state, incident)?.map(({ key }) => key));
     return open.filter(({ id, key }) => id === incident || keys.has(key));
   }
   const ofNode = open.filter((each) => each.kind !== 'service' && each.node === node);

@@ -12,7 +12,7 @@ import { acknowledgementRpc } from '../../../../proto/schema/rpc/acknowledgement
 import type { Problem } from '../../../../proto/schema/rpc/problems.ts';
 import { joinNames } from '../../../../proto/text/join-names.ts';
 import { storedCheckId } from '../../../../proto/text/plain-words.ts';
-import { type AckTarget, incidentMembers } from '../../../state/fsm/problems/acknowledgements.ts';
+import { type AckTarget, incidentAlerts } from '../../../state/fsm/problems/acknowledgements.ts';
 import { findOpenProblems } from '../../../state/fsm/problems/list.ts';
 import type { State } from '../../../state/fsm/state.ts';
 import { defineMethods, idempotentWrite, leaderRead } from '../method.ts';
@@ -69,7 +69,7 @@ export const acknowledgementMethods = defineMethods(acknowledgementRpc, {
         );
         throw noProblemError(fsm.state, body, readable);
       }
-      if (problem === undefined && incidentMembers(fsm.state, body.incident) === null)
+      if (problem === undefined && incidentAlerts(fsm.state, body.incident) === null)
         throw new ExpectedError(
           'NOT_FOUND',
           `No open problem ${body.incident}: it has ended, or the id is wrong`,

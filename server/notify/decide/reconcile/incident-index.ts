@@ -1,16 +1,15 @@
-/** The incidents of all receivers, with indexes that find them by lane and by the keys of their members. */
-import type { Incident, Member } from '../../../state/fsm/tables/notify.ts';
-import { type MemberSummary, SummaryTree } from './member-summary.ts';
+import type { Incident, ToldAlert } from '../../../state/fsm/tables/notify.ts';
+import { type AlertSummary, SummaryTree } from './alert-summary.ts';
 import { MultiMap } from './multi-map.ts';
 
 /** Holds the newest version of an incident, and the summary of its members. */
 export class IndexedIncident {
   #incident: Incident;
   /** The members, if some of them have changed since `#incident` was built. */
-  #changed: Member[] | null = null;
+  #changed: ToldAlert[] | null = null;
   summaries: SummaryTree;
   /** The places of the members. An incident that has ended has none. */
-  memberships: readonly Membership[] = [];
+  entries: readonly IndexedAlert[] = [];
   /**
    * Rises with the time at which problems were last added to an incident. Incidents are handled in this
    * order.
@@ -39,30 +38,30 @@ export class IndexedIncident {
     return this.#incident;
   }
 
-  get summary(): MemberSummary {
+  get summary(): AlertSummary {
     return this.summaries.total;
   }
 
-  setMember(position: number, member: Member): void {
+  setAlert(position: number, told: ToldAlert): void {
     this.#changed ??= [...this.#incident.members];
-    this.#changed[position] = member;
+    this.#changed[position] = told;
   }
 }
 
 /** The place of a node, check or service in an open incident. */
-export class Membership {
-  readonly holder: IndexedIncident;
-  member: Member;
+export class IndexedAlert {
+  readonly indexed: IndexedIncident;
+  told: ToldAlert;
   position: number;
 
-  constructor(holder: IndexedIncident, member: Member, position: number) {
-    this.holder = holder;
-    this.member = member;
+  constructor(indexed: IndexedIncident, told: ToldAlert, position: number) {
+    this.indexed = indexed;
+    this.told = told;
     this.position = position;
   }
 
   get incident(): Omit<Incident, 'members'> {
-    return this.holder.head;
+    return this.indexed.head;
   }
 }
 
@@ -74,7 +73,7 @@ export function nameOf({ receiver, id }: Pick<Incident, 'receiver' | 'id'>): str
 export class IncidentIndex {
   readonly #byName = new Map<string, IndexedIncident>();
   readonly #byLane = new MultiMap<IndexedIncident>();
-  readonly #byKey = new MultiMap<Membership>();
+  readonly #byKey = new MultiMap<IndexedAlert>();
   #order = 0;
 
   values(): Iterable<IndexedIncident> {
@@ -94,26 +93,26 @@ export class IncidentIndex {
    * for one receiver, if a problem was first notified on its own and later as part of an outage. The place
    * that was notified first comes first.
    */
-  memberships(key: string): Membership[] {
+  alertsOf(key: string): IndexedAlert[] {
     const all = [...this.#byKey.get(key)];
     if (all.length < 2) return all;
     return all.sort(
       (a, b) =>
-        a.member.notifiedClusterMs - b.member.notifiedClusterMs ||
+        a.told.notifiedClusterMs - b.told.notifiedClusterMs ||
         (nameOf(a.incident) < nameOf(b.incident) ? -1 : 1),
     );
   }
 
   /**
    * Replaces the member of `membership`. The caller must have passed the member to
-   * `IndexedIncident.setMember`.
+   * `IndexedIncident.setAlert`.
    */
-  setMember(membership: Membership, member: Member): void {
-    if (member.key !== membership.member.key) {
-      this.#byKey.delete(membership.member.key, membership);
-      this.#byKey.add(member.key, membership);
+  setAlert(entry: IndexedAlert, told: ToldAlert): void {
+    if (told.key !== entry.told.key) {
+      this.#byKey.delete(entry.told.key, entry);
+      this.#byKey.add(told.key, entry);
     }
-    membership.member = member;
+    entry.told = told;
   }
 
   /**
@@ -121,51 +120,51 @@ export class IncidentIndex {
    * was added, changed or removed. The other members keep their summaries.
    */
   put(incident: Incident, movesToEnd: boolean, onChange: (key: string) => void): IndexedIncident {
-    const holder = this.get(incident) ?? new IndexedIncident(incident);
+    const indexed = this.get(incident) ?? new IndexedIncident(incident);
     if (movesToEnd) {
-      this.#unlist(holder);
-      holder.order = ++this.#order;
-      this.#byName.set(nameOf(incident), holder);
-      this.#byLane.add(`${incident.receiver}/${incident.lane}`, holder);
+      this.#unlist(indexed);
+      indexed.order = ++this.#order;
+      this.#byName.set(nameOf(incident), indexed);
+      this.#byLane.add(`${incident.receiver}/${incident.lane}`, indexed);
     }
-    holder.incident = incident;
-    this.#replaceMembers(holder, incident.hasEnded ? [] : incident.members, onChange);
-    return holder;
+    indexed.incident = incident;
+    this.#replaceAlerts(indexed, incident.hasEnded ? [] : incident.members, onChange);
+    return indexed;
   }
 
   /** Removes an incident, and calls `onChange` with the key of each member. */
-  delete(holder: IndexedIncident, onChange: (key: string) => void): void {
-    this.#unlist(holder);
-    this.#replaceMembers(holder, [], onChange);
+  delete(indexed: IndexedIncident, onChange: (key: string) => void): void {
+    this.#unlist(indexed);
+    this.#replaceAlerts(indexed, [], onChange);
   }
 
-  #unlist(holder: IndexedIncident): void {
-    const { head } = holder;
+  #unlist(indexed: IndexedIncident): void {
+    const { head } = indexed;
     this.#byName.delete(nameOf(head));
-    this.#byLane.delete(`${head.receiver}/${head.lane}`, holder);
+    this.#byLane.delete(`${head.receiver}/${head.lane}`, indexed);
   }
 
-  #replaceMembers(
-    holder: IndexedIncident,
-    members: readonly Member[],
+  #replaceAlerts(
+    indexed: IndexedIncident,
+    alerts: readonly ToldAlert[],
     onChange: (key: string) => void,
   ): void {
-    const old = new Map(holder.memberships.map((each) => [each.member, each]));
-    const summaries = new SummaryTree(members.length);
-    holder.memberships = members.map((member, position) => {
-      const kept = old.get(member);
+    const old = new Map(indexed.entries.map((each) => [each.told, each]));
+    const summaries = new SummaryTree(alerts.length);
+    indexed.entries = alerts.map((told, position) => {
+      const kept = old.get(told);
       if (kept === undefined) {
-        const added = new Membership(holder, member, position);
-        this.#byKey.add(member.key, added);
-        onChange(member.key);
+        const added = new IndexedAlert(indexed, told, position);
+        this.#byKey.add(told.key, added);
+        onChange(told.key);
         return added;
       }
-      old.delete(member);
-      summaries.set(position, holder.summaries.get(kept.position));
+      old.delete(told);
+      summaries.set(position, indexed.summaries.get(kept.position));
       kept.position = position;
       return kept;
     });
-    holder.summaries = summaries;
+    indexed.summaries = summaries;
     for (const [{ key }, removed] of old) {
       this.#byKey.delete(key, removed);
       onChange(key);

@@ -9,6 +9,7 @@ import { problemSubjectOf } from '../../../state/fsm/problems/subject.ts';
 import { namedOf, plannedOf } from '../../../state/fsm/silences/planned-suppression.ts';
 import { withSite } from '../../../state/fsm/site-members.ts';
 import type { State } from '../../../state/fsm/state.ts';
+import type { Suppression } from '../reasons/suppressions.ts';
 import { instancesLostWith } from '../routing/instance-subjects.ts';
 import { forRoutes } from '../routing/named-receivers.ts';
 import {
@@ -18,7 +19,6 @@ import {
   recipientsOf,
   waitMsOf,
 } from '../routing/routing.ts';
-import type { Suppression } from '../suppression/suppression.ts';
 import { inputOf } from './inputs.ts';
 import type { ReconcileInput } from './types.ts';
 

@@ -137,8 +137,8 @@ export class AcknowledgementTracker {
     for (const stored of problems.values())
       if (ids.has(stored.id) || ids.has(releaseKey(stored.key)) || nodes.has(storedSubjectOf(stored).node))
         keys.push(stored.key);
-    for (const { head, memberships } of incidents.values())
-      if (ids.has(head.id)) for (const { member } of memberships) keys.push(member.key);
+    for (const { head, entries } of incidents.values())
+      if (ids.has(head.id)) for (const { told } of entries) keys.push(told.key);
     return keys;
   }
 }

@@ -1,19 +1,16 @@
-/**
- * Gives the rules their view of one call of `Reconciler.advance` (see `reconcile.ts`), and collects their
- * results. The rules read problems, routes and times through this class, which notes what they have read and
- * until when their result holds.
- */
-
 import type { Severity } from '../../../../proto/schema/notify/settings.ts';
 import { lastedMs } from '../../../../proto/schema/problem-json.ts';
 import type { Problem } from '../../../../proto/schema/rpc/problems.ts';
 import { parentMaintenanceMsMax } from '../../../state/fsm/causes/held-back.ts';
 import { type Inputs, inputKinds } from '../../../state/fsm/problems/change-feed.ts';
 import { endClusterMsOf } from '../../../state/fsm/problems/start-period.ts';
-import type { Member } from '../../../state/fsm/tables/notify.ts';
+import type { ToldAlert } from '../../../state/fsm/tables/notify.ts';
 import { earliest, type Now, never } from '../../now.ts';
-import type { Flap, Progress } from '../../records/problem-records.ts';
+import type { Flap, ProblemRecord } from '../../records/problem-records.ts';
 import type { NewNotification } from '../../records/records.ts';
+import { flapName, lastingMs, withChange } from '../alerts/flapping.ts';
+import { needsConfirmation } from '../lost-history.ts';
+import { acknowledgedBy, hidesOtherHosts, type Suppression, suppressionOf } from '../reasons/suppressions.ts';
 import { canRecheck, recheckPollMs } from '../rechecks.ts';
 import { formerSubjects } from '../routing/instance-subjects.ts';
 import { forRoutes, namedReceivers } from '../routing/named-receivers.ts';
@@ -24,15 +21,7 @@ import {
   selectsInstances,
   serviceRecipientsOf,
 } from '../routing/routing.ts';
-import { flapName, lastingMs, withChange } from '../suppression/flapping.ts';
-import { needsConfirmation } from '../suppression/lost-history.ts';
-import {
-  acknowledgedBy,
-  hidesOtherHosts,
-  type Suppression,
-  suppressionOf,
-} from '../suppression/suppression.ts';
-import type { IncidentIndex, Membership } from './incident-index.ts';
+import type { IncidentIndex, IndexedAlert } from './incident-index.ts';
 import { withInherited } from './inherited-recipients.ts';
 import { inputOf } from './inputs.ts';
 import { isRow, type KnownProblems, oldestFirst, problemAt, type StoredProblem } from './known-problems.ts';
@@ -49,7 +38,7 @@ export class Pass {
   readonly input: ReconcileInput;
   readonly now: Now;
   readonly before: Known;
-  readonly changedProgress = new Map<string, Progress>();
+  readonly changedRecords = new Map<string, ProblemRecord>();
   readonly changedFlaps = new Map<string, Flap>();
   readonly notifications: NewNotification[] = [];
   readonly refreshes: NewNotification[] = [];
@@ -156,8 +145,8 @@ export class Pass {
     return problem;
   }
 
-  progress(id: string): Progress | undefined {
-    return this.changedProgress.get(id) ?? this.before.progress.get(id);
+  record(id: string): ProblemRecord | undefined {
+    return this.changedRecords.get(id) ?? this.before.progress.get(id);
   }
 
   /**
@@ -214,8 +203,8 @@ export class Pass {
    * Returns the places of the problem's node, check or service in open incidents, with the members before
    * this step.
    */
-  memberships({ key }: Problem): readonly Membership[] {
-    return this.before.incidents.memberships(key);
+  alertsOf({ key }: Problem): readonly IndexedAlert[] {
+    return this.before.incidents.alertsOf(key);
   }
 
   causes({ causes }: Problem): Problem[] {
@@ -273,7 +262,7 @@ export class Pass {
     const isStale = kind === 'parent' && problem.ended === null && problem.status === 'stale';
     const mayFail = isStale && (releasedClusterMs == null || !this.hasReached(releasedClusterMs));
     if (isRechecked === undefined || !(mayFail || canRecheck(state, problem))) return null;
-    // `progressOf` stores the time of the release in the first pass. After a parent, that time is later, because
+    // `recordOf` stores the time of the release in the first pass. After a parent, that time is later, because
     // what depends on the parent may need a while to recover.
     if (releasedClusterMs == null || this.hasReached(releasedClusterMs)) {
       if (releasedClusterMs != null && isRechecked(problem, releasedClusterMs)) return null;
@@ -314,9 +303,9 @@ export class Pass {
   acknowledgedBy(problem: Problem): string | null {
     const causes = this.causes(problem);
     if (this.input.state.acknowledgements.size === 0) return null;
-    const isLasting = ({ current, changedClusterMs }: Member) =>
+    const isLasting = ({ current, changedClusterMs }: ToldAlert) =>
       current !== null && this.hasReached(changedClusterMs + lastingMs);
-    const by = (each: Problem) => acknowledgedBy(this.input.state, each, this.memberships(each), isLasting);
+    const by = (each: Problem) => acknowledgedBy(this.input.state, each, this.alertsOf(each), isLasting);
     // In lists, a check or node has its root as a cause, but is not acknowledged with that root.
     const inherited = problem.kind === 'service' ? causes.map(by) : [];
     return by(problem) ?? (inherited.includes(null) ? null : (inherited[0] ?? null));

@@ -22,19 +22,19 @@ import type { ProblemChanges } from '../../../state/fsm/problems/change-feed.ts'
 import { inputKinds } from '../../../state/fsm/problems/change-feed.ts';
 import { allRows, rowWithKey } from '../../../state/fsm/problems/state.ts';
 import { type State, tableIndex } from '../../../state/fsm/state.ts';
-import type { Incident, Member } from '../../../state/fsm/tables/notify.ts';
+import type { Incident, ToldAlert } from '../../../state/fsm/tables/notify.ts';
 import { never } from '../../now.ts';
-import type { Flap, Progress } from '../../records/problem-records.ts';
+import type { Flap, ProblemRecord } from '../../records/problem-records.ts';
+import { hasExpired } from '../alerts/flapping.ts';
+import { type FoundAlerts, findPending, receiversOf, recordOf } from '../alerts/pending.ts';
+import { fire } from '../incidents/fire.ts';
+import { followUp, summaryOf, updatedAlert } from '../incidents/follow-up.ts';
+import { groupsToSend } from '../incidents/grouping.ts';
 import { additionTo, alertUpdate, eventLogReceiver, standInOf } from '../subscribers/alert-events.ts';
 import { endWithoutProblem } from '../subscribers/event-content.ts';
 import { addProblemUpdates } from '../subscribers/problem-events.ts';
-import { hasExpired } from '../suppression/flapping.ts';
-import { batchesOf } from './batches.ts';
 import { Deadlines } from './deadlines.ts';
-import { type FoundNews, findNews, progressOf, receiversOf } from './due.ts';
-import { fire } from './fire.ts';
-import { currentMember, followUp, summaryOf } from './follow-up.ts';
-import { IncidentIndex, type IndexedIncident, type Membership, nameOf } from './incident-index.ts';
+import { IncidentIndex, type IndexedAlert, type IndexedIncident, nameOf } from './incident-index.ts';
 import { AcknowledgementTracker, HoursTracker, inputOf, Readers, SilenceTracker } from './inputs.ts';
 import {
   isFailedStart,
@@ -43,8 +43,8 @@ import {
   type StoredProblem,
   storedSubjectOf,
 } from './known-problems.ts';
-import { NewsQueue } from './news-queue.ts';
 import { Pass } from './pass.ts';
+import { PendingQueue } from './pending-queue.ts';
 import { costOfKey, costPerStep, recordCost, StepBudget, type Steps } from './steps.ts';
 import type { Notified, ReceiverInput, Reconciled, ReconcileInput, RecordUpdates } from './types.ts';
 
@@ -58,7 +58,7 @@ const sendingMs = 1_000;
 type Setup = Pick<ReconcileInput, 'state' | 'config' | 'receivers'>;
 
 interface Receiver extends ReceiverInput {
-  readonly queue: NewsQueue;
+  readonly queue: PendingQueue;
 }
 
 /**
@@ -71,14 +71,14 @@ export class Reconciler {
   readonly #receivers: ReadonlyMap<string, Receiver>;
   readonly #problems = new KnownProblems();
   readonly #incidents = new IncidentIndex();
-  readonly #progress = new Map<string, Progress>();
+  readonly #records = new Map<string, ProblemRecord>();
   /**
    * The flap detection states, in the order of their last change. That is also the order in which they
    * expire.
    */
   readonly #flap = new Map<string, Flap>();
   /** What each key has added to the queues of the receivers. */
-  readonly #found = new Map<string, ReadonlyArray<readonly [NewsQueue, FoundNews]>>();
+  readonly #found = new Map<string, ReadonlyArray<readonly [PendingQueue, FoundAlerts]>>();
   readonly #readers = new Readers();
   readonly #hours: HoursTracker;
   readonly #silences = new SilenceTracker();
@@ -113,7 +113,7 @@ export class Reconciler {
 
   /** `config` and `receivers` must stay the same in all passes. Call `load` before the first pass. */
   constructor({ config, receivers }: Omit<Setup, 'state'>) {
-    this.#receivers = new Map(receivers.map((each) => [each.name, { ...each, queue: new NewsQueue() }]));
+    this.#receivers = new Map(receivers.map((each) => [each.name, { ...each, queue: new PendingQueue() }]));
     this.#hours = new HoursTracker(config.routes);
   }
 
@@ -125,8 +125,8 @@ export class Reconciler {
     const rows = [...allRows(state)];
     const budget = new StepBudget();
     yield* budget.forEach(rows, costOfRecord, (row) => this.#problems.set(row));
-    yield* budget.forEach(notified.progress, costOfRecord, ([id, progress]) => {
-      this.#progress.set(id, progress);
+    yield* budget.forEach(notified.progress, costOfRecord, ([id, record]) => {
+      this.#records.set(id, record);
       if (this.#problems.get(id) === undefined) this.#onDeleted(id);
     });
     const flaps = [...notified.flap].sort(([, a], [, b]) => a.atClusterMs - b.atClusterMs);
@@ -153,8 +153,8 @@ export class Reconciler {
     const { incident, progress, flap, subscriberUpdates } = this.#updates;
     for (const each of [...subscriberUpdates, ...next.#updates.subscriberUpdates.splice(0)])
       next.#updates.subscriberUpdates.push(each);
-    for (const [name, { before, holder }] of incident)
-      next.#updates.incident.set(name, { before, holder: holder && next.#incidents.get(holder.head)! });
+    for (const [name, { before, indexed }] of incident)
+      next.#updates.incident.set(name, { before, indexed: indexed && next.#incidents.get(indexed.head)! });
     for (const [id, value] of progress)
       if (!next.#updates.progress.has(id)) next.#updates.progress.set(id, value);
     for (const [name, value] of flap) next.#updates.flap.set(name, value);
@@ -172,13 +172,13 @@ export class Reconciler {
       this.#keys.add(stored.key);
     };
     for (const row of state.problemIndex.open) review(row);
-    for (const id of this.#progress.keys()) {
+    for (const id of this.#records.keys()) {
       const known = this.#problems.get(id)!;
       review(state.earlierProblems.get(id) ?? rowWithKey(state, known.key) ?? known);
     }
-    for (const holder of this.#incidents.values()) {
-      this.#toFollowUp.add(holder);
-      for (const { member } of holder.memberships) this.#keys.add(member.key);
+    for (const indexed of this.#incidents.values()) {
+      this.#toFollowUp.add(indexed);
+      for (const { told } of indexed.entries) this.#keys.add(told.key);
     }
     for (const { queue } of this.#receivers.values())
       for (const lane of queue.lanes.keys()) queue.review(lane);
@@ -187,7 +187,7 @@ export class Reconciler {
   /** Returns a copy of what the receivers were told. */
   notified(): Notified {
     const incident = new Map([...this.#incidents.values()].map((each) => [nameOf(each.head), each.incident]));
-    return { incident, progress: new Map(this.#progress), flap: new Map(this.#flap) };
+    return { incident, progress: new Map(this.#records), flap: new Map(this.#flap) };
   }
 
   /**
@@ -199,7 +199,7 @@ export class Reconciler {
     const known = {
       problems: this.#problems,
       incidents: this.#incidents,
-      progress: this.#progress,
+      progress: this.#records,
       flap: this.#flap,
     };
     const pass = new Pass(input, known, new StepBudget(costMax));
@@ -212,19 +212,19 @@ export class Reconciler {
     // This first work of a step never waits, so the keys are evaluated with the state that `changes`
     // describes.
     yield* pass.budget.spend(keys.length);
-    const members = keys.flatMap((key) => this.#evaluate(pass, key));
-    for (const [{ holder }] of members) this.#toFollowUp.add(holder);
+    const alerts = keys.flatMap((key) => this.#evaluate(pass, key));
+    for (const [{ indexed }] of alerts) this.#toFollowUp.add(indexed);
     const incidents = isLastCall ? yield* this.#notify(pass) : [];
     const { dueClusterMs, notifications, refreshes } = pass;
     // Only now store the results, because every rule reads the records as they were before this call.
-    for (const [membership, member] of members) this.#storeMember(membership, member);
+    for (const [entry, told] of alerts) this.#storeAlert(entry, told);
     yield* pass.budget.forEach(
       incidents,
       ({ incident }) => (incident.receiver === eventLogReceiver ? 1 : costOfIncident(incident)),
       (change) => this.#storeIncident(pass, change),
     );
-    yield* pass.budget.forEach(pass.changedProgress, costOfRecord, ([id, progress]) =>
-      this.#storeProgress(id, progress, input.previous.offset),
+    yield* pass.budget.forEach(pass.changedRecords, costOfRecord, ([id, record]) =>
+      this.#storeRecord(id, record, input.previous.offset),
     );
     if (isLastCall) yield* this.#addToAlerts(pass);
     this.#storeFlaps(pass);
@@ -288,10 +288,10 @@ export class Reconciler {
    */
   #onDeleted(id: string): void {
     const stored = this.#problems.get(id);
-    const copy = this.#progress.get(id)?.ended;
+    const copy = this.#records.get(id)?.ended;
     if (stored !== undefined) this.#problems.delete(stored);
     if (copy) this.#problems.set(copy);
-    else if (this.#progress.delete(id)) {
+    else if (this.#records.delete(id)) {
       this.#updates.progress.set(id, null);
       this.#updates.subscriberUpdates.push([endWithoutProblem(`problem ${id}`), `progress/${id}`]);
     }
@@ -347,8 +347,8 @@ export class Reconciler {
    */
   #isFinished(key: string, seenOffset: number): boolean {
     const isFinished = ({ id, ended, severityOffset }: StoredProblem) =>
-      ended !== null && severityOffset <= seenOffset && !this.#progress.has(id);
-    if (!this.#problems.withKey(key).every(isFinished) || this.#incidents.memberships(key).length > 0)
+      ended !== null && severityOffset <= seenOffset && !this.#records.has(id);
+    if (!this.#problems.withKey(key).every(isFinished) || this.#incidents.alertsOf(key).length > 0)
       return false;
     this.#remember(key, [], noInputs, never);
     return true;
@@ -358,54 +358,54 @@ export class Reconciler {
    * Brings the progress, the members and the news of one key up to date. Returns the key's members in their
    * new state.
    */
-  #evaluate(pass: Pass, key: string): Array<[Membership, Member]> {
+  #evaluate(pass: Pass, key: string): Array<[IndexedAlert, ToldAlert]> {
     pass.begin(this.#seenOffsets.get(key));
     const problems = pass.problemsWithKey(key).filter((problem) => {
-      const progress = progressOf(pass, problem);
-      if (progress !== null)
-        pass.changedProgress.set(problem.id, addProblemUpdates(pass, problem, progress, this.#updates));
-      return progress !== null;
+      const record = recordOf(pass, problem);
+      if (record !== null)
+        pass.changedRecords.set(problem.id, addProblemUpdates(pass, problem, record, this.#updates));
+      return record !== null;
     });
-    const members = this.#incidents
-      .memberships(key)
-      .map((membership): [Membership, Member] => [membership, this.#updateMember(pass, membership)]);
-    const found = receiversOf(pass, problems, members).flatMap((name) => {
+    const alerts = this.#incidents
+      .alertsOf(key)
+      .map((entry): [IndexedAlert, ToldAlert] => [entry, this.#updateAlert(pass, entry)]);
+    const found = receiversOf(pass, problems, alerts).flatMap((name) => {
       const receiver = this.#receivers.get(name);
       if (receiver === undefined) return [];
-      const known = members
-        .filter(([{ incident }, member]) => incident.receiver === name && member.key === key)
-        .map(([{ holder, incident }, member]) => ({ holder, incident, member }));
-      return [[receiver.queue, findNews(pass, receiver, problems, known)] as const];
+      const known = alerts
+        .filter(([{ incident }, told]) => incident.receiver === name && told.key === key)
+        .map(([{ indexed, incident }, told]) => ({ indexed, incident, told }));
+      return [[receiver.queue, findPending(pass, receiver, problems, known)] as const];
     });
-    if (members.length > 0) this.#alertKeys.add(key);
+    if (alerts.length > 0) this.#alertKeys.add(key);
     for (const standIn of problems.flatMap((problem) => standInOf(pass, problem) ?? [])) {
       pass.inputs.add(inputOf('heldBy', standIn));
       this.#alertKeys.add(standIn);
     }
     this.#remember(key, found, pass.inputs, pass.dueClusterMs);
-    return members;
+    return alerts;
   }
 
   *#addToAlerts(pass: Pass): Steps {
     for (const key of this.#alertKeys) {
-      for (const { holder } of this.#incidents.memberships(key)) {
-        if (holder.head.receiver !== eventLogReceiver) continue;
+      for (const { indexed } of this.#incidents.alertsOf(key)) {
+        if (indexed.head.receiver !== eventLogReceiver) continue;
         yield* pass.budget.spend(1);
-        const addition = additionTo(pass, holder.incident, this.#heldKeys(holder.incident));
+        const addition = additionTo(pass, indexed.incident, this.#heldKeys(indexed.incident));
         if (addition !== null)
-          this.#updates.subscriberUpdates.push([addition, `incident/${nameOf(holder.head)}`]);
+          this.#updates.subscriberUpdates.push([addition, `incident/${nameOf(indexed.head)}`]);
       }
     }
     this.#alertKeys.clear();
   }
 
-  #heldKeys({ members }: Incident): Iterable<string> {
-    return this.#readers.of(inputOf('heldBy', members[0]!.key));
+  #heldKeys({ members: alerts }: Incident): Iterable<string> {
+    return this.#readers.of(inputOf('heldBy', alerts[0]!.key));
   }
 
   #remember(
     key: string,
-    found: ReadonlyArray<readonly [NewsQueue, FoundNews]>,
+    found: ReadonlyArray<readonly [PendingQueue, FoundAlerts]>,
     inputs: ReadonlySet<string>,
     dueClusterMs: number,
   ): void {
@@ -417,32 +417,32 @@ export class Reconciler {
     this.#keyDeadlines.set(key, dueClusterMs);
   }
 
-  #updateMember(pass: Pass, membership: Membership): Member {
-    const { holder, incident, position } = membership;
+  #updateAlert(pass: Pass, entry: IndexedAlert): ToldAlert {
+    const { indexed, incident, position } = entry;
     const receiver = this.#receivers.get(incident.receiver)!;
-    const member = currentMember(pass, receiver, incident, membership.member);
-    if (member !== membership.member) {
-      this.#noteUpdate(holder);
-      holder.setMember(position, member);
+    const told = updatedAlert(pass, receiver, incident, entry.told);
+    if (told !== entry.told) {
+      this.#noteUpdate(indexed);
+      indexed.setAlert(position, told);
     }
-    const before = holder.summary;
-    holder.summaries.set(position, summaryOf(pass, incident, member));
-    const after = holder.summary;
+    const before = indexed.summary;
+    indexed.summaries.set(position, summaryOf(pass, incident, told));
+    const after = indexed.summary;
     if (waitFields.some((field) => after[field] !== before[field])) receiver.queue.review(incident.lane);
-    return member;
+    return told;
   }
 
   /** Creates the notifications, and returns the changes to the incidents. */
   *#notify(pass: Pass): Steps<IncidentChange[]> {
     pass.begin();
     const changes: IncidentChange[] = [];
-    const holders = this.#incidentsToFollowUp(pass);
+    const incidents = this.#incidentsToFollowUp(pass);
     const handled = new Set<IndexedIncident | undefined>();
     for (const receiver of this.#receivers.values()) {
       const fired: Incident[] = [];
-      for (const batch of yield* batchesOf(pass, receiver, receiver.queue)) {
-        yield* pass.budget.spend(1 + batch.news.length * recordCost);
-        fired.push(...fire(pass, receiver, batch));
+      for (const group of yield* groupsToSend(pass, receiver, receiver.queue)) {
+        yield* pass.budget.spend(1 + group.pending.length * recordCost);
+        fired.push(...fire(pass, receiver, group));
       }
       for (const incident of fired) {
         handled.add(this.#incidents.get(incident));
@@ -450,17 +450,17 @@ export class Reconciler {
         // Drop an ended incident if a new incident about the same check or group (`lane`) has just been
         // notified. Otherwise the periodic repeat of the old `resolved` notification could resolve the new
         // alert in Alertmanager.
-        for (const holder of this.#incidents.inLane(receiver.name, incident.lane)) {
-          if (!holder.head.hasEnded || handled.has(holder)) continue;
-          handled.add(holder);
-          changes.push({ kind: 'deleted', incident: holder.incident });
+        for (const indexed of this.#incidents.inLane(receiver.name, incident.lane)) {
+          if (!indexed.head.hasEnded || handled.has(indexed)) continue;
+          handled.add(indexed);
+          changes.push({ kind: 'deleted', incident: indexed.incident });
         }
       }
       const { dueClusterMs } = pass;
-      for (const holder of holders.get(receiver.name) ?? []) {
-        if (handled.has(holder)) continue;
+      for (const indexed of incidents.get(receiver.name) ?? []) {
+        if (handled.has(indexed)) continue;
         yield* pass.budget.spend(1);
-        changes.push(...this.#followUp(pass, receiver, holder));
+        changes.push(...this.#followUp(pass, receiver, indexed));
       }
       pass.dueClusterMs = dueClusterMs;
     }
@@ -469,44 +469,44 @@ export class Reconciler {
 
   /** Returns the incidents that may need a follow-up, by receiver. */
   #incidentsToFollowUp(pass: Pass): Map<string, IndexedIncident[]> {
-    const holders = this.#toFollowUp;
+    const incidents = this.#toFollowUp;
     this.#toFollowUp = new Set();
-    for (const holder of this.#incidentDeadlines.takeDue(pass.now.clusterMs)) holders.add(holder);
-    for (const holder of this.#behindOutbox) {
-      const { receiver, lane } = holder.head;
-      if (!this.#receivers.get(receiver)!.outbox.isWaiting(lane)) holders.add(holder);
+    for (const indexed of this.#incidentDeadlines.takeDue(pass.now.clusterMs)) incidents.add(indexed);
+    for (const indexed of this.#behindOutbox) {
+      const { receiver, lane } = indexed.head;
+      if (!this.#receivers.get(receiver)!.outbox.isWaiting(lane)) incidents.add(indexed);
     }
-    pass.work += holders.size + this.#behindOutbox.size;
+    pass.work += incidents.size + this.#behindOutbox.size;
     return groupBy(
-      [...holders].sort((a, b) => a.order - b.order),
+      [...incidents].sort((a, b) => a.order - b.order),
       ({ head }) => head.receiver,
     );
   }
 
-  #followUp(pass: Pass, receiver: Receiver, holder: IndexedIncident): IncidentChange[] {
-    const { incident } = holder;
+  #followUp(pass: Pass, receiver: Receiver, indexed: IndexedIncident): IncidentChange[] {
+    const { incident } = indexed;
     const refreshCount = pass.refreshes.length;
     pass.dueClusterMs = never;
-    const next = followUp(pass, receiver, holder);
-    this.#incidentDeadlines.set(holder, pass.dueClusterMs);
+    const next = followUp(pass, receiver, indexed);
+    this.#incidentDeadlines.set(indexed, pass.dueClusterMs);
     if (pass.refreshes.length > refreshCount || receiver.outbox.isWaiting(incident.lane))
-      this.#behindOutbox.add(holder);
-    else this.#behindOutbox.delete(holder);
+      this.#behindOutbox.add(indexed);
+    else this.#behindOutbox.delete(indexed);
     if (next === incident) return [];
     return [next === null ? { kind: 'deleted', incident } : { kind: 'changed', incident: next }];
   }
 
-  #noteUpdate(holder: IndexedIncident): void {
-    const name = nameOf(holder.head);
+  #noteUpdate(indexed: IndexedIncident): void {
+    const name = nameOf(indexed.head);
     if (!this.#updates.incident.has(name))
-      this.#updates.incident.set(name, { before: holder.incident, holder });
+      this.#updates.incident.set(name, { before: indexed.incident, indexed });
   }
 
-  #storeMember(membership: Membership, member: Member): void {
-    if (member === membership.member) return;
-    this.#mark(membership.member.key, this.#nextKeys);
-    this.#mark(member.key, this.#nextKeys);
-    this.#incidents.setMember(membership, member);
+  #storeAlert(entry: IndexedAlert, told: ToldAlert): void {
+    if (told === entry.told) return;
+    this.#mark(entry.told.key, this.#nextKeys);
+    this.#mark(told.key, this.#nextKeys);
+    this.#incidents.setAlert(entry, told);
   }
 
   #storeIncident(pass: Pass, { kind, incident }: IncidentChange): void {
@@ -517,8 +517,9 @@ export class Reconciler {
     this.#receivers.get(incident.receiver)!.queue.review(incident.lane);
     // An acknowledgement is no news for subscribers, and must not open an alert from before a loss of history
     // again.
-    const isNews = kind !== 'changed' || incident.members[0]?.severity !== old?.incident.members[0]?.severity;
-    if (incident.receiver === eventLogReceiver && isNews)
+    const isForSubscribers =
+      kind !== 'changed' || incident.members[0]?.severity !== old?.incident.members[0]?.severity;
+    if (incident.receiver === eventLogReceiver && isForSubscribers)
       this.#updates.subscriberUpdates.push([
         alertUpdate(pass, incident, kind === 'deleted', this.#heldKeys(incident)),
         `incident/${name}`,
@@ -527,29 +528,29 @@ export class Reconciler {
       this.#incidents.delete(old!, mark);
       this.#incidentDeadlines.set(old!, never);
       this.#behindOutbox.delete(old!);
-      this.#updates.incident.set(name, { before, holder: null });
+      this.#updates.incident.set(name, { before, indexed: null });
       return;
     }
-    const holder = this.#incidents.put(incident, kind === 'fired', mark);
-    this.#toFollowUp.add(holder);
-    this.#updates.incident.set(name, { before, holder });
+    const indexed = this.#incidents.put(incident, kind === 'fired', mark);
+    this.#toFollowUp.add(indexed);
+    this.#updates.incident.set(name, { before, indexed });
   }
 
-  #storeProgress(id: string, progress: Progress, seenOffset: number): void {
-    const before = this.#progress.get(id);
-    const { ended, due, announced } = progress;
+  #storeRecord(id: string, record: ProblemRecord, seenOffset: number): void {
+    const before = this.#records.get(id);
+    const { ended, due, announced } = record;
     // Keep the record of a failure that began after the last pass until the next pass. If this pass is saved
     // only in part, the next leader would otherwise announce that failure again.
     const isFinished =
       ended !== null &&
       due.every(({ isNotified }) => isNotified) &&
       (announced === null || ended.severityOffset <= seenOffset);
-    if (!isFinished && isSameData(before, progress)) return;
+    if (!isFinished && isSameData(before, record)) return;
     const stored = this.#problems.get(id)!;
-    if (before !== undefined || !isPlainStart(stored, progress, seenOffset)) this.#nextKeys.add(stored.key);
-    if (isFinished) this.#progress.delete(id);
-    else this.#progress.set(id, progress);
-    if (!isFinished || before !== undefined) this.#updates.progress.set(id, isFinished ? null : progress);
+    if (before !== undefined || !isPlainStart(stored, record, seenOffset)) this.#nextKeys.add(stored.key);
+    if (isFinished) this.#records.delete(id);
+    else this.#records.set(id, record);
+    if (!isFinished || before !== undefined) this.#updates.progress.set(id, isFinished ? null : record);
     if (!isFinished || isRow(stored)) return;
     this.#problems.delete(stored);
     this.#markProblem(stored, this.#nextKeys);
@@ -599,8 +600,8 @@ const noInputs: ReadonlySet<string> = new Set();
  * announced. The rules conclude from such a record what they have concluded without it, so the next pass need
  * not evaluate its key again. Most failures begin like that.
  */
-function isPlainStart(stored: StoredProblem, progress: Progress, seenOffset: number): boolean {
-  const { severity, suppressedBy, due, announced } = progress;
+function isPlainStart(stored: StoredProblem, record: ProblemRecord, seenOffset: number): boolean {
+  const { severity, suppressedBy, due, announced } = record;
   const isNew = stored.severityOffset > seenOffset && !stored.isMarked;
   return isNew && severity === 'critical' && suppressedBy === null && due.length === 0 && announced !== null;
 }
@@ -609,8 +610,8 @@ function costOfRecord(): number {
   return recordCost;
 }
 
-function costOfIncident({ members }: Incident): number {
-  return (1 + members.length) * recordCost;
+function costOfIncident({ members: alerts }: Incident): number {
+  return (1 + alerts.length) * recordCost;
 }
 
 function noUpdates(): RecordUpdates {

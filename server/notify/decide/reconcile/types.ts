@@ -7,7 +7,7 @@ import { entriesOf, type Incident, type SavedRecords } from '../../../state/fsm/
 import type { SubscriberUpdate } from '../../../state/fsm/tables/subscriber-updates.ts';
 import type { ReceiverTraits } from '../../notification.ts';
 import type { Now } from '../../now.ts';
-import type { Flap, Progress } from '../../records/problem-records.ts';
+import type { Flap, ProblemRecord } from '../../records/problem-records.ts';
 import type { NewNotification } from '../../records/records.ts';
 import type { IndexedIncident } from './incident-index.ts';
 
@@ -45,7 +45,7 @@ export interface Notified {
   /** The incidents, keyed by `RECEIVER/ID`. */
   readonly incident: ReadonlyMap<string, Incident>;
   /** The notification state of each problem, by problem id. */
-  readonly progress: ReadonlyMap<string, Progress>;
+  readonly progress: ReadonlyMap<string, ProblemRecord>;
   /**
    * The flap detection state, keyed by `flapName`.
    * Flapping is detected separately for each receiver, counting only the status changes that are routed to
@@ -68,9 +68,9 @@ export function notifiedOf(records: SavedRecords): Notified {
 export interface RecordUpdates {
   readonly incident: Map<
     string,
-    { readonly before: Incident | null; readonly holder: IndexedIncident | null }
+    { readonly before: Incident | null; readonly indexed: IndexedIncident | null }
   >;
-  readonly progress: Map<string, Progress | null>;
+  readonly progress: Map<string, ProblemRecord | null>;
   readonly flap: Map<string, Flap | null>;
   /** What subscribers must be told, in order, each with the key of the record with which it must be saved. */
   readonly subscriberUpdates: Array<readonly [SubscriberUpdate, record: string]>;

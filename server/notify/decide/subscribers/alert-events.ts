@@ -12,8 +12,8 @@ import { canGrow, type SubscriberUpdate } from '../../../state/fsm/tables/subscr
 import type { NotificationKind } from '../../notification.ts';
 import { downMsOf } from '../../word/message-text.ts';
 import { plainTitle } from '../../word/render.ts';
-import { contentOf, endKindOf, newNotificationOf } from '../reconcile/content.ts';
-import { notifiedCause } from '../reconcile/due.ts';
+import { notifiedCause } from '../alerts/pending.ts';
+import { contentOf, endKindOf, newNotificationOf } from '../incidents/content.ts';
 import type { Pass } from '../reconcile/pass.ts';
 import { affectedBy } from './affected.ts';
 import { endOf, endWithoutProblem, subscriberUpdateOf } from './event-content.ts';
@@ -45,15 +45,15 @@ export function alertUpdate(
 
 /** Returns the title that a receiver with the default routes gets for the same step. */
 function titleOfStep(pass: Pass, incident: Incident, isEnd: boolean): string {
-  let member = incident.members[0]!;
-  let kind: NotificationKind = member.flapping === 'yes' ? 'flapping' : 'firing';
-  if (isEnd && member.severity === 'critical' && member.alert.status === 'warning') {
+  let told = incident.members[0]!;
+  let kind: NotificationKind = told.flapping === 'yes' ? 'flapping' : 'firing';
+  if (isEnd && told.severity === 'critical' && told.alert.status === 'warning') {
     // For such a receiver, the problem continues as a warning.
-    const criticalMs = downMsOf(member.alert, pass.now.wallMs);
-    const alert = { ...member.alert, resolvedWallMs: null, criticalMs };
-    [kind, member] = ['firing', { ...member, alert }];
-  } else if (isEnd) kind = endKindOf([member]);
-  return plainTitle(pass.input.state.catalog, newNotificationOf(pass, incident, contentOf(kind, [member])));
+    const criticalMs = downMsOf(told.alert, pass.now.wallMs);
+    const alert = { ...told.alert, resolvedWallMs: null, criticalMs };
+    [kind, told] = ['firing', { ...told, alert }];
+  } else if (isEnd) kind = endKindOf([told]);
+  return plainTitle(pass.input.state.catalog, newNotificationOf(pass, incident, contentOf(kind, [told])));
 }
 
 /** Announces that an open alert stands for more than it lists. Returns null if it does not. */
@@ -92,7 +92,7 @@ export function standInOf(pass: Pass, problem: Problem): string | undefined {
   const recipient = pass.recipient(problem, eventLogReceiver);
   if (recipient === undefined) return undefined;
   if (parent === undefined) {
-    const hasAlert = pass.memberships(problem).some(({ incident }) => incident.receiver === eventLogReceiver);
+    const hasAlert = pass.alertsOf(problem).some(({ incident }) => incident.receiver === eventLogReceiver);
     return hasAlert ? undefined : notifiedCause(pass, problem, recipient)?.key;
   }
   const isDue = pass.hasReached(pass.now.clusterMs + recipient.delayMs - problem.criticalMs);

@@ -12,9 +12,9 @@ import { problemSentence } from '../../../../proto/text/problem-sentence.ts';
 import { withoutMiddle } from '../../../../proto/text/shorten.ts';
 import type { SubscriberUpdate } from '../../../state/fsm/tables/subscriber-updates.ts';
 import { mayStateDurations } from '../../../state/fsm/unconfirmed-stop.ts';
+import { spansLoss } from '../lost-history.ts';
+import type { Suppression } from '../reasons/suppressions.ts';
 import type { Pass } from '../reconcile/pass.ts';
-import { spansLoss } from '../suppression/lost-history.ts';
-import type { Suppression } from '../suppression/suppression.ts';
 
 /** Announces that the problem has the severity `To`. */
 export function subscriberUpdateOf(

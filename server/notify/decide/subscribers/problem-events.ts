@@ -1,6 +1,6 @@
 /**
  * Decides when `problem.opened`, `problem.changed` and `problem.resolved` are written. Whether a problem is
- * suppressed comes from the same `Progress` that decides the notifications.
+ * suppressed comes from the same `ProblemRecord` that decides the notifications.
  *
  * A problem that has begun to count does so until it ends. So a subscriber never hears of a recovery only
  * because a failing check was restarted.
@@ -9,11 +9,11 @@
 import { stoppingMs } from '../../../../proto/schema/constants.ts';
 import { lastedMs } from '../../../../proto/schema/problem-json.ts';
 import type { Problem } from '../../../../proto/schema/rpc/problems.ts';
-import type { Progress } from '../../records/problem-records.ts';
-import { isUnseenAs, parentWaitMs } from '../reconcile/due.ts';
+import type { ProblemRecord } from '../../records/problem-records.ts';
+import { isUnseenAs, parentWaitMs } from '../alerts/pending.ts';
+import { isBeforeLoss } from '../lost-history.ts';
 import type { Pass } from '../reconcile/pass.ts';
 import type { RecordUpdates } from '../reconcile/types.ts';
-import { isBeforeLoss } from '../suppression/lost-history.ts';
 import { endOf, subscriberUpdateOf, suppressedText } from './event-content.ts';
 
 /**
@@ -23,26 +23,26 @@ import { endOf, subscriberUpdateOf, suppressedText } from './event-content.ts';
 export function addProblemUpdates(
   pass: Pass,
   problem: Problem,
-  progress: Progress,
+  record: ProblemRecord,
   { subscriberUpdates }: RecordUpdates,
-): Progress {
+): ProblemRecord {
   const { id, severity, ended, serviceName } = problem;
-  const { announced } = progress;
+  const { announced } = record;
   const isOutdated = announced !== null && isBeforeLoss(pass.input.state, announced.offset);
-  const isUnconfirmed = progress.suppressedBy === 'unconfirmed' || (isOutdated && problem.paused !== '');
-  if (ended === null && isUnconfirmed) return progress;
+  const isUnconfirmed = record.suppressedBy === 'unconfirmed' || (isOutdated && problem.paused !== '');
+  if (ended === null && isUnconfirmed) return record;
   const open = announced?.status === 'passing' ? null : announced;
-  const suppressed = currentSuppressedText(pass, problem, progress) ?? open?.suppressed;
-  if (suppressed === undefined) return progress;
+  const suppressed = currentSuppressedText(pass, problem, record) ?? open?.suppressed;
+  if (suppressed === undefined) return record;
   if (open === null) {
     const isAnnouncedEnd = ended !== null && announced !== null && problem.severityOffset <= announced.offset;
-    if (isAnnouncedEnd || !counts(pass, problem)) return progress;
+    if (isAnnouncedEnd || !counts(pass, problem)) return record;
     if (
       suppressed === '' &&
       ended === null &&
       !pass.hasReached(pass.now.clusterMs + parentWaitMs(pass, problem) - lastedMs(problem))
     )
-      return progress;
+      return record;
   }
   const isKnown =
     open?.status === severity &&
@@ -56,36 +56,36 @@ export function addProblemUpdates(
     problem.criticalSinceWallMs !== null &&
     problem.severityOffset > (announced?.offset ?? 0) &&
     isUnseenAs(pass, problem, 'critical');
-  if (ended === null && isKnown && !wasCritical) return progress;
-  const [name, record] = [`problem ${id}`, `progress/${id}`];
+  if (ended === null && isKnown && !wasCritical) return record;
+  const [name, recordKey] = [`problem ${id}`, `progress/${id}`];
   const { sinceWallMs, reopenedWallMs = sinceWallMs, healthyMs = 0 } = problem;
   const earlierMs = open?.earlierMs ?? reopenedWallMs - sinceWallMs - healthyMs;
   if (wasCritical)
     subscriberUpdates.push([
       subscriberUpdateOf(name, { ...problem, status: 'critical', output: '' }, 'critical', suppressed),
-      record,
+      recordKey,
     ]);
   if (wasCritical || ended === null || open?.status !== severity)
-    subscriberUpdates.push([subscriberUpdateOf(name, problem, severity, suppressed), record]);
+    subscriberUpdates.push([subscriberUpdateOf(name, problem, severity, suppressed), recordKey]);
   if (ended !== null)
     subscriberUpdates.push([
       endOf(pass, name, problem, { sinceWallMs: sinceWallMs + earlierMs, healthyMs }),
-      record,
+      recordKey,
     ]);
   const status = ended === null ? severity : 'passing';
-  return { ...progress, announced: { status, suppressed, serviceName, earlierMs, offset: pass.offset } };
+  return { ...record, announced: { status, suppressed, serviceName, earlierMs, offset: pass.offset } };
 }
 
 /**
  * Returns the `Suppressed` text for the problem, or null while a suppression outlasts its reason. For
  * example, a host behind a router has 30 s to recover after the router.
  */
-function currentSuppressedText(pass: Pass, problem: Problem, progress: Progress): string | null {
+function currentSuppressedText(pass: Pass, problem: Problem, record: ProblemRecord): string | null {
   const suppression = pass.suppression(problem);
   if (suppression?.isRechecking) return null;
   if (suppression !== null)
     return suppression.kind === 'start_period' ? '' : suppressedText(problem, suppression);
-  return progress.suppressedBy === null && pass.hasReached(progress.releasedClusterMs ?? 0) ? '' : null;
+  return record.suppressedBy === null && pass.hasReached(record.releasedClusterMs ?? 0) ? '' : null;
 }
 
 /** Whether the problem is more than a normal deployment or reboot would cause. */

@@ -10,7 +10,7 @@ import type { Change } from '../change.ts';
 import { moveTimes } from '../move-times.ts';
 import { type ApplyResult, unchanged } from '../outcome.ts';
 import { count, defineTable } from '../table.ts';
-import { type Incident, type Member, type NotifyState, recordsOf } from '../tables/notify.ts';
+import { type Incident, type NotifyState, recordsOf, type ToldAlert } from '../tables/notify.ts';
 import { type ProblemRow, type ProblemsState, rowWithKey } from './state.ts';
 
 const acknowledgement = z.object({
@@ -103,7 +103,7 @@ export function releasedOffset({ acknowledgements }: AcknowledgementsState, prob
 }
 
 /** Returns the members of an open incident for all its receivers, or null if no open incident has this id. */
-export function incidentMembers({ notify }: NotifyState, incident: string): Member[] | null {
+export function incidentAlerts({ notify }: NotifyState, incident: string): ToldAlert[] | null {
   const open = recordsOf<Incident>(notify, 'incident').filter(
     ({ id, hasEnded }) => id === incident && !hasEnded,
   );
@@ -184,7 +184,7 @@ function store({ state, wallMs }: Change<AcknowledgementsState>, fields: AckTarg
 /** Returns the open problem with this id, or the problems in the incident with this id. */
 function problemsWithId(state: ProblemsState & NotifyState, id: string): ProblemRow[] {
   for (const row of state.problemIndex.open) if (row.id === id) return [row];
-  const keys = new Set(incidentMembers(state, id)?.map(({ key }) => key));
+  const keys = new Set(incidentAlerts(state, id)?.map(({ key }) => key));
   return [...keys].flatMap((key) => rowWithKey(state, key) ?? []);
 }
 

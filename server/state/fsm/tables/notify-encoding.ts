@@ -4,24 +4,21 @@
  * take longer to decode than values. Other lists need a new command.
  */
 import type { ProblemEvidence } from '../../../../proto/schema/event.ts';
-import type { Incident, Member, RecordBatch } from './notify.ts';
+import type { Incident, RecordBatch, ToldAlert } from './notify.ts';
 import type { SubscriberUpdate } from './subscriber-updates.ts';
 
 export type PackedBatch = ReturnType<typeof packBatch>;
-export type PackedMember = ReturnType<typeof packMember>;
+export type PackedAlert = ReturnType<typeof packAlert>;
 
 export function packBatch({ put, announcements }: RecordBatch) {
-  return { put: mapMembers(put, packMember), announcements: announcements.map(packUpdate) };
+  return { put: mapAlerts(put, packAlert), announcements: announcements.map(packUpdate) };
 }
 
 export function unpackBatch({ put, announcements }: PackedBatch): Omit<RecordBatch, 'remove'> {
-  return { put: mapMembers(put, unpackMember), announcements: announcements.map(unpackUpdate) };
+  return { put: mapAlerts(put, unpackAlert), announcements: announcements.map(unpackUpdate) };
 }
 
-function mapMembers<From>(
-  records: RecordBatch['put'],
-  convert: (member: From) => unknown,
-): RecordBatch['put'] {
+function mapAlerts<From>(records: RecordBatch['put'], convert: (told: From) => unknown): RecordBatch['put'] {
   return records.map((record) => {
     const [key, incident] = record as [string, Omit<Incident, 'members'> & { members: Array<From | number> }];
     if (!key.startsWith('incident/')) return record;
@@ -30,27 +27,27 @@ function mapMembers<From>(
   });
 }
 
-function packMember(member: Member) {
-  const { alert, warning } = member;
+function packAlert(told: ToldAlert) {
+  const { alert, warning } = told;
   const packed = [
-    [member.key, member.problem, member.severity, member.current, member.isAcknowledged, member.flapping],
-    [member.notifiesEnd, member.changedClusterMs, member.notifiedClusterMs, member.notifiedOffset],
+    [told.key, told.problem, told.severity, told.current, told.isAcknowledged, told.flapping],
+    [told.notifiesEnd, told.changedClusterMs, told.notifiedClusterMs, told.notifiedOffset],
     [alert.node, alert.service, alert.check, alert.name, alert.status, alert.output],
     [alert.sinceWallMs, alert.resolvedWallMs, alert.labels, alert.offset],
-    [alert.serviceName, alert.healthyMs, alert.isDurationUncertain, alert.host, member.earlierHealthyMs],
+    [alert.serviceName, alert.healthyMs, alert.isDurationUncertain, alert.host, told.earlierHealthyMs],
   ] as const;
   return warning === undefined ? packed : ([...packed, warning] as const);
 }
 
-function unpackMember([
+function unpackAlert([
   [key, problem, severity, current, isAcknowledged, flapping],
   [notifiesEnd, changedClusterMs, notifiedClusterMs, notifiedOffset],
   [node, service, check, name, status, output],
   [sinceWallMs, resolvedWallMs, labels, offset],
   [serviceName, healthyMs, isDurationUncertain, host, earlierHealthyMs],
   warning,
-]: PackedMember): Member {
-  const alert: Member['alert'] = {
+]: PackedAlert): ToldAlert {
+  const alert: ToldAlert['alert'] = {
     node,
     service,
     check,
@@ -66,7 +63,7 @@ function unpackMember([
   if (healthyMs !== undefined) alert.healthyMs = healthyMs;
   if (isDurationUncertain !== undefined) alert.isDurationUncertain = isDurationUncertain;
   if (host !== undefined) alert.host = host;
-  const member = {
+  const told = {
     key,
     problem,
     alert,
@@ -80,7 +77,7 @@ function unpackMember([
     notifiesEnd,
     ...(warning && { warning }),
   };
-  return earlierHealthyMs === undefined ? member : Object.assign(member, { earlierHealthyMs });
+  return earlierHealthyMs === undefined ? told : Object.assign(told, { earlierHealthyMs });
 }
 
 function packUpdate({ name, subject, To, Output, Suppressed, ObservedAt, Title }: SubscriberUpdate) {

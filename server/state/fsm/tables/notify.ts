@@ -42,7 +42,7 @@ export const alertFields = {
   offset: number,
 };
 
-/** Short hashes of the kinds of findings in the output of a warning. See `server/notify/decide/reconcile/warnings.ts`. */
+/** Short hashes of the kinds of findings in the output of a warning. See `server/notify/decide/alerts/warnings.ts`. */
 export const findings = z.array(text).max(100).readonly();
 
 const severity = z.enum(['critical', 'warning']);
@@ -51,7 +51,7 @@ const severity = z.enum(['critical', 'warning']);
  * A member of an incident: a node, check or service that the receiver has been told is failing. It stays in
  * the incident until its recovery has been notified.
  */
-const member = z.object({
+const toldAlert = z.object({
   /** Key that identifies the failing node, check or service. `problem` below is the id of its problem. */
   key: text,
   problem: text,
@@ -104,7 +104,7 @@ const member = z.object({
     })
     .optional(),
 });
-export type Member = Readonly<z.infer<typeof member>>;
+export type ToldAlert = Readonly<z.infer<typeof toldAlert>>;
 
 /**
  * An incident: the problems that one receiver was told about under one incident id. It is created with its
@@ -128,7 +128,7 @@ export const incident = z.object({
   number: count,
   /** Cluster time at which the newest notification was created, in milliseconds. */
   notifiedClusterMs: number,
-  members: z.array(member).max(1_000_000).readonly(),
+  members: z.array(toldAlert).max(1_000_000).readonly(),
 });
 export type Incident = Readonly<z.infer<typeof incident>>;
 
@@ -136,7 +136,9 @@ export type Incident = Readonly<z.infer<typeof incident>>;
  * An incident in the command `notify.save`. A number stands for the member at that position in the stored
  * incident.
  */
-export const writtenIncident = incident.extend({ members: z.array(z.union([count, member])).max(1_000_000) });
+export const writtenIncident = incident.extend({
+  members: z.array(z.union([count, toldAlert])).max(1_000_000),
+});
 type WrittenIncident = z.infer<typeof writtenIncident>;
 
 /**
@@ -198,7 +200,7 @@ function applyNotifySave(
     const isIncident = key.startsWith('incident/');
     state.notify.set(
       key,
-      isIncident ? withStoredMembers(value as WrittenIncident, state.notify.get(key)) : value,
+      isIncident ? withStoredAlerts(value as WrittenIncident, state.notify.get(key)) : value,
     );
   }
   return {};
@@ -208,7 +210,7 @@ function applyNotifySave(
  * A position lacks its member only if an operator has skipped an earlier Raft entry. That failure is then
  * notified again.
  */
-function withStoredMembers(written: WrittenIncident, stored: unknown): Incident {
+function withStoredAlerts(written: WrittenIncident, stored: unknown): Incident {
   const before = (stored as Incident | undefined)?.members ?? [];
   const members = written.members.map((each) => (typeof each === 'number' ? before[each] : each));
   return { ...written, members: members.filter((each) => each !== undefined) };
@@ -268,8 +270,8 @@ function mergeRecords(
   const merged = new Map<string, unknown>();
   for (const saved of recordsOf<Incident>(restored, 'incident')) {
     // Reset the offsets and cluster times, because values from another event log are meaningless in this one.
-    const members = saved.members.map((member) => ({
-      ...member,
+    const members = saved.members.map((toldAlert) => ({
+      ...toldAlert,
       notifiedOffset: 0,
       notifiedClusterMs: 0,
       changedClusterMs: 0,

@@ -1,6 +1,6 @@
 /**
  * The state machine's table for outages, in which a large share of the nodes in a datacenter or with a
- * service tag fails at once. `server/notify/decide/suppression/outage-guard.ts` detects them.
+ * service tag fails at once. `server/notify/decide/incidents/outage-guard.ts` detects them.
  */
 import { z } from 'zod';
 import { boundedName, shortenedText } from '../../../../proto/schema/bounded.ts';

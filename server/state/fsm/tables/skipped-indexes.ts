@@ -28,7 +28,7 @@ export interface SkippedIndexesState {
   gapIndex: number;
   /**
    * The last offset of that gap, and when the gap was written. See
-   * `server/notify/decide/suppression/lost-history.ts`.
+   * `server/notify/decide/lost-history.ts`.
    */
   lostHistory: { readonly offset: number; readonly clusterMs: number };
 }

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { type Command, encodeCommand, readCommand } from '../../../../../server/state/fsm/command.ts';
-import type { Member } from '../../../../../server/state/fsm/tables/notify.ts';
+import type { ToldAlert } from '../../../../../server/state/fsm/tables/notify.ts';
 import type { SubscriberUpdate } from '../../../../../server/state/fsm/tables/subscriber-updates.ts';
 
 const alert = {
@@ -15,7 +15,7 @@ const alert = {
   labels: { team: 'web' },
   offset: 3,
 };
-const member: Member = {
+const told: ToldAlert = {
   key: 'web-1/http',
   problem: '3-abc',
   alert,
@@ -29,15 +29,15 @@ const member: Member = {
   notifiesEnd: false,
 };
 // `Required` makes the type check fail when a new optional field is missing here.
-const fullAlert: Required<Member['alert']> = {
+const fullAlert: Required<ToldAlert['alert']> = {
   ...alert,
   serviceName: 'shop',
   healthyMs: 0,
   isDurationUncertain: false,
   host: 'web-2',
 };
-const fullMember: Required<Member> = {
-  ...member,
+const fullTold: Required<ToldAlert> = {
+  ...told,
   alert: fullAlert,
   earlierHealthyMs: -6,
   warning: { endsAfterMs: 7, findings: ['0a1b2c3d'], addedClusterMs: null },
@@ -76,7 +76,7 @@ test('notify.save is read from the Raft log as it was written, with and without 
       v: 1,
       put: [
         ['position', { offset: 3, sequence: 1 }],
-        ['incident/chat/7', { id: '7', members: [member, 0, fullMember] }],
+        ['incident/chat/7', { id: '7', members: [told, 0, fullTold] }],
       ],
       remove: ['notice/1'],
       announcements: [

@@ -2,60 +2,59 @@
 
 import { hash } from 'node:crypto';
 import { groupBy } from '../../../../proto/runtime/group-by.ts';
-import type { Incident, Member } from '../../../state/fsm/tables/notify.ts';
-import { alertBytesMax, memberBytes } from '../../alert-list.ts';
+import type { Incident, ToldAlert } from '../../../state/fsm/tables/notify.ts';
+import { alertBytes, alertBytesMax } from '../../alert-list.ts';
+import { alertStart } from '../alerts/alert-start.ts';
+import { lastingMs } from '../alerts/flapping.ts';
+import { isNew, type PendingAlert } from '../alerts/pending.ts';
+import { toldWarning } from '../alerts/warnings.ts';
+import type { Pass } from '../reconcile/pass.ts';
+import type { AlertGroup } from '../reconcile/pending-queue.ts';
+import type { ReceiverInput } from '../reconcile/types.ts';
 import { eventLogReceiver } from '../subscribers/alert-events.ts';
-import { lastingMs } from '../suppression/flapping.ts';
-import { outageOf } from '../suppression/outage-guard.ts';
-import { alertStart } from './alert-start.ts';
-import { membersMax } from './batches.ts';
 import { alertOf, asListed, contentOf, failingContent, notify } from './content.ts';
-import { isNew, type News } from './due.ts';
-import { currentMember } from './follow-up.ts';
-import type { Batch } from './news-queue.ts';
-import type { Pass } from './pass.ts';
+import { updatedAlert } from './follow-up.ts';
+import { incidentAlertsMax } from './grouping.ts';
+import { outageOf } from './outage-guard.ts';
 import { returnedLane } from './returned-nodes.ts';
-import type { ReceiverInput } from './types.ts';
-import { toldWarning } from './warnings.ts';
 
 /**
  * Creates the notification about a batch of new problems, and returns a list that holds the updated incident.
  * A batch without new problems only announces an outage. If fewer than `outage.min` of the outage's problems
  * are routed to this receiver, that message is skipped and the list is empty.
  */
-export function fire(pass: Pass, receiver: ReceiverInput, batch: Batch): Incident[] {
-  const before = batch.incident?.members ?? [];
-  const knownCount = batch.news.filter(
-    ({ known }) => known && known.incident.id === batch.incident?.id,
+export function fire(pass: Pass, receiver: ReceiverInput, group: AlertGroup): Incident[] {
+  const before = group.incident?.members ?? [];
+  const knownCount = group.pending.filter(
+    ({ known }) => known && known.incident.id === group.incident?.id,
   ).length;
-  const news = rareFirst(batch.news).slice(0, membersMax - before.length + knownCount);
-  const added = fittingMembers(pass, receiver, batch, news, before);
+  const pending = rareFirst(group.pending).slice(0, incidentAlertsMax - before.length + knownCount);
+  const added = fittingAlerts(pass, receiver, group, pending, before);
   const keys = new Set(added.map(({ key }) => key));
   const kept = before.filter(({ key }) => !keys.has(key)).map((each) => asListed(pass, receiver.name, each));
   for (const { key } of kept) keys.add(key);
-  const rest = restOfOutage(pass, receiver.name, batch, keys).slice(0, Math.max(0, membersMax - keys.size));
-  const others = fittingMembers(pass, receiver, batch, rest, [...added, ...kept]);
-  const members = [...added, ...kept, ...others];
-  const failing = members.filter(({ current }) => current !== null);
-  if (news.length === 0 && failing.length < pass.input.config.outage.min) return [];
+  const rest = restOfOutage(pass, receiver.name, group, keys).slice(
+    0,
+    Math.max(0, incidentAlertsMax - keys.size),
+  );
+  const others = fittingAlerts(pass, receiver, group, rest, [...added, ...kept]);
+  const alerts = [...added, ...kept, ...others];
+  const failing = alerts.filter(({ current }) => current !== null);
+  if (pending.length === 0 && failing.length < pass.input.config.outage.min) return [];
   const incident = {
-    ...(batch.incident ?? newIncident(pass, receiver.name, batch, members[0]!)),
-    scope: batch.scope,
-    members,
+    ...(group.incident ?? newIncident(pass, receiver.name, group, alerts[0]!)),
+    scope: group.scope,
+    members: alerts,
   };
   // Nodes that are back already need no notification that they are down. The one about their recovery says it
   // all.
-  if (
-    batch.lane === returnedLane &&
-    !receiver.needsStart &&
-    members.every(({ notifiesEnd }) => notifiesEnd)
-  ) {
+  if (group.lane === returnedLane && !receiver.needsStart && alerts.every(({ notifiesEnd }) => notifiesEnd)) {
     const ended = {
       ...incident,
-      members: members.map((each) => currentMember(pass, receiver, incident, each)),
+      members: alerts.map((each) => updatedAlert(pass, receiver, incident, each)),
     };
     const context =
-      members.length === 1
+      alerts.length === 1
         ? 'This node was down, and was back before that could be notified'
         : 'These nodes were down, and were back before that could be notified';
     notify(pass, ended, { ...contentOf('resolved', ended.members), context });
@@ -67,7 +66,7 @@ export function fire(pass: Pass, receiver: ReceiverInput, batch: Batch): Inciden
       ? contentOf('firing', failing)
       : failingContent(pass, incident, failing);
   const isFlapping = content.kind === 'firing' && failing.every(({ flapping }) => flapping === 'yes');
-  const kind = isFlapping && news.every(isNew) ? 'flapping' : content.kind;
+  const kind = isFlapping && pending.every(isNew) ? 'flapping' : content.kind;
   return [notify(pass, incident, { ...content, kind })];
 }
 
@@ -75,29 +74,29 @@ export function fire(pass: Pass, receiver: ReceiverInput, batch: Batch): Inciden
  * Returns the members for as much of `news` as fits into an incident that has the members `present`. The
  * other failures stay in the receiver's queue, and open another incident in the next pass.
  */
-function fittingMembers(
+function fittingAlerts(
   pass: Pass,
   receiver: ReceiverInput,
-  batch: Batch,
-  news: readonly News[],
-  present: readonly Member[],
-): Member[] {
-  if (batch.kind === 'single' || news.length === 0)
-    return news.map((each) => memberOf(pass, receiver, batch, each));
-  const alerts = new Map(present.map(({ key, alert }) => [key, alert]));
-  let bytes = present.reduce((sum, member) => sum + memberBytes(member), 0);
-  return news.flatMap((each) => {
+  group: AlertGroup,
+  pending: readonly PendingAlert[],
+  present: readonly ToldAlert[],
+): ToldAlert[] {
+  if (group.kind === 'single' || pending.length === 0)
+    return pending.map((each) => toldAlertOf(pass, receiver, group, each));
+  const byKey = new Map(present.map(({ key, alert }) => [key, alert]));
+  let bytes = present.reduce((sum, told) => sum + alertBytes(told), 0);
+  return pending.flatMap((each) => {
     const isFull = bytes >= alertBytesMax;
-    const earlier = alerts.get(each.problem.key);
+    const earlier = byKey.get(each.problem.key);
     if (isFull && earlier === undefined) return [];
-    const member = memberOf(pass, receiver, batch, each);
+    const told = toldAlertOf(pass, receiver, group, each);
     if (!isFull) {
-      bytes += memberBytes(member);
-      return member;
+      bytes += alertBytes(told);
+      return told;
     }
     // A member that is notified again stays in its incident, but must not grow by new names or labels.
     const { service, serviceName = '', check, name, labels } = earlier!;
-    return { ...member, alert: { ...member.alert, service, serviceName, check, name, labels } };
+    return { ...told, alert: { ...told.alert, service, serviceName, check, name, labels } };
   });
 }
 
@@ -105,21 +104,26 @@ function fittingMembers(
  * Sorts critical problems first, and then the rarest check names first. A notification lists only its first
  * alerts, and one full disk must not be hidden among 200 failed nodes.
  */
-function rareFirst(news: readonly News[]): News[] {
-  if (news.length === 1) return [...news];
-  const byName = groupBy(news, ({ problem }) => problem.checkName);
+function rareFirst(pending: readonly PendingAlert[]): PendingAlert[] {
+  if (pending.length === 1) return [...pending];
+  const byName = groupBy(pending, ({ problem }) => problem.checkName);
   const sorted = [...byName.values()].sort((a, b) => a.length - b.length).flat();
   return sorted.sort((a, b) => Number(a.severity === 'warning') - Number(b.severity === 'warning'));
 }
 
-function memberOf(pass: Pass, receiver: ReceiverInput, { kind }: Batch, news: News): Member {
-  const { problem, severity, recipient } = news;
-  const known = isNew(news) ? undefined : news.known!.member;
-  const progress = pass.progress(problem.id)!;
-  const due = progress.due.map((each) =>
+function toldAlertOf(
+  pass: Pass,
+  receiver: ReceiverInput,
+  { kind }: AlertGroup,
+  pending: PendingAlert,
+): ToldAlert {
+  const { problem, severity, recipient } = pending;
+  const known = isNew(pending) ? undefined : pending.known!.told;
+  const record = pass.record(problem.id)!;
+  const due = record.due.map((each) =>
     each.receiver === receiver.name ? { ...each, isNotified: true } : each,
   );
-  pass.changedProgress.set(problem.id, { ...progress, due });
+  pass.changedRecords.set(problem.id, { ...record, due });
   const isFlapping =
     known === undefined ? pass.countChange(receiver.name, problem.key, severity) : known.flapping !== 'no';
   const warning = severity === 'warning' ? toldWarning(pass, problem, receiver.name, known) : undefined;
@@ -165,19 +169,19 @@ function memberOf(pass: Pass, receiver: ReceiverInput, { kind }: Batch, news: Ne
 function restOfOutage(
   pass: Pass,
   receiver: string,
-  { scope, incident, lane }: Batch,
+  { scope, incident, lane }: AlertGroup,
   keys: ReadonlySet<string>,
-): News[] {
-  if (scope === '' || keys.size >= membersMax) return [];
+): PendingAlert[] {
+  if (scope === '' || keys.size >= incidentAlertsMax) return [];
   const candidates = pass.openProblems(({ key, status }) => status !== 'warning' && !keys.has(key));
   return candidates.flatMap((problem) => {
     const { severity } = problem;
     const recipient = pass.recipient(problem, receiver);
     if (recipient === undefined) return [];
-    const all = pass.memberships(problem).filter((each) => each.incident.receiver === receiver);
+    const all = pass.alertsOf(problem).filter((each) => each.incident.receiver === receiver);
     if (all.some((each) => each.incident.scope !== '')) return [];
     if (outageOf(pass.input.state, problem)?.scope !== scope) return [];
-    const known = all.find(({ member }) => member.severity === 'critical');
+    const known = all.find(({ told }) => told.severity === 'critical');
     const suppression = pass.suppression(problem);
     const isConsequence =
       suppression?.parent?.isSilenced === false && suppression.parent.node !== problem.node;
@@ -192,8 +196,8 @@ function restOfOutage(
 function newIncident(
   { input }: Pass,
   receiver: string,
-  { kind, lane, scope }: Batch,
-  first: Member,
+  { kind, lane, scope }: AlertGroup,
+  first: ToldAlert,
 ): Incident {
   // Use a hash instead of the names of the group (`lane`) and the outage (`scope`), because the incident id
   // is sent in HTTP and mail headers, which do not allow all characters.

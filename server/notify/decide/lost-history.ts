@@ -4,9 +4,9 @@
  * again in the lost time. So earlier notifications, events and acknowledgements no longer count, and each
  * problem is told again once it is known to be still real.
  */
-import type { Problem } from '../../../../proto/schema/rpc/problems.ts';
-import type { State } from '../../../state/fsm/state.ts';
-import type { Member } from '../../../state/fsm/tables/notify.ts';
+import type { Problem } from '../../../proto/schema/rpc/problems.ts';
+import type { State } from '../../state/fsm/state.ts';
+import type { ToldAlert } from '../../state/fsm/tables/notify.ts';
 
 /**
  * How long the problems from before the loss wait for their agents. Restored servers find out in about a
@@ -28,10 +28,10 @@ export function isBeforeLoss({ lostHistory }: Readonly<State>, offset: number): 
  * may have recovered, so it is left out until it is told again. If all members are from before the loss, they
  * are all that is known.
  */
-export function confirmedMembers(state: Readonly<State>, members: readonly Member[]): readonly Member[] {
-  if (state.lostHistory.offset === 0) return members;
-  const confirmed = members.filter(({ notifiedOffset }) => !isBeforeLoss(state, notifiedOffset));
-  return confirmed.length > 0 ? confirmed : members;
+export function confirmedAlerts(state: Readonly<State>, alerts: readonly ToldAlert[]): readonly ToldAlert[] {
+  if (state.lostHistory.offset === 0) return alerts;
+  const confirmed = alerts.filter(({ notifiedOffset }) => !isBeforeLoss(state, notifiedOffset));
+  return confirmed.length > 0 ? confirmed : alerts;
 }
 
 /**

@@ -1,23 +1,23 @@
 /**
- * Keeps the results of `findNews` for one receiver from pass to pass: the failures that wait for their
+ * Keeps the results of `findPending` for one receiver from pass to pass: the failures that wait for their
  * notification, and the times by which mass failures are detected.
  */
 import type { Incident } from '../../../state/fsm/tables/notify.ts';
 import { never } from '../../now.ts';
-import type { DueTime, FoundNews, News } from './due.ts';
+import type { DueTime, FoundAlerts, PendingAlert } from '../alerts/pending.ts';
 import { MultiMap } from './multi-map.ts';
 
 /** The waiting failures of one check or group. See `QueuedNotification.lane`. */
 export interface Lane {
-  readonly news: Set<News>;
+  readonly pending: Set<PendingAlert>;
   /** None of `news` is ready before this cluster time, except perhaps those in `added`. */
   readyClusterMs: number;
-  readonly added: Set<News>;
+  readonly added: Set<PendingAlert>;
 }
 
 /** Failures from the queue that are sent together in one notification. */
-export interface Batch extends Pick<Incident, 'kind' | 'lane' | 'scope'> {
-  readonly news: readonly News[];
+export interface AlertGroup extends Pick<Incident, 'kind' | 'lane' | 'scope'> {
+  readonly pending: readonly PendingAlert[];
   /**
    * The open incident that the batch's problems are added to; undefined if the batch opens a new incident.
    */
@@ -27,30 +27,34 @@ export interface Batch extends Pick<Incident, 'kind' | 'lane' | 'scope'> {
 /**
  * Failures are of the same kind if they are all about nodes, or about checks with the same name and severity.
  */
-export function kindOf({ problem, severity }: Pick<News, 'problem' | 'severity'>): string {
+export function kindOf({ problem, severity }: Pick<PendingAlert, 'problem' | 'severity'>): string {
   return `${severity} ${problem.kind} ${problem.checkName}`;
 }
 
-export class NewsQueue {
+export class PendingQueue {
   readonly lanes = new Map<string, Lane>();
   readonly #timesByKind = new MultiMap<DueTime>();
 
-  add({ news, times }: FoundNews): void {
+  add({ pending, times }: FoundAlerts): void {
     for (const time of times) this.#timesByKind.add(kindOf(time), time);
-    if (news === undefined) return;
-    const lane = this.lanes.get(news.lane) ?? { news: new Set(), readyClusterMs: never, added: new Set() };
-    this.lanes.set(news.lane, lane);
-    lane.news.add(news);
-    lane.added.add(news);
+    if (pending === undefined) return;
+    const lane = this.lanes.get(pending.lane) ?? {
+      pending: new Set(),
+      readyClusterMs: never,
+      added: new Set(),
+    };
+    this.lanes.set(pending.lane, lane);
+    lane.pending.add(pending);
+    lane.added.add(pending);
   }
 
-  delete({ news, times }: FoundNews): void {
+  delete({ pending, times }: FoundAlerts): void {
     for (const time of times) this.#timesByKind.delete(kindOf(time), time);
-    if (news === undefined) return;
-    const lane = this.lanes.get(news.lane)!;
-    lane.news.delete(news);
-    lane.added.delete(news);
-    if (lane.news.size === 0) this.lanes.delete(news.lane);
+    if (pending === undefined) return;
+    const lane = this.lanes.get(pending.lane)!;
+    lane.pending.delete(pending);
+    lane.added.delete(pending);
+    if (lane.pending.size === 0) this.lanes.delete(pending.lane);
   }
 
   /**

@@ -7,14 +7,21 @@ import { isRemoteHost } from '../../../../proto/schema/catalog.ts';
 import type { Problem } from '../../../../proto/schema/rpc/problems.ts';
 import { rowsOf } from '../../../state/fsm/problems/state.ts';
 import { endedChecksText } from '../../../state/fsm/sites/texts.ts';
-import type { Incident, Member } from '../../../state/fsm/tables/notify.ts';
-import { memberBytes, shortOutput } from '../../alert-list.ts';
+import type { Incident, ToldAlert } from '../../../state/fsm/tables/notify.ts';
+import { alertBytes, shortOutput } from '../../alert-list.ts';
 import { never } from '../../now.ts';
 import { stillFailingText } from '../../word/context-text.ts';
 import { downMsOf } from '../../word/message-text.ts';
+import { lastingMs } from '../alerts/flapping.ts';
+import { continuesWithNextProblem } from '../alerts/pending.ts';
+import { endWaitMs, toldWarning } from '../alerts/warnings.ts';
+import { confirmedAlerts } from '../lost-history.ts';
+import type { AlertSummary } from '../reconcile/alert-summary.ts';
+import type { IndexedIncident } from '../reconcile/incident-index.ts';
+import { inputOf } from '../reconcile/inputs.ts';
+import type { Pass } from '../reconcile/pass.ts';
+import type { ReceiverInput } from '../reconcile/types.ts';
 import { activeRecipients } from '../routing/routing.ts';
-import { lastingMs } from '../suppression/flapping.ts';
-import { confirmedMembers } from '../suppression/lost-history.ts';
 import {
   alertOf,
   asListed,
@@ -27,13 +34,6 @@ import {
   newNotificationOf,
   notify,
 } from './content.ts';
-import { continuesWithNextProblem } from './due.ts';
-import type { IndexedIncident } from './incident-index.ts';
-import { inputOf } from './inputs.ts';
-import type { MemberSummary } from './member-summary.ts';
-import type { Pass } from './pass.ts';
-import type { ReceiverInput } from './types.ts';
-import { endWaitMs, toldWarning } from './warnings.ts';
 
 /** Time without a status change after which a check or node stops counting as flapping. */
 const steadyMs = 300_000;
@@ -62,15 +62,20 @@ type Head = Omit<Incident, 'members'>;
  * Brings the stored state of a node, check or service in an open incident (its `current` and `alert` fields)
  * up to date with the current problems. Returns the same object if nothing has changed.
  */
-export function currentMember(pass: Pass, receiver: ReceiverInput, incident: Head, member: Member): Member {
-  const current = withWarning(pass, receiver, withCurrentProblem(pass, receiver, incident, member));
+export function updatedAlert(
+  pass: Pass,
+  receiver: ReceiverInput,
+  incident: Head,
+  told: ToldAlert,
+): ToldAlert {
+  const current = withWarning(pass, receiver, withCurrentProblem(pass, receiver, incident, told));
   return receiver.staysAcknowledged ? withoutEndedAcknowledgement(pass, current) : current;
 }
 
 /** Completes a warning that was told before the upgrade to 1.4. A backup of 1.4 can still hold one. */
-function withWarning(pass: Pass, { name }: ReceiverInput, member: Member): Member {
-  if (member.severity !== 'warning' || member.current !== 'warning' || member.warning) return member;
-  return { ...member, warning: toldWarning(pass, problemOf(pass, member), name) };
+function withWarning(pass: Pass, { name }: ReceiverInput, told: ToldAlert): ToldAlert {
+  if (told.severity !== 'warning' || told.current !== 'warning' || told.warning) return told;
+  return { ...told, warning: toldWarning(pass, problemOf(pass, told), name) };
 }
 
 /**
@@ -78,101 +83,98 @@ function withWarning(pass: Pass, { name }: ReceiverInput, member: Member): Membe
  * incident that was acknowledged, so this function marks the failure as ended in the old incident and removes
  * its link to the problem. The problem then opens a new incident.
  */
-function withoutEndedAcknowledgement(pass: Pass, member: Member): Member {
-  if (!member.isAcknowledged || member.current === null) return member;
-  const problem = problemOf(pass, member);
-  if (pass.acknowledgedBy(problem) !== null || pass.suppression(problem) !== null) return member;
-  const alert = { ...member.alert, resolvedWallMs: pass.now.wallMs };
-  return { ...member, key: '', problem: '', current: null, flapping: 'no', alert };
+function withoutEndedAcknowledgement(pass: Pass, told: ToldAlert): ToldAlert {
+  if (!told.isAcknowledged || told.current === null) return told;
+  const problem = problemOf(pass, told);
+  if (pass.acknowledgedBy(problem) !== null || pass.suppression(problem) !== null) return told;
+  const alert = { ...told.alert, resolvedWallMs: pass.now.wallMs };
+  return { ...told, key: '', problem: '', current: null, flapping: 'no', alert };
 }
 
 /** Whether a warning has left its incident, because the receiver got it as critical in another incident. */
-function hasMoved(pass: Pass, incident: Head, member: Member, problem: Problem): boolean {
-  if (member.severity !== 'warning') return false;
+function hasMoved(pass: Pass, incident: Head, told: ToldAlert, problem: Problem): boolean {
+  if (told.severity !== 'warning') return false;
   return pass
-    .memberships(problem)
+    .alertsOf(problem)
     .some(
       (other) =>
         other.incident.receiver === incident.receiver &&
-        other.member.severity === 'critical' &&
-        other.member.current !== null,
+        other.told.severity === 'critical' &&
+        other.told.current !== null,
     );
 }
 
 /** Whether the failure that the receiver was told of has ended. An outage also ends with a warning. */
-function isOver(member: Pick<Member, 'severity' | 'current'>): boolean {
-  return member.current === null || hasImproved(member);
+function isOver(told: Pick<ToldAlert, 'severity' | 'current'>): boolean {
+  return told.current === null || hasImproved(told);
 }
 
 function withCurrentProblem(
   pass: Pass,
   { isForPeople }: ReceiverInput,
   incident: Head,
-  member: Member,
-): Member {
+  told: ToldAlert,
+): ToldAlert {
   const { receiver, kind } = incident;
   const { clusterMs, wallMs } = pass.now;
-  const own = pass.problem(member.problem);
-  const newest = pass.newest(member.key);
-  const continues = own === undefined || continuesWithNextProblem(incident, member);
+  const own = pass.problem(told.problem);
+  const newest = pass.newest(told.key);
+  const continues = own === undefined || continuesWithNextProblem(incident, told);
   const problem = continues && newest?.ended === null && !newest.isStarting ? newest : own;
   // An open problem counts as ended for this receiver if no route selects its new severity. For example, the
   // problem is now a warning and the receiver gets only critical problems. A mass failure must end for all
   // its members together, so a warning that remains of it is told by itself.
   const isSelected = (open: Problem) =>
-    open.severity === member.severity ||
+    open.severity === told.severity ||
     ((kind !== 'combined' || open.severity === 'critical') &&
       pass.recipients(open).some((recipient) => recipient.receiver === receiver));
   // While an outage is flapping, the warnings in between are recoveries that are not told yet.
   const isBetweenOutages = (open: Problem) =>
-    member.flapping !== 'no' &&
-    hasImproved({ severity: member.severity, current: open.severity }) &&
-    (member.current === 'critical' || !pass.hasReached(member.changedClusterMs + steadyMs));
-  const isMoved = problem !== undefined && hasMoved(pass, incident, member, problem);
+    told.flapping !== 'no' &&
+    hasImproved({ severity: told.severity, current: open.severity }) &&
+    (told.current === 'critical' || !pass.hasReached(told.changedClusterMs + steadyMs));
+  const isMoved = problem !== undefined && hasMoved(pass, incident, told, problem);
   const isOpen = problem?.ended === null && !isMoved && isSelected(problem) && !isBetweenOutages(problem);
   const current = isOpen ? problem.severity : null;
-  if (current === member.current && problem === undefined) return member;
-  const isNowOver = isOver({ severity: member.severity, current });
+  if (current === told.current && problem === undefined) return told;
+  const isNowOver = isOver({ severity: told.severity, current });
   const isHidden = problem === undefined || (!isNowOver && pass.suppression(problem) !== null);
   // A message about other warnings of the group must not tell of an outage that is suppressed.
-  const staysWarning = isHidden && member.severity === 'warning' && current === 'critical';
+  const staysWarning = isHidden && told.severity === 'warning' && current === 'critical';
   const status = staysWarning ? 'warning' : (problem?.ended?.status ?? problem?.status ?? '');
   const isSame =
-    current === member.current &&
-    status === member.alert.status &&
-    problem?.id === member.problem &&
-    !isMoved;
-  const hasTurned = isNowOver !== isOver(member);
+    current === told.current && status === told.alert.status && problem?.id === told.problem && !isMoved;
+  const hasTurned = isNowOver !== isOver(told);
   // The times of the problem include its warnings, which must not lengthen an outage that is over.
   const hadWarning = problem?.severity === 'warning' || (problem && problem.failingMs > problem.criticalMs);
-  const keepsTimes = hadWarning && member.severity === 'critical' && isOver(member);
-  const goodMs = (member.alert.healthyMs ?? 0) + (hasTurned ? clusterMs - member.changedClusterMs : 0);
+  const keepsTimes = hadWarning && told.severity === 'critical' && isOver(told);
+  const goodMs = (told.alert.healthyMs ?? 0) + (hasTurned ? clusterMs - told.changedClusterMs : 0);
   const earlierHealthyMs = keepsTimes
     ? goodMs - (problem.healthyMs ?? 0)
-    : healthyMsBefore(problem, member, own);
-  const healthyMs = problem ? earlierHealthyMs + (problem.healthyMs ?? 0) : (member.alert.healthyMs ?? 0);
-  if (isSame && healthyMs === (member.alert.healthyMs ?? 0)) return member;
-  if (hasTurned) pass.countChange(receiver, member.key, member.severity);
-  const output = isHidden ? member.alert.output : shortOutput(currentOutput(problem), kind);
-  const endWallMs = keepsTimes ? changedWallMsOf(pass, member) : (problem?.ended?.atWallMs ?? wallMs);
-  const resolvedWallMs = current === null ? Math.max(endWallMs, member.alert.sinceWallMs) : null;
+    : healthyMsBefore(problem, told, own);
+  const healthyMs = problem ? earlierHealthyMs + (problem.healthyMs ?? 0) : (told.alert.healthyMs ?? 0);
+  if (isSame && healthyMs === (told.alert.healthyMs ?? 0)) return told;
+  if (hasTurned) pass.countChange(receiver, told.key, told.severity);
+  const output = isHidden ? told.alert.output : shortOutput(currentOutput(problem), kind);
+  const endWallMs = keepsTimes ? changedWallMsOf(pass, told) : (problem?.ended?.atWallMs ?? wallMs);
+  const resolvedWallMs = current === null ? Math.max(endWallMs, told.alert.sinceWallMs) : null;
   // Correct the start time in the alert when a host returns, because its agent may report that the host went
   // away earlier than the servers had noticed. For a reopened problem, that correction has reduced its
   // healthy time.
   const unnoticedMs = Math.max(0, -healthyMs);
   const realStartWallMs =
     status === 'alive' && earlierHealthyMs >= 0 ? problem!.sinceWallMs : Number.POSITIVE_INFINITY;
-  const sinceWallMs = Math.min(member.alert.sinceWallMs - unnoticedMs, realStartWallMs);
+  const sinceWallMs = Math.min(told.alert.sinceWallMs - unnoticedMs, realStartWallMs);
   const isSteady =
-    clusterMs - member.changedClusterMs >= steadyMs ||
+    clusterMs - told.changedClusterMs >= steadyMs ||
     status === '' ||
     status === 'left' ||
-    member.alert.status === 'missing';
+    told.alert.status === 'missing';
   return {
-    ...member,
-    problem: problem?.id ?? member.problem,
+    ...told,
+    problem: problem?.id ?? told.problem,
     alert: {
-      ...member.alert,
+      ...told.alert,
       status,
       output,
       sinceWallMs,
@@ -181,12 +183,12 @@ function withCurrentProblem(
     },
     earlierHealthyMs: earlierHealthyMs + unnoticedMs,
     current,
-    changedClusterMs: hasTurned ? clusterMs : member.changedClusterMs,
-    flapping: isSteady ? 'no' : member.flapping,
+    changedClusterMs: hasTurned ? clusterMs : told.changedClusterMs,
+    flapping: isSteady ? 'no' : told.flapping,
     // A program must close the warning that has moved. A person would take that message, which a chat shows
     // in green right after the critical one, for a recovery. The critical incident reports the real end. The
     // member loses its link to the check, so that the next warning of that check is notified as a new one.
-    ...(isMoved && { notifiesEnd: member.notifiesEnd && !isForPeople, key: '', problem: '' }),
+    ...(isMoved && { notifiesEnd: told.notifiesEnd && !isForPeople, key: '', problem: '' }),
   };
 }
 
@@ -197,12 +199,12 @@ function withCurrentProblem(
  */
 function healthyMsBefore(
   problem: Problem | undefined,
-  member: Member,
+  told: ToldAlert,
   previous: Problem | undefined,
 ): number {
-  if (problem === undefined || problem.id === member.problem) return member.earlierHealthyMs ?? 0;
-  const endWallMs = member.alert.resolvedWallMs ?? previous?.ended?.atWallMs ?? problem.sinceWallMs;
-  return (member.alert.healthyMs ?? 0) + Math.max(0, problem.sinceWallMs - endWallMs);
+  if (problem === undefined || problem.id === told.problem) return told.earlierHealthyMs ?? 0;
+  const endWallMs = told.alert.resolvedWallMs ?? previous?.ended?.atWallMs ?? problem.sinceWallMs;
+  return (told.alert.healthyMs ?? 0) + Math.max(0, problem.sinceWallMs - endWallMs);
 }
 
 /**
@@ -221,15 +223,15 @@ function currentOutput({ ended, output, status }: Problem): string {
  * Returns the problem that an entry of an incident refers to. Call it only for an entry that is still
  * failing, because only then does the problem always exist.
  */
-function problemOf(pass: Pass, member: Member): Problem {
-  return pass.problem(member.problem)!;
+function problemOf(pass: Pass, told: ToldAlert): Problem {
+  return pass.problem(told.problem)!;
 }
 
 /** Returns what one member, in its current state, means for the follow-up notifications of its incident. */
-export function summaryOf(pass: Pass, incident: Head, member: Member): MemberSummary {
-  const { severity, current, flapping, changedClusterMs, alert, isAcknowledged } = member;
+export function summaryOf(pass: Pass, incident: Head, told: ToldAlert): AlertSummary {
+  const { severity, current, flapping, changedClusterMs, alert, isAcknowledged } = told;
   const isFailing = current !== null;
-  const endClusterMs = changedClusterMs + endWaitMs(member);
+  const endClusterMs = changedClusterMs + endWaitMs(told);
   const isRecovered =
     !isFailing &&
     (endClusterMs === changedClusterMs || pass.hasReached(endClusterMs)) &&
@@ -239,42 +241,42 @@ export function summaryOf(pass: Pass, incident: Head, member: Member): MemberSum
     recovered: isRecovered ? 1 : 0,
     firstRecoveryClusterMs: isRecovered ? endClusterMs : never,
     lastRecoveryClusterMs: isRecovered ? endClusterMs : -never,
-    recoveryIntervalMs: isFailing ? recoveryIntervalMsOf(pass, incident, member) : null,
-    needsAttention: isFailing && needsAttention(pass, member),
+    recoveryIntervalMs: isFailing ? recoveryIntervalMsOf(pass, incident, told) : null,
+    needsAttention: isFailing && needsAttention(pass, told),
     hasAcknowledged: isAcknowledged,
     hasNewAcknowledgement:
-      severity === current && !isAcknowledged && pass.acknowledgedBy(problemOf(pass, member)) !== null,
+      severity === current && !isAcknowledged && pass.acknowledgedBy(problemOf(pass, told)) !== null,
     hasCritical: severity === 'critical' && current !== 'warning',
-    outdatedClusterMs: isFailing ? outdatedClusterMsOf(pass, incident, member) : never,
-    repeatMs: isFailing ? repeatMsOf(pass, incident, member) : never,
-    addedClusterMs: member.notifiedClusterMs,
-    bytes: incident.kind === 'single' ? 0 : memberBytes(member),
+    outdatedClusterMs: isFailing ? outdatedClusterMsOf(pass, incident, told) : never,
+    repeatMs: isFailing ? repeatMsOf(pass, incident, told) : never,
+    addedClusterMs: told.notifiedClusterMs,
+    bytes: incident.kind === 'single' ? 0 : alertBytes(told),
   };
 }
 
-function recoveryIntervalMsOf(pass: Pass, { kind, receiver }: Head, member: Member): number {
-  const route = kind === 'group' ? pass.recipient(problemOf(pass, member), receiver)?.route : undefined;
+function recoveryIntervalMsOf(pass: Pass, { kind, receiver }: Head, told: ToldAlert): number {
+  const route = kind === 'group' ? pass.recipient(problemOf(pass, told), receiver)?.route : undefined;
   return route?.groupIntervalMs || combinedIntervalMs;
 }
 
 /** Returns the members for whose summary `fits` is true. Call it only when a notification is due. */
-function membersWith(
+function alertsWith(
   { incident, summaries }: IndexedIncident,
-  fits: (summary: MemberSummary) => boolean,
-): Member[] {
+  fits: (summary: AlertSummary) => boolean,
+): ToldAlert[] {
   return incident.members.filter((_, position) => fits(summaries.get(position)));
 }
 
-function failingOf({ members }: Incident): Member[] {
-  return members.filter(({ current }) => current !== null);
+function failingOf({ members: alerts }: Incident): ToldAlert[] {
+  return alerts.filter(({ current }) => current !== null);
 }
 
 /**
  * Creates at most one follow-up notification for the incident. Returns the updated incident, or null if the
  * incident can be deleted.
  */
-export function followUp(pass: Pass, receiver: ReceiverInput, holder: IndexedIncident): Incident | null {
-  const { incident, summary } = holder;
+export function followUp(pass: Pass, receiver: ReceiverInput, indexed: IndexedIncident): Incident | null {
+  const { incident, summary } = indexed;
   const isWaiting = receiver.outbox.isWaiting(incident.lane);
   if (incident.hasEnded) {
     if (!isWaiting) refresh(pass, receiver, incident);
@@ -285,13 +287,13 @@ export function followUp(pass: Pass, receiver: ReceiverInput, holder: IndexedInc
   if (isWaiting && incident.kind === 'combined') return incident;
   if (summary.recovered === incident.members.length) return resolve(pass, receiver, incident);
   // The end of an outage is told at once, whether the check is passing or a warning afterwards.
-  if (incident.kind === 'single' && hasImproved(incident.members[0]!)) return correct(pass, holder);
-  const next = acknowledge(pass, holder);
+  if (incident.kind === 'single' && hasImproved(incident.members[0]!)) return correct(pass, indexed);
+  const next = acknowledge(pass, indexed);
   if (next !== null || isWaiting) return next ?? incident;
   const correctsClusterMs = Math.max(summary.outdatedClusterMs, incident.notifiedClusterMs + correctionMs);
   const changed =
-    resolvePartly(pass, holder) ??
-    (pass.hasReached(correctsClusterMs) ? correct(pass, holder) : repeat(pass, holder));
+    resolvePartly(pass, indexed) ??
+    (pass.hasReached(correctsClusterMs) ? correct(pass, indexed) : repeat(pass, indexed));
   if (changed === null) refresh(pass, receiver, incident);
   return changed ?? incident;
 }
@@ -301,7 +303,7 @@ export function followUp(pass: Pass, receiver: ReceiverInput, holder: IndexedInc
  * once, without the usual 5 minutes of waiting for the flapping to stop. A later message that the check is
  * steady again would seem to be about the instance that replaced the deregistered instance.
  */
-function isDeregistered({ input, inputs }: Pass, { node, service }: Member['alert']): boolean {
+function isDeregistered({ input, inputs }: Pass, { node, service }: ToldAlert['alert']): boolean {
   if (node !== '') inputs.add(inputOf('nodeSettings', node));
   const { catalog } = input.state;
   return (
@@ -309,26 +311,26 @@ function isDeregistered({ input, inputs }: Pass, { node, service }: Member['aler
   );
 }
 
-function isRemoteReturn({ input }: Pass, { node, status }: Member['alert']): boolean {
+function isRemoteReturn({ input }: Pass, { node, status }: ToldAlert['alert']): boolean {
   return status === 'alive' && isRemoteHost(input.state.catalog.node(node));
 }
 
 /** Adds the checks that failed and recovered while a remote host was unreachable to the text of its recovery. */
-function withEndedChecks(pass: Pass, { kind }: Head, member: Member): Member {
-  const { alert } = member;
-  if (!isRemoteReturn(pass, alert)) return member;
-  const offset = pass.problem(member.problem)?.severityOffset ?? alert.offset;
+function withEndedChecks(pass: Pass, { kind }: Head, told: ToldAlert): ToldAlert {
+  const { alert } = told;
+  if (!isRemoteReturn(pass, alert)) return told;
+  const offset = pass.problem(told.problem)?.severityOffset ?? alert.offset;
   const output = `${alert.output}\n${endedChecksText(rowsOf(pass.input.state, alert.node), offset)}`;
-  return { ...member, alert: { ...alert, output: shortOutput(output.trim(), kind) } };
+  return { ...told, alert: { ...alert, output: shortOutput(output.trim(), kind) } };
 }
 
 function resolve(pass: Pass, receiver: ReceiverInput, incident: Incident): Incident | null {
-  const members = incident.members
+  const alerts = incident.members
     .filter(({ notifiesEnd }) => notifiesEnd)
-    .map((member) => withEndedChecks(pass, incident, member));
-  if (members.length === 0) return null;
-  const content = contentOf(endKindOf(members), members);
-  const ended = notify(pass, { ...incident, members, hasEnded: true }, content);
+    .map((told) => withEndedChecks(pass, incident, told));
+  if (alerts.length === 0) return null;
+  const content = contentOf(endKindOf(alerts), alerts);
+  const ended = notify(pass, { ...incident, members: alerts, hasEnded: true }, content);
   return receiver.refreshResolvedMs > 0 ? ended : null;
 }
 
@@ -336,8 +338,8 @@ function resolve(pass: Pass, receiver: ReceiverInput, incident: Incident): Incid
  * Sends `partly_resolved` when some nodes or checks of an incident have recovered while others still fail.
  * Without this notification, one host that stays down would hide the recovery of all other hosts.
  */
-function resolvePartly(pass: Pass, holder: IndexedIncident): Incident | null {
-  const { incident, summary } = holder;
+function resolvePartly(pass: Pass, indexed: IndexedIncident): Incident | null {
+  const { incident, summary } = indexed;
   const intervalMs = summary.recoveryIntervalMs;
   if (intervalMs === null || summary.recovered === 0) return null;
   const dueClusterMs = Math.min(
@@ -345,10 +347,10 @@ function resolvePartly(pass: Pass, holder: IndexedIncident): Incident | null {
     summary.firstRecoveryClusterMs + recoveryIntervalsMax * intervalMs,
   );
   if (!pass.hasReached(dueClusterMs)) return null;
-  const recovered = membersWith(holder, (each) => each.recovered > 0);
-  const failing = confirmedMembers(pass.input.state, failingOf(incident));
+  const recovered = alertsWith(indexed, (each) => each.recovered > 0);
+  const failing = confirmedAlerts(pass.input.state, failingOf(incident));
   const gone = new Set(recovered);
-  const next = { ...incident, members: incident.members.filter((member) => !gone.has(member)) };
+  const next = { ...incident, members: incident.members.filter((told) => !gone.has(told)) };
   const listed = recovered.filter(({ notifiesEnd }) => notifiesEnd);
   if (listed.length === 0) return next;
   const { severity, alerts, total } = contentOf('firing', failing);
@@ -367,28 +369,26 @@ function resolvePartly(pass: Pass, holder: IndexedIncident): Incident | null {
  * Tells the receiver that someone has acknowledged the incident. Sends nothing while any failure in the
  * incident is neither acknowledged nor suppressed.
  */
-function acknowledge(pass: Pass, holder: IndexedIncident): Incident | null {
-  const { incident, summary } = holder;
+function acknowledge(pass: Pass, indexed: IndexedIncident): Incident | null {
+  const { incident, summary } = indexed;
   if (!summary.hasNewAcknowledgement || summary.needsAttention) return null;
-  const added = new Set(membersWith(holder, (each) => each.hasNewAcknowledgement));
+  const added = new Set(alertsWith(indexed, (each) => each.hasNewAcknowledgement));
   const [first] = added;
   const note = pass.acknowledgedBy(problemOf(pass, first!));
   // The state machine can forget an acknowledgement between two steps of a pass. The next pass then updates
   // the summary.
   if (note === null) return null;
-  const members = incident.members.map((member) =>
-    added.has(member) ? { ...member, isAcknowledged: true } : member,
-  );
-  const listed = members.filter(({ current }) => current !== null);
+  const alerts = incident.members.map((told) => (added.has(told) ? { ...told, isAcknowledged: true } : told));
+  const listed = alerts.filter(({ current }) => current !== null);
   return notify(
     pass,
-    { ...incident, members },
-    { ...contentOf('acknowledged', confirmedMembers(pass.input.state, listed)), note },
+    { ...incident, members: alerts },
+    { ...contentOf('acknowledged', confirmedAlerts(pass.input.state, listed)), note },
   );
 }
 
-function needsAttention(pass: Pass, member: Member): boolean {
-  const problem = problemOf(pass, member);
+function needsAttention(pass: Pass, told: ToldAlert): boolean {
+  const problem = problemOf(pass, told);
   return pass.suppression(problem) === null && pass.acknowledgedBy(problem) === null;
 }
 
@@ -396,14 +396,14 @@ function needsAttention(pass: Pass, member: Member): boolean {
  * Returns from when on the last notification counts as untrue for a failing member; `never` if it is still
  * true.
  */
-function outdatedClusterMsOf(pass: Pass, incident: Head, member: Member): number {
-  const { severity, current, flapping, changedClusterMs } = member;
-  if (hasImproved(member)) return changedClusterMs + correctionMs;
+function outdatedClusterMsOf(pass: Pass, incident: Head, told: ToldAlert): number {
+  const { severity, current, flapping, changedClusterMs } = told;
+  if (hasImproved(told)) return changedClusterMs + correctionMs;
   if (flapping !== 'yes' || severity !== current) return never;
-  const problem = problemOf(pass, member);
+  const problem = problemOf(pass, told);
   const hasRoute = pass.recipients(problem).some(({ receiver }) => receiver === incident.receiver);
   const isOutsideHours = hasRoute && pass.recipient(problem, incident.receiver) === undefined;
-  if (isOutsideHours || !needsAttention(pass, member)) return never;
+  if (isOutsideHours || !needsAttention(pass, told)) return never;
   return changedClusterMs + lastingMs;
 }
 
@@ -411,46 +411,46 @@ function outdatedClusterMsOf(pass: Pass, incident: Head, member: Member): number
  * Sends a correction when the last notification has become untrue: a critical problem is now only a warning,
  * or a flapping check now fails continuously.
  */
-function correct(pass: Pass, holder: IndexedIncident): Incident {
-  const { incident } = holder;
-  const outdated = new Set(membersWith(holder, (each) => each.outdatedClusterMs <= pass.now.clusterMs));
-  const members = incident.members.map((member): Member => {
-    if (hasImproved(member)) return asListed(pass, incident.receiver, member);
-    return outdated.has(member) ? { ...member, flapping: 'lasting' } : member;
+function correct(pass: Pass, indexed: IndexedIncident): Incident {
+  const { incident } = indexed;
+  const outdated = new Set(alertsWith(indexed, (each) => each.outdatedClusterMs <= pass.now.clusterMs));
+  const alerts = incident.members.map((told): ToldAlert => {
+    if (hasImproved(told)) return asListed(pass, incident.receiver, told);
+    return outdated.has(told) ? { ...told, flapping: 'lasting' } : told;
   });
   const statesLength = (at: number) => hasImproved(incident.members[at]!);
-  const listed = members
-    .map((member, at) => {
-      const criticalMs = downMsOf(member.alert, changedWallMsOf(pass, member));
-      return statesLength(at) ? { ...member, alert: { ...member.alert, criticalMs } } : member;
+  const listed = alerts
+    .map((told, at) => {
+      const criticalMs = downMsOf(told.alert, changedWallMsOf(pass, told));
+      return statesLength(at) ? { ...told, alert: { ...told.alert, criticalMs } } : told;
     })
     .filter(({ current }) => current !== null);
-  return notify(pass, { ...incident, members }, failingContent(pass, incident, listed));
+  return notify(pass, { ...incident, members: alerts }, failingContent(pass, incident, listed));
 }
 
 /** Returns the interval of reminders for a failing member; `never` if it gets none. */
-function repeatMsOf(pass: Pass, { receiver }: Head, member: Member): number {
-  if (!needsAttention(pass, member)) return never;
-  const recipients = activeRecipients(pass.recipients(problemOf(pass, member)), receiver, pass.now.wallMs);
+function repeatMsOf(pass: Pass, { receiver }: Head, told: ToldAlert): number {
+  if (!needsAttention(pass, told)) return never;
+  const recipients = activeRecipients(pass.recipients(problemOf(pass, told)), receiver, pass.now.wallMs);
   const direct = recipients.find(({ escalatesAfterMs }) => escalatesAfterMs === 0);
-  const first = pass.recipient(problemOf(pass, member), receiver);
+  const first = pass.recipient(problemOf(pass, told), receiver);
   return Math.min(direct?.route.repeatMs ?? never, first?.route.repeatMs ?? never);
 }
 
 function repeat(pass: Pass, { incident, summary }: IndexedIncident): Incident | null {
   if (!pass.hasReached(incident.notifiedClusterMs + summary.repeatMs)) return null;
-  const members = incident.members.map((member) => asListed(pass, incident.receiver, member));
-  const listed = failingOf({ ...incident, members }).map((member) =>
-    needsAttention(pass, member)
+  const alerts = incident.members.map((told) => asListed(pass, incident.receiver, told));
+  const listed = failingOf({ ...incident, members: alerts }).map((told) =>
+    needsAttention(pass, told)
       ? {
-          ...member,
-          alert: { ...member.alert, output: alertOf(problemOf(pass, member), incident.kind).output },
+          ...told,
+          alert: { ...told.alert, output: alertOf(problemOf(pass, told), incident.kind).output },
         }
-      : member,
+      : told,
   );
   return notify(
     pass,
-    { ...incident, members },
+    { ...incident, members: alerts },
     { ...failingContent(pass, incident, listed), kind: 'repeat' },
   );
 }
@@ -461,14 +461,14 @@ function repeat(pass: Pass, { incident, summary }: IndexedIncident): Incident | 
  */
 function refresh(pass: Pass, { refreshMs }: ReceiverInput, incident: Incident): void {
   if (refreshMs === null) return;
-  const { notifiedClusterMs, hasEnded, members } = incident;
+  const { notifiedClusterMs, hasEnded, members: alerts } = incident;
   const count = Math.floor((pass.input.previous.atClusterMs - notifiedClusterMs) / refreshMs);
   if (!pass.hasReached(notifiedClusterMs + (count + 1) * refreshMs)) return;
   // Alertmanager resolves every alert that the repeats leave out or show as ended.
   const stillWarns = { status: 'warning', resolvedWallMs: null };
-  const open = members.map((each) =>
+  const open = alerts.map((each) =>
     endWaitMs(each) > 0 ? { ...each, alert: { ...each.alert, ...stillWarns } } : each,
   );
-  const content = hasEnded ? contentOf('resolved', members) : contentWithCauses(pass, incident, open);
+  const content = hasEnded ? contentOf('resolved', alerts) : contentWithCauses(pass, incident, open);
   pass.refreshes.push(newNotificationOf(pass, incident, content));
 }

@@ -17,12 +17,12 @@ import type { Incident } from '../../../state/fsm/tables/notify.ts';
 import { hostOfProblem } from '../../alert-list.ts';
 import { earliest, never } from '../../now.ts';
 import { combinedLane } from '../../records/records.ts';
+import type { PendingAlert } from '../alerts/pending.ts';
+import type { IndexedIncident } from '../reconcile/incident-index.ts';
+import type { Pass } from '../reconcile/pass.ts';
+import { type AlertGroup, kindOf, type PendingQueue } from '../reconcile/pending-queue.ts';
 import { defaultDelayMs } from '../routing/routing.ts';
-import { outageOf } from '../suppression/outage-guard.ts';
-import type { News } from './due.ts';
-import type { IndexedIncident } from './incident-index.ts';
-import { type Batch, kindOf, type NewsQueue } from './news-queue.ts';
-import type { Pass } from './pass.ts';
+import { outageOf } from './outage-guard.ts';
 
 /**
  * How long a failure is counted, and how long after its last new failure a combined incident accepts more. A
@@ -45,30 +45,30 @@ export const simultaneousMs = 5_000;
  */
 export function limitMassFailures(
   pass: Pass,
-  queue: NewsQueue,
+  queue: PendingQueue,
   combined: readonly IndexedIncident[],
-  batches: readonly Batch[],
-): { due: Batch[]; waiting: Batch[] } {
-  const due: Batch[] = [];
-  const waiting: Batch[] = [];
+  groups: readonly AlertGroup[],
+): { due: AlertGroup[]; waiting: AlertGroup[] } {
+  const due: AlertGroup[] = [];
+  const waiting: AlertGroup[] = [];
   const { min } = pass.input.config.outage;
-  for (const { kind, alike, hosts } of byKind(pass, queue, batches)) {
+  for (const { kind, alike, hosts } of byKind(pass, queue, groups)) {
     const isHeld = hosts >= Math.max(2, min / 2);
-    const heldClusterMs = isHeld ? holdEndClusterMs(alike.flatMap(({ news }) => news)) : -never;
+    const heldClusterMs = isHeld ? holdEndClusterMs(alike.flatMap(({ pending }) => pending)) : -never;
     const large = hosts < min ? [] : combined.filter(({ incident }) => isWidespreadIn(pass, incident, kind));
-    for (const batch of alike) {
-      const { problem, severity } = mainNewsOf(batch);
+    for (const group of alike) {
+      const { problem, severity } = mainAlertOf(group);
       const scope = (isHeld && severity === 'critical' && outageOf(pass.input.state, problem)?.scope) || '';
       // A route's `group` has already made a few messages of these checks.
-      const isGrouped = batch.kind === 'group' && problem.kind !== 'node' && alike.length < min;
+      const isGrouped = group.kind === 'group' && problem.kind !== 'node' && alike.length < min;
       if (scope === '' && (!isHeld || hosts < min || isGrouped)) {
-        if (pass.hasReached(heldClusterMs)) due.push(batch);
+        if (pass.hasReached(heldClusterMs)) due.push(group);
         continue;
       }
-      const joined = combine(combined, batch.news, scope);
-      const holder = large.find(({ incident }) => incident === joined.incident);
-      const isUpdate = holder !== undefined && batch.news.every((each) => kindOf(each) === kind);
-      const atClusterMs = isUpdate ? updateClusterMs(holder, scope) : heldClusterMs;
+      const joined = combine(combined, group.pending, scope);
+      const indexed = large.find(({ incident }) => incident === joined.incident);
+      const isUpdate = indexed !== undefined && group.pending.every((each) => kindOf(each) === kind);
+      const atClusterMs = isUpdate ? updateClusterMs(indexed, scope) : heldClusterMs;
       (pass.hasReached(atClusterMs) ? due : waiting).push(joined);
     }
   }
@@ -76,8 +76,8 @@ export function limitMassFailures(
 }
 
 /** Returns the failure by which the batch of a route's group is counted. */
-function mainNewsOf({ news }: Batch): News {
-  return news.find(({ severity }) => severity === 'critical') ?? news[0]!;
+function mainAlertOf({ pending }: AlertGroup): PendingAlert {
+  return pending.find(({ severity }) => severity === 'critical') ?? pending[0]!;
 }
 
 /**
@@ -85,14 +85,14 @@ function mainNewsOf({ news }: Batch): News {
  * Nodes do not, because the more hosts are dead, the fewer are left to probe them, so gossip finds them many
  * seconds apart.
  */
-function holdEndClusterMs(news: readonly News[]): number {
-  const quietClusterMs = simultaneousMs - earliest(news, ({ atClusterMs }) => -atClusterMs);
+function holdEndClusterMs(pending: readonly PendingAlert[]): number {
+  const quietClusterMs = simultaneousMs - earliest(pending, ({ atClusterMs }) => -atClusterMs);
   return Math.min(
     earliest(
-      news,
+      pending,
       ({ atClusterMs, recipient }) => atClusterMs + holdMs - Math.min(recipient.delayMs, defaultDelayMs),
     ),
-    news[0]!.problem.kind === 'node' ? never : quietClusterMs,
+    pending[0]!.problem.kind === 'node' ? never : quietClusterMs,
   );
 }
 
@@ -103,16 +103,16 @@ function holdEndClusterMs(news: readonly News[]): number {
  */
 function byKind(
   pass: Pass,
-  queue: NewsQueue,
-  batches: readonly Batch[],
-): Array<{ kind: string; alike: Batch[]; hosts: number }> {
-  if (batches.length === 0) return [];
+  queue: PendingQueue,
+  groups: readonly AlertGroup[],
+): Array<{ kind: string; alike: AlertGroup[]; hosts: number }> {
+  if (groups.length === 0) return [];
   const { min } = pass.input.config.outage;
   const fromClusterMs = Math.max(0, pass.now.clusterMs - recentMs);
   // The update of an open group is left out, because it is old only by the `group_interval` of its route.
-  const unsent = batches
+  const unsent = groups
     .filter(({ incident }) => incident === undefined)
-    .map(mainNewsOf)
+    .map(mainAlertOf)
     .filter(({ atClusterMs }) => atClusterMs < fromClusterMs);
   const times = [...queue.recent(fromClusterMs, min), ...unsent];
   pass.work += times.length;
@@ -122,13 +122,13 @@ function byKind(
       Math.min(min, new Set(alike.map(({ problem }) => problem.node)).size),
     ]),
   );
-  const countedAs = (failure: Pick<News, 'problem' | 'severity'>) => {
+  const countedAs = (failure: Pick<PendingAlert, 'problem' | 'severity'>) => {
     const kind = kindOf(failure);
     return failure.problem.kind === 'node' || hostsByKind.get(kind) === min ? kind : failure.severity;
   };
-  return [...groupBy(batches, (batch) => countedAs(mainNewsOf(batch)))].map(([kind, alike]) => {
+  return [...groupBy(groups, (group) => countedAs(mainAlertOf(group)))].map(([kind, alike]) => {
     if (hostsByKind.has(kind)) return { kind, alike, hosts: hostsByKind.get(kind)! };
-    const firstClusterMs = earliest(alike, (batch) => mainNewsOf(batch).atClusterMs);
+    const firstClusterMs = earliest(alike, (group) => mainAlertOf(group).atClusterMs);
     const simultaneous = times.filter(
       (time) => Math.abs(time.atClusterMs - firstClusterMs) < simultaneousMs && countedAs(time) === kind,
     );
@@ -144,12 +144,12 @@ function byKind(
  * Whether the receiver knows from `incident` that failures of this kind are widespread, so that more of them
  * can wait for the next update. A full disk therefore never waits for an update about dead hosts.
  */
-function isWidespreadIn(pass: Pass, { members, scope, number }: Incident, kind: string): boolean {
-  const member = members.find(({ current, problem }) => {
+function isWidespreadIn(pass: Pass, { members: alerts, scope, number }: Incident, kind: string): boolean {
+  const told = alerts.find(({ current, problem }) => {
     pass.work += 1;
     return current !== null && kindOf({ problem: pass.problem(problem)!, severity: current }) === kind;
   });
-  return member !== undefined && (member.alert.check === '' || scope !== '' || number >= promptUpdatesMax);
+  return told !== undefined && (told.alert.check === '' || scope !== '' || number >= promptUpdatesMax);
 }
 
 /**
@@ -165,11 +165,15 @@ function updateClusterMs({ head, summary }: IndexedIncident, scope: string): num
  * names the outage, or is ''. Critical failures do not join an incident of warnings, for which PagerDuty
  * would not page again.
  */
-export function combine(combined: readonly IndexedIncident[], news: readonly News[], scope: string): Batch {
-  const isCritical = scope !== '' || news.some(({ severity }) => severity === 'critical');
+export function combine(
+  combined: readonly IndexedIncident[],
+  pending: readonly PendingAlert[],
+  scope: string,
+): AlertGroup {
+  const isCritical = scope !== '' || pending.some(({ severity }) => severity === 'critical');
   const open = combined
     .filter(({ summary }) => summary.hasCritical || !isCritical)
     .map(({ incident }) => incident);
   const incident = open.find((each) => each.scope === scope) ?? open.find((each) => each.scope === '');
-  return { kind: 'combined', lane: combinedLane, scope, news, incident };
+  return { kind: 'combined', lane: combinedLane, scope, pending, incident };
 }

@@ -9,95 +9,95 @@ import type { Incident } from '../../../state/fsm/tables/notify.ts';
 import { alertBytesMax } from '../../alert-list.ts';
 import { earliest, never } from '../../now.ts';
 import { combinedLane } from '../../records/records.ts';
-import { outageOf } from '../suppression/outage-guard.ts';
-import { isNew, isWorse, type News } from './due.ts';
-import type { IndexedIncident } from './incident-index.ts';
-import { oldestFirst } from './known-problems.ts';
+import { isNew, isWorse, type PendingAlert } from '../alerts/pending.ts';
+import type { IndexedIncident } from '../reconcile/incident-index.ts';
+import { oldestFirst } from '../reconcile/known-problems.ts';
+import type { Pass } from '../reconcile/pass.ts';
+import type { AlertGroup, PendingQueue } from '../reconcile/pending-queue.ts';
+import { recordCost, type Steps } from '../reconcile/steps.ts';
+import type { ReceiverInput } from '../reconcile/types.ts';
 import { collectKubernetesNodes, isAboutKubernetesNode } from './kubernetes-nodes.ts';
 import { combine, limitMassFailures, recentMs, simultaneousMs, updateMs } from './mass-failure.ts';
-import type { Batch, NewsQueue } from './news-queue.ts';
-import type { Pass } from './pass.ts';
+import { outageOf } from './outage-guard.ts';
 import { collectReturned, hasReturned } from './returned-nodes.ts';
-import { recordCost, type Steps } from './steps.ts';
-import type { ReceiverInput } from './types.ts';
 
 /**
  * Maximum number of problems in one incident. The limit exists because an incident is saved as a whole and
  * must fit into one Raft command.
  */
-export const membersMax = 2_000;
+export const incidentAlertsMax = 2_000;
 
 /**
  * Groups the receiver's new problems into batches, each of which becomes one notification. Returns the
  * batches that should be sent now. No two batches belong to the same incident.
  */
-export function* batchesOf(pass: Pass, receiver: ReceiverInput, queue: NewsQueue): Steps<Batch[]> {
-  const hasNews = queue.lanes.size > 0;
-  const ready = yield* readyBatches(pass, receiver, queue);
-  yield* pass.budget.spend(ready.reduce((cost, { news }) => cost + news.length * recordCost, 0));
-  if (ready.length === 0 && (hasNews || pass.input.state.outages.size === 0)) return [];
+export function* groupsToSend(pass: Pass, receiver: ReceiverInput, queue: PendingQueue): Steps<AlertGroup[]> {
+  const hasPending = queue.lanes.size > 0;
+  const ready = yield* readyGroups(pass, receiver, queue);
+  yield* pass.budget.spend(ready.reduce((cost, { pending }) => cost + pending.length * recordCost, 0));
+  if (ready.length === 0 && (hasPending || pass.input.state.outages.size === 0)) return [];
   const combined = joinable(pass, receiver, combinedLane).filter(
     ({ summary }) => pass.now.clusterMs - summary.addedClusterMs < recentMs,
   );
-  const isFresh = ({ news }: Batch) => news.every(isNew);
-  const updates = ready.filter((batch) => !isFresh(batch));
+  const isFresh = ({ pending }: AlertGroup) => pending.every(isNew);
+  const updates = ready.filter((group) => !isFresh(group));
   const fresh = ready.filter(isFresh);
   // If the receiver's queue would overflow, combine the new problems into one incident. This is not needed
   // for receivers that people read, such as a chat, because their queue is replaced with one summary when it
   // grows too long.
   if (!receiver.isForPeople && receiver.outbox.count + fresh.length > receiver.waitingMax) {
     if (receiver.outbox.isWaiting(combinedLane)) return [];
-    return merged([...updates, ...fresh.map((batch) => combine(combined, batch.news, ''))]);
+    return merged([...updates, ...fresh.map((group) => combine(combined, group.pending, ''))]);
   }
   if (receiver.ungrouped) return ready;
-  const byReturn = groupBy(fresh, (batch) => hasReturned(pass, batch));
+  const byReturn = groupBy(fresh, (group) => hasReturned(pass, group));
   const returned = collectReturned(pass, byReturn.get(true) ?? []);
-  const byKubernetes = groupBy(byReturn.get(false) ?? [], (batch) => isAboutKubernetesNode(pass, batch));
+  const byKubernetes = groupBy(byReturn.get(false) ?? [], (group) => isAboutKubernetesNode(pass, group));
   const nodes = collectKubernetesNodes(pass, combined, byKubernetes.get(true) ?? []);
   const mass = limitMassFailures(pass, queue, combined, byKubernetes.get(false) ?? []);
-  const outages = hasNews ? [] : newOutages(pass, receiver).map((scope) => combine(combined, [], scope));
+  const outages = hasPending ? [] : newOutages(pass, receiver).map((scope) => combine(combined, [], scope));
   const due = [...updates, ...mass.due, ...nodes, ...returned, ...outages];
   // Every update of an incident includes the failures that wait to join it. Otherwise the update would report
   // too few failures, and would restart their wait.
   const updated = new Set(due.map(incidentKeyOf));
-  return merged([...due, ...mass.waiting.filter((batch) => updated.has(incidentKeyOf(batch)))]);
+  return merged([...due, ...mass.waiting.filter((group) => updated.has(incidentKeyOf(group)))]);
 }
 
 /**
  * Groups the waiting failures as their routes say, and returns the batches whose `group_wait` or
  * `group_interval` is over. A lane that is not ready costs only its new failures.
  */
-function* readyBatches(pass: Pass, receiver: ReceiverInput, queue: NewsQueue): Steps<Batch[]> {
-  const ready: Batch[] = [];
+function* readyGroups(pass: Pass, receiver: ReceiverInput, queue: PendingQueue): Steps<AlertGroup[]> {
+  const ready: AlertGroup[] = [];
   for (const [name, lane] of queue.lanes) {
     if (lane.added.size === 0 && !pass.hasReached(lane.readyClusterMs)) continue;
     yield* pass.budget.spend(lane.added.size * recordCost);
     const incident = joinable(pass, receiver, name)[0]?.incident;
-    const batchOf = (news: News) => batchByRoute(receiver, incident, news);
-    const addedClusterMs = earliest(lane.added, (news) => groupReadyClusterMs(pass, batchOf(news)));
+    const groupOf = (pending: PendingAlert) => groupByRoute(receiver, incident, pending);
+    const addedClusterMs = earliest(lane.added, (pending) => groupReadyClusterMs(pass, groupOf(pending)));
     lane.readyClusterMs = Math.min(lane.readyClusterMs, addedClusterMs);
     lane.added.clear();
     if (!pass.hasReached(lane.readyClusterMs)) continue;
-    yield* pass.budget.spend(lane.news.size * recordCost);
-    pass.work += lane.news.size;
+    yield* pass.budget.spend(lane.pending.size * recordCost);
+    pass.work += lane.pending.size;
     lane.readyClusterMs = never;
-    for (const batch of merged(
-      [...lane.news].sort((a, b) => oldestFirst(a.problem, b.problem)).map(batchOf),
+    for (const group of merged(
+      [...lane.pending].sort((a, b) => oldestFirst(a.problem, b.problem)).map(groupOf),
     )) {
-      const readyClusterMs = groupReadyClusterMs(pass, batch);
+      const readyClusterMs = groupReadyClusterMs(pass, group);
       lane.readyClusterMs = Math.min(lane.readyClusterMs, readyClusterMs);
-      if (pass.hasReached(readyClusterMs)) ready.push(batch);
+      if (pass.hasReached(readyClusterMs)) ready.push(group);
     }
   }
-  return ready.sort((a, b) => oldestFirst(a.news[0]!.problem, b.news[0]!.problem));
+  return ready.sort((a, b) => oldestFirst(a.pending[0]!.problem, b.pending[0]!.problem));
 }
 
 /** Returns the receiver's open incidents in a lane to which problems can be added. */
 function joinable(pass: Pass, { name, staysAcknowledged }: ReceiverInput, lane: string): IndexedIncident[] {
-  const canJoin = ({ head, memberships, summary }: IndexedIncident) =>
+  const canJoin = ({ head, entries, summary }: IndexedIncident) =>
     !head.hasEnded &&
     head.kind !== 'single' &&
-    memberships.length < membersMax &&
+    entries.length < incidentAlertsMax &&
     summary.bytes < alertBytesMax &&
     !(staysAcknowledged && summary.hasAcknowledged);
   return pass.before.incidents.inLane(name, lane).filter(canJoin);
@@ -106,16 +106,20 @@ function joinable(pass: Pass, { name, staysAcknowledged }: ReceiverInput, lane: 
 /**
  * Returns the batch of one failure. `joinable` is the incident to which new failures of the lane are added.
  */
-function batchByRoute(receiver: ReceiverInput, joinable: Incident | undefined, news: News): Batch {
-  const { recipient, known, lane } = news;
+function groupByRoute(
+  receiver: ReceiverInput,
+  joinable: Incident | undefined,
+  pending: PendingAlert,
+): AlertGroup {
+  const { recipient, known, lane } = pending;
   if (known?.incident.lane === lane) {
-    const { incident } = known.holder;
-    return { kind: incident.kind, lane, scope: incident.scope, news: [news], incident };
+    const { incident } = known.indexed;
+    return { kind: incident.kind, lane, scope: incident.scope, pending: [pending], incident };
   }
   const kind = receiver.ungrouped || recipient.route.group === null ? 'single' : 'group';
-  if (kind === 'single' && known !== undefined && takesOverGroup(receiver, known.holder.incident))
-    return { kind, lane, scope: '', news: [news], incident: { ...known.holder.incident, kind, lane } };
-  return { kind, lane, scope: '', news: [news], incident: joinable };
+  if (kind === 'single' && known !== undefined && takesOverGroup(receiver, known.indexed.incident))
+    return { kind, lane, scope: '', pending: [pending], incident: { ...known.indexed.incident, kind, lane } };
+  return { kind, lane, scope: '', pending: [pending], incident: joinable };
 }
 
 /**
@@ -132,27 +136,26 @@ function takesOverGroup(
 }
 
 /** Whether the failure is one of those because of which an outage was declared. */
-function hasStartedOutage({ input }: Pass, { problem }: News): boolean {
+function hasStartedOutage({ input }: Pass, { problem }: PendingAlert): boolean {
   return severitySinceWallMs(problem) <= (outageOf(input.state, problem)?.startWallMs ?? -never);
 }
 
 /** Returns the same value for all batches that update or open the same incident. */
-function incidentKeyOf({ incident, lane, scope }: Batch): Incident | string {
+function incidentKeyOf({ incident, lane, scope }: AlertGroup): Incident | string {
   return incident ?? `${lane} ${scope}`;
 }
 
-function merged(batches: readonly Batch[]): Batch[] {
-  if (batches.length <= 1) return [...batches];
-  const groups = groupBy(batches, incidentKeyOf);
-  return [...groups.values()].map((same) => {
+function merged(groups: readonly AlertGroup[]): AlertGroup[] {
+  if (groups.length <= 1) return [...groups];
+  return [...groupBy(groups, incidentKeyOf).values()].map((same) => {
     const first = same.find(({ scope }) => scope !== '') ?? same[0]!;
-    return same.length === 1 ? first : { ...first, news: same.flatMap(({ news }) => news) };
+    return same.length === 1 ? first : { ...first, pending: same.flatMap(({ pending }) => pending) };
   });
 }
 
-function groupReadyClusterMs(pass: Pass, { kind, incident, news }: Batch): number {
+function groupReadyClusterMs(pass: Pass, { kind, incident, pending }: AlertGroup): number {
   const summary = incident && pass.before.incidents.get(incident)!.summary;
-  return earliest(news, (each) => {
+  return earliest(pending, (each) => {
     const { atClusterMs, severity } = each;
     const { route } = each.recipient;
     if (kind === 'single') return atClusterMs;

@@ -7,9 +7,9 @@
 import type { Severity } from '../../../../proto/schema/notify/settings.ts';
 import { severitySinceWallMs } from '../../../../proto/schema/problem-json.ts';
 import type { Problem } from '../../../../proto/schema/rpc/problems.ts';
-import type { Member } from '../../../state/fsm/tables/notify.ts';
-import { flapName } from '../suppression/flapping.ts';
-import type { Pass } from './pass.ts';
+import type { ToldAlert } from '../../../state/fsm/tables/notify.ts';
+import type { Pass } from '../reconcile/pass.ts';
+import { flapName } from './flapping.ts';
 import { untoldOf } from './warnings.ts';
 
 /**
@@ -21,7 +21,7 @@ export function alertStart(
   receiver: string,
   problem: Problem,
   severity: Severity,
-  known: Member | undefined,
+  known: ToldAlert | undefined,
 ): { sinceWallMs: number; healthyMs: number; earlierHealthyMs: number } {
   const { before, now } = pass;
   const { id, key, reopenedWallMs, healthyMs = 0 } = problem;

@@ -3,7 +3,7 @@ import {
   outageDefaults,
   outageOf,
   surveyOutages,
-} from '../../../../../server/notify/decide/suppression/outage-guard.ts';
+} from '../../../../../server/notify/decide/incidents/outage-guard.ts';
 import { checkOf, FsmHarness, put, serviceOf } from '../../../fsm-harness.ts';
 import { addRemote, remoteIdentityOf } from '../../../leader/liveness/remote-fixtures.ts';
 

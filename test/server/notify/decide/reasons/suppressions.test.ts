@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { OwnCheck } from '../../../../../proto/schema/catalog.ts';
 import { type Dependency, withLabels } from '../../../../../proto/schema/check-labels.ts';
-import { suppressedBy } from '../../../../../server/notify/decide/suppression/suppression.ts';
+import { suppressedBy } from '../../../../../server/notify/decide/reasons/suppressions.ts';
 import { checkOf, FsmHarness, identityOf, put, serviceOf } from '../../../fsm-harness.ts';
 
 const any = { node: '', service: '', check: '', tag: '', labels: {} };

@@ -6,7 +6,7 @@
 import { groupBy } from '../../../../proto/runtime/group-by.ts';
 import type { Problem, ProblemSubject } from '../../../../proto/schema/rpc/problems.ts';
 import { isCausedBy } from '../../../state/fsm/causes/held-back.ts';
-import type { Incident, Member } from '../../../state/fsm/tables/notify.ts';
+import type { Incident, ToldAlert } from '../../../state/fsm/tables/notify.ts';
 import { mayStateDurations } from '../../../state/fsm/unconfirmed-stop.ts';
 import {
   alertsPerHost,
@@ -29,13 +29,13 @@ import {
   releaseLines,
 } from '../../word/context-text.ts';
 import { downMsOf, isAboutNode } from '../../word/message-text.ts';
+import { toldWarning } from '../alerts/warnings.ts';
+import { confirmedAlerts, spansLoss } from '../lost-history.ts';
+import { cutOffSubjects, problemsHeldBy } from '../reconcile/inherited-recipients.ts';
+import type { Pass } from '../reconcile/pass.ts';
 import { instancesLostWith } from '../routing/instance-subjects.ts';
 import { forRoutes } from '../routing/named-receivers.ts';
 import { activeRecipient, recipientsOf } from '../routing/routing.ts';
-import { confirmedMembers, spansLoss } from '../suppression/lost-history.ts';
-import { cutOffSubjects, problemsHeldBy } from './inherited-recipients.ts';
-import type { Pass } from './pass.ts';
-import { toldWarning } from './warnings.ts';
 
 type Content = Pick<
   QueuedNotification,
@@ -74,7 +74,7 @@ export function alertOf(problem: Problem, kind: Incident['kind']): Alert {
 }
 
 /** Whether the receiver was told of an outage that has since become a warning. */
-export function hasImproved({ severity, current }: Pick<Member, 'severity' | 'current'>): boolean {
+export function hasImproved({ severity, current }: Pick<ToldAlert, 'severity' | 'current'>): boolean {
   return severity === 'critical' && current === 'warning';
 }
 
@@ -82,11 +82,11 @@ export function hasImproved({ severity, current }: Pick<Member, 'severity' | 'cu
  * Remembers that a notification has shown this failure with its current severity. An outage that was shown as
  * a warning has ended for the receiver, with its acknowledgement, and the member now stands for the warning.
  */
-export function asListed(pass: Pass, receiver: string, member: Member): Member {
-  if (!hasImproved(member)) return member;
-  const problem = pass.problem(member.problem)!;
-  const warning = { ...toldWarning(pass, problem, receiver), improvedClusterMs: member.changedClusterMs };
-  const listed = { ...member, severity: 'warning', flapping: 'no', warning } as const;
+export function asListed(pass: Pass, receiver: string, told: ToldAlert): ToldAlert {
+  if (!hasImproved(told)) return told;
+  const problem = pass.problem(told.problem)!;
+  const warning = { ...toldWarning(pass, problem, receiver), improvedClusterMs: told.changedClusterMs };
+  const listed = { ...told, severity: 'warning', flapping: 'no', warning } as const;
   // A problem that improved before the upgrade to 1.4 keeps its acknowledgement until it ends.
   if (problem.improvedOffset === undefined) return listed;
   return { ...listed, isAcknowledged: false, notifiedOffset: problem.improvedOffset };
@@ -120,19 +120,19 @@ function listedAlerts(all: readonly Alert[]): Alert[] {
   return sorted.filter((alert) => chosen.has(alert));
 }
 
-export function contentOf(kind: NotificationKind, members: readonly Member[]): Content {
-  const alerts = listedAlerts(members.map(({ alert }) => alert));
+export function contentOf(kind: NotificationKind, alerts: readonly ToldAlert[]): Content {
+  const listed = listedAlerts(alerts.map(({ alert }) => alert));
   // Use the severity that the receiver was told about rather than the current one, so that the notification
   // about the end of a problem has the same severity as the one about its start.
-  const isCritical = members.some(({ severity }) => severity === 'critical');
-  return { kind, severity: isCritical ? 'critical' : 'warning', alerts, total: members.length };
+  const isCritical = alerts.some(({ severity }) => severity === 'critical');
+  return { kind, severity: isCritical ? 'critical' : 'warning', alerts: listed, total: alerts.length };
 }
 
 /** Returns the kind of the notification that tells of the end of these members. */
-export function endKindOf(members: readonly Member[]): NotificationKind {
-  const isSteady = ({ flapping, alert }: Member) =>
+export function endKindOf(alerts: readonly ToldAlert[]): NotificationKind {
+  const isSteady = ({ flapping, alert }: ToldAlert) =>
     flapping === 'yes' && ['passing', 'alive'].includes(alert.status);
-  return members.every(isSteady) ? 'steady' : 'resolved';
+  return alerts.every(isSteady) ? 'steady' : 'resolved';
 }
 
 /**
@@ -165,55 +165,55 @@ function standsFor(pass: Pass, receiver: string, root: Problem): ProblemSubject[
  * Lets a message about a critical problem that has become a warning count from that change. The stored
  * member keeps its start, so that the recovery gives the length of the whole problem.
  */
-function sinceImprovement(pass: Pass, member: Member): Member {
-  const { current, changedClusterMs, notifiedClusterMs } = member;
-  if (current !== 'warning' || changedClusterMs <= notifiedClusterMs) return member;
-  if (pass.problem(member.problem)?.criticalSinceWallMs == null) return member;
-  return { ...member, alert: { ...member.alert, sinceWallMs: changedWallMsOf(pass, member), healthyMs: 0 } };
+function sinceImprovement(pass: Pass, told: ToldAlert): ToldAlert {
+  const { current, changedClusterMs, notifiedClusterMs } = told;
+  if (current !== 'warning' || changedClusterMs <= notifiedClusterMs) return told;
+  if (pass.problem(told.problem)?.criticalSinceWallMs == null) return told;
+  return { ...told, alert: { ...told.alert, sinceWallMs: changedWallMsOf(pass, told), healthyMs: 0 } };
 }
 
 /** A warning can be open for weeks, so each message about its group says what is wrong now. */
-function withCurrentWarning(pass: Pass, member: Member, kind: Incident['kind']): Member {
-  const problem = member.current === 'warning' ? pass.problem(member.problem) : undefined;
-  if (problem === undefined || pass.suppression(problem) !== null) return member;
-  return { ...member, alert: { ...member.alert, output: shortOutput(problem.output, kind) } };
+function withCurrentWarning(pass: Pass, told: ToldAlert, kind: Incident['kind']): ToldAlert {
+  const problem = told.current === 'warning' ? pass.problem(told.problem) : undefined;
+  if (problem === undefined || pass.suppression(problem) !== null) return told;
+  return { ...told, alert: { ...told.alert, output: shortOutput(problem.output, kind) } };
 }
 
 /** Returns when the member got its current severity, in Unix milliseconds. */
-export function changedWallMsOf({ now }: Pass, { changedClusterMs }: Member): number {
+export function changedWallMsOf({ now }: Pass, { changedClusterMs }: ToldAlert): number {
   return now.wallMs - (now.clusterMs - changedClusterMs);
 }
 
 /** Builds the content of a `firing` or `outage` notification, including what is known about the cause. */
-export function failingContent(pass: Pass, incident: Incident, failing: readonly Member[]): Content {
-  return contentWithCauses(pass, incident, confirmedMembers(pass.input.state, failing));
+export function failingContent(pass: Pass, incident: Incident, failing: readonly ToldAlert[]): Content {
+  return contentWithCauses(pass, incident, confirmedAlerts(pass.input.state, failing));
 }
 
 /** Like `failingContent`, but also lists the members that no agent has confirmed since a restore. */
 export function contentWithCauses(
   pass: Pass,
   { scope, receiver, kind }: Incident,
-  all: readonly Member[],
+  all: readonly ToldAlert[],
 ): Content {
   const { state } = pass.input;
-  const members = all.map((member) => withCurrentWarning(pass, sinceImprovement(pass, member), kind));
-  const only = members.length === 1 ? pass.problem(members[0]!.problem) : undefined;
+  const alerts = all.map((told) => withCurrentWarning(pass, sinceImprovement(pass, told), kind));
+  const only = alerts.length === 1 ? pass.problem(alerts[0]!.problem) : undefined;
   const causes = causeLines({
-    failures: members.map(({ problem: id, alert }) => {
+    failures: alerts.map(({ problem: id, alert }) => {
       const problem = scope === '' ? undefined : pass.problem(id);
       const root = problem && pass.suppression(problem)?.parent;
       const isCause = root !== undefined && isCausedBy(state, problem!, root);
-      return { node: alert.node, parent: pass.progress(id)?.parent ?? '', isCause };
+      return { node: alert.node, parent: pass.record(id)?.parent ?? '', isCause };
     }),
-    meta: commonMeta(state.catalog, new Set(members.map(({ alert }) => alert.node))),
+    meta: commonMeta(state.catalog, new Set(alerts.map(({ alert }) => alert.node))),
   });
-  const unacknowledged = members.flatMap((each) =>
+  const unacknowledged = alerts.flatMap((each) =>
     each.isAcknowledged ? [] : (pass.problem(each.problem) ?? []),
   );
   // No agent renews the explanation of a failed host, which may have returned and failed again in the lost time.
-  const isOutdated = members.some(({ alert }) => isAboutNode(alert) && spansLoss(state, alert));
-  const listed = new Set(members.map(({ alert }) => `${alert.node}/${alert.check}`));
-  const held = members
+  const isOutdated = alerts.some(({ alert }) => isAboutNode(alert) && spansLoss(state, alert));
+  const listed = new Set(alerts.map(({ alert }) => `${alert.node}/${alert.check}`));
+  const held = alerts
     .slice(0, alertsMax)
     .flatMap(({ problem, current }) => (current === 'critical' ? (pass.problem(problem) ?? []) : []))
     .flatMap((root) => standsFor(pass, receiver, root))
@@ -234,22 +234,20 @@ export function contentWithCauses(
     ...causes,
     ...kubernetesLines(
       state,
-      members.map(({ alert }) => alert),
+      alerts.map(({ alert }) => alert),
       held.length > 0,
     ),
     ...(only ? problemLines(state, only, pass.now.wallMs) : []),
     ...noteLines(
       state.catalog,
-      members
-        .slice(0, alertsMax)
-        .flatMap(({ problem, alert }) => (isOwn(pass.problem(problem)) ? alert : [])),
+      alerts.slice(0, alertsMax).flatMap(({ problem, alert }) => (isOwn(pass.problem(problem)) ? alert : [])),
     ),
   ].join('\n');
   return {
-    ...contentOf(scope === '' ? 'firing' : 'outage', members),
+    ...contentOf(scope === '' ? 'firing' : 'outage', alerts),
     ...(only &&
       pass.suppression(only) === null && {
-        alerts: [{ ...members[0]!.alert, output: shortOutput(only.output, 'single') }],
+        alerts: [{ ...alerts[0]!.alert, output: shortOutput(only.output, 'single') }],
       }),
     ...(scope !== '' && { note: scope }),
     ...(context !== '' && { context }),

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
-import { WrittenMembers } from '../../../../server/notify/records/written-members.ts';
-import type { Incident, Member, RecordBatch } from '../../../../server/state/fsm/tables/notify.ts';
+import { WrittenAlerts } from '../../../../server/notify/records/written-alerts.ts';
+import type { Incident, RecordBatch, ToldAlert } from '../../../../server/state/fsm/tables/notify.ts';
 import { FsmHarness } from '../../fsm-harness.ts';
 
-const memberOf = (node: string): Member => ({
+const toldAlertOf = (node: string): ToldAlert => ({
   key: node,
   problem: node,
   alert: {
@@ -31,12 +31,12 @@ const memberOf = (node: string): Member => ({
 test('a command has only the changed members of an incident, and the servers store all of them', () => {
   const harness = new FsmHarness();
   const { notify } = harness.fsm.state;
-  const written = new WrittenMembers();
+  const written = new WrittenAlerts();
   const key = 'incident/chat/7';
   const head = { id: '7', receiver: 'chat', lane: '*', kind: 'combined', scope: '', hasEnded: false };
   const command = { kind: 'notify.save', v: 1 } as const;
   /** Returns the members in the command. */
-  const save = (...members: Member[]) => {
+  const save = (...members: ToldAlert[]) => {
     const incident = { ...head, number: 1, notifiedClusterMs: 1, members };
     const records: RecordBatch['put'] = [[key, incident]];
     const put = written.withPositions(records, notify);
@@ -45,7 +45,7 @@ test('a command has only the changed members of an incident, and the servers sto
     expect(notify.get(key)).toEqual(incident);
     return (put[0]![1] as Incident).members;
   };
-  const [a, b, c] = [memberOf('a'), memberOf('b'), memberOf('c')];
+  const [a, b, c] = [toldAlertOf('a'), toldAlertOf('b'), toldAlertOf('c')];
   const recovered = { ...b, current: null };
 
   expect(save(a, b)).toEqual([a, b]);

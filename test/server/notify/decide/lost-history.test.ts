@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
-import { withClosedGaps } from '../../../../../agent/cli/events/close-gaps.ts';
-import { ReceivedProblems } from '../../../../../agent/cli/events/received-problems.ts';
-import type { HealthEvent } from '../../../../../proto/schema/event.ts';
-import { acknowledge } from '../../commands.ts';
-import { webhook } from '../../receivers.ts';
-import { Scenario } from '../../scenario.ts';
-import { CoreHarness } from '../decider-harness.ts';
+import { withClosedGaps } from '../../../../agent/cli/events/close-gaps.ts';
+import { ReceivedProblems } from '../../../../agent/cli/events/received-problems.ts';
+import type { HealthEvent } from '../../../../proto/schema/event.ts';
+import { acknowledge } from '../commands.ts';
+import { webhook } from '../receivers.ts';
+import { Scenario } from '../scenario.ts';
+import { CoreHarness } from './decider-harness.ts';
 
 const gap = { From: 1, To: 1_000_000, Reason: 'restored' };
 

@@ -1,10 +1,10 @@
 /** Makes one notification of the Kubernetes nodes that fail together. */
 import { dependencyOnHost, hostOfNodeItem } from '../../../state/fsm/causes/kubernetes.ts';
 import { earliest } from '../../now.ts';
-import type { IndexedIncident } from './incident-index.ts';
+import type { IndexedIncident } from '../reconcile/incident-index.ts';
+import type { Pass } from '../reconcile/pass.ts';
+import type { AlertGroup } from '../reconcile/pending-queue.ts';
 import { combine } from './mass-failure.ts';
-import type { Batch } from './news-queue.ts';
-import type { Pass } from './pass.ts';
 
 /**
  * How long the first failure waits for the others. By default, hosts that die together fail up to one ping
@@ -13,8 +13,8 @@ import type { Pass } from './pass.ts';
 const hostWaitMs = 12_000;
 const itemWaitMs = 35_000;
 
-export function isAboutKubernetesNode({ input: { state } }: Pass, { kind, news }: Batch): boolean {
-  const { problem } = news[0]!;
+export function isAboutKubernetesNode({ input: { state } }: Pass, { kind, pending }: AlertGroup): boolean {
+  const { problem } = pending[0]!;
   if (kind !== 'single') return false;
   return Boolean(
     problem.kind === 'node' ? dependencyOnHost(state, problem.node) : hostOfNodeItem(state, problem),
@@ -25,13 +25,13 @@ export function isAboutKubernetesNode({ input: { state } }: Pass, { kind, news }
 export function collectKubernetesNodes(
   pass: Pass,
   combined: readonly IndexedIncident[],
-  batches: readonly Batch[],
-): readonly Batch[] {
-  const news = batches.flatMap((batch) => batch.news);
+  groups: readonly AlertGroup[],
+): readonly AlertGroup[] {
+  const pending = groups.flatMap((group) => group.pending);
   const readyClusterMs = earliest(
-    news,
+    pending,
     ({ atClusterMs, problem }) => atClusterMs + (problem.kind === 'node' ? hostWaitMs : itemWaitMs),
   );
   if (!pass.hasReached(readyClusterMs)) return [];
-  return news.length === 1 ? batches : [combine(combined, news, '')];
+  return pending.length === 1 ? groups : [combine(combined, pending, '')];
 }

@@ -1,8 +1,5 @@
 import { expect, test } from 'vitest';
-import {
-  outageDefaults,
-  surveyOutages,
-} from '../../../../../server/notify/decide/suppression/outage-guard.ts';
+import { outageDefaults, surveyOutages } from '../../../../../server/notify/decide/incidents/outage-guard.ts';
 import { silenceNodes } from '../../commands.ts';
 import { type Route, Scenario } from '../../scenario.ts';
 

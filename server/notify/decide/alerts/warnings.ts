@@ -13,12 +13,12 @@ import { isReservedCheckId } from '../../../../proto/schema/built-in-checks.ts';
 import type { RouteConfig } from '../../../../proto/schema/notify/settings.ts';
 import type { Problem } from '../../../../proto/schema/rpc/problems.ts';
 import { findingsOf } from '../../../../proto/text/findings.ts';
-import type { Member } from '../../../state/fsm/tables/notify.ts';
+import type { ToldAlert } from '../../../state/fsm/tables/notify.ts';
 import { never } from '../../now.ts';
-import type { Progress, WarningPeriod } from '../../records/problem-records.ts';
+import type { ProblemRecord, WarningPeriod } from '../../records/problem-records.ts';
+import type { Pass } from '../reconcile/pass.ts';
 import { type Recipient, waitMsOf } from '../routing/routing.ts';
-import { flapName } from '../suppression/flapping.ts';
-import type { Pass } from './pass.ts';
+import { flapName } from './flapping.ts';
 
 /** A period of a warning counts for this many times the wait of its route. */
 const waitsPerWindow = 4;
@@ -28,7 +28,7 @@ const furtherFindingPauseMs = 3_600_000;
 const periodsMax = 200;
 const findingsMax = 20;
 
-type Warning = Progress['warning'];
+type Warning = ProblemRecord['warning'];
 
 /** Returns how many milliseconds a route for lasting warnings waits, and 0 for any other route. */
 function lastingWaitMs(route: RouteConfig | undefined): number {
@@ -45,7 +45,7 @@ function hashedFindings({ input: { state } }: Pass, { node, check, output }: Pro
     .map((finding) => hash('sha256', finding).slice(0, 8));
 }
 
-/** Returns `Progress.warning` for a problem that nothing suppresses. */
+/** Returns `ProblemRecord.warning` for a problem that nothing suppresses. */
 export function warningOf(pass: Pass, problem: Problem, isAcknowledged: boolean): Warning {
   const isPresent = problem.severity === 'warning' && problem.ended === null && problem.paused === '';
   if (!isPresent) return undefined;
@@ -62,13 +62,13 @@ export function warningOf(pass: Pass, problem: Problem, isAcknowledged: boolean)
  * Whether the warning has a finding beyond those that the receiver was told of. If the receiver has no
  * `member`, the findings that somebody has acknowledged count as told.
  */
-export function hasFurtherFinding(warning: Warning, member: Member | undefined): boolean {
-  const known = member === undefined ? warning?.acknowledgedFindings : member.warning?.findings;
+export function hasFurtherFinding(warning: Warning, told: ToldAlert | undefined): boolean {
+  const known = told === undefined ? warning?.acknowledgedFindings : told.warning?.findings;
   return known !== undefined && (warning?.findings ?? []).some((each) => !known.includes(each));
 }
 
-function memberOf(pass: Pass, problem: Problem, receiver: string): Member | undefined {
-  return pass.memberships(problem).find(({ incident }) => incident.receiver === receiver)?.member;
+function toldAlertOf(pass: Pass, problem: Problem, receiver: string): ToldAlert | undefined {
+  return pass.alertsOf(problem).find(({ incident }) => incident.receiver === receiver)?.told;
 }
 
 /** Returns the periods that still count, and the one that was running at the last pass, if that is untold. */
@@ -76,8 +76,8 @@ function periodsOf(pass: Pass, problem: Problem, receiver: string) {
   const { clusterMs } = pass.now;
   const stored = pass.before.flap.get(flapName(receiver, problem.key, 'periods'))?.periods ?? [];
   const warning = pass.before.progress.get(problem.id)?.warning;
-  const member = warning && memberOf(pass, problem, receiver);
-  const isUntold = (!member && !warning?.acknowledgedFindings) || hasFurtherFinding(warning, member);
+  const told = warning && toldAlertOf(pass, problem, receiver);
+  const isUntold = (!told && !warning?.acknowledgedFindings) || hasFurtherFinding(warning, told);
   const fromClusterMs = warning?.sinceClusterMs ?? clusterMs;
   // The warning may have ended long before this pass, for example while there was no leader.
   const lengthMs = Math.min(clusterMs - fromClusterMs, problem.failingMs);
@@ -100,10 +100,10 @@ export function untoldOf(pass: Pass, problem: Problem, receiver: string) {
   };
 }
 
-/** Stores the period of an untold warning when that period ends. Call it after `progressOf`. */
+/** Stores the period of an untold warning when that period ends. Call it after `recordOf`. */
 export function notePeriod(pass: Pass, problem: Problem, receiver: string): void {
   const { earlier, running } = periodsOf(pass, problem, receiver);
-  if (!running || running.fromClusterMs === pass.progress(problem.id)?.warning?.sinceClusterMs) return;
+  if (!running || running.fromClusterMs === pass.record(problem.id)?.warning?.sinceClusterMs) return;
   const windowMs = waitsPerWindow * lastingWaitMs(pass.recipient(problem, receiver, 'warning')?.route);
   const period = { ...running, expiresClusterMs: running.fromClusterMs + windowMs };
   if (windowMs > 0) storePeriods(pass, problem, receiver, [...earlier, period].slice(-periodsMax));
@@ -119,29 +119,29 @@ function storePeriods(pass: Pass, { key }: Problem, receiver: string, periods: W
  * acknowledgement does not cover such a finding.
  */
 export function furtherFindingClusterMs(pass: Pass, problem: Problem, recipient: Recipient): number | null {
-  const member = memberOf(pass, problem, recipient.receiver);
-  if (!hasFurtherFinding(pass.progress(problem.id)?.warning, member)) return null;
+  const told = toldAlertOf(pass, problem, recipient.receiver);
+  if (!hasFurtherFinding(pass.record(problem.id)?.warning, told)) return null;
   // The update of an open incident has no `group_wait`, which is a part of the 15 minutes.
-  const waitMs = waitMsOf(recipient) + (member === undefined ? 0 : recipient.route.groupWaitMs);
+  const waitMs = waitMsOf(recipient) + (told === undefined ? 0 : recipient.route.groupWaitMs);
   return Math.max(
     pass.now.clusterMs + waitMs - untoldOf(pass, problem, recipient.receiver).presentMs,
-    (member?.warning?.addedClusterMs ?? -never) + furtherFindingPauseMs,
+    (told?.warning?.addedClusterMs ?? -never) + furtherFindingPauseMs,
   );
 }
 
 /**
- * Returns `Member.warning` for a warning that the receiver is now told of, and forgets the untold periods.
+ * Returns `ToldAlert.warning` for a warning that the receiver is now told of, and forgets the untold periods.
  * `known` is the member of the warning if it was told before.
  */
 export function toldWarning(
   pass: Pass,
   problem: Problem,
   receiver: string,
-  known?: Member,
-): NonNullable<Member['warning']> {
+  known?: ToldAlert,
+): NonNullable<ToldAlert['warning']> {
   const name = flapName(receiver, problem.key, 'periods');
   if (pass.before.flap.has(name) || pass.changedFlaps.has(name)) storePeriods(pass, problem, receiver, []);
-  const isFurther = hasFurtherFinding(pass.progress(problem.id)?.warning, known);
+  const isFurther = hasFurtherFinding(pass.record(problem.id)?.warning, known);
   const findings = new Set([...(known?.warning?.findings ?? []), ...hashedFindings(pass, problem)]);
   return {
     endsAfterMs: Math.min(endsAfterMsMax, lastingWaitMs(pass.recipient(problem, receiver, 'warning')?.route)),
@@ -154,7 +154,7 @@ export function toldWarning(
  * Returns for how many milliseconds the end of a member's warning waits. Many outages end through a short
  * warning, so a warning that remains of an outage waits no longer than it has lasted.
  */
-export function endWaitMs({ warning, alert, key, changedClusterMs }: Member): number {
+export function endWaitMs({ warning, alert, key, changedClusterMs }: ToldAlert): number {
   if (warning === undefined || alert.status !== 'passing' || key === '') return 0;
   return Math.min(warning.endsAfterMs, changedClusterMs - (warning.improvedClusterMs ?? -never));
 }

@@ -2,20 +2,20 @@
  * Keeps the Raft entries of large incidents small. If 10 failures join an incident that has 1,000, the
  * command has the 10 new members, and only the positions of the others in the stored incident.
  */
-import type { Incident, Member, RecordBatch, SavedRecords } from '../../state/fsm/tables/notify.ts';
+import type { Incident, RecordBatch, SavedRecords, ToldAlert } from '../../state/fsm/tables/notify.ts';
 
 type Records = RecordBatch['put'];
 
-export class WrittenMembers {
+export class WrittenAlerts {
   /** For each incident in the state machine, the leader's own objects from which its members were written. */
-  readonly #byStored = new WeakMap<object, readonly Member[]>();
+  readonly #byStored = new WeakMap<object, readonly ToldAlert[]>();
 
   /** Call this once the state machine has applied `put`, and before the next command. */
   note(put: Records, stored: SavedRecords): void {
     for (const [key, value] of put) {
-      const { members } = value as Partial<Incident>;
-      if (members !== undefined && members.length > 1 && stored.has(key))
-        this.#byStored.set(stored.get(key)!, members);
+      const { members: alerts } = value as Partial<Incident>;
+      if (alerts !== undefined && alerts.length > 1 && stored.has(key))
+        this.#byStored.set(stored.get(key)!, alerts);
     }
   }
 
@@ -27,7 +27,7 @@ export class WrittenMembers {
       const [key, incident] = record as [string, Incident];
       const written = incident.members && this.#byStored.get(stored.get(key)!);
       if (written === undefined) return record;
-      const positions = new Map(written.map((member, position) => [member, position]));
+      const positions = new Map(written.map((told, position) => [told, position]));
       return [key, { ...incident, members: incident.members.map((each) => positions.get(each) ?? each) }];
     });
   }

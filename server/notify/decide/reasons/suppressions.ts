@@ -17,7 +17,7 @@ import {
 } from '../../../state/fsm/silences/planned-suppression.ts';
 import { siteOf } from '../../../state/fsm/site-members.ts';
 import type { State } from '../../../state/fsm/state.ts';
-import type { Incident, Member } from '../../../state/fsm/tables/notify.ts';
+import type { Incident, ToldAlert } from '../../../state/fsm/tables/notify.ts';
 import type { SuppressionKind } from '../../records/problem-records.ts';
 import { instanceSubjects } from '../routing/instance-subjects.ts';
 
@@ -180,34 +180,34 @@ export function suppressedBy(
 export function acknowledgedBy(
   { acknowledgements, lostHistory }: Readonly<State>,
   problem: Problem,
-  memberships: ReadonlyArray<{ readonly incident: Pick<Incident, 'id'>; readonly member: Member }>,
-  isLasting: (member: Member) => boolean,
+  entries: ReadonlyArray<{ readonly incident: Pick<Incident, 'id'>; readonly told: ToldAlert }>,
+  isLasting: (told: ToldAlert) => boolean,
 ): string | null {
   if (acknowledgements.size === 0) return null;
-  const flapping = memberships.filter(
-    ({ member }) =>
-      member.flapping !== 'no' &&
-      member.isAcknowledged &&
+  const flapping = entries.filter(
+    ({ told }) =>
+      told.flapping !== 'no' &&
+      told.isAcknowledged &&
       // Acknowledging a flapping check covers its further short failures, but not a later failure that
       // persists.
-      !isLasting(member) &&
-      (member.severity === 'critical' || problem.severity === 'warning'),
+      !isLasting(told) &&
+      (told.severity === 'critical' || problem.severity === 'warning'),
   );
-  const warnings = memberships.filter(({ member }) => member.warning && problem.severity === 'warning');
+  const warnings = entries.filter(({ told }) => told.warning && problem.severity === 'warning');
   const { improvedOffset = 0 } = problem;
   // An acknowledgement from before the end of an outage may have been about that outage.
   const lasting = warnings.filter(
-    ({ member }) =>
-      member.warning!.endsAfterMs > 0 && (member.isAcknowledged || member.notifiedOffset >= improvedOffset),
+    ({ told }) =>
+      told.warning!.endsAfterMs > 0 && (told.isAcknowledged || told.notifiedOffset >= improvedOffset),
   );
   const fromOffset = Math.min(
     Math.max(problem.severityOffset, improvedOffset),
-    ...[...flapping, ...lasting].map(({ member }) => member.notifiedOffset + 1),
+    ...[...flapping, ...lasting].map(({ told }) => told.notifiedOffset + 1),
   );
   const endedOffset = Math.max(
     lostHistory.offset,
     releasedOffset({ acknowledgements }, problem.key),
-    ...warnings.map(({ member }) => (member.warning!.addedClusterMs === null ? 0 : member.notifiedOffset)),
+    ...warnings.map(({ told }) => (told.warning!.addedClusterMs === null ? 0 : told.notifiedOffset)),
   );
   const by = (key: string, afterOffset = 0) => {
     const found = acknowledgements.get(key);
@@ -220,7 +220,7 @@ export function acknowledgedBy(
   const names = [
     by(problem.id),
     by(ackKey({ incident: '', node: problem.node, check: problem.check })),
-    ...memberships.map(({ incident, member }) => by(incident.id, member.notifiedOffset)),
+    ...entries.map(({ incident, told }) => by(incident.id, told.notifiedOffset)),
   ];
   return names.find((name) => name !== null) ?? null;
 }

@@ -8,23 +8,23 @@ import { lastedMs } from '../../../../proto/schema/problem-json.ts';
 import type { Problem } from '../../../../proto/schema/rpc/problems.ts';
 import { waitOf } from '../../../state/fsm/causes/graph.ts';
 import { beforeParentMs } from '../../../state/fsm/causes/parent-kind.ts';
-import type { Incident, Member } from '../../../state/fsm/tables/notify.ts';
+import type { Incident, ToldAlert } from '../../../state/fsm/tables/notify.ts';
 import { earliest, never } from '../../now.ts';
-import type { Due, Progress } from '../../records/problem-records.ts';
+import type { PendingRecord, ProblemRecord } from '../../records/problem-records.ts';
+import { isBeforeLoss } from '../lost-history.ts';
+import type { IndexedAlert, IndexedIncident } from '../reconcile/incident-index.ts';
+import type { Pass } from '../reconcile/pass.ts';
+import type { ReceiverInput } from '../reconcile/types.ts';
 import { activeRecipients, defaultDelayMs, groupOf, type Recipient, waitMsOf } from '../routing/routing.ts';
-import { isBeforeLoss } from '../suppression/lost-history.ts';
-import type { IndexedIncident, Membership } from './incident-index.ts';
-import type { Pass } from './pass.ts';
-import type { ReceiverInput } from './types.ts';
 import { furtherFindingClusterMs, hasFurtherFinding, notePeriod, untoldOf, warningOf } from './warnings.ts';
 
 /** An open incident of the receiver, and the current state of the failure in that incident. */
-export interface KnownFailure extends Pick<Membership, 'incident' | 'member'> {
-  readonly holder: IndexedIncident;
+export interface KnownAlert extends Pick<IndexedAlert, 'incident' | 'told'> {
+  readonly indexed: IndexedIncident;
 }
 
 /** A failure that the receiver must now be told about. */
-export interface News {
+export interface PendingAlert {
   readonly problem: Problem;
   /**
    * Severity to report in the notification. It is worse than `problem.severity` if the problem improved
@@ -39,7 +39,7 @@ export interface News {
    * has become critical or has a further finding, or its acknowledgement has ended. Holds the existing incident and the problem's entry
    * in that incident.
    */
-  readonly known?: KnownFailure | undefined;
+  readonly known?: KnownAlert | undefined;
   /**
    * The lane of the incident in which the failure will be notified, unless it is combined with many others.
    */
@@ -50,11 +50,11 @@ export interface News {
  * The time at which the notification of a problem became due, or will within 3 s, even if the problem is
  * already notified. `mass-failure.ts` counts these times. A node that is alive again has none.
  */
-export type DueTime = Pick<News, 'problem' | 'severity' | 'atClusterMs'>;
+export type DueTime = Pick<PendingAlert, 'problem' | 'severity' | 'atClusterMs'>;
 
 /** What one receiver must be told about one node, check or service. */
-export interface FoundNews {
-  readonly news: News | undefined;
+export interface FoundAlerts {
+  readonly pending: PendingAlert | undefined;
   readonly times: readonly DueTime[];
 }
 
@@ -62,7 +62,7 @@ export interface FoundNews {
  * Computes the problem's current notification state, such as whether it is suppressed or acknowledged.
  * Returns null if the problem has ended and an earlier pass has finished handling it.
  */
-export function progressOf(pass: Pass, problem: Problem): Progress | null {
+export function recordOf(pass: Pass, problem: Problem): ProblemRecord | null {
   const before = pass.before.progress.get(problem.id);
   const isOpen = problem.ended === null;
   if (!isOpen && before === undefined && !isUnseen(pass, problem)) return null;
@@ -126,10 +126,10 @@ function isUnseen({ seenOffset }: Pass, { severityOffset }: Problem): boolean {
 export function receiversOf(
   pass: Pass,
   problems: readonly Problem[],
-  members: ReadonlyArray<readonly [Membership, Member]>,
+  alerts: ReadonlyArray<readonly [IndexedAlert, ToldAlert]>,
 ): string[] {
   if (problems.length === 0) return [];
-  const names = new Set(members.map(([{ incident }]) => incident.receiver));
+  const names = new Set(alerts.map(([{ incident }]) => incident.receiver));
   for (const problem of problems)
     for (const severity of severitiesOf(problem))
       for (const { receiver } of pass.recipients(problem, severity)) names.add(receiver);
@@ -143,18 +143,18 @@ function severitiesOf({ severity, criticalSinceWallMs }: Problem): Severity[] {
 
 /**
  * Finds the failure of one node, check or service that the receiver must be told about now. `problems` are
- * its problems that have a `Progress`, oldest first, and `all` are the receiver's open incidents that contain
+ * its problems that have a `ProblemRecord`, oldest first, and `all` are the receiver's open incidents that contain
  * it.
  */
-export function findNews(
+export function findPending(
   pass: Pass,
   receiver: ReceiverInput,
   problems: readonly Problem[],
-  all: readonly KnownFailure[],
-): FoundNews {
-  let news: News | undefined;
+  all: readonly KnownAlert[],
+): FoundAlerts {
+  let pending: PendingAlert | undefined;
   const times: DueTime[] = [];
-  const known = all.find(({ member }) => member.severity === 'critical') ?? all[0];
+  const known = all.find(({ told }) => told.severity === 'critical') ?? all[0];
   for (const problem of problems) {
     notePeriod(pass, problem, receiver.name);
     const due = dueOf(pass, problem, receiver.name, known);
@@ -165,28 +165,29 @@ export function findNews(
     if (!pass.hasReached(atClusterMs)) continue;
     // If a check fails repeatedly while the notification about its first failure is still waiting, drop the
     // later failures that have already ended. Otherwise they would pile up without limit.
-    if (news?.severity === severity && problem.ended !== null && news.atClusterMs < atClusterMs) continue;
-    const progress = pass.progress(problem.id)!;
-    pass.changedProgress.set(problem.id, { ...progress, due: [...progress.due, due] });
-    if (due.isNotified || news !== undefined || isEnding(problem, known)) continue;
+    if (pending?.severity === severity && problem.ended !== null && pending.atClusterMs < atClusterMs)
+      continue;
+    const record = pass.record(problem.id)!;
+    pass.changedRecords.set(problem.id, { ...record, due: [...record.due, due] });
+    if (due.isNotified || pending !== undefined || isEnding(problem, known)) continue;
     const recipient = pass.recipient(problem, receiver.name, severity)!;
     const group = receiver.ungrouped ? null : recipient.route.group;
     const lane = group === null ? problem.key : groupOf(group, recipient.instance ?? problem, severity);
     // An outage is grouped by its own route, whichever problems shared the message about the warning before it.
     const stays = known !== undefined && (known.incident.kind === 'single' || !isWorse({ severity, known }));
-    news = { problem, severity, atClusterMs, known, recipient, lane: stays ? known.incident.lane : lane };
+    pending = { problem, severity, atClusterMs, known, recipient, lane: stays ? known.incident.lane : lane };
   }
-  return { news, times };
+  return { pending, times };
 }
 
 /** Whether the receiver knows the problem as a warning, and it is critical now. */
-export function isWorse({ severity, known }: Pick<News, 'severity' | 'known'>): boolean {
-  return severity === 'critical' && known?.member.severity === 'warning';
+export function isWorse({ severity, known }: Pick<PendingAlert, 'severity' | 'known'>): boolean {
+  return severity === 'critical' && known?.told.severity === 'warning';
 }
 
 /** Whether the receiver has not been told of this failure. An outage is new even if a warning was told. */
-export function isNew(news: Pick<News, 'severity' | 'known'>): boolean {
-  return news.known === undefined || isWorse(news);
+export function isNew(pending: Pick<PendingAlert, 'severity' | 'known'>): boolean {
+  return pending.known === undefined || isWorse(pending);
 }
 
 /**
@@ -194,17 +195,17 @@ export function isNew(news: Pick<News, 'severity' | 'known'>): boolean {
  * same check or node. That is the case if the open incident is about an earlier failure that has recovered,
  * and is about to be resolved.
  */
-function isEnding(problem: Problem, known: KnownFailure | undefined): boolean {
-  if (known === undefined || known.member.current !== null) return false;
-  return !continuesWithNextProblem(known.incident, known.member) && known.member.problem !== problem.id;
+function isEnding(problem: Problem, known: KnownAlert | undefined): boolean {
+  if (known === undefined || known.told.current !== null) return false;
+  return !continuesWithNextProblem(known.incident, known.told) && known.told.problem !== problem.id;
 }
 
 /**
  * Whether a check or node that fails again before its recovery was told continues as the same member. That is
  * so in a group, while it is flapping, and while the end of its warning waits.
  */
-export function continuesWithNextProblem({ kind }: Pick<Incident, 'kind'>, member: Member): boolean {
-  return kind !== 'single' || member.flapping !== 'no' || (member.warning?.endsAfterMs ?? 0) > 0;
+export function continuesWithNextProblem({ kind }: Pick<Incident, 'kind'>, told: ToldAlert): boolean {
+  return kind !== 'single' || told.flapping !== 'no' || (told.warning?.endsAfterMs ?? 0) > 0;
 }
 
 /**
@@ -213,11 +214,16 @@ export function continuesWithNextProblem({ kind }: Pick<Incident, 'kind'>, membe
  * Otherwise the result has the current severity, and its time may be in the future. Returns null if waiting
  * alone will not lead to a notification, for example during a silence.
  */
-function dueOf(pass: Pass, problem: Problem, receiver: string, known: KnownFailure | undefined): Due | null {
+function dueOf(
+  pass: Pass,
+  problem: Problem,
+  receiver: string,
+  known: KnownAlert | undefined,
+): PendingRecord | null {
   const { clusterMs } = pass.now;
   const { severityOffset } = problem;
-  const progress = pass.before.progress.get(problem.id);
-  const before = progress?.due.find((due) => due.receiver === receiver);
+  const record = pass.before.progress.get(problem.id);
+  const before = record?.due.find((due) => due.receiver === receiver);
   for (const severity of severitiesOf(problem)) {
     const isCurrent = problem.ended === null && severity === problem.severity;
     const same = before?.severity === severity ? before : undefined;
@@ -225,12 +231,12 @@ function dueOf(pass: Pass, problem: Problem, receiver: string, known: KnownFailu
     const wasNotified = same?.isNotified === true && same.severityOffset === severityOffset;
     // A failure can end between two passes, for example while there is no leader. It must still be
     // notified if it lasted long enough.
-    const isMissed = !wasNotified && (progress?.severity === severity || isUnseenAs(pass, problem, severity));
+    const isMissed = !wasNotified && (record?.severity === severity || isUnseenAs(pass, problem, severity));
     if (!isCurrent && !isWaiting && !isMissed) continue;
     if (knows(pass, problem, severity, known))
       return { receiver, severity, severityOffset, atClusterMs: same?.atClusterMs ?? -1, isNotified: true };
     // What held an outage back until it improved to a warning keeps it untold, as after a recovery.
-    const wasHeld = progress?.suppressedBy || (progress?.severity === severity && progress.isAcknowledged);
+    const wasHeld = record?.suppressedBy || (record?.severity === severity && record.isAcknowledged);
     if (severity !== problem.severity && wasHeld) continue;
     const readyClusterMs = readyClusterMsOf(pass, problem, receiver, severity);
     if (readyClusterMs === never || (!isCurrent && readyClusterMs > clusterMs)) continue;
@@ -252,16 +258,16 @@ export function isUnseenAs(pass: Pass, problem: Problem, severity: Severity): bo
   return problem.offset > pass.seenOffset || pass.before.progress.get(problem.id)?.severity === 'warning';
 }
 
-function knows(pass: Pass, problem: Problem, severity: Severity, known: KnownFailure | undefined): boolean {
+function knows(pass: Pass, problem: Problem, severity: Severity, known: KnownAlert | undefined): boolean {
   if (known === undefined || isEnding(problem, known)) return false;
-  const { member } = known;
+  const { told } = known;
   // After a loss of history the receiver is told again, as soon as the check has a result.
-  if (problem.ended === null && isBeforeLoss(pass.input.state, member.notifiedOffset))
+  if (problem.ended === null && isBeforeLoss(pass.input.state, told.notifiedOffset))
     return problem.paused !== '';
   // The message about the end of an outage tells of the warning that remains.
-  if (member.severity !== severity) return severity === 'warning';
-  if (member.isAcknowledged && problem.ended === null && pass.acknowledgedBy(problem) === null) return false;
-  return !hasFurtherFinding(pass.progress(problem.id)?.warning, member);
+  if (told.severity !== severity) return severity === 'warning';
+  if (told.isAcknowledged && problem.ended === null && pass.acknowledgedBy(problem) === null) return false;
+  return !hasFurtherFinding(pass.record(problem.id)?.warning, told);
 }
 
 /**
@@ -271,8 +277,8 @@ function knows(pass: Pass, problem: Problem, severity: Severity, known: KnownFai
  */
 export function readyClusterMsOf(pass: Pass, problem: Problem, receiver: string, severity: Severity): number {
   const recipient = pass.recipient(problem, receiver, severity);
-  const progress = pass.progress(problem.id);
-  if (recipient === undefined || progress?.suppressedBy !== null) return never;
+  const record = pass.record(problem.id);
+  if (recipient === undefined || record?.suppressedBy !== null) return never;
   const furtherClusterMs = severity === 'warning' ? furtherFindingClusterMs(pass, problem, recipient) : null;
   if (furtherClusterMs !== null) return furtherClusterMs;
   const isAcknowledged = severity === problem.severity && pass.acknowledgedBy(problem) !== null;
@@ -294,13 +300,13 @@ export function readyClusterMsOf(pass: Pass, problem: Problem, receiver: string,
   // Also escalate once the escalation time has passed since the route's direct receivers were notified. This
   // way an incident that stays open escalates even if it consists of many short failures.
   const openedClusterMs = earliest(
-    escalatesAfterMs > 0 ? pass.memberships(problem) : [],
-    ({ incident, member }) =>
-      member.severity === severity && route.receivers.includes(incident.receiver)
-        ? member.notifiedClusterMs
+    escalatesAfterMs > 0 ? pass.alertsOf(problem) : [],
+    ({ incident, told }) =>
+      told.severity === severity && route.receivers.includes(incident.receiver)
+        ? told.notifiedClusterMs
         : never,
   );
-  const releasedClusterMs = progress.releasedClusterMs ?? -never;
+  const releasedClusterMs = record.releasedClusterMs ?? -never;
   return Math.max(
     Math.min(lastedClusterMs, openedClusterMs + escalatesAfterMs),
     releasedClusterMs + escalatesAfterMs,
@@ -383,9 +389,9 @@ export function notifiedCause(pass: Pass, problem: Problem, recipient: Recipient
     const isOver = problem.ended !== null;
     const other = pass.recipient(cause, recipient.receiver, isOver ? 'critical' : cause.severity);
     if (other === undefined || waitMsOf(other) > waitMsOf(recipient)) return false;
-    const isTold = ({ incident, member }: Membership) =>
-      incident.receiver === recipient.receiver && member.severity === 'critical';
-    if (isOver || pass.memberships(cause).some(isTold)) return true;
+    const isTold = ({ incident, told }: IndexedAlert) =>
+      incident.receiver === recipient.receiver && told.severity === 'critical';
+    if (isOver || pass.alertsOf(cause).some(isTold)) return true;
     if (cause.ended !== null || cause.paused !== '' || pass.suppression(cause) !== null) return false;
     // If the check or node that causes the service's problem has been failing for only a few seconds, an
     // instance may merely be stopping. Hold the service's notification back until that is clear.

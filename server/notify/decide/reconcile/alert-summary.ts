@@ -5,7 +5,7 @@
 import { never } from '../../now.ts';
 
 /** Describes one member, or several members together. Times are cluster time in milliseconds. */
-export interface MemberSummary {
+export interface AlertSummary {
   /**
    * How many members have a recovery that may be notified, and the times of the first and last of these
    * recoveries.
@@ -34,11 +34,11 @@ export interface MemberSummary {
   readonly repeatMs: number;
   /** When the newest member was added. */
   readonly addedClusterMs: number;
-  /** The sum of `memberBytes`; 0 for an incident that no other problem can join. */
+  /** The sum of `alertBytes`; 0 for an incident that no other problem can join. */
   readonly bytes: number;
 }
 
-export const noMembers: MemberSummary = {
+export const noAlerts: AlertSummary = {
   recovered: 0,
   firstRecoveryClusterMs: never,
   lastRecoveryClusterMs: -never,
@@ -53,7 +53,7 @@ export const noMembers: MemberSummary = {
   bytes: 0,
 };
 
-function combined(a: MemberSummary, b: MemberSummary): MemberSummary {
+function combined(a: AlertSummary, b: AlertSummary): AlertSummary {
   return {
     recovered: a.recovered + b.recovered,
     firstRecoveryClusterMs: Math.min(a.firstRecoveryClusterMs, b.firstRecoveryClusterMs),
@@ -76,29 +76,29 @@ export class SummaryTree {
    * Node 1 is the root, and node n has the children 2n and 2n + 1. Null means that a node must be computed
    * again.
    */
-  readonly #nodes: Array<MemberSummary | null>;
+  readonly #nodes: Array<AlertSummary | null>;
   readonly #firstLeaf: number;
 
   constructor(count: number) {
     this.#firstLeaf = 2 ** Math.ceil(Math.log2(Math.max(1, count)));
-    this.#nodes = new Array(2 * this.#firstLeaf).fill(noMembers);
+    this.#nodes = new Array(2 * this.#firstLeaf).fill(noAlerts);
   }
 
-  get total(): MemberSummary {
+  get total(): AlertSummary {
     return this.#summaryAt(1);
   }
 
-  get(position: number): MemberSummary {
+  get(position: number): AlertSummary {
     return this.#nodes[this.#firstLeaf + position]!;
   }
 
-  set(position: number, summary: MemberSummary): void {
+  set(position: number, summary: AlertSummary): void {
     const leaf = this.#firstLeaf + position;
     this.#nodes[leaf] = summary;
     for (let node = leaf >> 1; node > 0 && this.#nodes[node] !== null; node >>= 1) this.#nodes[node] = null;
   }
 
-  #summaryAt(node: number): MemberSummary {
+  #summaryAt(node: number): AlertSummary {
     this.#nodes[node] ??= combined(this.#summaryAt(2 * node), this.#summaryAt(2 * node + 1));
     return this.#nodes[node];
   }

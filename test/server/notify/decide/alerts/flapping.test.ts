@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { hasExpired, withChange } from '../../../../../server/notify/decide/suppression/flapping.ts';
+import { hasExpired, withChange } from '../../../../../server/notify/decide/alerts/flapping.ts';
 import type { Flap } from '../../../../../server/notify/records/problem-records.ts';
 
 const minuteMs = 60_000;

@@ -4,9 +4,9 @@
  */
 import type { Problem } from '../../../../proto/schema/rpc/problems.ts';
 import { earliest } from '../../now.ts';
-import { storedSubjectOf } from './known-problems.ts';
-import type { Batch } from './news-queue.ts';
-import type { Pass } from './pass.ts';
+import { storedSubjectOf } from '../reconcile/known-problems.ts';
+import type { Pass } from '../reconcile/pass.ts';
+import type { AlertGroup } from '../reconcile/pending-queue.ts';
 
 /** The lane of incidents about several such nodes. */
 export const returnedLane = '*returned';
@@ -22,10 +22,12 @@ const returnWait = { aloneMs: 10_000, quietMs: 30_000, maxMs: 120_000 };
 const togetherMs = 15_000;
 
 /** Whether the batch would open an incident only about nodes that are alive again. */
-export function hasReturned(pass: Pass, { incident, news }: Batch): boolean {
+export function hasReturned(pass: Pass, { incident, pending }: AlertGroup): boolean {
   return (
     incident === undefined &&
-    news.every(({ problem }) => problem.ended?.status === 'alive' && pass.newest(problem.key)?.ended !== null)
+    pending.every(
+      ({ problem }) => problem.ended?.status === 'alive' && pass.newest(problem.key)?.ended !== null,
+    )
   );
 }
 
@@ -33,22 +35,22 @@ export function hasReturned(pass: Pass, { incident, news }: Batch): boolean {
  * Returns what to send now of the batches about nodes that are back already: nothing, each batch by itself,
  * or one batch with all nodes. Waiting does no harm, because nobody has to act.
  */
-export function collectReturned(pass: Pass, batches: readonly Batch[]): readonly Batch[] {
-  const news = batches.flatMap((batch) => batch.news);
-  if (news.length === 0) return [];
-  const firstClusterMs = earliest(news, ({ atClusterMs }) => atClusterMs);
-  const lastClusterMs = -earliest(news, ({ atClusterMs }) => -atClusterMs);
+export function collectReturned(pass: Pass, groups: readonly AlertGroup[]): readonly AlertGroup[] {
+  const pending = groups.flatMap((group) => group.pending);
+  if (pending.length === 0) return [];
+  const firstClusterMs = earliest(pending, ({ atClusterMs }) => atClusterMs);
+  const lastClusterMs = -earliest(pending, ({ atClusterMs }) => -atClusterMs);
   // Two nodes by default. The number grows with `outage.min`, so that a very large value turns this off too.
   const several = Math.max(2, Math.floor(pass.input.config.outage.min / 2));
-  if (news.length < several && countFailedWith(pass, news[0]!.problem) + 1 < several)
-    return pass.hasReached(firstClusterMs + returnWait.aloneMs) ? batches : [];
+  if (pending.length < several && countFailedWith(pass, pending[0]!.problem) + 1 < several)
+    return pass.hasReached(firstClusterMs + returnWait.aloneMs) ? groups : [];
   const dueClusterMs = Math.min(lastClusterMs + returnWait.quietMs, firstClusterMs + returnWait.maxMs);
-  const returned = new Set(news.map(({ problem }) => problem.node));
+  const returned = new Set(pending.map(({ problem }) => problem.node));
   const isComplete = [...pass.input.state.catalog.nodes()].every(
     ({ name, state, external }) => external || state !== 'alive' || returned.has(name),
   );
   if (!isComplete && !pass.hasReached(dueClusterMs)) return [];
-  return [{ kind: 'combined', lane: returnedLane, scope: '', news, incident: undefined }];
+  return [{ kind: 'combined', lane: returnedLane, scope: '', pending, incident: undefined }];
 }
 
 /**
