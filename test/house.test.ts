@@ -3,6 +3,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { dirname, join, normalize } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
+import { reasons } from '../server/notify/decide/reasons/list.ts';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
 const filesIn = (folder: string) =>
@@ -164,6 +165,12 @@ test('docs/internals/architecture.md states the subject of each folder in agent/
   const text = readFileSync(join(root, 'docs/internals/architecture.md'), 'utf8');
   const folders = new Set(sources.flatMap((path) => /^(?:agent|server)\/[^/]+(?=\/)/.exec(path) ?? []));
   expect([...folders].filter((folder) => !text.includes(`| \`${folder}/\` |`))).toEqual([]);
+});
+
+test('docs/internals/architecture.md lists the reasons to wait in the order of the code', () => {
+  const text = readFileSync(join(root, 'docs/internals/architecture.md'), 'utf8');
+  const section = text.split('\n## ').find((each) => each.startsWith('Why a problem is not told yet'))!;
+  expect(section.match(/(?<=^\| `)\w+/gm)).toEqual(reasons.map(({ name }) => name));
 });
 
 // Bundled code runs in another folder than its source file.

@@ -8,7 +8,7 @@ import { isExpected } from '../../proto/errors.ts';
 import type { Clock, Random } from '../../proto/runtime/host.ts';
 import type { Logger } from '../../proto/runtime/logger.ts';
 import { Notifier, sleep } from '../../proto/runtime/tasks/notifier.ts';
-import type { NotifyConfig, ReceiverConfig } from '../../proto/schema/notify/settings.ts';
+import type { NotifyConfig } from '../../proto/schema/notify/settings.ts';
 import type { EventLog } from '../events/event-log.ts';
 import type { CommandBody } from '../state/fsm/command.ts';
 import type { State } from '../state/fsm/state.ts';
@@ -18,9 +18,9 @@ import { Decider } from './decide/decider.ts';
 import { type RecheckPorts, Rechecks } from './decide/rechecks.ts';
 import { unknownReceiver } from './deliver/deliveries.ts';
 import type { Attempt } from './deliver/outbox.ts';
-import type { Receiver, ReceiverTraits } from './notification.ts';
+import { traitsOf } from './deliver/receiver-traits.ts';
+import type { Receiver } from './notification.ts';
 import type { Now } from './now.ts';
-import { destinationOf } from './records/renamed-receivers.ts';
 import { WrittenAlerts } from './records/written-alerts.ts';
 import { notificationOf } from './word/render.ts';
 
@@ -51,20 +51,6 @@ const retryMs = 1_000;
 const manyChanges = 100;
 /** Failures of one receiver are logged at most this often. */
 const warningIntervalMs = 600_000;
-/**
- * Receiver types whose messages people read. To spare people a flood of messages, the queued notifications
- * for such a receiver are combined into one summary once `waitingForPeopleMax` are waiting.
- */
-const toPeople: ReadonlySet<ReceiverConfig['type']> = new Set([
-  'slack',
-  'email',
-  'ntfy',
-  'telegram',
-  'teams',
-  'apprise',
-]);
-const waitingForPeopleMax = 50;
-const waitingForProgramsMax = 10_000;
 /** Maximum time that a configuration reload waits for notifications that are being sent. */
 const finishMsMax = 10_000;
 
@@ -292,22 +278,4 @@ export class Dispatcher {
   #now(): Now {
     return { clusterMs: this.#ports.clusterMs(), wallMs: this.#ports.clock.wallMs() };
   }
-}
-
-function traitsOf(config: ReceiverConfig, receiver: Receiver): ReceiverTraits {
-  const { name, type } = config;
-  const { refreshMs = null, refreshResolvedMs = 0, ungrouped = false } = receiver;
-  const isForPeople = toPeople.has(type);
-  const waitingMax = isForPeople ? waitingForPeopleMax : waitingForProgramsMax;
-  return {
-    name,
-    refreshMs,
-    refreshResolvedMs,
-    ungrouped,
-    isForPeople,
-    waitingMax,
-    destination: destinationOf(config),
-    staysAcknowledged: type === 'pagerduty',
-    needsStart: type === 'pagerduty',
-  };
 }

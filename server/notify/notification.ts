@@ -173,18 +173,13 @@ export interface Receiver {
   /** How long the `resolved` notification keeps being sent again every `refreshMs`, in milliseconds. */
   readonly refreshResolvedMs?: number;
   /**
-   * Set if the receiver groups alerts itself (Alertmanager). Each alert then becomes its own incident,
-   * regardless of the route's `group`.
-   */
-  readonly ungrouped?: true;
-  /**
    * Sends one notification. The promise never rejects, and resolves early when the AbortSignal is aborted.
    */
   send(notification: Notification, signal: AbortSignal): Promise<DeliveryResult>;
 }
 
 /**
- * The properties of a receiver that a pass needs. `refreshMs`, `refreshResolvedMs` and `ungrouped` are
+ * The properties of a receiver that a pass needs. `refreshMs` and `refreshResolvedMs` are
  * explained in the `Receiver` interface.
  */
 export interface ReceiverTraits {
@@ -194,6 +189,10 @@ export interface ReceiverTraits {
   /** Interval at which open incidents are sent again; null if the receiver does not need that. */
   readonly refreshMs: number | null;
   readonly refreshResolvedMs: number;
+  /**
+   * Whether the receiver groups alerts itself (Alertmanager). Each alert then becomes its own incident,
+   * regardless of the route's `group`.
+   */
   readonly ungrouped: boolean;
   /**
    * Whether people read this receiver's messages (chat, mail, ntfy). A long queue of them becomes a summary.

@@ -55,7 +55,7 @@ function whenText({ AfterMs, Escalation, Group, Active }: Explanation['Receivers
     AfterMs === 0 ? 'at once' : `after ${formatDuration(AfterMs)}`,
     Escalation && 'unless acknowledged',
     Group !== null && (Group.length === 0 ? 'in one group' : `grouped by ${Group.join(' and ')}`),
-    !Active && 'within its hours (not now)',
+    !Active && 'at other hours (not now)',
   ]
     .filter(Boolean)
     .join(', ');

@@ -119,7 +119,7 @@ export const explanation = z.object({
       Escalation: z.boolean().describe('Only if nobody has acknowledged it.'),
       RepeatMs: count.nullable(),
       Group: z.array(text).nullable(),
-      Active: z.boolean().describe('False outside the hours of the route.'),
+      Active: z.boolean().describe('False if the route applies only at other hours.'),
     }),
   ),
 });

@@ -8,13 +8,14 @@ import type { HealthEvent } from '../../../proto/schema/event.ts';
 import { type NotifyConfig, notifyConfigOf } from '../../../proto/schema/notify/settings.ts';
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
 import { expireProblems } from '../../../server/leader/expire-problems.ts';
-import { suppressedBy } from '../../../server/notify/decide/reasons/suppressions.ts';
 import { NotifyTask } from '../../../server/notify/leader-task.ts';
 import type { DeliveryResult, Notification, NotifyPorts } from '../../../server/notify/notification.ts';
+import { holdingRootOf, plannedOfFailure } from '../../../server/state/fsm/causes/held-back.ts';
 import { type CommandBody, encodeCommand } from '../../../server/state/fsm/command.ts';
 import type { StateRecord } from '../../../server/state/fsm/core-state.ts';
 import { Fsm } from '../../../server/state/fsm/fsm.ts';
 import { isRestored } from '../../../server/state/fsm/restore-snapshot.ts';
+import { namedOf } from '../../../server/state/fsm/silences/planned-suppression.ts';
 import { stateOf, viewState } from '../../../server/state/fsm/snapshot.ts';
 import { silent } from '../../server/fakes.ts';
 import { membershipOf } from '../../server/fsm-harness.ts';
@@ -136,7 +137,8 @@ export class SimLeader {
     const isSuppressed = (problem: Problem) =>
       problem.kind === 'service' || problem.paused === 'deregistered'
         ? null
-        : suppressedBy(state, { ...problem, name: problem.checkName }, wallMs) !== null;
+        : (plannedOfFailure(state, namedOf(problem), wallMs) ?? holdingRootOf(state, problem, wallMs)) !==
+          null;
     return (
       this.#subscribers
         .map((each) => each.difference(state, this.#clock.nowMs(), isSuppressed))

@@ -25,7 +25,7 @@ import type { NodeState } from '../../../../proto/schema/status.ts';
 import { notFinalizedText } from '../../../../proto/version.ts';
 import { catalogLookups } from '../../../events/catalog-lookups.ts';
 import { forgettableHosts } from '../../../leader/removed-nodes.ts';
-import { notificationsOf } from '../../../notify/decide/explain.ts';
+import { notificationsOf } from '../../../notify/decide/withheld.ts';
 import type { NodeSet } from '../../../state/catalog/value-index.ts';
 import { fleetNodeError } from '../../../state/fsm/catalog/nodes.ts';
 import { causingRootOf } from '../../../state/fsm/causes/held-back.ts';

@@ -4,19 +4,18 @@
  */
 
 import type { Severity } from '../../../../proto/schema/notify/settings.ts';
-import { lastedMs } from '../../../../proto/schema/problem-json.ts';
 import type { Problem } from '../../../../proto/schema/rpc/problems.ts';
-import { waitOf } from '../../../state/fsm/causes/graph.ts';
-import { beforeParentMs } from '../../../state/fsm/causes/parent-kind.ts';
 import type { Incident, ToldAlert } from '../../../state/fsm/tables/notify.ts';
-import { earliest, never } from '../../now.ts';
-import type { PendingRecord, ProblemRecord } from '../../records/problem-records.ts';
+import { never } from '../../now.ts';
+import type { PendingRecord } from '../../records/problem-records.ts';
 import { isBeforeLoss } from '../lost-history.ts';
+import { longestWait } from '../reasons/list.ts';
 import type { IndexedAlert, IndexedIncident } from '../reconcile/incident-index.ts';
 import type { Pass } from '../reconcile/pass.ts';
+import { isUnseenAs } from '../reconcile/problem-record.ts';
 import type { ReceiverInput } from '../reconcile/types.ts';
-import { activeRecipients, defaultDelayMs, groupOf, type Recipient, waitMsOf } from '../routing/routing.ts';
-import { furtherFindingClusterMs, hasFurtherFinding, notePeriod, untoldOf, warningOf } from './warnings.ts';
+import { defaultDelayMs, groupOf, type Recipient } from '../routing/routing.ts';
+import { hasFurtherFinding, notePeriod } from './warnings.ts';
 
 /** An open incident of the receiver, and the current state of the failure in that incident. */
 export interface KnownAlert extends Pick<IndexedAlert, 'incident' | 'told'> {
@@ -59,67 +58,6 @@ export interface FoundAlerts {
 }
 
 /**
- * Computes the problem's current notification state, such as whether it is suppressed or acknowledged.
- * Returns null if the problem has ended and an earlier pass has finished handling it.
- */
-export function recordOf(pass: Pass, problem: Problem): ProblemRecord | null {
-  const before = pass.before.progress.get(problem.id);
-  const isOpen = problem.ended === null;
-  if (!isOpen && before === undefined && !isUnseen(pass, problem)) return null;
-  const suppression = pass.suppression(problem);
-  const earlier = before?.suppressedBy ?? (problem.isMarked && isUnseen(pass, problem) ? 'silence' : null);
-  const isGone =
-    !isOpen || problem.paused === 'deregistered' || (problem.kind !== 'check' && problem.paused !== '');
-  // If a problem was suppressed (by a silence, for example) until it ended or its check was deregistered,
-  // keep it suppressed, so that it is not notified afterwards. A start period need not be remembered in this
-  // way, because `problem.isStarting` stays true after the problem has ended.
-  const suppressedBy = suppression?.kind ?? (isGone && earlier !== 'start_period' ? earlier : null);
-  const isAcknowledged = pass.acknowledgedBy(problem) !== null;
-  const isFree = suppression === null ? suppressedBy === null : suppression.isRechecking === true;
-  // The wait after a suppression begins when its reason ends, and not when the check has its new result.
-  const isReleased =
-    earlier !== null ? before?.releasedClusterMs == null : before?.isAcknowledged && !isAcknowledged;
-  const afterRootClusterMs = () => pass.now.clusterMs + waitOf(pass.input.state, problem).recoveryMs;
-  const releasedClusterMs = earlier === 'parent' ? afterRootClusterMs() : pass.now.clusterMs;
-  // An outage has not waited for what held the warning before it back.
-  const same = before?.severity === 'warning' && problem.severity === 'critical' ? undefined : before;
-  // The wait gets shorter if a workload turns out to have a fault of its own.
-  const releasedBefore =
-    same?.releasedClusterMs == null ? null : Math.min(same.releasedClusterMs, afterRootClusterMs());
-  const warning = suppressedBy === null ? warningOf(pass, problem, isAcknowledged) : undefined;
-  const receivers = pass.named(problem);
-  return {
-    severity: isOpen ? problem.severity : null,
-    suppressedBy,
-    isAcknowledged,
-    releasedClusterMs: isFree ? (isReleased ? releasedClusterMs : releasedBefore) : null,
-    parent: suppressedBy === 'unconfirmed' ? '' : (suppression?.parent?.name ?? same?.parent ?? ''),
-    due: [],
-    announced: before?.announced ?? null,
-    ended: isOpen ? null : withRoutedMeta(pass, problem),
-    ...(warning && { warning }),
-    ...(receivers.length > 0 && { receivers }),
-  };
-}
-
-/**
- * Leaves out the metadata that no route reads, because Raft would otherwise get all metadata of a node once
- * for each of its checks.
- */
-function withRoutedMeta({ input }: Pass, problem: Problem): Problem {
-  const all = Object.entries(problem.meta);
-  const read = all.filter(([name]) =>
-    input.config.routes.some(({ match }) => match.meta?.[name] !== undefined),
-  );
-  return read.length === all.length ? problem : { ...problem, meta: Object.fromEntries(read) };
-}
-
-/** Whether the problem began to fail, or became critical, after the previous pass. */
-function isUnseen({ seenOffset }: Pass, { severityOffset }: Problem): boolean {
-  return severityOffset > seenOffset;
-}
-
-/**
  * Returns the receivers that a route selects for these problems of one key, or that know of the key already,
  * by name.
  */
@@ -154,7 +92,7 @@ export function findPending(
 ): FoundAlerts {
   let pending: PendingAlert | undefined;
   const times: DueTime[] = [];
-  const known = all.find(({ told }) => told.severity === 'critical') ?? all[0];
+  const known = mostSevere(all);
   for (const problem of problems) {
     notePeriod(pass, problem, receiver.name);
     const due = dueOf(pass, problem, receiver.name, known);
@@ -171,13 +109,24 @@ export function findPending(
     pass.changedRecords.set(problem.id, { ...record, due: [...record.due, due] });
     if (due.isNotified || pending !== undefined || isEnding(problem, known)) continue;
     const recipient = pass.recipient(problem, receiver.name, severity)!;
-    const group = receiver.ungrouped ? null : recipient.route.group;
-    const lane = group === null ? problem.key : groupOf(group, recipient.instance ?? problem, severity);
-    // An outage is grouped by its own route, whichever problems shared the message about the warning before it.
-    const stays = known !== undefined && (known.incident.kind === 'single' || !isWorse({ severity, known }));
-    pending = { problem, severity, atClusterMs, known, recipient, lane: stays ? known.incident.lane : lane };
+    pending = withLane(receiver, { problem, severity, atClusterMs, known, recipient });
   }
   return { pending, times };
+}
+
+/** Chooses among a receiver's alerts about one check or node, such as its own and its part of a mass failure. */
+export function mostSevere(all: readonly KnownAlert[]): KnownAlert | undefined {
+  return all.find(({ told }) => told.severity === 'critical') ?? all[0];
+}
+
+export function withLane(receiver: ReceiverInput, alert: Omit<PendingAlert, 'lane'>): PendingAlert {
+  const { problem, severity, recipient, known } = alert;
+  // A warning that becomes critical leaves its group, and is grouped by the route for critical problems.
+  if (known !== undefined && (known.incident.kind === 'single' || !isWorse(alert)))
+    return { ...alert, lane: known.incident.lane };
+  const group = receiver.ungrouped ? null : recipient.route.group;
+  const lane = group === null ? problem.key : groupOf(group, recipient.instance ?? problem, severity);
+  return { ...alert, lane };
 }
 
 /** Whether the receiver knows the problem as a warning, and it is critical now. */
@@ -238,24 +187,14 @@ function dueOf(
     // What held an outage back until it improved to a warning keeps it untold, as after a recovery.
     const wasHeld = record?.suppressedBy || (record?.severity === severity && record.isAcknowledged);
     if (severity !== problem.severity && wasHeld) continue;
-    const readyClusterMs = readyClusterMsOf(pass, problem, receiver, severity);
+    const recipient = pass.recipient(problem, receiver, severity);
+    const readyClusterMs = longestWait(pass, problem, severity, recipient).untilClusterMs;
     if (readyClusterMs === never || (!isCurrent && readyClusterMs > clusterMs)) continue;
     const atClusterMs =
       isWaiting && readyClusterMs <= clusterMs ? same.atClusterMs : Math.max(readyClusterMs, clusterMs);
     return { receiver, severity, severityOffset, atClusterMs, isNotified: false };
   }
   return null;
-}
-
-/** Whether the problem has reached this severity since the previous pass. */
-export function isUnseenAs(pass: Pass, problem: Problem, severity: Severity): boolean {
-  if (!isUnseen(pass, problem)) return false;
-  if (severity === problem.severity) return true;
-  // The problem is a warning now, but was critical at some earlier time. Decide whether that critical phase
-  // fell between the previous pass and this pass, and so still has to be notified. Assume so
-  // only if the problem is new or was a warning at the previous pass. Otherwise the critical phase may belong
-  // to a failure long ago, because a reopened problem keeps its `criticalSinceWallMs`.
-  return problem.offset > pass.seenOffset || pass.before.progress.get(problem.id)?.severity === 'warning';
 }
 
 function knows(pass: Pass, problem: Problem, severity: Severity, known: KnownAlert | undefined): boolean {
@@ -268,157 +207,4 @@ function knows(pass: Pass, problem: Problem, severity: Severity, known: KnownAle
   if (told.severity !== severity) return severity === 'warning';
   if (told.isAcknowledged && problem.ended === null && pass.acknowledgedBy(problem) === null) return false;
   return !hasFurtherFinding(pass.record(problem.id)?.warning, told);
-}
-
-/**
- * Returns the cluster time at which the receiver should be notified of the problem with this severity.
- * Returns `never` (infinity) if waiting alone will not lead to a notification, for example while the problem
- * is silenced or acknowledged.
- */
-export function readyClusterMsOf(pass: Pass, problem: Problem, receiver: string, severity: Severity): number {
-  const recipient = pass.recipient(problem, receiver, severity);
-  const record = pass.record(problem.id);
-  if (recipient === undefined || record?.suppressedBy !== null) return never;
-  const furtherClusterMs = severity === 'warning' ? furtherFindingClusterMs(pass, problem, recipient) : null;
-  if (furtherClusterMs !== null) return furtherClusterMs;
-  const isAcknowledged = severity === problem.severity && pass.acknowledgedBy(problem) !== null;
-  if (isAcknowledged || notifiedCause(pass, problem, recipient) !== undefined) return never;
-  // Do not notify the problem of a whole service while it is paused, that is, while the service's instances
-  // are gone or in maintenance. If something is still wrong with an instance, that instance has a problem of
-  // its own.
-  if (problem.kind === 'service' && problem.paused !== '') return never;
-  const { route, escalatesAfterMs } = recipient;
-  const isCurrent = problem.ended === null && severity === problem.severity;
-  // Do not escalate a failure that ended before it was notified, because nobody had a chance to acknowledge
-  // it.
-  if (escalatesAfterMs > 0 && !isCurrent && !wasDue(pass, problem, receiver)) return never;
-  const leftMs = Math.max(
-    delayLeftMs(pass, problem, recipient, severity) + (isCurrent ? 0 : route.groupWaitMs),
-    stoppingLeftMs(pass, problem, recipient),
-  );
-  const lastedClusterMs = leftMs > 0 && problem.paused !== '' ? never : pass.now.clusterMs + leftMs;
-  // Also escalate once the escalation time has passed since the route's direct receivers were notified. This
-  // way an incident that stays open escalates even if it consists of many short failures.
-  const openedClusterMs = earliest(
-    escalatesAfterMs > 0 ? pass.alertsOf(problem) : [],
-    ({ incident, told }) =>
-      told.severity === severity && route.receivers.includes(incident.receiver)
-        ? told.notifiedClusterMs
-        : never,
-  );
-  const releasedClusterMs = record.releasedClusterMs ?? -never;
-  return Math.max(
-    Math.min(lastedClusterMs, openedClusterMs + escalatesAfterMs),
-    releasedClusterMs + escalatesAfterMs,
-  );
-}
-
-/**
- * Returns how much longer a check or service that has failed again after a recovery must keep failing before
- * it is notified. Its earlier failures may already add up to the route's `delay`. The newest failure must
- * still last for up to 3 s by itself, because it may only mean that the service instance is being stopped.
- */
-function stoppingLeftMs(pass: Pass, problem: Problem, { receiver, delayMs }: Recipient): number {
-  const { failingMs, earlierMs } = problem;
-  if (earlierMs === 0 || wasDue(pass, problem, receiver)) return -never;
-  return Math.min(delayMs, defaultDelayMs) - (failingMs - earlierMs);
-}
-
-function wasDue({ before }: Pass, { id }: Problem, receiver: string): boolean {
-  return before.progress.get(id)?.due.some((due) => due.receiver === receiver && !due.isNotified) === true;
-}
-
-/**
- * Returns how much longer the problem must last until the route's `delay` is over. Time as critical counts
- * toward the wait of a warning. The reverse holds only for the `delay` of a route that matches both.
- */
-function delayLeftMs(pass: Pass, problem: Problem, recipient: Recipient, severity: Severity): number {
-  const { route, delayMs, receiver } = recipient;
-  const { failingMs, criticalMs } = problem;
-  const waitMs = waitMsOf(recipient);
-  const parentLeftMs = parentWaitMs(pass, problem, severity) - lastedMs(problem, severity);
-  if (severity === 'warning') {
-    // A short warning that is over must not tell of the outage before it.
-    const isOver = problem.ended !== null && route.match.severity !== undefined;
-    const ownMs = isOver ? failingMs - criticalMs : failingMs;
-    return Math.max(parentLeftMs, waitMs - Math.max(ownMs, untoldOf(pass, problem, receiver).presentMs));
-  }
-  const selectsWarnings = route.match.severity?.includes('warning') ?? true;
-  const criticalMinMs = selectsWarnings ? Math.min(delayMs, defaultDelayMs) : waitMs;
-  return Math.max(parentLeftMs, waitMs - failingMs, criticalMinMs - criticalMs);
-}
-
-/** Returns how long the problem must last before it is clear that none of its parents has failed too. */
-export function parentWaitMs(pass: Pass, problem: Problem, severity = problem.severity): number {
-  if (problem.paused !== '') return 0;
-  if (problem.kind === 'service') {
-    // A whole service is held back if all its causes are, so it waits with them for a slow verdict.
-    const waitMs = earliest(pass.causes(problem), (cause) => parentWaitMs(pass, cause));
-    return waitMs > beforeParentMs && waitMs !== never ? waitMs : 0;
-  }
-  const { verdictMs } = waitOf(pass.input.state, problem);
-  if (problem.ended === null && severity === problem.severity) return verdictMs;
-  // A link that returns before its verdict leaves no trace, so a shorter failure of a check may only show that
-  // outage.
-  const mayBeOutage = problem.kind === 'check' && verdictMs > beforeParentMs;
-  return mayBeOutage && !keepsFailing(pass, problem, verdictMs) ? verdictMs : 0;
-}
-
-/** This many short failures are notified, even if each of them may only show an outage of a link. */
-const shortFailuresMin = 3;
-
-/** Whether the short failures that are still stored, those of the last 10 minutes, add up to `waitMs`. */
-function keepsFailing(pass: Pass, { key, offset }: Problem, waitMs: number): boolean {
-  const short = pass
-    .problemsWithKey(key)
-    .filter((each) => each.offset <= offset && each.failingMs < waitMs && !each.isMarked && !each.isStarting);
-  return short.length >= shortFailuresMin && short.reduce((sum, each) => sum + each.failingMs, 0) >= waitMs;
-}
-
-/**
- * Avoids two notifications about one failure: a receiver is not told that a service is down if it is told at
- * least as early about the check or node that took the service down. Returns the problem of that check or
- * node, or undefined if the service must be notified. If a route to the receiver matches on `kind`, the
- * receiver is told about both, and the result is always undefined.
- */
-export function notifiedCause(pass: Pass, problem: Problem, recipient: Recipient): Problem | undefined {
-  if (problem.causes.length === 0) return undefined;
-  const recipients = activeRecipients(pass.recipients(problem), recipient.receiver, pass.now.wallMs);
-  if (recipients.some(({ route }) => route.match.kind !== undefined)) return undefined;
-  return decisiveCauses(pass, problem).find((cause) => {
-    const isOver = problem.ended !== null;
-    const other = pass.recipient(cause, recipient.receiver, isOver ? 'critical' : cause.severity);
-    if (other === undefined || waitMsOf(other) > waitMsOf(recipient)) return false;
-    const isTold = ({ incident, told }: IndexedAlert) =>
-      incident.receiver === recipient.receiver && told.severity === 'critical';
-    if (isOver || pass.alertsOf(cause).some(isTold)) return true;
-    if (cause.ended !== null || cause.paused !== '' || pass.suppression(cause) !== null) return false;
-    // If the check or node that causes the service's problem has been failing for only a few seconds, an
-    // instance may merely be stopping. Hold the service's notification back until that is clear.
-    if (!pass.hasReached(pass.now.clusterMs + defaultDelayMs - lastedMs(cause))) return true;
-    // Skip the service's notification only if the failed check or node will itself be notified soon.
-    // Otherwise a series of check failures, each too short to be notified, would keep the service from ever
-    // being notified.
-    const ownLeftMs = Math.max(0, delayLeftMs(pass, problem, recipient, 'critical'));
-    const causeLeftMs = delayLeftMs(pass, cause, other, cause.severity);
-    return (
-      pass.hasReached(pass.now.clusterMs + causeLeftMs - beforeParentMs) ||
-      causeLeftMs <= ownLeftMs + beforeParentMs
-    );
-  });
-}
-
-/**
- * Returns the check or node failure that finally took the service down, and the failures after it. Earlier
- * failures are left out, because the service was still up then, so their notifications did not tell the
- * receiver that it went down.
- */
-export function decisiveCauses(pass: Pass, problem: Problem): Problem[] {
-  const causes = pass.causes(problem);
-  const sinceWallMs = (cause: Problem) => cause.criticalSinceWallMs ?? cause.sinceWallMs;
-  const earlier = causes.filter(
-    (cause) => cause.severityOffset <= problem.severityOffset && pass.suppression(cause) === null,
-  );
-  const fromWallMs = Math.max(...earlier.map(sinceWallMs)) - defaultDelayMs;
-  return causes.filter((cause) => sinceWallMs(cause) >= fromWallMs);
 }

@@ -17,11 +17,12 @@ import { continuesWithNextProblem } from '../alerts/pending.ts';
 import { endWaitMs, toldWarning } from '../alerts/warnings.ts';
 import { confirmedAlerts } from '../lost-history.ts';
 import type { AlertSummary } from '../reconcile/alert-summary.ts';
+import { groupingFactsOf } from '../reconcile/alert-summary.ts';
 import type { IndexedIncident } from '../reconcile/incident-index.ts';
 import { inputOf } from '../reconcile/inputs.ts';
 import type { Pass } from '../reconcile/pass.ts';
 import type { ReceiverInput } from '../reconcile/types.ts';
-import { activeRecipients } from '../routing/routing.ts';
+import { activeRecipients, reminderMsOf } from '../routing/routing.ts';
 import {
   alertOf,
   asListed,
@@ -243,10 +244,9 @@ export function summaryOf(pass: Pass, incident: Head, told: ToldAlert): AlertSum
     lastRecoveryClusterMs: isRecovered ? endClusterMs : -never,
     recoveryIntervalMs: isFailing ? recoveryIntervalMsOf(pass, incident, told) : null,
     needsAttention: isFailing && needsAttention(pass, told),
-    hasAcknowledged: isAcknowledged,
+    ...groupingFactsOf(told),
     hasNewAcknowledgement:
       severity === current && !isAcknowledged && pass.acknowledgedBy(problemOf(pass, told)) !== null,
-    hasCritical: severity === 'critical' && current !== 'warning',
     outdatedClusterMs: isFailing ? outdatedClusterMsOf(pass, incident, told) : never,
     repeatMs: isFailing ? repeatMsOf(pass, incident, told) : never,
     addedClusterMs: told.notifiedClusterMs,
@@ -431,10 +431,7 @@ function correct(pass: Pass, indexed: IndexedIncident): Incident {
 /** Returns the interval of reminders for a failing member; `never` if it gets none. */
 function repeatMsOf(pass: Pass, { receiver }: Head, told: ToldAlert): number {
   if (!needsAttention(pass, told)) return never;
-  const recipients = activeRecipients(pass.recipients(problemOf(pass, told)), receiver, pass.now.wallMs);
-  const direct = recipients.find(({ escalatesAfterMs }) => escalatesAfterMs === 0);
-  const first = pass.recipient(problemOf(pass, told), receiver);
-  return Math.min(direct?.route.repeatMs ?? never, first?.route.repeatMs ?? never);
+  return reminderMsOf(activeRecipients(pass.recipients(problemOf(pass, told)), receiver, pass.now.wallMs));
 }
 
 function repeat(pass: Pass, { incident, summary }: IndexedIncident): Incident | null {

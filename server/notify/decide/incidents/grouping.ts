@@ -16,7 +16,11 @@ import type { Pass } from '../reconcile/pass.ts';
 import type { AlertGroup, PendingQueue } from '../reconcile/pending-queue.ts';
 import { recordCost, type Steps } from '../reconcile/steps.ts';
 import type { ReceiverInput } from '../reconcile/types.ts';
-import { collectKubernetesNodes, isAboutKubernetesNode } from './kubernetes-nodes.ts';
+import {
+  collectKubernetesNodes,
+  isAboutKubernetesNode,
+  kubernetesReadyClusterMs,
+} from './kubernetes-nodes.ts';
 import { combine, limitMassFailures, recentMs, simultaneousMs, updateMs } from './mass-failure.ts';
 import { outageOf } from './outage-guard.ts';
 import { collectReturned, hasReturned } from './returned-nodes.ts';
@@ -90,6 +94,14 @@ function* readyGroups(pass: Pass, receiver: ReceiverInput, queue: PendingQueue):
     }
   }
   return ready.sort((a, b) => oldestFirst(a.pending[0]!.problem, b.pending[0]!.problem));
+}
+
+/** Returns when the notification about a pending alert is created, if no other problem begins meanwhile. */
+export function readyAloneClusterMs(pass: Pass, receiver: ReceiverInput, pending: PendingAlert): number {
+  const group = groupByRoute(receiver, joinable(pass, receiver, pending.lane)[0]?.incident, pending);
+  return !receiver.ungrouped && isNew(pending) && isAboutKubernetesNode(pass, group)
+    ? kubernetesReadyClusterMs(pending)
+    : groupReadyClusterMs(pass, group);
 }
 
 /** Returns the receiver's open incidents in a lane to which problems can be added. */

@@ -1,6 +1,8 @@
 /** Makes one notification of the Kubernetes nodes that fail together. */
+
 import { dependencyOnHost, hostOfNodeItem } from '../../../state/fsm/causes/kubernetes.ts';
 import { earliest } from '../../now.ts';
+import type { PendingAlert } from '../alerts/pending.ts';
 import type { IndexedIncident } from '../reconcile/incident-index.ts';
 import type { Pass } from '../reconcile/pass.ts';
 import type { AlertGroup } from '../reconcile/pending-queue.ts';
@@ -28,10 +30,11 @@ export function collectKubernetesNodes(
   groups: readonly AlertGroup[],
 ): readonly AlertGroup[] {
   const pending = groups.flatMap((group) => group.pending);
-  const readyClusterMs = earliest(
-    pending,
-    ({ atClusterMs, problem }) => atClusterMs + (problem.kind === 'node' ? hostWaitMs : itemWaitMs),
-  );
-  if (!pass.hasReached(readyClusterMs)) return [];
+  if (!pass.hasReached(earliest(pending, kubernetesReadyClusterMs))) return [];
   return pending.length === 1 ? groups : [combine(combined, pending, '')];
+}
+
+/** Returns until when the alert about a Kubernetes node waits for others. */
+export function kubernetesReadyClusterMs({ atClusterMs, problem }: PendingAlert): number {
+  return atClusterMs + (problem.kind === 'node' ? hostWaitMs : itemWaitMs);
 }

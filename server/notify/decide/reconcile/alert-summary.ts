@@ -2,6 +2,7 @@
  * Sums up the members of an incident. Whether the incident needs a notification follows from this summary
  * alone, so a change of one member does not require a look at the other 1,999.
  */
+import type { ToldAlert } from '../../../state/fsm/tables/notify.ts';
 import { never } from '../../now.ts';
 
 /** Describes one member, or several members together. Times are cluster time in milliseconds. */
@@ -52,6 +53,11 @@ export const noAlerts: AlertSummary = {
   addedClusterMs: -never,
   bytes: 0,
 };
+
+/** Returns the fields of a summary that decide how long further alerts wait to join the incident. */
+export function groupingFactsOf({ severity, current, isAcknowledged }: ToldAlert) {
+  return { hasCritical: severity === 'critical' && current !== 'warning', hasAcknowledged: isAcknowledged };
+}
 
 function combined(a: AlertSummary, b: AlertSummary): AlertSummary {
   return {

@@ -1,4 +1,5 @@
 /** Finds the receivers that are told about a problem because their routes select what it holds back. */
+
 import type { RouteConfig } from '../../../../proto/schema/notify/settings.ts';
 import type { Problem, ProblemSubject } from '../../../../proto/schema/rpc/problems.ts';
 import { servicesOn } from '../../../state/fsm/causes/declared.ts';
@@ -9,7 +10,7 @@ import { problemSubjectOf } from '../../../state/fsm/problems/subject.ts';
 import { namedOf, plannedOf } from '../../../state/fsm/silences/planned-suppression.ts';
 import { withSite } from '../../../state/fsm/site-members.ts';
 import type { State } from '../../../state/fsm/state.ts';
-import type { Suppression } from '../reasons/suppressions.ts';
+import type { Suppression } from '../reasons/reason.ts';
 import { instancesLostWith } from '../routing/instance-subjects.ts';
 import { forRoutes } from '../routing/named-receivers.ts';
 import {
@@ -38,8 +39,16 @@ interface Pass extends Pick<ReconcileInput, 'now'> {
  */
 const rootWaitMsMax = 15 * 60_000;
 
-/** Returns `own`, which are the recipients by the problem's own routes, and the inherited ones. */
-export function withInherited(pass: Pass, problem: Problem, own: readonly Recipient[]): readonly Recipient[] {
+/**
+ * Returns `own`, which are the recipients by the problem's own routes, and the inherited ones. `heldBack` returns
+ * the critical problems that this problem holds back.
+ */
+export function withInherited(
+  pass: Pass,
+  problem: Problem,
+  own: readonly Recipient[],
+  heldBack = () => problemsHeldBy(pass, problem),
+): readonly Recipient[] {
   const { state, config } = pass.input;
   const { wallMs } = pass.now;
   const all = withCutOff(state, config.routes, problem, own, wallMs);
@@ -58,7 +67,7 @@ export function withInherited(pass: Pass, problem: Problem, own: readonly Recipi
     const other = activeRecipient(ofServices, each.receiver, wallMs);
     return other?.route.match.kind !== undefined && waitMsOf(other) <= waitMsOf(each);
   };
-  for (const held of problemsHeldBy(pass, problem)) {
+  for (const held of heldBack()) {
     const due = pass
       .recipients(held)
       .filter(
@@ -77,7 +86,7 @@ export function withInherited(pass: Pass, problem: Problem, own: readonly Recipi
  * Adds the recipients of what is cut off with a failed node, such as the hosts of a site. `offset` is that of
  * the failure's first event.
  */
-export function withCutOff(
+function withCutOff(
   state: Readonly<State>,
   routes: readonly RouteConfig[],
   root: ProblemSubject & { readonly offset: number },

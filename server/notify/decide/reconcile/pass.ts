@@ -1,22 +1,18 @@
 import type { Severity } from '../../../../proto/schema/notify/settings.ts';
-import { lastedMs } from '../../../../proto/schema/problem-json.ts';
 import type { Problem } from '../../../../proto/schema/rpc/problems.ts';
-import { parentMaintenanceMsMax } from '../../../state/fsm/causes/held-back.ts';
 import { type Inputs, inputKinds } from '../../../state/fsm/problems/change-feed.ts';
 import { endClusterMsOf } from '../../../state/fsm/problems/start-period.ts';
 import type { ToldAlert } from '../../../state/fsm/tables/notify.ts';
 import { earliest, type Now, never } from '../../now.ts';
 import type { Flap, ProblemRecord } from '../../records/problem-records.ts';
 import type { NewNotification } from '../../records/records.ts';
+import { acknowledgedBy } from '../alerts/acknowledgement.ts';
 import { flapName, lastingMs, withChange } from '../alerts/flapping.ts';
-import { needsConfirmation } from '../lost-history.ts';
-import { acknowledgedBy, hidesOtherHosts, type Suppression, suppressionOf } from '../reasons/suppressions.ts';
-import { canRecheck, recheckPollMs } from '../rechecks.ts';
+import type { Suppression } from '../reasons/reason.ts';
 import { formerSubjects } from '../routing/instance-subjects.ts';
 import { forRoutes, namedReceivers } from '../routing/named-receivers.ts';
 import {
   activeRecipient,
-  defaultDelayMs,
   type Recipient,
   selectsInstances,
   serviceRecipientsOf,
@@ -33,6 +29,9 @@ export interface Known extends Pick<Notified, 'progress' | 'flap'> {
   readonly problems: KnownProblems;
   readonly incidents: IncidentIndex;
 }
+
+/** The function of `reasons/list.ts`. The caller passes it in, because the reasons import this file. */
+type SuppressionOf = (pass: Pass, problem: Problem) => Suppression | null;
 
 export class Pass {
   readonly input: ReconcileInput;
@@ -58,9 +57,11 @@ export class Pass {
   readonly #combinedRecipients = new Map<Problem, readonly Recipient[]>();
   readonly #inherited = new Map<Problem, readonly Recipient[]>();
   readonly #suppressions = new Map<Problem, Suppression | null>();
-  readonly #dependencies: Inputs = { nodes: new Set(), nodeSettings: new Set(), services: new Set() };
+  readonly #suppressionOf: SuppressionOf;
+  readonly #read: Inputs = { nodes: new Set(), nodeSettings: new Set(), services: new Set() };
 
-  constructor(input: ReconcileInput, before: Known, budget = new StepBudget()) {
+  constructor(input: ReconcileInput, before: Known, suppressionOf: SuppressionOf, budget = new StepBudget()) {
+    this.#suppressionOf = suppressionOf;
     this.budget = budget;
     this.input = input;
     this.now = input.now;
@@ -212,88 +213,33 @@ export class Pass {
     return causes.flatMap((key) => this.newest(key) ?? []);
   }
 
+  /** Returns why no receiver is told of the problem now, or null. */
   suppression(problem: Problem): Suppression | null {
-    if (!this.#suppressions.has(problem))
-      this.#suppressions.set(problem, this.#ownSuppression(problem) ?? this.#suppressionOfCauses(problem));
+    if (!this.#suppressions.has(problem)) this.#suppressions.set(problem, this.#suppressionOf(this, problem));
     return this.#suppressions.get(problem)!;
   }
 
-  #ownSuppression(problem: Problem): Suppression | null {
-    if (
-      needsConfirmation(this.input.state, problem, this.now.clusterMs) &&
-      !this.input.isConfirmed?.(problem)
-    ) {
-      // An agent that finds the catalog up to date writes nothing, so look again in a second.
-      this.hasReached(this.now.clusterMs + 1_000);
-      return {
-        kind: 'unconfirmed',
-        reason: 'the servers have lost recent changes, and wait for a current result',
-      };
-    }
-    const read = this.#dependencies;
-    const found = suppressionOf(this.input.state, problem, this.now.wallMs, read);
-    // The silence of any parent can change the root.
-    if (read.nodes.size > 0) this.inputs.add(inputOf('silences', ''));
+  /** Notes the problem's node as an input, and for a site also its hosts. Maintenance and parents depend on these. */
+  noteNodeOf({ node, ended, paused }: Problem): void {
     // A failing check updates its problem when its `depends_on` changes, so the other checks of the node do
     // not matter.
-    const isFailing = problem.ended === null && problem.paused === '';
-    read[isFailing ? 'nodeSettings' : 'nodes'].add(problem.node);
-    for (const host of this.input.state.catalog.lookups.nodeSite.nodes(problem.node).keys())
-      read.nodeSettings.add(host);
-    // No input changes when the maintenance of a parent stops holding the problem back.
-    if (isFailing && found?.kind === 'parent')
-      this.hasReached(this.now.clusterMs + parentMaintenanceMsMax - lastedMs(problem));
+    this.inputs.add(inputOf(ended === null && paused === '' ? 'nodeSettings' : 'nodes', node));
+    for (const host of this.input.state.catalog.lookups.nodeSite.nodes(node).keys())
+      this.inputs.add(inputOf('nodeSettings', host));
+  }
+
+  /** Calls a function that collects the nodes and services that it reads, and notes these as inputs. */
+  noteInputs<Result>(readState: (read: Inputs) => Result): Result {
+    const read = this.#read;
+    const result = readState(read);
+    // The silence of any parent can change the root.
+    if (read.nodes.size > 0) this.inputs.add(inputOf('silences', ''));
     for (const kind of inputKinds) {
       if (read[kind].size === 0) continue;
       for (const name of read[kind]) if (name !== '') this.inputs.add(inputOf(kind, name));
       read[kind].clear();
     }
-    return found ?? this.#untilRechecked(problem);
-  }
-
-  /** Continues a suppression that has ended until the check has a new result, because the old one may be wrong. */
-  #untilRechecked(problem: Problem): Suppression | null {
-    const { state, isRechecked } = this.input;
-    const { suppressedBy, releasedClusterMs } = this.before.progress.get(problem.id) ?? {};
-    // Without a record, the problem began after the last pass, and its event says whether it was suppressed.
-    const kind = suppressedBy === undefined && problem.isMarked ? 'silence' : suppressedBy;
-    if (kind !== 'silence' && kind !== 'maintenance' && kind !== 'parent') return null;
-    // A stale check can become critical while it has time to recover, and then needs a new result too.
-    const isStale = kind === 'parent' && problem.ended === null && problem.status === 'stale';
-    const mayFail = isStale && (releasedClusterMs == null || !this.hasReached(releasedClusterMs));
-    if (isRechecked === undefined || !(mayFail || canRecheck(state, problem))) return null;
-    // `recordOf` stores the time of the release in the first pass. After a parent, that time is later, because
-    // what depends on the parent may need a while to recover.
-    if (releasedClusterMs == null || this.hasReached(releasedClusterMs)) {
-      if (releasedClusterMs != null && isRechecked(problem, releasedClusterMs)) return null;
-      this.hasReached(this.now.clusterMs + recheckPollMs);
-    }
-    return { kind, reason: 'rollcall waits for a new result', isRechecking: true };
-  }
-
-  /**
-   * Returns why the problem of a whole service is suppressed through its causes, or null. The service is
-   * suppressed if all check and node failures that keep it down are suppressed, for example by a silence. The
-   * start period of a new instance does not count as a suppression if an earlier instance already failed to
-   * start, because a crash loop would otherwise never be notified.
-   */
-  #suppressionOfCauses(problem: Problem): Suppression | null {
-    if (problem.causes.length === 0) return null;
-    this.inputs.add(inputOf('failedStarts', problem.serviceName));
-    const failedWallMs = earliest(
-      this.before.problems.failedStarts.get(problem.serviceName),
-      ({ sinceWallMs, failingMs }) =>
-        sinceWallMs >= problem.sinceWallMs - defaultDelayMs ? sinceWallMs + failingMs : never,
-    );
-    const all = this.causes(problem).map((cause) => {
-      const found = this.suppression(cause);
-      return found?.kind === 'start_period' && cause.sinceWallMs > failedWallMs ? null : found;
-    });
-    if (all.includes(null)) return null;
-    this.inputs.add(inputOf('services', problem.serviceName));
-    if (hidesOtherHosts(this.input.state, problem, this.causes(problem), this.now.wallMs)) return null;
-    // As for a check, a root that can be notified wins.
-    return all.find((each) => each?.parent?.isSilenced === false) ?? all[0] ?? null;
+    return result;
   }
 
   /**

@@ -26,10 +26,11 @@ import type { Incident, ToldAlert } from '../../../state/fsm/tables/notify.ts';
 import { never } from '../../now.ts';
 import type { Flap, ProblemRecord } from '../../records/problem-records.ts';
 import { hasExpired } from '../alerts/flapping.ts';
-import { type FoundAlerts, findPending, receiversOf, recordOf } from '../alerts/pending.ts';
+import { type FoundAlerts, findPending, receiversOf } from '../alerts/pending.ts';
 import { fire } from '../incidents/fire.ts';
 import { followUp, summaryOf, updatedAlert } from '../incidents/follow-up.ts';
 import { groupsToSend } from '../incidents/grouping.ts';
+import { suppressionOf } from '../reasons/list.ts';
 import { additionTo, alertUpdate, eventLogReceiver, standInOf } from '../subscribers/alert-events.ts';
 import { endWithoutProblem } from '../subscribers/event-content.ts';
 import { addProblemUpdates } from '../subscribers/problem-events.ts';
@@ -45,6 +46,7 @@ import {
 } from './known-problems.ts';
 import { Pass } from './pass.ts';
 import { PendingQueue } from './pending-queue.ts';
+import { recordOf } from './problem-record.ts';
 import { costOfKey, costPerStep, recordCost, StepBudget, type Steps } from './steps.ts';
 import type { Notified, ReceiverInput, Reconciled, ReconcileInput, RecordUpdates } from './types.ts';
 
@@ -202,7 +204,7 @@ export class Reconciler {
       progress: this.#records,
       flap: this.#flap,
     };
-    const pass = new Pass(input, known, new StepBudget(costMax));
+    const pass = new Pass(input, known, suppressionOf, new StepBudget(costMax));
     this.#findChangedKeys(input, changes, this.isInPass ? this.#lateKeys : this.#keys);
     const keys = this.#takeKeys(input, costMax);
     const isLastCall = this.#keys.size === 0;

@@ -2,7 +2,9 @@
  * Applies the notification routes to a problem, to find out which receivers are notified and after which
  * delay.
  */
+
 import type { RouteConfig, Severity } from '../../../../proto/schema/notify/settings.ts';
+import { never } from '../../now.ts';
 import { isActive } from './route-hours.ts';
 import { matches, type Subject } from './route-match.ts';
 
@@ -98,35 +100,49 @@ export function differentlyRouted(routes: readonly RouteConfig[], instances: Ite
   return [...first.values()];
 }
 
-/**
- * Returns the routes in `recipients` by which the receiver is notified at `wallMs` (Unix milliseconds). These
- * are the first route within its `hours` that names the receiver directly, and every route within its `hours`
- * that escalates to the receiver. Each instance of a service has its own first route, so that one instance
- * cannot delay the notification by matching an earlier, slower route.
- */
+/** Returns the routes by which the receiver is notified at `wallMs` (Unix milliseconds). */
 export function activeRecipients(
   recipients: readonly Recipient[],
   receiver: string,
   wallMs: number,
 ): Recipient[] {
-  const active = recipients.filter(
-    (recipient) => recipient.receiver === receiver && isActive(recipient.route.hours, wallMs),
-  );
+  return recipientsWhile(recipients, receiver, ({ hours }) => isActive(hours, wallMs));
+}
+
+/**
+ * Returns the routes by which the receiver is notified while the routes of `isWithinHours` are within their hours.
+ * These are the first such route that names the receiver directly, and every one that escalates to the receiver.
+ * Each instance of a service has its own first route, so that one instance cannot delay the notification by
+ * matching an earlier, slower route.
+ */
+export function recipientsWhile(
+  recipients: readonly Recipient[],
+  receiver: string,
+  isWithinHours: (route: RouteConfig) => boolean,
+): Recipient[] {
+  const active = recipients.filter((each) => each.receiver === receiver && isWithinHours(each.route));
   const directOf = ({ instance }: Recipient) =>
     active.find((each) => each.escalatesAfterMs === 0 && each.instance === instance);
   return active.filter((recipient) => recipient === directOf(recipient) || recipient.escalatesAfterMs > 0);
 }
 
-/**
- * Returns the route that notifies the receiver soonest, among the routes that are active at `wallMs`. Returns
- * undefined if no route is active.
- */
+/** Returns the route that notifies the receiver soonest at `wallMs`, or undefined if no route is within its hours. */
 export function activeRecipient(
   recipients: readonly Recipient[],
   receiver: string,
   wallMs: number,
 ): Recipient | undefined {
-  return activeRecipients(recipients, receiver, wallMs).sort((a, b) => waitMsOf(a) - waitMsOf(b))[0];
+  return soonestOf(activeRecipients(recipients, receiver, wallMs));
+}
+
+export function soonestOf(active: readonly Recipient[]): Recipient | undefined {
+  return [...active].sort((a, b) => waitMsOf(a) - waitMsOf(b))[0];
+}
+
+/** Returns the interval of reminders for a receiver with these `activeRecipients`; `never` if it gets none. */
+export function reminderMsOf(active: readonly Recipient[]): number {
+  const direct = active.find(({ escalatesAfterMs }) => escalatesAfterMs === 0);
+  return Math.min(direct?.route.repeatMs ?? never, soonestOf(active)?.route.repeatMs ?? never);
 }
 
 /** Returns how long a problem must last before this recipient is notified. */

@@ -10,7 +10,7 @@ import { cutOffWith } from '../../../state/fsm/causes/graph.ts';
 import { problemSubjectOf } from '../../../state/fsm/problems/subject.ts';
 import { namedOf, plannedOf } from '../../../state/fsm/silences/planned-suppression.ts';
 import { siteOf, siteOrMetaOf, withSite } from '../../../state/fsm/site-members.ts';
-import { decisiveCauses } from '../alerts/pending.ts';
+import { decisiveCauses } from '../reasons/service-causes.ts';
 import type { Pass } from '../reconcile/pass.ts';
 import { instanceSubjects, instancesLostWith } from '../routing/instance-subjects.ts';
 

@@ -12,8 +12,8 @@ import { canGrow, type SubscriberUpdate } from '../../../state/fsm/tables/subscr
 import type { NotificationKind } from '../../notification.ts';
 import { downMsOf } from '../../word/message-text.ts';
 import { plainTitle } from '../../word/render.ts';
-import { notifiedCause } from '../alerts/pending.ts';
 import { contentOf, endKindOf, newNotificationOf } from '../incidents/content.ts';
+import { notifiedCause } from '../reasons/service-causes.ts';
 import type { Pass } from '../reconcile/pass.ts';
 import { affectedBy } from './affected.ts';
 import { endOf, endWithoutProblem, subscriberUpdateOf } from './event-content.ts';

@@ -13,7 +13,7 @@ import { withoutMiddle } from '../../../../proto/text/shorten.ts';
 import type { SubscriberUpdate } from '../../../state/fsm/tables/subscriber-updates.ts';
 import { mayStateDurations } from '../../../state/fsm/unconfirmed-stop.ts';
 import { spansLoss } from '../lost-history.ts';
-import type { Suppression } from '../reasons/suppressions.ts';
+import type { Suppression } from '../reasons/reason.ts';
 import type { Pass } from '../reconcile/pass.ts';
 
 /** Announces that the problem has the severity `To`. */

@@ -7,12 +7,12 @@
  */
 
 import { stoppingMs } from '../../../../proto/schema/constants.ts';
-import { lastedMs } from '../../../../proto/schema/problem-json.ts';
 import type { Problem } from '../../../../proto/schema/rpc/problems.ts';
 import type { ProblemRecord } from '../../records/problem-records.ts';
-import { isUnseenAs, parentWaitMs } from '../alerts/pending.ts';
 import { isBeforeLoss } from '../lost-history.ts';
+import { verdictLeftMs } from '../reasons/delays.ts';
 import type { Pass } from '../reconcile/pass.ts';
+import { isUnseenAs } from '../reconcile/problem-record.ts';
 import type { RecordUpdates } from '../reconcile/types.ts';
 import { endOf, subscriberUpdateOf, suppressedText } from './event-content.ts';
 
@@ -40,7 +40,7 @@ export function addProblemUpdates(
     if (
       suppressed === '' &&
       ended === null &&
-      !pass.hasReached(pass.now.clusterMs + parentWaitMs(pass, problem) - lastedMs(problem))
+      !pass.hasReached(pass.now.clusterMs + verdictLeftMs(pass, problem))
     )
       return record;
   }

@@ -26,7 +26,6 @@ interface Options extends HttpOptions {
 export const alertmanager: MakeReceiver<'alertmanager'> = (config, ports) => ({
   refreshMs,
   refreshResolvedMs,
-  ungrouped: true,
   async send(notification, signal) {
     const options = { config, ports, signal };
     const results = await Promise.all(config.urls.map((url) => sendToPeer(notification, url, options)));

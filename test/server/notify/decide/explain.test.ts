@@ -1,9 +1,12 @@
 import { expect, test } from 'vitest';
 import { runAtOnce } from '../../../../proto/runtime/slices/scheduler.ts';
-import { notifyConfigOf } from '../../../../proto/schema/notify/settings.ts';
-import { explain, notificationsOf } from '../../../../server/notify/decide/explain.ts';
+import { type NotifySettings, notifyConfigOf } from '../../../../proto/schema/notify/settings.ts';
+import { explain } from '../../../../server/notify/decide/explain.ts';
+import { notificationsOf } from '../../../../server/notify/decide/withheld.ts';
+import { traitsOf } from '../../../../server/notify/deliver/receiver-traits.ts';
 import { listProblems } from '../../../../server/state/fsm/problems/list.ts';
 import { acknowledge, silenceNodes } from '../commands.ts';
+import { webhook } from '../receivers.ts';
 import { type Route, Scenario, settingsOf } from '../scenario.ts';
 
 const route: Route = {
@@ -68,4 +71,58 @@ test('explain takes the failing check of a host that was shut down', () => {
     { Receiver: 'boss' },
   ]);
   expect(() => explain(fsm.state, config, { ...disk, check: 'other' }, wallMs)).toThrow('the node is down');
+});
+
+/** Returns the rows of explain for a critical `disk`, and the same facts about what the leader then sends. */
+function explainedAndSent(settings: NotifySettings, traits: Scenario['traits'] = {}) {
+  const run = new Scenario();
+  run.traits = traits;
+  run.restart(settings);
+  const { wallMs } = run.fsm;
+  const { Receivers } = explain(run.fsm.fsm.state, notifyConfigOf(settings), disk, wallMs);
+  run.disk('critical', 1_000);
+  return {
+    explained: Receivers.filter(({ Severity }) => Severity === 'critical').map(
+      ({ Receiver, AfterMs, Active }) => `${Receiver} ${AfterMs / 1_000}${Active ? '' : ' at other hours'}`,
+    ),
+    sent: run.sent.map(({ receiver, createdWallMs }) => `${receiver} ${(createdWallMs - wallMs) / 1_000}`),
+  };
+}
+
+test('explain shows that `default: true` notifies a receiver before its escalation', () => {
+  const receivers = ['ops', 'boss'].map((name) => ({ ...webhook(name), default: true }));
+  const both = ['ops 3', 'boss 3'];
+  expect(explainedAndSent({ receivers, routes: [route] })).toEqual({ explained: both, sent: both });
+});
+
+test('explain shows an escalation that comes sooner than the first route of its receiver', () => {
+  const both = ['ops 3', 'boss 903'];
+  expect(explainedAndSent(settingsOf({ receiver: 'boss', delay: '1h' }, route))).toEqual({
+    explained: both,
+    sent: both,
+  });
+});
+
+test('explain marks the routes that apply at other hours, with or without `hours` of their own', () => {
+  // It is 03:12.
+  const routes = [
+    { receiver: 'ops', hours: '09:00-17:00' },
+    { receiver: 'ops', hours: '00:00-06:00', delay: '10m' },
+    { receiver: 'ops', delay: '1m' },
+    { receiver: 'ops', delay: '2m' },
+  ];
+  expect(explainedAndSent(settingsOf(...routes))).toEqual({
+    explained: ['ops 3 at other hours', 'ops 600', 'ops 60 at other hours'],
+    sent: ['ops 600'],
+  });
+});
+
+test.each([
+  ['webhook', 'ops 33'],
+  ['alertmanager', 'ops 3'],
+] as const)('explain adds the `group_wait` only if the leader groups for a %s', (type, expected) => {
+  const routes = [{ receiver: 'ops', group: 'check', group_wait: '30s' }];
+  const settings = { receivers: [{ ...webhook('ops'), type }], routes } as NotifySettings;
+  const { ungrouped } = traitsOf(notifyConfigOf(settings).receivers[0]!);
+  expect(explainedAndSent(settings, { ungrouped })).toEqual({ explained: [expected], sent: [expected] });
 });

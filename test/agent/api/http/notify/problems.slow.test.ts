@@ -9,7 +9,7 @@ import { runAtOnce } from '../../../../../proto/runtime/slices/scheduler.ts';
 import { stoppingMs } from '../../../../../proto/schema/constants.ts';
 import { problemJson } from '../../../../../proto/schema/problem-json.ts';
 import type { StatusPage } from '../../../../../proto/schema/status-page.ts';
-import { notificationsOf } from '../../../../../server/notify/decide/explain.ts';
+import { notificationsOf } from '../../../../../server/notify/decide/withheld.ts';
 import { until } from '../../../../e2e/agents.ts';
 import { JudgedCluster } from '../../../../server/notify/decide/subscribers/harness.ts';
 import { ProblemsHarness } from '../../../../server/state/fsm/problems/harness.ts';

@@ -1,7 +1,8 @@
 /** What notifications claim about durations, causes and severities. */
+
 import { expect, test } from 'vitest';
 import { runAtOnce } from '../../../../../proto/runtime/slices/scheduler.ts';
-import { notificationsOf } from '../../../../../server/notify/decide/explain.ts';
+import { notificationsOf } from '../../../../../server/notify/decide/withheld.ts';
 import { listProblems } from '../../../../../server/state/fsm/problems/list.ts';
 import { setCheck } from '../../commands.ts';
 import { type Route, Scenario } from '../../scenario.ts';

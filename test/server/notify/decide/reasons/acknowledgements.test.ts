@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { RpcPeer } from '../../../../../proto/rpc/rpc.ts';
-import { acknowledgedBy } from '../../../../../server/notify/decide/reasons/suppressions.ts';
+import { acknowledgedBy } from '../../../../../server/notify/decide/alerts/acknowledgement.ts';
 import { ackUrl, isSigned } from '../../../../../server/notify/word/ack-links.ts';
 import { acknowledgementsMax } from '../../../../../server/state/fsm/problems/acknowledgements.ts';
 import { listProblems } from '../../../../../server/state/fsm/problems/list.ts';

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { OwnCheck } from '../../../../../proto/schema/catalog.ts';
 import { type Dependency, withLabels } from '../../../../../proto/schema/check-labels.ts';
-import { suppressedBy } from '../../../../../server/notify/decide/reasons/suppressions.ts';
+import { explain } from '../../../../../server/notify/decide/explain.ts';
 import { checkOf, FsmHarness, identityOf, put, serviceOf } from '../../../fsm-harness.ts';
 
 const any = { node: '', service: '', check: '', tag: '', labels: {} };
@@ -21,10 +21,8 @@ class Fleet extends FsmHarness {
     this.journal(node, [{ kind: 'service.put', revision: this.#next(node), observedAtWallMs: 0, service }]);
   }
 
-  why(node: string, check = '', service = ''): string | null {
-    const alert = { node, check, service, name: check, labels: {}, offset: 1 };
-    const found = suppressedBy(this.fsm.state, alert, this.wallMs);
-    return found === null ? null : `${found.kind}: ${found.reason}`;
+  why(node: string, check = ''): string | null {
+    return explain(this.fsm.state, null, { node, check }, this.wallMs).Suppressed || null;
   }
 
   /** `db:tcp` belongs to the service `db`. */
@@ -41,6 +39,7 @@ class Fleet extends FsmHarness {
 
 test('a silence applies to the failures that match, and to the node itself', () => {
   const fleet = new Fleet();
+  for (const node of ['db-1', 'web-1']) fleet.check(node, 'disk', 'passing');
   const silence = { id: 'a', by: 'ann', reason: 'new disks', startWallMs: null, durationMs: 60_000 };
   fleet.commit({
     kind: 'silence.put',
@@ -57,12 +56,14 @@ test('a silence applies to the failures that match, and to the node itself', () 
 test('maintenance mode of a node or service suppresses their failures', () => {
   const fleet = new Fleet();
   const maintenance = { status: 'critical', type: 'maintenance', notes: 'new kernel' } as const;
-  fleet.journal('web-1', [put(1, checkOf('_service_maintenance:web', { ...maintenance, serviceId: 'web' }))]);
-  expect([fleet.why('web-1', 'http', 'web'), fleet.why('web-1', 'disk')]).toEqual([
+  fleet.service('web-1', 'web');
+  for (const id of ['web:http', 'disk']) fleet.check('web-1', id, 'passing');
+  fleet.journal('web-1', [put(4, checkOf('_service_maintenance:web', { ...maintenance, serviceId: 'web' }))]);
+  expect([fleet.why('web-1', 'web:http'), fleet.why('web-1', 'disk')]).toEqual([
     'maintenance: new kernel',
     null,
   ]);
-  fleet.journal('web-1', [put(2, checkOf('_node_maintenance', maintenance))]);
+  fleet.journal('web-1', [put(5, checkOf('_node_maintenance', maintenance))]);
   expect(fleet.why('web-1', 'disk')).toBe('maintenance: new kernel');
 });
 
@@ -155,6 +156,7 @@ test('the metadata depends_on of a node applies to the node and its checks', () 
   for (const node of ['router-1', 'router-2']) fleet.alive(node);
   const identity = { ...identityOf('web-1'), meta: { depends_on: 'router-1, router-2' } };
   fleet.commit({ kind: 'node.alive', v: 1, identity, incarnation: 1 });
+  fleet.commit({ kind: 'journal', v: 1, identity, journalId: 'web-1', records: [put(1, checkOf('http'))] });
   expect(fleet.why('web-1')).toBeNull();
   fleet.failed('router-2');
   const expected = 'parent: router-2 is down';

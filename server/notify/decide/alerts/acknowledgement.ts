@@ -1,0 +1,61 @@
+/** Decides whether an acknowledgement still applies to a problem. */
+
+import type { Problem } from '../../../../proto/schema/rpc/problems.ts';
+import { ackKey, releasedOffset } from '../../../state/fsm/problems/acknowledgements.ts';
+import type { State } from '../../../state/fsm/state.ts';
+import type { Incident, ToldAlert } from '../../../state/fsm/tables/notify.ts';
+
+/**
+ * Returns the name of the person who acknowledged the problem, either directly or through an incident that
+ * contains it. Returns null if nobody has. An acknowledgement ends when the severity changes. It also ends when
+ * the check or node recovers and fails again, unless it is flapping or the end of its warning was not told
+ * yet, when a warning is told with a further finding, when somebody releases the problem, and when history is
+ * lost.
+ */
+export function acknowledgedBy(
+  { acknowledgements, lostHistory }: Readonly<State>,
+  problem: Problem,
+  entries: ReadonlyArray<{ readonly incident: Pick<Incident, 'id'>; readonly told: ToldAlert }>,
+  isLasting: (told: ToldAlert) => boolean,
+): string | null {
+  if (acknowledgements.size === 0) return null;
+  const flapping = entries.filter(
+    ({ told }) =>
+      told.flapping !== 'no' &&
+      told.isAcknowledged &&
+      // Acknowledging a flapping check covers its further short failures, but not a later failure that
+      // persists.
+      !isLasting(told) &&
+      (told.severity === 'critical' || problem.severity === 'warning'),
+  );
+  const warnings = entries.filter(({ told }) => told.warning && problem.severity === 'warning');
+  const { improvedOffset = 0 } = problem;
+  // An acknowledgement from before the end of an outage may have been about that outage.
+  const lasting = warnings.filter(
+    ({ told }) =>
+      told.warning!.endsAfterMs > 0 && (told.isAcknowledged || told.notifiedOffset >= improvedOffset),
+  );
+  const fromOffset = Math.min(
+    Math.max(problem.severityOffset, improvedOffset),
+    ...[...flapping, ...lasting].map(({ told }) => told.notifiedOffset + 1),
+  );
+  const endedOffset = Math.max(
+    lostHistory.offset,
+    releasedOffset({ acknowledgements }, problem.key),
+    ...warnings.map(({ told }) => (told.warning!.addedClusterMs === null ? 0 : told.notifiedOffset)),
+  );
+  const by = (key: string, afterOffset = 0) => {
+    const found = acknowledgements.get(key);
+    return found !== undefined &&
+      found.offset >= fromOffset &&
+      found.offset > Math.max(afterOffset, endedOffset)
+      ? found.by
+      : null;
+  };
+  const names = [
+    by(problem.id),
+    by(ackKey({ incident: '', node: problem.node, check: problem.check })),
+    ...entries.map(({ incident, told }) => by(incident.id, told.notifiedOffset)),
+  ];
+  return names.find((name) => name !== null) ?? null;
+}

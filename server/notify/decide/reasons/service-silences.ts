@@ -1,0 +1,102 @@
+/** Decides whether the silences and maintenance of instances, hosts or sites cover a whole service. */
+
+import type { Problem } from '../../../../proto/schema/rpc/problems.ts';
+import type { Inputs } from '../../../state/fsm/problems/change-feed.ts';
+import { runningPlan } from '../../../state/fsm/silences/maintenance.ts';
+import { isSilencedByHost, namedOf, plannedOf } from '../../../state/fsm/silences/planned-suppression.ts';
+import { siteOf } from '../../../state/fsm/site-members.ts';
+import type { State } from '../../../state/fsm/state.ts';
+import { instanceSubjects } from '../routing/instance-subjects.ts';
+import type { Suppression } from './reason.ts';
+
+/**
+ * A whole service is silenced only if all its failed instances are. Otherwise one instance could silence it
+ * with a tag or label.
+ */
+export function silenceOfService(
+  state: Readonly<State>,
+  problem: Problem,
+  nowWallMs: number,
+  inputs?: Inputs,
+): Suppression | null {
+  const silence = plannedOf(state, namedOf(problem), nowWallMs);
+  if (silence === null)
+    return problem.causes.length === 0 && problem.ended === null
+      ? (silenceOfSites(state, problem, nowWallMs, inputs) ?? planOfHosts(state, problem, inputs))
+      : null;
+  // A silence that needs no tag or label covers all instances, so thousands of them need not be read.
+  const byName = { ...namedOf(problem), tags: [], labels: {}, datacenter: '' };
+  if (plannedOf(state, byName, nowWallMs) !== null) return silence;
+  inputs?.services.add(problem.serviceName);
+  for (const instance of instanceSubjects(state, problem, ['down']))
+    if (plannedOf(state, namedOf(instance), nowWallMs) === null) return null;
+  return silence;
+}
+
+/**
+ * A service has no causes while its instances are shut down or wait for their first results, as when a shop
+ * closes or opens. It is then silenced if the sites of all these instances are.
+ */
+function silenceOfSites(
+  state: Readonly<State>,
+  problem: Problem,
+  nowWallMs: number,
+  inputs?: Inputs,
+): Suppression | null {
+  if (state.catalog.lookups.nodeSite.counts().length === 0) return null;
+  inputs?.services.add(problem.serviceName);
+  let found: Suppression | null = null;
+  const stopped = [...state.absentNodes].flatMap(([node, { instances }]) =>
+    instances
+      .filter(({ subject }) => subject.serviceName === problem.serviceName)
+      .map(({ subject }) => ({ ...subject, site: siteOf(state, node) })),
+  );
+  for (const instance of [...instanceSubjects(state, problem, ['down']), ...stopped]) {
+    found = instance.site ? plannedOf(state, namedOf(instance), nowWallMs) : null;
+    if (found === null) break;
+  }
+  return found;
+}
+
+/** Like `silenceOfSites`, if the hosts of all lacking instances are in planned maintenance. */
+function planOfHosts(state: Readonly<State>, problem: Problem, inputs?: Inputs): Suppression | null {
+  const { catalog, absentNodes, removedInstances, maintenanceLimits } = state;
+  const { serviceName } = problem;
+  inputs?.services.add(serviceName);
+  // A host joins with only `serfHealth`. Its services follow, and the problem lists them a moment later.
+  const isReturning = (node: string) => {
+    const row = catalog.node(node);
+    if (!runningPlan(state, node) || row?.state !== 'alive' || row.external) return false;
+    if (catalog.servicesOf(node).length === 0) return catalog.sizeOf(node).rows <= 1;
+    return (
+      !problem.nodes?.includes(node) && catalog.servicesOf(node).some(({ name }) => name === serviceName)
+    );
+  };
+  const hosts = [
+    ...Array.from(catalog.discovery.of(serviceName)?.down ?? [], ({ row }) => row.node),
+    ...[...absentNodes].flatMap(([node, { services }]) => (services.includes(serviceName) ? node : [])),
+    ...(removedInstances.get(serviceName)?.hosts ?? []).map(({ node }) => node),
+    ...[...maintenanceLimits.keys()].filter(isReturning),
+  ];
+  if (hosts.length === 0 || !hosts.every((node) => runningPlan(state, node))) return null;
+  for (const node of hosts) inputs?.nodes.add(node);
+  return { kind: 'maintenance', reason: runningPlan(state, hosts[0]!)?.reason ?? '' };
+}
+
+/**
+ * Whether the silence of a host would hide failed instances on other hosts, if the service were suppressed
+ * together with its `causes`. A problem lists only its first causes, so one host with many failing checks can
+ * fill that list.
+ */
+export function hidesOtherHosts(
+  state: Readonly<State>,
+  { serviceName }: Problem,
+  causes: readonly Problem[],
+  nowWallMs: number,
+): boolean {
+  if (!causes.some((cause) => isSilencedByHost(state, namedOf(cause), nowWallMs))) return false;
+  const listed = new Set(causes.map(({ node }) => node));
+  for (const { row } of state.catalog.discovery.of(serviceName)?.down ?? [])
+    if (!listed.has(row.node)) return true;
+  return false;
+}

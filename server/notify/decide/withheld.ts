@@ -1,0 +1,183 @@
+/** Says for the lists of problems, as on the web page, who was told of a problem and why the others were not. */
+
+import { groupBy } from '../../../proto/runtime/group-by.ts';
+import { forEachSliced } from '../../../proto/runtime/slices/lists.ts';
+import type { Work } from '../../../proto/runtime/slices/scheduler.ts';
+import type { NotifyConfig } from '../../../proto/schema/notify/settings.ts';
+import type { Problem, ProblemNotifications } from '../../../proto/schema/rpc/problems.ts';
+import { durationText } from '../../../proto/text/duration.ts';
+import { isCausedBy } from '../../state/fsm/causes/held-back.ts';
+import type { State } from '../../state/fsm/state.ts';
+import { recordsOf } from '../../state/fsm/tables/notify.ts';
+import type { Now } from '../now.ts';
+import { never } from '../now.ts';
+import type { FailedNotification, QueuedNotification } from '../records/records.ts';
+import { listedTitle } from '../word/node-facts.ts';
+import { hasFurtherFinding } from './alerts/warnings.ts';
+import { forecastOf, previewInput } from './preview.ts';
+import { suppressionOf } from './reasons/list.ts';
+import { groupingFactsOf, noAlerts } from './reconcile/alert-summary.ts';
+import { IncidentIndex } from './reconcile/incident-index.ts';
+import { KnownProblems } from './reconcile/known-problems.ts';
+import { Pass } from './reconcile/pass.ts';
+import { recordOf } from './reconcile/problem-record.ts';
+import { notifiedOf } from './reconcile/types.ts';
+import type { Recipient } from './routing/routing.ts';
+import { activeRecipient } from './routing/routing.ts';
+import { eventLogReceiver } from './subscribers/alert-events.ts';
+import { counts } from './subscribers/problem-events.ts';
+
+/**
+ * Returns a function that tells, for any of the open `problems`, which receivers were notified, or why the
+ * notification was held back. A receiver counts as notified once it has accepted the notification.
+ */
+export function* notificationsOf(
+  state: Readonly<State>,
+  problems: readonly Problem[],
+  config: NotifyConfig | null,
+  now: Now,
+  namesParents = false,
+): Work<(problem: Problem) => ProblemNotifications> {
+  const { incident, progress, flap } = notifiedOf(state.notify);
+  const copies = [...progress.values()].flatMap(({ ended }) => ended ?? []);
+  const failed = recordsOf<FailedNotification>(state.notify, 'failed').map(({ notice }) => notice);
+  const undelivered = new Set(
+    [...recordsOf<QueuedNotification>(state.notify, 'notice'), ...failed]
+      .filter(({ kind }) => ['firing', 'flapping', 'outage', 'summary'].includes(kind))
+      .flatMap(({ receiver, incident, number, alerts }) => [
+        ...(number === 1 ? [`${receiver} ${incident}`] : []),
+        ...alerts.map(({ offset }) => `${receiver} ${offset}`),
+      ]),
+  );
+  // The first pause comes after all records were read, so that no undelivered notification counts as
+  // delivered.
+  yield;
+  const known = new KnownProblems();
+  yield* forEachSliced([...copies, ...problems], (each) => each.kind === 'server' || known.set(each));
+  const incidents = new IncidentIndex();
+  for (const each of incident.values()) {
+    const { entries, summaries } = incidents.put(each, true, () => {});
+    for (const { position, told } of entries)
+      summaries.set(position, { ...noAlerts, ...groupingFactsOf(told) });
+    yield;
+  }
+  const before = { problems: known, incidents, progress, flap };
+  const pass = new Pass(previewInput(state, config, now), before, suppressionOf);
+  return (problem) => {
+    const notified = new Set<string>();
+    const waiting = new Set<string>();
+    for (const {
+      incident: { receiver, id },
+      told,
+    } of pass.alertsOf(problem)) {
+      // A receiver that knows of a warning has not been told of an outage, or of a further finding.
+      const isUntold =
+        (told.severity === 'warning' && problem.severity === 'critical') ||
+        hasFurtherFinding(progress.get(problem.id)?.warning, told);
+      if (receiver === eventLogReceiver || isUntold) continue;
+      const isWaiting =
+        undelivered.has(`${receiver} ${id}`) || undelivered.has(`${receiver} ${told.alert.offset}`);
+      (isWaiting ? waiting : notified).add(receiver);
+    }
+    const warning = problem.kind === 'server' ? state.serverWarnings.get(problem.offset) : undefined;
+    for (const { name, sent } of warning?.receivers ?? []) (sent > 0 ? notified : waiting).add(name);
+    // A receiver that was removed from the rules will get nothing.
+    for (const name of waiting)
+      if (!config?.receivers.some((each) => each.name === name)) waiting.delete(name);
+    const withheld = withheldOf(pass, problem, notified, waiting, namesParents);
+    return {
+      ...listedTitle(state.catalog, problem),
+      notified: [...notified].sort(),
+      withheld,
+      acknowledgedBy: pass.acknowledgedBy(problem) ?? '',
+      isExpected: isExpected(pass, problem),
+    };
+  };
+}
+
+/**
+ * Applies the rules of the `problem.*` events anew, so that lists are right even if the task that writes
+ * these events is stuck.
+ */
+function isExpected(pass: Pass, problem: Problem): boolean {
+  const suppressedBy = recordOf(pass, problem)?.suppressedBy;
+  if (isPlanned(suppressedBy) || isCausedBySilencedRoot(pass, problem)) return true;
+  return !pass.input.state.announced.has(`problem ${problem.id}`) && !counts(pass, problem);
+}
+
+function isPlanned(suppressedBy: string | null | undefined): boolean {
+  return suppressedBy === 'silence' || suppressedBy === 'maintenance';
+}
+
+/** Lists show such a problem as a part of its root. */
+function isCausedBySilencedRoot(pass: Pass, problem: Problem): boolean {
+  if (problem.kind !== 'service') {
+    const root = pass.suppression(problem)?.parent;
+    return root?.isSilenced === true && isCausedBy(pass.input.state, problem, root);
+  }
+  // A service can also have failed instances elsewhere, which nobody has planned.
+  if (pass.suppression(problem) === null) return false;
+  const unplanned = pass.causes(problem).filter((cause) => !isPlanned(pass.suppression(cause)?.kind));
+  return unplanned.length > 0 && unplanned.every((cause) => isCausedBySilencedRoot(pass, cause));
+}
+
+function withheldOf(
+  pass: Pass,
+  problem: Problem,
+  notified: ReadonlySet<string>,
+  waiting: ReadonlySet<string>,
+  namesParents: boolean,
+): ProblemNotifications['withheld'] {
+  const suppression = pass.suppression(problem);
+  if (suppression?.kind === 'parent') {
+    // The notification is held back because a parent (the node, or something that the check depends on) is
+    // down. Name the parent only if `namesParents` is set, because the API client's ACL token may not permit
+    // reading the parent.
+    return {
+      reason: 'parent',
+      text: namesParents
+        ? `held back while ${suppression.reason}`
+        : 'its node or something that it depends on is down or in maintenance',
+    };
+  }
+  if (suppression !== null)
+    return { reason: suppression.kind, text: `${suppression.kind.replace('_', ' ')}: ${suppression.reason}` };
+  if (waiting.size > 0)
+    return { reason: 'delivery', text: `not yet delivered to ${[...waiting].join(', ')}` };
+  if (pass.input.config.routes.length === 0)
+    return { reason: 'no_route', text: 'no receivers are configured' };
+  if (problem.kind === 'server') return null;
+  const recipients = pass.recipients(problem);
+  const untold = recipients.filter(
+    (each) =>
+      !notified.has(each.receiver) && activeRecipient(recipients, each.receiver, pass.now.wallMs) === each,
+  );
+  if (untold.length === 0 && notified.size > 0) return null;
+  const all = (untold.length > 0 ? untold : [undefined]).map((each) => waitOfReceiver(pass, problem, each));
+  // Leave out a receiver that hears of the cause instead, while other receivers wait for this problem.
+  const shown = all.some(({ reason }) => reason === 'delay')
+    ? all.filter(({ reason }) => reason === 'delay')
+    : all;
+  const texts = [...groupBy(shown, ({ why }) => why('')).values()].map((same) =>
+    same[0]!.why(same.map(({ who }) => who).join(', ')),
+  );
+  return { reason: shown[0]!.reason, text: texts.join('; ') };
+}
+
+/** The reasons that the API names in `Withheld.Reason`. It calls the other waits `delay`. */
+const namedWaits: ReadonlySet<string> = new Set(['no_route', 'acknowledged', 'cause']);
+
+function waitOfReceiver(pass: Pass, problem: Problem, recipient: Recipient | undefined) {
+  const { name, why, untilClusterMs, leftMs } = forecastOf(pass, problem, recipient);
+  const reason = namedWaits.has(name) ? name : 'delay';
+  const receiver = recipient?.receiver ?? '';
+  if (untilClusterMs === never) return { reason, why, who: receiver };
+  if (untilClusterMs > pass.now.clusterMs)
+    return { reason, why, who: `${receiver} in ${durationText(leftMs)}` };
+  // The alert is due. Only the leader knows for which other alerts it waits.
+  return {
+    reason,
+    why: (who: string) => `delay: ${who}`,
+    who: `${receiver} with the next message of its group`,
+  };
+}
