@@ -5,7 +5,7 @@
 
 import type { Severity } from '../../../../proto/schema/notify/settings.ts';
 import type { Problem } from '../../../../proto/schema/rpc/problems.ts';
-import type { Incident, ToldAlert } from '../../../state/fsm/tables/notify.ts';
+import type { ToldAlert } from '../../../state/fsm/tables/notify.ts';
 import { never } from '../../now.ts';
 import type { PendingRecord } from '../../records/problem-records.ts';
 import { isBeforeLoss } from '../lost-history.ts';
@@ -15,6 +15,7 @@ import type { Pass } from '../reconcile/pass.ts';
 import { isUnseenAs } from '../reconcile/problem-record.ts';
 import type { ReceiverInput } from '../reconcile/types.ts';
 import { defaultDelayMs, groupOf, type Recipient } from '../routing/routing.ts';
+import { continuesWithNextProblem, isOpen } from './states.ts';
 import { hasFurtherFinding, notePeriod } from './warnings.ts';
 
 /** An open incident of the receiver, and the current state of the failure in that incident. */
@@ -145,16 +146,8 @@ export function isNew(pending: Pick<PendingAlert, 'severity' | 'known'>): boolea
  * and is about to be resolved.
  */
 function isEnding(problem: Problem, known: KnownAlert | undefined): boolean {
-  if (known === undefined || known.told.current !== null) return false;
+  if (known === undefined || isOpen(known.told)) return false;
   return !continuesWithNextProblem(known.incident, known.told) && known.told.problem !== problem.id;
-}
-
-/**
- * Whether a check or node that fails again before its recovery was told continues as the same member. That is
- * so in a group, while it is flapping, and while the end of its warning waits.
- */
-export function continuesWithNextProblem({ kind }: Pick<Incident, 'kind'>, told: ToldAlert): boolean {
-  return kind !== 'single' || told.flapping !== 'no' || (told.warning?.endsAfterMs ?? 0) > 0;
 }
 
 /**

@@ -149,12 +149,3 @@ export function toldWarning(
     addedClusterMs: isFurther ? pass.now.clusterMs : (known?.warning?.addedClusterMs ?? null),
   };
 }
-
-/**
- * Returns for how many milliseconds the end of a member's warning waits. Many outages end through a short
- * warning, so a warning that remains of an outage waits no longer than it has lasted.
- */
-export function endWaitMs({ warning, alert, key, changedClusterMs }: ToldAlert): number {
-  if (warning === undefined || alert.status !== 'passing' || key === '') return 0;
-  return Math.min(warning.endsAfterMs, changedClusterMs - (warning.improvedClusterMs ?? -never));
-}

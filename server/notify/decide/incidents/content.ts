@@ -8,15 +8,7 @@ import type { Problem, ProblemSubject } from '../../../../proto/schema/rpc/probl
 import { isCausedBy } from '../../../state/fsm/causes/held-back.ts';
 import type { Incident, ToldAlert } from '../../../state/fsm/tables/notify.ts';
 import { mayStateDurations } from '../../../state/fsm/unconfirmed-stop.ts';
-import {
-  alertsPerHost,
-  hostOfAlert,
-  hostOfProblem,
-  namedAlertsMax,
-  orderedAlerts,
-  sharedLabels,
-  shortOutput,
-} from '../../alert-list.ts';
+import { alertsPerHost, hostOfAlert, namedAlertsMax, orderedAlerts, shortOutput } from '../../alert-list.ts';
 import { type Alert, alertsMax, type NotificationKind } from '../../notification.ts';
 import type { NewNotification, QueuedNotification } from '../../records/records.ts';
 import {
@@ -29,7 +21,7 @@ import {
   releaseLines,
 } from '../../word/context-text.ts';
 import { downMsOf, isAboutNode } from '../../word/message-text.ts';
-import { toldWarning } from '../alerts/warnings.ts';
+import { changedWallMsOf } from '../alerts/details.ts';
 import { confirmedAlerts, spansLoss } from '../lost-history.ts';
 import { cutOffSubjects, problemsHeldBy } from '../reconcile/inherited-recipients.ts';
 import type { Pass } from '../reconcile/pass.ts';
@@ -41,56 +33,6 @@ type Content = Pick<
   QueuedNotification,
   'kind' | 'severity' | 'alerts' | 'total' | 'note' | 'context' | 'open'
 >;
-
-export function alertOf(problem: Problem, kind: Incident['kind']): Alert {
-  const {
-    node,
-    service,
-    serviceName,
-    check,
-    checkName: name,
-    status,
-    sinceWallMs,
-    offset,
-    datacenter,
-  } = problem;
-  const labels = { ...(kind === 'single' ? problem.labels : sharedLabels(problem.labels)), datacenter };
-  const output = shortOutput(problem.output, kind);
-  return {
-    node,
-    service,
-    serviceName,
-    check,
-    name,
-    status,
-    output,
-    sinceWallMs,
-    resolvedWallMs: null,
-    healthyMs: problem.healthyMs ?? 0,
-    labels,
-    offset,
-    ...(node === '' && { host: hostOfProblem(problem) }),
-  };
-}
-
-/** Whether the receiver was told of an outage that has since become a warning. */
-export function hasImproved({ severity, current }: Pick<ToldAlert, 'severity' | 'current'>): boolean {
-  return severity === 'critical' && current === 'warning';
-}
-
-/**
- * Remembers that a notification has shown this failure with its current severity. An outage that was shown as
- * a warning has ended for the receiver, with its acknowledgement, and the member now stands for the warning.
- */
-export function asListed(pass: Pass, receiver: string, told: ToldAlert): ToldAlert {
-  if (!hasImproved(told)) return told;
-  const problem = pass.problem(told.problem)!;
-  const warning = { ...toldWarning(pass, problem, receiver), improvedClusterMs: told.changedClusterMs };
-  const listed = { ...told, severity: 'warning', flapping: 'no', warning } as const;
-  // A problem that improved before the upgrade to 1.4 keeps its acknowledgement until it ends.
-  if (problem.improvedOffset === undefined) return listed;
-  return { ...listed, isAcknowledged: false, notifiedOffset: problem.improvedOffset };
-}
 
 /**
  * Chooses the alerts that a notification lists. The title is built from these alerts only, and must also be
@@ -177,11 +119,6 @@ function withCurrentWarning(pass: Pass, told: ToldAlert, kind: Incident['kind'])
   const problem = told.current === 'warning' ? pass.problem(told.problem) : undefined;
   if (problem === undefined || pass.suppression(problem) !== null) return told;
   return { ...told, alert: { ...told.alert, output: shortOutput(problem.output, kind) } };
-}
-
-/** Returns when the member got its current severity, in Unix milliseconds. */
-export function changedWallMsOf({ now }: Pass, { changedClusterMs }: ToldAlert): number {
-  return now.wallMs - (now.clusterMs - changedClusterMs);
 }
 
 /** Builds the content of a `firing` or `outage` notification, including what is known about the cause. */

@@ -4,16 +4,15 @@ import { hash } from 'node:crypto';
 import { groupBy } from '../../../../proto/runtime/group-by.ts';
 import type { Incident, ToldAlert } from '../../../state/fsm/tables/notify.ts';
 import { alertBytes, alertBytesMax } from '../../alert-list.ts';
-import { alertStart } from '../alerts/alert-start.ts';
-import { lastingMs } from '../alerts/flapping.ts';
+import { newAlert } from '../alerts/new-alert.ts';
 import { isNew, type PendingAlert } from '../alerts/pending.ts';
-import { toldWarning } from '../alerts/warnings.ts';
+import { isOpen, nextAlert } from '../alerts/states.ts';
+import { updatedAlert } from '../alerts/update.ts';
 import type { Pass } from '../reconcile/pass.ts';
 import type { AlertGroup } from '../reconcile/pending-queue.ts';
 import type { ReceiverInput } from '../reconcile/types.ts';
 import { eventLogReceiver } from '../subscribers/alert-events.ts';
-import { alertOf, asListed, contentOf, failingContent, notify } from './content.ts';
-import { updatedAlert } from './follow-up.ts';
+import { contentOf, failingContent, notify } from './content.ts';
 import { incidentAlertsMax } from './grouping.ts';
 import { outageOf } from './outage-guard.ts';
 import { returnedLane } from './returned-nodes.ts';
@@ -31,7 +30,9 @@ export function fire(pass: Pass, receiver: ReceiverInput, group: AlertGroup): In
   const pending = rareFirst(group.pending).slice(0, incidentAlertsMax - before.length + knownCount);
   const added = fittingAlerts(pass, receiver, group, pending, before);
   const keys = new Set(added.map(({ key }) => key));
-  const kept = before.filter(({ key }) => !keys.has(key)).map((each) => asListed(pass, receiver.name, each));
+  const kept = before
+    .filter(({ key }) => !keys.has(key))
+    .map((each) => nextAlert(pass, receiver.name, each, { kind: 'listed' }));
   for (const { key } of kept) keys.add(key);
   const rest = restOfOutage(pass, receiver.name, group, keys).slice(
     0,
@@ -39,7 +40,7 @@ export function fire(pass: Pass, receiver: ReceiverInput, group: AlertGroup): In
   );
   const others = fittingAlerts(pass, receiver, group, rest, [...added, ...kept]);
   const alerts = [...added, ...kept, ...others];
-  const failing = alerts.filter(({ current }) => current !== null);
+  const failing = alerts.filter(isOpen);
   if (pending.length === 0 && failing.length < pass.input.config.outage.min) return [];
   const incident = {
     ...(group.incident ?? newIncident(pass, receiver.name, group, alerts[0]!)),
@@ -82,14 +83,14 @@ function fittingAlerts(
   present: readonly ToldAlert[],
 ): ToldAlert[] {
   if (group.kind === 'single' || pending.length === 0)
-    return pending.map((each) => toldAlertOf(pass, receiver, group, each));
+    return pending.map((each) => newAlert(pass, receiver, group, each));
   const byKey = new Map(present.map(({ key, alert }) => [key, alert]));
   let bytes = present.reduce((sum, told) => sum + alertBytes(told), 0);
   return pending.flatMap((each) => {
     const isFull = bytes >= alertBytesMax;
     const earlier = byKey.get(each.problem.key);
     if (isFull && earlier === undefined) return [];
-    const told = toldAlertOf(pass, receiver, group, each);
+    const told = newAlert(pass, receiver, group, each);
     if (!isFull) {
       bytes += alertBytes(told);
       return told;
@@ -109,55 +110,6 @@ function rareFirst(pending: readonly PendingAlert[]): PendingAlert[] {
   const byName = groupBy(pending, ({ problem }) => problem.checkName);
   const sorted = [...byName.values()].sort((a, b) => a.length - b.length).flat();
   return sorted.sort((a, b) => Number(a.severity === 'warning') - Number(b.severity === 'warning'));
-}
-
-function toldAlertOf(
-  pass: Pass,
-  receiver: ReceiverInput,
-  { kind }: AlertGroup,
-  pending: PendingAlert,
-): ToldAlert {
-  const { problem, severity, recipient } = pending;
-  const known = isNew(pending) ? undefined : pending.known!.told;
-  const record = pass.record(problem.id)!;
-  const due = record.due.map((each) =>
-    each.receiver === receiver.name ? { ...each, isNotified: true } : each,
-  );
-  pass.changedRecords.set(problem.id, { ...record, due });
-  const isFlapping =
-    known === undefined ? pass.countChange(receiver.name, problem.key, severity) : known.flapping !== 'no';
-  const warning = severity === 'warning' ? toldWarning(pass, problem, receiver.name, known) : undefined;
-  // A missing host has been off for `missing_after`, although its problem is new.
-  const mayFlap =
-    recipient.route.flapping &&
-    !warning?.endsAfterMs &&
-    receiver.refreshMs === null &&
-    kind !== 'combined' &&
-    problem.status !== 'missing';
-  // After a long `delay` or a silence, the failure has already lasted too long to be told as flapping.
-  const lastedMs = pass.unchangedMs(problem.id);
-  const phase = lastedMs >= lastingMs ? 'lasting' : 'yes';
-  const flapping = isFlapping && mayFlap ? phase : 'no';
-  const { earlierHealthyMs, ...start } = alertStart(pass, receiver.name, problem, severity, known);
-  const alert = {
-    ...alertOf(recipient.instance ? { ...problem, ...recipient.instance } : problem, kind),
-    ...start,
-  };
-  return {
-    key: problem.key,
-    problem: problem.id,
-    alert: severity === problem.severity ? alert : { ...alert, status: severity },
-    ...(earlierHealthyMs !== 0 && { earlierHealthyMs }),
-    severity,
-    current: severity,
-    changedClusterMs: pass.now.clusterMs - (flapping === 'lasting' ? lastedMs : 0),
-    notifiedClusterMs: pass.now.clusterMs,
-    notifiedOffset: pass.offset,
-    isAcknowledged: false,
-    flapping,
-    notifiesEnd: recipient.route.resolved,
-    ...(warning && { warning }),
-  };
 }
 
 /**

@@ -1,4 +1,4 @@
-import type { Incident, ToldAlert } from '../../../state/fsm/tables/notify.ts';
+import type { Incident, IncidentHead, ToldAlert } from '../../../state/fsm/tables/notify.ts';
 import { type AlertSummary, SummaryTree } from './alert-summary.ts';
 import { MultiMap } from './multi-map.ts';
 
@@ -34,7 +34,7 @@ export class IndexedIncident {
   /**
    * The incident without its members. Unlike `incident`, this never leads to a copy of the list of members.
    */
-  get head(): Omit<Incident, 'members'> {
+  get head(): IncidentHead {
     return this.#incident;
   }
 
@@ -60,7 +60,7 @@ export class IndexedAlert {
     this.position = position;
   }
 
-  get incident(): Omit<Incident, 'members'> {
+  get incident(): IncidentHead {
     return this.indexed.head;
   }
 }

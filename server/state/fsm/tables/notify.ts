@@ -131,6 +131,8 @@ export const incident = z.object({
   members: z.array(toldAlert).max(1_000_000).readonly(),
 });
 export type Incident = Readonly<z.infer<typeof incident>>;
+/** An incident without its alerts. */
+export type IncidentHead = Omit<Incident, 'members'>;
 
 /**
  * An incident in the command `notify.save`. A number stands for the member at that position in the stored

@@ -1,0 +1,104 @@
+/** Says for the state of one alert when its incident needs a follow-up. `follow-up.ts` sends these. */
+
+import { isRemoteHost } from '../../../../proto/schema/catalog.ts';
+import type { IncidentHead, ToldAlert } from '../../../state/fsm/tables/notify.ts';
+import { alertBytes } from '../../alert-list.ts';
+import { never } from '../../now.ts';
+import { lastingMs } from '../alerts/flapping.ts';
+import { isOpen, problemOf, stateOf, steadyMs } from '../alerts/states.ts';
+import { needsAttention } from '../alerts/update.ts';
+import type { AlertSummary } from '../reconcile/alert-summary.ts';
+import { groupingFactsOf, noAlerts } from '../reconcile/alert-summary.ts';
+import { inputOf } from '../reconcile/inputs.ts';
+import type { Pass } from '../reconcile/pass.ts';
+import { activeRecipients, reminderMsOf, soonestOf } from '../routing/routing.ts';
+
+/**
+ * The least time between a correction and the notification before it. Critical problems that share an incident and
+ * improve to warnings also wait this long for each other.
+ */
+export const correctionMs = 30_000;
+/** How long recoveries are collected for `partly_resolved` if no `group_interval` applies, as in a mass failure. */
+const combinedIntervalMs = 60_000;
+/** The recovery of a remote host waits this long for the host's journal, so that it can list ended failures. */
+const journalMs = 5_000;
+
+export function summaryOf(pass: Pass, incident: IncidentHead, told: ToldAlert): AlertSummary {
+  const summary = {
+    ...noAlerts,
+    ...groupingFactsOf(told),
+    addedClusterMs: told.notifiedClusterMs,
+    bytes: incident.kind === 'single' ? 0 : alertBytes(told),
+  };
+  if (!isOpen(told)) {
+    if (!mayTellEnd(pass, told)) return summary;
+    const endClusterMs = told.changedClusterMs + endWaitMs(told);
+    return {
+      ...summary,
+      recovered: 1,
+      firstRecoveryClusterMs: endClusterMs,
+      lastRecoveryClusterMs: endClusterMs,
+    };
+  }
+  const state = stateOf(told);
+  const problem = problemOf(pass, told);
+  const active = activeRecipients(pass.recipients(problem), incident.receiver, pass.now.wallMs);
+  const isUnattended = needsAttention(pass, told);
+  const mayBeAcknowledged = state === 'firing' || (state === 'flapping' && !told.isAcknowledged);
+  return {
+    ...summary,
+    recoveryIntervalMs:
+      (incident.kind === 'group' && soonestOf(active)?.route.groupIntervalMs) || combinedIntervalMs,
+    needsAttention: isUnattended,
+    hasNewAcknowledgement: mayBeAcknowledged && pass.acknowledgedBy(problem) !== null,
+    outdatedClusterMs: outdatedClusterMsOf(pass, incident, told),
+    repeatMs: isUnattended ? reminderMsOf(active) : never,
+  };
+}
+
+/** Whether nothing is left for which the end of a `recovered` or `replaced` alert waits. */
+function mayTellEnd(pass: Pass, told: ToldAlert): boolean {
+  const hasLasted = (waitMs: number) => waitMs === 0 || pass.hasReached(told.changedClusterMs + waitMs);
+  return (
+    hasLasted(endWaitMs(told)) &&
+    (!isRemoteReturn(pass, told.alert) || hasLasted(journalMs)) &&
+    (told.flapping === 'no' || isDeregistered(pass, told.alert) || hasLasted(steadyMs))
+  );
+}
+
+/**
+ * Returns for how many milliseconds the end of a warning waits, by default 15 minutes. Many critical problems end
+ * through a short warning, so such a warning waits no longer than it has lasted.
+ */
+export function endWaitMs(told: ToldAlert): number {
+  const { warning, alert, changedClusterMs } = told;
+  if (warning === undefined || alert.status !== 'passing' || stateOf(told) === 'replaced') return 0;
+  return Math.min(warning.endsAfterMs, changedClusterMs - (warning.improvedClusterMs ?? -never));
+}
+
+export function isRemoteReturn({ input }: Pass, { node, status }: ToldAlert['alert']): boolean {
+  return status === 'alive' && isRemoteHost(input.state.catalog.node(node));
+}
+
+/**
+ * The end of a flapping check does not wait if its instance was deregistered. Five minutes later, the message would
+ * seem to be about the instance that has replaced it.
+ */
+function isDeregistered({ input, inputs }: Pass, { node, service }: ToldAlert['alert']): boolean {
+  if (node !== '') inputs.add(inputOf('nodeSettings', node));
+  const { catalog } = input.state;
+  return (
+    service !== '' && catalog.node(node)?.state === 'alive' && catalog.service(node, service) === undefined
+  );
+}
+
+/** Returns from when on the last notification must be corrected; `never` if it is still true. */
+function outdatedClusterMsOf(pass: Pass, { receiver }: IncidentHead, told: ToldAlert): number {
+  const state = stateOf(told);
+  if (state === 'improved') return told.changedClusterMs + correctionMs;
+  if (state !== 'flapping') return never;
+  const problem = problemOf(pass, told);
+  const hasRoute = pass.recipients(problem).some((each) => each.receiver === receiver);
+  const isOutsideHours = hasRoute && pass.recipient(problem, receiver) === undefined;
+  return isOutsideHours || !needsAttention(pass, told) ? never : told.changedClusterMs + lastingMs;
+}
