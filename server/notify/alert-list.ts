@@ -56,7 +56,7 @@ export function sharedLabels(labels: Alert['labels']): Alert['labels'] {
 }
 
 /**
- * Returns how many bytes a member of an incident counts toward `alertBytesMax`: the texts that its host has
+ * Returns how many bytes an alert of an incident counts toward `alertBytesMax`: the texts that its host has
  * chosen, except the short output.
  */
 export function alertBytes({

@@ -65,8 +65,8 @@ export class Dispatcher {
   readonly #written = new WrittenAlerts();
   #decider: Decider | null = null;
   /**
-   * The `notify` map of the server's state from which `#decider` was loaded. Restoring a snapshot replaces that
-   * map with a new object, so `#loop` detects a restore by comparing the two.
+   * The `notify` map of the server's state from which `#decider` was loaded. Restoring a snapshot replaces
+   * that map with a new object, so `#loop` detects a restore by comparing the two.
    */
   #records: State['notify'] | null = null;
   /** The index at which `#decider` was loaded. The times in `#decider` lack the later steps of the clock. */
@@ -89,9 +89,7 @@ export class Dispatcher {
     setMaxListeners(0, this.#stopped.signal);
   }
 
-  /**
-   * The `Decider` that decides what to send. Null until the notification state has been loaded from Raft.
-   */
+  /** The `Decider` that decides what to send. Null until the notification state has been loaded from Raft. */
   get decider(): Decider | null {
     return this.#decider;
   }

@@ -111,8 +111,8 @@ export class NotifyTask {
           { stack },
         );
       clock.after(restartMs, () => {
-        // Restart only if this dispatcher is still the current one. `#dispatcher` is null once this server is no longer the
-        // leader.
+        // Restart only if this dispatcher is still the current one. `#dispatcher` is null once this server is
+        // no longer the leader.
         if (this.#dispatcher === dispatcher) this.#begin();
       });
     }

@@ -43,7 +43,10 @@ export interface Alert {
    * was lost.
    */
   readonly isDurationUncertain?: boolean | undefined;
-  /** In the notification that tells that a critical problem has become a warning: for how long it was critical. */
+  /**
+   * In the notification that tells that a critical problem has become a warning: for how long it was
+   * critical.
+   */
   readonly criticalMs?: number | undefined;
   /** For a whole service, the host under which it is listed and queued. See `hostOfProblem`. */
   readonly host?: string | undefined;
@@ -103,7 +106,10 @@ const phases: Readonly<Record<NotificationKind, Phase>> = {
   quorum_back: 'resolved',
 };
 
-/** Returns the state of the incident after such a notification, for receivers that track incidents, such as PagerDuty. */
+/**
+ * Returns the state of the incident after such a notification, for receivers that track incidents, such as
+ * PagerDuty.
+ */
 export function phaseOf(kind: NotificationKind): Phase {
   return phases[kind];
 }

@@ -258,7 +258,9 @@ export class NotifyRules implements NotifyPorts {
     };
   }
 
-  /** Makes a receiver that is not stored, with the limits of an applied one, or says why that is impossible. */
+  /**
+   * Makes a receiver that is not stored, with the limits of an applied one, or says why that is impossible.
+   */
   async makeUnsaved(config: ReceiverConfig): Promise<Receiver | { readonly reason: string }> {
     const admitted = await this.#admitInTime(config);
     if ('reason' in admitted) return admitted;

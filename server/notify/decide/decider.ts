@@ -5,9 +5,8 @@
  *
  *   problems ──▶ reconcile ──▶ queued ──▶ saved in Raft ──▶ sent ──▶ result saved in Raft
  *
- * A notification is saved before it is sent. If the next leader cannot
- * tell whether a notification was delivered, it can therefore send the same text again with the same idempotency
- * key.
+ * A notification is saved before it is sent. If the next leader cannot tell whether a notification was
+ * delivered, it can therefore send the same text again with the same idempotency key.
  */
 
 import type { ReceiverStatus } from '../../../proto/rpc/rpc.ts';
@@ -223,8 +222,8 @@ export class Decider {
       if (queued.receiver !== eventLogReceiver) this.deliveries.add(queued, now);
     for (const queued of refreshes)
       this.deliveries.outboxes.get(queued.receiver)!.refresh({ ...queued, sequence: 0 });
-    // The progress says what was notified. It must come after the notifications, in case only the first
-    // commands are saved.
+    // The records of the problems say what was notified. They must come after the notifications, in case only
+    // the first commands are saved.
     for (const each of updates.subscriberUpdates) changes.addUpdate(...each);
     for (const prefix of ['progress', 'flap'] as const) {
       for (const [key, value] of updates[prefix]) {

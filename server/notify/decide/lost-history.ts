@@ -24,8 +24,8 @@ export function isBeforeLoss({ lostHistory }: Readonly<State>, offset: number): 
 }
 
 /**
- * Returns the members of an incident that a notification may list as failing. A member from before the loss
- * may have recovered, so it is left out until it is told again. If all members are from before the loss, they
+ * Returns the alerts of an incident that a notification may list as failing. An alert from before the loss
+ * may have recovered, so it is left out until it is told again. If all alerts are from before the loss, they
  * are all that is known.
  */
 export function confirmedAlerts(state: Readonly<State>, alerts: readonly ToldAlert[]): readonly ToldAlert[] {

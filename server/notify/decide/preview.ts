@@ -1,4 +1,6 @@
-/** Applies the leader's rules without notifying anybody, so that people can be told what the leader will do. */
+/**
+ * Applies the leader's rules without notifying anybody, so that people can be told what the leader will do.
+ */
 import type { NotifyConfig } from '../../../proto/schema/notify/settings.ts';
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
 import type { State } from '../../state/fsm/state.ts';

@@ -1,6 +1,7 @@
 /**
- * Has the agents run a failing check again when a silence, maintenance or parent stops holding its problem back.
- * The last result can be a whole interval old, and must not page for something that has been repaired since.
+ * Has the agents run a failing check again when a silence, maintenance or parent stops holding its problem
+ * back. The last result can be a whole interval old, and must not page for something that has been repaired
+ * since.
  */
 import { isExpected } from '../../../proto/errors.ts';
 import type { Rpc } from '../../../proto/rpc/rpc.ts';
@@ -37,8 +38,8 @@ function runsOf({ catalog, targetAgents }: Readonly<State>, { node, check }: Pro
   // A check with `cron` must run only at its times.
   if (row.definition.Scheduled || row.type === 'ttl') return [];
   if (!host.external) return [{ agent: node, id: check }];
-  const holder = isSite(host) && catalog.check(node, row.definition.ItemOf ?? check)?.definition.AliasNode;
-  if (holder) return [{ agent: holder, id: check }];
+  const runner = isSite(host) && catalog.check(node, row.definition.ItemOf ?? check)?.definition.AliasNode;
+  if (runner) return [{ agent: runner, id: check }];
   return (targetAgents.get(node) ?? []).map((agent) => ({ agent, id: targetCheckId(node, check) }));
 }
 
@@ -75,9 +76,9 @@ export class Rechecks {
   }
 
   /**
-   * Whether a new result confirms the problem, or none has come within 15 s plus the timeout of the check. The
-   * first call for a release starts the runs. After a better result this stays false, because the agent's report
-   * is about to change the problem.
+   * Whether a new result confirms the problem, or none has come within 15 s plus the timeout of the check.
+   * The first call for a release starts the runs. After a better result this stays false, because the agent's
+   * report is about to change the problem.
    */
   isDone(problem: Problem, releasedClusterMs: number): boolean {
     const known = this.#rechecks.get(problem.id);

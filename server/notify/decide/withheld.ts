@@ -1,4 +1,6 @@
-/** Says for the lists of problems, as on the web page, who was told of a problem and why the others were not. */
+/**
+ * Says for the lists of problems, as on the web page, who was told of a problem and why the others were not.
+ */
 
 import { groupBy } from '../../../proto/runtime/group-by.ts';
 import { forEachSliced } from '../../../proto/runtime/slices/lists.ts';

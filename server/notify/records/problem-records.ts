@@ -7,8 +7,8 @@ import type { SubscriberUpdate } from '../../state/fsm/tables/subscriber-updates
 export type SuppressionKind = 'silence' | 'maintenance' | 'start_period' | 'parent' | 'unconfirmed';
 
 /**
- * The notification state of one problem. It is kept until the problem has ended and no notification about it
- * is outstanding.
+ * What the leader knows of one problem, stored as `progress/ID`. It is kept until the problem has ended and
+ * no notification about it is outstanding.
  */
 export interface ProblemRecord {
   /** Severity of the problem at the last pass; null if the problem had ended. */
@@ -25,6 +25,7 @@ export interface ProblemRecord {
    * `node router-1`; '' if there is none.
    */
   readonly parent: string;
+  /** The alerts that are due or told, one for each receiver. */
   readonly due: readonly PendingRecord[];
   /**
    * What the `problem.*` events last said, with the offset of the newest event when that was decided. Null
@@ -58,8 +59,8 @@ export interface ProblemRecord {
 }
 
 /**
- * Records when one receiver is to be notified of a failure. Once that time is reached, the failure is
- * notified even if it ends before the notification is created.
+ * When the alert for one receiver became due. From then on, the problem is told even if it ends before the
+ * notification is created.
  */
 export interface PendingRecord {
   readonly receiver: string;
@@ -92,7 +93,7 @@ export interface Flap {
   readonly flapping: boolean;
   /**
    * The recent periods of a warning that the receiver has not been told of, oldest first. Such a record has a
-   * name of its own, and no samples. See `reconcile/warnings.ts`.
+   * name of its own, and no samples. See `decide/alerts/warnings.ts`.
    */
   readonly periods?: readonly WarningPeriod[] | undefined;
 }

@@ -140,7 +140,7 @@ export const subscriberUpdate = z.object({
   Title: text.optional(),
 } satisfies ShapeOf<SubscriberUpdate>);
 
-const progress = z.object({
+const problemRecord = z.object({
   announced: z
     .object({ status, suppressed: text, serviceName: text, earlierMs: number, offset: number })
     .nullable(),
@@ -175,7 +175,7 @@ export const recordKey = text;
 
 /** The most frequent records come first, because the schemas are tried in this order. */
 const values = {
-  progress,
+  progress: problemRecord,
   flap,
   incident: writtenIncident,
   position,

@@ -1,13 +1,13 @@
 /**
  * Keeps the Raft entries of large incidents small. If 10 failures join an incident that has 1,000, the
- * command has the 10 new members, and only the positions of the others in the stored incident.
+ * command has the 10 new alerts, and only the positions of the others in the stored incident.
  */
 import type { Incident, RecordBatch, SavedRecords, ToldAlert } from '../../state/fsm/tables/notify.ts';
 
 type Records = RecordBatch['put'];
 
 export class WrittenAlerts {
-  /** For each incident in the state machine, the leader's own objects from which its members were written. */
+  /** For each incident in the state machine, the leader's own objects from which its alerts were written. */
   readonly #byStored = new WeakMap<object, readonly ToldAlert[]>();
 
   /** Call this once the state machine has applied `put`, and before the next command. */
@@ -20,7 +20,7 @@ export class WrittenAlerts {
   }
 
   /**
-   * Replaces each member that has not changed since it was written with its position in the stored incident.
+   * Replaces each alert that has not changed since it was written with its position in the stored incident.
    */
   withPositions(put: Records, stored: SavedRecords): Records {
     return put.map((record) => {

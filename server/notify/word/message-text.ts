@@ -17,7 +17,7 @@ type Headline = Pick<Content, 'kind' | 'alerts' | 'total' | 'note'> & Partial<Pi
 
 /** Maximum number of nodes or services that the title of a group names. */
 const titleNamesMax = 3;
-const memberOutputCharsMax = 100;
+const listedOutputCharsMax = 100;
 
 /** Returns the one-line headline, which begins with what has failed: `web-1: Disk is critical`. */
 export function summaryOf(content: Headline): string {
@@ -188,7 +188,7 @@ function plural(phrase: string): string {
 }
 
 /**
- * Says for how long ended alerts were failing: ` after 8 s`, or ` after up to 8 s` if the members of a group
+ * Says for how long ended alerts were failing: ` after 8 s`, or ` after up to 8 s` if the alerts of a group
  * may differ. Returns '' if an alert is still open or the time is not known.
  */
 function afterText(shown: readonly ShownAlert[], total: number): string {
@@ -277,12 +277,12 @@ function spanOf(alerts: readonly Alert[]): { startWallMs: number; endWallMs: num
 function outputLine(alert: Alert, clock: ReaderClock): string {
   const [first = '', ...others] = outputLines(alert, clock);
   const last = alert.check === cronCheckId ? others.at(-1)?.trim() : undefined;
-  if (last === undefined) return withoutEnd(first, memberOutputCharsMax);
-  return `${beginningOf(first, memberOutputCharsMax)} … ${endOf(last, memberOutputCharsMax)}`;
+  if (last === undefined) return withoutEnd(first, listedOutputCharsMax);
+  return `${beginningOf(first, listedOutputCharsMax)} … ${endOf(last, listedOutputCharsMax)}`;
 }
 
 /** Lists the first alerts of a group, one per line, followed by the number of alerts that were left out. */
-export function memberLines({ alerts, total, timezone }: Content, atWallMs: number): string {
+export function alertLines({ alerts, total, timezone }: Content, atWallMs: number): string {
   const lines = alerts.slice(0, namedAlertsMax).map((alert) => {
     const isInTitle = alert.nodeKind !== 'job' && alertTitle(alert).cause !== '';
     const output = isInTitle ? '' : outputLine(alert, { atWallMs, timezone });

@@ -5,7 +5,7 @@ import { labelPrefix, type NotificationPlaceholder } from '../../../proto/schema
 import { fillPlaceholders } from '../../../proto/text/placeholders.ts';
 import { outputLines } from './alert-output.ts';
 import { withLocalTimes } from './local-time.ts';
-import { type Content, durationOf, memberLines, summaryOf, timeOf } from './message-text.ts';
+import { alertLines, type Content, durationOf, summaryOf, timeOf } from './message-text.ts';
 
 export type { Content } from './message-text.ts';
 
@@ -25,12 +25,12 @@ export function renderText(content: Content, templates: Templates, atWallMs: num
   const value = (name: NotificationPlaceholder) => render(`\${${name}}`, content, atWallMs);
   // A locked phone shows only the first lines, so the cause comes first, unless the title has it.
   const [cause, ...details] = value('output').split('\n');
-  const [time, context, members] = [value('time'), value('context'), value('members')];
+  const [time, context, list] = [value('time'), value('context'), value('members')];
   const isContextFirst = cause === '' && content.kind !== 'partly_resolved';
   const isInTitle = renderTitle(content, templates, atWallMs).includes(`: ${cause}`);
   const parts = isContextFirst
-    ? [context, members, time]
-    : [isInTitle ? '' : cause, members, time, context, details.join('\n')];
+    ? [context, list, time]
+    : [isInTitle ? '' : cause, list, time, context, details.join('\n')];
   return parts.filter((part) => part !== '').join('\n');
 }
 
@@ -56,7 +56,7 @@ const values: Readonly<Record<NotificationPlaceholder, (content: Content, atWall
       ? outputLines(alert, { atWallMs, timezone }).join('\n')
       : '',
   members: (content, atWallMs) =>
-    content.total > 1 && content.kind !== 'quorum_back' ? memberLines(content, atWallMs) : '',
+    content.total > 1 && content.kind !== 'quorum_back' ? alertLines(content, atWallMs) : '',
   total: ({ total }) => `${total}`,
   kind: ({ kind }) => kind,
   severity: ({ severity }) => severity,

@@ -7,10 +7,10 @@ import type { Incident, ToldAlert } from '../../../state/fsm/tables/notify.ts';
 
 /**
  * Returns the name of the person who acknowledged the problem, either directly or through an incident that
- * contains it. Returns null if nobody has. An acknowledgement ends when the severity changes. It also ends when
- * the check or node recovers and fails again, unless it is flapping or the end of its warning was not told
- * yet, when a warning is told with a further finding, when somebody releases the problem, and when history is
- * lost.
+ * contains it. Returns null if nobody has. An acknowledgement ends when the severity changes. It also ends
+ * when the check or node recovers and fails again, unless it is flapping or the end of its warning was not
+ * told yet, when a warning is told with a further finding, when somebody releases the problem, and when
+ * history is lost.
  */
 export function acknowledgedBy(
   { acknowledgements, lostHistory }: Readonly<State>,
@@ -30,7 +30,7 @@ export function acknowledgedBy(
   );
   const warnings = entries.filter(({ told }) => told.warning && problem.severity === 'warning');
   const { improvedOffset = 0 } = problem;
-  // An acknowledgement from before the end of an outage may have been about that outage.
+  // An acknowledgement from before the problem improved may have been about its critical time.
   const lasting = warnings.filter(
     ({ told }) =>
       told.warning!.endsAfterMs > 0 && (told.isAcknowledged || told.notifiedOffset >= improvedOffset),

@@ -27,8 +27,8 @@ export function currentDetails(
   const staysWarning = isHidden && severity === 'warning' && current === 'critical';
   const status = staysWarning ? 'warning' : (problem?.ended?.status ?? problem?.status ?? '');
   const { endWallMs, healthyMs, earlierHealthyMs } = timesOf(pass, told, problem, isNowOver);
-  // A host that returns may report that it went away earlier than the servers had noticed. That moves the start of
-  // its problem, or makes the healthy time negative if the host has failed more than once.
+  // A host that returns may report that it went away earlier than the servers had noticed. That moves the
+  // start of its problem, or makes the healthy time negative if the host has failed more than once.
   const unnoticedMs = Math.max(0, -healthyMs);
   const reportedWallMs = status === 'alive' && earlierHealthyMs >= 0 ? problem!.sinceWallMs : never;
   return {
@@ -47,16 +47,16 @@ export function currentDetails(
 }
 
 /**
- * Returns when the failure ended, if it has, and for how many milliseconds the check or node was healthy since the
- * alert began. `earlierHealthyMs` is the part of that time that `problem` does not count itself.
+ * Returns when the failure ended, if it has, and for how many milliseconds the check or node was healthy
+ * since the alert began. `earlierHealthyMs` is the part of that time that `problem` does not count itself.
  */
 function timesOf(pass: Pass, told: ToldAlert, problem: Problem | undefined, isNowOver: boolean) {
   const { healthyMs = 0, resolvedWallMs } = told.alert;
   const { earlierHealthyMs = 0 } = told;
   if (problem === undefined) return { endWallMs: pass.now.wallMs, healthyMs, earlierHealthyMs };
   const ownMs = problem.healthyMs ?? 0;
-  // The times of a problem include its warnings. If a disk was critical for 5 minutes and then a warning for a day,
-  // the critical failure must still be told as one of 5 minutes. So the day counts as healthy.
+  // The times of a problem include its warnings. If a disk was critical for 5 minutes and then a warning for
+  // a day, the critical failure must still be told as one of 5 minutes. So the day counts as healthy.
   const hadWarning = problem.severity === 'warning' || problem.failingMs > problem.criticalMs;
   if (hadWarning && told.severity === 'critical' && isOver(told)) {
     const totalMs = healthyMs + (isNowOver ? 0 : pass.now.clusterMs - told.changedClusterMs);
@@ -84,7 +84,7 @@ function currentOutput({ ended, output, status }: Problem): string {
   return output === '' || status === 'missing' ? '' : `Before: ${output}`;
 }
 
-/** Returns when the member got its current severity, in Unix milliseconds. */
+/** Returns when the alert got its current severity, in Unix milliseconds. */
 export function changedWallMsOf({ now }: Pass, { changedClusterMs }: ToldAlert): number {
   return now.wallMs - (now.clusterMs - changedClusterMs);
 }

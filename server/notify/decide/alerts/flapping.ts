@@ -1,10 +1,11 @@
 /**
  * Detects checks and nodes that fail and recover too often: the third failure within about 15 minutes counts
- * as flapping. A status changes only after `failures_before_critical` results, so short failures do not count.
+ * as flapping. A status changes only after `failures_before_critical` results, so short failures do not
+ * count.
  */
 import type { Flap } from '../../records/problem-records.ts';
 
-/** Returns the name of a record. Warnings are counted apart, so that they make no outage flap. */
+/** Returns the name of a record. Warnings are counted apart, so that they make no critical problem flap. */
 export function flapName(receiver: string, key: string, subject: 'critical' | 'warning' | 'periods'): string {
   return subject === 'critical' ? `${receiver}/${key}` : `${receiver}/${subject} ${key}`;
 }

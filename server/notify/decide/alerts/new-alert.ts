@@ -1,4 +1,6 @@
-/** Turns a pending alert into one that the receiver is told of. See `states.ts` for what happens to it then. */
+/**
+ * Turns a pending alert into one that the receiver is told of. See `states.ts` for what happens to it then.
+ */
 
 import type { Severity } from '../../../../proto/schema/notify/settings.ts';
 import { severitySinceWallMs } from '../../../../proto/schema/problem-json.ts';
@@ -13,7 +15,9 @@ import type { PendingAlert } from './pending.ts';
 import { isNew } from './pending.ts';
 import { toldWarning, untoldOf } from './warnings.ts';
 
-/** Returns the alert with which a pending alert is told, and notes in the problem's record that it was told. */
+/**
+ * Returns the alert with which a pending alert is told, and notes in the problem's record that it was told.
+ */
 export function newAlert(
   pass: Pass,
   receiver: ReceiverInput,
@@ -30,8 +34,8 @@ export function newAlert(
   const isFlapping =
     known === undefined ? pass.countChange(receiver.name, problem.key, severity) : known.flapping !== 'no';
   const warning = severity === 'warning' ? toldWarning(pass, problem, receiver.name, known) : undefined;
-  // Nothing flaps whose end waits anyway, that Alertmanager tracks itself, that is a part of a mass failure, or that
-  // is a missing host, which has been off for `missing_after`.
+  // Nothing flaps whose end waits anyway, that Alertmanager tracks itself, that is a part of a mass failure,
+  // or that is a missing host, which has been off for `missing_after`.
   const mayFlap =
     recipient.route.flapping &&
     !warning?.endsAfterMs &&
@@ -96,12 +100,13 @@ export function alertOf(problem: Problem, kind: Incident['kind']): Alert {
 }
 
 /**
- * Returns from when the duration in the notification counts. `known` is the receiver's open alert about the same
- * check or node.
+ * Returns from when the duration in the notification counts. `known` is the receiver's open alert about the
+ * same check or node.
  *
- * - Failures that are less than a minute apart are one problem. But if the receiver has heard of the recovery in
- *   between, the alert is about the new failure alone.
- * - A critical problem counts from when it became critical, because a disk can be a warning for weeks before that.
+ * - Failures that are less than a minute apart are one problem. But if the receiver has heard of the recovery
+ *   in between, the alert is about the new failure alone.
+ * - A critical problem counts from when it became critical, because a disk can be a warning for weeks before
+ *   that.
  * - A warning that has come and gone counts from its first period.
  */
 function alertStart(

@@ -1,6 +1,6 @@
 /**
- * Finds the problems that a receiver must be notified of now: problems that have lasted for the route's delay
- * and that the receiver has not been told about yet. The code calls such a problem "due".
+ * Finds the pending alerts: the problems that a receiver has not been told of, and for which no reason of
+ * `reasons/list.ts` is left. Such an alert is due, and waits only for others to share its notification.
  */
 
 import type { Severity } from '../../../../proto/schema/notify/settings.ts';
@@ -18,12 +18,12 @@ import { defaultDelayMs, groupOf, type Recipient } from '../routing/routing.ts';
 import { continuesWithNextProblem, isOpen } from './states.ts';
 import { hasFurtherFinding, notePeriod } from './warnings.ts';
 
-/** An open incident of the receiver, and the current state of the failure in that incident. */
+/** An alert that the receiver was told of, with its open incident. */
 export interface KnownAlert extends Pick<IndexedAlert, 'incident' | 'told'> {
   readonly indexed: IndexedIncident;
 }
 
-/** A failure that the receiver must now be told about. */
+/** A problem that the receiver must now be told of. */
 export interface PendingAlert {
   readonly problem: Problem;
   /**
@@ -32,23 +32,20 @@ export interface PendingAlert {
    */
   readonly severity: Severity;
   readonly recipient: Recipient;
-  /** Cluster time at which the notification became due. */
+  /** Cluster time at which the alert became due. */
   readonly atClusterMs: number;
   /**
    * Set if the receiver was told about this problem before, but must be notified again because the warning
-   * has become critical or has a further finding, or its acknowledgement has ended. Holds the existing incident and the problem's entry
-   * in that incident.
+   * has become critical or has a further finding, or its acknowledgement has ended.
    */
   readonly known?: KnownAlert | undefined;
-  /**
-   * The lane of the incident in which the failure will be notified, unless it is combined with many others.
-   */
+  /** The lane of the incident that the alert will join, unless it becomes a part of a mass failure. */
   readonly lane: string;
 }
 
 /**
- * The time at which the notification of a problem became due, or will within 3 s, even if the problem is
- * already notified. `mass-failure.ts` counts these times. A node that is alive again has none.
+ * The time at which an alert became due, or will within 3 s, even if it has been told since.
+ * `mass-failure.ts` counts these times. A node that is alive again has none.
  */
 export type DueTime = Pick<PendingAlert, 'problem' | 'severity' | 'atClusterMs'>;
 
@@ -59,8 +56,8 @@ export interface FoundAlerts {
 }
 
 /**
- * Returns the receivers that a route selects for these problems of one key, or that know of the key already,
- * by name.
+ * Returns the sorted names of the receivers that a route selects for these problems of one check or node, or
+ * that have one of the `alerts` about it.
  */
 export function receiversOf(
   pass: Pass,
@@ -81,9 +78,8 @@ function severitiesOf({ severity, criticalSinceWallMs }: Problem): Severity[] {
 }
 
 /**
- * Finds the failure of one node, check or service that the receiver must be told about now. `problems` are
- * its problems that have a `ProblemRecord`, oldest first, and `all` are the receiver's open incidents that contain
- * it.
+ * Finds the receiver's pending alert about one node, check or service. `problems` are its problems that have
+ * a `ProblemRecord`, oldest first, and `all` are the receiver's told alerts about it.
  */
 export function findPending(
   pass: Pass,
@@ -115,7 +111,9 @@ export function findPending(
   return { pending, times };
 }
 
-/** Chooses among a receiver's alerts about one check or node, such as its own and its part of a mass failure. */
+/**
+ * Chooses among a receiver's alerts about one check or node, such as its own and its part of a mass failure.
+ */
 export function mostSevere(all: readonly KnownAlert[]): KnownAlert | undefined {
   return all.find(({ told }) => told.severity === 'critical') ?? all[0];
 }
@@ -135,7 +133,10 @@ export function isWorse({ severity, known }: Pick<PendingAlert, 'severity' | 'kn
   return severity === 'critical' && known?.told.severity === 'warning';
 }
 
-/** Whether the receiver has not been told of this failure. An outage is new even if a warning was told. */
+/**
+ * Whether the receiver has not been told of this failure. A critical problem is new even if it was told as a
+ * warning.
+ */
 export function isNew(pending: Pick<PendingAlert, 'severity' | 'known'>): boolean {
   return pending.known === undefined || isWorse(pending);
 }
@@ -177,7 +178,8 @@ function dueOf(
     if (!isCurrent && !isWaiting && !isMissed) continue;
     if (knows(pass, problem, severity, known))
       return { receiver, severity, severityOffset, atClusterMs: same?.atClusterMs ?? -1, isNotified: true };
-    // What held an outage back until it improved to a warning keeps it untold, as after a recovery.
+    // A problem that was critical only while it was suppressed or acknowledged is not told as critical
+    // afterwards.
     const wasHeld = record?.suppressedBy || (record?.severity === severity && record.isAcknowledged);
     if (severity !== problem.severity && wasHeld) continue;
     const recipient = pass.recipient(problem, receiver, severity);
@@ -190,14 +192,16 @@ function dueOf(
   return null;
 }
 
+/** Whether `known` has told the receiver all that a new alert with this severity would. */
 function knows(pass: Pass, problem: Problem, severity: Severity, known: KnownAlert | undefined): boolean {
   if (known === undefined || isEnding(problem, known)) return false;
   const { told } = known;
   // After a loss of history the receiver is told again, as soon as the check has a result.
   if (problem.ended === null && isBeforeLoss(pass.input.state, told.notifiedOffset))
     return problem.paused !== '';
-  // The message about the end of an outage tells of the warning that remains.
+  // A warning that has become critical is new. A critical problem that has improved gets a follow-up instead.
   if (told.severity !== severity) return severity === 'warning';
+  // The receiver believes that somebody is working on the problem, which is no longer so.
   if (told.isAcknowledged && problem.ended === null && pass.acknowledgedBy(problem) === null) return false;
   return !hasFurtherFinding(pass.record(problem.id)?.warning, told);
 }

@@ -1,6 +1,7 @@
 /**
- * The states of an alert that a receiver has been told of, and the function that changes them. Before its first
- * notification, an alert is pending (see `pending.ts`). `new-alert.ts` then creates it as `firing` or `flapping`.
+ * The states of an alert that a receiver has been told of, and the function that changes them. Before its
+ * first notification, an alert is pending (see `pending.ts`). `new-alert.ts` then creates it as `firing` or
+ * `flapping`.
  *
  * | state | what has happened | what the receiver is told next |
  * | --- | --- | --- |
@@ -61,7 +62,8 @@ export function nextAlert(pass: Pass, receiver: string, told: ToldAlert, change:
   switch (change.kind) {
     case 'problem changed': {
       const next = { ...told, ...change.details, current: change.current };
-      // A check or host that was removed or retired cannot flap any more, and a missing host has been off for long.
+      // A check or host that was removed or retired cannot flap any more, and a missing host has been off for
+      // long.
       const isGone =
         next.alert.status === '' || next.alert.status === 'left' || told.alert.status === 'missing';
       if (isGone || clusterMs - told.changedClusterMs >= steadyMs) next.flapping = 'no';
@@ -70,8 +72,9 @@ export function nextAlert(pass: Pass, receiver: string, told: ToldAlert, change:
       return { ...next, changedClusterMs: clusterMs };
     }
     case 'moved':
-      // A chat would show the end of the warning in green, right after the critical message. So only programs get
-      // that end. Without its key, this alert does not keep the next warning of the check from being told.
+      // A chat would show the end of the warning in green, right after the critical message. So only programs
+      // get that end. Without its key, this alert does not keep the next warning of the check from being
+      // told.
       return { ...told, key: '', problem: '', notifiesEnd: told.notifiesEnd && !change.isForPeople };
     case 'must page again': {
       const alert = { ...told.alert, resolvedWallMs: wallMs };
@@ -82,8 +85,8 @@ export function nextAlert(pass: Pass, receiver: string, told: ToldAlert, change:
       const problem = problemOf(pass, told);
       const warning = { ...toldWarning(pass, problem, receiver), improvedClusterMs: told.changedClusterMs };
       const next = { ...told, severity: 'warning', flapping: 'no', warning } as const;
-      // The acknowledgement was about the critical problem. If that improved before the upgrade to 1.4, the offset
-      // is unknown, and the acknowledgement lasts until the problem ends.
+      // The acknowledgement was about the critical problem. If that improved before the upgrade to 1.4, the
+      // offset is unknown, and the acknowledgement lasts until the problem ends.
       if (problem.improvedOffset === undefined) return next;
       return { ...next, isAcknowledged: false, notifiedOffset: problem.improvedOffset };
     }
@@ -99,7 +102,9 @@ export function isOpen({ current }: ToldAlert): boolean {
   return current !== null;
 }
 
-/** Whether the failure that the receiver was told of has ended. A critical failure also ends with a warning. */
+/**
+ * Whether the failure that the receiver was told of has ended. A critical failure also ends with a warning.
+ */
 export function isOver({ severity, current }: Pick<ToldAlert, 'severity' | 'current'>): boolean {
   return current === null || (severity === 'critical' && current === 'warning');
 }

@@ -1,4 +1,7 @@
-/** Compares an alert that a receiver was told of with its problem, and reports what has changed to `nextAlert`. */
+/**
+ * Compares an alert that a receiver was told of with its problem, and reports what has changed to
+ * `nextAlert`.
+ */
 
 import type { Severity } from '../../../../proto/schema/notify/settings.ts';
 import type { Problem } from '../../../../proto/schema/rpc/problems.ts';
@@ -42,8 +45,8 @@ export function needsAttention(pass: Pass, told: ToldAlert): boolean {
 }
 
 /**
- * Which problem is the alert about now? That is its own problem, or a later one of the same check or node if the
- * alert continues with that. Returns undefined if the servers have deleted the problem.
+ * Which problem is the alert about now? That is its own problem, or a later one of the same check or node if
+ * the alert continues with that. Returns undefined if the servers have deleted the problem.
  */
 function followedProblem(pass: Pass, incident: IncidentHead, told: ToldAlert): Problem | undefined {
   const own = pass.problem(told.problem);
@@ -67,7 +70,8 @@ function currentSeverity(
   // For example, a receiver that gets only critical problems takes a warning for a recovery.
   if (!pass.recipients(problem).some(({ receiver }) => receiver === incident.receiver)) return null;
   if (severity === 'critical' || told.flapping === 'no') return severity;
-  // A check that flaps between critical and a warning is told as a warning only when it has been one for 5 minutes.
+  // A check that flaps between critical and a warning is told as a warning only when it has been one for 5
+  // minutes.
   return told.current !== 'critical' && pass.hasReached(told.changedClusterMs + steadyMs) ? severity : null;
 }
 

@@ -20,7 +20,7 @@ import type { Pass } from '../reconcile/pass.ts';
 import { type Recipient, waitMsOf } from '../routing/routing.ts';
 import { flapName } from './flapping.ts';
 
-/** A period of a warning counts for this many times the wait of its route. */
+/** A period counts for this many times the wait of its route: for an hour, if the route waits 15 minutes. */
 const waitsPerWindow = 4;
 const endsAfterMsMax = 15 * 60_000;
 const furtherFindingPauseMs = 3_600_000;
@@ -59,8 +59,8 @@ export function warningOf(pass: Pass, problem: Problem, isAcknowledged: boolean)
 }
 
 /**
- * Whether the warning has a finding beyond those that the receiver was told of. If the receiver has no
- * `member`, the findings that somebody has acknowledged count as told.
+ * Whether the warning has a finding beyond those that the receiver was told of. If it was `told` nothing, the
+ * findings that somebody has acknowledged count as told.
  */
 export function hasFurtherFinding(warning: Warning, told: ToldAlert | undefined): boolean {
   const known = told === undefined ? warning?.acknowledgedFindings : told.warning?.findings;
@@ -71,7 +71,10 @@ function toldAlertOf(pass: Pass, problem: Problem, receiver: string): ToldAlert 
   return pass.alertsOf(problem).find(({ incident }) => incident.receiver === receiver)?.told;
 }
 
-/** Returns the periods that still count, and the one that was running at the last pass, if that is untold. */
+/**
+ * A period is a time in which the check had a warning that the receiver was not told of. Returns the
+ * `earlier` periods that still count, and the one that was `running` at the last pass.
+ */
 function periodsOf(pass: Pass, problem: Problem, receiver: string) {
   const { clusterMs } = pass.now;
   const stored = pass.before.flap.get(flapName(receiver, problem.key, 'periods'))?.periods ?? [];
@@ -88,8 +91,8 @@ function periodsOf(pass: Pass, problem: Problem, receiver: string) {
 }
 
 /**
- * Returns for how many milliseconds the check has recently had a warning that the receiver was not told of, and
- * how many milliseconds ago the first of these periods began.
+ * Returns for how many milliseconds the check has recently had a warning that the receiver was not told of,
+ * and how many milliseconds ago the first of these periods began.
  */
 export function untoldOf(pass: Pass, problem: Problem, receiver: string) {
   const { earlier, running } = periodsOf(pass, problem, receiver);
@@ -131,7 +134,7 @@ export function furtherFindingClusterMs(pass: Pass, problem: Problem, recipient:
 
 /**
  * Returns `ToldAlert.warning` for a warning that the receiver is now told of, and forgets the untold periods.
- * `known` is the member of the warning if it was told before.
+ * `known` is the alert about the warning, if it was told before.
  */
 export function toldWarning(
   pass: Pass,

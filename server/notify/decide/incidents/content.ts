@@ -1,7 +1,4 @@
-/**
- * Builds the content of a notification from the failing nodes, checks and services that an incident covers.
- * The code calls these the incident's members.
- */
+/** Builds the content of a notification from the alerts of an incident. */
 
 import { groupBy } from '../../../../proto/runtime/group-by.ts';
 import type { Problem, ProblemSubject } from '../../../../proto/schema/rpc/problems.ts';
@@ -70,7 +67,7 @@ export function contentOf(kind: NotificationKind, alerts: readonly ToldAlert[]):
   return { kind, severity: isCritical ? 'critical' : 'warning', alerts: listed, total: alerts.length };
 }
 
-/** Returns the kind of the notification that tells of the end of these members. */
+/** Returns the kind of the notification that tells of the end of these alerts. */
 export function endKindOf(alerts: readonly ToldAlert[]): NotificationKind {
   const isSteady = ({ flapping, alert }: ToldAlert) =>
     flapping === 'yes' && ['passing', 'alive'].includes(alert.status);
@@ -78,9 +75,10 @@ export function endKindOf(alerts: readonly ToldAlert[]): NotificationKind {
 }
 
 /**
- * Returns what the message about `root` stands for, as far as the receiver's routes select it: the problems that
- * the root holds back, and the services of a failed host. What is cut off with the root, or has failed before it, counts only if the receiver is
- * told because of that.
+ * Returns what the notification about `root` names as affected, as far as the receiver's routes select it. A
+ * receiver that selects the root itself reads of the problems that the root has caused, and of a failed
+ * host's services. Any other receiver reads why it is told: of all its problems that the root holds back or
+ * cuts off.
  */
 function standsFor(pass: Pass, receiver: string, root: Problem): ProblemSubject[] {
   const { state, config } = pass.input;
@@ -105,7 +103,7 @@ function standsFor(pass: Pass, receiver: string, root: Problem): ProblemSubject[
 
 /**
  * Lets a message about a critical problem that has become a warning count from that change. The stored
- * member keeps its start, so that the recovery gives the length of the whole problem.
+ * alert keeps its start, so that the recovery gives the length of the whole problem.
  */
 function sinceImprovement(pass: Pass, told: ToldAlert): ToldAlert {
   const { current, changedClusterMs, notifiedClusterMs } = told;
@@ -126,7 +124,7 @@ export function failingContent(pass: Pass, incident: Incident, failing: readonly
   return contentWithCauses(pass, incident, confirmedAlerts(pass.input.state, failing));
 }
 
-/** Like `failingContent`, but also lists the members that no agent has confirmed since a restore. */
+/** Like `failingContent`, but also lists the alerts that no agent has confirmed since a restore. */
 export function contentWithCauses(
   pass: Pass,
   { scope, receiver, kind }: Incident,
@@ -147,7 +145,8 @@ export function contentWithCauses(
   const unacknowledged = alerts.flatMap((each) =>
     each.isAcknowledged ? [] : (pass.problem(each.problem) ?? []),
   );
-  // No agent renews the explanation of a failed host, which may have returned and failed again in the lost time.
+  // No agent renews the explanation of a failed host, which may have returned and failed again in the lost
+  // time.
   const isOutdated = alerts.some(({ alert }) => isAboutNode(alert) && spansLoss(state, alert));
   const listed = new Set(alerts.map(({ alert }) => `${alert.node}/${alert.check}`));
   const held = alerts

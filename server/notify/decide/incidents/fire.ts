@@ -1,4 +1,4 @@
-/** Adds new problems to a new or existing incident, and creates the notification about them. */
+/** Adds pending alerts to a new or existing incident, and creates the notification about them. */
 
 import { hash } from 'node:crypto';
 import { groupBy } from '../../../../proto/runtime/group-by.ts';
@@ -18,9 +18,9 @@ import { outageOf } from './outage-guard.ts';
 import { returnedLane } from './returned-nodes.ts';
 
 /**
- * Creates the notification about a batch of new problems, and returns a list that holds the updated incident.
- * A batch without new problems only announces an outage. If fewer than `outage.min` of the outage's problems
- * are routed to this receiver, that message is skipped and the list is empty.
+ * Creates the notification about a group of pending alerts, and returns a list that holds the updated
+ * incident. A group without alerts only announces an outage. If fewer than `outage.min` of the outage's
+ * problems are routed to this receiver, that message is skipped and the list is empty.
  */
 export function fire(pass: Pass, receiver: ReceiverInput, group: AlertGroup): Incident[] {
   const before = group.incident?.members ?? [];
@@ -72,8 +72,8 @@ export function fire(pass: Pass, receiver: ReceiverInput, group: AlertGroup): In
 }
 
 /**
- * Returns the members for as much of `news` as fits into an incident that has the members `present`. The
- * other failures stay in the receiver's queue, and open another incident in the next pass.
+ * Returns new alerts for as many of `pending` as fit into an incident that has the alerts `present`. The
+ * others stay in the receiver's queue, and open another incident in the next pass.
  */
 function fittingAlerts(
   pass: Pass,
@@ -95,7 +95,7 @@ function fittingAlerts(
       bytes += alertBytes(told);
       return told;
     }
-    // A member that is notified again stays in its incident, but must not grow by new names or labels.
+    // An alert that is told again stays in its incident, but must not grow by new names or labels.
     const { service, serviceName = '', check, name, labels } = earlier!;
     return { ...told, alert: { ...told.alert, service, serviceName, check, name, labels } };
   });

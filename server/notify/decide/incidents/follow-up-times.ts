@@ -14,13 +14,18 @@ import type { Pass } from '../reconcile/pass.ts';
 import { activeRecipients, reminderMsOf, soonestOf } from '../routing/routing.ts';
 
 /**
- * The least time between a correction and the notification before it. Critical problems that share an incident and
- * improve to warnings also wait this long for each other.
+ * The least time between a correction and the notification before it. Critical problems that share an
+ * incident and improve to warnings also wait this long for each other.
  */
 export const correctionMs = 30_000;
-/** How long recoveries are collected for `partly_resolved` if no `group_interval` applies, as in a mass failure. */
+/**
+ * How long recoveries are collected for `partly_resolved` if no `group_interval` applies, as in a mass
+ * failure.
+ */
 const combinedIntervalMs = 60_000;
-/** The recovery of a remote host waits this long for the host's journal, so that it can list ended failures. */
+/**
+ * The recovery of a remote host waits this long for the host's journal, so that it can list ended failures.
+ */
 const journalMs = 5_000;
 
 export function summaryOf(pass: Pass, incident: IncidentHead, told: ToldAlert): AlertSummary {
@@ -67,8 +72,8 @@ function mayTellEnd(pass: Pass, told: ToldAlert): boolean {
 }
 
 /**
- * Returns for how many milliseconds the end of a warning waits, by default 15 minutes. Many critical problems end
- * through a short warning, so such a warning waits no longer than it has lasted.
+ * Returns for how many milliseconds the end of a warning waits, by default 15 minutes. Many critical problems
+ * end through a short warning, so such a warning waits no longer than it has lasted.
  */
 export function endWaitMs(told: ToldAlert): number {
   const { warning, alert, changedClusterMs } = told;
@@ -81,8 +86,8 @@ export function isRemoteReturn({ input }: Pass, { node, status }: ToldAlert['ale
 }
 
 /**
- * The end of a flapping check does not wait if its instance was deregistered. Five minutes later, the message would
- * seem to be about the instance that has replaced it.
+ * The end of a flapping check does not wait if its instance was deregistered. Five minutes later, the message
+ * would seem to be about the instance that has replaced it.
  */
 function isDeregistered({ input, inputs }: Pass, { node, service }: ToldAlert['alert']): boolean {
   if (node !== '') inputs.add(inputOf('nodeSettings', node));

@@ -1,6 +1,7 @@
 /**
- * Creates the follow-up notifications for problems that a receiver already knows: recoveries,
- * acknowledgements and reminders. Times are cluster time.
+ * Creates the notifications about alerts that a receiver was told of: recoveries, corrections,
+ * acknowledgements and reminders. `alerts/states.ts` lists what follows in each state. Times are cluster
+ * time.
  */
 
 import { rowsOf } from '../../../state/fsm/problems/state.ts';
@@ -35,7 +36,7 @@ import { correctionMs, endWaitMs, isRemoteReturn } from './follow-up-times.ts';
  */
 const recoveryIntervalsMax = 5;
 
-/** Returns the members for whose summary `fits` is true. Call it only when a notification is due. */
+/** Returns the alerts for whose summary `fits` is true. Call it only when a notification is due. */
 function alertsWith(
   { incident, summaries }: IndexedIncident,
   fits: (summary: AlertSummary) => boolean,
@@ -58,7 +59,7 @@ export function followUp(pass: Pass, receiver: ReceiverInput, indexed: IndexedIn
   // notification is still queued. This keeps the queue short when the receiver is down.
   if (isWaiting && incident.kind === 'combined') return incident;
   if (summary.recovered === incident.members.length) return resolve(pass, receiver, incident);
-  // The end of an outage is told at once, whether the check is passing or a warning afterwards.
+  // The end of a critical problem is told at once, whether the check is passing or a warning afterwards.
   if (incident.kind === 'single' && stateOf(incident.members[0]!) === 'improved')
     return correct(pass, indexed);
   const next = acknowledge(pass, indexed);
@@ -71,7 +72,9 @@ export function followUp(pass: Pass, receiver: ReceiverInput, indexed: IndexedIn
   return changed ?? incident;
 }
 
-/** Adds the checks that failed and recovered while a remote host was unreachable to the text of its recovery. */
+/**
+ * Adds the checks that failed and recovered while a remote host was unreachable to the text of its recovery.
+ */
 function withEndedChecks(pass: Pass, { kind }: IncidentHead, told: ToldAlert): ToldAlert {
   const { alert } = told;
   if (!isRemoteReturn(pass, alert)) return told;

@@ -1,6 +1,6 @@
 /**
- * Decides which new problems are sent together in one notification, which the code calls a batch. Also
- * decides how long a batch waits for further problems. Times are cluster time in milliseconds.
+ * Decides which pending alerts share a notification, and how long such a group waits for further alerts.
+ * Times are cluster time in milliseconds.
  */
 
 import { groupBy } from '../../../../proto/runtime/group-by.ts';
@@ -32,8 +32,8 @@ import { collectReturned, hasReturned } from './returned-nodes.ts';
 export const incidentAlertsMax = 2_000;
 
 /**
- * Groups the receiver's new problems into batches, each of which becomes one notification. Returns the
- * batches that should be sent now. No two batches belong to the same incident.
+ * Returns the groups of the receiver's pending alerts that are sent now. Each becomes one notification, and
+ * no two belong to the same incident.
  */
 export function* groupsToSend(pass: Pass, receiver: ReceiverInput, queue: PendingQueue): Steps<AlertGroup[]> {
   const hasPending = queue.lanes.size > 0;
@@ -68,8 +68,8 @@ export function* groupsToSend(pass: Pass, receiver: ReceiverInput, queue: Pendin
 }
 
 /**
- * Groups the waiting failures as their routes say, and returns the batches whose `group_wait` or
- * `group_interval` is over. A lane that is not ready costs only its new failures.
+ * Groups the pending alerts as their routes say, and returns the groups whose `group_wait` or
+ * `group_interval` is over. A lane that is not ready costs only its new alerts.
  */
 function* readyGroups(pass: Pass, receiver: ReceiverInput, queue: PendingQueue): Steps<AlertGroup[]> {
   const ready: AlertGroup[] = [];
@@ -116,7 +116,7 @@ function joinable(pass: Pass, { name, staysAcknowledged }: ReceiverInput, lane: 
 }
 
 /**
- * Returns the batch of one failure. `joinable` is the incident to which new failures of the lane are added.
+ * Returns a group with this one alert. `joinable` is the incident to which new alerts of the lane are added.
  */
 function groupByRoute(
   receiver: ReceiverInput,
@@ -135,9 +135,9 @@ function groupByRoute(
 }
 
 /**
- * Whether an outage continues the incident of its warning, which is alone in its group. A webhook would otherwise
- * get a `resolved` for that incident right after the outage, and its reader a second message. PagerDuty needs a
- * new incident to page, and people are not sent that `resolved`.
+ * Whether a warning that is alone in its group keeps its incident when it becomes critical. A webhook would
+ * otherwise get `firing` for a new incident, and right after it `resolved` for the old one. This does not
+ * concern PagerDuty, which needs a new incident to page, or people, who are not sent that `resolved`.
  */
 function takesOverGroup(
   { isForPeople, staysAcknowledged, outbox }: ReceiverInput,
@@ -152,7 +152,7 @@ function hasStartedOutage({ input }: Pass, { problem }: PendingAlert): boolean {
   return severitySinceWallMs(problem) <= (outageOf(input.state, problem)?.startWallMs ?? -never);
 }
 
-/** Returns the same value for all batches that update or open the same incident. */
+/** Returns the same value for all groups that update or open the same incident. */
 function incidentKeyOf({ incident, lane, scope }: AlertGroup): Incident | string {
   return incident ?? `${lane} ${scope}`;
 }

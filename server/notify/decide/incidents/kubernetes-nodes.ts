@@ -23,7 +23,7 @@ export function isAboutKubernetesNode({ input: { state } }: Pass, { kind, pendin
   );
 }
 
-/** Returns the batches to send now. `combined` are the receiver's incidents that accept more failures. */
+/** Returns the groups to send now. `combined` are the receiver's incidents that accept more failures. */
 export function collectKubernetesNodes(
   pass: Pass,
   combined: readonly IndexedIncident[],

@@ -39,7 +39,7 @@ const promptUpdatesMax = 10;
 export const simultaneousMs = 5_000;
 
 /**
- * Applies the rule to `batches`, which have only failures that are new to the receiver. Returns the batches
+ * Applies the rule to `groups`, which have only failures that are new to the receiver. Returns the groups
  * to send now as `due`, and those that wait to join a combined incident as `waiting`. `combined` are the
  * receiver's combined incidents that accept more failures.
  */
@@ -75,15 +75,15 @@ export function limitMassFailures(
   return { due, waiting };
 }
 
-/** Returns the failure by which the batch of a route's group is counted. */
+/** Returns the alert by which a group of several is counted. */
 function mainAlertOf({ pending }: AlertGroup): PendingAlert {
   return pending.find(({ severity }) => severity === 'critical') ?? pending[0]!;
 }
 
 /**
- * Returns until when `news` waits for further failures. Checks stop waiting when none has failed for 5 s.
- * Nodes do not, because the more hosts are dead, the fewer are left to probe them, so gossip finds them many
- * seconds apart.
+ * Returns until when these alerts wait for further failures. Checks stop waiting when none has failed for
+ * 5 s. Nodes do not, because the more hosts are dead, the fewer are left to probe them, so gossip finds them
+ * many seconds apart.
  */
 function holdEndClusterMs(pending: readonly PendingAlert[]): number {
   const quietClusterMs = simultaneousMs - earliest(pending, ({ atClusterMs }) => -atClusterMs);
@@ -97,9 +97,9 @@ function holdEndClusterMs(pending: readonly PendingAlert[]): number {
 }
 
 /**
- * Groups the batches by kind, and counts the hosts with a recent failure of each kind. Checks that fail on
+ * Sorts the groups by kind, and counts the hosts with a recent failure of each kind. Checks that fail on
  * fewer than `outage.min` hosts each are counted together if they fail simultaneously, because one database
- * can break 50 services whose checks all have different names. The `kind` of that group is only its severity.
+ * can break 50 services whose checks all have different names. Their `kind` is only their severity.
  */
 function byKind(
   pass: Pass,
@@ -153,15 +153,15 @@ function isWidespreadIn(pass: Pass, { members: alerts, scope, number }: Incident
 }
 
 /**
- * Returns when an incident is updated with further failures. The news that they are an outage (`scope`) does
- * not wait.
+ * Returns when an incident is updated with further failures. That they are now an outage (`scope`) is told at
+ * once.
  */
 function updateClusterMs({ head, summary }: IndexedIncident, scope: string): number {
   return head.scope === scope ? summary.addedClusterMs + updateMs : -never;
 }
 
 /**
- * Returns the batch that adds `news` to one of the `combined` incidents, or that opens a new one. `scope`
+ * Returns the group that adds `pending` to one of the `combined` incidents, or that opens a new one. `scope`
  * names the outage, or is ''. Critical failures do not join an incident of warnings, for which PagerDuty
  * would not page again.
  */

@@ -37,7 +37,7 @@ const outageMsMax = 24 * 3_600_000;
 /**
  * The total number of nodes, and the names of the failing nodes, in one datacenter or with one service tag.
  */
-interface Members {
+interface ScopeNodes {
   readonly total: number;
   readonly failing: Set<string>;
 }
@@ -82,7 +82,7 @@ export function* surveyOutages(
       failingByScope.set(scope, (failingByScope.get(scope) ?? new Set<string>()).add(name));
     }
   });
-  const found = new Map<OutageScope, Members>();
+  const found = new Map<OutageScope, ScopeNodes>();
   for (const [scope, failing] of failingByScope) {
     if (failing.size < settings.min && !outages.has(scope)) continue;
     // 100 failing nodes are less than 30 % as soon as 334 nodes are counted, so the others need not be
@@ -91,7 +91,7 @@ export function* surveyOutages(
     const total = yield* countNodes(catalog, scope, isTooMany);
     if (!isTooMany(total)) found.set(scope, { total, failing });
   }
-  const needed = ({ total }: Members) => Math.max(settings.min, settings.share * total);
+  const needed = ({ total }: ScopeNodes) => Math.max(settings.min, settings.share * total);
   const ended = mayEnd.flatMap(({ scope, startWallMs }) => {
     const { total, failing } = found.get(scope) ?? { total: 0, failing: new Set() };
     const isOver = failing.size < needed({ total, failing: new Set() }) * endShare;
@@ -108,7 +108,7 @@ export function* surveyOutages(
     const members = [...failing].sort();
     begun.push({ scope, total, members });
     // Nodes that belong to this outage must not count toward a second outage.
-    for (const other of found.values()) for (const member of members) other.failing.delete(member);
+    for (const other of found.values()) for (const node of members) other.failing.delete(node);
   }
   return { begun, ended, recentlyFailed };
 }
@@ -120,10 +120,10 @@ export function* surveyOutages(
  * of the datacenter.
  */
 function mostSpecific(
-  large: ReadonlyArray<readonly [OutageScope, Members]>,
-): readonly [OutageScope, Members] | undefined {
+  large: ReadonlyArray<readonly [OutageScope, ScopeNodes]>,
+): readonly [OutageScope, ScopeNodes] | undefined {
   const most = Math.max(...large.map(([, { failing }]) => failing.size));
-  const shareOf = ([, { failing, total }]: readonly [OutageScope, Members]) => failing.size / total;
+  const shareOf = ([, { failing, total }]: readonly [OutageScope, ScopeNodes]) => failing.size / total;
   return large
     .filter(([, { failing }]) => failing.size >= most * 0.8)
     .toSorted((a, b) => shareOf(b) - shareOf(a) || (a[0] < b[0] ? -1 : 1))[0];
@@ -169,10 +169,10 @@ function* countNodes(
     if (at % nodesPerStep === 0) yield;
     const node = catalog.node(names[at]!);
     if (node === undefined || node.state === 'left') continue;
-    const isMember = isTag
+    const isInScope = isTag
       ? catalog.servicesOf(node.name).some(({ tags }) => tags.includes(name))
       : scopeOfNode(node) === scope;
-    if (isMember) total += 1;
+    if (isInScope) total += 1;
   }
   return total;
 }

@@ -21,7 +21,7 @@ const returnWait = { aloneMs: 10_000, quietMs: 30_000, maxMs: 120_000 };
 /** Nodes count as having gone down together if the starts of their absences differ by at most this time. */
 const togetherMs = 15_000;
 
-/** Whether the batch would open an incident only about nodes that are alive again. */
+/** Whether the group would open an incident only about nodes that are alive again. */
 export function hasReturned(pass: Pass, { incident, pending }: AlertGroup): boolean {
   return (
     incident === undefined &&
@@ -32,8 +32,8 @@ export function hasReturned(pass: Pass, { incident, pending }: AlertGroup): bool
 }
 
 /**
- * Returns what to send now of the batches about nodes that are back already: nothing, each batch by itself,
- * or one batch with all nodes. Waiting does no harm, because nobody has to act.
+ * Returns what to send now of the groups about nodes that are back already: nothing, each group by itself,
+ * or one group with all nodes. Waiting does no harm, because nobody has to act.
  */
 export function collectReturned(pass: Pass, groups: readonly AlertGroup[]): readonly AlertGroup[] {
   const pending = groups.flatMap((group) => group.pending);

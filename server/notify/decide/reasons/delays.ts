@@ -14,7 +14,8 @@ import { defaultDelayMs, waitMsOf } from '../routing/routing.ts';
 /**
  * Returns how much of the route's `delay` and `escalate_after` is left.
  *
- * - For a warning, all time as a warning or critical counts, and so do earlier untold periods (see `warnings.ts`).
+ * - For a warning, all time as a warning or critical counts, and so do earlier untold periods (see
+ *   `warnings.ts`).
  * - For a critical problem, the time as a warning counts only if the route also selects warnings. With
  *   `delay: 5m`, a disk that was a warning for an hour is then told after it has been critical for 3 s.
  */
@@ -23,7 +24,7 @@ export function delayLeftMs(pass: Pass, problem: Problem, recipient: Recipient, 
   const { failingMs, criticalMs } = problem;
   const waitMs = waitMsOf(recipient);
   if (severity === 'warning') {
-    // Otherwise an outage that ends through a short warning would be told again by a route for warnings.
+    // Otherwise a route for warnings would tell of each critical problem that ends through a short warning.
     const isOver = problem.ended !== null && route.match.severity !== undefined;
     const ownMs = isOver ? failingMs - criticalMs : failingMs;
     return waitMs - Math.max(ownMs, untoldOf(pass, problem, receiver).presentMs);
@@ -33,7 +34,9 @@ export function delayLeftMs(pass: Pass, problem: Problem, recipient: Recipient, 
   return Math.max(waitMs - failingMs, criticalMinMs - criticalMs);
 }
 
-/** Returns how much longer the problem must last before it is clear that none of its parents has failed too. */
+/**
+ * Returns how much longer the problem must last before it is clear that none of its parents has failed too.
+ */
 export function verdictLeftMs(pass: Pass, problem: Problem, severity = problem.severity): number {
   return parentWaitMs(pass, problem, severity) - lastedMs(problem, severity);
 }

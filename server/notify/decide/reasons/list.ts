@@ -1,6 +1,7 @@
 /**
- * The reasons why a problem is not told yet. The leader, `rollcall notify explain` and the lists of problems all
- * read this list. "Why a problem is not told yet" in docs/internals/architecture.md has the same names and order.
+ * The reasons why a problem is not told yet. The leader, `rollcall notify explain` and the lists of problems
+ * all read this list. "Why a problem is not told yet" in docs/internals/architecture.md has the same names
+ * and order.
  */
 
 import type { Severity } from '../../../../proto/schema/notify/settings.ts';
@@ -59,7 +60,10 @@ export const reasons: readonly Reason[] = [
   { name: 'escalation', wait: escalation },
 ];
 
-/** Returns the first suppression that applies, or null. Call it through `Pass.suppression`, which remembers it. */
+/**
+ * Returns the first suppression that applies, or null. Call it through `Pass.suppression`, which remembers
+ * it.
+ */
 export function suppressionOf(pass: Pass, problem: Problem): Suppression | null {
   for (const reason of reasons) {
     const found = reason.suppression?.(pass, problem);
@@ -69,8 +73,9 @@ export function suppressionOf(pass: Pass, problem: Problem): Suppression | null 
 }
 
 /**
- * Returns the reason that makes the receiver wait longest, with its name. The alert is due if that wait is over.
- * `recipient` is undefined if no route selects the receiver. `pass.record` must have the problem's current record.
+ * Returns the reason that makes the receiver wait longest, with its name. The alert is due if that wait is
+ * over. `recipient` is undefined if no route selects the receiver. `pass.record` must have the problem's
+ * current record.
  */
 export function longestWait(
   pass: Pass,

@@ -7,8 +7,9 @@ import type { SuppressionKind } from '../../records/problem-records.ts';
 import type { Recipient } from '../routing/routing.ts';
 
 /**
- * The answer of a reason that applies to all receivers. It has no time, because it lasts until the state changes.
- * A suppressed problem gets no reminders either, but a receiver that was told of it still hears of its end.
+ * The answer of a reason that applies to all receivers. It has no time, because it lasts until the state
+ * changes. A suppressed problem gets no reminders either, but a receiver that was told of it still hears of
+ * its end.
  */
 export interface Suppression {
   readonly kind: SuppressionKind;
@@ -33,7 +34,10 @@ export interface Question {
 export interface Wait {
   /** `never` if waiting alone leads to no notification. A time in the past holds nothing back. */
   readonly untilClusterMs: number;
-  /** Returns the reason in words. `who` names the receivers that wait for it, as in `ops in 2 s, boss in 15 min`. */
+  /**
+   * Returns the reason in words. `who` names the receivers that wait for it, as in
+   * `ops in 2 s, boss in 15 min`.
+   */
   why(who: string): string;
   /** Set if the later reasons of the list do not apply. */
   readonly isFinal?: true;

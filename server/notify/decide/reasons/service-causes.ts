@@ -1,4 +1,7 @@
-/** Decides whether a receiver hears that a whole service is down, or only of the check or host that has caused it. */
+/**
+ * Decides whether a receiver hears that a whole service is down, or only of the check or host that has caused
+ * it.
+ */
 
 import { lastedMs } from '../../../../proto/schema/problem-json.ts';
 import type { Problem } from '../../../../proto/schema/rpc/problems.ts';

@@ -29,7 +29,10 @@ export function unconfirmed(pass: Pass, problem: Problem): Suppression | null {
   };
 }
 
-/** A silence or maintenance covers the problem, or all hosts of its site, or all failed instances of its service. */
+/**
+ * A silence or maintenance covers the problem, or all hosts of its site, or all failed instances of its
+ * service.
+ */
 export function silenceOrMaintenance(pass: Pass, problem: Problem): Suppression | null {
   const { state } = pass.input;
   if (problem.kind === 'service')
@@ -58,8 +61,9 @@ export function startPeriod(_: Pass, { isStarting }: Problem): Suppression | nul
 }
 
 /**
- * A silence, maintenance or failed parent has ended, but the check's result is from before that, and the fault may
- * have been repaired since. The suppression keeps its kind until the check has run again. See `rechecks.ts`.
+ * A silence, maintenance or failed parent has ended, but the check's result is from before that, and the
+ * fault may have been repaired since. The suppression keeps its kind until the check has run again. See
+ * `rechecks.ts`.
  */
 export function recheck(pass: Pass, problem: Problem): Suppression | null {
   const { state, isRechecked } = pass.input;
@@ -71,8 +75,8 @@ export function recheck(pass: Pass, problem: Problem): Suppression | null {
   const isStale = kind === 'parent' && problem.ended === null && problem.status === 'stale';
   const mayFail = isStale && (releasedClusterMs === null || !pass.hasReached(releasedClusterMs));
   if (isRechecked === undefined || !(mayFail || canRecheck(state, problem))) return null;
-  // The check runs again at `releasedClusterMs`. That is null in the first pass after the suppression, and after a
-  // parent it lies in the future, because the problem first gets time to recover.
+  // The check runs again at `releasedClusterMs`. That is null in the first pass after the suppression, and
+  // after a parent it lies in the future, because the problem first gets time to recover.
   if (releasedClusterMs === null || pass.hasReached(releasedClusterMs)) {
     if (releasedClusterMs !== null && isRechecked(problem, releasedClusterMs)) return null;
     pass.hasReached(pass.now.clusterMs + recheckPollMs);
@@ -81,9 +85,9 @@ export function recheck(pass: Pass, problem: Problem): Suppression | null {
 }
 
 /**
- * The problem is about a whole service, and all checks and hosts that keep it down are suppressed. The start period
- * of a new instance does not count if an earlier instance has failed to start, because a crash loop would otherwise
- * never be told.
+ * The problem is about a whole service, and all checks and hosts that keep it down are suppressed. The start
+ * period of a new instance does not count if an earlier instance has failed to start, because a crash loop
+ * would otherwise never be told.
  */
 export function suppressedCauses(pass: Pass, problem: Problem): Suppression | null {
   if (problem.causes.length === 0) return null;

@@ -39,7 +39,7 @@ export function furtherFinding(pass: Pass, { problem, severity, recipient }: Que
   return { untilClusterMs, why: (who) => `delay of a further finding: ${who}`, isFinal: true };
 }
 
-/** Somebody is working on the problem. Acknowledging a warning does not cover an untold outage before it. */
+/** Somebody is working on the problem. That does not cover the time in which a warning was critical. */
 export function acknowledged(pass: Pass, { problem, severity }: Question): Wait | null {
   const by = severity === problem.severity ? pass.acknowledgedBy(problem) : null;
   return by === null ? null : { untilClusterMs: never, why: () => `acknowledged by ${by}` };
@@ -51,7 +51,9 @@ export function causeIsTold(pass: Pass, { problem, recipient }: Question): Wait 
   return { untilClusterMs: never, why: (who) => `its cause is sent to ${who} instead` };
 }
 
-/** All instances of a service are gone or in maintenance. An instance that still fails has its own problem. */
+/**
+ * All instances of a service are gone or in maintenance. An instance that still fails has its own problem.
+ */
 export function noInstances(_: Pass, { problem }: Question): Wait | null {
   if (problem.kind !== 'service' || problem.paused === '') return null;
   return {
@@ -60,22 +62,27 @@ export function noInstances(_: Pass, { problem }: Question): Wait | null {
   };
 }
 
-/** The problem has not lasted for the route's `delay`, plus `escalate_after` for a receiver in `escalate_to`. */
+/**
+ * The problem has not lasted for the route's `delay`, plus `escalate_after` for a receiver in `escalate_to`.
+ */
 export function routeDelay(pass: Pass, question: Question): Wait {
   const { problem, severity, recipient } = question;
   const leftMs = delayLeftMs(pass, problem, recipient, severity);
   return untilItHasLasted(pass, question, leftMs + groupWaitMsIfOver(question), 'delay');
 }
 
-/** A parent may have failed too. For example, a check fails at once, but gossip needs 10 s to find its dead router. */
+/**
+ * A parent may have failed too. For example, a check fails at once, but gossip needs 10 s to find its dead
+ * router.
+ */
 export function parentVerdict(pass: Pass, question: Question): Wait {
   const leftMs = verdictLeftMs(pass, question.problem, question.severity) + groupWaitMsIfOver(question);
   return untilItHasLasted(pass, question, leftMs, 'delay, to see whether a parent has failed too');
 }
 
 /**
- * An instance often fails for a moment while it is stopped. So if it fails again soon after a recovery, the new
- * failure must last up to 3 s by itself, even if the earlier failures add up to the `delay`.
+ * An instance often fails for a moment while it is stopped. So if it fails again soon after a recovery, the
+ * new failure must last up to 3 s by itself, even if the earlier failures add up to the `delay`.
  */
 export function mayBeStopping(pass: Pass, question: Question): Wait | null {
   const { failingMs, earlierMs } = question.problem;
@@ -93,8 +100,8 @@ export function parentRecovery(pass: Pass, { problem }: Question): Wait {
 }
 
 /**
- * The first receivers of a route get the time of `escalate_after` to acknowledge. That time begins again after a
- * suppression or an acknowledgement, and a failure that has ended within it is never escalated.
+ * The first receivers of a route get the time of `escalate_after` to acknowledge. That time begins again
+ * after a suppression or an acknowledgement, and a failure that has ended within it is never escalated.
  */
 export function escalation(pass: Pass, question: Question): Wait | null {
   const { escalatesAfterMs } = question.recipient;
@@ -119,8 +126,8 @@ function untilItHasLasted(pass: Pass, question: Question, leftMs: number, words:
 }
 
 /**
- * An incident that stays open escalates `escalate_after` after its first receivers were told, even if it consists
- * of many short failures that do not add up to that time.
+ * An incident that stays open escalates `escalate_after` after its first receivers were told, even if it
+ * consists of many short failures that do not add up to that time.
  */
 function latestEscalationClusterMs(pass: Pass, { problem, severity, recipient }: Question): number {
   const { route, escalatesAfterMs } = recipient;

@@ -1,25 +1,25 @@
 /**
- * Sums up the members of an incident. Whether the incident needs a notification follows from this summary
- * alone, so a change of one member does not require a look at the other 1,999.
+ * Sums up the alerts of an incident. Whether the incident needs a notification follows from this summary
+ * alone, so a change of one alert does not require a look at the other 1,999.
  */
 import type { ToldAlert } from '../../../state/fsm/tables/notify.ts';
 import { never } from '../../now.ts';
 
-/** Describes one member, or several members together. Times are cluster time in milliseconds. */
+/** Describes one alert, or several alerts together. Times are cluster time in milliseconds. */
 export interface AlertSummary {
   /**
-   * How many members have a recovery that may be notified, and the times of the first and last of these
+   * How many alerts have a recovery that may be notified, and the times of the first and last of these
    * recoveries.
    */
   readonly recovered: number;
   readonly firstRecoveryClusterMs: number;
   readonly lastRecoveryClusterMs: number;
   /**
-   * How long to collect recoveries, according to the first member that is still failing; null if none is
+   * How long to collect recoveries, according to the first alert that is still failing; null if none is
    * failing.
    */
   readonly recoveryIntervalMs: number | null;
-  /** Whether a failing member is neither suppressed nor acknowledged. */
+  /** Whether a failing alert is neither suppressed nor acknowledged. */
   readonly needsAttention: boolean;
   /**
    * Whether the receiver has been told of an acknowledgement, and whether there is one that it has not been
@@ -27,13 +27,13 @@ export interface AlertSummary {
    */
   readonly hasAcknowledged: boolean;
   readonly hasNewAcknowledgement: boolean;
-  /** Whether a member was notified as critical and has not become a warning. */
+  /** Whether an alert was notified as critical and has not become a warning. */
   readonly hasCritical: boolean;
   /** From when on the last notification counts as untrue. */
   readonly outdatedClusterMs: number;
   /** The shortest interval of reminders. */
   readonly repeatMs: number;
-  /** When the newest member was added. */
+  /** When the newest alert was added. */
   readonly addedClusterMs: number;
   /** The sum of `alertBytes`; 0 for an incident that no other problem can join. */
   readonly bytes: number;
@@ -76,7 +76,7 @@ function combined(a: AlertSummary, b: AlertSummary): AlertSummary {
   };
 }
 
-/** A segment tree of summaries. After a change of one member among 2,000, the total takes 11 steps. */
+/** A segment tree of summaries. After a change of one alert among 2,000, the total takes 11 steps. */
 export class SummaryTree {
   /**
    * Node 1 is the root, and node n has the children 2n and 2n + 1. Null means that a node must be computed

@@ -2,13 +2,13 @@ import type { Incident, IncidentHead, ToldAlert } from '../../../state/fsm/table
 import { type AlertSummary, SummaryTree } from './alert-summary.ts';
 import { MultiMap } from './multi-map.ts';
 
-/** Holds the newest version of an incident, and the summary of its members. */
+/** Holds the newest version of an incident, and the summary of its alerts. */
 export class IndexedIncident {
   #incident: Incident;
-  /** The members, if some of them have changed since `#incident` was built. */
+  /** The alerts, if some of them have changed since `#incident` was built. */
   #changed: ToldAlert[] | null = null;
   summaries: SummaryTree;
-  /** The places of the members. An incident that has ended has none. */
+  /** An entry for each alert. An incident that has ended has none. */
   entries: readonly IndexedAlert[] = [];
   /**
    * Rises with the time at which problems were last added to an incident. Incidents are handled in this
@@ -31,9 +31,7 @@ export class IndexedIncident {
     this.#changed = null;
   }
 
-  /**
-   * The incident without its members. Unlike `incident`, this never leads to a copy of the list of members.
-   */
+  /** The incident without its alerts. Unlike `incident`, this never leads to a copy of the list of alerts. */
   get head(): IncidentHead {
     return this.#incident;
   }
@@ -48,7 +46,7 @@ export class IndexedIncident {
   }
 }
 
-/** The place of a node, check or service in an open incident. */
+/** A told alert, with its open incident and its position there. */
 export class IndexedAlert {
   readonly indexed: IndexedIncident;
   told: ToldAlert;
@@ -89,9 +87,9 @@ export class IncidentIndex {
   }
 
   /**
-   * Returns the places of a node, check or service in the open incidents of all receivers. There can be two
-   * for one receiver, if a problem was first notified on its own and later as part of an outage. The place
-   * that was notified first comes first.
+   * Returns the alerts about a node, check or service in the open incidents of all receivers. There can be
+   * two for one receiver, if a problem was first notified on its own and later as part of an outage. The
+   * alert that was told first comes first.
    */
   alertsOf(key: string): IndexedAlert[] {
     const all = [...this.#byKey.get(key)];
@@ -104,7 +102,7 @@ export class IncidentIndex {
   }
 
   /**
-   * Replaces the member of `membership`. The caller must have passed the member to
+   * Replaces the alert of `entry`. The caller must have passed the alert to
    * `IndexedIncident.setAlert`.
    */
   setAlert(entry: IndexedAlert, told: ToldAlert): void {
@@ -116,8 +114,8 @@ export class IncidentIndex {
   }
 
   /**
-   * Stores a new incident, or a new version of an incident. Calls `onChange` with the key of each member that
-   * was added, changed or removed. The other members keep their summaries.
+   * Stores a new incident, or a new version of an incident. Calls `onChange` with the key of each alert that
+   * was added, changed or removed. The other alerts keep their summaries.
    */
   put(incident: Incident, movesToEnd: boolean, onChange: (key: string) => void): IndexedIncident {
     const indexed = this.get(incident) ?? new IndexedIncident(incident);
@@ -132,7 +130,7 @@ export class IncidentIndex {
     return indexed;
   }
 
-  /** Removes an incident, and calls `onChange` with the key of each member. */
+  /** Removes an incident, and calls `onChange` with the key of each alert. */
   delete(indexed: IndexedIncident, onChange: (key: string) => void): void {
     this.#unlist(indexed);
     this.#replaceAlerts(indexed, [], onChange);

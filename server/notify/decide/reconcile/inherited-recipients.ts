@@ -34,14 +34,15 @@ interface Pass extends Pick<ReconcileInput, 'now'> {
 }
 
 /**
- * A route for the root may wait this long without being shortened by the routes of what the root holds back.
- * So `delay: 5m` for a router ignores its short failures, but `delay: 1h` does not hide a shop for an hour.
+ * If a receiver's route for the root waits longer than this, its routes for what the root holds back apply
+ * too. So with `delay: 5m` for a router, its short failures stay untold, but `delay: 1h` does not hide the
+ * shop behind it for an hour.
  */
 const rootWaitMsMax = 15 * 60_000;
 
 /**
- * Returns `own`, which are the recipients by the problem's own routes, and the inherited ones. `heldBack` returns
- * the critical problems that this problem holds back.
+ * Returns `own`, which are the recipients by the problem's own routes, and the inherited ones. `heldBack`
+ * returns the critical problems that this problem holds back.
  */
 export function withInherited(
   pass: Pass,
@@ -108,8 +109,8 @@ function withCutOff(
 }
 
 /**
- * Returns the nodes, checks and whole services that fail with a node, and the service instances on these nodes,
- * except what is silenced or in maintenance.
+ * Returns the nodes, checks and whole services that fail with a node, and the service instances on these
+ * nodes, except what is silenced or in maintenance.
  */
 export function cutOffSubjects(
   state: Readonly<State>,
@@ -131,7 +132,10 @@ export function cutOffSubjects(
   };
 }
 
-/** The notification names the root. Each thing behind it has its own first route, for which a copy stands. */
+/**
+ * Makes these recipients those of the root. Each call gives them another `instance`, so that the first route
+ * of one thing behind the root does not hide the first route of another. See `recipientsWhile`.
+ */
 function inherited(root: ProblemSubject, recipients: readonly Recipient[]): Recipient[] {
   const instance = { ...root };
   return recipients.map((each) => ({ ...each, instance }));

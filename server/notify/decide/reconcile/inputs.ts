@@ -18,7 +18,7 @@ import { type KnownProblems, storedSubjectOf } from './known-problems.ts';
 import { MultiMap } from './multi-map.ts';
 
 /**
- * Returns the name of an input. Besides the kinds of `Inputs`, there are `key` for the problems and members
+ * Returns the name of an input. Besides the kinds of `Inputs`, there are `key` for the problems and alerts
  * with another key, `failedStarts` for those of a service, `hours` for the route with that number,
  * `dependents` for all entries of `depends_on`, `definitions` for all applied definitions, and `silences` for
  * all silences. The readers of `heldBy` are the keys for which the alert of another key stands.
@@ -86,7 +86,9 @@ export class SilenceTracker {
   /** The next time at which a silence begins or ends, in Unix milliseconds. */
   untilWallMs = never;
 
-  /** Returns the keys of the problems that a silence can affect which has begun or ended since the last call. */
+  /**
+   * Returns the keys of the problems that a silence can affect which has begun or ended since the last call.
+   */
   changedKeys(state: Readonly<State>, problems: KnownProblems, readers: Readers, wallMs: number): string[] {
     const { silences } = state;
     if (silences === this.#known && wallMs >= this.#fromWallMs && wallMs < this.untilWallMs) return [];

@@ -81,7 +81,7 @@ export class Pass {
   }
 
   /**
-   * Whether the cluster time `atClusterMs` has been reached. If not, the current key, incident or batch is
+   * Whether the cluster time `atClusterMs` has been reached. If not, the current key, incident or group is
    * looked at again no later than that time.
    */
   hasReached(atClusterMs: number): boolean {
@@ -151,8 +151,8 @@ export class Pass {
   }
 
   /**
-   * Returns the `receivers` of the problem's definition. They outlast that definition, because its removal must
-   * not tell of the failure those whom it has left out.
+   * Returns the `receivers` of the problem's definition. The record keeps them after the definition is
+   * removed. The default receivers would otherwise hear of a failure that was not meant for them.
    */
   named(problem: Problem): readonly string[] {
     const named = namedReceivers(this.input.state, problem);
@@ -201,7 +201,7 @@ export class Pass {
   }
 
   /**
-   * Returns the places of the problem's node, check or service in open incidents, with the members before
+   * Returns the told alerts of all receivers about the problem's node, check or service, as they were before
    * this step.
    */
   alertsOf({ key }: Problem): readonly IndexedAlert[] {
@@ -219,7 +219,10 @@ export class Pass {
     return this.#suppressions.get(problem)!;
   }
 
-  /** Notes the problem's node as an input, and for a site also its hosts. Maintenance and parents depend on these. */
+  /**
+   * Notes the problem's node as an input, and for a site also its hosts. Maintenance and parents depend on
+   * these.
+   */
   noteNodeOf({ node, ended, paused }: Problem): void {
     // A failing check updates its problem when its `depends_on` changes, so the other checks of the node do
     // not matter.

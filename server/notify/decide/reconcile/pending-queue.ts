@@ -1,5 +1,5 @@
 /**
- * Keeps the results of `findPending` for one receiver from pass to pass: the failures that wait for their
+ * Keeps the results of `findPending` for one receiver from pass to pass: the alerts that wait for their
  * notification, and the times by which mass failures are detected.
  */
 import type { Incident } from '../../../state/fsm/tables/notify.ts';
@@ -7,20 +7,18 @@ import { never } from '../../now.ts';
 import type { DueTime, FoundAlerts, PendingAlert } from '../alerts/pending.ts';
 import { MultiMap } from './multi-map.ts';
 
-/** The waiting failures of one check or group. See `QueuedNotification.lane`. */
+/** The pending alerts of one check or group. See `QueuedNotification.lane`. */
 export interface Lane {
   readonly pending: Set<PendingAlert>;
-  /** None of `news` is ready before this cluster time, except perhaps those in `added`. */
+  /** None of `pending` is ready before this cluster time, except perhaps those in `added`. */
   readyClusterMs: number;
   readonly added: Set<PendingAlert>;
 }
 
-/** Failures from the queue that are sent together in one notification. */
+/** Pending alerts that are sent together in one notification. */
 export interface AlertGroup extends Pick<Incident, 'kind' | 'lane' | 'scope'> {
   readonly pending: readonly PendingAlert[];
-  /**
-   * The open incident that the batch's problems are added to; undefined if the batch opens a new incident.
-   */
+  /** The open incident that the alerts are added to; undefined if they open a new incident. */
   readonly incident: Incident | undefined;
 }
 

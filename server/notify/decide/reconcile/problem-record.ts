@@ -1,4 +1,6 @@
-/** Brings the stored record of a problem up to date. It holds what later passes cannot read from the problem. */
+/**
+ * Brings the stored record of a problem up to date. It holds what later passes cannot read from the problem.
+ */
 
 import type { Severity } from '../../../../proto/schema/notify/settings.ts';
 import type { Problem } from '../../../../proto/schema/rpc/problems.ts';
@@ -8,40 +10,41 @@ import { warningOf } from '../alerts/warnings.ts';
 import type { Pass } from './pass.ts';
 
 /**
- * Computes the problem's current notification state, such as whether it is suppressed or acknowledged.
- * Returns null if the problem has ended and an earlier pass has finished handling it.
+ * Returns the current record of the problem, or null if it has ended and an earlier pass has finished with
+ * it.
  */
 export function recordOf(pass: Pass, problem: Problem): ProblemRecord | null {
   const before = pass.before.progress.get(problem.id);
   const isOpen = problem.ended === null;
   if (!isOpen && before === undefined && !isUnseen(pass, problem)) return null;
   const suppression = pass.suppression(problem);
+  // If the problem began after the last pass, its event says whether it was suppressed then.
   const earlier = before?.suppressedBy ?? (problem.isMarked && isUnseen(pass, problem) ? 'silence' : null);
   const isGone =
     !isOpen || problem.paused === 'deregistered' || (problem.kind !== 'check' && problem.paused !== '');
-  // If a problem was suppressed (by a silence, for example) until it ended or its check was deregistered,
-  // keep it suppressed, so that it is not notified afterwards. A start period need not be remembered in this
-  // way, because `problem.isStarting` stays true after the problem has ended.
+  // This is the reason `suppressed_until_gone`. A start period need not be kept in this way, because
+  // `problem.isStarting` stays true after the problem has ended.
   const suppressedBy = suppression?.kind ?? (isGone && earlier !== 'start_period' ? earlier : null);
   const isAcknowledged = pass.acknowledgedBy(problem) !== null;
-  const isFree = suppression === null ? suppressedBy === null : suppression.isRechecking === true;
-  // The wait after a suppression begins when its reason ends, and not when the check has its new result.
-  const isReleased =
-    earlier !== null ? before?.releasedClusterMs == null : before?.isAcknowledged && !isAcknowledged;
-  const afterRootClusterMs = () => pass.now.clusterMs + waitOf(pass.input.state, problem).recoveryMs;
-  const releasedClusterMs = earlier === 'parent' ? afterRootClusterMs() : pass.now.clusterMs;
-  // An outage has not waited for what held the warning before it back.
+  // A warning that becomes critical starts afresh: it does not wait because the warning was held back.
   const same = before?.severity === 'warning' && problem.severity === 'critical' ? undefined : before;
-  // The wait gets shorter if a workload turns out to have a fault of its own.
-  const releasedBefore =
-    same?.releasedClusterMs == null ? null : Math.min(same.releasedClusterMs, afterRootClusterMs());
+  // A problem is released when its silence, maintenance or failed parent ends, and not after its recheck.
+  const isHeld = suppressedBy !== null && suppression?.isRechecking !== true;
+  const isReleasedNow =
+    earlier !== null ? before?.releasedClusterMs == null : before?.isAcknowledged && !isAcknowledged;
+  let releasedClusterMs: number | null = null;
+  if (!isHeld && isReleasedNow)
+    releasedClusterMs = earlier === 'parent' ? afterRecoveryClusterMs(pass, problem) : pass.now.clusterMs;
+  // The time to recover gets shorter if a Kubernetes workload turns out to have a fault of its own.
+  else if (!isHeld && same?.releasedClusterMs != null)
+    releasedClusterMs = Math.min(same.releasedClusterMs, afterRecoveryClusterMs(pass, problem));
   const warning = suppressedBy === null ? warningOf(pass, problem, isAcknowledged) : undefined;
   const receivers = pass.named(problem);
   return {
     severity: isOpen ? problem.severity : null,
     suppressedBy,
     isAcknowledged,
-    releasedClusterMs: isFree ? (isReleased ? releasedClusterMs : releasedBefore) : null,
+    releasedClusterMs,
     parent: suppressedBy === 'unconfirmed' ? '' : (suppression?.parent?.name ?? same?.parent ?? ''),
     due: [],
     announced: before?.announced ?? null,
@@ -49,6 +52,11 @@ export function recordOf(pass: Pass, problem: Problem): ProblemRecord | null {
     ...(warning && { warning }),
     ...(receivers.length > 0 && { receivers }),
   };
+}
+
+/** Returns until when the problem may recover by itself, if its root has recovered just now. */
+function afterRecoveryClusterMs({ now, input }: Pass, problem: Problem): number {
+  return now.clusterMs + waitOf(input.state, problem).recoveryMs;
 }
 
 /**

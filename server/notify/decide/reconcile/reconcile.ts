@@ -5,11 +5,11 @@
  * The first pass of a `Reconciler` looks at everything, and defines what is right. A later pass must give the
  * same result as the first pass of a new `Reconciler` would, but looks only at what has changed:
  *
- * 1. It evaluates a key (the problems of one node, check or service) if one of its problems, members or
+ * 1. It evaluates a key (the problems of one node, check or service) if one of its problems, alerts or
  *    inputs has changed, or if its deadline has come. See `inputs.ts`.
- * 2. It notifies the failures that have waited long enough. See `batches.ts`.
- * 3. It follows up on an incident if one of its members was evaluated, or if its deadline has come. See
- *    `follow-up.ts`.
+ * 2. It tells the pending alerts that have waited long enough. See `incidents/grouping.ts`.
+ * 3. It follows up on an incident if one of its alerts was evaluated, or if its deadline has come. See
+ *    `incidents/follow-up.ts`.
  *
  * A large pass takes several steps (see `steps.ts`). It takes in changes of the problems only until all keys
  * are evaluated. A change that arrives while the notifications are created is left to the next pass.
@@ -110,7 +110,7 @@ export class Reconciler {
   #toFollowUp = new Set<IndexedIncident>();
   /** The incidents whose follow-up waits until the outbox has sent the notifications of their lane. */
   readonly #behindOutbox = new Set<IndexedIncident>();
-  /** The keys whose alerts may stand for more than they list. */
+  /** The keys whose `alert.*` event may have to list more of what the problem affects. */
   readonly #alertKeys = new Set<string>();
   #updates = noUpdates();
   #work = 0;
@@ -359,8 +359,8 @@ export class Reconciler {
   }
 
   /**
-   * Brings the progress, the members and the news of one key up to date. Returns the key's members in their
-   * new state.
+   * Brings the records, the told alerts and the pending alerts of one key up to date. Returns the told alerts
+   * in their new state.
    */
   #evaluate(pass: Pass, key: string): Array<[IndexedAlert, ToldAlert]> {
     pass.begin(this.#seenOffsets.get(key));
@@ -519,8 +519,8 @@ export class Reconciler {
     const before = this.#updates.incident.get(name)?.before ?? old?.incident ?? null;
     const mark = (key: string) => this.#mark(key, this.#nextKeys);
     this.#receivers.get(incident.receiver)!.queue.review(incident.lane);
-    // An acknowledgement is no news for subscribers, and must not open an alert from before a loss of history
-    // again.
+    // Subscribers are not told of an acknowledgement. After a restore, such an update would also open the
+    // alert again.
     const isForSubscribers =
       kind !== 'changed' || incident.members[0]?.severity !== old?.incident.members[0]?.severity;
     if (incident.receiver === eventLogReceiver && isForSubscribers)
@@ -600,7 +600,7 @@ const waitFields = ['hasCritical', 'hasAcknowledged'] as const;
 const noInputs: ReadonlySet<string> = new Set();
 
 /**
- * Whether the first progress of a problem says no more than that a critical failure has begun and was
+ * Whether the first record of a problem says no more than that a critical failure has begun and was
  * announced. The rules conclude from such a record what they have concluded without it, so the next pass need
  * not evaluate its key again. Most failures begin like that.
  */

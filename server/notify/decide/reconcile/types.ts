@@ -23,7 +23,7 @@ export interface ReconcileInput {
   readonly receivers: readonly ReceiverInput[];
   readonly logId: string;
   /**
-   * Whether the agent of the problem has synced with this leader. See `suppression/lost-history.ts`. Default:
+   * Whether the agent of the problem has synced with this leader. See `lost-history.ts`. Default:
    * no agent has.
    */
   readonly isConfirmed?: ((problem: Problem) => boolean) | undefined;

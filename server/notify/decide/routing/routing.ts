@@ -110,10 +110,10 @@ export function activeRecipients(
 }
 
 /**
- * Returns the routes by which the receiver is notified while the routes of `isWithinHours` are within their hours.
- * These are the first such route that names the receiver directly, and every one that escalates to the receiver.
- * Each instance of a service has its own first route, so that one instance cannot delay the notification by
- * matching an earlier, slower route.
+ * Returns the routes by which the receiver is notified while the routes of `isWithinHours` are within their
+ * hours. These are the first such route that names the receiver directly, and every one that escalates to the
+ * receiver. Each instance of a service has its own first route, so that one instance cannot delay the
+ * notification by matching an earlier, slower route.
  */
 export function recipientsWhile(
   recipients: readonly Recipient[],
@@ -126,7 +126,10 @@ export function recipientsWhile(
   return active.filter((recipient) => recipient === directOf(recipient) || recipient.escalatesAfterMs > 0);
 }
 
-/** Returns the route that notifies the receiver soonest at `wallMs`, or undefined if no route is within its hours. */
+/**
+ * Returns the route that notifies the receiver soonest at `wallMs`, or undefined if no route is within its
+ * hours.
+ */
 export function activeRecipient(
   recipients: readonly Recipient[],
   receiver: string,
@@ -139,7 +142,9 @@ export function soonestOf(active: readonly Recipient[]): Recipient | undefined {
   return [...active].sort((a, b) => waitMsOf(a) - waitMsOf(b))[0];
 }
 
-/** Returns the interval of reminders for a receiver with these `activeRecipients`; `never` if it gets none. */
+/**
+ * Returns the interval of reminders for a receiver with these `activeRecipients`; `never` if it gets none.
+ */
 export function reminderMsOf(active: readonly Recipient[]): number {
   const direct = active.find(({ escalatesAfterMs }) => escalatesAfterMs === 0);
   return Math.min(direct?.route.repeatMs ?? never, soonestOf(active)?.route.repeatMs ?? never);

@@ -1,6 +1,7 @@
 /**
- * Lists in an alert what it stands for. Entries are only ever added, so a filter that has selected an alert
- * also selects its end, even in a replay after the catalog has changed.
+ * Lists in an `alert.*` event what else is affected and gets no alert of its own, such as the hosts of a
+ * failed site. Entries are only ever added, so a filter that has selected an alert also selects its end, even
+ * in a replay after the catalog has changed.
  */
 
 import { affectedKey, everything } from '../../../../proto/schema/affected.ts';
@@ -95,7 +96,9 @@ function* subjectsBehind(
 
 const instancesByRow = new WeakMap<object, readonly ProblemSubject[]>();
 
-/** Returns the instances that differ in tags, labels or site. They are cached, because there can be thousands. */
+/**
+ * Returns the instances that differ in tags, labels or site. They are cached, because there can be thousands.
+ */
 function distinctInstances({ input, before }: Pass, service: Problem): readonly ProblemSubject[] {
   const row = before.problems.get(service.id) ?? service;
   if (!instancesByRow.has(row)) {

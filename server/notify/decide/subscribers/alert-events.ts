@@ -56,7 +56,7 @@ function titleOfStep(pass: Pass, incident: Incident, isEnd: boolean): string {
   return plainTitle(pass.input.state.catalog, newNotificationOf(pass, incident, contentOf(kind, [told])));
 }
 
-/** Announces that an open alert stands for more than it lists. Returns null if it does not. */
+/** Returns the update for an open alert whose problem now affects more than the event lists, or else null. */
 export function additionTo(
   pass: Pass,
   incident: Incident,

@@ -17,7 +17,7 @@ import type { RecordUpdates } from '../reconcile/types.ts';
 import { endOf, subscriberUpdateOf, suppressedText } from './event-content.ts';
 
 /**
- * Adds what subscribers do not know about the problem yet to `subscriberUpdates`, and returns the progress that
+ * Adds what subscribers do not know about the problem yet to `subscriberUpdates`, and returns the record that
  * says so.
  */
 export function addProblemUpdates(

@@ -102,7 +102,7 @@ export function releasedOffset({ acknowledgements }: AcknowledgementsState, prob
   return acknowledgements.get(releaseKey(problemKey))?.offset ?? 0;
 }
 
-/** Returns the members of an open incident for all its receivers, or null if no open incident has this id. */
+/** Returns the alerts of an open incident for all its receivers, or null if no open incident has this id. */
 export function incidentAlerts({ notify }: NotifyState, incident: string): ToldAlert[] | null {
   const open = recordsOf<Incident>(notify, 'incident').filter(
     ({ id, hasEnded }) => id === incident && !hasEnded,

@@ -1,5 +1,5 @@
 /**
- * The form of the command `notify.save` in the Raft log. The updates for subscribers and the members of
+ * The form of the command `notify.save` in the Raft log. The updates for subscribers and the alerts of
  * incidents are lists of values without their keys, because they are three quarters of the command, and keys
  * take longer to decode than values. Other lists need a new command.
  */

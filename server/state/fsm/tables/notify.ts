@@ -1,7 +1,7 @@
 /**
  * The state machine's table for what the leader has notified and still has to notify.
- * `server/notify/records/records.ts` lists its keys. When an operator restores a snapshot, only the incidents are
- * taken from it.
+ * `server/notify/records/records.ts` lists its keys. When an operator restores a snapshot, only the incidents
+ * are taken from it.
  */
 
 import { z } from 'zod';
@@ -42,22 +42,26 @@ export const alertFields = {
   offset: number,
 };
 
-/** Short hashes of the kinds of findings in the output of a warning. See `server/notify/decide/alerts/warnings.ts`. */
+/**
+ * Short hashes of the kinds of findings in the output of a warning. See
+ * `server/notify/decide/alerts/warnings.ts`.
+ */
 export const findings = z.array(text).max(100).readonly();
 
 const severity = z.enum(['critical', 'warning']);
 
 /**
- * A member of an incident: a node, check or service that the receiver has been told is failing. It stays in
- * the incident until its recovery has been notified.
+ * What one receiver was told of one problem. The alert stays in its incident until its end has been told.
+ * `server/notify/decide/alerts/states.ts` names its states.
  */
 const toldAlert = z.object({
   /** Key that identifies the failing node, check or service. `problem` below is the id of its problem. */
   key: text,
   problem: text,
+  /** What notifications show of the alert. */
   alert: z.object(alertFields),
   /**
-   * The part of `alert.healthyMs` that lies before the start of `problem`. It is set when the member
+   * The part of `alert.healthyMs` that lies before the start of `problem`. It is set when the alert
    * continues with a new problem, as a flapping check does. It is negative if the alert leaves out earlier
    * failures of `problem`.
    */
@@ -99,7 +103,7 @@ const toldAlert = z.object({
       findings,
       /** When the receiver was last told of a further finding; null if never. */
       addedClusterMs: number.nullable(),
-      /** Set if the warning was told as the end of an outage, without its wait: when that outage ended. */
+      /** Set if a critical problem has improved to this warning: when it did. */
       improvedClusterMs: number.optional(),
     })
     .optional(),
@@ -107,7 +111,7 @@ const toldAlert = z.object({
 export type ToldAlert = Readonly<z.infer<typeof toldAlert>>;
 
 /**
- * An incident: the problems that one receiver was told about under one incident id. It is created with its
+ * An incident: the alerts that one receiver was told of under one id. It is created with its
  * first notification.
  */
 export const incident = z.object({
@@ -128,6 +132,7 @@ export const incident = z.object({
   number: count,
   /** Cluster time at which the newest notification was created, in milliseconds. */
   notifiedClusterMs: number,
+  /** The alerts. The stored name has nothing to do with gossip. */
   members: z.array(toldAlert).max(1_000_000).readonly(),
 });
 export type Incident = Readonly<z.infer<typeof incident>>;
@@ -135,7 +140,7 @@ export type Incident = Readonly<z.infer<typeof incident>>;
 export type IncidentHead = Omit<Incident, 'members'>;
 
 /**
- * An incident in the command `notify.save`. A number stands for the member at that position in the stored
+ * An incident in the command `notify.save`. A number stands for the alert at that position in the stored
  * incident.
  */
 export const writtenIncident = incident.extend({
@@ -145,7 +150,8 @@ type WrittenIncident = z.infer<typeof writtenIncident>;
 
 /**
  * Schema of one key-value pair of the notification state in a snapshot. It validates only incidents, because
- * a restore uses nothing else. The schemas of the other values are in `server/notify/records/record-schemas.ts`.
+ * a restore uses nothing else. The schemas of the other values are in
+ * `server/notify/records/record-schemas.ts`.
  */
 const savedRecord: z.ZodType<[string, unknown]> = z.union([
   z.tuple([z.string().startsWith('incident/'), incident]),
@@ -209,7 +215,7 @@ function applyNotifySave(
 }
 
 /**
- * A position lacks its member only if an operator has skipped an earlier Raft entry. That failure is then
+ * A position lacks its alert only if an operator has skipped an earlier Raft entry. That failure is then
  * notified again.
  */
 function withStoredAlerts(written: WrittenIncident, stored: unknown): Incident {

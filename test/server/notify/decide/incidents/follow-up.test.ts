@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { AbsenceEvidence } from '../../../../../proto/schema/absence.ts';
 import { shortOutput } from '../../../../../server/notify/alert-list.ts';
-import { memberLines } from '../../../../../server/notify/word/message-text.ts';
+import { alertLines } from '../../../../../server/notify/word/message-text.ts';
 import { declaredBy } from '../../../../proto/failures.ts';
 import { identityOf } from '../../../fsm-harness.ts';
 import { acknowledge, silenceNodes } from '../../commands.ts';
@@ -142,7 +142,7 @@ test("the error at the end of a job's log reaches the message about that job, an
   const { text, alerts } = run.render(run.sent[0]!);
   expect(text).toMatch(/The job failed with exit code 2.*\n… (copying a file\n){11}FATAL: no space left$/s);
   const job = { ...alerts[0]!, check: 'run', output: shortOutput(alerts[0]!.output, 'group') };
-  expect(memberLines({ ...run.render(run.sent[0]!), alerts: [job, job], total: 2 }, 0)).toContain(
+  expect(alertLines({ ...run.render(run.sent[0]!), alerts: [job, job], total: 2 }, 0)).toContain(
     'The job failed with exit code 2. … FATAL: no space left',
   );
 });
