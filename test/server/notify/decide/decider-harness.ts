@@ -4,9 +4,12 @@
  */
 
 import { encode } from '../../../../proto/encoding/codec.ts';
+import { runAtOnce } from '../../../../proto/runtime/slices/scheduler.ts';
 import type { NotifySettings } from '../../../../proto/schema/notify/settings.ts';
 import { notifyConfigOf } from '../../../../proto/schema/notify/settings.ts';
+import type { ProblemNotifications } from '../../../../proto/schema/rpc/problems.ts';
 import { Decider } from '../../../../server/notify/decide/decider.ts';
+import { notificationsOf } from '../../../../server/notify/decide/withheld.ts';
 import type { DeliveryResult, Notification, ReceiverTraits } from '../../../../server/notify/notification.ts';
 import type { QueuedNotification } from '../../../../server/notify/records/records.ts';
 import { destinationOf } from '../../../../server/notify/records/renamed-receivers.ts';
@@ -14,6 +17,7 @@ import { notificationOf } from '../../../../server/notify/word/render.ts';
 import { commandBytesMax } from '../../../../server/raft/consensus/proposal-queue.ts';
 import type { CommandBody } from '../../../../server/state/fsm/command.ts';
 import { dueCommand } from '../../../../server/state/fsm/problems/deadlines.ts';
+import { listProblems } from '../../../../server/state/fsm/problems/list.ts';
 import { FsmHarness } from '../../fsm-harness.ts';
 import { type CheckFields, setCheck } from '../commands.ts';
 
@@ -28,6 +32,8 @@ export class CoreHarness {
   traits: Partial<ReceiverTraits> = {};
   /** Whether the agents have synced with the leader. */
   hasComparedAll = false;
+  /** Whether a check has had a new result after its suppression. By default, no check waits for one. */
+  isRechecked: (() => boolean) | undefined;
   core!: Decider;
   #settings: NotifySettings;
 
@@ -59,6 +65,7 @@ export class CoreHarness {
         state,
         random: () => 0.5,
         isConfirmed: () => this.hasComparedAll,
+        isRechecked: this.isRechecked,
       },
       this.#now,
     );
@@ -71,6 +78,18 @@ export class CoreHarness {
       linkKey: '',
       catalog: this.fsm.fsm.state.catalog,
     });
+  }
+
+  /** What the lists for people say about the open problem with this check id, or else this service name. */
+  listed(name: string): ProblemNotifications {
+    const { state } = this.fsm.fsm;
+    const problems = listProblems(state, this.#now);
+    const problem = problems.find(
+      ({ check, serviceName, ended }) => (check || serviceName) === name && !ended,
+    )!;
+    return runAtOnce(notificationsOf(state, problems, notifyConfigOf(this.#settings), this.#now, true))(
+      problem,
+    );
   }
 
   /** Unlike `fsm.commit`, it takes no time. */
