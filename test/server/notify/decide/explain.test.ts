@@ -126,3 +126,31 @@ test.each([
   const { ungrouped } = traitsOf(notifyConfigOf(settings).receivers[0]!);
   expect(explainedAndSent(settings, { ungrouped })).toEqual({ explained: [expected], sent: [expected] });
 });
+
+test('explain lists the receivers of what a check holds back, before and after that check fails', () => {
+  const routes = [{ receiver: 'boss', match: { check: 'cart' }, delay: '1m' }];
+  const run = new Scenario(...routes);
+  const explained = () =>
+    explain(run.fsm.fsm.state, notifyConfigOf(settingsOf(...routes)), disk, run.fsm.wallMs).Receivers;
+  for (const status of ['passing', 'critical'] as const) {
+    expect(explained()).toEqual([]);
+    run.fleet.setCheck('web', 'cart', status, { depends_on: [{ check: 'disk' }] });
+    run.seconds(90);
+  }
+  expect(explained()).toMatchObject([{ Receiver: 'boss', AfterMs: 60_000 }]);
+  run.titles();
+  run.disk('critical', 60);
+  expect(explained()).toMatchObject([{ Receiver: 'boss', AfterMs: 60_000 }]);
+  expect(run.titles()).toEqual(['boss web: disk is critical']);
+});
+
+test('explain names the receivers of the service that a check would take down', () => {
+  const routes = [{ receiver: 'boss', match: { kind: 'service' } } as const];
+  const run = new Scenario(...routes);
+  run.instance('a', 'passing');
+  const rules = notifyConfigOf(settingsOf(...routes));
+  expect(explain(run.fsm.fsm.state, rules, { node: 'web', check: 'check-a' }, run.fsm.wallMs)).toMatchObject({
+    Receivers: [],
+    ServiceReceivers: ['boss'],
+  });
+});

@@ -1,5 +1,6 @@
 /** A lasting warning is told once, with what is wrong now. */
 import { expect, test } from 'vitest';
+import { type Incident, incidentKey, recordsOf } from '../../../../../server/state/fsm/tables/notify.ts';
 import { SeededRandom } from '../../../../sim/machine/random.ts';
 import { acknowledge, silenceNodes } from '../../commands.ts';
 import { Scenario } from '../../scenario.ts';
@@ -175,4 +176,22 @@ test.each([1, 16])('an acknowledgement after %i minutes does not cover another k
   run.withoutLeader(7 * 24 * 60 * minutes);
   run.seconds(60);
   expect(outputs()).toEqual(['firing', 'repeat'].map((kind) => `${kind} ${expiring('9 more days')}`));
+});
+
+test('the end of a warning that was told before the upgrade to 1.4 waits for 15 minutes too', () => {
+  const run = new Scenario();
+  run.disk('warning', 16 * minutes);
+  run.take();
+  const { notify } = run.fsm.fsm.state;
+  for (const incident of recordsOf<Incident>(notify, 'incident/ops'))
+    notify.set(incidentKey(incident), {
+      ...incident,
+      members: incident.members.map(({ warning, ...old }) => old),
+    });
+  run.restart();
+  run.seconds(1);
+  run.disk('passing', 14 * minutes);
+  expect(run.take()).toEqual([]);
+  run.seconds(2 * minutes);
+  expect(run.take()).toEqual(['ops resolved 2: web (1)']);
 });

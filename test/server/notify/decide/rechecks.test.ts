@@ -1,0 +1,38 @@
+import { expect, test } from 'vitest';
+import type { Rpc } from '../../../../proto/rpc/rpc.ts';
+import { Rechecks } from '../../../../server/notify/decide/rechecks.ts';
+import { listOpenProblems } from '../../../../server/state/fsm/problems/list.ts';
+import { VirtualClock } from '../../../sim/machine/clock.ts';
+import { Scenario } from '../scenario.ts';
+
+/**
+ * Three agents check the critical target `blog`, with a timeout of 5 s. Their new runs give these statuses, and
+ * `running` never ends. Returns after how many seconds the problem may be told.
+ */
+async function secondsUntilTold(...statuses: string[]): Promise<number> {
+  const run = new Scenario();
+  const agents = ['a', 'b', 'c'];
+  for (const agent of agents) run.fleet.addHost(agent);
+  run.fleet.addTarget('blog', agents);
+  run.fleet.setTarget('blog', 'critical');
+  const { state } = run.fsm.fsm;
+  const [problem] = listOpenProblems(state, run.fsm);
+  const call = async (_: string, { node }: { node: string }) => {
+    const status = statuses[agents.indexOf(node)];
+    return { results: [{ status, isRunning: status === 'running', timeoutMs: 5_000 }] };
+  };
+  const clock = new VirtualClock();
+  const ports = { clock, localRpc: { call } as Pick<Rpc, 'call'>, state: () => state };
+  const rechecks = new Rechecks(ports, new AbortController().signal);
+  while (!rechecks.isDone(problem!, 0)) await clock.settleFor(1_000);
+  return clock.nowMs() / 1_000;
+}
+
+test('after a suppression, a problem is told when most of its agents have confirmed it', async () => {
+  expect(await secondsUntilTold('critical', 'critical', 'running')).toBe(1);
+});
+
+test('otherwise the problem waits 15 s plus the timeout, in which a better result ends it', async () => {
+  expect(await secondsUntilTold('critical', 'passing', 'passing')).toBe(20);
+  expect(await secondsUntilTold('running', 'running', 'running')).toBe(20);
+});
