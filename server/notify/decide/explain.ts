@@ -1,4 +1,5 @@
 /** Answers `rollcall notify explain`: applies the leader's rules to a failure that would begin now. */
+
 import { ExpectedError } from '../../../proto/errors.ts';
 import type { Explanation } from '../../../proto/schema/api/notify.ts';
 import { isReservedServiceId } from '../../../proto/schema/built-in-checks.ts';
@@ -10,6 +11,7 @@ import type { Problem } from '../../../proto/schema/rpc/problems.ts';
 import { joinNames } from '../../../proto/text/join-names.ts';
 import { storedCheckId } from '../../../proto/text/plain-words.ts';
 import { behind, cutOffWith } from '../../state/fsm/causes/graph.ts';
+import type { Failure } from '../../state/fsm/causes/parent-kind.ts';
 import { listedProblem } from '../../state/fsm/problems/list.ts';
 import { missingInstances } from '../../state/fsm/problems/missing-instances.ts';
 import { nodesOf } from '../../state/fsm/problems/services.ts';
@@ -52,14 +54,19 @@ export function explain(
   const row = state.catalog.check(node, check);
   const subject = knownSubject(state, node, check);
   const input = previewInput(state, config, { clusterMs: state.clusterMs, wallMs });
-  const nothing = { ...notifiedOf(new Map()), problems: new KnownProblems(), incidents: new IncidentIndex() };
-  const pass = new Pass(input, nothing, suppressionOf);
+  // The failure would begin by itself, so only the records of other problems matter, and no open incident.
+  const before = {
+    ...notifiedOf(state.notify),
+    problems: new KnownProblems(),
+    incidents: new IncidentIndex(),
+  };
+  const pass = new Pass(input, before, suppressionOf);
   // The maintenance of a parent no longer holds back a problem that has been critical for long.
   const present = state.problems.get(node)?.get(subject.check);
   const criticalMs = present && isCritical(present) ? durationsOf(present, state.clusterMs).criticalMs : 0;
   const suppression = pass.suppression({ ...newProblem(subject, 'critical', wallMs), criticalMs });
   // The rows say what happens once nothing suppresses the problem.
-  const unsuppressed = new Pass(input, nothing, () => null);
+  const unsuppressed = new Pass(input, before, () => null);
   const severities = subject.check === '' ? (['critical'] as const) : (['critical', 'warning'] as const);
   return {
     Node: node,
@@ -99,17 +106,22 @@ function recipientsOfNew(pass: Pass, problem: Problem): readonly Recipient[] {
   const { state, config, now } = pass.input;
   const own = recipientsOf(config.routes, forRoutes(state, problem), problem.severity);
   if (problem.severity === 'warning') return own;
+  const children = behind(state, problem);
+  // A root that lies behind this problem would give way to it.
   const wouldBeHeldBack = (child: Problem) => {
     const suppression = pass.suppression(child);
-    const root = suppression?.parent;
-    return suppression === null || (root?.node === problem.node && root.check === problem.check);
+    const isRoot = ({ node, check }: Failure) =>
+      suppression?.parent?.node === node && suppression.parent.check === check;
+    return suppression === null || isRoot(problem) || children.some(isRoot);
   };
   return withInherited(pass, problem, own, () =>
-    behind(state, problem)
+    children
       .flatMap(({ node, check }) => state.problems.get(node)?.get(check) ?? [])
       .filter(isCritical)
       .map((row) => listedProblem(state, row, now))
-      .filter(wouldBeHeldBack),
+      .filter(wouldBeHeldBack)
+      // Assume that each of them lasts for the `delay` of its routes.
+      .map((child) => ({ ...child, criticalMs: never })),
   );
 }
 

@@ -137,9 +137,10 @@ function withheldOf(
     // reading the parent.
     return {
       reason: 'parent',
-      text: namesParents
-        ? `held back while ${suppression.reason}`
-        : 'its node or something that it depends on is down or in maintenance',
+      text:
+        namesParents || suppression.isRechecking
+          ? `held back while ${suppression.reason}`
+          : 'its node or something that it depends on is down or in maintenance',
     };
   }
   if (suppression !== null)

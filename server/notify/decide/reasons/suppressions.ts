@@ -81,7 +81,11 @@ export function recheck(pass: Pass, problem: Problem): Suppression | null {
     if (releasedClusterMs !== null && isRechecked(problem, releasedClusterMs)) return null;
     pass.hasReached(pass.now.clusterMs + recheckPollMs);
   }
-  return { kind, reason: 'rollcall waits for a new result', isRechecking: true };
+  const isRecovering = kind === 'parent' && (releasedClusterMs ?? never) > pass.now.clusterMs;
+  const reason = isRecovering
+    ? 'it gets time to recover after its parent'
+    : 'rollcall waits for a new result';
+  return { kind, reason, isRechecking: true };
 }
 
 /**

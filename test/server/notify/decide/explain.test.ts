@@ -154,3 +154,20 @@ test('explain names the receivers of the service that a check would take down', 
     ServiceReceivers: ['boss'],
   });
 });
+
+test('explain lists the receiver of a problem that is young, was silenced, or is behind another root', () => {
+  const routes = [{ receiver: 'boss', match: { check: 'cart' }, delay: '10m' }];
+  const run = new Scenario(...routes);
+  const explained = (check: string) =>
+    explain(run.fsm.fsm.state, notifyConfigOf(settingsOf(...routes)), { ...disk, check }, run.fsm.wallMs)
+      .Receivers;
+  run.write(silenceNodes('web'));
+  for (const status of ['passing', 'critical'] as const)
+    run.fleet.setCheck('web', 'cart', status, { depends_on: [{ check: 'disk' }] });
+  run.seconds(10);
+  run.write({ kind: 'silence.remove', v: 1, id: 'web' });
+  run.seconds(10);
+  expect(explained('disk')).toMatchObject([{ Receiver: 'boss', AfterMs: 600_000 }]);
+  run.disk('critical', 10);
+  expect(explained('')).toMatchObject([{ Receiver: 'boss', AfterMs: 600_000 }]);
+});

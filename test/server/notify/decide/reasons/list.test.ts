@@ -229,3 +229,14 @@ test('the list gives the `group_interval` for a problem that will join an open i
   run.seconds(1);
   expect(run.take()).toEqual(['ops firing 2: web web (2)']);
 });
+
+test('a check that will run again after its parent has recovered first gets its time to recover', () => {
+  const run = new Scenario();
+  run.isRechecked = () => false;
+  run.restart();
+  failBoth(run);
+  run.disk('passing', 5);
+  expect(run.listed('cart').withheld?.text).toBe('held back while it gets time to recover after its parent');
+  run.seconds(30);
+  expect(run.listed('cart').withheld?.text).toBe('held back while rollcall waits for a new result');
+});
