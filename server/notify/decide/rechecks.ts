@@ -1,8 +1,3 @@
-/**
- * Has the agents run a failing check again when a silence, maintenance or parent stops holding its problem
- * back. The last result can be a whole interval old, and must not page for something that has been repaired
- * since.
- */
 import { isExpected } from '../../../proto/errors.ts';
 import type { Rpc } from '../../../proto/rpc/rpc.ts';
 import { groupBy } from '../../../proto/runtime/group-by.ts';
@@ -44,7 +39,7 @@ function runsOf({ catalog, targetAgents }: Readonly<State>, { node, check }: Pro
 }
 
 interface Recheck {
-  /** Tells the agents this request from an earlier one about the same check. */
+  /** Lets the agents distinguish this request from an earlier one about the same check. */
   readonly releasedClusterMs: number;
   readonly startedMs: number;
   readonly runs: readonly Run[];

@@ -59,8 +59,8 @@ export interface ProblemRecord {
 }
 
 /**
- * When the alert for one receiver became due. From then on, the problem is told even if it ends before the
- * notification is created.
+ * When the alert for one receiver became due. If the problem also lasts for the `group_wait` of its route, it
+ * is told even if it ends before the notification is created.
  */
 export interface PendingRecord {
   readonly receiver: string;

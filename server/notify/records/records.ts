@@ -67,7 +67,7 @@ export function isUrgent({ kind, severity }: QueuedNotification): boolean {
 }
 
 export interface FailedNotification {
-  /** The stored name is older than the notices of the status page. */
+  /** The notification. The stored name has nothing to do with the notices of the status page. */
   readonly notice: QueuedNotification;
   readonly result: RecentNotification;
 }

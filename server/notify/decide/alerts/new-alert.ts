@@ -34,8 +34,8 @@ export function newAlert(
   const isFlapping =
     known === undefined ? pass.countChange(receiver.name, problem.key, severity) : known.flapping !== 'no';
   const warning = severity === 'warning' ? toldWarning(pass, problem, receiver.name, known) : undefined;
-  // Nothing flaps whose end waits anyway, that Alertmanager tracks itself, that is a part of a mass failure,
-  // or that is a missing host, which has been off for `missing_after`.
+  // Flap detection is off for warnings whose end waits, for Alertmanager, for mass failures and for missing
+  // hosts.
   const mayFlap =
     recipient.route.flapping &&
     !warning?.endsAfterMs &&

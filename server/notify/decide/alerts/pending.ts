@@ -1,6 +1,6 @@
 /**
- * Finds the pending alerts: the problems that a receiver has not been told of, and for which no reason of
- * `reasons/list.ts` is left. Such an alert is due, and waits only for others to share its notification.
+ * Finds the pending alerts that are due. An alert is pending until the receiver is told of it, and due once
+ * no reason of `reasons/list.ts` is left. It then waits only for others to share its notification.
  */
 
 import type { Severity } from '../../../../proto/schema/notify/settings.ts';
@@ -23,7 +23,7 @@ export interface KnownAlert extends Pick<IndexedAlert, 'incident' | 'told'> {
   readonly indexed: IndexedIncident;
 }
 
-/** A problem that the receiver must now be told of. */
+/** A pending alert that is due. Before that, nothing needs to be kept of it. */
 export interface PendingAlert {
   readonly problem: Problem;
   /**

@@ -12,6 +12,9 @@
  * | `improved` | The critical problem has become a warning. | that it is a warning now; it is then `firing` |
  * | `recovered` | The problem has ended. | its end, unless it fails again while that end waits |
  * | `replaced` | Another incident has taken the problem over. | for a program, the end of this alert |
+ *
+ * The end waits 5 minutes if the check has flapped, and 15 minutes after a warning of the default route. See
+ * `incidents/follow-up-times.ts`.
  */
 
 import type { Severity } from '../../../../proto/schema/notify/settings.ts';
@@ -45,7 +48,9 @@ export type AlertChange =
   | { readonly kind: 'moved'; readonly isForPeople: boolean }
   /** The acknowledgement has ended, and the receiver pages only for a new incident, as PagerDuty does. */
   | { readonly kind: 'must page again' }
-  /** A notification has listed the alert, and so has shown its current severity. */
+  /**
+   * A notification has listed the alert. If the alert was `improved`, the receiver now knows of the warning.
+   */
   | { readonly kind: 'listed' }
   | { readonly kind: 'told that it keeps failing' }
   | { readonly kind: 'told of the acknowledgement' };
@@ -56,7 +61,10 @@ export type AlertDetails = Pick<ToldAlert, 'problem' | 'alert' | 'earlierHealthy
 /** A check or node stops flapping when its status has not changed for this long. */
 export const steadyMs = 300_000;
 
-/** Returns the alert after a change. No other function changes the state of an alert. */
+/**
+ * Returns the alert after a change. No other function changes the state of an alert. If a problem must be
+ * told again, as after an acknowledgement has ended, a new pending alert takes the place of this one.
+ */
 export function nextAlert(pass: Pass, receiver: string, told: ToldAlert, change: AlertChange): ToldAlert {
   const { clusterMs, wallMs } = pass.now;
   switch (change.kind) {

@@ -267,7 +267,7 @@ export class Reconciler {
       ...inputKinds.flatMap((kind) => [...changes[kind]].map((name) => inputOf(kind, name))),
       ...this.#hours.changedInputs(now.wallMs),
     ];
-    // A target can also depend on a member without `depends_on`.
+    // A target can also depend on the host at its address without `depends_on`.
     const version = state.catalog.lookups.dependents.version + state.fleetRevision;
     if (version !== this.#dependentsVersion) inputs.push(inputOf('dependents', ''));
     this.#dependentsVersion = version;
