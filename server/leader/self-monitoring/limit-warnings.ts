@@ -5,12 +5,7 @@
 import type { ServerId } from '../../../proto/raft/raft.ts';
 import type { Work } from '../../../proto/runtime/slices/scheduler.ts';
 import { serverLimitNames } from '../../../proto/schema/rpc/self-monitoring.ts';
-import {
-  enrolledNodesMax,
-  type LimitName,
-  type SharedLimit,
-  sharedLimits,
-} from '../../state/fsm/shared-limits.ts';
+import { type LimitName, type SharedLimit, sharedLimits } from '../../state/fsm/shared-limits.ts';
 import type { WarningDraft } from '../../state/fsm/tables/server-warnings.ts';
 import type { LeaderContext } from '../context.ts';
 import { draftOf } from './find-warnings.ts';
@@ -58,8 +53,7 @@ export function* findLimitWarnings(
 }
 
 function maxOf(name: StateLimitName, leader: Leader): number {
-  if (name === 'store') return leader.storeBytesMax;
-  return name === 'enrolled_nodes' ? enrolledNodesMax(leader.state()) : sharedLimits[name].max;
+  return name === 'store' ? leader.storeBytesMax : sharedLimits[name].max;
 }
 
 function isHigh(used: number, max: number, isOpen: boolean): boolean {

@@ -98,13 +98,7 @@ export function isLimitName(name: string): name is LimitName {
   return Object.hasOwn(sharedLimits, name);
 }
 
-/**
- * Returns the limit of enrolled nodes at the cluster's command level. Servers of version 1.0 refuse more than
- * 25,000.
- */
-export function enrolledNodesMax({ level }: { readonly level: number }): number {
-  return level === 1 ? 25_000 : sharedLimits.enrolled_nodes.max;
-}
+export const enrolledNodesMax = sharedLimits.enrolled_nodes.max;
 
 /**
  * Returns the error with which a command is rejected when a limit is reached, for example

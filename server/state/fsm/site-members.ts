@@ -19,9 +19,6 @@ export interface MemberState {
   readonly cronRuns: ReadonlyMap<string, { readonly remoteHost?: string | undefined }>;
 }
 
-/** The command level from which the state machine treats a site and its members as one. */
-export const wholeSiteLevel = 3;
-
 /**
  * Returns the site to which a node belongs, or ''. A site belongs to itself, and a host to the site of its
  * enrollment. For a target or cron job, the first of these rules that names a site decides:

@@ -19,14 +19,11 @@ export function userNameOf(acl: AclState, accessorId: string): string {
   return isGenerated ? '' : description.trim().slice(0, 100);
 }
 
-/** The command level from which the events of maintenance name their author. */
-const maintenanceAuthorLevel = 4;
-
 /** Returns the `Evidence` for the event of a maintenance that the token `accessorId` has started or ended. */
 export function maintenanceAuthor(
-  { acl, level }: { readonly acl: AclState; readonly level: number },
+  { acl }: { readonly acl: AclState },
   accessorId: string | undefined,
 ): { Evidence?: { By: string; AccessorID: string } } {
-  if (!accessorId || level < maintenanceAuthorLevel) return {};
+  if (!accessorId) return {};
   return { Evidence: { By: userNameOf(acl, accessorId), AccessorID: accessorId } };
 }

@@ -24,9 +24,6 @@ export type AppliedTargets = Omit<CauseState, keyof CoreState>;
 
 type State = CoreState & AvailabilityState & AppliedTargets;
 
-/** The command level from which a pause, and a check that leaves its service in discovery, make no parent fail. */
-const causesLevel = 4;
-
 /**
  * For a parent that is not a target, because the servers do not know the intervals of a host's own checks.
  */
@@ -62,11 +59,10 @@ export function healthGivenParents(
 
   const inputs = noChanges();
   inputs.nodes.add(node);
-  const isAsInRelease12 = state.level < causesLevel;
   // A host writes its own `depends_on`, and must not decide how much each server searches and stores for each
   // target.
   const isTarget = (name: string) => catalog.node(name)?.appliedAs === 'targets';
-  const options = { inputs, isFollowed: isTarget, isAsInRelease12, isForUptime: true };
+  const options = { inputs, isFollowed: isTarget, isForUptime: true };
   const causes = failures
     .flatMap((failure) => rootOf(state, failure, options) ?? [])
     .filter((cause) => cause.node !== node);

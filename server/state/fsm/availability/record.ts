@@ -4,7 +4,7 @@
  */
 import type { AbsenceEvidence } from '../../../../proto/schema/absence.ts';
 import { isRemoteHost, isSite } from '../../../../proto/schema/catalog.ts';
-import { recheckMs, warningsLevel } from '../../../../proto/schema/constants.ts';
+import { recheckMs } from '../../../../proto/schema/constants.ts';
 import type { HealthEvent } from '../../../../proto/schema/event.ts';
 import type { CatalogChanges } from '../../catalog/catalog.ts';
 import { forgetCauses } from '../causes/declared.ts';
@@ -172,7 +172,7 @@ export function recordNode(change: RecordChange, node: string, observedWallMs: n
     let part = former.get(id)?.service === service ? former.get(id) : undefined;
     if (part !== undefined) former.delete(id);
     if (part !== undefined && healthOf(part) === health) return part;
-    if (part !== undefined && health === 'up' && wasOldResult(change, part, atRecordedMs))
+    if (part !== undefined && health === 'up' && wasOldResult(part, atRecordedMs))
       part = correctLast(change, node, part, 'maintenance');
     // The journal of a remote host arrives after its recovery, and has the changes from before the recovery.
     const fromRecordedMs =
@@ -220,10 +220,10 @@ function recordParents(change: RecordChange, node: string, ofChecks: Health): He
  * Whether a node or instance that is up at `atRecordedMs` was down only by a result from its maintenance. The
  * leader runs the failing checks again when the maintenance ends.
  */
-function wasOldResult({ state }: RecordChange, { changes }: Part, atRecordedMs: number): boolean {
+function wasOldResult({ changes }: Part, atRecordedMs: number): boolean {
   const [fromRecordedMs, health] = changes.at(-1)!;
   const isAfterMaintenance = health === 'down' && changes.at(-2)?.[1] === 'maintenance';
-  return state.level >= warningsLevel && isAfterMaintenance && atRecordedMs - fromRecordedMs <= recheckMs;
+  return isAfterMaintenance && atRecordedMs - fromRecordedMs <= recheckMs;
 }
 
 /** Gives the time since the last change of a node or instance another health, and returns the corrected part. */
@@ -294,9 +294,9 @@ function afterReturn(change: RecordChange, node: string, known: CountedNode): Co
   return { ...known, parts: isRemote ? afterRemoteReturn(change, returned, parts) : parts };
 }
 
-/** Whether the node is a remote host or a site, and the command level permits the rules for these. */
-function isBehindLink({ state, catalog }: RecordChange, node: string): boolean {
-  return state.level >= 3 && (isRemoteHost(catalog.node(node)) || isSite(catalog.node(node)));
+/** Whether the node is a remote host or a site. */
+function isBehindLink({ catalog }: RecordChange, node: string): boolean {
+  return isRemoteHost(catalog.node(node)) || isSite(catalog.node(node));
 }
 
 /**

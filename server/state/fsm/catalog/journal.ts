@@ -256,9 +256,8 @@ function observedWallMsOf({ wallMs }: Change, { observedAtWallMs, ageMs }: Journ
     : byLeaderWallMs;
 }
 
-/** A remote host does not gossip, so from the command level `remoteEventsLevel` it cannot write these. */
+/** A remote host does not gossip, so it cannot write these. */
 const gossipEvents: ReadonlySet<string> = new Set(['security.rejected', 'security.keyring_changed']);
-const remoteEventsLevel = 3;
 
 function applyRecord(
   change: Change<ProblemsState & AllowedServices & MaintenanceLimitsState & { readonly acl: AclState }>,
@@ -323,7 +322,7 @@ function applyRecord(
       return;
     case 'event': {
       const isRemote = isRemoteHost(change.catalog.node(node));
-      if (isRemote && gossipEvents.has(record.event) && change.state.level >= remoteEventsLevel) return;
+      if (isRemote && gossipEvents.has(record.event)) return;
       change.emit({
         Kind: record.event,
         Node: node,

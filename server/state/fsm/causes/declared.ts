@@ -142,9 +142,9 @@ export function nodeFailures(walk: Walk, name: string): readonly Failure[] {
 }
 
 /** A pause does not count, because it says nothing about whether the target or cron job works. */
-function isInMaintenance({ state, isAsInRelease12 }: Walk, node: string, service: string): boolean {
+function isInMaintenance({ state }: Walk, node: string, service: string): boolean {
   if (maintenanceReason(state, node, service) === undefined) return false;
-  if (isAsInRelease12 || !hasEndlessMaintenance(state, node)) return true;
+  if (!hasEndlessMaintenance(state, node)) return true;
   return plannedReason(state, node) !== undefined;
 }
 
@@ -164,15 +164,15 @@ export function forgetCauses(state: CauseState): void {
 
 /** Returns the failures of the instances of a service if all instances are down, and otherwise []. */
 function serviceFailures(walk: Walk, name: string, onlyNode: string): readonly Failure[] {
-  const { state, isAsInRelease12 } = walk;
+  const { state } = walk;
   if (caches.get(state)?.index !== state.index)
     caches.set(state, { index: state.index, failures: new Map() });
   const { failures } = caches.get(state)!;
-  const key = JSON.stringify([name, onlyNode, isAsInRelease12]);
+  const key = JSON.stringify([name, onlyNode]);
   if (!failures.has(key)) {
     const all = instanceFailures({ ...walk, inputs: undefined }, name, onlyNode);
     // The newest failure has taken the service down. An older one may have been acknowledged days ago.
-    failures.set(key, isAsInRelease12 ? all : all.toSorted(byStart(state, 'newest')).slice(0, instancesMax));
+    failures.set(key, all.toSorted(byStart(state, 'newest')).slice(0, instancesMax));
   }
   return failures.get(key)!;
 }
@@ -180,7 +180,7 @@ function serviceFailures(walk: Walk, name: string, onlyNode: string): readonly F
 function instanceFailures(walk: Walk, name: string, onlyNode: string): readonly Failure[] {
   const { catalog, absentNodes } = walk.state;
   const counts = (node: string) => onlyNode === '' || node === onlyNode;
-  const takesDown = (row: CheckRow) => isDown(row) && (walk.isAsInRelease12 || affectsDiscovery(row));
+  const takesDown = (row: CheckRow) => isDown(row) && affectsDiscovery(row);
   const failures: Failure[] = [];
   for (const node of catalog.nodesWithService(name).filter(counts)) {
     const [nodeFailure] = nodeFailures(walk, node);

@@ -41,7 +41,7 @@ export interface RootOptions extends Omit<Walk, 'state'> {
  * several roots, one that is not planned wins, then the nearest, and then the oldest.
  */
 export function rootOf(state: CauseState, failure: Failure, options: RootOptions = {}): Root | null {
-  const { inputs, isFollowed, isIgnored, isPlanned, isAsInRelease12 } = options;
+  const { inputs, isFollowed, isIgnored, isPlanned } = options;
   const walk = { ...options, state };
   const parentsByNode = new Map<string, number>();
   const canBeNotified = (each: Failure) => failedParentsOf(each).length === 0 && !isPlanned?.(each);
@@ -60,7 +60,7 @@ export function rootOf(state: CauseState, failure: Failure, options: RootOptions
         if (roots.length > 0) found.push(roots);
       }
     }
-    return (isAsInRelease12 ? found : found.sort(([a], [b]) => byStart(state, 'oldest')(a!, b!))).flat();
+    return found.sort(([a], [b]) => byStart(state, 'oldest')(a!, b!)).flat();
   };
   const open = failedParentsOf(failure);
   if (open.length === 0) return null;

@@ -22,7 +22,7 @@ interface DetectionTime {
 /** What the rules about causes read of the state. */
 export interface CauseState
   extends MemberState,
-    Pick<CoreState, 'index' | 'level'>,
+    Pick<CoreState, 'index'>,
     Pick<ProblemsState, 'absentNodes' | 'problems'> {
   readonly fleet: {
     readonly targets: ReadonlyMap<string, SourceRow & { readonly detection?: readonly DetectionTime[] }>;
@@ -56,8 +56,6 @@ export interface Walk {
   readonly inputs?: Inputs | undefined;
   /** Set by the state machine, which leaves out the parents that hold back only messages. */
   readonly isForUptime?: boolean;
-  /** Set for the uptime below command level 4, which all servers must compute as release 1.2 does. */
-  readonly isAsInRelease12?: boolean;
 }
 
 export interface ParentKind {

@@ -10,16 +10,10 @@ import type { EnrollmentState } from './state.ts';
 type State = Readonly<CoreState & EnrollmentState & ProblemsState>;
 
 /**
- * The command level from which the state machine protects known hosts from remote join tokens, and revoked
- * names from readmission. Below that level, only the leader does so, before it proposes a command.
- */
-export const protectedNamesLevel = 3;
-
-/**
  * Returns why a host with a new key cannot enroll as `node`, or null. Names that differ only in case count as
- * the same name, because DNS ignores case. `level` is the command level whose rules apply.
+ * the same name, because DNS ignores case.
  */
-export function nameProblem(state: State, node: string, token: JoinTokenRow, level: number): string | null {
+export function nameProblem(state: State, node: string, token: JoinTokenRow): string | null {
   const { enrolledNodes, catalog } = state;
   const earlier = enrolledNodes.get(node);
   if (earlier !== undefined && isMeantToReplace(token, earlier))
@@ -30,7 +24,7 @@ export function nameProblem(state: State, node: string, token: JoinTokenRow, lev
   const site = siteNamed(state, node);
   if (site !== undefined) return `${site} is the name of a site: choose another one with --node`;
   for (const row of enrolledNodes.where('node', node))
-    if (!row.isReplaceable || isRestricted(token, level)) return takenText(row.node);
+    if (!row.isReplaceable || token.role === 'remote') return takenText(row.node);
   for (const name of state.absentNodes.keys()) if (name.toLowerCase() === lowerName) return takenText(name);
   for (const name of [...catalog.lookups.nodeName.nodes(lowerName).keys()].sort()) {
     const row = catalog.node(name)!;
@@ -38,12 +32,11 @@ export function nameProblem(state: State, node: string, token: JoinTokenRow, lev
     if (row.external) return `${name} is the name of ${owner}: choose another one with --node`;
     if (row.state !== 'left') return takenText(name);
     // A host that was set up by hand may only be switched off.
-    if (isRestricted(token, level) && !state.revokedNames.has(name)) return takenText(name, ' --revoke');
+    if (token.role === 'remote' && !state.revokedNames.has(name)) return takenText(name, ' --revoke');
   }
   const hasRoom =
-    enrolledNodes.size < enrolledNodesMax(state) ||
-    [...enrolledNodes.values()].some((row) => mayEvict(token, row, level));
-  return hasRoom ? null : `the cluster has ${enrolledNodesMax(state)} enrolled nodes, which is the limit`;
+    enrolledNodes.size < enrolledNodesMax || [...enrolledNodes.values()].some((row) => mayEvict(token, row));
+  return hasRoom ? null : `the cluster has ${enrolledNodesMax} enrolled nodes, which is the limit`;
 }
 
 /** Whether `token` may replace the enrolled host named `node`, but that host still counts as running. */
@@ -55,12 +48,8 @@ export function mustWaitToReplace(state: State, node: string, token: JoinTokenRo
 }
 
 /** Whether a full cluster may remove the host of `row` to make room for a host with `token`. */
-export function mayEvict(token: JoinTokenRow, row: EnrolledNode, level: number): boolean {
-  return row.isReplaceable && (!isRestricted(token, level) || isMeantToReplace(token, row));
-}
-
-function isRestricted({ role }: JoinTokenRow, level: number): boolean {
-  return role === 'remote' && level >= protectedNamesLevel;
+export function mayEvict(token: JoinTokenRow, row: EnrolledNode): boolean {
+  return row.isReplaceable && (token.role !== 'remote' || isMeantToReplace(token, row));
 }
 
 /** A token with `--replace` covers only the hosts that could have enrolled with that token. */

@@ -12,7 +12,6 @@ import { forgetInstances } from '../problems/forget-instances.ts';
 import { retireAbsent } from '../problems/nodes.ts';
 import type { ProblemsState } from '../problems/state.ts';
 import { count } from '../table.ts';
-import { protectedNamesLevel } from './host-names.ts';
 import { type EnrollmentChange, type EnrollmentState, removedAt, revokeName, revokeNode } from './state.ts';
 
 export const retireBody = z.object({
@@ -54,7 +53,7 @@ export function applyRetire(
   // The host may have left by itself in order to keep what it has registered, so its state does not matter
   // here.
   if (evenIfAlive && state.revokedNames.has(node)) {
-    if (state.level >= protectedNamesLevel) revokeName(change, node, removedAt + change.wallMs);
+    revokeName(change, node, removedAt + change.wallMs);
     hadInstances = forgetInstances(change, node, () => true);
     if (row?.state === 'left' && !state.servers.has(row.id)) catalog.clearNode(node, change.index);
     change.markChanged('catalog');

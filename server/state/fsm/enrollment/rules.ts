@@ -14,7 +14,7 @@ import { siteNamed } from '../catalog/host-fields.ts';
 import type { CoreState } from '../core-state.ts';
 import type { ProblemsState } from '../problems/state.ts';
 import { enrolledNodesMax } from '../shared-limits.ts';
-import { mustWaitToReplace, nameProblem, protectedNamesLevel } from './host-names.ts';
+import { mustWaitToReplace, nameProblem } from './host-names.ts';
 import { siteProblem } from './site-names.ts';
 import { type EnrollmentState, removedAt, revokedKeysMax } from './state.ts';
 
@@ -75,15 +75,9 @@ function servicesOfApplicant(
 
 /**
  * Returns why the host may not enroll, or null if it may. If the host has no valid join token, the function
- * takes constant time and its answer reveals nothing about other nodes. The state machine passes the
- * cluster's command `level`, so that it gets the same result as the servers of an earlier release.
+ * takes constant time and its answer reveals nothing about other nodes.
  */
-export function refusalOf(
-  state: State,
-  applicant: Applicant,
-  nowWallMs: number,
-  level = protectedNamesLevel,
-): Refusal | null {
+export function refusalOf(state: State, applicant: Applicant, nowWallMs: number): Refusal | null {
   const { host } = applicant;
   const row = state.enrolledNodes.get(host.node);
   const isSameHost = row?.publicKey === host.publicKey;
@@ -103,7 +97,7 @@ export function refusalOf(
   // A host with a revoked key replaces all its tokens, so it does not matter who has those tokens now.
   const isRevoked = state.revokedKeys.has(host.publicKey);
   const message =
-    (isSameHost ? roleProblem(row, host) : nameProblem(state, host.node, token!, level)) ??
+    (isSameHost ? roleProblem(row, host) : nameProblem(state, host.node, token!)) ??
     siteProblem(state, token?.site, host.node) ??
     (isRevoked ? null : secretProblem(state, host));
   if (message !== null) {
@@ -116,11 +110,10 @@ export function refusalOf(
 
 /**
  * Whether the agent of a removed host, which has a valid join token, may enroll again by itself. It may not if
- * another host has its name, or if an operator has removed it since the token was created. Below
- * `protectedNamesLevel`, the servers do not record that time.
+ * another host has its name, or if an operator has removed it since the token was created.
  */
 export function mayReturn(state: State, { host, joinSecretHash }: Applicant): boolean {
-  if (state.level < protectedNamesLevel || state.enrolledNodes.has(host.node)) return false;
+  if (state.enrolledNodes.has(host.node)) return false;
   const [, removedWallMs = 0] = state.revokedNames.get(host.node)?.split(removedAt) ?? [];
   return state.joinTokens.get(joinTokenId(joinSecretHash))!.createdWallMs > Number(removedWallMs);
 }
@@ -164,8 +157,8 @@ export function mayReadmit(state: State, host: EnrollingHost): boolean {
 }
 
 /**
- * Like `mayReadmit`, for a remote agent whose certificate states `site`. A leader of release 1.1 also
- * proposes the command for a known host whose certificate is newer and states another role or site.
+ * Like `mayReadmit`, for a remote agent whose certificate states `site`. It is also true for a
+ * known host whose certificate is newer and states another role or site.
  */
 export function mayReadmitRemote(
   state: State,
@@ -182,9 +175,9 @@ export function mayReadmitRemote(
 function isLost(state: State, host: EnrollingHost): boolean {
   const { enrolledNodes, revokedKeys, catalog, servers } = state;
   if (revokedKeys.has(host.publicKey) || revokedKeys.size >= revokedKeysMax) return false;
-  if (state.level >= protectedNamesLevel && state.revokedNames.has(host.node)) return false;
+  if (state.revokedNames.has(host.node)) return false;
   if (siteNamed(state, host.node) !== undefined) return false;
-  if (enrolledNodes.size >= enrolledNodesMax(state) || secretProblem(state, host) !== null) return false;
+  if (enrolledNodes.size >= enrolledNodesMax || secretProblem(state, host) !== null) return false;
   const [namesake] = enrolledNodes.where('node', host.node);
   if (namesake !== undefined || nodeWithKey(state, host.publicKey) !== undefined) return false;
   // The catalog may have the host already, because gossip can report the host before the host asks to rejoin.

@@ -65,7 +65,7 @@ const tokenFields = z.object({ accessorIds: enrolledNode.shape.accessorIds, data
 type TokenFields = z.infer<typeof tokenFields>;
 type Readmission = TokenFields & Pick<Applicant, 'host'> & Pick<EnrolledNode, 'services' | 'site'>;
 
-// The commands of level 1 know neither the role `remote` nor sites.
+// The commands for hosts that gossip know neither the role `remote` nor sites.
 const gossipRole = { role: z.enum(['client', 'server']) };
 const gossipHost = enrollingHost.extend(gossipRole);
 const gossipToken = joinTokenDraft.omit({ site: true, ...joinTokenLimits }).extend(gossipRole);
@@ -233,7 +233,7 @@ function applyEnroll(
   body: TokenFields & Applicant,
 ): ApplyResult<{ refusal: Refusal | null }> {
   const { state } = change;
-  const refusal = refusalOf(state, body, change.wallMs, state.level);
+  const refusal = refusalOf(state, body, change.wallMs);
   if (refusal !== null) return { refusal };
   const { host, accessorIds, datacenter } = body;
   const id = joinTokenId(body.joinSecretHash);
@@ -258,8 +258,8 @@ function applyEnroll(
     Evidence: { Role: host.role, JoinToken: id, ...(limits.site && { Site: limits.site }) },
   });
   for (const row of state.enrolledNodes.values()) {
-    if (state.enrolledNodes.size <= enrolledNodesMax(state)) break;
-    if (mayEvict(token, row, state.level)) revokeNode(change, row.node);
+    if (state.enrolledNodes.size <= enrolledNodesMax) break;
+    if (mayEvict(token, row)) revokeNode(change, row.node);
   }
   return { refusal: null };
 }
@@ -296,7 +296,7 @@ function readmit(change: TableChange, body: Readmission): ApplyResult {
   return {};
 }
 
-/** The type of `body` is the format of the commands below level 3, which must not change. */
+/** The type of `body` is the format of the commands without limits, which must not change. */
 function applyTokenCreate(change: TableChange, body: { token: DraftWithoutLimits }): ApplyResult {
   return applyLimitedTokenCreate(change, body);
 }

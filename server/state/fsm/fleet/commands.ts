@@ -30,7 +30,7 @@ import type { CoreState } from '../core-state.ts';
 import type { EnrollmentState } from '../enrollment/state.ts';
 import { fleetCheckOf, isRemovedFleetCheck } from '../fleet-selection.ts';
 import { type ApplyResult, reject } from '../outcome.ts';
-import { siteOf, wholeSiteLevel } from '../site-members.ts';
+import { siteOf } from '../site-members.ts';
 import { commandList, count, eventEvidence } from '../table.ts';
 import { newCronRun, rescheduled, resumed } from './cron-commands.ts';
 import {
@@ -67,7 +67,6 @@ const putDefinition = named.extend({
       address: boundedName,
       meta: boundedTexts,
       checks: commandList(definedCheck),
-      /** Sent only from command level 4. */
       title: boundedName.exactOptional(),
     })
     .exactOptional(),
@@ -300,8 +299,7 @@ export function applyTargetAgents(
     const site = siteOf(state, target);
     setAgents(state, target, agents);
     // The uptime history and the notifications look at a node again when its row is written.
-    if (state.level >= wholeSiteLevel && siteOf(state, target) !== site)
-      catalog.putNode({ ...catalog.node(target)!, modifyIndex: index });
+    if (siteOf(state, target) !== site) catalog.putNode({ ...catalog.node(target)!, modifyIndex: index });
     for (const node of [...before, ...agents]) {
       if (before.includes(node) && agents.includes(node)) continue;
       catalog.indexes.change(workTopics(node)[1], index, state.agentTargets.has(node));
@@ -351,9 +349,6 @@ export function applyTargetStatuses(
   return {};
 }
 
-/** The command level from which the end of a cron job's maintenance is stored, also if a person ends it. */
-const jobMaintenanceLevel = 4;
-
 export const maintenanceBody = z.object({
   node: boundedName,
   enable: z.boolean(),
@@ -377,10 +372,8 @@ export function applyMaintenance(
   const { nodeMaintenance } = builtInChecks;
   const row = builtInRow({ ...nodeMaintenance, notes: reason || nodeMaintenance.notes }, 'critical', '');
   // A cron job needs to know when its own maintenance, or that of its site, has ended.
-  const { level, cronRuns } = change.state;
-  const keepsEnd = cronRuns.has(node)
-    ? level >= jobMaintenanceLevel
-    : level >= wholeSiteLevel && isSite(change.catalog.node(node));
+  const { cronRuns } = change.state;
+  const keepsEnd = cronRuns.has(node) || isSite(change.catalog.node(node));
   const current = change.catalog.check(node, row.id);
   if (enable)
     setTimeLimit(change, node, row.id, durationMs === undefined ? null : { id: limitId, durationMs });

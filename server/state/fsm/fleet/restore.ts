@@ -9,7 +9,6 @@ import { fleetKinds, nodeMaintenance } from '../../../../proto/schema/constants.
 import type { Change } from '../change.ts';
 import type { CoreState } from '../core-state.ts';
 import type { EnrollmentState } from '../enrollment/state.ts';
-import { wholeSiteLevel } from '../site-members.ts';
 import { dropRemovedFleetChecks, putNode } from './commands.ts';
 import { newCronRun, rescheduled } from './cron-commands.ts';
 import { cronCheckId, type FleetRow, type FleetState, setAgents, setCronRun } from './state.ts';
@@ -59,8 +58,7 @@ export function restoreFleet(
   }
   // Targets and cron jobs belong to a site through its hosts. If the site is down or closed, the leader cannot
   // find these hosts again.
-  const keepsSites = state.level >= wholeSiteLevel;
-  for (const [target, agents] of keepsSites ? saved.targetAgents : []) {
+  for (const [target, agents] of saved.targetAgents) {
     const isUnassigned = state.fleet.targets.has(target) && !state.targetAgents.has(target);
     if (isUnassigned && agents.every((node) => isRemoteHost(catalog.node(node))))
       setAgents(state, target, [...new Set(agents)]);
@@ -71,7 +69,7 @@ export function restoreFleet(
     // it was taken, so with its saved deadline the job would be late at once.
     const { secret, lastEnd, past, remoteHost, isPaused } = saved.cronRuns.get(name)!;
     // `past` says whether a critical job is only late, which a failed site explains.
-    const kept = keepsSites && { past, ...(remoteHost !== undefined && { remoteHost }) };
+    const kept = { past, ...(remoteHost !== undefined && { remoteHost }) };
     const pause = isPaused && catalog.check(name, nodeMaintenance) !== undefined && { isPaused };
     const run = runsBefore.get(name) ?? { ...newCronRun(name, secret, wallMs), lastEnd, ...kept, ...pause };
     setCronRun(state, name, jobsBefore.get(name)?.source === source ? run : rescheduled(run, wallMs));

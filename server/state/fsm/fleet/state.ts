@@ -54,7 +54,7 @@ export const fleetRow = fleetSource.extend({
   /** Set if the definition belongs to the web page. Otherwise it belongs to a file. */
   isFromPage: z.literal(true).exactOptional(),
   ...editorMarks.shape,
-  /** Missing if the definition was stored below command level 3. */
+  /** Missing if the definition was stored before release 1.2. */
   changed: lastChange.exactOptional(),
 });
 export type FleetRow = Readonly<z.infer<typeof fleetRow>>;

@@ -4,7 +4,6 @@
  */
 import { z } from 'zod';
 import { boundedCheckId, boundedName, shortenedText } from '../../../../proto/schema/bounded.ts';
-import { warningsLevel } from '../../../../proto/schema/constants.ts';
 import { joinNames } from '../../../../proto/text/join-names.ts';
 import type { Change } from '../change.ts';
 import { moveTimes } from '../move-times.ts';
@@ -128,8 +127,7 @@ function applyAcknowledge(
   if (known?.by === by && known.offset === events.last) return unchanged;
   const row = change.catalog.check(node, check);
   const problems = incident === '' ? [] : problemsWithId(change.state, incident);
-  // Release 1.1 leaves the names in the event empty, and all servers must write the same names.
-  const only = problems.length === 1 && change.state.level >= 3 ? problems[0] : undefined;
+  const only = problems.length === 1 ? problems[0] : undefined;
   const owners = [...new Set(problems.map(({ subject }) => subject.node || subject.serviceName))].sort();
   const which = only === undefined && owners.length > 0 ? `: the problems of ${joinNames(owners)}` : '';
   change.emit({
@@ -149,7 +147,7 @@ function applyAcknowledge(
   for (const id of problem === undefined ? [incident] : [incident, problem.id])
     store(change, { incident: id, node, check, by });
   // A warning that comes and goes is a series of problems, so the acknowledgement of one names the check too.
-  if (only?.id === incident && only.status === 'warning' && change.state.level >= warningsLevel)
+  if (only?.id === incident && only.status === 'warning')
     store(change, { incident: '', node: only.subject.node, check: only.subject.check, by });
   return {};
 }

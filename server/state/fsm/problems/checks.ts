@@ -10,7 +10,7 @@ import {
 } from '../../../../proto/schema/built-in-checks.ts';
 import type { CheckRow } from '../../../../proto/schema/catalog.ts';
 import { startPeriodOf } from '../../../../proto/schema/check-labels.ts';
-import { serfHealth, warningsLevel } from '../../../../proto/schema/constants.ts';
+import { serfHealth } from '../../../../proto/schema/constants.ts';
 import type { HealthEvent } from '../../../../proto/schema/event.ts';
 import type { ProblemSubject } from '../../../../proto/schema/rpc/problems.ts';
 import { deleteIn, setIn } from '../../catalog/by-node.ts';
@@ -97,7 +97,7 @@ export function startsAnew(
   { id, status }: { readonly id: string; readonly status: string },
 ): boolean {
   const before = catalog.check(node, id)?.status;
-  const worked = before === 'passing' || (before === 'warning' && state.level >= warningsLevel);
+  const worked = before === 'passing' || before === 'warning';
   if (status === 'passing' || status === before || !worked) return false;
   const failure = state.problems.get(node)?.get('');
   const hasReturned = failure !== undefined && wallMs - (failure.ended?.atWallMs ?? wallMs) <= registerMs;

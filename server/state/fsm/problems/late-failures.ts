@@ -22,10 +22,10 @@ const comparedMax = 200;
 
 /** Call it with the problem of a check that has got a failing status at the moment `at`. */
 export function waitIfLate(change: ProblemChange, row: ProblemRow, at: Moment): void {
-  const { level, catalog, clusterMs } = change.state;
+  const { catalog, clusterMs } = change.state;
   const { node, check } = row.subject;
   const isWorse = row.severityOffset === at.offset;
-  if (level < 3 || !isWorse || !isRemoteHost(catalog.node(node)) || isReservedCheckId(check)) return;
+  if (!isWorse || !isRemoteHost(catalog.node(node)) || isReservedCheckId(check)) return;
   const periodMs = waitMsOf(change, node, clusterMs - at.clusterMs);
   const leftMs = Math.max(0, endClusterMsOf(row.start) - clusterMs);
   // A wait is never extended, so that a check that keeps changing its severity is notified too.

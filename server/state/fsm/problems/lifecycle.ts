@@ -11,7 +11,7 @@
 
 import { hash } from 'node:crypto';
 import { withKeys } from '../../../../proto/runtime/with-keys.ts';
-import { stoppingMs, warningsLevel } from '../../../../proto/schema/constants.ts';
+import { stoppingMs } from '../../../../proto/schema/constants.ts';
 import type { HealthEvent } from '../../../../proto/schema/event.ts';
 import { withoutMiddle } from '../../../../proto/text/shorten.ts';
 import type { Change } from '../change.ts';
@@ -54,8 +54,6 @@ const keepEndedMs = 10 * 60_000;
  * dropped.
  */
 const earlierMax = 10_000;
-/** The command level from which `criticalSinceWallMs` begins again together with `criticalMs`. */
-const criticalSinceLevel = 4;
 /** Maximum number of characters of a check's output that a problem stores. */
 const outputLengthMax = 2_000;
 
@@ -114,26 +112,18 @@ export function fail(change: ProblemChange, failure: Failure, at: Moment): Probl
   const row = before ?? { ...newRow(change, failure, at), ...(known && { key: known.key }) };
   const isCritical = failure.status !== 'warning';
   const isWorse = row.ended !== null || (isCritical && row.status === 'warning');
-  // `criticalMs` adds up separate critical phases only if they are close together. After more than a minute
-  // with the status `warning`, `criticalMs` starts again at zero. `afterChangeOfSeverity` replaces this rule
-  // from command level 5 on.
-  const wasLongWarning = known?.status === 'warning' && at.clusterMs - known.countedClusterMs > reopenMs;
-  const isCriticalAnew = isCritical && wasLongWarning;
-  const criticalSinceWallMs =
-    isCriticalAnew && change.state.level >= criticalSinceLevel ? null : row.criticalSinceWallMs;
   const stored = put(change, {
     ...row,
     ...failure,
     output,
     start: row.start,
     severityOffset: isWorse ? at.offset : row.severityOffset,
-    criticalMs: isCriticalAnew ? 0 : row.criticalMs,
     // When the problem of a service or of its check is reopened, remember how long the earlier failures
     // lasted, so that the newest failure can be measured alone. A very short failure may just be Nomad
     // stopping the instance.
     earlierMs: row.ended?.status === 'passing' && row.subject.service !== '' ? row.failingMs : row.earlierMs,
-    criticalSinceWallMs: criticalSinceWallMs ?? (isCritical ? at.wallMs : null),
-    ...(change.state.level >= warningsLevel && afterChangeOfSeverity(row, failure, at)),
+    criticalSinceWallMs: row.criticalSinceWallMs ?? (isCritical ? at.wallMs : null),
+    ...afterChangeOfSeverity(row, failure, at),
     countedClusterMs: Math.max(row.countedClusterMs, at.clusterMs),
     isMarked: at.isMarked,
     paused: '',

@@ -1,7 +1,7 @@
 /** Finds the maintenance that applies to a node or a service instance. */
 import { nodeMaintenance, serviceMaintenancePrefix } from '../../../../proto/schema/constants.ts';
 import type { ByNode } from '../../catalog/by-node.ts';
-import { type MemberState, siteOf, wholeSiteLevel } from '../site-members.ts';
+import { type MemberState, siteOf } from '../site-members.ts';
 
 interface AbsentNode {
   readonly maintenance: Readonly<Record<string, string>>;
@@ -30,7 +30,6 @@ export function plannedReason(state: MaintenanceState, node: string): string | u
 }
 
 interface MaintenanceState extends MemberState, Limits {
-  readonly level: number;
   readonly absentNodes: ReadonlyMap<string, AbsentNode>;
 }
 
@@ -65,10 +64,10 @@ export function hasEndlessMaintenance(
 
 /** Returns the reason of the maintenance that all members of this site are in, or undefined. */
 export function siteMaintenanceReason(
-  { catalog, level }: Pick<MaintenanceState, 'catalog' | 'level'>,
+  { catalog }: Pick<MaintenanceState, 'catalog'>,
   site: string,
 ): string | undefined {
-  return level < wholeSiteLevel ? undefined : catalog.check(site, nodeMaintenance)?.notes;
+  return catalog.check(site, nodeMaintenance)?.notes;
 }
 
 /** Whether a host that is expected back is in maintenance, or its service instance with this id is. */

@@ -6,7 +6,7 @@ import { labelsOf } from '../../../../proto/schema/check-labels.ts';
 import type { HealthEvent } from '../../../../proto/schema/event.ts';
 import type { ProblemSubject } from '../../../../proto/schema/rpc/problems.ts';
 import type { Silence } from '../../../../proto/schema/rpc/silences.ts';
-import { siteOf, wholeSiteLevel } from '../site-members.ts';
+import { siteOf } from '../site-members.ts';
 import type { State } from '../state.ts';
 import { maintenanceReason, siteMaintenanceReason } from './maintenance.ts';
 import { activeUntil, covers, type Subject } from './match.ts';
@@ -117,8 +117,7 @@ export function markOf(
   if (!isFailure(event)) return null;
   const { Node: node, Service: service, Check: check } = event;
   const row = state.catalog.check(node, check);
-  const site = state.level < wholeSiteLevel ? '' : undefined;
-  const alert = { node, site, service, check, name: row?.name ?? '', labels: labelsOf(row) };
+  const alert = { node, service, check, name: row?.name ?? '', labels: labelsOf(row) };
   const endOf = (silence: Silence) => {
     if (silence.recurring === null) return activeUntil(silence, nowWallMs);
     return recurring.includes(silence.id) ? Number.POSITIVE_INFINITY : null;

@@ -14,7 +14,7 @@ import { failureFields } from '../catalog/node-event-fields.ts';
 import type { NodeExitsState } from '../catalog/node-exits.ts';
 import type { Change } from '../change.ts';
 import { type ApplyResult, unchanged } from '../outcome.ts';
-import { hostsOfSite, wholeSiteLevel } from '../site-members.ts';
+import { hostsOfSite } from '../site-members.ts';
 import { commandList, count, eventEvidence } from '../table.ts';
 import { putFailedWith, putSite, type SiteChange } from './rows.ts';
 import { missedRecovery } from './state.ts';
@@ -95,7 +95,7 @@ export function beginFailure(
     ...(missed && { missed }),
     ...(known?.returns && known.lostChanges && { lostChanges: known.lostChanges }),
   });
-  if (failedWith !== undefined || state.level < wholeSiteLevel) return;
+  if (failedWith !== undefined) return;
   // A shop switches its hosts off one after the other. If it does not open again, that is still one problem.
   const isPlanned = change.events.at(-1)?.Suppressed !== undefined;
   // The site also stands for the hosts that a UPS has shut down while the others lost power.

@@ -12,7 +12,7 @@ import { serversLinkSentence } from '../../../../proto/text/failure-sentence.ts'
 import { type ApplyResult, unchanged } from '../outcome.ts';
 import { end, momentOf } from '../problems/lifecycle.ts';
 import { rowsOf } from '../problems/state.ts';
-import { hostsOfSite, wholeSiteLevel } from '../site-members.ts';
+import { hostsOfSite } from '../site-members.ts';
 import { putFailedWith, putSite, type SiteChange } from './rows.ts';
 import type { Returns } from './state.ts';
 import { endedChecksText, lostChangesText, siteRecoveryText } from './texts.ts';
@@ -72,8 +72,7 @@ function recoverLinks(change: SiteChange, host: RemoteRow, absence: AbsenceEvide
   const endsOutage = state.remoteOutage?.isOpen === true;
   if (endsOutage) state.remoteOutage = { isOpen: false, changedClusterMs: clusterMs };
   const site = catalog.node(host.remote.site);
-  const isIgnored = host.remote.sleeps && state.level >= wholeSiteLevel;
-  if (!isSite(site) || isIgnored) return endsOutage;
+  if (!isSite(site) || host.remote.sleeps) return endsOutage;
   const { name } = site;
   const known = siteFailures.get(name) ?? { offset: 0, changedClusterMs: clusterMs, returns: null };
   if (site.state === 'alive' && known.returns === null) return endsOutage;

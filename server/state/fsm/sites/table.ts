@@ -1,10 +1,7 @@
-/**
- * Connects sites to the state machine. Sites exist only together with remote hosts, and so only from command
- * level 2.
- */
+/** Connects sites to the state machine. */
 import { z } from 'zod';
 import { isSite } from '../../../../proto/schema/catalog.ts';
-import { membersOf, wholeSiteLevel } from '../site-members.ts';
+import { membersOf } from '../site-members.ts';
 import { defineTable, sortedEntries } from '../table.ts';
 import { applySiteChecks, siteChecksBody } from './checks.ts';
 import { applyFailedAlone, applyLinkFailed, failedAloneBody, linkFailedBody } from './failure.ts';
@@ -61,7 +58,6 @@ export const sitesTable = defineTable({
     const { catalog, state, index } = change;
     const { Kind, Node } = event;
     if (Kind === 'journal.lost') return onLostChanges(change, event);
-    if (state.level < wholeSiteLevel) return onHostEvent(change, event);
     // The uptime history and the notifications look at a node again when its row is written.
     if (Kind.startsWith('maintenance.') && isSite(catalog.node(Node)))
       for (const node of membersOf(state, Node))
@@ -82,7 +78,7 @@ export const sitesTable = defineTable({
     }
     for (const site of sites) {
       if (removeUnusedSite(change, site)) hasChanged = true;
-      if (change.state.level >= wholeSiteLevel && updateSiteHealth(change, site)) hasChanged = true;
+      if (updateSiteHealth(change, site)) hasChanged = true;
     }
     if (!hasChanged) return;
     change.markChanged('sites');

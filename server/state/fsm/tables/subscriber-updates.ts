@@ -95,9 +95,7 @@ export function applyUpdate(
     // No receiver is told of an end that only the event log needs.
     const ofEnd =
       name.startsWith('alert ') && (end !== Output || Title === undefined)
-        ? titled(change.state, () =>
-            subject === null && known.Title ? `No longer applies: ${known.Title}` : end,
-          )
+        ? { Title: subject === null && known.Title ? `No longer applies: ${known.Title}` : end }
         : {};
     emit('resolved', known, {
       ...followUp,
@@ -109,7 +107,7 @@ export function applyUpdate(
     announced.delete(name);
   }
   if (To === 'passing' || subject === null) return;
-  const Site = change.state.level >= affectsLevel ? siteOrMetaOf(change.state, subject.Node) : '';
+  const Site = siteOrMetaOf(change.state, subject.Node);
   emit('opened', subject, Site === '' ? {} : { Evidence: { ...subject.Evidence, Site } });
   announced.set(name, change.events.at(-1)!);
 }
@@ -129,7 +127,7 @@ function withAddedEntries(
   return { ...evidence, Affects: [...Affects, ...added.map((entry) => ({ ...entry, Added }))] };
 }
 
-/** False for an alert from before `affectsLevel` that subscribers have selected by its `Services`. */
+/** False for an alert from before release 1.2 that subscribers have selected by its `Services`. */
 export function canGrow({ Affects, Services }: ProblemEvidence): boolean {
   return Affects !== undefined || Services === undefined;
 }

@@ -65,7 +65,7 @@ test.each([
     const cluster = new Cluster();
     const { joinTokens, enrolledNodes, revokedKeys } = cluster.fsm.state;
     const token = [...joinTokens.values()][Object.keys(tokens).indexOf(secret)]!;
-    const evictable = [...enrolledNodes.values()].filter((row) => mayEvict(token, row, 3));
+    const evictable = [...enrolledNodes.values()].filter((row) => mayEvict(token, row));
     expect(evictable.map(({ node }) => node)).toEqual(replaced);
     const names = ['TILL-1', 's1', 'manual-1', ...Object.keys(hosts), 'new-1'];
     expect(names.filter((node) => cluster.enroll(node, secret))).toEqual([...replaced, 'new-1']);
