@@ -3,7 +3,7 @@
  * a shop. The state machine cannot do that by itself, because the time zone data may differ between servers.
  */
 import { isSite } from '../../proto/schema/catalog.ts';
-import { nodeMaintenance, plannedMaintenanceLevel } from '../../proto/schema/constants.ts';
+import { nodeMaintenance } from '../../proto/schema/constants.ts';
 import type { Silence } from '../../proto/schema/rpc/silences.ts';
 import { matchesGlob } from '../../proto/text/glob.ts';
 import { maintenanceEndWallMs } from '../state/fsm/catalog/maintenance-limits.ts';
@@ -64,7 +64,7 @@ export function plannedMaintenanceCommands(state: Readonly<State>, nowWallMs: nu
     const isDue = isClosed(state, node) ? Math.abs(untilWallMs - endWallMs) >= 1 : untilWallMs > endWallMs;
     if (isDue) commands.push({ kind: 'site.closed', v: 1, site: node, reason, untilWallMs });
   }
-  if (nodes.length > 0 && state.level >= plannedMaintenanceLevel)
+  if (nodes.length > 0)
     commands.push({ kind: 'maintenance.setPlanned', v: 1, nodes: nodes.slice(0, nodesPerCommandMax) });
   return commands;
 }

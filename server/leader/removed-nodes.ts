@@ -4,7 +4,6 @@ import { every } from '../../proto/runtime/tasks/tasks.ts';
 import type { NodeRow } from '../../proto/schema/catalog.ts';
 import { isCordoned, isNodeItem, nodeNameKey, nodePhaseKey } from '../../proto/schema/kubernetes-nodes.ts';
 import { metaPair } from '../state/catalog/lookups.ts';
-import { levelOf } from '../state/fsm/command.ts';
 import { counted, rowsOf } from '../state/fsm/problems/state.ts';
 import { hostsOfSite } from '../state/fsm/site-members.ts';
 import type { State } from '../state/fsm/state.ts';
@@ -23,8 +22,7 @@ export function forgetRemovedNodes(
   signal: AbortSignal,
 ): Promise<void> {
   return every({ clock, signal, intervalMs: 10_000 }, async () => {
-    const { catalog, nodeExits, level } = state();
-    if (level < levelOf('node.forget')) return;
+    const { catalog, nodeExits } = state();
     for (const node of [...catalog.lookups.nodeMeta.nodes(metaPair(nodePhaseKey, 'removing')).keys()]) {
       const row = catalog.node(node);
       const goneMs = clusterMs() - (nodeExits.get(node)?.clusterMs ?? 0);
@@ -40,7 +38,7 @@ export function forgetRemovedNodes(
  */
 export function forgettableHosts(state: Readonly<State>, reporter: string, clusterMs: number): NodeRow[] {
   const site = state.catalog.node(reporter)?.remote?.site;
-  if (!site || state.level < levelOf('node.forget')) return [];
+  if (!site) return [];
   const hosts = hostsOfSite(state.catalog, site).filter(({ meta }) => meta?.[nodeNameKey] !== undefined);
   if (hosts.find((row) => row.state === 'alive' && !row.remote.sleeps)?.name !== reporter) return [];
   const removedItems = [site, ...hosts.map(({ name }) => name)]

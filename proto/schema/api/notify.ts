@@ -66,7 +66,7 @@ export const notifyStatus = z.object({
 export type NotifyStatus = JsonOf<typeof notifyStatus>;
 
 export const receiverChoice = z.object({
-  CanChoose: z.boolean().describe('False until the upgrade to 1.4 is finalized.'),
+  CanChoose: z.boolean().describe('Always true.'),
   Receivers: z.array(
     z.object({
       Name: text,

@@ -3,7 +3,6 @@
  * connection, because only they know where a name or a redirect leads.
  */
 import { isDeepStrictEqual } from 'node:util';
-import { editorLevel } from '../../../proto/acl/editor.ts';
 import {
   type FleetDefinitions,
   type FleetKind,
@@ -18,7 +17,6 @@ import {
 } from '../../../proto/schema/definitions/problem.ts';
 import type { CheckSpec } from '../../../proto/schema/definitions.ts';
 import { editorAddressText, referencesIn } from '../../../proto/schema/fleet-rights.ts';
-import { notFinalizedText } from '../../../proto/version.ts';
 import type { EditorMarks, FleetRow } from '../../state/fsm/fleet/state.ts';
 import { parsedOrNull, restricted } from '../../state/fsm/parsed-rows.ts';
 import type { State } from '../../state/fsm/state.ts';
@@ -77,7 +75,6 @@ export function parseSubmitted<Kind extends FleetKind>(
     const refused = findForbidden(value, definition);
     const reason = before && whyProtected(before, 'address' in definition ? definition.address : '');
     if (reason) refused.push(problem([], reason));
-    if (state.level < editorLevel) refused.push(problem([], notFinalizedText('the right of an editor')));
     if (refused.length > 0) return { ok: false, errors: refused };
   }
   // The restriction follows whoever chose the requests, so it stays when an operator applies an export.

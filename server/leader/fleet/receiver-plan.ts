@@ -4,7 +4,7 @@
  */
 import { isRecord } from '../../../proto/encoding/type-guards.ts';
 import { ExpectedError } from '../../../proto/errors.ts';
-import { fleetKinds, pageReceiversLevel } from '../../../proto/schema/constants.ts';
+import { fleetKinds } from '../../../proto/schema/constants.ts';
 import { destinationRights, findAppliedError } from '../../../proto/schema/notify/applied.ts';
 import { receiversIn, unroutedText } from '../../../proto/schema/notify/mistakes.ts';
 import {
@@ -16,7 +16,6 @@ import type { FleetChange } from '../../../proto/schema/rpc/fleet.ts';
 import type { NotifyFindings } from '../../../proto/schema/rpc/notify.ts';
 import { joinNames } from '../../../proto/text/join-names.ts';
 import type { Path } from '../../../proto/text/key-path.ts';
-import { notFinalizedText } from '../../../proto/version.ts';
 import { receiverHint } from '../../notify/deliver/sample.ts';
 import { conflictWith } from '../../state/fsm/fleet/edit-commands.ts';
 import type { FleetRow } from '../../state/fsm/fleet/state.ts';
@@ -89,8 +88,7 @@ export function requireSameReceiver(state: Readonly<State>, { name, revision }: 
 }
 
 /** Returns why the page may not add a receiver now, or null. */
-export function whyPageCannotAdd({ level, appliedNotify }: Readonly<State>, answers: Answers): string | null {
-  if (level < pageReceiversLevel) return notFinalizedText('adding a receiver on the web page');
+export function whyPageCannotAdd({ appliedNotify }: Readonly<State>, answers: Answers): string | null {
   const found = appliedNotify === '' && serverWithRules(answers);
   if (!found) return null;
   const [server, findings] = found;

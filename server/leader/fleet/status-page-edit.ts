@@ -2,13 +2,11 @@
 import { isDeepStrictEqual } from 'node:util';
 import { ExpectedError } from '../../../proto/errors.ts';
 import { statusSettingsInput } from '../../../proto/schema/api/status-settings.ts';
-import { publishingLevel } from '../../../proto/schema/constants.ts';
 import { parseUntrusted } from '../../../proto/schema/parse-untrusted.ts';
 import { appliedPageSchema } from '../../../proto/schema/status-page-settings.ts';
 import type { Path } from '../../../proto/text/key-path.ts';
 import { entriesOfNode } from '../../../proto/text/published-nodes.ts';
 import { tryParseJson } from '../../../proto/text/try-parse-json.ts';
-import { notFinalizedText } from '../../../proto/version.ts';
 import { storedPage } from '../../state/fsm/fleet/state.ts';
 import type { State } from '../../state/fsm/state.ts';
 import { invalidFields } from './edit-plan.ts';
@@ -17,8 +15,6 @@ import { pageChanges, sourceOfPage } from './status-page-plan.ts';
 
 /** `json` is a `statusSettingsInput`. Throws as the RPC method `statusPage.edit` says. */
 export function planPageEdit(state: Readonly<State>, json: string) {
-  if (state.level < publishingLevel)
-    throw new ExpectedError('BAD_REQUEST', notFinalizedText('editing the status page'));
   const { Values, Seen } = parsed(parseUntrusted(statusSettingsInput, tryParseJson(json)));
   const stored = storedPage(state);
   const before: Record<string, unknown> = stored;

@@ -6,13 +6,7 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import { ExpectedError } from '../../../proto/errors.ts';
-import {
-  appliedPageLevel,
-  customerNoticeLevel,
-  editablePageKeys,
-  noticeKindLevel,
-  publishingLevel,
-} from '../../../proto/schema/constants.ts';
+import { editablePageKeys } from '../../../proto/schema/constants.ts';
 import { parseUntrusted } from '../../../proto/schema/parse-untrusted.ts';
 import type { FleetChange } from '../../../proto/schema/rpc/fleet.ts';
 import {
@@ -21,10 +15,8 @@ import {
   appliedPageSchema,
 } from '../../../proto/schema/status-page-settings.ts';
 import { formatPath, type Path } from '../../../proto/text/key-path.ts';
-import { hasZone } from '../../../proto/text/period.ts';
 import { entriesOfNode, stillPublishedText } from '../../../proto/text/published-nodes.ts';
 import { tryParseJson } from '../../../proto/text/try-parse-json.ts';
-import { notFinalizedText } from '../../../proto/version.ts';
 import { storedPage } from '../../state/fsm/fleet/state.ts';
 import type { State } from '../../state/fsm/state.ts';
 import { type NoticeMove, planNoticeMoves, whyNotPosted } from './notice-handover.ts';
@@ -51,7 +43,7 @@ export interface StatusPagePlan {
  * begins with the invalid key.
  */
 export function planStatusPage(
-  state: PageState & Pick<State, 'level' | 'customerNotices'>,
+  state: PageState & Pick<State, 'customerNotices'>,
   submitted: string | undefined,
   prune: boolean,
   isForPage = false,
@@ -69,25 +61,14 @@ export function planStatusPage(
     };
   const { data: given, error } = parseUntrusted(appliedPageSchema, tryParseJson(fitting(submitted)));
   if (given === undefined) throw invalid(error.issues[0]!.path as Path, error.issues[0]!.message);
-  const handsOver = isForPage && state.level >= publishingLevel;
   const kept = Object.entries(storedPage(state)).filter(([key]) => !prune || statusKeysOfPage.includes(key));
   const block: AppliedPage = { ...Object.fromEntries(kept), ...given };
-  if (handsOver && given.incidents) delete block.incidents;
+  if (isForPage && given.incidents) delete block.incidents;
   const statusKeys = editablePageKeys.filter((key) =>
-    key in given ? handsOver : statusKeysOfPage.includes(key),
+    key in given ? isForPage : statusKeysOfPage.includes(key),
   );
   const changes = pageChanges(state, block, statusKeys);
-  if (changes.length > 0 && state.level < appliedPageLevel)
-    throw new ExpectedError('BAD_REQUEST', notFinalizedText('applying status_page'));
-  const hasZones = (given.incidents ?? []).every(({ start, end = start }) => hasZone(start) && hasZone(end));
-  if (!hasZones && state.level < customerNoticeLevel)
-    throw invalid(['incidents'], notFinalizedText('a time without a zone'));
-  if (given.incidents?.some(({ kind }) => kind !== undefined) && state.level < noticeKindLevel)
-    throw invalid(['incidents'], notFinalizedText('the kind of a notice'));
-  const newKey = ['description', 'link', 'logo'].find((key) => key in given);
-  if (newKey !== undefined && state.level < publishingLevel)
-    throw invalid([newKey], notFinalizedText('this key'));
-  const notices = planNoticeMoves(state, { ...block, incidents: given.incidents }, handsOver);
+  const notices = planNoticeMoves(state, { ...block, incidents: given.incidents }, isForPage);
   const refusal = whyNotPosted(notices);
   if (refusal !== null) throw invalid(['incidents'], refusal);
   return {
@@ -104,9 +85,6 @@ export function planStatusPage(
           ? `the ${change.name} is shown as this file has it, without what was changed or ended on the web page`
           : [],
       ),
-      ...(isForPage && !handsOver && Object.keys(given).length > 0
-        ? [notFinalizedText('giving status_page to the web page')]
-        : []),
     ],
     unchanged: Object.keys(given).filter((key) => key in block && !changes.some(({ name }) => name === key))
       .length,

@@ -15,24 +15,23 @@ import { namesOf, serverProblem } from '../../state/fsm/problems/servers.ts';
 import { plannedOf } from '../../state/fsm/silences/planned-suppression.ts';
 import type { State } from '../../state/fsm/state.ts';
 import { openWarnings, type ServerWarning } from '../../state/fsm/tables/server-warnings.ts';
-import { affectsLevel, type SubscriberUpdate, titled } from '../../state/fsm/tables/subscriber-updates.ts';
+import type { SubscriberUpdate } from '../../state/fsm/tables/subscriber-updates.ts';
 import { isTooShort, warningContent } from './warning-sender.ts';
 
 /** Returns what subscribers do not know yet about the warnings at `wallMs` (Unix milliseconds). */
 export function warningUpdates(state: Readonly<State>, wallMs: number): SubscriberUpdate[] {
   const titleOf = (warning: ServerWarning, isEnd: boolean) =>
-    titled(state, () => plainTitle(undefined, warningContent(state, warning, isEnd, wallMs)));
+    plainTitle(undefined, warningContent(state, warning, isEnd, wallMs));
   const current = openWarnings(state).flatMap((warning) => {
     const problem = serverProblem(state, warning, wallMs);
     const planned = plannedForWarning(state, warning, wallMs);
     const suppressed = planned === null ? '' : suppressedText(problem, planned);
     const alert = subscriberUpdateOf(`alert ${problem.id}`, problem, problem.severity);
     // This warning stands for all remote hosts, and receivers get it whatever their routes are.
-    if (warning.kind === 'remote' && state.level >= affectsLevel)
-      alert.subject!.Evidence.Affects = [everything];
+    if (warning.kind === 'remote') alert.subject!.Evidence.Affects = [everything];
     return [
       subscriberUpdateOf(`problem ${problem.id}`, problem, problem.severity, suppressed),
-      ...(isTooShort(warning, wallMs) ? [] : [{ ...alert, ...titleOf(warning, false) }]),
+      ...(isTooShort(warning, wallMs) ? [] : [{ ...alert, Title: titleOf(warning, false) }]),
     ];
   });
   const ends: SubscriberUpdate[] = [];
@@ -42,7 +41,7 @@ export function warningUpdates(state: Readonly<State>, wallMs: number): Subscrib
     const ended = name.startsWith('alert ') ? state.serverWarnings.get(Number(ID)) : undefined;
     ends.push({
       ...endWithoutProblem(name, `No longer applies: ${Output}`),
-      ...(ended && titleOf(ended, true)),
+      ...(ended && { Title: titleOf(ended, true) }),
     });
   }
   const isKnown = ({ name, Suppressed }: SubscriberUpdate) => {

@@ -11,10 +11,9 @@ import { isSite } from '../../../proto/schema/catalog.ts';
 import { serfHealth } from '../../../proto/schema/constants.ts';
 import { siteCheckLimits } from '../../../proto/schema/limits.ts';
 import type { SiteCheckReport } from '../../../proto/schema/rpc/site-checks.ts';
-import { notFinalizedText } from '../../../proto/version.ts';
 import { dataSize } from '../../state/catalog/data-size.ts';
 import { ownVerdictMs } from '../../state/fsm/causes/link.ts';
-import { type CommandBody, levelOf } from '../../state/fsm/command.ts';
+import type { CommandBody } from '../../state/fsm/command.ts';
 import { hostsOfSite } from '../../state/fsm/site-members.ts';
 import type { LeaderContext } from '../context.ts';
 import { changesOf, reporterOf, storedRows } from './rows.ts';
@@ -83,9 +82,8 @@ export class SiteLeases {
 
   /** Returns the site of the caller, which its enrollment has fixed. Throws if the request is not allowed. */
   #admit({ node, nodeId, check, report }: Request): string {
-    const { catalog, level } = this.#leader.state();
+    const { catalog } = this.#leader.state();
     const refusal = (text: string) => new ExpectedError('BAD_REQUEST', text);
-    if (level < levelOf('site.checks')) throw refusal(notFinalizedText('once_per_site'));
     const host = catalog.node(node);
     if (host?.id !== nodeId || host.state !== 'alive')
       throw new ExpectedError('NOT_FOUND', `the catalog has no running agent ${node} with this node id`);

@@ -12,7 +12,7 @@ import {
   type HourlyTimes,
   type TimesBatch,
 } from '../../../proto/schema/rpc/response-times.ts';
-import { recentAgents, responseTimesLevel } from '../../state/fsm/availability/response-times.ts';
+import { recentAgents } from '../../state/fsm/availability/response-times.ts';
 import { byHour, merged } from '../../state/fsm/availability/time-buckets.ts';
 import { parsedOrNull } from '../../state/fsm/parsed-rows.ts';
 import type { LeaderContext } from '../context.ts';
@@ -52,8 +52,8 @@ export class ResponseTimes {
 
   /** Adds the times in a report, if they are new and possible, and the agent is assigned to their target. */
   receive({ node, runId, times }: Pick<ParamsOf<'targets.report'>, 'node' | 'runId' | 'times'>): void {
-    const { level, targetAgents, responseTimes, catalog } = this.#ports.state();
-    if (times === undefined || level < responseTimesLevel) return;
+    const { targetAgents, responseTimes, catalog } = this.#ports.state();
+    if (times === undefined) return;
     const known = this.#reported.get(node);
     const next = known?.runId === runId ? Math.max(known.next, times.first) : times.first;
     this.#reported.set(node, { runId, next: Math.max(next, times.first + times.runs.length) });

@@ -1,13 +1,11 @@
 /** Reads and changes tokens, policies, roles and auth methods, and logs in and out. */
 
-import { editorLevel } from '../../../../proto/acl/editor.ts';
 import { hashSecret } from '../../../../proto/acl/secret.ts';
 import { ExpectedError, isExpected } from '../../../../proto/errors.ts';
 import type { AclAuthMethod, AclPolicy } from '../../../../proto/schema/acl.ts';
 import { aclRpc, type LinkedToken } from '../../../../proto/schema/rpc/acl.ts';
 import { makeSecret } from '../../../../proto/text/own-secrets.ts';
 import { makeUuid } from '../../../../proto/text/uuid.ts';
-import { notFinalizedText } from '../../../../proto/version.ts';
 import { requireInitialized } from '../../../authority.ts';
 import type { AclState } from '../../../state/fsm/acl/state.ts';
 import { isSignedIn, userNameOf } from '../../../state/fsm/acl/user-name.ts';
@@ -142,9 +140,6 @@ export const aclMethods = defineMethods(aclRpc, {
         await consensus.raftNode.readBarrier('default');
         checkBindingRule(consensus.fsm.state.acl, command.rule);
       }
-      const rules = command.kind === 'acl.policy.put' ? command.policy.parsedRules : [];
-      if (consensus.fsm.state.level < editorLevel && rules.some(({ resource }) => resource === 'editor'))
-        throw new ExpectedError('BAD_REQUEST', notFinalizedText('the right of an editor'));
       await consensus.raftNode.propose(command);
       return {};
     },

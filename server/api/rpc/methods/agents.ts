@@ -9,7 +9,6 @@ import { type ErrorCode, ExpectedError, isExpected } from '../../../../proto/err
 import type { RpcCalls } from '../../../../proto/rpc/rpc.ts';
 import { agentRpc } from '../../../../proto/schema/rpc/agents.ts';
 import type { AgentConnection } from '../../../host.ts';
-import { responseTimesLevel } from '../../../state/fsm/availability/response-times.ts';
 import { isClosed } from '../../../state/fsm/fleet/commands.ts';
 import { verifyAgentsOf } from '../caller.ts';
 import { defineMethods, localRead, type MethodRequest } from '../method.ts';
@@ -81,12 +80,9 @@ export const agentMethods = defineMethods(agentRpc, {
   },
   'agent.values': {
     access: ({ node, check }, request) => requireChecksRead(node, [check], request),
-    // Only the leader has the response times of a target from the last hour. A leader of 1.2 has none.
-    runsOn: (params, request) => {
-      const { fsm, raftNode } = request.consensus;
-      const hasLeader = raftNode.softState.leader !== null && fsm.state.level >= responseTimesLevel;
-      return hasLeader && isTarget(params, request) ? 'leader' : 'any';
-    },
+    // Only the leader has the response times of a target from the last hour.
+    runsOn: (params, request) =>
+      request.consensus.raftNode.softState.leader !== null && isTarget(params, request) ? 'leader' : 'any',
     idempotency: 'read',
     handle: async (params, request) => {
       if (!isTarget(params, request)) return passOn('agent.values', params, request);

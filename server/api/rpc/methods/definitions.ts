@@ -5,12 +5,10 @@ import { ExpectedError } from '../../../../proto/errors.ts';
 import { mapSliced } from '../../../../proto/runtime/slices/lists.ts';
 import { runSliced } from '../../../../proto/runtime/slices/scheduler.ts';
 import type { ApiDefinitionSummary, EditableKind } from '../../../../proto/schema/api/definitions.ts';
-import { editingLevel } from '../../../../proto/schema/constants.ts';
 import { definitionsRpc, type ShownDefinition } from '../../../../proto/schema/rpc/definitions.ts';
 import { isoTime } from '../../../../proto/text/iso-time.ts';
 import { entriesOfNode } from '../../../../proto/text/published-nodes.ts';
 import { tryParseJson } from '../../../../proto/text/try-parse-json.ts';
-import { notFinalizedText } from '../../../../proto/version.ts';
 import { editCommand, invalidFields, planEdit, requireUnchanged } from '../../../leader/fleet/edit-plan.ts';
 import { effectsOf } from '../../../leader/fleet/effects.ts';
 import type { Author, Plan } from '../../../leader/fleet/plan.ts';
@@ -58,8 +56,6 @@ export const definitionMethods = defineMethods(definitionsRpc, {
     handle: async ({ kind, source, seen, dryRun, by, through }, request) => {
       const { context, consensus } = request;
       const { state } = consensus.fsm;
-      if (state.level < editingLevel)
-        throw new ExpectedError('BAD_REQUEST', notFinalizedText('editing on the web page'));
       if (seen !== null) requireUnchanged(state, seen);
       const author = authorOf(request, by);
       const edit = await runSliced(

@@ -14,9 +14,7 @@ import {
 } from '../../../../proto/schema/rpc/enrollment.ts';
 import { isoTime } from '../../../../proto/text/iso-time.ts';
 import { noService } from '../../../../proto/text/service-pattern.ts';
-import { notFinalizedText } from '../../../../proto/version.ts';
 import { type Authority, makeAccessorIds, requireInitialized } from '../../../authority.ts';
-import { levelOf } from '../../../state/fsm/command.ts';
 import {
   isRepetition,
   joinTokenState,
@@ -216,15 +214,8 @@ async function createToken(
   request: MethodRequest,
 ) {
   const { context } = request;
-  const { raftNode, fsm } = request.consensus;
+  const { raftNode } = request.consensus;
   const caFingerprint = fingerprintOf(authorityOf(context).ca);
-  if (fsm.state.level < levelOf(kind)) {
-    const feature =
-      kind === 'joinToken.createRemote'
-        ? 'the role remote'
-        : 'a join token with --node, --replace or --ttl never';
-    throw new ExpectedError('BAD_REQUEST', notFinalizedText(feature));
-  }
   if (draft.role === 'server' && draft.services !== undefined)
     throw new ExpectedError(
       'BAD_REQUEST',

@@ -7,7 +7,7 @@ import { ExpectedError } from '../../../../proto/errors.ts';
 import { mapSliced } from '../../../../proto/runtime/slices/lists.ts';
 import { runSliced } from '../../../../proto/runtime/slices/scheduler.ts';
 import { isRemoteHost } from '../../../../proto/schema/catalog.ts';
-import { editingLevel, fleetKinds } from '../../../../proto/schema/constants.ts';
+import { fleetKinds } from '../../../../proto/schema/constants.ts';
 import { fleetRpc } from '../../../../proto/schema/rpc/fleet.ts';
 import { sortedBy, sortKeyOf } from '../../../../proto/text/node-title.ts';
 import { announceDelayMs, workIndex, workOf } from '../../../leader/fleet/agent-work.ts';
@@ -131,17 +131,13 @@ export const fleetMethods = defineMethods(fleetRpc, {
             statusKeys: page.statusKeys,
           } as const)
         : applyKindFor(answer.changes);
-      const { event } = await raftNode.propose(
-        fsm.state.level < editingLevel
-          ? { kind: 'fleet.put', v: 1, ...command }
-          : {
-              ...applyKind,
-              v: 1,
-              ...command,
-              author: storedAuthorOf(plan, author),
-              ...(page.changes.length > 0 && { statusPage: page.source }),
-            },
-      );
+      const { event } = await raftNode.propose({
+        ...applyKind,
+        v: 1,
+        ...command,
+        author: storedAuthorOf(plan, author),
+        ...(page.changes.length > 0 && { statusPage: page.source }),
+      });
       for (const { id, revision, content } of page.notices)
         if (content === null)
           await raftNode.propose({ kind: 'customerNotice.edit', v: 1, id, revision, author, content });
@@ -338,7 +334,6 @@ export const fleetMethods = defineMethods(fleetRpc, {
       // therefore cannot use up the allowance that a failure report needs.
       const isChange = ping.status !== 'started' && ping.status !== catalog.check(node, cronCheckId)?.status;
       const cost = isChange ? { events: 1, bytes: 0 } : costOf(ping, 0);
-      // Remote hosts exist only from command level 2.
       const host = catalog.node(params.remoteHost ?? '');
       await leaderTasksOf(context).rateLimits.write({ kind: 'cron', node }, cost, () =>
         proposeUnlessRefused(

@@ -15,11 +15,10 @@ import type { AgentIdentity } from '../../../../proto/schema/journal.ts';
 import { comparedRowsMax } from '../../../../proto/schema/limits.ts';
 import { hashRowsInSteps } from '../../../../proto/schema/rows-digest.ts';
 import { journalRpc, type ServiceRefusal } from '../../../../proto/schema/rpc/journal.ts';
-import { notFinalizedText } from '../../../../proto/version.ts';
 import type { Catalog } from '../../../state/catalog/catalog.ts';
 import { dataSize } from '../../../state/catalog/data-size.ts';
 import { hasHostFields, hostFieldsOf } from '../../../state/fsm/catalog/host-fields.ts';
-import { type CommandBody, levelOf } from '../../../state/fsm/command.ts';
+import type { CommandBody } from '../../../state/fsm/command.ts';
 import { requireOwnNode } from '../caller.ts';
 import { defineMethods, idempotentWrite, leaderRead, type MethodRequest } from '../method.ts';
 import { leaderTasksOf, type MethodContext } from './context.ts';
@@ -207,12 +206,6 @@ async function proposeForAgent<Body extends Extract<CommandBody, { kind: 'journa
   events: number,
 ) {
   const command = current();
-  // Servers of version 1.0 would keep this setting in the node's row, and newer servers would not.
-  if (
-    command.identity.settings?.remote &&
-    request.consensus.fsm.state.level < levelOf('enrollment.enrollRemote')
-  )
-    throw new ExpectedError('BAD_REQUEST', notFinalizedText('the setting remote'));
   try {
     return await proposeForNode(request, command.identity.node, command, events, current);
   } catch (error) {

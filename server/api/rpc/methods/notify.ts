@@ -6,7 +6,6 @@ import { ExpectedError } from '../../../../proto/errors.ts';
 import type { ParamsOf } from '../../../../proto/rpc/rpc.ts';
 import { runSliced } from '../../../../proto/runtime/slices/scheduler.ts';
 import type { ApiNotification, ApiReceiver } from '../../../../proto/schema/api/notify.ts';
-import { messageSettingsLevel, namedReceiversLevel } from '../../../../proto/schema/constants.ts';
 import type { ReceiverType } from '../../../../proto/schema/notify/receivers.ts';
 import { defaultReceivers } from '../../../../proto/schema/notify/settings.ts';
 import {
@@ -87,7 +86,7 @@ export const notifyMethods = defineMethods(notifyRpc, {
         const text = unknownReceiverText(definition, rules);
         return text !== null && access.allows('node:read', row.name) ? `In ${placeOf(row)}, ${text}` : [];
       });
-      const { notify, events, level, messageSettings } = consensus.fsm.state;
+      const { notify, events, messageSettings } = consensus.fsm.state;
       const { pageUrl, timezone, fromFile } = context.notify.messageSettings();
       const recent = recordsOf<RecentNotification>(notify, 'recent').sort((a, b) => b.atWallMs - a.atWallMs);
       const { monitor } = leaderTasksOf(context);
@@ -108,14 +107,12 @@ export const notifyMethods = defineMethods(notifyRpc, {
         ],
         HeartbeatError: monitor?.heartbeatError() ?? '',
         PageRefusal: whyPageCannotAdd(consensus.fsm.state, [[context.name, ownFiles]]) ?? '',
-        ...(level >= messageSettingsLevel && {
-          Settings: {
-            PageURL: pageUrl,
-            Timezone: timezone,
-            FromFile: fromFile,
-            Saved: messageSettings !== null,
-          },
-        }),
+        Settings: {
+          PageURL: pageUrl,
+          Timezone: timezone,
+          FromFile: fromFile,
+          Saved: messageSettings !== null,
+        },
         Lag: running === null ? 0 : countEvents(events.gaps, running.offset + 1, events.last),
         Receivers:
           running?.status().map((each) => ({
@@ -151,7 +148,7 @@ export const notifyMethods = defineMethods(notifyRpc, {
       const isTold = (name: string, byDefault: boolean) =>
         told.some(({ receiver, route }) => receiver === name && (route.nameable !== undefined) === byDefault);
       return {
-        CanChoose: state.level >= namedReceiversLevel,
+        CanChoose: true,
         Receivers: receivers.map(({ name }) => ({
           Name: name,
           Default: defaultReceivers(routes).includes(name),

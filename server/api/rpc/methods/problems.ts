@@ -22,14 +22,12 @@ import {
   problemsRpc,
 } from '../../../../proto/schema/rpc/problems.ts';
 import type { NodeState } from '../../../../proto/schema/status.ts';
-import { notFinalizedText } from '../../../../proto/version.ts';
 import { catalogLookups } from '../../../events/catalog-lookups.ts';
 import { forgettableHosts } from '../../../leader/removed-nodes.ts';
 import { notificationsOf } from '../../../notify/decide/withheld.ts';
 import type { NodeSet } from '../../../state/catalog/value-index.ts';
 import { fleetNodeError } from '../../../state/fsm/catalog/nodes.ts';
 import { causingRootOf } from '../../../state/fsm/causes/held-back.ts';
-import { levelOf } from '../../../state/fsm/command.ts';
 import { isUnenrolledName } from '../../../state/fsm/enrollment/retire-node.ts';
 import { listOpenProblemsInSteps } from '../../../state/fsm/problems/list.ts';
 import { namesOf } from '../../../state/fsm/problems/servers.ts';
@@ -125,11 +123,6 @@ async function revokeUnenrolledName({ consensus }: MethodRequest, node: string):
   const { state } = consensus.fsm;
   if (!isUnenrolledName(state, node)) return false;
   if (state.revokedNames.has(node)) return true;
-  if (state.level < levelOf('enrollment.revokeName'))
-    throw new ExpectedError(
-      'BAD_REQUEST',
-      `${node} is not enrolled, and ${notFinalizedText('revoking such a name')}`,
-    );
   await consensus.raftNode.propose({ kind: 'enrollment.revokeName', v: 1, node });
   return true;
 }

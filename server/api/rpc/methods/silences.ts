@@ -7,11 +7,10 @@ import { ExpectedError } from '../../../../proto/errors.ts';
 import { TimeSlices } from '../../../../proto/filter/time-slices.ts';
 import type { Clock } from '../../../../proto/runtime/host.ts';
 import { labelsOf } from '../../../../proto/schema/check-labels.ts';
-import { plannedMaintenanceLevel, serfHealth } from '../../../../proto/schema/constants.ts';
+import { serfHealth } from '../../../../proto/schema/constants.ts';
 import type { Silence, SilenceDraft } from '../../../../proto/schema/rpc/silences.ts';
 import { hostSilenceLimits, silenceRpc } from '../../../../proto/schema/rpc/silences.ts';
 import { parseCron } from '../../../../proto/text/cron.ts';
-import { notFinalizedText } from '../../../../proto/version.ts';
 import { costOf } from '../../../leader/rate-limits.ts';
 import type { CommandBody } from '../../../state/fsm/command.ts';
 import { activeUntil, matchesSubject, statusOf } from '../../../state/fsm/silences/match.ts';
@@ -122,11 +121,7 @@ function maintenanceCommand(
   request: MethodRequest,
 ): SilenceCommand {
   const { by, token: accessorId } = authorOf(request, silence.by);
-  if (request.consensus.fsm.state.level >= plannedMaintenanceLevel)
-    return { kind: 'silence.putMaintenance', v: 1, silence: { ...silence, by }, announcement, accessorId };
-  if (silence.match.node === '' && announcement === '')
-    return { kind: 'silence.putClosingHours', v: 1, silence };
-  throw new ExpectedError('BAD_REQUEST', notFinalizedText('planned maintenance'));
+  return { kind: 'silence.putMaintenance', v: 1, silence: { ...silence, by }, announcement, accessorId };
 }
 
 function removalCommand(
@@ -136,12 +131,9 @@ function removalCommand(
   request: MethodRequest,
 ): SilenceCommand {
   const { id, isMaintenance, recurring } = stored;
-  if (!isMaintenance || request.consensus.fsm.state.level < plannedMaintenanceLevel) {
+  if (!isMaintenance) {
     if (!keepsLater) return { kind: 'silence.remove', v: 1, id };
-    throw new ExpectedError(
-      'BAD_REQUEST',
-      isMaintenance ? notFinalizedText('planned maintenance') : `Silence "${id}" is no maintenance`,
-    );
+    throw new ExpectedError('BAD_REQUEST', `Silence "${id}" is no maintenance`);
   }
   const isRunning = activeUntil(stored, request.context.clock.wallMs()) !== null;
   if (keepsLater && !isRunning) throw new ExpectedError('BAD_REQUEST', 'The maintenance is not running now');
