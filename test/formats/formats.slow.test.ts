@@ -16,6 +16,9 @@ import { ownRelease, pathIn, releasesWith } from './releases.ts';
  */
 const acceptedChanges: readonly string[] = [];
 
+/** Raft commands that the previous release knows, but proposes only below `commandLevels.oldest`. */
+const removedCommands = ['silence.putClosingHours'];
+
 const releases = releasesWith('formats.txt');
 const descriptionOf = (release: string) =>
   parseDescription(readFileSync(pathIn(release, 'formats.txt'), 'utf8'));
@@ -32,7 +35,9 @@ test('the formats are those of the newest description (if not: choose the next v
 test('the previous release can run in one cluster with this one, and read its data until the finalization', () => {
   // The first release has no previous one.
   const previous = releases.findLast((release) => release !== ownRelease) ?? ownRelease;
-  const found = incompatibilities(descriptionOf(previous), current, keyLevels);
+  const before = new Map(descriptionOf(previous));
+  for (const kind of removedCommands) before.delete(`Raft command ${kind}`);
+  const found = incompatibilities(before, current, keyLevels);
   const accepted = acceptedChanges.map((change) => expect.stringContaining(`${change} (`));
   expect(found).toEqual(accepted);
 });

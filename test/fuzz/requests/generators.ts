@@ -49,8 +49,6 @@ export const leaderCommands = [
   'cursor.waits',
   'site.closed',
   'maintenance.setPlanned',
-  // From command level 4 on, the leader proposes `silence.putMaintenance` instead.
-  'silence.putClosingHours',
   ...['node.silent', 'link.failed', 'link.recovered', 'node.failedAlone', 'site.resolved', 'cron.remotePing'],
   'maintenance.expire',
   'node.forget',

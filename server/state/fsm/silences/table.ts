@@ -77,14 +77,6 @@ export const silencesTable = defineTable({
       refusal: putRefusal,
       apply: applySilencePut,
     },
-    'silence.putClosingHours': {
-      level: 3,
-      version: 1,
-      schema: silencePutBody,
-      refusal: putRefusal,
-      apply: (change: Change<SilencesState>, body: PutBody) =>
-        applySilencePut(change, body, { isMaintenance: true }),
-    },
     'silence.putMaintenance': {
       level: plannedMaintenanceLevel,
       version: 1,
