@@ -38,7 +38,7 @@ export type Query = Readonly<Record<string, string | readonly string[] | undefin
 /** A response with status 400 or higher. */
 export class HttpError extends Exit {
   readonly status: number;
-  /** Undefined if the response names no known code, as with an agent of version 1.0. */
+  /** Undefined if the response names no known code, as that of a proxy. */
   readonly errorCode: ErrorCode | undefined;
   /** Lines of the response body; `message` has them in one line. */
   readonly lines: readonly string[];

@@ -108,7 +108,6 @@ export async function readRemoteHosts(api: Api): Promise<ListedMember[] | null> 
     if (page?.Rows === undefined) return null;
     const found = asMembers(page.Rows);
     for (const host of found) hosts.set(host.Name, host);
-    // A server of version 1.0 ignores `remote`, and has no remote hosts.
     if (found.length < pageRows) return [...hosts.values()];
   }
 }

@@ -3,7 +3,7 @@ import { fleetKindNames } from '../../proto/schema/constants.ts';
 import type { ApiApplyResult, ApiChangesTest } from '../api/http/fleet/apply-schemas.ts';
 import { type Api, parseJson } from './http-api.ts';
 import { paintStatus } from './output/colors.ts';
-import { Exit, exitFailed, type Io, stripControlChars } from './terminal.ts';
+import { type Io, stripControlChars } from './terminal.ts';
 
 type Test = ApiChangesTest['Tests'][number];
 
@@ -19,11 +19,7 @@ export async function requestTests(
   body: string,
 ): Promise<readonly Test[]> {
   const answer = await api.put('/v1/apply/test', query, body, noTimeout);
-  const { Tests } = parseJson<Partial<ApiChangesTest>>(answer, api.base);
-  // An agent of 1.3 takes the body for one invalid target.
-  if (Tests === undefined)
-    throw new Exit(exitFailed, `--test needs rollcall 1.4 on the agent at ${api.base}`);
-  return Tests;
+  return parseJson<ApiChangesTest>(answer, api.base).Tests;
 }
 
 /** A check that no host would run has not passed. */

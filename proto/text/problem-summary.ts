@@ -83,7 +83,7 @@ export function combineProblems<Problem extends CountedProblem>(
     (problem.Kind === 'service' ? undefined : byId.get(problem.Causes[0] ?? '')) ?? problem;
   const entriesById = new Map<string, { related: Problem[] }>();
   for (const problem of problems) {
-    // A server of release 1.2 can name a site as the cause, although the site has a cause too.
+    // Follow two steps, in case the cause is a site that has a cause too.
     const root = rootOf(rootOf(problem));
     const isOfService = root.Kind === 'check' && root.Severity === 'critical';
     const entry =

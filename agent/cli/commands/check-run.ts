@@ -37,7 +37,7 @@ export function command(io: Io): Command {
     });
 }
 
-/** The agent runs the checks that it has loaded. An agent of version 1.3 cannot say whether its files have changed. */
+/** The agent runs the checks that it has loaded. */
 async function warnOfChangedFiles(options: SharedOptions, io: Io): Promise<void> {
   const paths = await unlessFailed(apiOf(options, io, 'recovery').json('/v1/agent/changed-files'));
   if (!paths?.length) return;

@@ -7,7 +7,7 @@ import { hasLiteralSecret } from '../../../proto/text/literal-secrets.ts';
 import { normalizeKey } from '../../../proto/text/suggest.ts';
 import { toYaml } from '../../config/yaml-text.ts';
 import { type AgentOptions, apiOf, withConnection } from '../common-options.ts';
-import { type Api, HttpError } from '../http-api.ts';
+import type { Api } from '../http-api.ts';
 import { type Io, stripControlChars } from '../terminal.ts';
 
 interface Options extends AgentOptions {
@@ -24,7 +24,7 @@ export function command(io: Io): Command {
       const definitions = { ...(await api.json('/v1/apply')) };
       const notify: { receivers?: unknown[] } = Object(definitions.notify);
       const lists = { ...definitions, receivers: notify.receivers };
-      const ofPage = await definitionsOfPage(api, options, notify.receivers !== undefined);
+      const ofPage = await definitionsOfPage(api, notify.receivers !== undefined);
       const isOfPage = (kind: EditableKind, each: unknown) =>
         ofPage.some(({ Kind, Name }) => Kind === kind && Name === nameOf(each));
       const comments = (options.onlyFiles ? [] : editableKinds).flatMap((kind) =>
@@ -41,7 +41,8 @@ export function command(io: Io): Command {
         else delete notify.receivers;
       }
       const page: Record<string, unknown> = Object(definitions.status_page);
-      const pageKeys = definitions.status_page === undefined ? [] : await statusKeysOfPage(api);
+      const pageKeys =
+        definitions.status_page === undefined ? [] : (await api.json('/v1/status/settings')).FromPage;
       for (const key of options.onlyFiles ? pageKeys : []) delete page[key];
       if (Object.keys(page).length === 0) delete definitions.status_page;
       const taken = [...ofPage.map(({ Name }) => Name), ...pageKeys.map((key) => `status_page.${key}`)];
@@ -63,28 +64,10 @@ export function command(io: Io): Command {
     });
 }
 
-async function definitionsOfPage(api: Api, { onlyFiles }: Options, hasReceivers: boolean) {
-  try {
-    const nodes = await api.json('/v1/definitions');
-    const receivers = hasReceivers ? await api.json('/v1/definitions', { kind: 'receivers' }) : [];
-    // An agent of release 1.2 ignores `kind`, and lists the nodes again.
-    const all = [...nodes, ...receivers.filter(({ Kind }) => Kind === 'receivers')];
-    return all.filter(({ Owner }) => Owner === 'page');
-  } catch (error) {
-    // Release 1.1 does not have this route, and the export is complete without it.
-    if (error instanceof HttpError && !onlyFiles) return [];
-    throw error;
-  }
-}
-
-async function statusKeysOfPage(api: Api): Promise<readonly string[]> {
-  try {
-    return (await api.json('/v1/status/settings')).FromPage;
-  } catch (error) {
-    // An agent of release 1.3 does not have this route, and before command level 5 the page owns no key.
-    if (error instanceof HttpError && [400, 404].includes(error.status)) return [];
-    throw error;
-  }
+async function definitionsOfPage(api: Api, hasReceivers: boolean) {
+  const nodes = await api.json('/v1/definitions');
+  const receivers = hasReceivers ? await api.json('/v1/definitions', { kind: 'receivers' }) : [];
+  return [...nodes, ...receivers].filter(({ Owner }) => Owner === 'page');
 }
 
 /** Keys can be written in any case. */

@@ -29,7 +29,6 @@ the hosts that were shut down and are expected back, and the ${shownMax} worst o
 The exit code is 1 if the servers have no leader. Otherwise it is 0, also if there are problems.`;
 
 type Counts = Pick<ListPage<unknown>, 'Total' | 'Statuses'>;
-const none: Counts = { Total: 0, Statuses: [] };
 
 export function command(io: Io): Command {
   return withWatch(withAgent(new Command()))
@@ -92,11 +91,10 @@ async function show(options: SharedOptions, io: Io): Promise<void> {
 
 async function readOverview(api: Api) {
   const nodesOf = (kind: string) => api.json('/v1/lists/nodes', { kind, limit: '0' }).then(countsOf);
-  const [Hosts, remote, Sites, Targets, Jobs, services, ofServers, away, list] = await Promise.all([
+  const [Hosts, RemoteHosts, Sites, Targets, Jobs, services, ofServers, away, list] = await Promise.all([
     nodesOf('host'),
-    unlessFailed(api.json('/v1/lists/nodes', { remote: '', limit: '1' })),
-    // A server of version 1.0 refuses this kind, and ignores `remote`.
-    unlessFailed(nodesOf('site')).then((sites) => sites ?? none),
+    api.json('/v1/lists/nodes', { remote: '', limit: '0' }).then(countsOf),
+    nodesOf('site'),
     nodesOf('target'),
     nodesOf('job'),
     api.json('/v1/lists/services', { limit: '0' }),
@@ -113,7 +111,6 @@ async function readOverview(api: Api) {
     })),
   });
   const open = list.Problems.filter(({ Expected }) => !Expected);
-  const RemoteHosts = remote?.Rows[0]?.Remote === undefined ? none : countsOf(remote);
   return {
     Hosts,
     RemoteHosts,

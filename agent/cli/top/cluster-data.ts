@@ -13,7 +13,6 @@ import type { ClusterStatus } from '../../api/http/ui/cluster-status-schemas.ts'
 import type { GossipStatus } from '../../api/http/ui/gossip-status-schemas.ts';
 import type { Api } from '../http-api.ts';
 import {
-  asMembers,
   correctMembers,
   type ListedMember,
   readRemoteHosts,
@@ -102,11 +101,7 @@ export class ClusterData {
     };
     const failedNames = () =>
       (this.gossip.value?.Members ?? []).filter(({ State }) => State === 'failed').map(({ Name }) => Name);
-    const readRemote = async () => {
-      const page = await api.json('/v1/lists/nodes', { remote: '', limit: `${rowsMax}` });
-      // A server of version 1.0 ignores `remote`, and has no remote hosts.
-      return asMembers(page.Rows).length === 0 ? { ...page, Rows: [], Statuses: [] } : page;
-    };
+    const readRemote = () => api.json('/v1/lists/nodes', { remote: '', limit: `${rowsMax}` });
     const readEvents = async () =>
       (
         await api.json('/v1/events/search', {

@@ -299,7 +299,7 @@ export class RunHistory {
     const nextMs = this.#downtimes[this.#downtimes.indexOf(own) + 1]?.fromMs ?? nowMs;
     return {
       ...downtime,
-      // A leader of version 1.2 ignores `startWithinMs`, and must not take `fromAgoMs` for the start.
+      // With `startWithinMs`, the leader decides whether `fromAgoMs` is the start.
       ...(downtime.isStartKnown && startWithinMs !== undefined && { isStartKnown: false, startWithinMs }),
       fromAgoMs: Math.round(nowMs - fromMs),
       untilAgoMs: Math.round(nowMs - untilMs),

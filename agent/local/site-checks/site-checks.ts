@@ -12,7 +12,6 @@ import { withLabels } from '../../../proto/schema/check-labels.ts';
 import type { CheckDefinition } from '../../../proto/schema/definitions.ts';
 import { siteCheckLimits } from '../../../proto/schema/limits.ts';
 import type { RecheckResult } from '../../../proto/schema/rpc/agents.ts';
-import { notFinalizedText } from '../../../proto/version.ts';
 import type { LocalState } from '../local-state.ts';
 import { LeasedCheck, type LeasedCheckPorts } from './leased-check.ts';
 
@@ -26,8 +25,8 @@ export interface SiteChecksPorts extends LeasedCheckPorts {
 }
 
 const retryMs = 3_000;
-/** The errors that do not end by themselves. An older server answers with PROTOCOL. */
-const refusals: readonly ErrorCode[] = ['BAD_REQUEST', 'PROTOCOL', 'TOO_LARGE'];
+/** The errors that do not end by themselves. */
+const refusals: readonly ErrorCode[] = ['BAD_REQUEST', 'TOO_LARGE'];
 
 export class SiteChecks {
   readonly #ports: SiteChecksPorts;
@@ -79,7 +78,7 @@ export class SiteChecks {
     } catch (error) {
       if (!isExpected(error)) throw error;
       if (!refusals.includes(error.code) || this.#stopping.signal.aborted) return false;
-      this.#warn(definition, error.code === 'PROTOCOL' ? notFinalizedText('once_per_site') : error.message);
+      this.#warn(definition, error.message);
     }
     return true;
   }

@@ -54,7 +54,7 @@ export function DefinitionForm({ form, opened, extra }: Props) {
   const publishing = usePublishing(isReceiver ? '' : (opened?.Name ?? ''));
   // Saving too early would leave out `default`.
   if (choice === undefined && isReceiver) return <form ref={element}>Loading …</form>;
-  const hasDefault = isReceiver && choice?.CanChoose;
+  const hasDefault = isReceiver && choice;
   const isDefault = !stored || choice?.Receivers.some(({ Name, Default }) => Default && Name === stored.Name);
   const base: Definition = { ...(stored?.Definition ?? form.initial) };
   if (hasDefault) base.default ??= isDefault;
@@ -126,8 +126,7 @@ export function DefinitionForm({ form, opened, extra }: Props) {
   };
   const test = async () => {
     if (form.kind === 'receivers') return <SampleAnswer results={await sendSample(draft)} isSaved={false} />;
-    // The title has no effect on the test, and a leader of release 1.2 does not know the key.
-    const options = { method: 'PUT', body: { ...draft, title: undefined }, timeoutMs: testTimeoutMs };
+    const options = { method: 'PUT', body: draft, timeoutMs: testTimeoutMs };
     const answer = await request<ApiTargetTest>('/v1/apply/test', options);
     setMistakes(answer.Errors);
     return answer.Checks.map((check) => <TestResult key={check.CheckID} node={answer.Node} check={check} />);

@@ -10,7 +10,7 @@ import { ChangeButton } from '../parts/actions.tsx';
 import { asSentence, type FieldProps } from './field.tsx';
 import { list } from './forms.ts';
 
-/** Returns undefined while loading, and null without an answer, as from a leader of release 1.3. */
+/** Returns undefined while loading, and null without an answer. */
 export function useReceiverChoice(node: string): ReceiverChoice | null | undefined {
   const [choice] = usePolled<ReceiverChoice>(withParams('/v1/notify/receivers', { node }), 10_000);
   // A failed poll must not take the switches out of an open form.
@@ -39,14 +39,14 @@ export function ReceiverSwitches({
   mistake,
   onInput,
 }: FieldProps & { choice: ReceiverChoice }) {
-  const { CanChoose, Receivers } = choice;
+  const { Receivers } = choice;
   const entries = list(text);
   const others = (name: string) =>
     entries.filter((entry) =>
       Receivers.some(({ Name }) => Name !== name && [Name, `!${Name}`].includes(entry)),
     );
   return (
-    <fieldset class="field switches" disabled={!CanChoose}>
+    <fieldset class="field switches">
       <legend>{field.label}</legend>
       {Receivers.map(({ Name, Default, Routed }) => (
         <label key={Name}>
@@ -65,9 +65,7 @@ export function ReceiverSwitches({
       ))}
       <small class="quiet">
         {mistake && <strong class="bad">{asSentence(mistake)}</strong>}
-        {Receivers.length === 0
-          ? 'Nobody, because there is no receiver yet.'
-          : !CanChoose && 'You can choose once the upgrade is finalized.'}
+        {Receivers.length === 0 && 'Nobody, because there is no receiver yet.'}
       </small>
     </fieldset>
   );

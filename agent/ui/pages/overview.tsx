@@ -25,12 +25,7 @@ import { NotificationBanners } from './notifications.tsx';
  * outage.
  */
 const registrations = /^(problem\.|alert\.|check\.removed|service\.(?!changed)|node\.evidence)/;
-// Patterns select `incident.released` and `maintenance.planned`, because older servers refuse these names.
-const shownKinds = [
-  ...eventKinds.filter((kind) => !registrations.test(kind) && !/^(incident|maintenance)\./.test(kind)),
-  'incident.*',
-  'maintenance.*',
-];
+const shownKinds = eventKinds.filter((kind) => !registrations.test(kind));
 
 /** A workload, unit or mount that fails is added as a failing check. */
 const shownFilter = 'Kind != "check.added" or To == "critical" or To == "warning"';

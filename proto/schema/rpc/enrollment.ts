@@ -174,15 +174,14 @@ export const enrollmentRpc = {
   ).returns<CreatedJoinToken>(),
   /**
    * Like `joinToken.create`, for the role `remote`. It returns the URLs of the servers' remote ports. Rejects
-   * with BAD_REQUEST if no server has such a URL, if the site has the name of another node, or if the upgrade
-   * from 1.0 is not finalized.
+   * with BAD_REQUEST if no server has such a URL, or if the site has the name of another node.
    */
   'joinToken.createRemote': call(
     newJoinToken.omit({ role: true, ...joinTokenLimits }),
   ).returns<CreatedJoinToken>(),
   /**
-   * Creates a join token of any role with one of `joinTokenLimits`, which a server of 1.1 would ignore, or
-   * one that never expires (`ttlMs: null`).
+   * Creates a join token of any role. With `ttlMs: null`, it never expires. Only agents of 1.4 still call the
+   * two methods above.
    */
   'joinToken.createLimited': call(
     newJoinToken.extend({ ttlMs: newJoinToken.shape.ttlMs.nullable() }),

@@ -5,9 +5,8 @@
 
 import { hashSecret } from '../../../../proto/acl/secret.ts';
 import { formatJoinToken, makeJoinSecret } from '../../../../proto/enrollment/join-token.ts';
-import { ExpectedError, isExpected } from '../../../../proto/errors.ts';
+import { ExpectedError } from '../../../../proto/errors.ts';
 import { lazyImport } from '../../../../proto/runtime/lazy-import.ts';
-import { notFinalizedText } from '../../../../proto/version.ts';
 import { parseBody } from '../body.ts';
 import type { ApiRequest } from '../request.ts';
 import { type ApiResponse, json } from '../response.ts';
@@ -37,36 +36,16 @@ async function create(
   if (site !== undefined && role !== 'remote')
     throw new ExpectedError('BAD_REQUEST', 'only remote hosts belong to a site: use the role remote');
   const secret = makeJoinSecret(random);
-  const ttlMs = ttl === 'never' ? null : Math.round(ttl);
-  const draft = {
+  const { token, ...cluster } = await rpc.call('joinToken.createLimited', {
     secretHash: hashSecret(secret),
     description,
     usesMax: max_uses ?? null,
+    ttlMs: ttl === 'never' ? null : Math.round(ttl),
+    role,
     ...(services && { services }),
     ...(site && { site }),
-  };
-  const send = () => {
-    if (nodes !== undefined || replace || ttlMs === null)
-      return rpc
-        .call('joinToken.createLimited', {
-          ...draft,
-          ttlMs,
-          role,
-          ...(nodes && { nodes }),
-          ...(replace && { mayReplace: true }),
-        })
-        .catch(explainOldServer('a join token with --node, --replace or --ttl never'));
-    return role === 'remote'
-      ? rpc.call('joinToken.createRemote', { ...draft, ttlMs }).catch(explainOldServer('the role remote'))
-      : rpc.call('joinToken.create', { ...draft, ttlMs, role });
-  };
-  const { token, ...cluster } = await send();
+    ...(nodes && { nodes }),
+    ...(replace && { mayReplace: true }),
+  });
   return json({ ...token, Token: formatJoinToken({ role, secret, ...cluster }) });
-}
-
-/** A server of an earlier release does not know the RPC method for this feature. */
-function explainOldServer(feature: string): (error: unknown) => never {
-  return (error) => {
-    throw isExpected(error, 'PROTOCOL') ? new ExpectedError('BAD_REQUEST', notFinalizedText(feature)) : error;
-  };
 }

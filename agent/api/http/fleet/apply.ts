@@ -7,11 +7,11 @@ import type { IncomingMessage } from 'node:http';
 import { editPermissions, requireEditing } from '../../../../proto/acl/editor.ts';
 import { ExpectedError } from '../../../../proto/errors.ts';
 import { lazyImport } from '../../../../proto/runtime/lazy-import.ts';
-import { appliedPageLevel, fleetKinds, pageReceiversLevel } from '../../../../proto/schema/constants.ts';
+import { fleetKinds } from '../../../../proto/schema/constants.ts';
 import { levelOfKeys } from '../../../../proto/schema/definitions/key-levels.ts';
 import type { FleetChange, HostList } from '../../../../proto/schema/rpc/fleet.ts';
 import { stillPublishedText } from '../../../../proto/text/published-nodes.ts';
-import { notFinalizedText } from '../../../../proto/version.ts';
+import { commandLevels, notFinalizedText } from '../../../../proto/version.ts';
 import { hasNodeEntry } from '../../../config/status-page-config.ts';
 import { decodeJsonBody, readBody } from '../body.ts';
 import type { ApiRequest } from '../request.ts';
@@ -66,7 +66,6 @@ export const applyRoutes = defineRoutes(schemas, {
     ...applying,
     handler: (request, context) => apply(request, context, false),
   },
-  // An agent of release 1.2 would ignore a parameter, and store the definitions for a file.
   'PUT /v1/apply/for-page': {
     summary:
       'Like `PUT /v1/apply`, but gives the targets, cron jobs, receivers and the status page to the web page, as `rollcall apply --for-page` does.',
@@ -157,8 +156,6 @@ async function apply(
     const text = 'prune without any list would remove everything: if that is intended, write `targets: []`';
     throw new ExpectedError('BAD_REQUEST', text);
   }
-  if (isForPage) await requireLevel(rpc, pageReceiversLevel, 'applying for the web page');
-  if (body.status_page !== undefined) await requireLevel(rpc, appliedPageLevel, 'applying status_page');
   await requireLevel(rpc, levelOfKeys('notify', body.notify), 'a key of notify');
   // The status page is pruned together with the targets that it shows.
   const page = body.status_page ?? (prune && !hasNoList ? {} : undefined);
@@ -197,16 +194,13 @@ async function apply(
  * The leader checks the level too. But a leader of the previous release would ignore what is new, or call it a
  * mistake.
  */
-export async function requireLevel(rpc: RouteContext['rpc'], needed: number, subject: string): Promise<void> {
-  if (!(await hasLevel(rpc, needed))) throw new ExpectedError('BAD_REQUEST', notFinalizedText(subject));
-}
-
-/** Whether the cluster has reached this command level. Rejects with NO_LEADER if that is not known. */
-export async function hasLevel(rpc: RouteContext['rpc'], needed: number): Promise<boolean> {
-  if (needed === 1) return true;
-  const { level = 1, leaderName } = await rpc.call('status', {});
-  if (level < needed && leaderName === '') throw new ExpectedError('NO_LEADER');
-  return level >= needed;
+async function requireLevel(rpc: RouteContext['rpc'], needed: number, subject: string): Promise<void> {
+  if (needed <= commandLevels.oldest) return;
+  const { level = 0, leaderName } = await rpc.call('status', {});
+  if (level >= needed) return;
+  throw leaderName === ''
+    ? new ExpectedError('NO_LEADER')
+    : new ExpectedError('BAD_REQUEST', notFinalizedText(subject));
 }
 
 async function remove(

@@ -1,22 +1,18 @@
 /** `/v1/definitions`: the routes with which the web page reads and changes one target, cron job or receiver. */
 import { editPermissions, requireEditing } from '../../../../proto/acl/editor.ts';
-import { ExpectedError, isExpected } from '../../../../proto/errors.ts';
+import { ExpectedError } from '../../../../proto/errors.ts';
 import { lazyImport } from '../../../../proto/runtime/lazy-import.ts';
 import type {
   ApiDefinition,
   ApiDefinitionSummary,
   ApiSavedDefinition,
 } from '../../../../proto/schema/api/definitions.ts';
-import { pageReceiversLevel } from '../../../../proto/schema/constants.ts';
-import { levelOfKeys } from '../../../../proto/schema/definitions/key-levels.ts';
 import type { ShownDefinition } from '../../../../proto/schema/rpc/definitions.ts';
-import { notFinalizedText } from '../../../../proto/version.ts';
 import { hasNodeEntry } from '../../../config/status-page-config.ts';
 import { decodeJsonBody } from '../body.ts';
 import type { ApiRequest } from '../request.ts';
 import { type ApiResponse, json } from '../response.ts';
 import { defineRoutes, type RouteContext } from '../route.ts';
-import { hasLevel, requireLevel } from './apply.ts';
 import { crontabLine } from './crontab-line.ts';
 
 const schemas = lazyImport(() => import('../../../../proto/schema/api/definitions.ts'));
@@ -31,7 +27,6 @@ const kind =
   '`receivers` for applied receivers, which need `operator:write`. Default: targets and cron jobs.';
 export const cas = 'Required: the `Revision` that you have read.';
 const base = 'The beginning of the URL in `Crontab`; default: `http://127.0.0.1:8500`.';
-const untitledText = `The title was left out, because ${notFinalizedText('a title')}`;
 const saveQuery = { 'dry-run': 'Only validate the definition.', base, by };
 
 export const definitionRoutes = defineRoutes(schemas, {
@@ -88,15 +83,7 @@ async function list(
   request: ApiRequest,
   { rpc }: RouteContext,
 ): Promise<ApiResponse<readonly ApiDefinitionSummary[]>> {
-  const methods = methodsFor(request);
-  const listed = rpc.call(`${methods}.list`, { name: request.get('name') });
-  return json(
-    await listed.catch((error: unknown) => {
-      // While a server of release 1.2 leads, no receiver belongs to the page, and none can be changed there.
-      if (methods === 'receiver' && isExpected(error, 'PROTOCOL')) return [];
-      throw error;
-    }),
-  );
+  return json(await rpc.call(`${methodsFor(request)}.list`, { name: request.get('name') }));
 }
 
 async function read(request: ApiRequest, { rpc, config }: RouteContext): Promise<ApiResponse<ApiDefinition>> {
@@ -118,13 +105,8 @@ function saveHandler(readSeen: (request: ApiRequest) => ReturnType<typeof seenOf
         'Invalid body: it must have Kind (targets, cron_jobs or receivers) and Definition',
       );
     const baseUrl = baseUrlOf(request);
-    if (data.Kind === 'receivers')
-      await requireLevel(rpc, pageReceiversLevel, 'adding a receiver on the web page');
-    // The form has a title, and must work during an upgrade too.
-    const { title, ...untitled } = data.Definition;
-    const keepsTitle = await hasLevel(rpc, levelOfKeys('targets', { title }));
     const params = {
-      source: JSON.stringify(keepsTitle ? data.Definition : untitled),
+      source: JSON.stringify(data.Definition),
       seen: readSeen(request),
       dryRun: request.flag('dry-run'),
       by: request.get('by'),
@@ -132,8 +114,11 @@ function saveHandler(readSeen: (request: ApiRequest) => ReturnType<typeof seenOf
     const saved = await (data.Kind === 'receivers'
       ? rpc.call('receiver.put', params)
       : rpc.call('definition.put', { kind: data.Kind, through: config().nodeName, ...params }));
-    const Warnings = [...saved.warnings, ...(keepsTitle ? [] : [untitledText])];
-    return json({ ...(await definitionJson(saved, baseUrl, config)), Warnings, Losses: saved.losses ?? [] });
+    return json({
+      ...(await definitionJson(saved, baseUrl, config)),
+      Warnings: saved.warnings,
+      Losses: saved.losses ?? [],
+    });
   };
 }
 

@@ -1,5 +1,5 @@
 /** `PUT /v1/apply/test` with lists of definitions. */
-import { ExpectedError, isExpected } from '../../../../proto/errors.ts';
+import { ExpectedError } from '../../../../proto/errors.ts';
 import type { ResultOf } from '../../../../proto/rpc/rpc.ts';
 import type { FleetSource } from '../../../../proto/schema/rpc/fleet.ts';
 import type { ApiRequest } from '../request.ts';
@@ -14,16 +14,7 @@ export async function testChanges(
   const [prune, isForPage] = [request.flag('prune'), request.flag('for-page')];
   const params = { definitions, prune, isForPage, through: config().nodeName, by: request.get('by') };
   let checks: ResultOf<'fleet.test'>['checks'] | undefined;
-  try {
-    for await (const item of rpc.stream('fleet.test', params, { signal: request.signal }))
-      ({ checks } = item);
-  } catch (error) {
-    if (!isExpected(error, 'PROTOCOL')) throw error;
-    throw new ExpectedError(
-      'BAD_REQUEST',
-      `a test of files needs rollcall 1.4 on the servers: ${error.message}`,
-    );
-  }
+  for await (const item of rpc.stream('fleet.test', params, { signal: request.signal })) ({ checks } = item);
   if (checks === undefined) throw new ExpectedError('TIMEOUT', 'the test has ended without a result');
   const Tests = checks.map(({ kind, name, check, answers }) => ({
     Kind: kind,

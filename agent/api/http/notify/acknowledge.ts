@@ -103,32 +103,16 @@ async function acknowledgeByLink(request: ApiRequest, context: RouteContext): Pr
   const form = new URLSearchParams(request.body.toString('utf8'));
   const by = (form.get('by') ?? request.get('by')).trim().slice(0, 256) || 'a recipient of the link';
   try {
-    const stored = await context.rpc.call('notify.acknowledge', {
-      ...linkOf(request),
-      node: '',
-      check: '',
-      by,
-    });
-    return await showPage(request, context, [stored.by]);
+    await context.rpc.call('notify.acknowledge', { ...linkOf(request), node: '', check: '', by });
+    return await showPage(request, context);
   } catch (error) {
     if (!isExpected(error, 'NOT_FOUND')) throw error;
     return { ...(await showPage(request, context)), status: error.status };
   }
 }
 
-async function showPage(
-  request: ApiRequest,
-  { rpc }: RouteContext,
-  acknowledgedBy: string[] = [],
-): Promise<ApiResponse> {
-  try {
-    return problemPage(await rpc.call('notify.readLink', linkOf(request)));
-  } catch (error) {
-    // A server of release 1.1 can acknowledge the problem, but cannot describe it.
-    if (!isExpected(error, 'PROTOCOL')) throw error;
-    const problems = [{ title: 'The problem in your message', path: '/ui' }];
-    return problemPage({ problems, total: 1, acknowledgedBy, lastTitle: '' });
-  }
+async function showPage(request: ApiRequest, { rpc }: RouteContext): Promise<ApiResponse> {
+  return problemPage(await rpc.call('notify.readLink', linkOf(request)));
 }
 
 function linkOf(request: ApiRequest): { incident: string; signature: string } {

@@ -4,9 +4,7 @@
  */
 
 import { ExpectedError } from '../../../../proto/errors.ts';
-import { messageSettingsLevel } from '../../../../proto/schema/constants.ts';
 import { decodeJsonBody } from '../body.ts';
-import { requireLevel } from '../fleet/apply.ts';
 import { json } from '../response.ts';
 import { defineRoutes } from '../route.ts';
 
@@ -44,7 +42,6 @@ export const sampleRoutes = defineRoutes(() => import('../../../../proto/schema/
     query: { page_url: 'Such as `https://rollcall.example.com`.', timezone: 'Such as `Europe/Berlin`.' },
     answer: 'boolean',
     handler: async ({ query }, { rpc }) => {
-      await requireLevel(rpc, messageSettingsLevel, 'setting the link and the time zone on the web page');
       const [pageUrl, timezone] = [query.get('page_url') ?? undefined, query.get('timezone') ?? undefined];
       await rpc.call('notify.settings', { pageUrl, timezone });
       return json(true);

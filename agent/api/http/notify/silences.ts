@@ -6,12 +6,10 @@
 import { requireSilencing, silencePermissions } from '../../../../proto/acl/on-call.ts';
 import { ExpectedError } from '../../../../proto/errors.ts';
 import { lazyImport } from '../../../../proto/runtime/lazy-import.ts';
-import { plannedMaintenanceLevel } from '../../../../proto/schema/constants.ts';
 import type { SilenceDraft, SilenceStatus } from '../../../../proto/schema/rpc/silences.ts';
 import { formatDuration } from '../../../../proto/text/duration.ts';
 import { isoTime } from '../../../../proto/text/iso-time.ts';
 import { makeUuid } from '../../../../proto/text/uuid.ts';
-import { notFinalizedText } from '../../../../proto/version.ts';
 import { authorOf } from '../access/user-name.ts';
 import { parseBody } from '../body.ts';
 import type { ApiRequest } from '../request.ts';
@@ -95,13 +93,7 @@ async function add(
 ): Promise<ApiResponse<AddedSilence>> {
   requireChange(request, context);
   const params = await parseSilence(request, context, id);
-  if (params.isMaintenance && (params.silence.match.node !== '' || params.announcement))
-    await requirePlannedMaintenance(context);
   const { silence: stored, nodes, checks } = await context.rpc.call('silence.put', params);
-  if (params.isMaintenance && !stored.isMaintenance) {
-    await context.rpc.call('silence.remove', { id: stored.id });
-    throw invalid('Maintenance: the servers need version 1.2 for it');
-  }
   return json({ ...silenceJson(stored), Nodes: nodes, Checks: checks });
 }
 
@@ -112,19 +104,12 @@ async function remove(request: ApiRequest, context: RouteContext): Promise<ApiRe
     request.get('by'),
     request.flag('current'),
   ];
-  if (keepsLater) await requirePlannedMaintenance(context);
   await context.rpc.call('silence.remove', {
     id,
     ...(by !== '' && { by }),
     ...(keepsLater && { keepsLater }),
   });
   return empty();
-}
-
-/** The agent asks first, because a leader of version 1.2 would ignore the new parameters. */
-async function requirePlannedMaintenance({ rpc }: RouteContext): Promise<void> {
-  if (((await rpc.call('status', {})).level ?? 0) < plannedMaintenanceLevel)
-    throw new ExpectedError('BAD_REQUEST', notFinalizedText('planned maintenance'));
 }
 
 function requireChange({ access }: ApiRequest, { facts }: RouteContext): void {

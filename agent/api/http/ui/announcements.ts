@@ -30,9 +30,8 @@ export async function announcedIncidents(page: StatusPageConfig, { rpc }: RouteC
     .call('maintenance.announced', { entries, withPast }, { timeoutMs })
     .catch((error: unknown) => {
       if (!isExpected(error)) throw error;
-      // A server of version 1.2 lacks the method, and a remote agent may not call it.
-      const hasNone = error.code === 'PROTOCOL' || error.code === 'PERMISSION_DENIED';
-      return hasNone ? { announcements: [], unlisted: [] } : undefined;
+      // A remote agent may not call this method.
+      return error.code === 'PERMISSION_DENIED' ? { announcements: [], unlisted: [] } : undefined;
     });
   const incidents = answer?.announcements.map((each) => ({
     ID: announcementIdPrefix + each.id,

@@ -49,9 +49,8 @@ export class AppliedPageReader {
       };
     } catch (error) {
       if (!isExpected(error)) throw error;
-      // A server of release 1.1 lacks the method, and a remote agent may not call it.
-      const hasNone = error.code === 'PROTOCOL' || error.code === 'PERMISSION_DENIED';
-      this.#last = hasNone ? nothingApplied : { ...this.#last, isStale: true };
+      // A remote agent may not call this method.
+      this.#last = error.code === 'PERMISSION_DENIED' ? nothingApplied : { ...this.#last, isStale: true };
     }
     return this.#last;
   }

@@ -2,9 +2,7 @@
 import { requireEditing } from '../../../../proto/acl/editor.ts';
 import { ExpectedError } from '../../../../proto/errors.ts';
 import { lazyImport } from '../../../../proto/runtime/lazy-import.ts';
-import { customerNoticeLevel, noticeKindLevel } from '../../../../proto/schema/constants.ts';
 import { decodeJsonBody } from '../body.ts';
-import { requireLevel } from '../fleet/apply.ts';
 import { by, cas, forEditors, seenOf } from '../fleet/definitions.ts';
 import type { ApiRequest } from '../request.ts';
 import { type ApiResponse, json } from '../response.ts';
@@ -18,7 +16,7 @@ export const customerNoticeRoutes = defineRoutes(schemas, {
     ...forEditors,
     answer: 'customerNotices',
     handler: async (request: ApiRequest, { rpc, config }: RouteContext) => {
-      await requireNotices(request, rpc);
+      requireEditing(request.access);
       const { HasPage, Notices } = await rpc.call('customerNotice.list', {});
       const { statusPage, ports } = config();
       return json({ HasPage: HasPage || statusPage !== null, Port: Math.max(0, ports.statusPage), Notices });
@@ -47,7 +45,7 @@ export const customerNoticeRoutes = defineRoutes(schemas, {
     query: { cas, by },
     answer: 'boolean',
     handler: async (request: ApiRequest, { rpc }: RouteContext) => {
-      await requireNotices(request, rpc);
+      requireEditing(request.access);
       await rpc.call('customerNotice.remove', { seen: seenNotice(request), by: request.get('by') });
       return json(true);
     },
@@ -56,27 +54,15 @@ export const customerNoticeRoutes = defineRoutes(schemas, {
 
 function saveHandler(readSeen: (request: ApiRequest) => ReturnType<typeof seenNotice> | null) {
   return async (request: ApiRequest, { rpc }: RouteContext): Promise<ApiResponse<string>> => {
-    await requireNotices(request, rpc);
+    requireEditing(request.access);
     const { data: notice, error } = (await schemas()).noticeInput.safeParse(decodeJsonBody(request.body));
     if (notice === undefined) {
       const Errors = error.issues.map(({ path, message }) => ({ Path: path, Message: message }));
       throw new ExpectedError('BAD_REQUEST', 'Invalid notice', { data: { Errors } });
     }
-    // A server of version 1.3 refuses the field.
-    const { Kind = 'incident', ...withoutKind } = notice;
-    if (Kind !== 'incident') await requireLevel(rpc, noticeKindLevel, 'the kind of a notice');
-    const params = {
-      notice: Kind === 'incident' ? withoutKind : notice,
-      seen: readSeen(request),
-      by: request.get('by'),
-    };
+    const params = { notice, seen: readSeen(request), by: request.get('by') };
     return json((await rpc.call('customerNotice.put', params)).id);
   };
-}
-
-function requireNotices(request: ApiRequest, rpc: RouteContext['rpc']): Promise<void> {
-  requireEditing(request.access);
-  return requireLevel(rpc, customerNoticeLevel, 'posting notices');
 }
 
 function seenNotice(request: ApiRequest) {

@@ -1,6 +1,6 @@
 /** Single sign-on: its settings, and the two steps with which the web page signs a person in. */
 import { selectorOf, ssoMethodName } from '../../../../proto/acl/sso.ts';
-import { ExpectedError, isExpected } from '../../../../proto/errors.ts';
+import { ExpectedError } from '../../../../proto/errors.ts';
 import { lazyImport } from '../../../../proto/runtime/lazy-import.ts';
 import { makeUuid } from '../../../../proto/text/uuid.ts';
 import { ClientLimit } from '../access/client-limit.ts';
@@ -91,13 +91,7 @@ function inTurn<T>(request: ApiRequest, call: () => Promise<T>): Promise<T> {
 async function redirectUriOf({ acl, rpc, gossip }: RouteContext): Promise<string> {
   // The servers accept no sign-in through a remote agent.
   if (acl === null || gossip === null) return '';
-  try {
-    return (await rpc.call('sso.status', {})).redirectUri;
-  } catch (error) {
-    // A server of release 1.1 has no single sign-on.
-    if (isExpected(error, 'PROTOCOL')) return '';
-    throw error;
-  }
+  return (await rpc.call('sso.status', {})).redirectUri;
 }
 
 async function readSettings(context: RouteContext): Promise<SsoSettings> {
@@ -136,12 +130,7 @@ async function putSettings(
     groupsClaim: body.groups_claim,
     trustsEmail: body.trust_email,
   };
-  try {
-    const { redirectUri } = await rpc.call('sso.test', { oidc }, withProvider);
-    const { endedSessions } = await rpc.call('sso.put', { oidc, rules });
-    return json({ RedirectURI: redirectUri, EndedSessions: endedSessions });
-  } catch (error) {
-    if (!isExpected(error, 'PROTOCOL')) throw error;
-    throw new ExpectedError('BAD_REQUEST', 'single sign-on needs version 1.2 on all servers');
-  }
+  const { redirectUri } = await rpc.call('sso.test', { oidc }, withProvider);
+  const { endedSessions } = await rpc.call('sso.put', { oidc, rules });
+  return json({ RedirectURI: redirectUri, EndedSessions: endedSessions });
 }

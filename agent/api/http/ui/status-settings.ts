@@ -1,11 +1,10 @@
 /** The routes with which the web page edits and previews the status page. */
 import { requireEditing } from '../../../../proto/acl/editor.ts';
 import { ExpectedError } from '../../../../proto/errors.ts';
-import { editablePageKeys, publishingLevel } from '../../../../proto/schema/constants.ts';
+import { editablePageKeys } from '../../../../proto/schema/constants.ts';
 import type { AppliedPage } from '../../../../proto/schema/status-page-settings.ts';
 import { isLoopback } from '../../../../proto/text/address.ts';
 import { decodeJsonBody } from '../body.ts';
-import { requireLevel } from '../fleet/apply.ts';
 import { by, forEditors } from '../fleet/definitions.ts';
 import type { ApiRequest } from '../request.ts';
 import { json } from '../response.ts';
@@ -39,7 +38,6 @@ export const statusSettingsRoutes = defineRoutes(
           (await readSettings(context)).FromFile.includes('groups')
         )
           throw new ExpectedError('INDEX_CHANGED', 'the entries of the status page belong to a file');
-        await requireLevel(context.rpc, publishingLevel, 'editing the status page');
         await context.rpc.call('statusPage.edit', {
           edit: JSON.stringify(body ?? null),
           by: request.get('by'),
@@ -61,7 +59,6 @@ export const statusSettingsRoutes = defineRoutes(
 );
 
 async function readSettings({ rpc, config }: RouteContext) {
-  await requireLevel(rpc, publishingLevel, 'editing the status page');
   const { source, pageKeys } = await rpc.call('statusPage.read', {});
   const { incidents: _, ...Values }: AppliedPage = JSON.parse(source || '{}');
   const { statusPage, ports, statusPageHosts } = config();

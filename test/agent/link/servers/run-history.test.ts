@@ -92,7 +92,6 @@ test.each([
   hasLeader = true;
   await start(end === 'a kill' ? {} : { bootId: 'second' });
   expect(sent.map(summaryOf)).toEqual([summary]);
-  // A leader of version 1.2 reads only `isStartKnown`.
   expect([sent[0]!.startWithinMs, sent[0]!.isStartKnown]).toEqual([startWithinMs, !startWithinMs]);
 });
 

@@ -7,7 +7,7 @@ const source = '{"title":"Shop"}';
 
 test.each([
   ['NO_LEADER', { source, isStale: true }],
-  ['PROTOCOL', { source: '', isStale: false }],
+  ['PERMISSION_DENIED', { source: '', isStale: false }],
 ] as const)('visitors share one answer for a second, and %s then gives %j', async (code, expected) => {
   let nowMs = 0;
   const call = vi.fn().mockResolvedValueOnce({ source }).mockRejectedValue(new ExpectedError(code, 'failed'));

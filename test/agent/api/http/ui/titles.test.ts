@@ -4,20 +4,6 @@ import { ExpectedError } from '../../../../../proto/errors.ts';
 import type { Rpc } from '../../../../../proto/rpc/rpc.ts';
 import { startApi } from '../harness.ts';
 
-test.each([
-  [3, { name: 'backup' }, [expect.stringMatching(/title was left out.*finalize-upgrade/)]],
-  [4, { name: 'backup', title: 'Backup' }, []],
-])('at command level %i, the page stores the cron job %j', async (level, Definition, Warnings) => {
-  const call = async (method: string, { source }: { source: string }) =>
-    method === 'status'
-      ? { level, leaderName: 's1' }
-      : { summary: { Kind: 'cron_jobs' }, source, warnings: [] };
-  const api = await startApi({ rpc: { call } as unknown as Rpc });
-  const body = JSON.stringify({ Kind: 'cron_jobs', Definition: { name: 'backup', title: 'Backup' } });
-  const answer = await api.request('/v1/definitions', { method: 'POST', body });
-  expect(answer.json()).toEqual(expect.objectContaining({ Definition, Warnings }));
-});
-
 test('without a leader, the status page still shows the title, and not the internal name', async () => {
   const answers: Record<string, object> = {
     status: { leaderName: 's1' },
