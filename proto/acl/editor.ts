@@ -1,9 +1,6 @@
 /** Who may edit targets and cron jobs. An operator may store any definition, and an editor only harmless ones. */
 import type { Access } from './access.ts';
 
-/** The command level from which policies can have `editor`, and agents restrict the checks of editors. */
-export const editorLevel = 3;
-
 /** What an editor may write, in addition to reading what a viewer reads. */
 export const editedResources = ['oncall', 'editor'] as const;
 

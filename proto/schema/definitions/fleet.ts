@@ -139,7 +139,7 @@ export interface Selector {
 export interface FleetCheckDefinition {
   readonly definition: CheckDefinition;
   readonly rights: readonly FleetRight[];
-  /** The command level that an agent must support to run the check. Missing if it is 1. */
+  /** The command level that an agent must support to run the check. Missing if all agents do. */
   readonly level?: number;
   /** Set if an editor has written the check. It then gets none of the host's rights, and no loopback address. */
   readonly isRestricted?: true;
@@ -266,7 +266,7 @@ function buildFleetCheck(
   { select, receivers, ...raw }: Raw<'fleet_checks'>,
   parsing: Parsing,
 ): FleetCheck | null {
-  // Agents do not get `receivers`, so those of release 1.3 can run the check too.
+  // Only the servers need `receivers`, so agents do not get that key.
   const value = { ...Object(parsing.value), [parsing.decoded.spelt(['receivers'])[0]!]: undefined };
   const check = buildCheckDefinition({ affects_discovery: false, ...raw }, [], { ...parsing, value });
   const named = receiversOf(receivers, parsing.refuse);

@@ -1,5 +1,3 @@
-/** Decides on which hosts `rollcall apply --test` runs the new and changed checks. */
-import { editorLevel } from '../../../proto/acl/editor.ts';
 import { mapSliced } from '../../../proto/runtime/slices/lists.ts';
 import type { Work } from '../../../proto/runtime/slices/scheduler.ts';
 import type { NodeRow } from '../../../proto/schema/catalog.ts';
@@ -12,9 +10,6 @@ import { planMoves } from '../targets/assign.ts';
 import { distributedPartOf } from './agent-work.ts';
 import { appliesTo, isOverriddenOn } from './effects.ts';
 import type { Given } from './plan.ts';
-
-/** The command level of the agents that know `TestedCheck.isOfHost`. */
-const fleetTestLevel = 5;
 
 /** One new or changed fleet check or target. */
 export interface PlannedTest {
@@ -36,7 +31,7 @@ export function* planTests(state: Readonly<State>, changed: readonly Given[]): W
     const { name } = definition;
     if (kind === 'targets') {
       const rows = agentsOfTargets(name).flatMap((node) => state.catalog.node(node) ?? []);
-      const hosts = rows.map((row) => ({ node: row.name, reason: whyNotAsked(row, editorLevel) }));
+      const hosts = rows.map((row) => ({ node: row.name, reason: whyNotAsked(row) }));
       const checks = definition.checks.map((check) => ({ ...check, target: name }));
       tests.push({ kind, name, source, checks, hosts });
     } else if (kind === 'fleet_checks' && definition.definition.spec.type !== 'ttl') {
@@ -52,9 +47,7 @@ function* hostsOf(state: Readonly<State>, check: FleetCheck, agents: readonly No
   const hosts = yield* mapSliced(agents, (row) => {
     if (!appliesTo(state, check, row) || isOverriddenOn(state, row, check)) return [];
     const isSecret = isWithheld(state, check, row.name);
-    return [
-      { node: row.name, reason: isSecret ? withheldReason('select') : whyNotAsked(row, fleetTestLevel) },
-    ];
+    return [{ node: row.name, reason: isSecret ? withheldReason('select') : whyNotAsked(row) }];
   });
   return hosts.flat();
 }
@@ -73,7 +66,6 @@ function* chooseAgents(state: Readonly<State>, targets: readonly Target[], agent
   return (name: string) => moves.get(name) ?? current(name);
 }
 
-function whyNotAsked({ state, settings }: NodeRow, level: number): string | null {
-  if (state === 'failed') return 'the host has failed';
-  return (settings?.level ?? 1) < level ? 'the agent runs rollcall 1.3 or older: upgrade it' : null;
+function whyNotAsked({ state }: NodeRow): string | null {
+  return state === 'failed' ? 'the host has failed' : null;
 }

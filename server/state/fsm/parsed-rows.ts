@@ -1,8 +1,4 @@
-/** Parses the definitions that `rollcall apply` has stored, each only once. No command may use the result. */
-
-import { editorLevel } from '../../../proto/acl/editor.ts';
 import {
-  type FleetCheckDefinition,
   type FleetDefinitions,
   type FleetKind,
   parseFleetDefinition,
@@ -33,14 +29,7 @@ export function parsedOrNull<Kind extends FleetKind>(
   return parsedRows.get(row) as FleetDefinitions[Kind] | null;
 }
 
-/** Marks the checks of an editor. An agent that would ignore the mark refuses them because of their level. */
+/** Marks the checks of an editor. */
 export function restricted(target: Target): Target {
-  const checks = target.checks.map(
-    (check): FleetCheckDefinition => ({
-      ...check,
-      isRestricted: true,
-      level: Math.max(editorLevel, check.level ?? 1),
-    }),
-  );
-  return { ...target, checks };
+  return { ...target, checks: target.checks.map((check) => ({ ...check, isRestricted: true })) };
 }

@@ -1,6 +1,5 @@
 /** The rules of the `kubernetes` check that need many runs, on small clusters that change with the time. */
 import { describe, expect, test } from 'vitest';
-import { levelOfKeys } from '../../../proto/schema/definitions/key-levels.ts';
 import { type Json, newCheck } from './recording.ts';
 
 // In this file, each time is in seconds after the first run.
@@ -323,11 +322,6 @@ describe('pods of other owners', () => {
     expect(await found(task('a', queued), task('b', { phase: 'Running' }))).toEqual([]);
     expect(await found(task('a', { phase: 'Pending' }))).toEqual(['workflow/etl critical 10']);
     expect(await found(task('a', queued, 'Always'))).toEqual(['workflow/etl critical 10']);
-  });
-
-  test('a pattern with their kind needs command level 4', () => {
-    expect(levelOfKeys('check', { kubernetes: '*', exclude: ['cronjob/shop/*'] })).toBe(3);
-    expect(levelOfKeys('check', { kubernetes: '*', exclude: ['job/shop/*'] })).toBe(4);
   });
 });
 

@@ -1,8 +1,3 @@
-/**
- * Runs a target that is not saved yet, on an agent that could be chosen to check it. `test-changes.ts` shares the
- * limits and the log texts.
- */
-import { editorLevel } from '../../../../proto/acl/editor.ts';
 import { ExpectedError, isExpected } from '../../../../proto/errors.ts';
 import type { ParamsOf, ResultOf } from '../../../../proto/rpc/rpc.ts';
 import { filterSliced } from '../../../../proto/runtime/slices/lists.ts';
@@ -90,8 +85,7 @@ function* agentsFor(state: Readonly<State>, target: Target): Work<string[]> {
       row.state === 'alive' && mayCheckTarget(target.select, row) && !isWithheld(state, target, row.name),
   );
   if (selected.length === 0) throw new ExpectedError('BAD_REQUEST', 'no running agent may check this target');
-  // Agents of a lower level do not know `agent.test`.
-  const obstacleOn = obstacleFinder(target.checks.map((check) => ({ level: editorLevel, ...check })));
+  const obstacleOn = obstacleFinder(target.checks);
   const able = (yield* filterSliced(selected, (row) => obstacleOn(row) === null)).map(({ name }) => name);
   if (able.length === 0)
     throw new ExpectedError(

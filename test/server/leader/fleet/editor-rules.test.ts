@@ -2,12 +2,11 @@
 
 import { expect, test } from 'vitest';
 import { parseFleetDefinition } from '../../../../proto/schema/definitions/fleet.ts';
-import { effectsOf } from '../../../../server/leader/fleet/effects.ts';
 import { commandOf, planApply, storedAuthorOf } from '../../../../server/leader/fleet/plan.ts';
 import { restrictionWarnings } from '../../../../server/leader/fleet/takeover.ts';
 import { hideSecrets } from '../../../../server/leader/fleet/target-secrets.ts';
 import { parsed } from '../../../../server/state/fsm/fleet/definitions.ts';
-import { FsmHarness, identityOf } from '../../fsm-harness.ts';
+import { FsmHarness } from '../../fsm-harness.ts';
 import { finish, sourcesOf } from './sources.ts';
 
 const http = 'https://shop.example/';
@@ -138,15 +137,6 @@ test('the author is told when a change adds or lifts the restriction', () => {
   expect(warningsOf('eve', 'a')).toEqual([expect.stringContaining('use no proxy')]);
   expect(warningsOf('eve', 'b')).toEqual([]);
   expect(warningsOf(null, 'c')).toEqual([expect.stringContaining('without the restrictions')]);
-});
-
-test('an agent of release 1.1 does not check the target of an editor', () => {
-  const { harness, state, apply, row } = clusterWith();
-  const identity = { ...identityOf('old'), settings: { level: 2 } };
-  harness.commit({ kind: 'sync', v: 1, identity, journalId: 'j', revision: 0, services: [], checks: [] });
-  const { warnings } = finish(effectsOf(state, apply('eve', [shop({ http })])));
-  expect(warnings).toEqual([expect.stringContaining('too old')]);
-  expect(parsed('targets', row()).checks[0]!.level).toBe(3);
 });
 
 test('an editor neither prunes the target of an operator, nor changes its address in DNS', () => {

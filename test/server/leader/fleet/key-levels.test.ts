@@ -20,7 +20,6 @@ import { finish } from './sources.ts';
 const oldLevel = commandLevels.supported;
 const newLevel = oldLevel + 1;
 const added = ['check.udp', 'check.method=PATCH', 'targets.from.spread', 'cron_jobs.receivers'];
-const realLevels = { ...keyLevels };
 beforeAll(() => {
   Object.assign(commandLevels, { supported: newLevel });
   for (const key of added) keyLevels[key] = newLevel;
@@ -28,7 +27,6 @@ beforeAll(() => {
 afterAll(() => {
   Object.assign(commandLevels, { supported: oldLevel });
   for (const key of added) delete keyLevels[key];
-  Object.assign(keyLevels, realLevels);
 });
 
 const udp = { id: 'syslog', udp: 'localhost:514', interval: '10s' };

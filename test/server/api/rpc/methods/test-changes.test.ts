@@ -15,11 +15,9 @@ const check = (id: string) => ({ id, tcp: 'db.example:5432', interval: '1m' });
 function cluster(count: number, { callMs = 10, status = 'passing' } = {}) {
   const harness = new FsmHarness();
   const { catalog } = harness.fsm.state;
-  const setLevel = (node: string, level: number) =>
-    catalog.putNode({ ...catalog.node(node)!, journalId: node, settings: { level } as never });
   for (let at = 0; at < count; at++) {
     harness.alive(`h${at}`);
-    setLevel(`h${at}`, 5);
+    catalog.putNode({ ...catalog.node(`h${at}`)!, journalId: `h${at}` });
   }
   const clock = new VirtualClock();
   const stopping = new AbortController().signal;
@@ -50,20 +48,18 @@ function cluster(count: number, { callMs = 10, status = 'passing' } = {}) {
     await clock.settleFor(10 * 60_000);
     return ((await answer).value as ResultOf<'fleet.test'>).checks.map(({ answers }) => answers);
   }
-  return { clock, harness, setLevel, seen, run };
+  return { clock, harness, seen, run };
 }
 
-test('passing hosts share an answer, and hosts that have failed or run 1.3 are named without a call', async () => {
-  const { harness, setLevel, seen, run } = cluster(99);
-  setLevel('h1', 4);
+test('passing hosts share an answer, and hosts that have failed are named without a call', async () => {
+  const { harness, seen, run } = cluster(99);
   harness.failed('h2');
   const [answers] = await run({ fleet_checks: [check('db')] });
   expect(answers).toMatchObject([
-    { status: 'untested', names: ['h1'], output: expect.stringContaining('1.3') },
     { status: 'untested', names: ['h2'], output: 'the host has failed' },
-    { status: 'passing', count: 97 },
+    { status: 'passing', count: 98 },
   ]);
-  expect(seen.calls).toHaveLength(97);
+  expect(seen.calls).toHaveLength(98);
   expect(seen.runningMax).toBe(32);
 });
 
