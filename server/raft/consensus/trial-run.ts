@@ -5,7 +5,7 @@
  */
 import { ExpectedError } from '../../../proto/errors.ts';
 import type { SkippedEntry } from '../../../proto/raft/raft.ts';
-import { type Command, type CommandBody, encodeCommand } from '../../state/fsm/command.ts';
+import { type Command, encodeCommand } from '../../state/fsm/command.ts';
 import { EntryFailure, repetitionKey } from '../../state/fsm/entry-failure.ts';
 import type { Fsm } from '../../state/fsm/fsm.ts';
 
@@ -19,33 +19,20 @@ export function refusalAfterTrial(
   command: Command,
 ): ExpectedError | null {
   if (skipped.length === 0) return null;
-  const { body } = command;
-  const key = repetitionKey(body);
+  const key = repetitionKey(command.body);
   const similar = skipped.findLast((entry) => entry.key === key);
-  if (similar === undefined || firstFailure(fsm, command, [body]) === -1) return null;
+  if (similar === undefined || !failsOnCopy(fsm, command)) return null;
   const text = `this write is refused because it would stop the servers, as the skipped Raft log entry ${similar.index} did`;
-  if (body.kind !== 'journal') return new ExpectedError('BAD_REQUEST', text);
-  // The command is a batch of an agent's changes. Find the change that throws and name it in the error,
-  // because agents up to version 1.1 read its position there to set it aside.
-  const singles = body.records.map((record) => ({ ...body, records: [record] }));
-  const at = Math.max(0, firstFailure(fsm, command, singles));
-  return new ExpectedError('BAD_REQUEST', `records.${at}: ${text}`);
+  return new ExpectedError('BAD_REQUEST', text);
 }
 
-/**
- * Applies the commands in order to one copy of the state. Returns the position of the first command that
- * throws, or -1.
- */
-function firstFailure(fsm: Fsm, command: Command, bodies: readonly CommandBody[]): number {
-  const copy = fsm.copy();
-  return bodies.findIndex((body) => {
-    const { index, term } = copy.state;
-    try {
-      copy.apply({ index: index + 1, term, kind: 'command', data: encodeCommand({ ...command, body }) });
-      return false;
-    } catch (error) {
-      if (error instanceof EntryFailure) return true;
-      throw error;
-    }
-  });
+function failsOnCopy(fsm: Fsm, command: Command): boolean {
+  const { index, term } = fsm.state;
+  try {
+    fsm.copy().apply({ index: index + 1, term, kind: 'command', data: encodeCommand(command) });
+    return false;
+  } catch (error) {
+    if (error instanceof EntryFailure) return true;
+    throw error;
+  }
 }
