@@ -1,6 +1,5 @@
 /** Runs an agent until it ends, including the embedded server if the agent is a server. */
 
-import { rm } from 'node:fs/promises';
 import { findOpenFileError } from '../../../checks/open-file-limits.ts';
 import { ExpectedError, isExpected } from '../../../proto/errors.ts';
 import { RealDisk } from '../../../proto/runtime/disk/disk.ts';
@@ -75,8 +74,6 @@ export async function runAgent(
     await tls.use(config);
     const opened = await openHost(config, logger, tls);
     folder = opened.folder;
-    // Version 1.1.0 kept a copy of the configuration in this file.
-    if (config.dataDir !== null) await rm(`${config.dataDir}/.config-cache`, { force: true }).catch(() => {});
     const endsIfRemoved = enrollAgain !== undefined;
     let run: Run = {
       ...opened,
