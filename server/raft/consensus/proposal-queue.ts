@@ -46,14 +46,14 @@ export class ProposalQueue {
 
   /**
    * Queues a command, and resolves with its result once it is applied. Rejects with BUSY if the queue is
-   * full, or with TOO_LARGE if the command exceeds `bytesMax`. `level` is the command level of the cluster.
+   * full, or with TOO_LARGE if the command exceeds `bytesMax`.
    */
-  add(command: Command, bytesMax: number = commandBytesMax, level = 1): Promise<CommandResult> {
+  add(command: Command, bytesMax: number = commandBytesMax): Promise<CommandResult> {
     if (this.#queue.length + this.#appended.size >= proposalsMax) {
       return Promise.reject(new ExpectedError('BUSY', `${proposalsMax} writes are waiting at the leader`));
     }
     return new Promise((resolve, reject) => {
-      const data = encodeCommand(command, { bytesMax }, level);
+      const data = encodeCommand(command, { bytesMax });
       this.#queue.push({ data, resolve, reject });
     });
   }

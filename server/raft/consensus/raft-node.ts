@@ -331,7 +331,7 @@ export class RaftNode {
     const refusal = this.#ports.refusalOf?.(command) ?? null;
     if (refusal !== null) return Promise.reject(refusal);
     if (accessCommands.test(body.kind)) this.#coalescer.announceCommits();
-    const outcome = this.#proposals.add(command, bytesMax, level);
+    const outcome = this.#proposals.add(command, bytesMax);
     const isLargeBatch = this.#proposals.queued >= this.#limits.earlyBatch;
     if (isLargeBatch && this.#writes.count < pendingWritesMax) this.#input(() => this.#appendAll());
     else this.#appendSoon();

@@ -1,6 +1,6 @@
 /**
- * The objects that Raft entries store without their keys from command level 2 on; see `CompactCodec`. Keys
- * are otherwise half of the bytes of a change, and every server has to decode them.
+ * The objects that Raft entries store without their keys; see `CompactCodec`. Keys are otherwise half of
+ * the bytes of a change, and every server has to decode them.
  *
  * An entry refers to a shape by its position in this list, so the list is part of the format: never change or
  * remove a line. An object with other keys, or with keys in another order, is stored with its keys.

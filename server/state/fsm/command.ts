@@ -4,7 +4,7 @@
  * into each command, because the state machine must not read a clock.
  */
 
-import { type CodecLimit, CompactCodec, decode, encode } from '../../../proto/encoding/codec.ts';
+import { type CodecLimit, CompactCodec, decode } from '../../../proto/encoding/codec.ts';
 import { ExpectedError } from '../../../proto/errors.ts';
 import { type PackedRegister, packRegister, unpackRegister } from './catalog/register-encoding.ts';
 import type { Change } from './change.ts';
@@ -90,21 +90,15 @@ export function applyBody(change: Change<State>, body: CommandBody): object {
 }
 
 const compactCodec = new CompactCodec(commandShapes);
-/** The command level from which entries use `compactCodec`. */
-const compactLevel = 2;
 /**
- * A compact entry is a list that holds the command, so that its first byte tells it from other entries, which
- * are maps.
+ * A compact entry is a list that holds the command, so that its first byte tells it from a plain map, which
+ * `rollcall operator recover` of release 1.4 writes.
  */
 const listOfOne = 0x91;
 
-/**
- * Encodes a command for the Raft log of a cluster with the command level `level`. Throws TOO_LARGE if the
- * result exceeds the limit.
- */
-export function encodeCommand(command: Command, limit?: CodecLimit, level = 1): Uint8Array {
-  const packed = withPackedBody(command);
-  return level >= compactLevel ? compactCodec.encode([packed], limit) : encode(packed, limit);
+/** Encodes a command for the Raft log. Throws TOO_LARGE if the result exceeds the limit. */
+export function encodeCommand(command: Command, limit?: CodecLimit): Uint8Array {
+  return compactCodec.encode([withPackedBody(command)], limit);
 }
 
 function withPackedBody(command: Command): object {

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { encode } from '../../../../proto/encoding/codec.ts';
 import { checkCommand } from '../../../../server/raft/consensus/command-schemas.ts';
 import {
   type Command,
@@ -26,14 +27,13 @@ const body = checkCommand({
 } as CommandBody) as CommandBody;
 const command: Command = { body, idempotencyKey: null, wallMs: 1, clusterMs: 2, clockSteps: 0 };
 
-test('an entry has its keys at level 1, and none of them at level 2', () => {
-  const textAt = (level: number) => Buffer.from(encodeCommand(command, undefined, level)).toString();
+test('an entry has none of its keys', () => {
+  const text = Buffer.from(encodeCommand(command)).toString();
   const keys = ['clusterMs', 'journalId', 'nodeId', 'observedAtWallMs', 'rowsMax'];
-  expect(keys.filter((key) => textAt(1).includes(key))).toEqual(keys);
-  expect(keys.filter((key) => textAt(2).includes(key))).toEqual([]);
+  expect(keys.filter((key) => text.includes(key))).toEqual([]);
 });
 
-test.each([1, 2])('an entry of level %i is read as it was written', (level) => {
+test('an entry is read as it was written, also one with keys from a recovery with release 1.4', () => {
   for (const each of [command, { ...command, isAfterBoot: true }])
-    expect(readCommand(encodeCommand(each, undefined, level))).toStrictEqual(each);
+    for (const bytes of [encodeCommand(each), encode(each)]) expect(readCommand(bytes)).toStrictEqual(each);
 });
