@@ -103,8 +103,6 @@ export const consulServiceName = 'consul';
 /** Check id of a node's maintenance row; services have `_service_maintenance:ID`. */
 export const nodeMaintenance = '_node_maintenance';
 export const serviceMaintenancePrefix = '_service_maintenance:';
-/** The command level from which maintenance can be planned for any node, and announced. */
-export const plannedMaintenanceLevel = 4;
 /** Maximum length of the text with which the status page announces maintenance. */
 export const announcementLengthMax = 1_000;
 
@@ -143,25 +141,11 @@ export const fleetKinds = ['fleet_checks', 'targets', 'cron_jobs'] as const;
  * `receivers`, and `status_page` for a key of that block.
  */
 export const appliedKinds = [...fleetKinds, 'receivers', 'notify', 'status_page'] as const;
-/** The command level from which `rollcall apply` takes `status_page`. */
-export const appliedPageLevel = 3;
-/** The command level from which editors post notices, and an applied notice can have a time without a zone. */
-export const customerNoticeLevel = 4;
 /** Only an incident makes the headline of the status page say that something is wrong. It is the default. */
 export const noticeKinds = ['incident', 'maintenance', 'information'] as const;
 export type NoticeKind = (typeof noticeKinds)[number];
-/** The command level from which a notice can have another kind than `incident`. */
-export const noticeKindLevel = 5;
 /** How many posted notices the servers keep, and the characters that each may have. */
 export const customerNoticeLimits = { count: 50, titleLength: 200, textLength: 5_000 } as const;
-/** The command level from which a definition has an author, and can belong to the web page. */
-export const editingLevel = 3;
-/** The command level from which a receiver can belong to the web page, and `apply --for-page` works. */
-export const pageReceiversLevel = 4;
-/** The command level from which the web page can set the address and the time zone of messages. */
-export const messageSettingsLevel = 5;
-/** The command level from which the web page edits the status page, and that has a description, a link and a logo. */
-export const publishingLevel = 5;
 /** The keys of `status_page` that can belong to the web page. */
 export const editablePageKeys = ['title', 'description', 'link', 'logo', 'timezone', 'groups'] as const;
 /** The words for one definition of each kind in a sentence. */
@@ -203,8 +187,6 @@ export const remoteFailedAfterMs = { default: 60_000, min: 15_000, max: 3_600_00
 
 /** The command level from which the servers record an outage apart from the warning before and after it. */
 export const warningsLevel = 5;
-/** The command level from which a receiver can have `default`, and a definition `receivers`. */
-export const namedReceiversLevel = 5;
 
 /**
  * How long the leader waits for a new result of a failing check after maintenance, in addition to the timeout of

@@ -1,6 +1,7 @@
 /**
  * Finds the changes of formats that would break an upgrade from the previous release, or going back to it.
  */
+import { commandLevels } from '../../proto/version.ts';
 import type { Description } from './describe.ts';
 
 export interface Difference {
@@ -40,12 +41,14 @@ export function incompatibilities(
 
   function adviceFor({ format, line, isAdded }: Difference): string | null {
     if (format === 'command level') return newLevel < oldLevel ? 'the command level must not fall' : null;
+    const level = /^level = (\d+)$/.exec(line)?.[1];
+    // Every supported cluster has the oldest level, so the levels up to it mean the same.
+    if (Number(level) <= commandLevels.oldest && before.has(format) && after.has(format)) return null;
     if (!isAdded) return 'the previous release still writes or expects this: keep it';
     const oldLines = before.get(format);
     if (format.startsWith('Raft ') && format !== 'Raft message') {
       if (oldLines !== undefined)
         return 'old servers would apply this entry differently: add a new command instead';
-      const level = /^level = (\d+)$/.exec(line)?.[1];
       return level === undefined || isNewLevel(Number(level))
         ? null
         : `give it level ${oldLevel + 1}, and raise commandLevels.supported`;

@@ -18,8 +18,8 @@ export async function describeFormats(): Promise<Description> {
   const folder = `${root}test/formats`;
   const formats = linesOfInterface(`${folder}/tsconfig.json`, `${folder}/types.ts`, 'Formats');
   formats.set('command level', [`${commandLevels.supported}`]);
-  for (const [kind, { level }] of tables.flatMap(({ commands }) => Object.entries(commands)))
-    formats.get(`Raft command ${kind}`)!.unshift(`level = ${level}`);
+  for (const [kind, { level = 0 }] of tables.flatMap(({ commands }) => Object.entries(commands)))
+    formats.get(`Raft command ${kind}`)!.unshift(`level = ${Math.max(level, commandLevels.oldest)}`);
   for (const [name, { kind }] of Object.entries(methods))
     formats.get(`RPC method ${name}`)!.unshift(`kind = ${kind}`);
   for (const [kind, { definition }] of recordKinds)

@@ -6,6 +6,7 @@
 
 import { type CodecLimit, CompactCodec, decode } from '../../../proto/encoding/codec.ts';
 import { ExpectedError } from '../../../proto/errors.ts';
+import { commandLevels } from '../../../proto/version.ts';
 import { type PackedRegister, packRegister, unpackRegister } from './catalog/register-encoding.ts';
 import type { Change } from './change.ts';
 import { commandShapes } from './command-shapes.ts';
@@ -68,10 +69,10 @@ const commands = new Map(
 
 /**
  * Returns the command level (the version of the set of Raft commands) that the cluster must have reached to
- * use this kind of command. Returns 1 for an unknown kind, which `decodeCommand` rejects anyway.
+ * use this kind of command.
  */
 export function levelOf(kind: CommandKind): number {
-  return commands.get(kind)?.definition.level ?? 1;
+  return commands.get(kind)?.definition.level ?? commandLevels.oldest;
 }
 
 /**

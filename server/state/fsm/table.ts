@@ -76,9 +76,9 @@ export interface CommandTime {
 export interface CommandDefinition<AnyChange> {
   /**
    * The command level (the version of the set of Raft commands) that introduced this command; see
-   * `proto/version.ts`.
+   * `proto/version.ts`. Every new command needs one. Default: `commandLevels.oldest`.
    */
-  readonly level: number;
+  readonly level?: number;
   /**
    * Version of the command, which is the field `v` of its body. A server stops when it meets a version that
    * it does not know.

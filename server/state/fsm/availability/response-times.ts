@@ -18,7 +18,6 @@ import {
   withEarlierBuckets,
 } from './time-buckets.ts';
 
-export const responseTimesLevel = 4;
 /** A server sends one batch at a time, so a repeated batch is among the newest. */
 const batchIdsMax = 16;
 
@@ -80,7 +79,7 @@ export const responseTimesTable = defineTable({
     forgetOldest(state);
   },
   commands: {
-    'responseTimes.add': { level: responseTimesLevel, version: 1, schema: timesBatch, apply: applyBatch },
+    'responseTimes.add': { version: 1, schema: timesBatch, apply: applyBatch },
   },
 });
 

@@ -7,12 +7,7 @@ import { z } from 'zod';
 import { boundedName, shortenedText } from '../../../../proto/schema/bounded.ts';
 import { isMaintenanceId } from '../../../../proto/schema/built-in-checks.ts';
 import type { OwnCheck } from '../../../../proto/schema/catalog.ts';
-import {
-  clockSetMs,
-  nodeMaintenance,
-  plannedMaintenanceLevel,
-  serviceMaintenancePrefix,
-} from '../../../../proto/schema/constants.ts';
+import { clockSetMs, nodeMaintenance, serviceMaintenancePrefix } from '../../../../proto/schema/constants.ts';
 import { type ByNode, deleteIn, setIn } from '../../catalog/by-node.ts';
 import type { Change } from '../change.ts';
 import type { ApplyResult } from '../outcome.ts';
@@ -77,13 +72,8 @@ export const maintenanceLimitsTable = defineTable({
   onEvent: ({ state }, { Kind, Node }) =>
     (Kind === 'node.reaped' || Kind === 'node.retired') && forgetIfGone(state, Node),
   commands: {
-    'maintenance.expire': { level: 1, version: 1, schema: z.object({}), apply: applyExpire },
-    'maintenance.setPlanned': {
-      level: plannedMaintenanceLevel,
-      version: 1,
-      schema: plannedNodesBody,
-      apply: applyPlannedNodes,
-    },
+    'maintenance.expire': { version: 1, schema: z.object({}), apply: applyExpire },
+    'maintenance.setPlanned': { version: 1, schema: plannedNodesBody, apply: applyPlannedNodes },
   },
 });
 

@@ -70,7 +70,7 @@ export const nodeExitsTable = defineTable({
   },
   onClockStep: ({ nodeExits }, { stepOf }) => moveTimes(nodeExits, stepOf),
   commands: {
-    'node.evidence': { level: 1, version: 1, schema: nodeEvidenceBody, apply: applyNodeEvidence },
+    'node.evidence': { version: 1, schema: nodeEvidenceBody, apply: applyNodeEvidence },
   },
   onEvent({ state, wallMs }: TableChange, { Kind, Node, Cause, ObservedAt }) {
     const { nodeExits, absentNodes, catalog } = state;

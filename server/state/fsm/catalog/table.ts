@@ -76,16 +76,16 @@ export const catalogTable = defineTable({
     for (const id of change.state.servers.keys()) putConsulService(change, id);
   },
   commands: {
-    'node.alive': { level: 1, version: 1, schema: nodeAliveBody, apply: applyNodeAlive },
-    'node.failed': { level: 1, version: 1, schema: nodeFailedBody, apply: applyNodeFailed },
-    'node.left': { level: 1, version: 1, apply: applyNodeLeft },
-    'node.reap': { level: 1, version: 1, apply: applyNodeReap },
-    'node.absence': { level: 1, version: 1, schema: nodeAbsenceBody, apply: applyNodeAbsence },
-    'node.rateWarning': { level: 1, version: 1, schema: rateWarningBody, apply: applyRateWarning },
-    journal: { level: 1, version: 1, schema: journalBody, refusal: identityRefusal, apply: applyJournal },
-    sync: { level: 1, version: 1, schema: syncBody, refusal: identityRefusal, apply: applySync },
-    'catalog.register': { level: 1, version: 1, refusal: registerRefusal, apply: applyRegister },
-    'catalog.deregister': { level: 1, version: 1, refusal: deregisterRefusal, apply: applyDeregister },
+    'node.alive': { version: 1, schema: nodeAliveBody, apply: applyNodeAlive },
+    'node.failed': { version: 1, schema: nodeFailedBody, apply: applyNodeFailed },
+    'node.left': { version: 1, apply: applyNodeLeft },
+    'node.reap': { version: 1, apply: applyNodeReap },
+    'node.absence': { version: 1, schema: nodeAbsenceBody, apply: applyNodeAbsence },
+    'node.rateWarning': { version: 1, schema: rateWarningBody, apply: applyRateWarning },
+    journal: { version: 1, schema: journalBody, refusal: identityRefusal, apply: applyJournal },
+    sync: { version: 1, schema: syncBody, refusal: identityRefusal, apply: applySync },
+    'catalog.register': { version: 1, refusal: registerRefusal, apply: applyRegister },
+    'catalog.deregister': { version: 1, refusal: deregisterRefusal, apply: applyDeregister },
   },
 });
 

@@ -3,12 +3,7 @@
  */
 
 import { z } from 'zod';
-import {
-  editingLevel,
-  fleetKinds,
-  pageReceiversLevel,
-  publishingLevel,
-} from '../../../../proto/schema/constants.ts';
+import { fleetKinds } from '../../../../proto/schema/constants.ts';
 import { findAppliedError } from '../../../../proto/schema/notify/applied.ts';
 import { appliedPageSchema } from '../../../../proto/schema/status-page-settings.ts';
 import { tryParseJson } from '../../../../proto/text/try-parse-json.ts';
@@ -137,35 +132,23 @@ export const fleetTable = defineTable({
     return false;
   },
   commands: {
-    'fleet.put': { level: 1, version: 1, schema: definitionsBody, apply: applyDefinitions },
-    'fleet.apply': { level: editingLevel, version: 1, schema: filesBody, apply: applyFiles },
-    'fleet.edit': { level: editingLevel, version: 1, schema: editBody, apply: applyEdit },
-    'fleet.pause': { level: editingLevel, version: 1, schema: pauseBody, apply: applyPause },
-    'fleet.receivers': {
-      level: pageReceiversLevel,
-      version: 1,
-      schema: receiversBody,
-      apply: applyReceivers,
-    },
-    'fleet.publish': { level: publishingLevel, version: 1, schema: publishBody, apply: applyReceivers },
-    'fleet.maintenance': { level: 1, version: 1, schema: maintenanceBody, apply: applyMaintenance },
-    'site.closed': { level: 3, version: 1, schema: siteClosedBody, apply: applySiteClosed },
-    'targets.assign': { level: 1, version: 1, schema: targetAgentsBody, apply: applyTargetAgents },
-    'targets.status': { level: 1, version: 1, schema: targetStatusesBody, apply: applyTargetStatuses },
-    'cron.ping': {
-      level: 1,
-      version: 1,
-      schema: cronPingBody,
-      refusal: cronPingRefusal,
-      apply: applyCronPing,
-    },
+    'fleet.put': { version: 1, schema: definitionsBody, apply: applyDefinitions },
+    'fleet.apply': { version: 1, schema: filesBody, apply: applyFiles },
+    'fleet.edit': { version: 1, schema: editBody, apply: applyEdit },
+    'fleet.pause': { version: 1, schema: pauseBody, apply: applyPause },
+    'fleet.receivers': { version: 1, schema: receiversBody, apply: applyReceivers },
+    'fleet.publish': { version: 1, schema: publishBody, apply: applyReceivers },
+    'fleet.maintenance': { version: 1, schema: maintenanceBody, apply: applyMaintenance },
+    'site.closed': { version: 1, schema: siteClosedBody, apply: applySiteClosed },
+    'targets.assign': { version: 1, schema: targetAgentsBody, apply: applyTargetAgents },
+    'targets.status': { version: 1, schema: targetStatusesBody, apply: applyTargetStatuses },
+    'cron.ping': { version: 1, schema: cronPingBody, refusal: cronPingRefusal, apply: applyCronPing },
     'cron.remotePing': {
-      level: 2,
       version: 1,
       schema: cronRemotePingBody,
       refusal: cronRemotePingRefusal,
       apply: applyCronRemotePing,
     },
-    'cron.deadlines': { level: 1, version: 1, schema: cronDeadlinesBody, apply: applyCronDeadlines },
+    'cron.deadlines': { version: 1, schema: cronDeadlinesBody, apply: applyCronDeadlines },
   },
 });

@@ -5,7 +5,6 @@
 
 import { z } from 'zod';
 import { boundedName } from '../../../../proto/schema/bounded.ts';
-import { plannedMaintenanceLevel } from '../../../../proto/schema/constants.ts';
 import {
   announcementText,
   type BootStop,
@@ -70,27 +69,15 @@ export const silencesTable = defineTable({
     state.silences = new Map(Array.from(state.silences, ([id, row]) => [id, moved(row)]));
   },
   commands: {
-    'silence.put': {
-      level: 1,
-      version: 1,
-      schema: silencePutBody,
-      refusal: putRefusal,
-      apply: applySilencePut,
-    },
+    'silence.put': { version: 1, schema: silencePutBody, refusal: putRefusal, apply: applySilencePut },
     'silence.putMaintenance': {
-      level: plannedMaintenanceLevel,
       version: 1,
       schema: maintenancePutBody,
       refusal: putRefusal,
       apply: applyMaintenancePut,
     },
-    'silence.endMaintenance': {
-      level: plannedMaintenanceLevel,
-      version: 1,
-      schema: maintenanceEndBody,
-      apply: applyMaintenanceEnd,
-    },
-    'silence.remove': { level: 1, version: 1, schema: silenceRemoveBody, apply: applySilenceRemove },
+    'silence.endMaintenance': { version: 1, schema: maintenanceEndBody, apply: applyMaintenanceEnd },
+    'silence.remove': { version: 1, schema: silenceRemoveBody, apply: applySilenceRemove },
   },
 });
 

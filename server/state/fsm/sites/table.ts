@@ -48,11 +48,11 @@ export const sitesTable = defineTable({
     }
   },
   commands: {
-    'link.failed': { level: 2, version: 1, schema: linkFailedBody, apply: applyLinkFailed },
-    'link.recovered': { level: 2, version: 1, schema: linkRecoveredBody, apply: applyLinkRecovered },
-    'node.failedAlone': { level: 2, version: 1, schema: failedAloneBody, apply: applyFailedAlone },
-    'site.checks': { level: 3, version: 1, schema: siteChecksBody, apply: applySiteChecks },
-    'site.resolved': { level: 2, version: 1, schema: siteResolvedBody, apply: applySiteResolved },
+    'link.failed': { version: 1, schema: linkFailedBody, apply: applyLinkFailed },
+    'link.recovered': { version: 1, schema: linkRecoveredBody, apply: applyLinkRecovered },
+    'node.failedAlone': { version: 1, schema: failedAloneBody, apply: applyFailedAlone },
+    'site.checks': { version: 1, schema: siteChecksBody, apply: applySiteChecks },
+    'site.resolved': { version: 1, schema: siteResolvedBody, apply: applySiteResolved },
   },
   onEvent(change: SiteChange, event) {
     const { catalog, state, index } = change;

@@ -30,7 +30,7 @@ export const autopilotTable = defineTable({
     if (autopilot !== null) state.autopilot = { ...autopilot, createIndex: index, modifyIndex: index };
   },
   commands: {
-    'autopilot.configure': { level: 1, version: 1, schema: autopilotConfigBody, apply: applyAutopilotConfig },
+    'autopilot.configure': { version: 1, schema: autopilotConfigBody, apply: applyAutopilotConfig },
   },
 });
 

@@ -96,10 +96,10 @@ export const clusterTable = defineTable({
     state.leaderless = state.leaderless.map(([from, until]) => [from + stepOf(from), until + stepOf(until)]);
   },
   commands: {
-    'leader.elected': { level: 1, version: 1, schema: leaderElectedBody, apply: applyLeaderElected },
-    'server.ban': { level: 1, version: 1, schema: banBody, apply: applyBan },
-    'level.supported': { level: 1, version: 1, schema: levelSupportedBody, apply: applyLevelSupported },
-    'level.raise': { level: 1, version: 1, schema: levelRaiseBody, apply: applyLevelRaise },
+    'leader.elected': { version: 1, schema: leaderElectedBody, apply: applyLeaderElected },
+    'server.ban': { version: 1, schema: banBody, apply: applyBan },
+    'level.supported': { version: 1, schema: levelSupportedBody, apply: applyLevelSupported },
+    'level.raise': { version: 1, schema: levelRaiseBody, apply: applyLevelRaise },
   },
 });
 

@@ -69,10 +69,10 @@ export const cursorsTable = defineTable({
     }
   },
   commands: {
-    'cursor.put': { level: 1, version: 1, schema: cursorPutBody, apply: applyCursorPut },
-    'cursor.configure': { level: 1, version: 1, schema: cursorConfigureBody, apply: applyCursorConfigure },
-    'cursor.waits': { level: 1, version: 1, schema: cursorWaitsBody, apply: applyCursorWaits },
-    'cursor.remove': { level: 1, version: 1, schema: cursorRemoveBody, apply: applyCursorRemove },
+    'cursor.put': { version: 1, schema: cursorPutBody, apply: applyCursorPut },
+    'cursor.configure': { version: 1, schema: cursorConfigureBody, apply: applyCursorConfigure },
+    'cursor.waits': { version: 1, schema: cursorWaitsBody, apply: applyCursorWaits },
+    'cursor.remove': { version: 1, schema: cursorRemoveBody, apply: applyCursorRemove },
   },
 });
 

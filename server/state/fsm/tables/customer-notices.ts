@@ -1,12 +1,7 @@
 /** The notices that editors post for customers on the status page. */
 import { z } from 'zod';
 import { boundedName, unixMs } from '../../../../proto/schema/bounded.ts';
-import {
-  customerNoticeLevel,
-  customerNoticeLimits,
-  noticeKindLevel,
-  noticeKinds,
-} from '../../../../proto/schema/constants.ts';
+import { customerNoticeLimits, noticeKinds } from '../../../../proto/schema/constants.ts';
 import type { Change } from '../change.ts';
 import { type ApplyResult, reject, unchanged } from '../outcome.ts';
 import { count, defineTable } from '../table.ts';
@@ -57,8 +52,8 @@ export const customerNoticesTable = defineTable({
       state.customerNotices.delete(firstToEnd(state).id);
   },
   commands: {
-    'customerNotice.edit': { level: customerNoticeLevel, version: 1, schema: editBody, apply: applyEdit },
-    'customerNotice.put': { level: noticeKindLevel, version: 1, schema: putBody, apply: applyEdit },
+    'customerNotice.edit': { version: 1, schema: editBody, apply: applyEdit },
+    'customerNotice.put': { version: 1, schema: putBody, apply: applyEdit },
   },
 });
 

@@ -20,8 +20,8 @@ export const eventsTable = defineTable({
   records: {},
   restore: null,
   commands: {
-    'events.trim': { level: 1, version: 1, schema: trimBody, apply: applyTrim },
-    'events.skip': { level: 1, version: 1, schema: skipBody, apply: applySkip },
+    'events.trim': { version: 1, schema: trimBody, apply: applyTrim },
+    'events.skip': { version: 1, schema: skipBody, apply: applySkip },
   },
 });
 

@@ -3,7 +3,6 @@
  * applied `notify` block, which would switch off the rules in the servers' files, and which `--prune` empties.
  */
 import { z } from 'zod';
-import { messageSettingsLevel } from '../../../../proto/schema/constants.ts';
 import type { Change } from '../change.ts';
 import type { ApplyResult } from '../outcome.ts';
 import { defineTable } from '../table.ts';
@@ -31,7 +30,7 @@ export const messageSettingsTable = defineTable({
   restore({ state }, saved) {
     state.messageSettings = saved.messageSettings ?? state.messageSettings;
   },
-  commands: { 'notify.settings': { level: messageSettingsLevel, version: 1, schema: settings, apply } },
+  commands: { 'notify.settings': { version: 1, schema: settings, apply } },
 });
 
 function apply({ state }: Change<MessageSettingsState>, { pageUrl, timezone }: MessageSettings): ApplyResult {

@@ -77,9 +77,9 @@ export const serverWarningsTable = defineTable({
   restore: null,
   onClockStep: ({ serverWarnings }, { stepOf }) => moveTimes(serverWarnings, stepOf),
   commands: {
-    'warning.begin': { level: 1, version: 1, schema: beginBody, apply: applyBegin },
-    'warning.end': { level: 1, version: 1, schema: endBody, apply: applyEnd },
-    'warning.sent': { level: 1, version: 1, schema: sentBody, apply: applySent },
+    'warning.begin': { version: 1, schema: beginBody, apply: applyBegin },
+    'warning.end': { version: 1, schema: endBody, apply: applyEnd },
+    'warning.sent': { version: 1, schema: sentBody, apply: applySent },
   },
 });
 

@@ -231,7 +231,7 @@ test('no two tables share a name, a field, a record kind or a command kind', () 
 });
 
 test('no command needs a higher command level than this version supports', () => {
-  const levels = tables.flatMap(({ commands }) => Object.values(commands).map(({ level }) => level));
+  const levels = tables.flatMap(({ commands }) => Object.values(commands).map(({ level = 0 }) => level));
   expect(Math.max(...levels)).toBeLessThanOrEqual(commandLevels.supported);
 });
 
