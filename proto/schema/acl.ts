@@ -195,7 +195,7 @@ export const oidcSettings = z.object({
 });
 export type OidcSettings = z.infer<typeof oidcSettings>;
 
-/** An auth method has the type `oidc` if it has that field, which needs command level 3. */
+/** An auth method has the type `oidc` if it has that field. */
 export const aclAuthMethod = authMethodInput.extend({ oidc: oidcSettings.optional(), ...indexes });
 export type AclAuthMethod = Readonly<z.infer<typeof aclAuthMethod>>;
 

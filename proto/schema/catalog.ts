@@ -73,7 +73,7 @@ export const nodeRow = z.object({
    * `sites` marks a site, which only the servers create and change.
    */
   appliedAs: z.enum(['targets', 'cron_jobs', 'sites']).optional(),
-  /** The `title` of a target or cron job. Written from command level 4. */
+  /** The `title` of a target or cron job. */
   title: boundedName.exactOptional(),
   /**
    * Set while a remote host or site is failed because a link has failed: that of the host's site, or that of

@@ -26,7 +26,7 @@ const observed = {
   ageMs: z.number().nonnegative().optional(),
 };
 
-/** For a maintenance check: the id of the token that has started or ended the maintenance. Added in 1.3. */
+/** For a maintenance check: the id of the token that has started or ended the maintenance. */
 const accessorId = boundedName.optional();
 
 export const journalRecord = z.discriminatedUnion('kind', [

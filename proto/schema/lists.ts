@@ -211,7 +211,7 @@ export const fleetMap = z.object({
   Total: count.describe('Hosts, including those that are expected back.'),
   Targets: count,
   Jobs: count,
-  Sites: count.optional().describe('A server of version 1.0 omits this key.'),
+  Sites: count.optional(),
   Statuses: z
     .array(z.object({ Status: text, Count: count }))
     .readonly()

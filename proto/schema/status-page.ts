@@ -45,7 +45,7 @@ export type Availability = z.infer<typeof availability>;
 
 const incident = z.object({
   ID: z.string().describe('Stays the same. For a notice in a file, it follows from `title` and `start`.'),
-  Kind: z.enum(noticeKinds).optional().describe('Missing only before version 1.4, which has only incidents.'),
+  Kind: z.enum(noticeKinds).optional(),
   Title: z.string(),
   Text: z.string(),
   Start: time,

@@ -56,9 +56,7 @@ export const notifyStatus = z.object({
       Saved: z.boolean().describe('Whether the web page has ever set them.'),
     })
     .optional()
-    .describe(
-      'The address and the time zone that messages use. Missing until the upgrade to 1.4 is finalized.',
-    ),
+    .describe('The address and the time zone that messages use.'),
   Lag: count.describe('Number of events that were not looked at yet.'),
   Receivers: z.array(receiver),
   Recent: z.array(notification),

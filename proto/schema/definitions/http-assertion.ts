@@ -173,7 +173,7 @@ export function assertionOf(raw: z.output<typeof assertion>, refuse: Refuse): Ht
     json: Object.entries(raw.json ?? {}).map(([text, wanted]) => jsonExpectation(text, wanted, refuse)),
     warningMs: latency.warning,
     criticalMs: latency.critical,
-    // With a threshold of 0, an agent of release 1.2 would report a URL without TLS as critical.
+    // Any threshold makes a URL without TLS critical, so 0 counts as none.
     certificateWarningDays: certificateDays.warning || null,
     certificateCriticalDays: certificateDays.critical,
     ...(certificateDays.warning === 0 && { ignoresExpiry: true }),

@@ -372,8 +372,8 @@ function urgentWarningRoutesTo(all: string[]): Route[] {
 }
 
 /**
- * Returns the routes by which servers compare their configurations. Those of release 1.1 stand for the default
- * routes, so that equal files do not count as different during an upgrade.
+ * Returns the routes by which servers compare their configurations. A fixed part of the default routes
+ * stands for all of them, so that equal files do not count as different during an upgrade.
  */
 export function comparedRoutesOf(config: NotifyConfig): readonly RouteConfig[] {
   const all = config.receivers.map(({ name }) => name);
@@ -382,7 +382,7 @@ export function comparedRoutesOf(config: NotifyConfig): readonly RouteConfig[] {
     : writtenRoutes(config.routes);
 }
 
-/** Returns the default routes for warnings of release 1.1. Add new ones to the callers. */
+/** Returns the default routes for warnings that `comparedRoutesOf` includes. Add new ones to the callers. */
 function originalWarningRoutesTo(all: string[]): Route[] {
   return [
     // `_agent_sync` is only a warning, but while an agent cannot sync, the servers do not learn of its

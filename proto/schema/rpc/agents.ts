@@ -26,7 +26,7 @@ export interface ValueSeries {
      * the mean and the highest value.
      */
     readonly points: ReadonlyArray<readonly [atWallMs: number, low: number, mean: number, high: number]>;
-    /** The number of measurements in each point, by which a server weights several agents. Added in 1.3. */
+    /** The number of measurements in each point, by which a server weights several agents. */
     readonly counts?: readonly number[] | undefined;
   }>;
 }
@@ -48,9 +48,9 @@ export interface NewestResult {
 
 /** A check that is not saved, for `agent.test`. */
 export interface TestedCheck extends FleetCheckDefinition {
-  /** Set for a fleet check, and missing for a check of a target. Added in 1.4. */
+  /** Set for a fleet check, and missing for a check of a target. */
   readonly isOfHost?: true;
-  /** Tells the targets of one call apart. Added in 1.4. */
+  /** Tells the targets of one call apart. */
   readonly target?: string;
 }
 
@@ -95,7 +95,7 @@ export const agentRpc = {
   /**
    * Advises an agent to replace its connection to the calling server with one to another server. The agent
    * stays if it reaches no other server that has a leader, and answers when it has moved or given up. `to` has
-   * the names of the servers to try, or for a remote agent the URLs to try first if it knows them. Added in 1.2.
+   * the names of the servers to try, or for a remote agent the URLs to try first if it knows them.
    */
   'agent.move': call(z.object({ to: z.array(z.string().max(2_048)).max(16).optional() })).returns<Nothing>(),
   /**
@@ -108,7 +108,7 @@ export const agentRpc = {
   /**
    * Returns the newest results of the agent's own checks, and of its checks of targets, whose ids come from
    * `targetCheckId`. Outputs are cut after `outputMax` characters. Only for servers; otherwise as
-   * `agent.output`. Added in 1.2.
+   * `agent.output`.
    */
   'agent.results': call(
     z.object({ node, checks: z.array(id).max(outputChecksMax), outputMax: z.int().nonnegative() }),
@@ -141,14 +141,14 @@ export const agentRpc = {
   /**
    * Starts a run of each check, unless an earlier call has had the same `request` for it, and answers at once.
    * The ids are those of `agent.results`. `results` has their order, with null for a check that the agent cannot
-   * run. Only for servers; otherwise as `agent.output`. Added in 1.4.
+   * run. Only for servers; otherwise as `agent.output`.
    */
   'agent.recheck': call(
     z.object({ node, checks: z.array(z.object({ id, request: z.number() })).max(outputChecksMax) }),
   ).returns<{ results: ReadonlyArray<RecheckResult | null> }>(),
   /**
    * Runs checks once without storing them. `checks` is the JSON of a list of `TestedCheck`. Only for
-   * servers; otherwise as `agent.output`. Added in 1.2.
+   * servers; otherwise as `agent.output`.
    */
   'agent.test': call(z.object({ node, checks: z.string() })).returns<{ results: readonly TestResult[] }>(),
   /**
@@ -163,7 +163,7 @@ export const agentRpc = {
       enable: z.boolean(),
       reason: z.string().max(4_096),
       durationMs: maintenanceDuration.optional(),
-      /** The id of the caller's token, which the first server fills in. Added in 1.3. */
+      /** The id of the caller's token, which the first server fills in. */
       accessorId: id.optional(),
     }),
   ).returns<Nothing>(),

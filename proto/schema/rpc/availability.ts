@@ -89,7 +89,7 @@ export interface AvailabilityAnswer {
   /** The current status: `passing`, `degraded`, `critical`, `maintenance`, or '' if it is unknown. */
   readonly status: string;
   readonly statusSinceWallMs: number | null;
-  /** Set for a target or cron job that is paused or was removed. Servers before 1.3 never set it. */
+  /** Set for a target or cron job that is paused or was removed. */
   readonly isUnmonitored?: true;
   /** The title of a target or cron job that has one. */
   readonly title?: string;

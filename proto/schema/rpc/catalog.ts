@@ -92,7 +92,6 @@ export const catalogRpc = {
   'catalog.metrics': call(z.object({})).returns<{
     nodes: Record<NodeRow['state'], readonly string[]>;
     checks: ReadonlyArray<readonly [status: string, count: number]>;
-    /** A server of version 1.0 omits it. */
     remote?: RemoteCounts;
   }>(),
   'catalog.versions': read.versions,

@@ -166,7 +166,6 @@ export const clusterRpc = {
     nodeCount: number;
   }>(),
   'server.clock': call(noParams).returns<ClockReport>(),
-  /** Added in 1.2. */
   'server.load': call(noParams).returns<ServerLoad>(),
   /**
    * The wall clock on which the servers agree, in Unix milliseconds. `steps`: how often that clock has been

@@ -1,6 +1,6 @@
 /**
- * RPC methods for the notices that editors post on the status page. The writes need command level 4. They
- * reject with INDEX_CHANGED if the notice is no longer the one in `seen`.
+ * RPC methods for the notices that editors post on the status page. The writes reject with
+ * INDEX_CHANGED if the notice is no longer the one in `seen`.
  */
 import { z } from 'zod';
 import { type ApiCustomerNotices, noticeInput } from '../api/customer-notices.ts';

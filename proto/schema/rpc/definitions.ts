@@ -1,6 +1,6 @@
 /**
- * RPC methods with which the web page reads and changes one target or cron job. The writes need command level
- * 3. They reject with INDEX_CHANGED if the definition belongs to a file, or is no longer the one in `seen`.
+ * RPC methods with which the web page reads and changes one target or cron job. The writes reject with
+ * INDEX_CHANGED if the definition belongs to a file, or is no longer the one in `seen`.
  */
 
 import { z } from 'zod';
@@ -30,7 +30,7 @@ export interface ShownDefinition {
 
 interface SavedDefinition extends ShownDefinition {
   readonly warnings: readonly string[];
-  /** What the change leaves without notifications. Added in 1.4. */
+  /** What the change leaves without notifications. */
   readonly losses?: readonly string[];
 }
 
@@ -55,11 +55,10 @@ export const definitionsRpc = {
   ).returns<Nothing>(),
 };
 
-/** The same for the applied receivers. No result has a secret. Added in 1.3. */
+/** The same for the applied receivers. No result has a secret. */
 export const receiversRpc = {
   'receiver.list': call(z.object({ name })).returns<readonly ApiDefinitionSummary[]>(),
   'receiver.read': call(z.object({ name })).returns<ShownDefinition>(),
-  /** Needs command level 4. */
   'receiver.put': call(
     z.object({ source: receiverSource, seen: seen.nullable(), dryRun: z.boolean(), by }),
   ).returns<SavedDefinition>(),
@@ -68,7 +67,7 @@ export const receiversRpc = {
   'receiver.removeNamed': call(
     z.object({ names: z.array(name).min(1).max(100), dryRun: z.boolean(), by }),
   ).returns<{ changes: readonly FleetChange[]; warnings: readonly string[]; offset: number }>(),
-  /** Sets the web page's values for messages. '' removes a value, and a missing one stays. Needs command level 5. */
+  /** Sets the web page's values for messages. '' removes a value, and a missing one stays. */
   'notify.settings': call(
     z.object({ pageUrl: z.string().max(512).optional(), timezone: z.string().max(128).optional() }),
   ).returns<Nothing>(),

@@ -61,7 +61,7 @@ export const joinTokenDraft = z.object({
   /** Whether a new host may take the name of a remote host of `site` that is not running. Default: no. */
   mayReplace: z.literal(true).optional(),
 });
-/** The fields of a join token that need command level 3. */
+/** The fields of a join token that only `joinToken.createLimited` takes. */
 export const joinTokenLimits = { nodes: true, mayReplace: true } as const;
 export type JoinTokenDraft = z.infer<typeof joinTokenDraft>;
 export type DraftWithoutLimits = Omit<JoinTokenDraft, keyof typeof joinTokenLimits>;

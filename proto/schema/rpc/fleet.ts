@@ -28,7 +28,7 @@ const count = z.number().int().nonnegative();
 const name = z.string().min(1).max(512);
 const agent = { node: name, nodeId: z.string().max(64) };
 
-/** The node name of the agent that submits definitions. A new target with a loopback address stays there. Added in 1.4. */
+/** The node name of the agent that submits definitions. A new target with a loopback address stays there. */
 export const through = name.optional();
 
 /** The JSON of one definition, as its author wrote it. */
@@ -172,12 +172,12 @@ export const fleetRpc = {
        * `notify` and `statusPage`.
        */
       isOnlyNotify: z.boolean().optional(),
-      /** Gives the definitions to the web page. Sent only from command level 4, when no server ignores it. */
+      /** Gives the definitions to the web page. */
       isForPage: z.boolean().optional(),
       through,
       prune: z.boolean(),
       dryRun: z.boolean(),
-      /** Whether a dry run rejects a change that needs `prune`, in place of warning. Added in 1.4. */
+      /** Whether a dry run rejects a change that needs `prune`, in place of warning. */
       isStrict: z.boolean().optional(),
       by: z.string().max(256),
     }),
@@ -250,12 +250,12 @@ export const fleetRpc = {
       results: z.array(targetResult).max(fleetDefinitionsMax.targets),
       /**
        * The response times of successful runs. They are numbered within `runId`, beginning here with `first`,
-       * so that the leader can ignore those that it already has. Added in 1.3.
+       * so that the leader can ignore those that it already has.
        */
       times: z.object({ first: count, runs: z.array(timedRun).max(reportedTimes.countMax) }).optional(),
     }),
   ).returns<{ wantsAll: boolean; index: number }>(),
-  /** Runs the checks of a target once on the agent `node`, unless it has `errors`. Stores nothing. Added in 1.2. */
+  /** Runs the checks of a target once on the agent `node`, unless it has `errors`. Stores nothing. */
   'targets.test': call(z.object({ source: z.string().max(1024 * 1024), through })).returns<{
     errors: readonly DefinitionProblem[];
     node: string;
@@ -264,7 +264,7 @@ export const fleetRpc = {
   /**
    * Runs the new and changed checks of `definitions` once on the hosts that would run them. The parameters are
    * those of `fleet.put`. A check that no host would run has no answers. Stores nothing. It is a stream
-   * with one item, so that the test stops when the caller goes away. Added in 1.4.
+   * with one item, so that the test stops when the caller goes away.
    */
   'fleet.test': stream(
     z.object({

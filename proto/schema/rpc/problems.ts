@@ -99,7 +99,7 @@ export interface Problem extends ProblemSubject {
   readonly reopenedWallMs?: number | undefined;
   /**
    * Offset of the event with which the check last improved from critical to a warning. Earlier
-   * acknowledgements were about the outage. Set from command level 5.
+   * acknowledgements were about the outage.
    */
   readonly improvedOffset?: number | undefined;
   /** The reason why an open problem currently has no check result, or '' if it has a result. */
@@ -132,7 +132,7 @@ export interface Problem extends ProblemSubject {
 
 /** Who was notified of a problem, or why nobody was. */
 export interface ProblemNotifications {
-  /** The title of its notification. Set for a target, cron job, site or service, since release 1.2. */
+  /** The title of its notification. Set for a target, cron job, site or service. */
   readonly title?: string;
   /** The title of its target or cron job, if that has one. */
   readonly nodeTitle?: string;

@@ -33,6 +33,6 @@ export const timesBatch = z.object({
 export type TimesBatch = z.infer<typeof timesBatch>;
 
 export const responseTimesRpc = {
-  /** Stores the response times that a server has collected as the leader. Only for servers. Added in 1.3. */
+  /** Stores the response times that a server has collected as the leader. Only for servers. */
   'responseTimes.add': call(timesBatch).returns<Nothing>(),
 };

@@ -1,4 +1,4 @@
-/** The method with which the agents of a site share a check that has `once_per_site`. Added in 1.2. */
+/** The method with which the agents of a site share a check that has `once_per_site`. */
 import { z } from 'zod';
 import { boundedCheckId, boundedName } from '../bounded.ts';
 import { type OwnCheck, ownCheck } from '../catalog.ts';

@@ -1,4 +1,4 @@
-/** RPC methods with which the web page edits the status page. They need command level 5. */
+/** RPC methods with which the web page edits the status page. */
 import { z } from 'zod';
 import { call, type Nothing, noParams } from './wire.ts';
 

@@ -63,7 +63,7 @@ async function askAll(queue: Array<[node: string, checks: string[]]>, outputMax:
         const { results } = await ports.ask({ node, checks, outputMax });
         answers.set(node, new Map(results.map((result) => [result.id, result])));
       } catch (error) {
-        // The agent is not connected, or is older than version 1.2.
+        // The agent is not connected.
         if (!isExpected(error)) throw error;
       }
     }

@@ -20,7 +20,7 @@ export interface MovePorts {
 
 const loadTimeoutMs = 1_000;
 
-/** Asks the connected servers for their load. It is null for a server that is slow or runs version 1.1. */
+/** Asks the connected servers for their load. It is null for a server that does not answer in time. */
 export function otherLoads({ connectedServers, rpc }: MovePorts): Promise<Array<ServerLoad | null>> {
   const ask = async (id: ServerId) => {
     try {

@@ -1,6 +1,6 @@
 /**
  * A loopback address means one host. So a target that has such an address and no `from` is stored with a `from`
- * that names its host. Exports, backups, the web page and servers of older versions then need no further rule.
+ * that names its host. Exports, backups and the web page then need no further rule.
  */
 import type { Target } from '../../../proto/schema/definitions/fleet.ts';
 import { ownAddressOf } from '../../../proto/schema/definitions/own-address.ts';
@@ -10,7 +10,7 @@ import { entryOf } from './editor-keys.ts';
 
 /**
  * Returns the host to add as `from` to a submitted target, or undefined. `value` is the target as it was written,
- * and `through` the host whose agent has submitted it. Agents of release 1.3 do not send their name.
+ * and `through` the host whose agent has submitted it.
  */
 export function hostToAdd(
   { fleet }: Readonly<State>,

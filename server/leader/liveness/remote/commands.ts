@@ -29,7 +29,7 @@ export function failureCommands(
     const evidence: FailureEvidence = {
       ...noEvidence,
       Reason: 'timeout',
-      // A client agent of 1.0 prints `s1 and s2 got no answer from ADDRESS.`
+      // A remote host has no address that the servers could probe.
       Address: row.name,
       Witnesses,
       LastContact: contact && new Date(contact.wallMs).toISOString(),

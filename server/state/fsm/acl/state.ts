@@ -75,7 +75,7 @@ export const builtInPolicies: ReadonlyMap<string, AclPolicy> = new Map([
       name: 'global-management',
       description: 'Builtin Policy that grants unlimited access',
     },
-    // `operator:write` includes editing, so this policy stays the same as on servers of release 1.1.
+    // `operator:write` includes editing, so this policy needs no rule for `editor`.
     { read: [], write: resources.filter((resource) => resource !== 'editor') },
   ),
   builtInPolicy(

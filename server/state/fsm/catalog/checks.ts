@@ -75,7 +75,7 @@ function isSame(before: CheckRow, row: CheckRow): boolean {
 export function putCheck(change: Change, input: CheckInput, meta: EventMeta, output: OutputPolicy): boolean {
   const before = change.catalog.check(input.node, input.id);
   // A change may have waited in the journal. Other nodes than remote hosts get the time of the delivery,
-  // because 1.0.0 stores that time.
+  // which only a new command level could change.
   const observedAt = change.catalog.node(input.node)?.remote && meta.ObservedAt;
   const isDifferent = writeCheck(change, input, output, observedAt || '');
   if (before === undefined || before.status !== input.status) {

@@ -354,7 +354,7 @@ export const maintenanceBody = z.object({
   enable: z.boolean(),
   reason: shortenedText,
   durationMs: maintenanceDuration.optional(),
-  /** The id of the author's token. Added in 1.3. */
+  /** The id of the author's token. */
   accessorId: boundedName.optional(),
 });
 

@@ -86,7 +86,7 @@ const storedResult: z.ZodType<StoredResult> = z.object({
     kind: z.string(),
     index: count,
     offset: count,
-    // No command fails with NO_GOSSIP, and version 1.0 could not read that code.
+    // No command fails with NO_GOSSIP.
     error: z.object({ code: z.enum(errorCodes).exclude(['NO_GOSSIP']), message: z.string() }).nullable(),
   }),
 });
