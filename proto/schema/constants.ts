@@ -185,9 +185,6 @@ export const clockSetMs = 120_000;
 /** How long a remote host may be silent before it has failed (`remote.failed_after`), in milliseconds. */
 export const remoteFailedAfterMs = { default: 60_000, min: 15_000, max: 3_600_000 } as const;
 
-/** The command level from which the servers record an outage apart from the warning before and after it. */
-export const warningsLevel = 5;
-
 /**
  * How long the leader waits for a new result of a failing check after maintenance, in addition to the timeout of
  * that check.

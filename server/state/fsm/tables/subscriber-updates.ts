@@ -11,20 +11,6 @@ import type { Change } from '../change.ts';
 import { type MemberState, siteOrMetaOf } from '../site-members.ts';
 import type { SkippedIndexesState } from './skipped-indexes.ts';
 
-/** The command level from which `Evidence` may have `Site` and `Affects`. */
-export const affectsLevel = 3;
-
-/** The command level from which an alert has a `Title`, which older servers would refuse in a snapshot. */
-const titleLevel = 5;
-
-/** Returns the `Title` for the update of an alert, if the servers may store it. */
-export function titled(
-  { level }: { readonly level: number },
-  title: () => string,
-): Pick<SubscriberUpdate, 'Title'> {
-  return level < titleLevel ? {} : { Title: title() };
-}
-
 export interface SubscriberUpdate extends Pick<EventDraft, 'Output' | 'ObservedAt' | 'Title'> {
   /** `problem ID` or `alert ID`. The first word is also that of the kinds of the events. */
   readonly name: string;
