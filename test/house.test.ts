@@ -54,7 +54,6 @@ const folderOf: Readonly<Record<string, RegExp>> = {
   yaml: /^agent\/config\/|^checks\/kubernetes\/kubeconfig\.ts$/,
   'age-encryption': /^agent\/cli\/backup\//,
   commander: /^agent\/cli\//,
-  'terminal-kit': /^agent\/cli\/top\//,
   'dns-packet': /^agent\/api\/dns\//,
   'net-snmp': /^checks\/snmp\//,
   jose: /^server\/api\/acl\//,

@@ -16,14 +16,19 @@ export interface Screen {
 
 const csi = ownSequences('\u001b[');
 /** Switches to the alternate screen, hides the cursor, and turns off line wrapping. */
-const enter = `${csi}?1049h${csi}?25l${csi}?7l`;
-const leave = `${csi}?7h${csi}?25h${csi}?1049l`;
+export const enterFullScreen = `${csi}?1049h${csi}?25l${csi}?7l`;
+export const leaveFullScreen = `${csi}?7h${csi}?25h${csi}?1049l`;
 const home = `${csi}H`;
 const clearLine = `${csi}K`;
 const clearBelow = `${csi}J`;
 
+/** Returns the sequences that replace one line of the screen. The first line has the index 0. */
+export function replaceLine(index: number, line: string): string {
+  return `${csi}${index + 1}H${csi}0m${clearLine}${line}`;
+}
+
 export async function openScreen(io: Io): Promise<Screen> {
-  await io.print(enter);
+  await io.print(enterFullScreen);
   return {
     draw: async (text) => {
       const lines = fitRows(text.trimEnd().split('\n'), io.display.rows);
@@ -33,7 +38,7 @@ export async function openScreen(io: Io): Promise<Screen> {
         `${home}${lines.map((line, index) => (index === lines.length - 1 ? clearBelow : clearLine) + line).join('\r\n')}`,
       );
     },
-    close: () => io.print(leave),
+    close: () => io.print(leaveFullScreen),
   };
 }
 

@@ -1,39 +1,30 @@
-/**
- * Connects the view of `rollcall top` to the terminal. terminal-kit knows the keys and control sequences of
- * each kind of terminal.
- */
+/** Connects the view of `rollcall top` to the keys and the screen of the terminal. */
 
-import terminalKit from 'terminal-kit';
+import { emitKeypressEvents, type Interface, type Key } from 'node:readline';
 import { printable } from '../output/own-sequences.ts';
+import { enterFullScreen, leaveFullScreen, replaceLine } from '../output/screen.ts';
 import type { Io } from '../terminal.ts';
 import type { ClusterData } from './cluster-data.ts';
 import { TopView } from './view.ts';
 
 /** Interval of redraws. The ages on the screen must advance even while no response arrives. */
 const redrawMs = 1_000;
+/** Esc also begins the sequences of other keys. By default, readline waits half a second for their rest. */
+const escapeTimeoutMs = 50;
 
 /**
  * Shows the full-screen view until a key press or a Unix signal aborts `quit`, and then restores the
  * terminal.
  */
 export async function showTop(data: ClusterData, quit: AbortController, io: Io): Promise<void> {
-  const { terminal } = terminalKit;
+  const { stdin, stdout } = process;
+  const write = (text: string) => stdout.write(printable(text));
   const view = new TopView(data);
   let shown: readonly string[] = [];
   const draw = () => {
     if (quit.signal.aborted) return;
-    const { display } = io;
-    const lines = view.render(display, Date.now());
-    for (const [index, line] of lines.entries()) {
-      if (line === shown[index]) continue;
-      terminal
-        .moveTo(1, index + 1)
-        .styleReset()
-        .eraseLine();
-      // Use `noFormat`, because check outputs may contain text that terminal-kit would treat as markup, such
-      // as `^r` and `%s`.
-      terminal.noFormat(printable(line));
-    }
+    const lines = view.render(io.display, Date.now());
+    write(lines.map((line, index) => (line === shown[index] ? '' : replaceLine(index, line))).join(''));
     shown = lines;
   };
   const redraw = () => {
@@ -43,18 +34,17 @@ export async function showTop(data: ClusterData, quit: AbortController, io: Io):
   const timer = setInterval(draw, redrawMs);
   quit.signal.addEventListener('abort', () => {
     clearInterval(timer);
-    terminal.grabInput(false);
-    terminal.hideCursor(false);
-    terminal.fullscreen(false);
+    stdin.setRawMode(false).pause();
+    write(leaveFullScreen);
   });
   io.stopSignal().addEventListener('abort', () => quit.abort());
   process.once('exit', () => quit.abort());
-  terminal.fullscreen(true);
-  terminal.hideCursor();
-  terminal.grabInput(true);
-  terminal.on('resize', redraw);
-  terminal.on('key', (key: string) => {
-    if (key === 'CTRL_L') redraw();
+  write(enterFullScreen);
+  stdout.on('resize', redraw);
+  emitKeypressEvents(stdin, { escapeCodeTimeout: escapeTimeoutMs } as unknown as Interface);
+  stdin.setRawMode(true).on('keypress', (text: string | undefined, { name = '', ctrl }: Key) => {
+    const key = text?.match(/^\P{Cc}$/u)?.[0] ?? (ctrl ? `ctrl-${name}` : name);
+    if (key === 'ctrl-l') redraw();
     else if (view.press(key)) draw();
     else quit.abort();
   });

@@ -29,17 +29,17 @@ export class TopView {
   }
 
   /**
-   * Handles a key press. `key` is a character, or a terminal-kit key name such as `PAGE_UP`. Returns false if
-   * the program should quit.
+   * Handles a key press. `key` is a character, or a key name of `node:readline` such as `pageup`. Returns
+   * false if the program should quit.
    */
   press(key: string): boolean {
-    if (key === 'CTRL_C' || (key === 'q' && this.#mode !== 'filter')) return false;
+    if (key === 'ctrl-c' || (key === 'q' && this.#mode !== 'filter')) return false;
     if (this.#mode === 'filter') this.#editFilter(key);
-    else if (key === 'TAB') this.#openTab((tabs.indexOf(this.#tab) + 1) % tabs.length);
+    else if (key === 'tab') this.#openTab((tabs.indexOf(this.#tab) + 1) % tabs.length);
     else if (/^[1-4]$/.test(key)) this.#openTab(Number(key) - 1);
     else if (key === '/') this.#mode = 'filter';
-    else if (key === 'ESCAPE' && this.#mode === 'list') this.#filter = '';
-    else if (key === 'ENTER' || key === 'ESCAPE') this.#toggleDetails();
+    else if (key === 'escape' && this.#mode === 'list') this.#filter = '';
+    else if (key === 'return' || key === 'escape') this.#toggleDetails();
     else this.#move(key);
     this.#data.select(this.#tab.name, this.#filter);
     return true;
@@ -90,16 +90,16 @@ export class TopView {
   }
 
   #editFilter(key: string): void {
-    if (key === 'ESCAPE') this.#filter = '';
-    if (key === 'ESCAPE' || key === 'ENTER') this.#mode = 'list';
-    else if (key === 'BACKSPACE') this.#filter = this.#filter.replace(/.$/u, '');
+    if (key === 'escape') this.#filter = '';
+    if (key === 'escape' || key === 'return') this.#mode = 'list';
+    else if (key === 'backspace') this.#filter = this.#filter.replace(/.$/u, '');
     else if (/^\P{Cc}$/u.test(key)) this.#filter += key;
   }
 
   #move(key: string): void {
     const [page, all] = [this.#pageRows, Number.MAX_SAFE_INTEGER];
     const step =
-      { UP: -1, k: -1, DOWN: 1, j: 1, PAGE_UP: -page, PAGE_DOWN: page, HOME: -all, END: all }[key] ?? 0;
+      { up: -1, k: -1, down: 1, j: 1, pageup: -page, pagedown: page, home: -all, end: all }[key] ?? 0;
     if (this.#mode === 'details') this.#firstDetailsLine += step;
     else {
       const index = Math.min(this.#index + step, this.#rows.length - 1);

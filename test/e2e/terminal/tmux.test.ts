@@ -119,7 +119,13 @@ describeWithPeers('in a terminal', ['tmux', 'zsh', 'fish'], () => {
     await screen().toContain('second line');
     await tmux('resize-window', '-x', '60', '-y', '12');
     await screen().toMatch(/^Agent.{47}\d\d:\d\d:\d\d(\n.*){10}\nq quit/);
-    await type('q');
+    await type('Escape');
+    await screen().toContain('Enter details');
+    await type('End');
+    await screen().toContain('> passing');
+    await type('/', '満', 'Space', 'X', 'q', 'BSpace');
+    await screen().toContain('Filter: 満 X_');
+    await type('Enter', 'q');
     await screen().toContain('exit 0');
     expect(await tmux('display', '-p', '#{alternate_on} #{cursor_flag}')).toBe('0 1');
   });

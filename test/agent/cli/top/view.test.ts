@@ -50,7 +50,7 @@ test('the details of a problem say who was notified', () => {
   const { data, press } = top();
   data.problems.value = problemPage(problem({ Kind: 'node', Status: 'missing', Notified: ['ops'] }));
   expect(press('1')).toMatch(/1 problem;.*> missing +web-1/s);
-  expect(press('ENTER')).toContain('Notified ops');
+  expect(press('return')).toContain('Notified ops');
 });
 
 test('a list of problems that cannot be read any more does not look empty', () => {
@@ -81,7 +81,7 @@ test('the heading counts remote hosts, and counts a running host that gossip can
 
 test('the selection stays on its row when the order changes', () => {
   const { data, press } = top();
-  expect(press('END', 'UP')).toMatch(/^> passing +web-98/m);
+  expect(press('end', 'up')).toMatch(/^> passing +web-98/m);
   data.checks.value = checkPage(data.checks.value!.Rows.toReversed());
   expect(press()).toMatch(/^> passing +web-98/m);
 });
@@ -90,8 +90,8 @@ test('keys such as q and 2 are text while a filter is typed', () => {
   const { data, press } = top();
   data.checks.value = checkPage([]);
   expect(press('/', '4', '2', 'q')).toMatch(/No checks match.*Filter: 42q_/s);
-  expect(press('BACKSPACE', 'ENTER')).toContain('Esc clear "42"');
-  expect(press('ESCAPE')).toContain('/ filter');
+  expect(press('backspace', 'return')).toContain('Esc clear "42"');
+  expect(press('escape')).toContain('/ filter');
 });
 
 test('a list that is cut off says so, and the counts are those of all checks', () => {
@@ -134,7 +134,7 @@ test('without a leader the screen says STALE and nothing is green', () => {
 
 test.each([80, 30])('long outputs with control characters stay within %i columns', (columns) => {
   const { render, press } = top(`\u001b[2J${'満'.repeat(300)}`);
-  for (const key of ['HOME', 'ENTER']) {
+  for (const key of ['home', 'return']) {
     press(key);
     expect(render(columns)).not.toContain('\u001b[2J');
     expect(
