@@ -1,5 +1,6 @@
 # What `.ci/run` and `npm run test:release` share: installing other programs, running steps, and the closing report.
-# Both source this file in the root of the repository, with the folder for the output of the steps in $reports.
+# Both source this file in the root of the repository, with the folder for the output of the steps in $reports, and the parts
+# that are to run in $parts. Their function `run_part PART` runs one part.
 
 # A missing program is a failure, not a skip.
 export ROLLCALL_REQUIRE_PEERS=1
@@ -14,6 +15,21 @@ step() {
   status=${PIPESTATUS[0]}
   echo "$name $status $((SECONDS - started))" >>"$reports/steps.txt"
   return "$status"
+}
+
+# is_chosen PART…: succeeds if at least one of these parts is to run.
+is_chosen() {
+  local part
+  for part in "$@"; do [[ " ${parts[*]} " != *" $part "* ]] || return 0; done
+  return 1
+}
+
+# run_chosen PART…: runs those of the parts that were chosen, one after the other.
+run_chosen() {
+  local part
+  for part in "$@"; do
+    if is_chosen "$part"; then step "$part" run_part "$part"; fi
+  done
 }
 
 # report STEP…: prints the times, the failures and the total, and fails if anything has failed. The named steps must have run tests.
