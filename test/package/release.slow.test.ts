@@ -17,6 +17,12 @@ describeWithPeers('the workflows', ['actionlint'], () => {
   });
 });
 
+test('the jobs of CI run each part of .ci/run once', () => {
+  const jobs: string[] = parse(read('.github/workflows/ci.yml')).jobs.test.strategy.matrix.parts;
+  const all = /^all_parts=\((.*)\)$/m.exec(read('.ci/run'))![1]!;
+  expect(jobs.join(' ').split(' ').sort()).toEqual(all.split(' ').sort());
+});
+
 test('the job that builds a release has no secret and no right to write, and the job that signs runs no npm', () => {
   const { permissions, jobs } = parse(read('.github/workflows/release.yml'));
   expect(jobs.build.permissions ?? permissions).toEqual({ contents: 'read' });
