@@ -21,6 +21,18 @@ const release = 'test/**/*.release.test.ts';
 /** Files of one worker share its modules: loading them for each file took more than half of the time. */
 const inSharedWorkers = { isolate: false, setupFiles: ['test/setup.ts'] };
 
+/**
+ * Node.js 20 spends a third of its CPU time on optimizing code that runs only for seconds. These flags make
+ * that cheaper and garbage collections rarer, which saves about 15 %. Later versions have a faster compiler.
+ */
+const node20Flags = [
+  '--no-turbo-inlining',
+  '--no-flush-bytecode',
+  '--single-threaded-gc',
+  '--min-semi-space-size=64',
+  '--initial-old-space-size=1024',
+];
+
 const workers = (perCore: number) => Math.min(perCore * availableParallelism(), workersMax);
 
 /**
@@ -61,8 +73,7 @@ export default defineConfig({
           name: 'quick',
           include: ['test/**/*.test.ts'],
           exclude: [...slow, realProcesses, release],
-          // Fewer garbage collections save about 4 % of the time on Node.js 20.
-          execArgv: ['--max-semi-space-size=64'],
+          execArgv: ['--max-semi-space-size=64', ...(process.version.startsWith('v20.') ? node20Flags : [])],
           ...inSharedWorkers,
         },
       },
