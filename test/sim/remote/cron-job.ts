@@ -3,10 +3,10 @@ import { siteOf } from './cluster.ts';
 import { started } from './scenario.ts';
 
 /** The job `backup` is late 70 s after its last report. */
-export async function startedWithJob(job: object = {}, serverFile = {}) {
-  const context = await started({ servers: 1, hosts: { ...siteOf('lisbon', 2), r1: {} }, serverFile });
+export async function startedWithJob() {
+  const context = await started({ servers: 1, hosts: { ...siteOf('lisbon', 2), r1: {} } });
   const { cluster, system, run } = context;
-  await apply(system, { cron_jobs: [{ name: 'backup', every: '1m', grace: '10s', ...job }] });
+  await apply(system, { cron_jobs: [{ name: 'backup', every: '1m', grace: '10s' }] });
   const secret = (await callLeader(system, 'cron.secrets', {})).secrets[0]![1];
   const fields = { secret, body: '', runId: '', isPost: false };
   const report = async (host: string, signal: 'success' | 'fail' = 'success') => {
