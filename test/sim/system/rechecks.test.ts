@@ -12,15 +12,17 @@ async function failedInMaintenance(keys: object = {}) {
     a1: { services: [{ name: 'db', checks: [checkOf('db', { ...rarely, ...keys })] }] },
     a2: {},
   });
-  const { system, clock, devices, maintain } = run;
+  const { system, clock, devices, host, maintain } = run;
   const setUp = (isUp: boolean) => {
     for (const name of ['db', 'shop']) devices.set(name, isUp);
   };
-  await apply(system, { targets: [targetOf(system, 'shop', {}, { ...rarely, ...keys })] });
-  await clock.settleFor(20_000);
-  for (const node of ['a1', 'shop']) await maintain(node, '', hourMs);
+  const target = targetOf(system, 'shop', {}, { ...rarely, ...keys });
   setUp(false);
-  await clock.settleFor(5 * 60_000);
+  await apply(system, { targets: [target] });
+  for (const node of ['shop', 'a1']) await maintain(node, '', hourMs);
+  // Saves the wait for the next regular run.
+  host.api!.local.runner.recheck('db', 0);
+  await clock.settleFor(20_000);
   const { problems } = await callLeader(system, 'problems.list', {});
   expect(problems.map(({ key }) => key)).toEqual(expect.arrayContaining(['a1/db', 'shop/port']));
   const end = async () => {
@@ -42,7 +44,7 @@ test.each([1, 3])(
       ['service', 'db'],
       ['node', 'shop'],
     ] as const) {
-      const query = { kind, name, sinceWallMs: clock.wallMs() - 2 * 60_000, dayStartsWallMs: [] };
+      const query = { kind, name, sinceWallMs: clock.wallMs() - 55_000, dayStartsWallMs: [] };
       const { figures } = await callLeader(system, 'availability.read', query);
       expect([figures.downMs, figures.upMs > 0]).toEqual([0, true]);
     }
@@ -60,9 +62,13 @@ test('one lost request of each agent at the end does not page for a target', asy
 
 test('a check that works again 12 s after its parent is not told', async () => {
   const app = checkOf('app', { ...rarely, depends_on: [{ service: 'db' }] });
-  const { clock, devices, told } = await started({ a2: { checks: [app] } });
+  const { system, clock, devices, told } = await started({ a2: { checks: [app] } });
   for (const name of ['db', 'app']) devices.set(name, false);
-  await clock.settleFor(5 * 60_000);
+  await clock.settleFor(10_000);
+  system.clients[1]!.api!.local.runner.recheck('app', 0);
+  await clock.settleFor(50_000);
+  const { problems } = await callLeader(system, 'problems.list', {});
+  expect(problems.map(({ key }) => key)).toContain('a2/app');
   devices.set('db', true);
   await clock.settleFor(12_000);
   devices.set('app', true);
