@@ -23,10 +23,12 @@ const inSharedWorkers = { isolate: false, setupFiles: ['test/setup.ts'] };
 
 /**
  * Node.js 20 spends a third of its CPU time on optimizing code that runs only for seconds. These flags make
- * that cheaper and garbage collections rarer, which saves about 15 %. Later versions have a faster compiler.
+ * that cheaper and garbage collections rarer, which saves about a fifth. Later versions have a faster compiler.
  */
 const node20Flags = [
-  '--no-turbo-inlining',
+  '--max-inlined-bytecode-size=60',
+  '--max-inlined-bytecode-size-cumulative=100',
+  '--interrupt-budget=200000',
   '--no-flush-bytecode',
   '--single-threaded-gc',
   '--min-semi-space-size=64',
