@@ -38,6 +38,7 @@ export function specOf(keys: object): SpecOf<'kubernetes'> {
 
 /** Returns a function that runs one check. Its memory passes through JSON, and its clock is a day ahead. */
 export function newCheck(keys: object = {}): (frame: Frame) => Promise<CheckResult> {
+  const spec = specOf(keys);
   let memory: CheckMemory = new Map();
   return ({ wallMs, objects, errorFor }) => {
     const list: KubernetesApi['list'] = async (path, receive) => {
@@ -50,7 +51,7 @@ export function newCheck(keys: object = {}): (frame: Frame) => Promise<CheckResu
     const type = kubernetesCheck({ clock, openKubernetes: async () => ({ list }) as KubernetesApi });
     memory = new Map(JSON.parse(JSON.stringify([...memory])));
     const { signal } = new AbortController();
-    return type.run(specOf(keys), {
+    return type.run(spec, {
       checkId: 'cluster',
       timeoutMs: 60_000,
       outputBytesMax: 4_096,
