@@ -4,9 +4,9 @@ import type { Notification } from '../../../server/notify/notification.ts';
 import { WholeSystem } from './cluster.ts';
 import type { SystemHost } from './host.ts';
 
-/** Starts a cluster with three servers and a webhook. */
-export async function start(hosts: number) {
-  const system = await WholeSystem.create({ seed: 1, servers: 3, agents: hosts - 3 });
+/** Starts a cluster with a webhook. */
+export async function start(hosts: number, servers = 3) {
+  const system = await WholeSystem.create({ seed: 1, servers, agents: hosts - servers });
   const sent: Notification[] = [];
   system.receivers.make = (name) => ({
     name,
