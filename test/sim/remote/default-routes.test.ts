@@ -1,4 +1,4 @@
-/** With the packaged checks, one receiver and no routes, a person hears of every kind of problem. */
+/** With the packaged checks, one receiver and no routes, a person hears of warnings and failures. */
 import { readFileSync } from 'node:fs';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { parse } from 'yaml';
@@ -10,8 +10,8 @@ import { minuteMs, started } from './scenario.ts';
 
 const packaged: object[] = parse(readFileSync(`${root}agent/package/etc/checks.yaml`, 'utf8')).checks;
 
-function host(site = '', checks: object[] = [], services: object[] = []): RemoteHostOptions {
-  return { ...(site && { site }), services: ['*'], file: { checks: [...packaged, ...checks], services } };
+function host(site = '', checks: object[] = []): RemoteHostOptions {
+  return { ...(site && { site }), file: { checks: [...packaged, ...checks] } };
 }
 
 /** The keys of `results` are `HOST/TYPE`. All other checks of the machine pass. */
@@ -31,47 +31,27 @@ async function startedWithDefaults(hosts: Record<string, RemoteHostOptions>) {
   return { ...(await started({ servers: 1, hosts, serverFile })), results };
 }
 
-test('each severity of a check, a host, a site and a service is sent within 20 minutes', async () => {
-  const check = { process: 'app', interval: '1m' };
-  const ofSite = { id: 'app', ...check, once_per_site: true };
-  const { cluster, observer, run, results } = await startedWithDefaults({
+test('each severity of a packaged check and of a check of a site is sent within 20 minutes', async () => {
+  const ofSite = { id: 'app', process: 'app', interval: '1m', once_per_site: true };
+  const { observer, run, results } = await startedWithDefaults({
     healthy: host(),
     filling: host(),
     full: host(),
-    dead: host(),
-    stopped: host(),
-    'cut-1': host('cut'),
-    'dark-1': host('dark'),
     'slow-1': host('slow', [ofSite]),
     'broken-1': host('broken', [ofSite]),
-    cache: host('', [], [{ name: 'cache', check: { id: 'cache', ...check } }]),
-    queue: host('', [], [{ name: 'queue', check: { id: 'queue', ...check } }]),
-    pair: host('', [], [{ name: 'pair', min_passing: 2 }]),
-    spare: host('', [], [{ name: 'pair', min_passing: 2 }]),
   });
-  for (const key of ['filling/disk', 'slow-1/process', 'cache/process']) results.set(key, warning('worn'));
-  for (const key of ['full/disk', 'broken-1/process', 'queue/process']) results.set(key, critical('broken'));
-  cluster.host('dead').end('power');
-  cluster.link('cut').isUp = false;
-  for (const name of ['stopped', 'dark-1', 'spare']) cluster.host(name).stop();
+  for (const key of ['filling/disk', 'slow-1/process']) results.set(key, warning('worn'));
+  for (const key of ['full/disk', 'broken-1/process']) results.set(key, critical('broken'));
   await run(20 * minuteMs);
   const told = observer.messages.flatMap(({ alerts }) =>
-    alerts.map(({ node, check, service, status }) => `${node}/${check || service} ${status}`),
+    alerts.map(({ node, check, status }) => `${node}/${check} ${status}`),
   );
   expect(new Set(told)).toEqual(
     new Set([
       'filling/host-disks warning',
       'full/host-disks critical',
-      'dead/ failed',
-      'stopped/ missing',
-      'spare/ missing',
-      'cut/ failed',
-      'dark/ failed',
       'slow/app warning',
       'broken/app critical',
-      'cache/cache warning',
-      'queue/queue critical',
-      '/pair critical',
     ]),
   );
   expect(observer.message('firing filling/host-disks').title).toBe('filling: file systems has a warning');

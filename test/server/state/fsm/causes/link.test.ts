@@ -139,3 +139,38 @@ test('a site that fails for 20 s in every 4 minutes is flapping, and its hosts a
   expect(told(run).filter((line) => !/^\w+ lisbon$/.test(line))).toEqual([]);
   expect(told(run).at(-1)).toBe('flapping lisbon');
 });
+
+test('without routes, each severity of a remote host, a site and a service is sent within 20 minutes', () => {
+  const run = new Scenario();
+  const { fleet } = run;
+  for (const node of ['dead', 'stopped', 'cache', 'queue', 'pair', 'spare'])
+    fleet.addHost(node, { site: '' });
+  for (const site of ['cut', 'dark']) fleet.addHost(`${site}-1`, { site });
+  for (const node of ['pair', 'spare']) fleet.addService(node, 'pair', { minPassing: 2 });
+  for (const name of ['cache', 'queue']) {
+    fleet.addService(name, name);
+    fleet.setCheck(name, name, 'passing', { service: name });
+  }
+  run.seconds(2 * minutes);
+  fleet.setCheck('cache', 'cache', 'warning', { service: 'cache' });
+  fleet.setCheck('queue', 'queue', 'critical', { service: 'queue' });
+  fleet.fail('dead');
+  fleet.failSite('cut');
+  for (const node of ['stopped', 'dark-1', 'spare']) fleet.shutDown(node);
+  run.seconds(20 * minutes);
+  const alerts = run.sent.flatMap((queued) => queued.alerts);
+  expect(
+    new Set(alerts.map(({ node, check, service, status }) => `${node}/${check || service} ${status}`)),
+  ).toEqual(
+    new Set([
+      'dead/ failed',
+      'stopped/ missing',
+      'spare/ missing',
+      'cut/ failed',
+      'dark/ failed',
+      'cache/cache warning',
+      'queue/queue critical',
+      '/pair critical',
+    ]),
+  );
+});
