@@ -186,7 +186,7 @@ export const notifyTable = defineTable({
     state.notify = new Map(withMovedRecords([...state.notify], stepOf));
   },
   commands: {
-    'notify.save': { level: 1, version: 1, apply: applyNotifySave },
+    'notify.save': { version: 1, apply: applyNotifySave },
   },
 });
 
