@@ -31,6 +31,8 @@ export interface RunLoopOptions {
   outputBytesMax(): number;
   /** Returns the pause after which a failed run is repeated instead of reported, or undefined to report it. */
   repeatAfterMs(): number | undefined;
+  /** Called with the result of a failed run that is repeated. */
+  onRepeat(result: CheckResult): void;
   /**
    * Called with the result of each run. Returns the new state of the check and, for a check with a pattern,
    * the states of its failing mounts, units or containers. Each state asks for a time of the next run, and
@@ -187,6 +189,7 @@ export class RunLoop {
     const pauseMs = result.status === 'critical' && !this.#awaitsRepeat && this.#options.repeatAfterMs();
     this.#awaitsRepeat = Boolean(pauseMs);
     if (pauseMs) {
+      this.#options.onRepeat(result);
       this.#schedule(clock.nowMs() + pauseMs);
       return result;
     }

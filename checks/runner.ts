@@ -21,7 +21,10 @@ export const defaultConcurrencyLimits: ConcurrencyLimits = { process: 50, ping: 
 export const defaultOutputBytesMax = 4_096;
 
 export interface CheckRunnerOptions
-  extends Pick<ScheduledCheckHost, 'node' | 'clock' | 'checkTypes' | 'onChange' | 'skipsOwnFailures'> {
+  extends Pick<
+    ScheduledCheckHost,
+    'node' | 'clock' | 'checkTypes' | 'onChange' | 'skipsOwnFailures' | 'warnsOfFailedRuns'
+  > {
   readonly onRun?: (report: RunReport) => void;
   readonly limits?: ConcurrencyLimits;
   readonly outputBytesMax?: number;

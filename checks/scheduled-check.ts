@@ -10,6 +10,7 @@ import { afterRunning } from '../proto/runtime/tasks/running-time.ts';
 import { withKeys } from '../proto/runtime/with-keys.ts';
 import { startPeriodDefaultMs } from '../proto/schema/constants.ts';
 import type { CheckDefinition } from '../proto/schema/definitions.ts';
+import { FailedRuns } from './failed-runs.ts';
 import { truncateOutput, truncateTtlOutput } from './output-buffer.ts';
 import type { ChangeCause, CheckView, RunReport, StatusChange } from './reports.ts';
 import { RunLoop, type RunLoopHost } from './run-loop.ts';
@@ -71,6 +72,8 @@ export interface ScheduledCheckHost extends RunLoopHost {
    * `failures_before_critical`. Default: false.
    */
   readonly skipsOwnFailures?: boolean;
+  /** If true, a check has a warning while many of its runs fail. See `failed-runs.ts`. Default: false. */
+  readonly warnsOfFailedRuns?: boolean;
   outputLimits(): OutputLimits;
   /** Returns the checks of the failing items that the check with this id has found with its pattern. */
   itemsOf(id: string): readonly ScheduledCheck[];
@@ -85,6 +88,7 @@ export class ScheduledCheck {
   readonly #schedule: CheckSchedule;
   readonly #loop: RunLoop | null;
   readonly #memory: CheckMemory = new Map();
+  readonly #failedRuns: FailedRuns | null;
   #state: CheckState;
   /** Null unless this is a TTL check. */
   #ttl: TtlDeadline | null;
@@ -118,6 +122,7 @@ export class ScheduledCheck {
     this.#schedule = scheduleOf(host.node, definition, firstRunMs);
     this.#state = initialState(this.#now(), definition.initialStatus ?? 'pending');
     this.#ttl = this.#newTtl();
+    this.#failedRuns = host.warnsOfFailedRuns ? new FailedRuns() : null;
     this.#repeatsLeft = definition.failuresBeforeCritical - 1;
     this.#loop = isExternal
       ? null
@@ -128,6 +133,7 @@ export class ScheduledCheck {
           memory: this.#memory,
           outputBytesMax: () => this.#outputBytesMax(),
           repeatAfterMs: () => (this.#state.status === 'critical' ? undefined : definition.repeatAfterMs),
+          onRepeat: (result) => result.cannotCheck || this.#failedRuns?.countRepeated(result),
           onResult: (report) => {
             const { failures } = this.#state;
             this.recordRun(report);
@@ -296,7 +302,7 @@ export class ScheduledCheck {
 
   /** Applies the result of a run to the status, according to the thresholds of the definition. */
   recordRun(report: RunReport): void {
-    const { status, output, isInconclusive } = report.result;
+    const { isInconclusive } = report.result;
     // Do not keep the results of all items, such as 300 units. They would reach the old generation of the
     // heap after each run, and V8 rarely collects that generation in an idle process.
     this.#lastRun = report.result.items === undefined ? report : withoutItems(report);
@@ -305,6 +311,7 @@ export class ScheduledCheck {
     } else if (isInconclusive && !acceptsInconclusive(this.#state)) {
       this.#state = renewResult(this.#state, this.#now());
     } else {
+      const { status, output } = this.#withFailedRuns(report.result);
       this.#apply(
         this.definition,
         status,
@@ -313,6 +320,12 @@ export class ScheduledCheck {
       );
     }
     this.#host.onRun(report);
+  }
+
+  #withFailedRuns(result: CheckResult): Pick<CheckResult, 'status' | 'output'> {
+    if (this.#failedRuns === null) return result;
+    const { status } = applyResult(this.#state, this.definition, result, this.#now());
+    return this.#failedRuns.judge(result, status === 'critical');
   }
 
   #apply(thresholds: StatusThresholds, status: ResultStatus, output: string, cause: ChangeCause): void {

@@ -34,7 +34,8 @@ const tieLine = /^The agents disagree about the check .*?, so it keeps its statu
 const tieAdvice =
   'If only some hosts are meant to check it, name them in "Check from these hosts" on the web page, or in from.select.';
 /** The failed assertions and the results that say that the answer itself was right. */
-const rightAnswer = /^(?:the response took |response after |the certificate .*is valid for )/;
+const rightAnswer =
+  /^(?:the response took |response after |the certificate .*is valid for |\d+ of the last \d+ runs failed)/;
 const logLengthMax = 200;
 
 /**

@@ -118,7 +118,15 @@ export class TargetChecks {
       else this.#unknownRuns.delete(definition);
       if (!result.isInconclusive) this.#update(definition.id);
     };
-    this.runner = new CheckRunner({ node, clock, checkTypes, onChange, onRun, skipsOwnFailures: true });
+    this.runner = new CheckRunner({
+      node,
+      clock,
+      checkTypes,
+      onChange,
+      onRun,
+      skipsOwnFailures: true,
+      warnsOfFailedRuns: true,
+    });
   }
 
   /**

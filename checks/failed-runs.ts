@@ -1,0 +1,80 @@
+/**
+ * Counts the failed runs that did not make a target's check critical, because a repeat or a later run passed.
+ * One lost request means nothing. But a website with one broken backend of two fails every second request,
+ * and would otherwise look healthy for ever.
+ */
+import { causeOf } from '../proto/text/check-output.ts';
+import { withoutEnd } from '../proto/text/shorten.ts';
+import type { CheckResult } from './types/check-type.ts';
+
+type Result = Pick<CheckResult, 'status' | 'output'>;
+
+/**
+ * A check has a warning when 5 of its last 20 runs have failed, until 5 in a row have passed without a
+ * repeat.
+ */
+const runsMax = 20;
+const failedMin = 5;
+const passedMin = 5;
+const causeLengthMax = 200;
+
+export class FailedRuns {
+  /** For each of the last runs, oldest first, whether it failed. */
+  readonly #failed: boolean[] = [];
+  /** The failed runs since the last good one. They are forgotten if they make the check critical. */
+  #undecided = 0;
+  #isRepeating = false;
+  #passedInRow = 0;
+  #isWarning = false;
+  #cause = '';
+  /** The output of the last good run, which may have a warning of its own. */
+  #goodOutput = '';
+
+  /** Counts a failed run that is repeated instead of reported. */
+  countRepeated({ output }: Result): void {
+    this.#countFailure(output);
+    this.#isRepeating = true;
+  }
+
+  /**
+   * Counts a run, and returns the result to apply in its place. `isCritical` says whether the check is
+   * critical then.
+   */
+  judge(result: Result, isCritical: boolean): Result {
+    const isFirstAttempt = !this.#isRepeating;
+    this.#isRepeating = false;
+    if (isCritical) {
+      this.#undecided = 0;
+      return result;
+    }
+    if (result.status === 'critical') this.#countFailure(result.output);
+    else this.#countSuccess(result.output, isFirstAttempt);
+    if (!this.#isWarning) return result;
+    const summary = `${this.#failedCount()} of the last ${this.#failed.length} runs failed: ${this.#cause}`;
+    return {
+      status: result.status === 'critical' ? 'critical' : 'warning',
+      output: `${summary}\n${this.#goodOutput}`,
+    };
+  }
+
+  #countFailure(output: string): void {
+    this.#undecided += 1;
+    this.#passedInRow = 0;
+    this.#cause = withoutEnd(causeOf(output), causeLengthMax);
+  }
+
+  #countSuccess(output: string, isFirstAttempt: boolean): void {
+    const hasNewFailures = this.#undecided > 0;
+    this.#failed.push(...Array<boolean>(Math.min(this.#undecided, runsMax)).fill(true), false);
+    this.#failed.splice(0, this.#failed.length - runsMax);
+    this.#undecided = 0;
+    if (isFirstAttempt) this.#passedInRow += 1;
+    if (hasNewFailures && this.#failedCount() >= failedMin) this.#isWarning = true;
+    else if (this.#passedInRow >= passedMin) this.#isWarning = false;
+    this.#goodOutput = this.#isWarning ? output : '';
+  }
+
+  #failedCount(): number {
+    return this.#failed.filter(Boolean).length;
+  }
+}
