@@ -6,7 +6,7 @@ import { withFailingItems } from '../local/fleet/test-runs.ts';
 import type { CheckInFile } from './checks-of-files.ts';
 import { paintStatus } from './output/colors.ts';
 import { type Io, stripControlChars } from './terminal.ts';
-import { type TestRun, testCheck } from './test-check.ts';
+import { repeatLines, type TestRun, testCheck } from './test-check.ts';
 
 type Host = Parameters<typeof testCheck>[2];
 
@@ -34,6 +34,7 @@ export async function testAllChecks(checks: readonly CheckInFile[], host: Host, 
     const lines = [
       `${io.display.colors ? paintStatus(status, label) : label}  ${title}`,
       ...shown.map((line) => `  | ${stripControlChars(line)}`),
+      ...(run ? repeatLines(run) : []),
     ];
     const json = { id, status, ...(run ?? { reason: obstacle }) };
     await io.print(`${isJson ? JSON.stringify(json) : lines.join('\n')}\n`);

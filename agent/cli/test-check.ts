@@ -8,15 +8,19 @@ import { applyResult, initialState } from '../../checks/status-machine.ts';
 import type { CheckResult, CheckTypes, ItemResult } from '../../checks/types/check-type.ts';
 import type { Clock } from '../../proto/runtime/host.ts';
 import { LightAbortController } from '../../proto/runtime/tasks/light-abort.ts';
+import { sleep } from '../../proto/runtime/tasks/notifier.ts';
 import type { CheckDefinition } from '../../proto/schema/definitions.ts';
 import type { CheckStatus } from '../../proto/schema/status.ts';
+import { causeOf } from '../../proto/text/check-output.ts';
 import { checkResultLines } from './output/format-check-result.ts';
-import { plainDisplay } from './terminal.ts';
+import { plainDisplay, stripControlChars } from './terminal.ts';
 
 export interface TestRun {
   /** Number of this run, starting at 1. */
   readonly run: number;
   readonly result: CheckResult;
+  /** The failed first attempt, if the run of a target's check was repeated as an agent does. */
+  readonly repeated?: CheckResult;
   readonly durationMs: number;
   readonly from: CheckStatus;
   readonly to: CheckStatus;
@@ -34,20 +38,28 @@ export async function* testCheck(
   const outputBytesMax = Math.min(definition.outputBytesMax ?? host.outputBytesMax, host.outputBytesMax);
   const now = () => ({ nowMs: host.clock.nowMs(), wallMs: host.clock.wallMs() });
   let state = initialState(now(), definition.initialStatus ?? 'pending');
-  for (let run = 1; run <= repeat; run++) {
+  const { repeatAfterMs } = definition;
+  const ports = { clock: host.clock, checkTypes: host.kinds };
+  const attempt = async () => {
     const startMs = host.clock.nowMs();
-    const result = await runOnce(
-      { clock: host.clock, checkTypes: host.kinds },
-      definition,
-      outputBytesMax,
-      new LightAbortController(),
-    );
+    const result = await runOnce(ports, definition, outputBytesMax, new LightAbortController());
+    return { result, durationMs: host.clock.nowMs() - startMs };
+  };
+  for (let run = 1; run <= repeat; run++) {
+    let { result, durationMs } = await attempt();
+    let repeated: CheckResult | undefined;
+    if (result.status === 'critical' && state.status !== 'critical' && repeatAfterMs !== undefined) {
+      repeated = result;
+      await sleep(host.clock, repeatAfterMs);
+      ({ result, durationMs } = await attempt());
+    }
     const before = state;
     state = applyResult(before, definition, result, now());
     yield {
       run,
       result,
-      durationMs: host.clock.nowMs() - startMs,
+      ...(repeated && { repeated }),
+      durationMs,
       from: before.status,
       to: state.status,
       successes: state.successes,
@@ -64,6 +76,7 @@ export function formatTestRun(run: TestRun, definition: CheckDefinition, display
   const items = definition.spec.type === 'kubernetes' ? result.items?.map(explainInconclusive) : result.items;
   const lines = [
     ...checkResultLines(`Run ${run.run}`, { status, output, metrics, details, durationMs, items }, display),
+    ...repeatLines(run),
     from === to
       ? `  The status stays ${to}${reason(run, definition)}. No event.`
       : `  The status changes from ${from} to ${to}. Event: check.changed ${definition.id}.`,
@@ -71,6 +84,12 @@ export function formatTestRun(run: TestRun, definition: CheckDefinition, display
   if (items?.some((item) => item.status !== 'passing'))
     lines.push(`  Each failing item becomes a check of its own, with the id ${definition.id}:NAME.`);
   return `${lines.join('\n')}\n`;
+}
+
+/** Says that the run has passed only at its second attempt. */
+export function repeatLines({ repeated, result }: TestRun): string[] {
+  if (repeated === undefined || result.status === 'critical') return [];
+  return [`  The first attempt failed, and was repeated: ${stripControlChars(causeOf(repeated.output))}`];
 }
 
 function explainInconclusive(item: ItemResult): ItemResult {

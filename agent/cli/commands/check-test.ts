@@ -5,6 +5,7 @@ import { isInImage } from '../../../checks/host/image.ts';
 import { realCheckHost } from '../../../checks/host/real-check-host.ts';
 import { checkTypes } from '../../../checks/types/index.ts';
 import { ExpectedError } from '../../../proto/errors.ts';
+import { hostClock } from '../../../proto/runtime/host-clock.ts';
 import type { CheckDefinition } from '../../../proto/schema/definitions.ts';
 import { suggest } from '../../../proto/text/suggest.ts';
 import { hostRootIn } from '../../config/host-root.ts';
@@ -58,7 +59,8 @@ async function test(target: string, options: Options, io: Io): Promise<void> {
   const hostRoot = file.hostRoot ?? (await hostRootOfAgent());
   const ports = { ...realCheckHost(`check-test-${randomUUID()}`, hostRoot), ...withoutAgent };
   const kinds = redactCheckOutput(checkTypes(ports), () => file.secrets);
-  const host = { clock: ports.clock, kinds, outputBytesMax };
+  // Nothing but a timer is pending in the pause before a repeat.
+  const host = { clock: hostClock({ keepAlive: true }), kinds, outputBytesMax };
   let hasPassed = false;
   try {
     if (definition === null)

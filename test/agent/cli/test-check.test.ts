@@ -4,6 +4,7 @@ import type { ResultStatus } from '../../../checks/status-machine.ts';
 import type { CheckTypes, RunContext } from '../../../checks/types/check-type.ts';
 import type { Clock } from '../../../proto/runtime/host.ts';
 import { type CheckDefinition, parseCheckDefinition } from '../../../proto/schema/definitions.ts';
+import { VirtualClock } from '../../sim/machine/clock.ts';
 
 function define(more: object = {}): CheckDefinition {
   const parsed = parseCheckDefinition({ id: 'web', name: 'web', tcp: 'h:1', interval: '10s', ...more });
@@ -87,5 +88,15 @@ test('a workload that still has time is marked, and its lines stay apart', () =>
   const ofCluster = define({ tcp: undefined, kubernetes: '*' });
   expect(formatTestRun(run, ofCluster)).toContain(
     '  passing   api: (not yet a problem) No pod works\n            See: logs\n',
+  );
+});
+
+test("the failed run of a target's check is repeated, as in an agent", async () => {
+  const definition = { ...define(), repeatAfterMs: 3_000 };
+  const clock = new VirtualClock();
+  const running = testCheck(definition, 1, { ...host('critical', 'passing'), clock }).next();
+  await clock.settleFor(3_000);
+  expect(formatTestRun((await running).value, definition)).toMatch(
+    /^Run 1: passing.*The first attempt failed, and was repeated: line 1\n.*from pending to passing/s,
   );
 });
