@@ -76,3 +76,14 @@ test('the time to notice a failure includes the repeat', () => {
   const failureMs = (keys: object) => detectionTimeOf(ofTarget({ interval: '30s', ...keys })).failureMs;
   expect(failureMs({}) - failureMs({ failures_before_critical: 1 })).toBe(3_000 + 10_000);
 });
+
+test.each([
+  [{ interval: '10m' }, 60_000],
+  [{ interval: '10m', recovery_interval: '5m' }, 300_000],
+  [{ interval: '10m', tcp: undefined, args: ['/bin/backup-test'] }, 600_000],
+])('while it is critical, a check with %j runs every %i ms', async (keys, expectedMs) => {
+  const { run } = running({ failures_before_critical: 1, ...keys });
+  for (const _ of [1, 2]) await run('critical');
+  const startMs = await run('critical');
+  expect((await run('critical')) - startMs).toBeCloseTo(expectedMs, -3);
+});

@@ -58,7 +58,9 @@ const commonKeys = {
     ),
   recovery_interval: duration
     .optional()
-    .describe('Time between two runs while the check is critical; default: `interval`.'),
+    .describe(
+      'Time between two runs while the check is critical; default: `interval`, but at most 1m for a network check of a target.',
+    ),
   recovery_interval_max: duration
     .optional()
     .describe(

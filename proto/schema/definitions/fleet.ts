@@ -13,6 +13,7 @@ import type { Labelled } from '../check-labels.ts';
 import type { fleetKinds } from '../constants.ts';
 import { defaultCheckIds, isDefaultCheckId } from '../default-checks.ts';
 import { type FleetRight, referencesIn, rightsNeeded } from '../fleet-rights.ts';
+import { networkTypes } from '../network-checks.ts';
 import { nodeMeta, nodeNamePattern, nodeNameRule } from '../node-meta.ts';
 import { buildCheck, type CheckDefinition, type CheckInput, checkInput, type Finding } from './check.ts';
 import { type Decoded, decode } from './decode.ts';
@@ -38,6 +39,8 @@ const agentsDefault = 3;
 const agentsMax = 9;
 /** The pause before a check of a target repeats a failed run, so that one lost request is no outage. */
 const repeatAfterMsDefault = 3_000;
+/** Without this limit, a restart of 8 s would count as 10 minutes of down time for a website with `interval: 10m`. */
+const recoveryIntervalMsDefault = 60_000;
 export const checksOfTargetMax = 100;
 const patternsMax = 64;
 /** Default time by which a cron job may be late. It is one hour, as in Healthchecks.io. */
@@ -317,9 +320,16 @@ function buildTarget(raw: Raw<'targets'>, parsing: Parsing): Target {
     }
     if (serviceId !== '') refuse([...at, 'service_id'], 'cannot be used: a target has no services');
     if (own.status !== undefined) refuse([...at, 'status'], 'cannot be used: the agents decide the status');
-    if (own.failures_before_critical !== undefined) return [check];
-    const repeatAfterMs = check.definition.retryIntervalMs ?? repeatAfterMsDefault;
-    return [{ ...check, definition: { ...check.definition, repeatAfterMs } }];
+    const { intervalMs, retryIntervalMs, recoveryIntervalMs } = check.definition;
+    const isSlow = networkTypes.includes(spec.type) && intervalMs > recoveryIntervalMsDefault;
+    const definition = {
+      ...check.definition,
+      recoveryIntervalMs: recoveryIntervalMs ?? (isSlow ? recoveryIntervalMsDefault : null),
+      ...(own.failures_before_critical === undefined && {
+        repeatAfterMs: retryIntervalMs ?? repeatAfterMsDefault,
+      }),
+    };
+    return [{ ...check, definition }];
   });
   if (from.site !== undefined && from.select?.site !== undefined)
     refuse(['from', 'site'], 'cannot be combined with select.site');
