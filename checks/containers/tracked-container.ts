@@ -5,6 +5,7 @@
 import type { Clock } from '../../proto/runtime/host.ts';
 import type { Observation } from '../items/verdict.ts';
 import { loopWindowMs, RestartHistory, restartsInLoopMin } from '../types/restart-history.ts';
+import { type RestartCause, SlowRestarts } from '../types/slow-restarts.ts';
 import type { Container, ContainerState, Engine } from './engine.ts';
 import {
   type ExitCause,
@@ -49,7 +50,10 @@ export class TrackedContainer {
   readonly #clock: Clock;
   readonly #firstSeenMs: number;
   readonly #history = new RestartHistory();
-  #restarts = 0;
+  #slow: SlowRestarts | undefined;
+  /** Says how often the container was restarted lately, if that is a warning. */
+  #slowLoop: string | null = null;
+  #restarts: number | undefined;
   #deadSinceMs: number | undefined;
   /**
    * The newest health probe, and its end on the monotonic clock, so that a step of the wall clock does not
@@ -72,7 +76,7 @@ export class TrackedContainer {
       case 'running':
         return this.#observeRunning(run, container);
       case 'restarting':
-        return this.#observeRestarting(run.engine, container);
+        return this.#observeRestarting(run, container);
       case 'paused':
         // A pause does not excuse a later end, so a pattern must keep its record that the container was
         // working.
@@ -101,9 +105,10 @@ export class TrackedContainer {
     }
   }
 
-  async #observeRunning({ engine, memory }: ContainerRun, container: Container): Promise<Observation> {
+  async #observeRunning(run: ContainerRun, container: Container): Promise<Observation> {
+    const { engine, memory } = run;
     const { State, RestartCount } = container;
-    const loop = await this.#findLoop(engine, container);
+    const loop = await this.#findLoop(run, container);
     if (loop !== null) return broken(loop);
     if (isUnhealthy(State)) return broken(withProbeOutput('is unhealthy', State));
     if (engine.isPodman && failsAcrossRestarts(container))
@@ -120,6 +125,8 @@ export class TrackedContainer {
       this.#hasRestartedLately(container) && this.#clock.nowMs() - this.#firstSeenMs < loopWindowMs;
     const text = health === 'healthy' ? 'is running and healthy' : 'is running';
     const output = RestartCount > 0 ? `${text}, restarts: ${RestartCount}` : text;
+    if (this.#slowLoop !== null && !mayBeLoop)
+      return { state: 'broken', severity: 'warning', output: `${text}, but was ${this.#slowLoop}` };
     return { state: mayBeLoop ? 'undecided' : 'working', output };
   }
 
@@ -144,8 +151,8 @@ export class TrackedContainer {
     return !events.some(({ action }) => action === 'unpause');
   }
 
-  async #observeRestarting(engine: Engine, container: Container): Promise<Observation> {
-    const loop = await this.#findLoop(engine, container);
+  async #observeRestarting(run: ContainerRun, container: Container): Promise<Observation> {
+    const loop = await this.#findLoop(run, container);
     if (loop !== null) return broken(loop);
     const text = `${describeExit(container.State)}, and is being restarted`;
     // Report a failure only after several restarts, because a single crash with a quick restart is no
@@ -159,15 +166,22 @@ export class TrackedContainer {
    * engine's events reveal a loop in the very first run of the check, and include the exit codes. The restart
    * counter still reveals the loop when the engine has lost the events.
    */
-  async #findLoop(engine: Engine, container: Container): Promise<string | null> {
+  async #findLoop({ engine, memory, isNamed }: ContainerRun, container: Container): Promise<string | null> {
     const { RestartCount, State } = container;
     const needsEvents =
-      this.#hasRestartedLately(container) || (this.#restarts > 0 && RestartCount > this.#restarts);
+      this.#hasRestartedLately(container) || RestartCount > (this.#restarts ?? RestartCount);
     const exits = needsEvents
       ? await exitsOf(engine, container, Date.parse(State.StartedAt) - loopWindowMs)
       : [];
     this.#restarts = RestartCount;
     const last = exits.at(-1);
+    // For a check that names a container, this warning would take a running service out of `?passing`.
+    if (!isNamed) {
+      this.#slow ??= new SlowRestarts(container.Id);
+      const cause = restartCauseOf(container, last?.exitCode);
+      const seen = { counter: RestartCount, cause, nowMs: this.#clock.nowMs(), bootMs: 0 };
+      this.#slowLoop = this.#slow.warningAfter(memory, seen);
+    }
     const sinceWallMs = this.#clock.wallMs() - loopWindowMs;
     // Count only the last `RestartCount` exits. Older exits happened before somebody last started the
     // container by hand, for example with `docker restart`.
@@ -219,10 +233,16 @@ export class TrackedContainer {
       const latest = await engine.inspect(container.Id);
       if (latest === null) return null;
       if (latest.RestartCount > container.RestartCount || latest.State.StartedAt !== State.StartedAt)
-        return this.#observeRestarting(engine, container);
+        return this.#observeRestarting(run, container);
     }
     return observeUnwantedExit(container, cause, run);
   }
+}
+
+/** `exitCode` is undefined if the engine has no event of the exit. */
+function restartCauseOf(container: Container, exitCode: number | undefined): RestartCause {
+  if (exitCode === undefined) return restartPolicyOf(container) === 'on-failure' ? 'failure' : 'unknown';
+  return exitCode === 0 ? 'clean exit' : 'failure';
 }
 
 /** Observes a container that has ended, and for which no stop by a person is known. */

@@ -3,14 +3,17 @@
  * again.
  */
 import { loopWindowMs, RestartHistory, restartsInLoopMin } from '../types/restart-history.ts';
+import { SlowRestarts } from '../types/slow-restarts.ts';
 import { lastExitOf, restartsOf, type Unit, waitsForRestart } from '../types/systemctl.ts';
 import { lifetimeMsOf } from './exits.ts';
+import type { HostState } from './observation.ts';
 
 /**
  * How long a service may take to become active again after a crash. One crash with a quick restart is no
  * problem.
  */
 const recoveryMsMax = 60_000;
+const restartsOnlyAfterFailures = ['on-failure', 'on-abnormal', 'on-abort', 'on-watchdog'];
 /** The longest time for which each process of a crash loop lives. */
 export const lifetimeInLoopMsMax = loopWindowMs / restartsInLoopMin;
 
@@ -22,14 +25,20 @@ export type CrashFinding = 'loop' | 'not-back' | 'possible-loop' | 'none';
 
 export class Crashes {
   readonly #history = new RestartHistory();
+  readonly #slow: SlowRestarts;
   readonly #firstSeenMs: number;
   readonly #firstRestarts: number;
   #restarts: number;
   #startedUs: number;
   /** When the service was first seen down after a crash. Null once it is at work again. */
   #downSinceMs: number | null = null;
+  /** Whether the service was seen waiting after a crash, for a restart that systemd has not counted yet. */
+  #awaitsRestart = false;
+  /** Says how often the service was restarted lately, if that is a warning. Set by `update`. */
+  slowLoop: string | null = null;
 
   constructor(unit: Unit, nowMs: number) {
+    this.#slow = new SlowRestarts(unit.Id);
     this.#firstSeenMs = nowMs;
     this.#firstRestarts = restartsOf(unit);
     this.#restarts = restartsOf(unit);
@@ -39,13 +48,21 @@ export class Crashes {
   /**
    * Records the current properties of the service, and returns what they show together with the earlier ones.
    */
-  update(unit: Unit, nowMs: number): CrashFinding {
+  update(unit: Unit, { nowMs, bootId, memory }: HostState): CrashFinding {
     const restarts = this.#countRestarts(unit);
     const hasCrashed = waitsForRestart(unit) && unit.Result !== 'success';
     const isLoop = this.#history.isLoopAfter(restarts, nowMs, lastExitOf(unit));
     // Also detect a crash by a growing restart counter. A service that hangs in each start is nearly always
     // `activating`, so the check rarely sees it waiting for a restart.
     const isStartingAgain = restarts > this.#restarts && !this.#history.exitsCleanly;
+    const isFailure =
+      hasCrashed || this.#awaitsRestart || restartsOnlyAfterFailures.includes(unit.Restart ?? '');
+    const cause = isFailure ? 'failure' : this.#history.exitsCleanly ? 'clean exit' : 'unknown';
+    const bootMs = Number(bootId) / 1_000;
+    this.slowLoop = memory
+      ? this.#slow.warningAfter(memory, { counter: restarts, cause, nowMs, bootMs })
+      : null;
+    this.#awaitsRestart = hasCrashed;
     this.#restarts = restarts;
     // A oneshot service does all its work in the state `activating`.
     const isAtWork =

@@ -1,4 +1,5 @@
 /** The inputs and the result of the rules that derive the state of a systemd unit from its properties. */
+import type { CheckMemory } from '../../proto/runtime/check-host.ts';
 import type { ItemRecord, ItemState, Observation } from '../items/verdict.ts';
 import type { Unit } from '../types/systemctl.ts';
 
@@ -9,7 +10,7 @@ export const bootTarget = 'sysinit.target';
 export interface HostState {
   /** The monotonic clock, which systemd's timestamps use too. */
   readonly nowMs: number;
-  /** A text that differs in each boot. */
+  /** A text that differs in each boot: the start time of `bootTarget`. */
   readonly bootId: string;
   /** The timers that start the unit. */
   readonly timers: readonly Unit[];
@@ -17,6 +18,11 @@ export interface HostState {
   readonly units: readonly Unit[];
   /** Whether the check names the unit. Default: false. */
   readonly isNamed?: boolean;
+  /**
+   * Set for a check with a pattern, which also warns of slow restarts. For a check that names a unit, that warning
+   * would take a running service out of `?passing`.
+   */
+  readonly memory?: CheckMemory;
   /** Whether another unit is active, or is a target that systemd is about to reach. */
   isActive(name: string): boolean;
 }

@@ -66,7 +66,7 @@ export class TrackedUnit {
     const output = describe(unit);
     const stall = describeStall(unit, host);
     if (stall !== null) return { state: 'down', isExpected: true, output: `${output}; it ${stall}` };
-    const crashes = this.#crashes?.update(unit, host.nowMs);
+    const crashes = this.#crashes?.update(unit, host);
     if (crashes === 'loop') return { state: 'broken', output: `${output}; ${keepsRestarting}` };
     if (crashes === 'not-back')
       return { state: 'broken', output: `${output}; it has not come back after a crash` };
@@ -81,6 +81,8 @@ export class TrackedUnit {
     const isChanging = this.#changingSinceMs !== null || waitsForRestart(unit);
     if (isChanging || crashes === 'possible-loop' || mayFailAgain(unit, host, history))
       return { state: 'undecided', output };
+    const slowLoop = this.#crashes?.slowLoop;
+    if (slowLoop) return { state: 'broken', severity: 'warning', output: `${output}; it was ${slowLoop}` };
     return { state: shouldStayActive(unit, host) ? 'working' : 'finished', output };
   }
 }

@@ -86,6 +86,7 @@ export class TrackedUnits {
     const byName = new Map(units.map((unit) => [unit.Id, unit]));
     this.#bootId ??= byName.get(bootTarget)?.InactiveExitTimestampMonotonic ?? '';
     const isActive = (name: string) => this.#active.has(name);
+    const memory = this.#memory.entries;
     for (const unit of units) {
       const entry = this.#entries.get(unit.Id);
       if (entry === undefined) continue;
@@ -97,7 +98,7 @@ export class TrackedUnits {
         this.#memory.forget(unit.Id);
         entry.item = null;
         entry.readAtMs = nowMs + readInactiveAgainMs;
-      } else this.#judgeUnit(entry, unit, { nowMs, bootId: this.#bootId, timers, units, isActive });
+      } else this.#judgeUnit(entry, unit, { nowMs, bootId: this.#bootId, timers, units, isActive, memory });
     }
     return Array.from(this.#entries.values(), ({ item }) => item).filter((item) => item !== null);
   }

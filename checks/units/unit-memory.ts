@@ -10,23 +10,23 @@ const prefix = 'unit-seen:';
 
 export class UnitMemory {
   readonly records: ItemRecords;
-  readonly #memory: CheckMemory;
+  readonly entries: CheckMemory;
 
   constructor(context: Pick<RunContext, 'memory' | 'redact'>) {
     this.records = new ItemRecords('unit', context);
-    this.#memory = context.memory ?? new Map();
+    this.entries = context.memory ?? new Map();
   }
 
   of(name: string): UnitHistory {
     return {
       record: this.records.get(name),
-      lastSeen: this.#memory.get(prefix + name) as LastSeen | undefined,
+      lastSeen: this.entries.get(prefix + name) as LastSeen | undefined,
     };
   }
 
   /** Updates `LastSeen`. A unit that is inactive for no known reason keeps its facts from an earlier boot. */
   remember(name: string, unit: Unit, { state }: UnitObservation, host: HostState): void {
-    const before = this.#memory.get(prefix + name) as LastSeen | undefined;
+    const before = this.entries.get(prefix + name) as LastSeen | undefined;
     const isSameBoot = before?.bootId === host.bootId;
     const isUnexplained = unit.ActiveState === 'inactive' && (state === 'undecided' || state === 'down');
     if (before !== undefined && !isSameBoot && isUnexplained) return;
@@ -40,20 +40,20 @@ export class UnitMemory {
     if (isSameBoot && haveSameFlags(seen, before)) return;
     const isNeeded =
       host.isNamed || seen.wasEnabled || seen.mustFinish || state === 'working' || state === 'broken';
-    if (before !== undefined || (isNeeded && this.#memory.size < recordsMax))
-      this.#memory.set(prefix + name, seen);
+    if (before !== undefined || (isNeeded && this.entries.size < recordsMax))
+      this.entries.set(prefix + name, seen);
   }
 
   forget(name: string): void {
     this.records.forget(name);
-    this.#memory.delete(prefix + name);
+    this.entries.delete(prefix + name);
   }
 
   keepOnly(names: Iterable<string>): void {
     const kept = new Set(names);
     this.records.keepOnly(kept);
-    for (const key of this.#memory.keys()) {
-      if (key.startsWith(prefix) && !kept.has(key.slice(prefix.length))) this.#memory.delete(key);
+    for (const key of this.entries.keys()) {
+      if (key.startsWith(prefix) && !kept.has(key.slice(prefix.length))) this.entries.delete(key);
     }
   }
 }

@@ -592,3 +592,28 @@ test('a dead container is critical only if its removal has failed or does not en
   const failed = hostWith({ state: { Status: 'dead', Error: 'device or resource busy' } });
   expect((await failed.check('*')()).items).toMatchObject([{ status: 'critical' }]);
 });
+
+test.each([
+  ['*', 1, 'always', 'warning'],
+  ['*', undefined, 'on-failure', 'warning'],
+  ['*', undefined, 'always', 'passing'],
+  ['*', 0, 'always', 'passing'],
+  ['web', 1, 'always', 'passing'],
+])(
+  'container: %s with three restarts in three hours after exit code %s and the policy %s is %s',
+  async (name, code, policy, status) => {
+    const host = new Host();
+    const run = host.check(name);
+    const statuses = [];
+    for (const restarts of [0, 1, 2, 3]) {
+      host.seconds = 3_600 * (restarts + 1);
+      const events: Event[] = code === undefined ? [] : [[host.seconds - 20, 'die', code]];
+      host.containers.web = { restarts, policy, events, state: { StartedAt: timeAt(host.seconds - 20) } };
+      await run();
+      host.seconds += 30;
+      const result = await run();
+      statuses.push((result.items?.[0] ?? result).status);
+    }
+    expect(statuses).toEqual(['passing', 'passing', 'passing', status]);
+  },
+);
