@@ -1,4 +1,5 @@
 /** Reads the state of systemd units with the program `systemctl`. */
+import { constants } from 'node:os';
 import { textOf } from '../output-buffer.ts';
 import type { Sandbox } from '../script/sandbox.ts';
 import type { RunContext } from './check-type.ts';
@@ -51,7 +52,10 @@ const properties = [
  * All properties of a systemd unit. A property is '' if this type of unit or this version of systemd lacks
  * it.
  */
-export type ShownUnit = Readonly<Record<(typeof properties)[number], string>>;
+export type ShownUnit = Readonly<Record<(typeof properties)[number], string>> & {
+  /** How the service has failed, such as `exit code 1` or `signal SIGSEGV`, if that is known. */
+  readonly exit?: string;
+};
 /** A systemd unit. The list of all units has only the id and the three states of each. */
 export type Unit = Pick<ShownUnit, 'Id' | 'LoadState' | 'ActiveState' | 'SubState'> & Partial<ShownUnit>;
 
@@ -78,7 +82,40 @@ export async function show(
     .split('\n\n')
     .map(parseUnit)
     .filter((unit) => unit.ActiveState !== '');
-  return isComplete && units.length > 0 ? units : text || 'no output from systemctl';
+  if (!isComplete || units.length === 0) return text || 'no output from systemctl';
+  let readsLeft = commandReadsMax;
+  for (const [at, unit] of units.entries()) {
+    if (!['exit-code', 'signal', 'core-dump'].includes(unit.Result)) continue;
+    // The codes are those of waitid(2), in which 1 means that the process has exited.
+    const hasExited = unit.ExecMainCode === '1';
+    if (Number(unit.ExecMainStatus) > 0 && hasExited === (unit.Result === 'exit-code'))
+      units[at] = { ...unit, exit: exitText(hasExited, unit.ExecMainStatus) };
+    else if (unit.Id.endsWith('.service') && readsLeft-- > 0)
+      units[at] = { ...unit, exit: await failedCommandOf(unit.Id, sandbox, context) };
+  }
+  return units;
+}
+
+/** For how many services one call of `show` asks which of their commands has failed. */
+const commandReadsMax = 5;
+
+/**
+ * Returns how a command has failed that is not the main process, such as `nginx -t` in `ExecStartPre=`, or ''. These
+ * properties are read apart, because the arguments in them can have the empty lines that otherwise separate units.
+ */
+async function failedCommandOf(name: string, sandbox: Sandbox, context: RunContext): Promise<string> {
+  const { text } = await systemctl(
+    ['show', '--property=ExecStartPre,ExecStart', '--', name],
+    sandbox,
+    context,
+  );
+  const failed = /ignore_errors=no ; [^{}]* code=(\w+) ; status=([1-9]\d*)/.exec(text);
+  return failed === null ? '' : exitText(failed[1] === 'exited', failed[2]!);
+}
+
+function exitText(hasExited: boolean, status: string): string {
+  const signal = Object.entries(constants.signals).find(([, number]) => number === Number(status))?.[0];
+  return hasExited ? `exit code ${status}` : `signal ${signal ?? status}`;
 }
 
 /** A line of `systemctl list-units`: the id of a unit and its three states, followed by a description. */
@@ -176,11 +213,12 @@ export function restartsOf(unit: Unit): number {
   return Number(unit.NRestarts ?? 0);
 }
 
-/** Returns a text such as `failed (failed), result: exit-code, restarts: 5`. */
+/** Returns a text such as `failed (failed), result: exit-code (exit code 1), restarts: 5`. */
 export function describe(unit: Unit): string {
   let text = `${unit.ActiveState} (${unit.SubState})`;
   if (unit.LoadState !== 'loaded') text += `, unit file: ${unit.LoadState}`;
   if (unit.Result && unit.Result !== 'success') text += `, result: ${unit.Result}`;
+  if (unit.exit) text += ` (${unit.exit})`;
   if (restartsOf(unit) > 0) text += `, restarts: ${unit.NRestarts}`;
   return text;
 }
