@@ -71,7 +71,8 @@ export class ItemChecks {
       const running = runner.view(id)?.definition;
       const type = running?.spec.type ?? row?.type;
       const serviceId = running?.serviceId ?? row?.serviceId;
-      if ('pattern' in parent.spec && type === parent.spec.type && serviceId === parent.serviceId) {
+      const hasItems = 'pattern' in parent.spec || parent.spec.type === 'memory';
+      if (hasItems && type === parent.spec.type && serviceId === parent.serviceId) {
         const startPeriodMs = running ? running.startPeriodMs : row?.definition.StartPeriodMs;
         const before = running?.dependsOn ?? dependenciesOf(row);
         // When the agent starts, the checks that connect to a listener may not be defined yet.
@@ -221,6 +222,8 @@ function itemDefinition(
     name: cutToLength(`${parent.name}: ${name}`, checkIdLengthMax),
     initialStatus: null,
     itemOf: parent.id,
+    // The only item of a `memory` check is about the past.
+    ...(parent.spec.type === 'memory' && { affectsDiscovery: false }),
     ...(dependsOn.length > 0 && { dependsOn }),
     ...(startPeriodMs !== undefined && { startPeriodMs }),
   };

@@ -113,7 +113,26 @@ async function memory(root: string): ReturnType<HostFacts['memory']> {
     ? ''
     : await readFile('/proc/spl/kstat/zfs/arcstats', 'utf8').catch(() => '');
   const found = parseMemory(meminfo, arcstats) ?? { totalBytes: os.totalmem(), availableBytes: os.freemem() };
-  return root === '' ? containerMemory(found, meminfo) : found;
+  const oomKills = isOfContainer ? undefined : await readOomKills(root);
+  return {
+    ...(root === '' ? await containerMemory(found, meminfo) : found),
+    ...(oomKills !== undefined && { oomKills }),
+  };
+}
+
+/** Each of these paths shows that the system is a container, or a node of Kubernetes. */
+const pathsWithoutOomKills = [
+  '/run/systemd/container',
+  '/.dockerenv',
+  '/run/.containerenv',
+  '/var/lib/kubelet',
+];
+
+async function readOomKills(root: string): Promise<number | undefined> {
+  if (process.env.KUBERNETES_SERVICE_HOST || pathsWithoutOomKills.some((path) => existsSync(root + path)))
+    return undefined;
+  const count = /^oom_kill (\d+)/m.exec(await readOptional(`${root}/proc/vmstat`))?.[1];
+  return count === undefined ? undefined : Number(count);
 }
 
 /**

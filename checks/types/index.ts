@@ -105,7 +105,7 @@ const entries: { readonly [Name in RunnableName]: Entry<SpecOf<Name>> } = {
   snmp: entry('network', () => import('./snmp.ts'), (m, host) => m.snmpCheck(host.dialer, host.clock)),
   alias: entry('network', () => import('./alias.ts'), (m, host) => m.aliasCheck(host.aliases)),
   disk: entry('host', () => import('./disk.ts'), (m, host) => m.diskCheck(host)),
-  memory: entry('host', () => import('./memory.ts'), (m, host) => m.memoryCheck(host.facts)),
+  memory: entry('host', () => import('./memory.ts'), (m, host) => m.memoryCheck(host.facts, host.clock)),
   load: entry('host', () => import('./load.ts'), (m, host) => m.loadCheck(host.facts)),
   bond: entry('host', () => import('./bond.ts'), (m, host) => m.bondCheck(host.facts)),
   listeners: entry('host', () => import('./listeners.ts'), (m, host) => m.listenersCheck(host)),

@@ -331,6 +331,11 @@ export interface HostMemory {
   readonly unknownReason?: string;
   /** True if a system container shows no limit, so that the numbers are those of its host. */
   readonly isOfOuterHost?: boolean;
+  /**
+   * How many processes the kernel has killed for lack of memory since the boot. Missing in a container, which sees the
+   * count of its host, and on a Kubernetes node, which kills pods at their limits as a matter of course.
+   */
+  readonly oomKills?: number;
 }
 
 /**

@@ -68,7 +68,7 @@ export class FakeCheckTypes implements CheckTypes {
           output: this.output,
           metrics: this.metrics,
           ...(this.isInconclusive && { isInconclusive: true }),
-          ...('pattern' in spec && this.items && { items: this.items }),
+          ...(('pattern' in spec || spec.type === 'memory') && this.items && { items: this.items }),
         });
       };
       const timer = this.clock.after(this.tookMs, end);

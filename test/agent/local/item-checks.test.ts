@@ -1,6 +1,7 @@
 /** How the items that a pattern finds become checks. */
 import { expect, test } from 'vitest';
 import type { ResultStatus } from '../../../checks/status-machine.ts';
+import { affectsDiscovery } from '../../../proto/schema/check-labels.ts';
 import { checkIdLengthMax } from '../../../proto/schema/limits.ts';
 import { define } from '../../checks/fakes.ts';
 import { localHost, noFiles } from './harness.ts';
@@ -217,4 +218,10 @@ test('the warning about a port depends on the checks that connect to that port, 
     [{ Check: 'redis' }],
     undefined,
   ]);
+});
+
+test('the item of a memory check does not affect service discovery, although its check does', async () => {
+  const { run, state } = hostWith({ os_service: undefined, memory: true });
+  await run({ 'oom-kill': 'warning' });
+  expect(['units', 'units:oom-kill'].map((id) => affectsDiscovery(state.check(id)!))).toEqual([true, false]);
 });

@@ -60,7 +60,9 @@ test.each([
   [96, 'critical'],
 ])('memory: %d %% used is %s', async (percent, status) => {
   const facts = { memory: async () => ({ totalBytes: 100 * GiB, availableBytes: (100 - percent) * GiB }) };
-  expect(await memoryCheck(facts).run(spec({ memory: true }), context())).toMatchObject({ status });
+  expect(await memoryCheck(facts, new VirtualClock()).run(spec({ memory: true }), context())).toMatchObject({
+    status,
+  });
 });
 
 test.each([
@@ -128,4 +130,23 @@ test.each([
 ])('a very high load with %o is %s', async (keys, status) => {
   const check = loadCheck({ load: async () => ({ averages: [900, 900, 900], cpus: 1 }) });
   expect(await check.run(spec({ load: true, ...keys }), context())).toMatchObject({ status });
+});
+
+test('memory: a process that the kernel has killed is a warning for an hour, also after a reboot', async () => {
+  const clock = new VirtualClock();
+  const memory = new Map();
+  const statusAfter = async (minutes: number, oomKills: number) => {
+    clock.runFor(minutes * 60_000);
+    const facts = { memory: async () => ({ totalBytes: GiB, availableBytes: GiB, oomKills }) };
+    const { status, items } = await memoryCheck(facts, clock).run(
+      spec({ memory: true }),
+      context({ memory }),
+    );
+    return `${status} ${items![0]!.status}`;
+  };
+  expect(await statusAfter(0, 7)).toBe('passing passing');
+  expect(await statusAfter(1, 8)).toBe('passing warning');
+  expect(await statusAfter(59, 0)).toBe('passing warning');
+  expect(await statusAfter(1, 0)).toBe('passing passing');
+  expect(await statusAfter(1, 1)).toBe('passing warning');
 });
