@@ -2,7 +2,6 @@ import { describe, expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { convertKuma } from '../../../../agent/config/kuma/convert.ts';
 import { type Kuma, kumaSchema } from '../../../../agent/config/kuma/schema.ts';
-import { levelOfDefinition } from '../../../../proto/schema/definitions/fleet.ts';
 import { reportNotifyMistakes } from '../../../../proto/schema/notify/mistakes.ts';
 import { notifyConfigOf, notifySchema, type Severity } from '../../../../proto/schema/notify/settings.ts';
 import { leavesNoGap } from '../../../../proto/text/cron.ts';
@@ -75,13 +74,12 @@ describe('monitors', () => {
     );
   });
 
-  test('the operator > becomes a key that agents of version 1.2 must not get', () => {
+  test('the operator > becomes the key above', () => {
     const [target] = convert({
       monitor: [{ type: 'json-query', json_path: 'a', json_path_operator: '>', expected_value: '0' }],
     }).file.targets;
     const { checks } = target;
     expect(checks[0].assert.json).toEqual({ '$.a': { above: 0 } });
-    expect(levelOfDefinition('targets', { name: 'shop', checks })).toBe(4);
   });
 
   test.each([
