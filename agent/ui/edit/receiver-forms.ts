@@ -27,6 +27,14 @@ export const defaultField: Field = {
   parse: () => true,
 };
 
+const repeatField = (type: string): Field => ({
+  label: 'Remind every',
+  keys: ['repeat'],
+  hint: 'A critical problem is sent again until it ends or somebody acknowledges it. Such as 4h, or never.',
+  placeholder: ['pagerduty', 'alertmanager', 'webhook', 'exec'].includes(type) ? 'never' : '24h',
+  parse: duration,
+});
+
 const authorization = advanced(
   'Authorization header',
   'headers.Authorization',
@@ -170,6 +178,12 @@ export const typeField: Field = {
 /** A new receiver is named after its type. A type that this page does not know gets only the shared fields. */
 export function receiverForm(type: string, isNew: boolean): Form {
   const own = types[type]?.fields ?? [];
-  const fields = [...own, ...(isNew ? [name] : []), defaultField, ...(types[type]?.connection ?? connection)];
+  const fields = [
+    ...own,
+    ...(isNew ? [name] : []),
+    defaultField,
+    repeatField(type),
+    ...(types[type]?.connection ?? connection),
+  ];
   return { noun: 'receiver', kind: 'receivers', initial: { name: type, type }, fields };
 }

@@ -73,6 +73,14 @@ const common = {
     .describe(
       'Whether the receiver gets the default routes, after any routes that name it. Default: only while there are no `routes`.',
     ),
+  repeat: text((value) => {
+    const parsed = parseDuration(value);
+    return parsed.ok ? parsed.ms >= 60_000 : value === 'never';
+  }, 'must be a duration of at least 1m, such as "4h", or never')
+    .optional()
+    .describe(
+      'Interval at which a critical problem is repeated until it ends or is acknowledged, or `never`. The `repeat` of a route wins. Default: 24h by the default routes, except for the types `pagerduty`, `alertmanager`, `webhook` and `exec`.',
+    ),
   timeout: timeout
     .optional()
     .describe(
@@ -278,3 +286,8 @@ export const receiverConfig = z.discriminatedUnion('type', types, {
 export type ReceiverConfig = z.output<typeof receiverConfig>;
 export type ReceiverType = ReceiverConfig['type'];
 export type ReceiverOf<Type extends ReceiverType> = Extract<ReceiverConfig, { type: Type }>;
+
+/** Whether people read the messages of this receiver. The other types pass them to a program. */
+export function isForPeople({ type }: Pick<ReceiverConfig, 'type'>): boolean {
+  return !['pagerduty', 'alertmanager', 'webhook', 'exec'].includes(type);
+}

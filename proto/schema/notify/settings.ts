@@ -8,7 +8,7 @@ import { builtInChecks } from '../built-in-checks.ts';
 import { withheldLabels } from '../refused-check.ts';
 import { isTimezone, parseTimeRange, parseWeekdays, type RouteHours } from './hours.ts';
 import { findTemplateError } from './placeholders.ts';
-import { type ReceiverConfig, receiverConfig } from './receivers.ts';
+import { isForPeople, type ReceiverConfig, receiverConfig } from './receivers.ts';
 
 export type { ReceiverConfig } from './receivers.ts';
 
@@ -52,6 +52,8 @@ export interface RouteConfig {
   readonly groupIntervalMs: number;
   /** Interval at which the notification is repeated, or null if it is not repeated. */
   readonly repeatMs: number | null;
+  /** Without `repeatMs`: the receivers to which a critical problem is repeated, each with its interval. */
+  readonly reminders?: ReadonlyArray<readonly [receiver: string, intervalMs: number]>;
   readonly resolved: boolean;
   /** Whether to send only one notification while a check is flapping. If false, every change is notified. */
   readonly flapping: boolean;
@@ -182,7 +184,7 @@ const route = z.strictObject({
   repeat: duration(60_000, '1m')
     .optional()
     .describe(
-      'Repeat the notification at this interval until the problem ends or is acknowledged. Default: never.',
+      'Repeat the notification at this interval until the problem ends or is acknowledged. Default: for a critical problem the `repeat` of the receiver, and otherwise never.',
     ),
   resolved: z.boolean().optional().describe('Also notify the end of the problem. Default: true.'),
   flapping: z
@@ -283,7 +285,7 @@ export type Route = z.infer<typeof route>;
 /** Converts already validated `notify` settings to a `NotifyConfig`, and fills in the defaults. */
 export function notifyConfigOf(settings: NotifySettings): NotifyConfig {
   const { receivers = [], outage = {}, heartbeat, warnings_after: after } = settings;
-  const written = settings.routes?.map(routeOf);
+  const written = settings.routes?.map((each) => withReminders(routeOf(each), receivers));
   const defaults = receivers.filter((each) => each.default ?? written === undefined).map(({ name }) => name);
   const general = receivers.filter((each) => each.default !== false);
   const ofServers = (general.length > 0 ? general : receivers).map(({ name }) => name);
@@ -324,11 +326,25 @@ function defaultRoutesTo(
   warningsAfterMs?: number | 'never',
 ): RouteConfig[] {
   const all = receivers.map(({ name }) => name);
-  return [criticalRouteTo(all), ...warningRoutesTo(receivers, warningsAfterMs)].map(routeOf).map((each) => ({
+  const critical = withReminders(routeOf(criticalRouteTo(all)), receivers, '24h');
+  return [critical, ...warningRoutesTo(receivers, warningsAfterMs).map(routeOf)].map((each) => ({
     ...each,
     receivers: each.receivers.filter((name) => defaults.includes(name)),
     nameable: each.receivers,
   }));
+}
+
+/** Adds the `repeat` of each receiver. `forPeople` applies to a receiver without one, unless it is a program. */
+function withReminders(
+  route: RouteConfig,
+  receivers: readonly ReceiverConfig[],
+  forPeople = 'never',
+): RouteConfig {
+  const reminders = receivers.flatMap((each) => {
+    const repeat = each.repeat ?? (isForPeople(each) ? forPeople : 'never');
+    return repeat === 'never' ? [] : [[each.name, ms(repeat)] as const];
+  });
+  return reminders.length === 0 ? route : { ...route, reminders };
 }
 
 /** Returns the default routes for warnings, as they are written in a file. */

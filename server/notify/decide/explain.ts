@@ -145,7 +145,7 @@ function rowsOf(pass: Pass, problem: Problem, recipients: readonly Recipient[]):
     );
     const active = [activeNow, ...activeAtOtherHours].find((each) => soonestOf(each) === recipient);
     if (active === undefined) return [];
-    const repeatMs = reminderMsOf(active);
+    const repeatMs = reminderMsOf(active, problem.severity);
     return {
       Severity: problem.severity,
       Receiver: receiver,

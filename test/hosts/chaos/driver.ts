@@ -196,7 +196,7 @@ export class Driver {
       });
     }
     await waitForServers();
-    expect(await first.run('rollcall operator finalize-upgrade')).toContain('There is nothing to finalize');
+    expect(await first.run('rollcall operator finalize-upgrade')).toContain('The upgrade is finalized.');
   }
 
   async #stepClocks(random: SeededRandom): Promise<void> {

@@ -154,11 +154,17 @@ step('after the finalization, no event is lost or doubled, and nobody was paged'
   expect(webhook.heard).toEqual(heardBefore);
 });
 
-step('a server can still go back, because both releases have the same command level', async () => {
+step('a server that goes back too late stops once, and changes no data', async () => {
+  const checksums = () => server3.run('find /var/lib/rollcall -type f | sort | xargs sha256sum');
+  await server3.run('systemctl stop rollcall');
+  const before = await checksums();
   await copyPackage(server3, previous);
   await follow(server3, guide, 'Go back');
-  await waitUntilHealthy(servers, [rpmHost]);
-  expect(await get(server3, '/v1/agent/info')).toMatchObject({ Version: previous.version });
+  expect((await server3.attempt('systemctl start rollcall')).exitCode).toBe(1);
+  // A unit that waits for its restart has the state `activating`.
+  expect(await server3.run('systemctl show --value --property=ActiveState rollcall')).toBe('failed');
+  expect(await server3.journal('--unit=rollcall')).toContain(`to rollcall ${current.version} is finalized`);
+  expect(await checksums()).toBe(before);
 
   await copyPackage(server3, current);
   await server3.run(documentedCommand(guide, 'Upgrade the servers', /^sudo dpkg/), { user: 'admin' });

@@ -1,8 +1,8 @@
 /**
  * An operator follows the upgrade guide while the cluster is under load: from the previous release to this
- * version, back, and up again. Both have the same command level, so there is nothing to finalize. The operator
- * then follows the guide to hosts behind NAT. A client agent and a remote agent stay on the previous release.
- * At the end all servers are lost, and the remote agents return to a restored server.
+ * version, back, up again, and the finalization, which `repeat` of a receiver needs. The operator then follows
+ * the guide to hosts behind NAT. A client agent and a remote agent stay on the previous release. At the end
+ * all servers are lost, and the remote agents return to a restored server.
  */
 import { copyFile } from 'node:fs/promises';
 import { afterAll, expect } from 'vitest';
@@ -49,6 +49,7 @@ const upgradeGuide = 'docs/how-to/upgrade.md';
 const natGuide = 'docs/how-to/add-hosts-behind-nat.md';
 const remotePort = 8443;
 const asAdmin = { user: 'admin' } as const;
+const finalizeFirst = { exitCode: 1, output: expect.stringContaining('rollcall operator finalize-upgrade') };
 let remoteToken: string;
 let load: Load | undefined;
 afterAll(() => load?.stop());
@@ -66,29 +67,34 @@ step('the previous release makes a cluster', async () => {
   load = new Load([...servers, web]);
 });
 
-step('a new server follows and leads old ones', async () => {
+step('while a new server leads old ones, the upgrade cannot be finalized', async () => {
   await follow(server1, upgradeGuide, 'Prepare');
   await installOnServer(server1, current, 'Upgrade the servers');
   await lead(server2);
-  expect(await applyDefaultReceiver()).toMatchObject({ exitCode: 0 });
+  expect(await applyNewKey()).toMatchObject(finalizeFirst);
   expect(await server1.run('rollcall status')).toMatch(/^Hosts /m);
   await lead(server1);
 
   const versions = `${previous.version} on server-2, server-3, web-1; ${current.version} on server-1`;
   const members = await byGuide(server1, 'Upgrade the client agents', /^sudo rollcall members/);
   expect(members.output).toContain(versions);
-  expect(members.output).not.toContain('not finalized');
+  expect(members.output).toContain('The upgrade is not finalized');
   const { Findings }: Diagnosis = JSON.parse((await put(server3, '/v1/agent/doctor')).output);
   expect(Findings.filter(({ Subject }) => Subject === 'versions')).toMatchObject([
     { Status: 'warning', Message: expect.stringContaining(versions) },
+    { Status: 'warning', Message: expect.stringContaining('not finalized') },
   ]);
+  expect(await finalize()).toMatchObject({
+    exitCode: 1,
+    output: expect.stringContaining(`server-2 runs rollcall ${previous.version}, server-3 runs`),
+  });
 });
 
 step('all hosts are upgraded', async () => {
   for (const server of [server2, server3]) await installOnServer(server, current, 'Upgrade the servers');
   await installByGuide(web, current, 'Upgrade the servers');
   await waitUntilHealthy(servers, [web]);
-  await expect.poll(() => get(server1, '/v1/status/upgrade')).toEqual({ Finalized: true });
+  await expect.poll(() => get(server1, '/v1/status/upgrade')).toHaveProperty('FinalizesInMs');
 });
 
 step('a client agent and a server go back, and that server leads', async () => {
@@ -98,13 +104,12 @@ step('a client agent and a server go back, and that server leads', async () => {
   await waitUntilHealthy(servers, [web]);
 });
 
-step('the server is upgraded again, and there is nothing to finalize', async () => {
+step('the server is upgraded again, and the upgrade is finalized', async () => {
   await installOnServer(server1, current, 'Upgrade the servers');
-  expect(await finalize()).toMatchObject({
-    exitCode: 0,
-    output: expect.stringContaining('nothing to finalize'),
-  });
+  expect(await applyNewKey()).toMatchObject(finalizeFirst);
+  expect(await finalize()).toMatchObject({ exitCode: 0, output: expect.stringContaining('is finalized') });
   await waitUntilHealthy(servers, [web]);
+  expect(await applyNewKey()).toMatchObject({ exitCode: 0 });
 });
 
 step('one server after another is restarted, and each has a leader when systemctl returns', async () => {
@@ -241,8 +246,9 @@ function finalize(): Promise<Outcome> {
   return byGuide(server2, 'Finalize', /^sudo rollcall operator/);
 }
 
-async function applyDefaultReceiver(): Promise<Outcome> {
-  const receiver = '{name: ops, type: webhook, url: (hidden), default: true}';
+/** Uses a feature that needs the command level of this version. */
+async function applyNewKey(): Promise<Outcome> {
+  const receiver = '{name: ops, type: webhook, url: (hidden), default: true, repeat: 24h}';
   await server1.write('/root/default.yaml', `notify: {receivers: [${receiver}]}\n`);
   return server1.attempt('rollcall apply /root/default.yaml');
 }

@@ -36,6 +36,9 @@ export interface HostOptions {
   readonly site?: string;
   /** Whether the host runs the Kubernetes Node of the same name. */
   readonly isNode?: boolean;
+  /** `remote.sleeps` of a remote host, and `missing_after` of another host; null is `never`. */
+  readonly sleeps?: boolean;
+  readonly missingAfterMs?: number | null;
 }
 
 const day = 86_400_000;
@@ -49,12 +52,16 @@ export class Fleet {
   }
 
   /** Starts the agent of a new host. */
-  addHost(node: string, { meta = {}, address, site, isNode = false }: HostOptions = {}): void {
+  addHost(
+    node: string,
+    { meta = {}, address, site, isNode = false, sleeps = false, missingAfterMs }: HostOptions = {},
+  ): void {
     this.#identities.set(node, {
       ...identityOf(node),
       ...(address && { address }),
       meta: { ...meta, ...(isNode && { [nodeNameKey]: node, [nodeUidKey]: uidOf(node) }) },
-      ...(site !== undefined && { settings: { remote: { failedAfterMs: 60_000, sleeps: false } } }),
+      ...(site !== undefined && { settings: { remote: { failedAfterMs: 60_000, sleeps } } }),
+      ...(missingAfterMs !== undefined && { settings: { missingAfterMs } }),
     });
     if (site !== undefined) this.#enroll(node, site);
     this.start(node);
@@ -146,9 +153,9 @@ export class Fleet {
     this.setTarget(name, 'passing');
   }
 
-  setTarget(target: string, status: Status | 'stale'): void {
+  setTarget(target: string, status: Status | 'stale', output = ''): void {
     const { revision } = this.#state.fleet.targets.get(target)!;
-    const updates = [{ target, revision, check: 'port', status, output: '', evidence: null }];
+    const updates = [{ target, revision, check: 'port', status, output, evidence: null }];
     this.#write({ kind: 'targets.status', v: 1, updates });
   }
 

@@ -135,7 +135,12 @@ test('one bad result of an agent that has just taken over does not get around fa
 
 test.each([
   ['only its first request fails', 3_000, ['pending', 'passing'], []],
-  ['it is down', 65_000, ['pending', 'critical'], ['firing port']],
+  [
+    'it is down, and is checked again within a minute',
+    65_000,
+    ['pending', 'critical', 'passing'],
+    ['firing port', 'resolved port'],
+  ],
 ])('a new target with a long interval: %s', async (_, downMs, expected, messages) => {
   const system = await started({ agents: 1 });
   const target = targetOf(system, 'printer', onClients(1), { interval: '5m', failures_before_critical: 2 });
@@ -143,7 +148,7 @@ test.each([
   await apply(system, { targets: [target] });
   await system.clock.settleFor(downMs);
   system.devices.set('printer', true);
-  await system.clock.settleFor(70_000 - downMs);
+  await system.clock.settleFor(130_000 - downMs);
   const events = withoutProblems(system.referenceLog.events).filter(({ Check }) => Check === 'port');
   expect(events.map(({ To }) => To)).toEqual(expected);
   const sent = system.receivers.arrivals.map(({ notification }) => notification);

@@ -57,7 +57,7 @@ export function summaryOf(pass: Pass, incident: IncidentHead, told: ToldAlert): 
     needsAttention: isUnattended,
     hasNewAcknowledgement: mayBeAcknowledged && pass.acknowledgedBy(problem) !== null,
     outdatedClusterMs: outdatedClusterMsOf(pass, incident, told),
-    repeatMs: isUnattended ? reminderMsOf(active) : never,
+    repeatMs: isUnattended ? reminderMsOf(active, problem.severity) : never,
   };
 }
 

@@ -1,13 +1,10 @@
-/**
- * Creates the notifications about alerts that a receiver was told of: recoveries, corrections,
- * acknowledgements and reminders. `alerts/states.ts` lists what follows in each state. Times are cluster
- * time.
- */
-
 import { rowsOf } from '../../../state/fsm/problems/state.ts';
 import { endedChecksText } from '../../../state/fsm/sites/texts.ts';
 import type { Incident, IncidentHead, ToldAlert } from '../../../state/fsm/tables/notify.ts';
 import { shortOutput } from '../../alert-list.ts';
+import { alertsMax } from '../../notification.ts';
+import { earliest } from '../../now.ts';
+import { combinedLane, } from '../../records/records.ts';
 import { stillFailingText } from '../../word/context-text.ts';
 import { downMsOf } from '../../word/message-text.ts';
 import { changedWallMsOf } from '../alerts/details.ts';
@@ -28,6 +25,8 @@ import {
   notify,
 } from './content.ts';
 import { correctionMs, endWaitMs, isRemoteReturn } from './follow-up-times.ts';
+import { incidentAlertsMax } from './grouping.ts';
+import { recentMs } from './mass-failure.ts';
 
 /**
  * Limits how long the `partly_resolved` notification is postponed while more nodes or checks of an incident
@@ -67,7 +66,7 @@ export function followUp(pass: Pass, receiver: ReceiverInput, indexed: IndexedIn
   const correctsClusterMs = Math.max(summary.outdatedClusterMs, incident.notifiedClusterMs + correctionMs);
   const changed =
     resolvePartly(pass, indexed) ??
-    (pass.hasReached(correctsClusterMs) ? correct(pass, indexed) : repeat(pass, indexed));
+    (pass.hasReached(correctsClusterMs) ? correct(pass, indexed) : repeat(pass, receiver, indexed));
   if (changed === null) refresh(pass, receiver, incident);
   return changed ?? incident;
 }
@@ -170,23 +169,61 @@ function correct(pass: Pass, { incident, summaries }: IndexedIncident): Incident
   return notify(pass, { ...incident, members: alerts }, failingContent(pass, incident, listed));
 }
 
-/** Sends a reminder when the route's `repeat` has passed since the last notification. */
-function repeat(pass: Pass, { incident, summary }: IndexedIncident): Incident | null {
+/** Sends a reminder when `repeat` has passed since the last notification. */
+function repeat(pass: Pass, receiver: ReceiverInput, indexed: IndexedIncident): Incident | null {
+  const { incident, summary } = indexed;
   if (!pass.hasReached(incident.notifiedClusterMs + summary.repeatMs)) return null;
-  const alerts = incident.members.map((told) => nextAlert(pass, incident.receiver, told, { kind: 'listed' }));
-  const listed = alerts.filter(isOpen).map((told) =>
-    needsAttention(pass, told)
-      ? {
-          ...told,
-          alert: { ...told.alert, output: alertOf(problemOf(pass, told), incident.kind).output },
-        }
-      : told,
+  const massFailureOf = massFailuresOf(pass, receiver);
+  const main = massFailureOf(indexed);
+  if (main !== undefined && main !== indexed) return { ...incident, notifiedClusterMs: pass.now.clusterMs };
+  const others = main
+    ? [...pass.before.incidents.values()].filter((each) => each !== main && massFailureOf(each) === main)
+    : [];
+  const keys = new Set(incident.members.map(({ key }) => key));
+  const added = others
+    .flatMap((each) => each.incident.members)
+    .filter(
+      (told) => isOpen(told) && needsAttention(pass, told) && !keys.has(told.key) && keys.add(told.key),
+    );
+  // These alerts join the incident, so that the link in the reminder acknowledges all that the reminder
+  // lists.
+  const joined = added
+    .slice(0, Math.min(alertsMax, incidentAlertsMax - incident.members.length))
+    .map((told): ToldAlert => ({ ...told, flapping: 'no' }));
+  const alerts = [...incident.members, ...joined].map((told) =>
+    nextAlert(pass, incident.receiver, told, { kind: 'listed' }),
   );
+  // People are not reminded of what is acknowledged or in maintenance. A program may need the complete list.
+  const listed = [...alerts, ...added.slice(joined.length)].filter(isOpen).flatMap((told) => {
+    if (!needsAttention(pass, told)) return receiver.isForPeople ? [] : told;
+    return {
+      ...told,
+      alert: { ...told.alert, output: alertOf(problemOf(pass, told), incident.kind).output },
+    };
+  });
   return notify(
     pass,
     { ...incident, members: alerts },
     { ...failingContent(pass, incident, listed), kind: 'repeat' },
   );
+}
+
+/**
+ * Returns a function that finds the combined incident whose reminder also lists the alerts of an incident.
+ * The first hosts of a mass failure have incidents of their own, but people need only one reminder of it all.
+ */
+function massFailuresOf(pass: Pass, { name, isForPeople }: ReceiverInput) {
+  const beganClusterMs = ({ entries }: IndexedIncident) =>
+    earliest(entries, ({ told }) => told.notifiedClusterMs);
+  const covers = (mass: IndexedIncident, each: IndexedIncident) =>
+    each.head.receiver === name &&
+    each.summary.repeatMs === mass.summary.repeatMs &&
+    beganClusterMs(each) >= beganClusterMs(mass) - recentMs &&
+    beganClusterMs(each) <= mass.summary.addedClusterMs + recentMs;
+  const all: IndexedIncident[] = [];
+  for (const each of isForPeople ? pass.before.incidents.inLane(name, combinedLane) : [])
+    if (!all.some((mass) => covers(mass, each))) all.push(each);
+  return (each: IndexedIncident) => (all.includes(each) ? each : all.find((mass) => covers(mass, each)));
 }
 
 /**

@@ -145,9 +145,13 @@ export function soonestOf(active: readonly Recipient[]): Recipient | undefined {
 /**
  * Returns the interval of reminders for a receiver with these `activeRecipients`; `never` if it gets none.
  */
-export function reminderMsOf(active: readonly Recipient[]): number {
+export function reminderMsOf(active: readonly Recipient[], severity: Severity): number {
+  const msOf = ({ route, receiver }: Recipient) =>
+    route.repeatMs ??
+    (severity === 'critical' ? route.reminders?.find(([name]) => name === receiver)?.[1] : undefined) ??
+    never;
   const direct = active.find(({ escalatesAfterMs }) => escalatesAfterMs === 0);
-  return Math.min(direct?.route.repeatMs ?? never, soonestOf(active)?.route.repeatMs ?? never);
+  return Math.min(...[direct, soonestOf(active)].map((each) => (each ? msOf(each) : never)));
 }
 
 /** Returns how long a problem must last before this recipient is notified. */

@@ -75,7 +75,7 @@ export class CoreHarness {
   render(queued: QueuedNotification): Notification {
     return notificationOf(queued, notifyConfigOf(this.#settings), {
       logId: 'log-1234',
-      linkKey: '',
+      linkKey: 'key',
       catalog: this.fsm.fsm.state.catalog,
     });
   }
