@@ -164,6 +164,9 @@ export interface Notification {
   readonly accepted?: readonly string[];
 }
 
+/** The name of the event log as a receiver. No configured receiver can have this name. */
+export const eventLogReceiver = '(events)';
+
 /** Maximum number of alerts that a notification lists. */
 export const alertsMax = 20;
 

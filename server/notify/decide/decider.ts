@@ -15,7 +15,7 @@ import type { NotifyConfig } from '../../../proto/schema/notify/settings.ts';
 import { ChangeFeed, noChanges } from '../../state/fsm/problems/change-feed.ts';
 import { type Incident, type RecordBatch, recordsOf } from '../../state/fsm/tables/notify.ts';
 import { Deliveries, type DeliveriesOptions } from '../deliver/deliveries.ts';
-import { alertsMax } from '../notification.ts';
+import { alertsMax, eventLogReceiver } from '../notification.ts';
 import { type Now, never } from '../now.ts';
 import { type Position, RecordChanges } from '../records/records.ts';
 import { withCurrentNames } from '../records/renamed-receivers.ts';
@@ -23,7 +23,7 @@ import { isBeforeLoss } from './lost-history.ts';
 import { Reconciler } from './reconcile/reconcile.ts';
 import type { Steps } from './reconcile/steps.ts';
 import { notifiedOf, type ReceiverInput, type Reconciled, type ReconcileInput } from './reconcile/types.ts';
-import { eventLogReceiver, eventLogRoutes } from './subscribers/alert-events.ts';
+import { eventLogRoutes } from './subscribers/alert-events.ts';
 
 export interface CoreOptions extends DeliveriesOptions, Pick<ReconcileInput, 'isConfirmed' | 'isRechecked'> {
   readonly config: Pick<NotifyConfig, 'routes' | 'outage'>;

@@ -26,7 +26,7 @@ import { recordOf } from './reconcile/problem-record.ts';
 import { notifiedOf } from './reconcile/types.ts';
 import type { Recipient } from './routing/routing.ts';
 import { activeRecipient } from './routing/routing.ts';
-import { eventLogReceiver } from './subscribers/alert-events.ts';
+import { eventLogReceiver } from '../notification.ts';
 import { counts } from './subscribers/problem-events.ts';
 
 /**

@@ -44,6 +44,7 @@ const queued = z.object({
   note: text.optional(),
   context: text.optional(),
   open: z.object(content).optional(),
+  hasNoAckLink: flag.optional(),
   createdWallMs: number,
 } satisfies ShapeOf<QueuedNotification>);
 

@@ -1,6 +1,6 @@
 /**
- * Builds the notification that is sent to a receiver from its stored form (`QueuedNotification`), by applying the
- * templates. Every attempt produces the same notification, even on another leader, unless the definitions
+ * Builds the notification that is sent to a receiver from its stored form (`QueuedNotification`), by applying
+ * the templates. Every attempt produces the same notification, even on another leader, unless the definitions
  * have changed in between.
  */
 
@@ -26,12 +26,12 @@ export function notificationOf(
   config: NotifyConfig,
   { logId, linkKey, path, catalog }: Sender,
 ): Notification {
-  const { sequence: _, lane: __, createdWallMs, epoch, open, ...said } = queued;
+  const { sequence: _, lane: __, createdWallMs, epoch, open, hasNoAckLink, ...said } = queued;
   const { receiver, incident, number } = queued;
   const withFacts = (alert: Alert) => ({ ...alert, ...(catalog && nodeFactsOf(catalog, alert)) });
   const alerts = queued.alerts.map(withFacts);
   const url = config.pageUrl === '' ? '' : `${config.pageUrl}${path ?? pathOf(alerts)}`;
-  const canBeTaken = phaseOf(queued.kind) === 'firing' && queued.kind !== 'summary';
+  const canBeTaken = phaseOf(queued.kind) === 'firing' && queued.kind !== 'summary' && !hasNoAckLink;
   const content = {
     ...said,
     alerts: alerts.slice(0, alertsMax),
@@ -58,7 +58,10 @@ export function notificationOf(
   };
 }
 
-/** Returns the title without `notify.templates`, which may hold what a subscriber must not see, such as a link. */
+/**
+ * Returns the title without `notify.templates`, which may hold what a subscriber must not see, such as a
+ * link.
+ */
 export function plainTitle(
   catalog: Catalog | undefined,
   queued: Pick<QueuedNotification, 'kind' | 'severity' | 'alerts' | 'total'>,

@@ -61,7 +61,7 @@ export function newAlert(
     changedClusterMs: pass.now.clusterMs - (flapping === 'lasting' ? lastedMs : 0),
     notifiedClusterMs: pass.now.clusterMs,
     notifiedOffset: pass.offset,
-    isAcknowledged: false,
+    isAcknowledged: recipient.isInherited === true && pass.acknowledgedBy(problem) !== null,
     flapping,
     notifiesEnd: recipient.route.resolved,
     ...(warning && { warning }),

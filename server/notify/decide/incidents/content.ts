@@ -6,7 +6,7 @@ import { isCausedBy } from '../../../state/fsm/causes/held-back.ts';
 import type { Incident, ToldAlert } from '../../../state/fsm/tables/notify.ts';
 import { mayStateDurations } from '../../../state/fsm/unconfirmed-stop.ts';
 import { alertsPerHost, hostOfAlert, namedAlertsMax, orderedAlerts, shortOutput } from '../../alert-list.ts';
-import { type Alert, alertsMax, type NotificationKind } from '../../notification.ts';
+import { type Alert, alertsMax, eventLogReceiver, type NotificationKind } from '../../notification.ts';
 import type { NewNotification, QueuedNotification } from '../../records/records.ts';
 import {
   causeLines,
@@ -24,11 +24,12 @@ import { cutOffSubjects, problemsHeldBy } from '../reconcile/inherited-recipient
 import type { Pass } from '../reconcile/pass.ts';
 import { instancesLostWith } from '../routing/instance-subjects.ts';
 import { forRoutes } from '../routing/named-receivers.ts';
+import { isActive } from '../routing/route-hours.ts';
 import { activeRecipient, recipientsOf } from '../routing/routing.ts';
 
 type Content = Pick<
   QueuedNotification,
-  'kind' | 'severity' | 'alerts' | 'total' | 'note' | 'context' | 'open'
+  'kind' | 'severity' | 'alerts' | 'total' | 'note' | 'context' | 'open' | 'hasNoAckLink'
 >;
 
 /**
@@ -131,6 +132,7 @@ export function contentWithCauses(
   all: readonly ToldAlert[],
 ): Content {
   const { state } = pass.input;
+  const { wallMs } = pass.now;
   const alerts = all.map((told) => withCurrentWarning(pass, sinceImprovement(pass, told), kind));
   const only = alerts.length === 1 ? pass.problem(alerts[0]!.problem) : undefined;
   const causes = causeLines({
@@ -160,8 +162,18 @@ export function contentWithCauses(
   // Notes are not meant for a receiver that is told of a root only because of what that root holds back.
   const isOwn = (problem: Problem | undefined) =>
     problem !== undefined &&
-    pass.recipients(problem).some((each) => each.receiver === receiver && each.instance === undefined);
+    pass.recipients(problem).some((each) => each.receiver === receiver && !each.isInherited);
+  // A receiver that is told of another team's root, such as a customer's chat, must not stop that team's
+  // escalation.
+  const isForOthers = ({ problem: id }: ToldAlert) => {
+    const problem = pass.problem(id);
+    if (problem === undefined || isOwn(problem)) return false;
+    const direct = pass.recipients(problem).filter((each) => !each.isInherited);
+    return direct.some((each) => each.receiver !== eventLogReceiver && isActive(each.route.hours, wallMs));
+  };
+  const by = only && alerts[0]!.isAcknowledged ? pass.acknowledgedBy(only) : null;
   const context = [
+    ...(by === null ? [] : [by === '' ? 'Acknowledged' : `Acknowledged by ${by}`]),
     ...heldBackLines(state.catalog, held),
     ...releaseLines(state, unacknowledged),
     ...(isOutdated
@@ -173,7 +185,7 @@ export function contentWithCauses(
       alerts.map(({ alert }) => alert),
       held.length > 0,
     ),
-    ...(only ? problemLines(state, only, pass.now.wallMs) : []),
+    ...(only ? problemLines(state, only, wallMs) : []),
     ...noteLines(
       state.catalog,
       alerts.slice(0, alertsMax).flatMap(({ problem, alert }) => (isOwn(pass.problem(problem)) ? alert : [])),
@@ -187,6 +199,7 @@ export function contentWithCauses(
       }),
     ...(scope !== '' && { note: scope }),
     ...(context !== '' && { context }),
+    ...(state.level >= 6 && alerts.some(isForOthers) && { hasNoAckLink: true }),
   };
 }
 

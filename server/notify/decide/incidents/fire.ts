@@ -11,7 +11,7 @@ import { updatedAlert } from '../alerts/update.ts';
 import type { Pass } from '../reconcile/pass.ts';
 import type { AlertGroup } from '../reconcile/pending-queue.ts';
 import type { ReceiverInput } from '../reconcile/types.ts';
-import { eventLogReceiver } from '../subscribers/alert-events.ts';
+import { eventLogReceiver } from '../../notification.ts';
 import { contentOf, failingContent, notify } from './content.ts';
 import { incidentAlertsMax } from './grouping.ts';
 import { outageOf } from './outage-guard.ts';

@@ -39,8 +39,12 @@ export function furtherFinding(pass: Pass, { problem, severity, recipient }: Que
   return { untilClusterMs, why: (who) => `delay of a further finding: ${who}`, isFinal: true };
 }
 
-/** Somebody is working on the problem. That does not cover the time in which a warning was critical. */
-export function acknowledged(pass: Pass, { problem, severity }: Question): Wait | null {
+/**
+ * Somebody is working on the problem. That does not cover the time in which a warning was critical. A
+ * receiver whose own problem is held back by this one is told anyway, because it would hear of neither.
+ */
+export function acknowledged(pass: Pass, { problem, severity, recipient }: Question): Wait | null {
+  if (recipient.isInherited && recipient.escalatesAfterMs === 0) return null;
   const by = severity === problem.severity ? pass.acknowledgedBy(problem) : null;
   return by === null ? null : { untilClusterMs: never, why: () => `acknowledged by ${by}` };
 }

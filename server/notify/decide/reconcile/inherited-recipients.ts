@@ -138,7 +138,7 @@ export function cutOffSubjects(
  */
 function inherited(root: ProblemSubject, recipients: readonly Recipient[]): Recipient[] {
   const instance = { ...root };
-  return recipients.map((each) => ({ ...each, instance }));
+  return recipients.map((each) => ({ ...each, instance, isInherited: true }));
 }
 
 /** Returns the critical problems that a problem holds back, including those of whole services. */

@@ -28,6 +28,8 @@ export interface Recipient {
    * problem has.
    */
   readonly instance?: Subject;
+  /** True if the route selects only something that the problem holds back. See `inherited-recipients.ts`. */
+  readonly isInherited?: true;
 }
 
 /**

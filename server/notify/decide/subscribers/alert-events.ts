@@ -10,6 +10,7 @@ import type { Problem } from '../../../../proto/schema/rpc/problems.ts';
 import type { Incident } from '../../../state/fsm/tables/notify.ts';
 import { canGrow, type SubscriberUpdate } from '../../../state/fsm/tables/subscriber-updates.ts';
 import type { NotificationKind } from '../../notification.ts';
+import { eventLogReceiver } from '../../notification.ts';
 import { downMsOf } from '../../word/message-text.ts';
 import { plainTitle } from '../../word/render.ts';
 import { contentOf, endKindOf, newNotificationOf } from '../incidents/content.ts';
@@ -18,8 +19,6 @@ import type { Pass } from '../reconcile/pass.ts';
 import { affectedBy } from './affected.ts';
 import { endOf, endWithoutProblem, subscriberUpdateOf } from './event-content.ts';
 
-/** The name of the event log as a receiver. No configured receiver can have this name. */
-export const eventLogReceiver = '(events)';
 export const eventLogRoutes = alertRoutesTo([eventLogReceiver]);
 
 /** Announces an incident of `eventLogReceiver`, or its end. */
@@ -66,7 +65,7 @@ export function additionTo(
   if (problem?.ended !== null || incident.members[0]!.severity !== 'critical') return null;
   const listed = listedIn(pass, `alert ${incident.id}`, problem);
   if (listed === undefined || !canGrow(listed)) return null;
-  if (pass.suppression(problem) !== null || pass.acknowledgedBy(problem) !== null) return null;
+  if (pass.suppression(problem) !== null) return null;
   const update = alertUpdate(pass, incident, false, heldKeys);
   return update.subject!.Evidence.Affects?.length ? update : null;
 }
