@@ -4,7 +4,12 @@
  */
 import type { Path } from '../../text/key-path.ts';
 import { suggest } from '../../text/suggest.ts';
-import { findNeverMatching, findUnroutedKinds, findUnusedKeys } from './route-mistakes.ts';
+import {
+  findNeverMatching,
+  findOverriddenByDefault,
+  findUnroutedKinds,
+  findUnusedKeys,
+} from './route-mistakes.ts';
 import { type NotifyConfig, type NotifySettings, notifyConfigOf, writtenRoutes } from './settings.ts';
 
 /** Calls `report` for each mistake. `complete` is false if other files may define more receivers. */
@@ -56,6 +61,8 @@ function checkRoutes(
   for (const [index, route] of writtenRoutes(routes).entries()) {
     for (const [path, reason] of findNeverMatching(route, routes.slice(0, index), datacenter))
       report('error', ['routes', index, ...path], `can never match: ${reason}`);
+    for (const [path, message] of findOverriddenByDefault(route, routes))
+      report('warning', ['routes', index, ...path], message);
   }
   for (const kind of findUnroutedKinds(routes.filter((each) => each.receivers.length > 0))) {
     const what = kind === 'node' ? 'a host that fails' : 'a critical check';

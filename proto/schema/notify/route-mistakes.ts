@@ -7,7 +7,13 @@ import { matchesGlob, matchesPatterns, splitPatterns } from '../../text/glob.ts'
 import type { Path } from '../../text/key-path.ts';
 import { aliveCheck, checkPattern, shownCheckId } from '../../text/plain-words.ts';
 import { builtInChecks } from '../built-in-checks.ts';
-import type { NotifySettings, RouteConfig, RouteMatch } from './settings.ts';
+import {
+  defaultReceivers,
+  type NotifySettings,
+  type RouteConfig,
+  type RouteMatch,
+  writtenRoutes,
+} from './settings.ts';
 
 /** An error in a route. Its path is relative to the route. */
 type RouteError = readonly [path: Path, message: string];
@@ -48,6 +54,32 @@ export function* findNeverMatching(
   );
   if (!first.includes(-1))
     yield [[], `routes[${first[0]}] sends all of it to ${receivers.join(' and ')}, and the first route wins`];
+}
+
+/**
+ * Yields what a written route cannot do, because the default routes send its critical problems to the same
+ * receiver anyway. `routes` are all routes, including the default ones.
+ */
+export function* findOverriddenByDefault(
+  route: RouteConfig,
+  routes: readonly RouteConfig[],
+): Iterable<RouteError> {
+  if (route.match.severity?.includes('critical') === false) return;
+  // An earlier route for the same problems, such as one with a `delay`, takes the place of the default route.
+  const isToldAnyway = (name: string) =>
+    defaultReceivers(routes).includes(name) &&
+    !writtenRoutes(routes).some(
+      (each) => each !== route && each.receivers.includes(name) && includesAll(each, route),
+    );
+  const advice = 'because it has `default: true`: remove that key from the receiver';
+  for (const name of route.escalation?.receivers.filter(isToldAnyway) ?? [])
+    yield [['escalate_to'], `"${name}" is told at once, ${advice}`];
+  const { delayMs, group, repeatMs, resolved, flapping, escalation } = route;
+  const onlySelects = (delayMs ?? group ?? repeatMs ?? escalation) === null && resolved && flapping;
+  // Such a route still sends warnings sooner, and its other receivers need it. Its `hours` restrict nothing.
+  const isUseless = route.hours !== null || route.match.severity?.includes('warning') === false;
+  for (const name of onlySelects && isUseless ? route.receivers.filter(isToldAnyway) : [])
+    yield [['receiver'], `"${name}" gets all critical problems at all hours, ${advice}`];
 }
 
 /**

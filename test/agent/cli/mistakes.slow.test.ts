@@ -35,6 +35,11 @@ const job = (keys: string) => `cron_jobs: [{name: backup, ${keys}}]`;
 const server = 'server: true\nbootstrap_expect: 1\n';
 const receivers = 'receivers: [{name: ops, type: webhook, url: "http://192.0.2.1/"}]';
 const routes = (list: string) => `${server}notify: {${receivers}, routes: [${list}]}`;
+const byDefault = ['ops', 'pager'].map(
+  (name) => `{name: ${name}, type: webhook, url: "http://192.0.2.1/${name}", default: true}`,
+);
+const withDefaults = (keys: string) =>
+  `${server}notify: {receivers: [${byDefault}], routes: [{receiver: ops, ${keys}}]}`;
 
 beforeAll(async () => {
   harness.write(agentConfig);
@@ -151,6 +156,13 @@ test.each([
   ],
   [routes('{receiver: ops, match: {kind: node}}'), 0, 'no route matches a critical check'],
   [`notify: {${receivers}}`, 0, 'store it with `rollcall apply`'],
+  [
+    withDefaults('escalate_after: 15m, escalate_to: pager'),
+    0,
+    '"pager" is told at once, because it has `default: true`',
+  ],
+  [withDefaults('hours: "09:00-17:00"'), 0, '"ops" gets all critical problems at all hours'],
+  [withDefaults('delay: 1m'), 0, 'no errors, no warnings'],
   [routes('{receiver: ops, repeat: 1d}'), 0, 'no errors, no warnings'],
   ['reconnect_timeout: 3d', 0, 'no errors, no warnings'],
   [
