@@ -54,6 +54,12 @@ export async function findUnknownNames(
       const advice = isNode ? nodeAdvice(name) : spellingAdvice(name, names);
       warnings.push(`${key}: there is no ${kind} "${name}": ${advice}`);
     }
+    // A receiver that was renamed in the file may have been the only one of an applied target.
+    if (config.server && config.notify)
+      warnings.push(
+        ...((await rpc.call('GET /v1/notify/status', { param: '', query: '' }, { timeoutMs })).Unnotified ??
+          []),
+      );
   } catch (error) {
     if (isExpected(error)) return null;
     throw error;

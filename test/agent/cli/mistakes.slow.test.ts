@@ -253,6 +253,12 @@ test('reload names the nodes, services and checks in routes that do not exist', 
   ]);
 });
 
+test('reload says that a target has lost its receiver', async () => {
+  await run('apply', folderWith(target('receivers: [ops]', 'tcp: "127.0.0.1:1"')));
+  harness.write(`${agentConfig}notify: {${receivers.replace('ops', 'operations')}}`);
+  expect((await run('reload')).error).toMatch(/^warning: In .*nas.*"ops"/);
+});
+
 test('the commands for targets and cron jobs suggest a name, or the command for the other kind', async () => {
   await run('apply', folderWith(`${target('', 'tcp: "127.0.0.1:1"')}\n${job('every: 1d')}`));
   expect((await run('targets', 'nsa')).error).toContain(
