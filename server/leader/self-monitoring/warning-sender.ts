@@ -8,10 +8,12 @@ import { sleep } from '../../../proto/runtime/tasks/notifier.ts';
 import type { NotifyConfig, ReceiverConfig } from '../../../proto/schema/notify/settings.ts';
 import type { Delivery } from '../../notify/deliver/delivery.ts';
 import type { Alert, DeliveryResult, Notification, Receiver } from '../../notify/notification.ts';
+import { alertsOfBroken } from '../../notify/records/undelivered.ts';
+import { missedText } from '../../notify/word/missed-text.ts';
 import { notificationOf } from '../../notify/word/render.ts';
 import { namesOf, severityOf } from '../../state/fsm/problems/servers.ts';
 import type { State } from '../../state/fsm/state.ts';
-import type { ServerWarning } from '../../state/fsm/tables/server-warnings.ts';
+import { openWarnings, type ServerWarning } from '../../state/fsm/tables/server-warnings.ts';
 import { mayStateDurations } from '../../state/fsm/unconfirmed-stop.ts';
 import type { LeaderContext } from '../context.ts';
 
@@ -23,6 +25,13 @@ const rejectedRetryMs = 60_000;
  */
 const configDelayMs = 300_000;
 const unauthorizedRetryMs = 120_000;
+
+/** What a receiver was told of the outages that wait for a broken receiver. */
+interface Missed {
+  readonly alerts: readonly Alert[];
+  /** How often the warning was sent again because these outages had changed. */
+  readonly updates: number;
+}
 
 /** Returns how long the sender waits before it sends a warning again that a receiver has not accepted. */
 export function retryPauseMs({ afterMs, unauthorized }: Extract<DeliveryResult, { kind: 'retry' }>): number {
@@ -47,6 +56,10 @@ export class WarningSender {
    * repeats (Alertmanager) have an entry; see `Receiver.refreshMs`.
    */
   readonly #refreshAtMs = new Map<string, number>();
+  /**
+   * By `OFFSET RECEIVER` of a warning. This is not stored, so the next leader names open outages once more.
+   */
+  readonly #missed = new Map<string, Missed>();
 
   constructor(leader: LeaderContext, delivery: Delivery, signal: AbortSignal) {
     this.#leader = leader;
@@ -83,13 +96,21 @@ export class WarningSender {
     for (const warning of [...state().serverWarnings.values()]) {
       const sent = warning.receivers.find((each) => each.name === name)?.sent ?? 2;
       const isOpen = warning.endedWallMs === null;
-      if (sent === 2 || (sent === 1 && isOpen && !isRefreshDue) || this.#signal.aborted) continue;
+      if (sent === 2 || this.#signal.aborted) continue;
+      const key = `${warning.offset} ${name}`;
+      const known = this.#missed.get(key) ?? { alerts: [], updates: 0 };
+      const { alerts, text, epoch, hasChanged } = this.#missedOutages(warning, known.alerts);
+      if (sent === 1 && isOpen && !isRefreshDue && !hasChanged) continue;
       if (sent === 0 && isTooShort(warning, clock.wallMs())) {
         if (!isOpen) await propose({ kind: 'warning.sent', v: 1, offset: warning.offset, name, sent: 2 });
         continue;
       }
       const number = isOpen ? 1 : sent + 1;
-      const result = await receiver.send(this.#notificationOf(warning, name, number, config), this.#signal);
+      const updates = known.updates + Number(sent === 1 && hasChanged);
+      const shown = { ...warning, output: `${text}${warning.output}` };
+      const notification = this.#notificationOf(shown, name, number === 2, config, { epoch, updates });
+      const result = await receiver.send(notification, this.#signal);
+      if (result.kind === 'delivered' && hasChanged) this.#missed.set(key, { alerts, updates });
       if (result.kind === 'retry') {
         pauseMs = retryPauseMs(result);
         // After a failure, stop sending to this receiver until the retry. The exception is a mail that was
@@ -102,15 +123,37 @@ export class WarningSender {
     await sleep(clock, pauseMs, this.#signal);
   }
 
-  /** Builds the notification for a warning. `number` is 1 for the warning itself and 2 for its end. */
+  /**
+   * Compares the outages that have reached nobody with the `known` ones. Only `delivery` warnings have any.
+   */
+  #missedOutages({ kind, subject, endedWallMs }: ServerWarning, known: readonly Alert[]) {
+    if (kind !== 'delivery' || endedWallMs !== null)
+      return { alerts: [], text: '', epoch: 0, hasChanged: false };
+    const state = this.#leader.state();
+    const broken = openWarnings(state).flatMap((each) => (each.kind === 'delivery' ? each.subject : []));
+    const open = alertsOfBroken(state, subject, broken);
+    const [knownOffsets, openOffsets] = [known, open.map(({ alert }) => alert)].map(
+      (all) => new Set(all.map(({ offset }) => offset)),
+    );
+    const alerts = open.flatMap(({ alert, hasReachedNobody }) => (hasReachedNobody ? alert : []));
+    const added = alerts.filter(({ offset }) => !knownOffsets!.has(offset));
+    const ended = known.filter(({ offset }) => !openOffsets!.has(offset));
+    const text = missedText(state.catalog, [...new Set([...added, ...alerts])], ended);
+    // A new leader counts the updates from 0 again. The offset of the newest outage keeps their keys
+    // different.
+    const epoch = [...alerts, ...ended].reduce((newest, { offset }) => Math.max(newest, offset), 0);
+    return { alerts, text, epoch, hasChanged: added.length + ended.length > 0 };
+  }
+
   #notificationOf(
     warning: ServerWarning,
     receiver: string,
-    number: number,
+    isEnd: boolean,
     config: NotifyConfig,
+    { epoch, updates }: Record<'epoch' | 'updates', number>,
   ): Notification {
     const { logId } = this.#leader.events;
-    const content = warningContent(this.#leader.state(), warning, number === 2, this.#leader.clock.wallMs());
+    const content = warningContent(this.#leader.state(), warning, isEnd, this.#leader.clock.wallMs());
     const alert = { ...content.alerts[0]!, labels: { datacenter: this.#leader.datacenter } };
     const queued = {
       ...content,
@@ -118,7 +161,8 @@ export class WarningSender {
       lane: '',
       receiver,
       incident: `${logId.slice(0, 8)}-${warning.offset}`,
-      number,
+      number: (isEnd ? 2 : 1) + updates,
+      epoch,
       alerts: [alert],
       createdWallMs: alert.resolvedWallMs ?? warning.sinceWallMs,
     };
@@ -126,7 +170,10 @@ export class WarningSender {
   }
 }
 
-/** Returns what a notification at `wallMs` (Unix milliseconds) says about the beginning or the end of a warning. */
+/**
+ * Returns what a notification at `wallMs` (Unix milliseconds) says about the beginning or the end of a
+ * warning.
+ */
 export function warningContent(
   state: Readonly<State>,
   warning: ServerWarning,

@@ -10,10 +10,10 @@ import type { Problem, ProblemNotifications } from '../../../proto/schema/rpc/pr
 import { durationText } from '../../../proto/text/duration.ts';
 import { isCausedBy } from '../../state/fsm/causes/held-back.ts';
 import type { State } from '../../state/fsm/state.ts';
-import { recordsOf } from '../../state/fsm/tables/notify.ts';
+import { eventLogReceiver } from '../notification.ts';
 import type { Now } from '../now.ts';
 import { never } from '../now.ts';
-import type { FailedNotification, QueuedNotification } from '../records/records.ts';
+import { undeliveredIn } from '../records/undelivered.ts';
 import { listedTitle } from '../word/node-facts.ts';
 import { hasFurtherFinding } from './alerts/warnings.ts';
 import { forecastOf, previewInput } from './preview.ts';
@@ -26,7 +26,6 @@ import { recordOf } from './reconcile/problem-record.ts';
 import { notifiedOf } from './reconcile/types.ts';
 import type { Recipient } from './routing/routing.ts';
 import { activeRecipient } from './routing/routing.ts';
-import { eventLogReceiver } from '../notification.ts';
 import { counts } from './subscribers/problem-events.ts';
 
 /**
@@ -42,15 +41,7 @@ export function* notificationsOf(
 ): Work<(problem: Problem) => ProblemNotifications> {
   const { incident, progress, flap } = notifiedOf(state.notify);
   const copies = [...progress.values()].flatMap(({ ended }) => ended ?? []);
-  const failed = recordsOf<FailedNotification>(state.notify, 'failed').map(({ notice }) => notice);
-  const undelivered = new Set(
-    [...recordsOf<QueuedNotification>(state.notify, 'notice'), ...failed]
-      .filter(({ kind }) => ['firing', 'flapping', 'outage', 'summary'].includes(kind))
-      .flatMap(({ receiver, incident, number, alerts }) => [
-        ...(number === 1 ? [`${receiver} ${incident}`] : []),
-        ...alerts.map(({ offset }) => `${receiver} ${offset}`),
-      ]),
-  );
+  const isUndelivered = undeliveredIn(state.notify);
   // The first pause comes after all records were read, so that no undelivered notification counts as
   // delivered.
   yield;
@@ -68,18 +59,14 @@ export function* notificationsOf(
   return (problem) => {
     const notified = new Set<string>();
     const waiting = new Set<string>();
-    for (const {
-      incident: { receiver, id },
-      told,
-    } of pass.alertsOf(problem)) {
+    for (const { incident, told } of pass.alertsOf(problem)) {
+      const { receiver } = incident;
       // A receiver that knows of a warning has not been told of an outage, or of a further finding.
       const isUntold =
         (told.severity === 'warning' && problem.severity === 'critical') ||
         hasFurtherFinding(progress.get(problem.id)?.warning, told);
       if (receiver === eventLogReceiver || isUntold) continue;
-      const isWaiting =
-        undelivered.has(`${receiver} ${id}`) || undelivered.has(`${receiver} ${told.alert.offset}`);
-      (isWaiting ? waiting : notified).add(receiver);
+      (isUndelivered(incident, told) ? waiting : notified).add(receiver);
     }
     const warning = problem.kind === 'server' ? state.serverWarnings.get(problem.offset) : undefined;
     for (const { name, sent } of warning?.receivers ?? []) (sent > 0 ? notified : waiting).add(name);

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import type { Notification } from '../../../../server/notify/notification.ts';
 import { forwarded } from '../../api/rpc/forwarded.ts';
 import { TestCluster, until } from '../../cluster.ts';
 import { startSystem } from '../../leader/self-monitoring/system.ts';
@@ -45,6 +46,38 @@ test("a customer's receiver is not told that another receiver is broken", async 
   );
   await cluster.settle(120_000);
   expect([...told]).toEqual(['ops']);
+});
+
+test('the other receivers hear of each outage that waits for a broken receiver, and of its end', async () => {
+  const cluster = new TestCluster('delivery');
+  const routes = [{ receiver: 'team' }, { receiver: 'ops', match: { node: 'router' } }];
+  const receivers = new TestReceivers({ receivers: [webhook('ops'), webhook('team')], routes });
+  const warnings: Notification[] = [];
+  receivers.answer = (notification) => {
+    if (notification.receiver === 'team') return { kind: 'retry', reason: 'HTTP 404' };
+    if (notification.alerts[0]?.check === '_server_delivery') warnings.push(notification);
+    return { kind: 'delivered', detail: '' };
+  };
+  cluster.notify = () => receivers;
+  const leader = await cluster.grow(1);
+  for (const [node, status] of [
+    ['wiki', 'critical'],
+    ['router', 'critical'],
+    ['blog', 'critical'],
+    ['wiki', 'passing'],
+  ] as const) {
+    await until(
+      cluster,
+      leader.rpc.call('catalog.write', { body: setCheck(node, status), idempotencyKey: null }),
+    );
+    await cluster.settle(100_000);
+  }
+  expect(warnings.map(({ text }) => text.match(/^(Waiting|No longer).*/gm))).toEqual([
+    ['Waiting: wiki: up is critical'],
+    ['Waiting: blog: up is critical', 'Waiting: wiki: up is critical'],
+    ['Waiting: blog: up is critical', 'No longer critical: wiki (up)'],
+  ]);
+  expect(new Set(warnings.map(({ key }) => key)).size).toBe(3);
 });
 
 test.each([
