@@ -23,6 +23,7 @@ import type { Receiver } from './notification.ts';
 import type { Now } from './now.ts';
 import { WrittenAlerts } from './records/written-alerts.ts';
 import { notificationOf } from './word/render.ts';
+import { summaryAt } from './word/summary.ts';
 
 export interface DispatcherPorts {
   readonly clock: Clock;
@@ -243,7 +244,7 @@ export class Dispatcher {
 
   async #send(decider: Decider, attempt: Attempt): Promise<void> {
     const { signal } = this.#stopped;
-    const notification = notificationOf(attempt.queued, this.#config, {
+    const notification = notificationOf(summaryAt(attempt.queued, this.#ports.clock.wallMs()), this.#config, {
       logId: this.#ports.events.logId,
       linkKey: this.#ports.state().linkKey,
       catalog: this.#ports.state().catalog,

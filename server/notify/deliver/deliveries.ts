@@ -17,9 +17,10 @@ import type {
   RecentNotification,
   RecordChanges,
 } from '../records/records.ts';
+import { summaryLane } from '../records/records.ts';
 import { summaryOf } from '../word/message-text.ts';
 import { summarize } from '../word/summary.ts';
-import { type Attempt, Outbox, summaryLane } from './outbox.ts';
+import { type Attempt, Outbox } from './outbox.ts';
 
 export interface DeliveriesOptions {
   readonly receivers: readonly ReceiverTraits[];
@@ -97,7 +98,7 @@ export class Deliveries {
    */
   combine(now: Now): void {
     for (const [receiver, outbox] of this.outboxes) {
-      const summary = summarize(outbox.takeBacklog());
+      const summary = summarize(outbox.takeBacklog(), outbox.isRateLimited);
       if (summary === null) continue;
       const incident = `${this.#options.logId.slice(0, 8)}-summary-${this.#sequence}`;
       const queued = {
@@ -106,7 +107,7 @@ export class Deliveries {
         incident,
         lane: summaryLane,
         number: 1,
-        createdWallMs: now.wallMs,
+        createdWallMs: earliest(summary.replaced, ({ createdWallMs }) => createdWallMs),
       };
       if (queued.total > 0) this.add(queued, now);
       outbox.drop(summary.replaced);

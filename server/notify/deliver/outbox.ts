@@ -13,7 +13,8 @@ import { Backoff } from '../../../proto/runtime/tasks/tasks.ts';
 import { hostOfAlert } from '../alert-list.ts';
 import type { DeliveryResult } from '../notification.ts';
 import type { QueuedNotification } from '../records/records.ts';
-import { combinedLane, isUrgent } from '../records/records.ts';
+import { combinedLane, isUrgent, summaryLane } from '../records/records.ts';
+import { followsSummary, outdatedIn } from '../word/summary.ts';
 import { LaneOrder } from './lane-order.ts';
 
 export interface Attempt {
@@ -65,8 +66,6 @@ const limitedBacklog = 10;
  */
 const partialAttemptsMax = 6;
 
-export const summaryLane = '(summary)';
-
 export type Outcome = 'delivered' | 'failed' | 'retry';
 
 export class Outbox {
@@ -83,6 +82,8 @@ export class Outbox {
    * combine into a summary.
    */
   #isCombined = true;
+  /** Whether a queued notification tells of a failure whose end is queued too; null if that is unknown. */
+  #isOutdated: boolean | null = false;
   /**
    * Why the receiver refuses all requests (a rate limit or wrong credentials), or null if it does not. A rate
    * limit is assumed to last until the queue is empty.
@@ -108,8 +109,8 @@ export class Outbox {
   #succeededClusterMs = Number.NEGATIVE_INFINITY;
 
   /**
-   * Queued notifications are combined into one summary once `backlog` of them are waiting. Pass Infinity to
-   * never combine them.
+   * Queued notifications are combined into one summary once `backlog` of them are waiting, or one is
+   * outdated. Pass Infinity to never combine them.
    */
   constructor(random: () => number, backlog: number) {
     this.#backlog = backlog;
@@ -124,6 +125,10 @@ export class Outbox {
   /** Why the last attempt failed; '' after a success. */
   get lastError(): string {
     return this.#lastError;
+  }
+
+  get isRateLimited(): boolean {
+    return this.#refusal === 'rateLimited';
   }
 
   get isUnreachable(): boolean {
@@ -141,10 +146,17 @@ export class Outbox {
 
   get #hasBacklog(): boolean {
     if (this.#isCombined || !Number.isFinite(this.#backlog)) return false;
-    return (
-      this.isWaiting(summaryLane) ||
-      this.#count >= (this.#refusal === 'rateLimited' ? limitedBacklog : this.#backlog)
-    );
+    if (this.isWaiting(summaryLane) || this.#count >= (this.isRateLimited ? limitedBacklog : this.#backlog))
+      return true;
+    this.#isOutdated ??= outdatedIn(this.#inOrder()).size > 0;
+    return this.#isOutdated;
+  }
+
+  #inOrder(): QueuedNotification[] {
+    return [...this.#lanes.values()]
+      .flat()
+      .map(({ queued }) => queued)
+      .sort((a, b) => a.sequence - b.sequence);
   }
 
   /**
@@ -163,10 +175,7 @@ export class Outbox {
   takeBacklog(): QueuedNotification[] {
     if (!this.#hasBacklog || this.#sending > 0) return [];
     this.#isCombined = true;
-    return [...this.#lanes.values()]
-      .flat()
-      .map(({ queued }) => queued)
-      .sort((a, b) => a.sequence - b.sequence);
+    return this.#inOrder();
   }
 
   /**
@@ -209,6 +218,7 @@ export class Outbox {
     const owner = isShared ? `lane ${queued.lane}` : host;
     this.#order.set(lane, owner, this.#order.isUrgent(lane) || (!isRefresh && isUrgent(queued)));
     this.#isCombined = false;
+    this.#isOutdated = null;
     this.#count += 1;
   }
 
@@ -224,7 +234,8 @@ export class Outbox {
     const isReady = ([first]: Waiting[]) =>
       !first!.isSending &&
       nowClusterMs >= first!.notBeforeClusterMs &&
-      first!.queued.sequence <= savedSequence;
+      first!.queued.sequence <= savedSequence &&
+      !this.#followsSummary(first!);
     while (this.#sending < max) {
       const first = this.#order.next(isReady)?.[0];
       if (first === undefined) break;
@@ -268,9 +279,14 @@ export class Outbox {
     if (this.#pausedUntilClusterMs > nowClusterMs) return this.#pausedUntilClusterMs;
     let due = Number.POSITIVE_INFINITY;
     for (const [first] of this.#lanes.values()) {
-      if (first !== undefined && !first.isSending) due = Math.min(due, first.notBeforeClusterMs);
+      if (first !== undefined && !first.isSending && !this.#followsSummary(first))
+        due = Math.min(due, first.notBeforeClusterMs);
     }
     return due;
+  }
+
+  #followsSummary({ queued }: Waiting): boolean {
+    return queued.lane !== summaryLane && followsSummary(queued, this.#lanes.get(summaryLane)?.[0]?.queued);
   }
 
   get #pausedUntilClusterMs(): number {
@@ -321,6 +337,7 @@ export class Outbox {
   #remove(lane: Waiting[], name: string): void {
     lane.shift();
     this.#count -= 1;
+    this.#isOutdated = null;
     if (this.#count === 0) this.#refusal = null;
     if (lane.length === 0) {
       this.#lanes.delete(name);

@@ -62,6 +62,7 @@ export type NewNotification = Omit<QueuedNotification, 'sequence'>;
 
 /** The lane of the incidents that combine the problems of a mass failure. */
 export const combinedLane = '*';
+export const summaryLane = '(summary)';
 
 /** Whether the notification reports a new critical problem. */
 export function isUrgent({ kind, severity }: QueuedNotification): boolean {

@@ -52,6 +52,7 @@ const commonShare = 0.8;
 const clustersMax = 3;
 const nameLengthMax = 100;
 const notesMax = 3;
+export const affectsPrefix = 'Affects: ';
 
 /** Returns the lines that describe the cause of the problems; [] if nothing is known about the cause. */
 export function causeLines({ failures, meta }: Causes): string[] {
@@ -85,6 +86,21 @@ function explainingParents(
   return explained.size >= commonShare * nodeCount ? shared.map(([parent]) => parent) : [];
 }
 
+/**
+ * Says that these problems had ended before the receiver heard of them. It has their length even while the
+ * servers' clock is in doubt, because a difference of two times does not depend on that clock.
+ */
+export function overText(problems: readonly Problem[]): string {
+  const lastedMs = Math.max(
+    ...problems.map(({ sinceWallMs, ended, healthyMs = 0 }) => ended!.atWallMs - sinceWallMs - healthyMs),
+  );
+  const length =
+    lastedMs < 1_000
+      ? ''
+      : `, and lasted ${problems.length > 1 ? 'up to' : 'about'} ${durationText(lastedMs)}`;
+  return `This was over before it could be notified${length}`;
+}
+
 /** Says who has released one of these problems, which explains why a receiver hears of it again. */
 export function releaseLines({ acknowledgements }: Readonly<State>, problems: readonly Problem[]): string[] {
   const names = problems.flatMap(({ key, severityOffset }) => {
@@ -113,12 +129,12 @@ export function heldBackLines(catalog: Catalog, subjects: readonly ProblemSubjec
     return part === '' ? owner : `${part} on ${owner}`;
   });
   const shown = [...new Set(names)].sort().map((name) => withoutMiddle(name, nameLengthMax));
-  return shown.length === 0 ? [] : [`Affects: ${joinNames(shown)}`];
+  return shown.length === 0 ? [] : [`${affectsPrefix}${joinNames(shown)}`];
 }
 
 /**
- * Says that failed hosts are Kubernetes nodes. The check reports their workloads minutes after the hosts, so the
- * first message usually cannot name them.
+ * Says that failed hosts are Kubernetes nodes. The check reports their workloads minutes after the hosts, so
+ * the first message usually cannot name them.
  */
 export function kubernetesLines(
   state: Readonly<State>,

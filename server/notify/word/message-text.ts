@@ -145,7 +145,7 @@ function nounOf(alert: Alert): string {
   return isAboutNode(alert) ? 'nodes' : 'services';
 }
 
-function hasEnded({ resolvedWallMs }: Alert): boolean {
+export function hasEnded({ resolvedWallMs }: Alert): boolean {
   return resolvedWallMs !== null;
 }
 

@@ -2,12 +2,22 @@
  * Combines a backlog of notifications into one summary, for receivers that people read (chat, mail, ntfy).
  */
 
+import { durationText } from '../../../proto/text/duration.ts';
 import { dataSize } from '../../state/catalog/data-size.ts';
 import { inFairOrder } from '../../state/fsm/fair-order.ts';
-import { alertBytesMax, hostOfAlert, orderedAlerts, sharedLabels, shortOutput } from '../alert-list.ts';
+import {
+  alertBytesMax,
+  hostOfAlert,
+  namedAlertsMax,
+  orderedAlerts,
+  sharedLabels,
+  shortOutput,
+} from '../alert-list.ts';
 import type { Alert } from '../notification.ts';
 import type { QueuedNotification } from '../records/records.ts';
 import { isUrgent } from '../records/records.ts';
+import { affectsPrefix } from './context-text.ts';
+import { downMsOf, hasEnded, isAboutNode } from './message-text.ts';
 
 /**
  * When queued notifications are combined into a summary, up to this many of the newest notifications about
@@ -19,6 +29,8 @@ const urgentMax = 5;
  * undelivered summary may be merged into a later one, which needs the alerts to avoid counting a check twice.
  */
 const savedAlertsMax = 1_000;
+/** A receiver that works has got even a burst of notifications within this time. */
+const lateMsMin = 10_000;
 
 export interface Summary {
   readonly replaced: readonly QueuedNotification[];
@@ -26,39 +38,32 @@ export interface Summary {
    * The summary's content, with the latest state of each node and check. Nodes and checks that still fail are
    * listed first, followed by those that were critical and have recovered.
    */
-  readonly content: Pick<QueuedNotification, 'kind' | 'severity' | 'alerts' | 'total'>;
+  readonly content: Pick<QueuedNotification, 'kind' | 'severity' | 'alerts' | 'total' | 'context'>;
 }
 
 /**
  * Builds a summary of the queued notifications in `waiting`, which must be sorted by sequence number. Returns
  * null if there is nothing to combine.
  */
-export function summarize(waiting: readonly QueuedNotification[]): Summary | null {
+export function summarize(waiting: readonly QueuedNotification[], isRateLimited: boolean): Summary | null {
   const newest = new Map(waiting.map((queued) => [queued.lane, queued]));
-  const urgent = waiting.filter((queued) => isUrgent(queued) && newest.get(queued.lane) === queued);
+  const outdatedOnes = outdatedIn(waiting);
+  const urgent = waiting.filter(
+    (queued) => isUrgent(queued) && newest.get(queued.lane) === queued && !outdatedOnes.has(queued),
+  );
   const kept = inFairOrder(urgent.reverse(), ({ alerts }) =>
     [...new Set(alerts.map(hostOfAlert))].join(),
   ).slice(0, urgentMax);
   const replaced = waiting.filter((queued) => !kept.includes(queued));
-  const states = new Map<string, Alert>();
-  const critical = new Set<string>();
-  let unlisted = 0;
-  for (const queued of replaced) {
-    if (newest.get(queued.lane) === queued) unlisted += queued.total - queued.alerts.length;
-    for (const alert of queued.alerts) {
-      states.set(keyOf(alert), {
-        ...alert,
-        output: shortOutput(alert.output, 'combined'),
-        labels: sharedLabels(alert.labels),
-      });
-      if (queued.severity === 'critical' && queued.kind !== 'summary') critical.add(keyOf(alert));
-    }
-  }
-  // Remove from the summary the checks whose newest critical notification (in `kept`) is sent individually.
-  // The summary arrives after that notification, so it would otherwise leave the reader with an outdated
-  // state of the check.
-  const outdated = kept.flatMap(({ alerts }) => alerts).filter((alert) => states.delete(keyOf(alert)));
-  if (replaced.length < 2 && outdated.length === 0) return null;
+  const { states, critical } = latestStates(replaced);
+  const last = replaced.filter((queued) => newest.get(queued.lane) === queued);
+  const unlisted = last.reduce((sum, { total, alerts }) => sum + total - alerts.length, 0);
+  // A notification in `kept` has the newest state of its checks. Only their earlier failures stay in the
+  // summary, which must then be sent first. Under a rate limit, that would delay the more urgent message.
+  const superseded = kept
+    .flatMap(({ alerts }) => alerts.map(keyOf))
+    .filter((key) => (isRateLimited || states.get(key)?.resolvedWallMs === null) && states.delete(key));
+  if (replaced.length < 2 && superseded.length === 0) return null;
   const rankOf = (alert: Alert) => {
     if (alert.resolvedWallMs === null) return alert.status === 'warning' ? 1 : 0;
     return critical.has(keyOf(alert)) ? 2 : 3;
@@ -72,7 +77,97 @@ export function summarize(waiting: readonly QueuedNotification[]): Summary | nul
       return bytes <= alertBytesMax;
     });
   const severity = (['critical', 'warning'] as const)[Math.min(...alerts.map(rankOf))] ?? 'info';
-  return { replaced, content: { kind: 'summary', severity, alerts, total: states.size + unlisted } };
+  // A team that is told of a root only because of its own website must still read that website's name.
+  const affected = replaced.flatMap(({ context = '' }) =>
+    context.split('\n').filter((line) => line.startsWith(affectsPrefix)),
+  );
+  const context = [...new Set(affected)].slice(0, namedAlertsMax).join('\n');
+  return {
+    replaced,
+    content: {
+      kind: 'summary',
+      severity,
+      alerts,
+      total: states.size + unlisted,
+      ...(context && { context }),
+    },
+  };
+}
+
+/** Returns the latest state of each node and check, and the keys of those that were critical. */
+function latestStates(waiting: readonly QueuedNotification[]) {
+  const states = new Map<string, Alert>();
+  const ends = new Map<string, Alert>();
+  const critical = new Set<string>();
+  const resolved = new Set(waiting.flatMap(({ kind, incident }) => (kind === 'resolved' ? incident : [])));
+  // An earlier summary is older than the notifications that it has left in the queue.
+  const isSummary = ({ kind }: QueuedNotification) => Number(kind === 'summary');
+  for (const queued of waiting.toSorted((a, b) => isSummary(b) - isSummary(a))) {
+    // The end of a very large incident may not list the alerts that its start has listed.
+    if (isUrgent(queued) && queued.total > queued.alerts.length && resolved.has(queued.incident)) continue;
+    for (let alert of queued.alerts) {
+      const key = keyOf(alert);
+      const known = states.get(key);
+      if (hasEnded(alert)) {
+        alert = withEarlierFailure(
+          known?.resolvedWallMs === null ? withCause(alert, known) : alert,
+          ends.get(key),
+        );
+        ends.set(key, alert);
+      }
+      states.set(key, {
+        ...alert,
+        output: shortOutput(alert.output, 'combined'),
+        labels: sharedLabels(alert.labels),
+      });
+      if (queued.severity === 'critical' && queued.kind !== 'summary') critical.add(key);
+    }
+  }
+  return { states, critical };
+}
+
+/** Returns those of the queued notifications that tell of a failure whose end is queued behind them. */
+export function outdatedIn(waiting: readonly QueuedNotification[]): Set<QueuedNotification> {
+  const endsWallMs = new Map<string, number>();
+  const isOver = (alert: Alert) =>
+    !hasEnded(alert) && alert.sinceWallMs < (endsWallMs.get(keyOf(alert)) ?? 0);
+  const outdated = new Set<QueuedNotification>();
+  for (const queued of waiting.toReversed()) {
+    if ([...queued.alerts, ...(queued.open?.alerts ?? [])].some(isOver)) outdated.add(queued);
+    for (const alert of queued.alerts) {
+      // A critical failure also ends with a warning.
+      const endWallMs = alert.resolvedWallMs ?? (alert.criticalMs === undefined ? 0 : queued.createdWallMs);
+      endsWallMs.set(keyOf(alert), Math.max(endWallMs, endsWallMs.get(keyOf(alert)) ?? 0));
+    }
+  }
+  return outdated;
+}
+
+/** Whether a notification must wait for the summary, which tells of an earlier failure of the same check. */
+export function followsSummary(queued: QueuedNotification, summary: QueuedNotification | undefined): boolean {
+  if (summary === undefined) return false;
+  const keys = new Set(queued.alerts.map(keyOf));
+  return summary.alerts.some((alert) => keys.has(keyOf(alert)));
+}
+
+/** Gives the end of a failure the output of its start, for a reader who has not seen that start. */
+export function withCause(end: Alert, start: Alert): Alert {
+  return start.output === '' || isAboutNode(end) ? end : { ...end, output: `Before: ${start.output}` };
+}
+
+/** Joins two failures of one check: 10 minutes and, an hour later, 1 minute count as 11 minutes. */
+function withEarlierFailure(alert: Alert, earlier: Alert | undefined): Alert {
+  if (earlier === undefined || earlier.resolvedWallMs! > alert.sinceWallMs) return alert;
+  const healthyMs = alert.resolvedWallMs! - earlier.sinceWallMs - downMsOf(earlier, 0) - downMsOf(alert, 0);
+  return { ...alert, sinceWallMs: earlier.sinceWallMs, healthyMs };
+}
+
+/** Returns a summary as it is sent at `wallMs` (Unix milliseconds). If it is late, it says by how much. */
+export function summaryAt(summary: QueuedNotification, wallMs: number): QueuedNotification {
+  const lateMs = wallMs - summary.createdWallMs;
+  if (summary.kind !== 'summary' || lateMs < lateMsMin) return summary;
+  const late = `This message is late, because rollcall could not reach ${summary.receiver} for about ${durationText(lateMs)}`;
+  return { ...summary, context: `${late}\n${summary.context ?? ''}`.trim(), createdWallMs: wallMs };
 }
 
 function keyOf({ node, service, check }: Alert): string {

@@ -74,8 +74,11 @@ export class NotificationsChecker {
       this.#combinesReturns &&
       notification.alerts.every(({ status }) => status === 'alive') &&
       notification.text.includes('back before that could be notified');
+    // So can, for people, any failure that was over by then.
+    const wasOver =
+      kind === 'resolved' && notification.text.includes('This was over before it could be notified');
     this.#check(
-      last !== undefined || isAboutReturns || ['firing', 'outage', 'flapping'].includes(kind),
+      last !== undefined || isAboutReturns || wasOver || ['firing', 'outage', 'flapping'].includes(kind),
       () => `${where()} without its start`,
     );
     this.#incidents.set(name, notification);

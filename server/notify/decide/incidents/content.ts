@@ -14,6 +14,7 @@ import {
   heldBackLines,
   kubernetesLines,
   noteLines,
+  overText,
   problemLines,
   releaseLines,
 } from '../../word/context-text.ts';
@@ -30,7 +31,13 @@ import { activeRecipient, recipientsOf } from '../routing/routing.ts';
 type Content = Pick<
   QueuedNotification,
   'kind' | 'severity' | 'alerts' | 'total' | 'note' | 'context' | 'open' | 'hasNoAckLink'
->;
+> & {
+  /** The alerts that `alerts` leaves out. */
+  readonly unlisted?: readonly Alert[];
+};
+
+/** How many alerts a notification stores that may become a part of a summary. */
+const storedAlertsMax = 200;
 
 /**
  * Chooses the alerts that a notification lists. The title is built from these alerts only, and must also be
@@ -65,7 +72,16 @@ export function contentOf(kind: NotificationKind, alerts: readonly ToldAlert[]):
   // Use the severity that the receiver was told about rather than the current one, so that the notification
   // about the end of a problem has the same severity as the one about its start.
   const isCritical = alerts.some(({ severity }) => severity === 'critical');
-  return { kind, severity: isCritical ? 'critical' : 'warning', alerts: listed, total: alerts.length };
+  const unlisted = alerts
+    .slice(0, storedAlertsMax)
+    .flatMap(({ alert }) => (listed.includes(alert) ? [] : alert));
+  return {
+    kind,
+    severity: isCritical ? 'critical' : 'warning',
+    alerts: listed,
+    unlisted,
+    total: alerts.length,
+  };
 }
 
 /** Returns the kind of the notification that tells of the end of these alerts. */
@@ -174,6 +190,7 @@ export function contentWithCauses(
   const by = only && alerts[0]!.isAcknowledged ? pass.acknowledgedBy(only) : null;
   const context = [
     ...(by === null ? [] : [by === '' ? 'Acknowledged' : `Acknowledged by ${by}`]),
+    ...(only?.ended ? [overText([only])] : []),
     ...heldBackLines(state.catalog, held),
     ...releaseLines(state, unacknowledged),
     ...(isOutdated
@@ -206,9 +223,14 @@ export function contentWithCauses(
 export function newNotificationOf(
   { now, input }: Pass,
   { id, receiver, lane, number }: Incident,
-  content: Content,
+  { unlisted = [], ...content }: Content,
 ): NewNotification {
-  const queued = { ...content, receiver, lane, number, incident: id, createdWallMs: now.wallMs };
+  // A summary must know of each alert whether it has ended.
+  const mayBeSummarized =
+    unlisted.length > 0 &&
+    input.receivers.some((each) => each.name === receiver && each.isForPeople && each.outbox.count > 0);
+  const alerts = mayBeSummarized ? [...content.alerts, ...unlisted] : content.alerts;
+  const queued = { ...content, alerts, receiver, lane, number, incident: id, createdWallMs: now.wallMs };
   if (
     mayStateDurations(input.state, now.wallMs) &&
     ![...content.alerts, ...(content.open?.alerts ?? [])].some((alert) => spansLoss(input.state, alert))

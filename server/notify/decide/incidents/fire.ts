@@ -4,14 +4,17 @@ import { hash } from 'node:crypto';
 import { groupBy } from '../../../../proto/runtime/group-by.ts';
 import type { Incident, ToldAlert } from '../../../state/fsm/tables/notify.ts';
 import { alertBytes, alertBytesMax } from '../../alert-list.ts';
+import { eventLogReceiver } from '../../notification.ts';
+import { overText } from '../../word/context-text.ts';
+import { isAboutNode } from '../../word/message-text.ts';
+import { withCause } from '../../word/summary.ts';
 import { newAlert } from '../alerts/new-alert.ts';
 import { isNew, type PendingAlert } from '../alerts/pending.ts';
-import { isOpen, nextAlert } from '../alerts/states.ts';
+import { isOpen, nextAlert, problemOf } from '../alerts/states.ts';
 import { updatedAlert } from '../alerts/update.ts';
 import type { Pass } from '../reconcile/pass.ts';
 import type { AlertGroup } from '../reconcile/pending-queue.ts';
 import type { ReceiverInput } from '../reconcile/types.ts';
-import { eventLogReceiver } from '../../notification.ts';
 import { contentOf, failingContent, notify } from './content.ts';
 import { incidentAlertsMax } from './grouping.ts';
 import { outageOf } from './outage-guard.ts';
@@ -47,20 +50,14 @@ export function fire(pass: Pass, receiver: ReceiverInput, group: AlertGroup): In
     scope: group.scope,
     members: alerts,
   };
-  // Nodes that are back already need no notification that they are down. The one about their recovery says it
-  // all.
-  if (group.lane === returnedLane && !receiver.needsStart && alerts.every(({ notifiesEnd }) => notifiesEnd)) {
-    const ended = {
-      ...incident,
-      members: alerts.map((each) => updatedAlert(pass, receiver, incident, each)),
-    };
-    const context =
-      alerts.length === 1
-        ? 'This node was down, and was back before that could be notified'
-        : 'These nodes were down, and were back before that could be notified';
-    notify(pass, ended, { ...contentOf('resolved', ended.members), context });
-    return [];
-  }
+  const isToldAsOver =
+    group.lane === returnedLane ||
+    (receiver.isForPeople &&
+      isOverAlready(pass, group) &&
+      alerts.length === pending.length &&
+      alerts.every(({ flapping }) => flapping === 'no'));
+  if (isToldAsOver && !receiver.needsStart && alerts.every(({ notifiesEnd }) => notifiesEnd))
+    return tellAsOver(pass, receiver, incident);
   // An event has no text about the causes, which takes time to build.
   const content =
     receiver.name === eventLogReceiver
@@ -69,6 +66,29 @@ export function fire(pass: Pass, receiver: ReceiverInput, group: AlertGroup): In
   const isFlapping = content.kind === 'firing' && failing.every(({ flapping }) => flapping === 'yes');
   const kind = isFlapping && pending.every(isNew) ? 'flapping' : content.kind;
   return [notify(pass, incident, { ...content, kind })];
+}
+
+/**
+ * Whether the group would open an incident only about critical failures that have ended, as during a reboot.
+ */
+function isOverAlready(pass: Pass, { incident, pending }: AlertGroup): boolean {
+  const isOver = ({ problem, severity }: PendingAlert) =>
+    severity === 'critical' && pass.newest(problem.key)?.ended !== null;
+  return incident === undefined && pending.length > 0 && pending.every(isOver);
+}
+
+/** Sends only the end of a new incident. A message that says "is down" would be untrue. */
+function tellAsOver(pass: Pass, receiver: ReceiverInput, incident: Incident): Incident[] {
+  const members = incident.members.map((told) => {
+    const next = updatedAlert(pass, receiver, incident, told);
+    return { ...next, alert: withCause(next.alert, told.alert) };
+  });
+  const nodes = members.length === 1 ? 'This node was down, and was' : 'These nodes were down, and were';
+  const context = members.every(({ alert }) => isAboutNode(alert))
+    ? `${nodes} back before that could be notified`
+    : overText(members.map((told) => problemOf(pass, told)));
+  notify(pass, { ...incident, members }, { ...contentOf('resolved', members), context });
+  return [];
 }
 
 /**

@@ -4,7 +4,7 @@ import type { Incident, IncidentHead, ToldAlert } from '../../../state/fsm/table
 import { shortOutput } from '../../alert-list.ts';
 import { alertsMax } from '../../notification.ts';
 import { earliest } from '../../now.ts';
-import { combinedLane, } from '../../records/records.ts';
+import { combinedLane, summaryLane } from '../../records/records.ts';
 import { stillFailingText } from '../../word/context-text.ts';
 import { downMsOf } from '../../word/message-text.ts';
 import { changedWallMsOf } from '../alerts/details.ts';
@@ -55,14 +55,22 @@ export function followUp(pass: Pass, receiver: ReceiverInput, indexed: IndexedIn
     return pass.hasReached(incident.notifiedClusterMs + receiver.refreshResolvedMs) ? null : incident;
   }
   // Create no further notification for an incident that combines many problems while its previous
-  // notification is still queued. This keeps the queue short when the receiver is down.
-  if (isWaiting && incident.kind === 'combined') return incident;
+  // notification is still queued. This keeps the queue of a program short while that is down. The queue for
+  // people becomes a summary, which must know of recoveries.
+  if (isWaiting && incident.kind === 'combined' && !receiver.isForPeople) return incident;
   if (summary.recovered === incident.members.length) return resolve(pass, receiver, incident);
   // The end of a critical problem is told at once, whether the check is passing or a warning afterwards.
   if (incident.kind === 'single' && stateOf(incident.members[0]!) === 'improved')
     return correct(pass, indexed);
   const next = acknowledge(pass, indexed);
-  if (next !== null || isWaiting) return next ?? incident;
+  if (next !== null) return next;
+  // A late message to people must not call down what has recovered, so the queue learns of each recovery at
+  // once.
+  const { outbox } = receiver;
+  const isLate =
+    receiver.isForPeople && (outbox.isWaiting(summaryLane) || (isWaiting && outbox.isUnreachable));
+  const recovery = isLate ? resolvePartly(pass, indexed, 0) : null;
+  if (recovery !== null || isWaiting) return recovery ?? incident;
   const correctsClusterMs = Math.max(summary.outdatedClusterMs, incident.notifiedClusterMs + correctionMs);
   const changed =
     resolvePartly(pass, indexed) ??
@@ -96,10 +104,13 @@ function resolve(pass: Pass, receiver: ReceiverInput, incident: Incident): Incid
  * Sends `partly_resolved` when some nodes or checks of an incident have recovered while others still fail.
  * Without this notification, one host that stays down would hide the recovery of all other hosts.
  */
-function resolvePartly(pass: Pass, indexed: IndexedIncident): Incident | null {
+function resolvePartly(
+  pass: Pass,
+  indexed: IndexedIncident,
+  intervalMs = indexed.summary.recoveryIntervalMs,
+): Incident | null {
   const { incident, summary } = indexed;
-  const intervalMs = summary.recoveryIntervalMs;
-  if (intervalMs === null || summary.recovered === 0) return null;
+  if (summary.recoveryIntervalMs === null || intervalMs === null || summary.recovered === 0) return null;
   const dueClusterMs = Math.min(
     summary.lastRecoveryClusterMs + intervalMs,
     summary.firstRecoveryClusterMs + recoveryIntervalsMax * intervalMs,

@@ -13,7 +13,11 @@ import type { IndexedIncident } from './incident-index.ts';
 
 export interface ReceiverInput extends ReceiverTraits {
   /** The receiver's queue of undelivered notifications. */
-  readonly outbox: { readonly count: number; isWaiting(lane: string): boolean };
+  readonly outbox: {
+    readonly count: number;
+    readonly isUnreachable?: boolean;
+    isWaiting(lane: string): boolean;
+  };
 }
 
 export interface ReconcileInput {

@@ -14,6 +14,7 @@ import type { DeliveryResult, Notification, ReceiverTraits } from '../../../../s
 import type { QueuedNotification } from '../../../../server/notify/records/records.ts';
 import { destinationOf } from '../../../../server/notify/records/renamed-receivers.ts';
 import { notificationOf } from '../../../../server/notify/word/render.ts';
+import { summaryAt } from '../../../../server/notify/word/summary.ts';
 import { commandBytesMax } from '../../../../server/raft/consensus/proposal-queue.ts';
 import type { CommandBody } from '../../../../server/state/fsm/command.ts';
 import { dueCommand } from '../../../../server/state/fsm/problems/deadlines.ts';
@@ -73,7 +74,7 @@ export class CoreHarness {
 
   /** With title and text. */
   render(queued: QueuedNotification): Notification {
-    return notificationOf(queued, notifyConfigOf(this.#settings), {
+    return notificationOf(summaryAt(queued, this.fsm.wallMs), notifyConfigOf(this.#settings), {
       logId: 'log-1234',
       linkKey: 'key',
       catalog: this.fsm.fsm.state.catalog,

@@ -42,3 +42,13 @@ test.each([
   const withLink = run.messages().filter((message) => message.endsWith('[acknowledge]'));
   expect(withLink.map((message) => message.split(':')[0])).toEqual(expected);
 });
+
+test('a late message about the root still names the website of the other team', () => {
+  const run = new Teams([target('router'), webshop]);
+  run.unreachable.add('shop');
+  run.turn(['router', 'webshop'], 'critical', 60);
+  run.turn(['webshop', 'router'], 'passing', 10);
+  run.unreachable.clear();
+  run.seconds(90);
+  expect(run.messages().at(-1)).toMatch(/^shop: router has recovered.*Affects: webshop/s);
+});
