@@ -25,13 +25,13 @@ test.each(['stop', 'mixed', 'one by one'])('a shop that opens late is one incide
   expect(observer.told()).toEqual(['firing lisbon', 'resolved lisbon']);
 });
 
-test('a site whose hosts are shut down is not healthy and is one message, although a laptop runs', async () => {
+test('a site whose hosts are shut down is not healthy and is one message after that of its service, although a laptop runs', async () => {
   const laptop = { site: 'lisbon', file: { remote: { sleeps: true } } };
   const { cluster, system, observer, run, switchOff, switchOn } = await startedShop({}, { laptop });
   await switchOff('stop');
   await run(100_000);
   expect(await cluster.catalog()).toMatchObject({ 'lisbon/serfHealth': 'warning' });
-  expect(observer.told()).toEqual([]);
+  expect(observer.told()).toEqual(['firing pos']);
   await run(minuteMs);
   expect(observer.message('firing lisbon').text).toContain(
     'All 2 hosts of site lisbon were shut down and have not returned: till-1, till-2.',
@@ -40,7 +40,7 @@ test('a site whose hosts are shut down is not healthy and is one message, althou
   expect(problems.filter(({ causes }) => causes.length === 0).map(({ node }) => node)).toEqual(['lisbon']);
   switchOn();
   await run(90_000);
-  expect(observer.told()).toEqual(['firing lisbon', 'resolved lisbon']);
+  expect(observer.told()).toEqual(['firing pos', 'firing lisbon', 'resolved pos', 'resolved lisbon']);
 });
 
 test.each([{ node: 'lisbon' }, { labels: { site: 'lis*' } }])(

@@ -20,7 +20,7 @@ import { combinedLane } from '../../records/records.ts';
 import type { PendingAlert } from '../alerts/pending.ts';
 import type { IndexedIncident } from '../reconcile/incident-index.ts';
 import type { Pass } from '../reconcile/pass.ts';
-import { type AlertGroup, kindOf, type PendingQueue } from '../reconcile/pending-queue.ts';
+import { type AlertGroup, countedHostOf, kindOf, type PendingQueue } from '../reconcile/pending-queue.ts';
 import { defaultDelayMs } from '../routing/routing.ts';
 import { outageOf } from './outage-guard.ts';
 
@@ -119,7 +119,7 @@ function byKind(
   const hostsByKind = new Map(
     [...groupBy(times, kindOf)].map(([kind, alike]) => [
       kind,
-      Math.min(min, new Set(alike.map(({ problem }) => problem.node)).size),
+      Math.min(min, new Set(alike.map(countedHostOf)).size),
     ]),
   );
   const countedAs = (failure: Pick<PendingAlert, 'problem' | 'severity'>) => {

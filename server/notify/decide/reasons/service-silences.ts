@@ -2,11 +2,12 @@
 
 import type { Problem } from '../../../../proto/schema/rpc/problems.ts';
 import type { Inputs } from '../../../state/fsm/problems/change-feed.ts';
+import { isOftenOff } from '../../../state/fsm/problems/missing-instances.ts';
 import { runningPlan } from '../../../state/fsm/silences/maintenance.ts';
 import { isSilencedByHost, namedOf, plannedOf } from '../../../state/fsm/silences/planned-suppression.ts';
 import { siteOf } from '../../../state/fsm/site-members.ts';
 import type { State } from '../../../state/fsm/state.ts';
-import { instanceSubjects } from '../routing/instance-subjects.ts';
+import { instanceSubjects, registeredSubjects } from '../routing/instance-subjects.ts';
 import type { Suppression } from './reason.ts';
 
 /**
@@ -35,7 +36,8 @@ export function silenceOfService(
 
 /**
  * A service has no causes while its instances are shut down or wait for their first results, as when a shop
- * closes or opens. It is then silenced if the sites of all these instances are.
+ * closes or opens. It is then silenced if the sites of all these instances are, or the hosts that were shut
+ * down.
  */
 function silenceOfSites(
   state: Readonly<State>,
@@ -43,24 +45,43 @@ function silenceOfSites(
   nowWallMs: number,
   inputs?: Inputs,
 ): Suppression | null {
-  if (state.catalog.lookups.nodeSite.counts().length === 0) return null;
+  if (state.catalog.lookups.nodeSite.counts().length + state.absentNodes.size === 0) return null;
   inputs?.services.add(problem.serviceName);
   let found: Suppression | null = null;
-  const stopped = [...state.absentNodes].flatMap(([node, { instances }]) =>
+  const { serviceName } = problem;
+  const stopped = stoppedHosts(state, serviceName).flatMap(([node, { instances }]) =>
     instances
-      .filter(({ subject }) => subject.serviceName === problem.serviceName)
-      .map(({ subject }) => ({ ...subject, site: siteOf(state, node) })),
+      .filter(({ subject }) => subject.serviceName === serviceName)
+      .map(({ id, subject }) => ({ ...subject, node, service: id })),
   );
-  for (const instance of [...instanceSubjects(state, problem, ['down']), ...stopped]) {
-    found = instance.site ? plannedOf(state, namedOf(instance), nowWallMs) : null;
+  const removed = state.removedInstances.get(serviceName)?.hosts ?? [];
+  const lacking = [
+    ...registeredSubjects(state, problem, ['down']),
+    ...removed.map(({ subject, node }) => ({ ...subject, nodes: problem.nodes, site: siteOf(state, node) })),
+    ...stopped.map((each) => ({ ...each, site: siteOf(state, each.node) })),
+  ];
+  for (const instance of lacking) {
+    found = instance.site || instance.node ? plannedOf(state, namedOf(instance), nowWallMs) : null;
     if (found === null) break;
   }
   return found;
 }
 
+/**
+ * Returns the stopped hosts whose instances the service lacks. A laptop that is off has not caused a total
+ * outage, so it need not be in maintenance too.
+ */
+function stoppedHosts(state: Readonly<State>, name: string) {
+  const hasNone = !state.catalog.discovery.of(name)?.up.size;
+  return [...state.absentNodes].filter(
+    ([node, { services, missingClusterMs }]) =>
+      services.includes(name) && !(hasNone && missingClusterMs !== null && isOftenOff(state, node)),
+  );
+}
+
 /** Like `silenceOfSites`, if the hosts of all lacking instances are in planned maintenance. */
 function planOfHosts(state: Readonly<State>, problem: Problem, inputs?: Inputs): Suppression | null {
-  const { catalog, absentNodes, removedInstances, maintenanceLimits } = state;
+  const { catalog, removedInstances, maintenanceLimits } = state;
   const { serviceName } = problem;
   inputs?.services.add(serviceName);
   // A host joins with only `serfHealth`. Its services follow, and the problem lists them a moment later.
@@ -74,7 +95,7 @@ function planOfHosts(state: Readonly<State>, problem: Problem, inputs?: Inputs):
   };
   const hosts = [
     ...Array.from(catalog.discovery.of(serviceName)?.down ?? [], ({ row }) => row.node),
-    ...[...absentNodes].flatMap(([node, { services }]) => (services.includes(serviceName) ? node : [])),
+    ...stoppedHosts(state, serviceName).map(([node]) => node),
     ...(removedInstances.get(serviceName)?.hosts ?? []).map(({ node }) => node),
     ...[...maintenanceLimits.keys()].filter(isReturning),
   ];

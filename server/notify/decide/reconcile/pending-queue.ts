@@ -78,9 +78,17 @@ export class PendingQueue {
           continue;
         }
         times.push(time);
-        if (hosts.add(time.problem.node).size === hostsMax) break;
+        if (hosts.add(countedHostOf(time)).size === hostsMax) break;
       }
     }
     return times;
   }
+}
+
+/**
+ * Returns the name under which a failure counts towards a mass failure. All whole services count as one host,
+ * except those without a failed check or host to stand for them, as when their hosts were shut down.
+ */
+export function countedHostOf({ problem }: DueTime): string {
+  return problem.node || (problem.causes.length === 0 ? problem.key : '');
 }

@@ -1,24 +1,76 @@
 /**
  * Finds the service instances of missing hosts. A shutdown removes the instances of a host from the catalog.
  * If the host does not return within `missing_after`, those instances count as failed, so that a service
- * whose hosts were all switched off becomes a problem.
+ * whose hosts were all switched off becomes a problem. A service that has lost several hosts does not wait
+ * that long.
  */
 
-import { isAbsentInMaintenance } from '../silences/maintenance.ts';
-import { type AbsentNode, isFailing, type ProblemChange, type ProblemsState, rowsOf } from './state.ts';
+import type { CoreState } from '../core-state.ts';
+import { isAbsentInMaintenance, siteMaintenanceReason } from '../silences/maintenance.ts';
+import {
+  type AbsentNode,
+  isFailing,
+  type ProblemChange,
+  type ProblemRow,
+  type ProblemsState,
+  rowsOf,
+} from './state.ts';
 
-export type MissingInstance = Omit<AbsentNode['instances'][number], 'id'>;
+export type MissingInstance = Omit<AbsentNode['instances'][number], 'id'> & {
+  /** When the host was shut down. Set only while the host is not missing yet. */
+  readonly stoppedClusterMs?: number;
+};
 
-/** The instances that the named service had on missing hosts, in the order in which the hosts stopped. */
-export function missingInstances({ absentNodes }: ProblemsState, name: string): MissingInstance[] {
+type State = CoreState & ProblemsState;
+
+/**
+ * Whether a stopped host is switched off as a matter of course: it sleeps, or has a `missing_after` above an
+ * hour.
+ */
+export function isOftenOff({ catalog, absentNodes }: Readonly<State>, node: string): boolean {
+  return absentNodes.get(node)!.missingAfterMs > 3_600_000 || catalog.node(node)?.remote?.sleeps === true;
+}
+
+/** The instances that the named service had on missing hosts, and then its `stoppedInstances`. */
+export function missingInstances(state: State, name: string): MissingInstance[] {
   const found: MissingInstance[] = [];
-  for (const absent of absentNodes.values()) {
+  for (const absent of state.absentNodes.values()) {
     if (absent.missingClusterMs !== null) continue;
     for (const instance of absent.instances)
       if (instance.subject.serviceName === name && !isAbsentInMaintenance(absent, instance.id))
         found.push(instance);
   }
-  return found;
+  return found.concat(stoppedInstances(state, name));
+}
+
+/**
+ * Returns the instances on hosts that were shut down and are not missing yet, if the service ran on several
+ * hosts and has no instance left. The reboot of a service's only host is expected, but not that of all at
+ * once.
+ */
+function stoppedInstances(state: State, name: string): MissingInstance[] {
+  const { catalog, absentNodes, problems, level } = state;
+  const registered = catalog.discovery.of(name);
+  if (level < 6 || (registered !== undefined && registered.up.size + registered.down.size > 0)) return [];
+  const hosts = new Set(Array.from(registered?.maintenance ?? [], ({ row }) => row.node));
+  const found: MissingInstance[] = [];
+  for (const [node, absent] of absentNodes) {
+    const { instances, missingClusterMs, missingAfterMs } = absent;
+    for (const instance of instances) {
+      if (instance.subject.serviceName !== name) continue;
+      if (isOftenOff(state, node)) break;
+      const site = catalog.node(node)?.remote?.site ?? '';
+      hosts.add(node);
+      const isInMaintenance =
+        isAbsentInMaintenance(absent, instance.id) || siteMaintenanceReason(state, site) !== undefined;
+      if (missingClusterMs !== null && !isInMaintenance)
+        found.push({ ...instance, stoppedClusterMs: missingClusterMs - missingAfterMs });
+    }
+  }
+  // The problem goes on when the first host is back, but has not registered its instance yet.
+  const known = problems.get('')?.get(name);
+  const hadSeveral = known?.ended === null && known.causes.length === 0 && (known.instances ?? 0) > 1;
+  return hosts.size > 1 || hadSeveral ? found : [];
 }
 
 /**
@@ -38,6 +90,7 @@ export function servicesOfMissingNodes({ state, events }: ProblemChange): string
   );
   // When a node returns or is retired, its list of services is deleted before this code runs. So update every
   // failing service, since any of them may have had an instance on that node.
-  const failing = hasEnded ? rowsOf(state, '').filter(isFailing) : [];
+  const mayHaveStopped = ({ causes }: ProblemRow) => state.level >= 6 && causes.length === 0;
+  const failing = rowsOf(state, '').filter((row) => isFailing(row) && (hasEnded || mayHaveStopped(row)));
   return [...lost, ...failing.map(({ subject }) => subject.serviceName)].sort();
 }

@@ -88,7 +88,10 @@ function waitFor(change: ProblemChange, instances: Instances): Wait {
     }
     return endClusterMs;
   });
-  endsClusterMs.push(...missing.map(() => -Infinity));
+  // A host that was shut down gets a minute to return from a reboot.
+  endsClusterMs.push(
+    ...missing.map(({ stoppedClusterMs = -Infinity }) => stoppedClusterMs + startPeriodDefaultMs),
+  );
   // If fewer instances are registered than are needed, a deployment may be about to register the rest. Treat
   // the instances that are not registered yet as starting.
   const unregistered = Math.max(0, needed - up.size - endsClusterMs.length - maintenance.size);

@@ -111,11 +111,19 @@ function failService(
   const down = firstOf(instances.down);
   const blockers = [...new Set(down.flatMap(({ blockers }) => blockers))].slice(0, causesMax);
   const onMissingHosts = instances.missing.slice(0, instances.missing.length - instances.removed);
-  const missingNodes = [...new Set(onMissingHosts.map(({ node }) => node))].slice(0, causesMax);
+  const stopped = onMissingHosts.filter(({ stoppedClusterMs }) => stoppedClusterMs !== undefined);
+  const nodesWith = (all: readonly MissingInstance[]) =>
+    [...new Set(all.map(({ node }) => node))].slice(0, causesMax);
+  // The message about a host that was missing earlier does not tell that the last hosts were shut down.
+  const missingNodes = stopped.length > 0 ? [] : nodesWith(onMissingHosts);
   const causes = [...blockers, ...missingNodes.map((node) => ({ node, id: serfHealth }))].flatMap(
     (check) => problemOf(change, check)?.key ?? [],
   );
-  const texts = [...blockers.map(causeText), ...missingNodes.map((node) => `The node ${node} is missing.`)];
+  const texts = [
+    ...blockers.map(causeText),
+    ...missingNodes.map((node) => `The node ${node} is missing.`),
+    ...nodesWith(stopped).map((node) => `The node ${node} was shut down.`),
+  ];
   const lines = [summary, ...texts.slice(0, namedCausesMax)];
   const first = down[0] ?? firstOf([...instances.up, ...instances.maintenance])[0];
   const subject = {
@@ -131,14 +139,18 @@ function failService(
       `The instance on ${removed.node} had failed and was deregistered. If it will not return, run \`rollcall retire ${subject.serviceName}\`.`,
     );
   }
+  const initialCount =
+    (known?.ended === null && known.instances) ||
+    instances.up.size + instances.down.size + instances.maintenance.size;
   failWithStartPeriod(change, known, instances, {
     subject,
     status: 'critical',
     output: lines.join('\n'),
     causes,
-    instances:
-      (known?.ended === null && known.instances) ||
-      instances.up.size + instances.down.size + instances.maintenance.size,
+    instances: Math.max(
+      initialCount,
+      stopped.length > 0 ? instances.maintenance.size + onMissingHosts.length : 0,
+    ),
   });
 }
 

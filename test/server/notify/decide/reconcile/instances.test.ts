@@ -11,9 +11,9 @@ test.each([{ service: 'shop' }, forServices.match])(
     const run = new Scenario({ receiver: 'ops', match });
     for (const node of ['web', 'other']) run.instance('a', 'passing', node);
     for (const node of ['web', 'other']) run.shutDown(node);
-    run.seconds(590);
+    run.seconds(59);
     expect(run.titles()).toEqual([]);
-    run.seconds(120);
+    run.seconds(650);
     expect(run.titles()).toEqual(serviceDown);
     for (const node of ['web', 'other']) run.write({ kind: 'node.retire', v: 1, node, isLeaving: false });
     run.seconds(1);
