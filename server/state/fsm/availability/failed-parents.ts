@@ -1,7 +1,7 @@
 /**
  * Keeps the failure of a parent (`depends_on`) out of the uptime of a target. While the agents cannot reach a
  * website because their own uplink has failed, nobody knows whether the website works, so that time counts as
- * unknown.
+ * unknown. A website that answers with an error, or whose own host has failed, is down.
  *
  * The checks of the target and of its parent run at different times. The target may therefore become critical
  * shortly before the parent, and stay critical for a short time after it. Both times are first recorded as
@@ -9,13 +9,15 @@
  */
 
 import { isReservedCheckId } from '../../../../proto/schema/built-in-checks.ts';
+import { isSite } from '../../../../proto/schema/catalog.ts';
 import { affectsDiscovery } from '../../../../proto/schema/check-labels.ts';
 import type { CatalogChanges } from '../../catalog/catalog.ts';
 import { hasParent } from '../causes/declared.ts';
-import { rootOf } from '../causes/graph.ts';
+import { type RootOptions, rootOf } from '../causes/graph.ts';
 import type { CauseState, Failure } from '../causes/parent-kind.ts';
 import type { CoreState } from '../core-state.ts';
 import { noChanges } from '../problems/change-feed.ts';
+import { maintenanceReason } from '../silences/maintenance.ts';
 import type { Health } from './health.ts';
 import type { AvailabilityState, FailingDependent } from './state.ts';
 
@@ -64,7 +66,7 @@ export function healthGivenParents(
   const isTarget = (name: string) => catalog.node(name)?.appliedAs === 'targets';
   const options = { inputs, isFollowed: isTarget, isForUptime: true };
   const causes = failures
-    .flatMap((failure) => rootOf(state, failure, options) ?? [])
+    .flatMap((failure) => obstacleOf(state, failure, options) ?? [])
     .filter((cause) => cause.node !== node);
   const isParentDown = causes.length === failures.length;
   const shortestMs = (checks: readonly Failure[], key: keyof typeof defaultDetection) =>
@@ -80,6 +82,28 @@ export function healthGivenParents(
       recoveryMs: isParentDown || isRecovering ? shortestMs(failures, 'recoveryMs') : null,
     },
   };
+}
+
+/**
+ * Matches the output of a network check that has reached its target: an HTTP status, a refused connection, a
+ * bad certificate, a missing DNS record, or the status of gRPC or SNMP. A name server that refuses is no such
+ * answer.
+ */
+const answer =
+  /^(?!.*\blookup )(?:HTTP [A-Z]+ \S+: \d{3} |SNMP \S+: (?!no response)|DNS .*(?:; missing: |: no records)|gRPC check \S+: [A-Z_]+$|.*(?:: connection refused|(?:the|verify|no) certificate))/m;
+
+/** Returns the parent because of which nobody knows whether the failing target works, or null. */
+function obstacleOf(state: State, failure: Failure, options: RootOptions): Failure | null {
+  const { catalog } = state;
+  const root = rootOf(state, failure, options);
+  const isInMaintenance = ({ node, check, maintenance }: Failure) =>
+    maintenance !== undefined ||
+    maintenanceReason(state, node, catalog.check(node, check)?.serviceId ?? '') !== undefined;
+  if (root === null || state.level < 6 || isInMaintenance(root)) return root;
+  const hasAnswered = answer.test(catalog.check(failure.node, failure.check)!.output);
+  const hasAgent = (name: string) => !catalog.node(name)?.external && !isSite(catalog.node(name));
+  const isIgnored = (parent: Failure) => (hasAnswered || hasAgent(parent.node)) && !isInMaintenance(parent);
+  return rootOf(state, failure, { ...options, isIgnored });
 }
 
 /** Returns the failing targets whose parents may have failed or recovered with these changes. */

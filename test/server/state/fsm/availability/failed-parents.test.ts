@@ -6,8 +6,9 @@ import { AvailabilityHarness } from './harness.ts';
  * The target `blog` and its parent. `internet` notices a failure within 28 s, and `blog` a recovery within
  * 40 s.
  */
-function started(parent: object = { node: 'internet' }) {
+function started(parent: object = { node: 'internet' }, output = '', level = 6) {
   const harness = new AvailabilityHarness();
+  if (level > 5) harness.apply({ kind: 'level.raise', v: 1, level });
   const check = { id: 'port', tcp: 'example.com:443', timeout: '5s' };
   const checks = [
     { ...check, interval: '30s', depends_on: [parent] },
@@ -34,7 +35,7 @@ function started(parent: object = { node: 'internet' }) {
         harness.apply({
           kind: 'targets.status',
           v: 1,
-          updates: [{ target, revision, check, status, output: '', evidence: null }],
+          updates: [{ target, revision, check, status, output, evidence: null }],
         });
       harness.loadOwnSnapshot();
     }
@@ -69,14 +70,42 @@ test.each([
 });
 
 test.each([{ node: 'proxy' }, { service: 'shop' }, { node: 'proxy', check: 'shop' }])(
-  'the parent can be %j',
+  'a target is down with the parent %j on a host, once the upgrade to 1.5 is finalized',
   (parent) => {
-    const { harness, play } = started(parent);
-    play('blog critical, 30');
-    harness.fail('proxy');
-    expect(play('60')).toBe('unknown 90');
+    const histories = [5, 6].map((level) => {
+      const { harness, play } = started(parent, '', level);
+      play('blog critical, 30');
+      harness.fail('proxy');
+      return play('60');
+    });
+    expect(histories).toEqual(['unknown 90', 'critical 90']);
   },
 );
+
+const serverError = 'HTTP GET https://blog.example.com/: 500 Internal Server Error Output: no database';
+
+test.each([
+  [serverError, 'critical'],
+  ['status is 200, expected 204\nHTTP GET https://blog.example.com/: 200 OK Output: ', 'critical'],
+  ['dial tcp 192.0.2.1:443: connect: connection refused', 'critical'],
+  ['Get "https://blog.example.com/": tls: failed to verify certificate: certificate has expired', 'critical'],
+  ['DNS A blog.example.com: no records', 'critical'],
+  ['gRPC check blog.example.com:50051: NOT_SERVING', 'critical'],
+  ['dial tcp 192.0.2.1:443: i/o timeout', 'unknown'],
+  [
+    'Get "https://blog.example.com/": dial tcp: lookup blog.example.com on 192.0.2.53:53: connection refused',
+    'unknown',
+  ],
+  ['ICMP 192.0.2.1: no response', 'unknown'],
+])('behind a failed router, the output %j counts as %s', (output, health) => {
+  expect(started(undefined, output).play('internet critical, blog critical, 300')).toBe(`${health} 300`);
+});
+
+test('an error is unknown time while the parent is in maintenance', () => {
+  const { harness, play } = started(undefined, serverError);
+  harness.apply({ kind: 'fleet.maintenance', v: 1, node: 'internet', enable: true, reason: 'new firmware' });
+  expect(play('internet critical, blog critical, 300')).toBe('unknown 300');
+});
 
 test('a stale parent is the cause of a stale target, but not of a critical target', () => {
   const { harness, play } = started();
@@ -91,6 +120,6 @@ test("the names in a host's own depends_on are not stored for a target", () => {
   const { harness, play } = started({ node: 'proxy' });
   harness.fail('proxy');
   Object.assign(harness.fsm.state.catalog.node('proxy')!, { meta: { depends_on: 'invented' } });
-  expect(play('blog critical, 60')).toBe('unknown 60');
+  play('blog critical, 60');
   expect(harness.fsm.state.failingDependents.get('blog')?.nodes).toEqual(['blog', 'proxy']);
 });
