@@ -103,7 +103,8 @@ export function RemoveDefinition({ found }: { found: ApiDefinition }) {
       {isAsking && (
         <RemovalQuestion of={found} title={title} remove={remove}>
           rollcall will no longer monitor {title}
-          {found.Kind === 'cron_jobs' && ', and its secret URL will stop working'}.
+          {found.Kind === 'cron_jobs' && ', and its secret URL will stop working'}. It is also taken out of
+          any planned maintenance.
         </RemovalQuestion>
       )}
     </>

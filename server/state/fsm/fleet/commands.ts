@@ -30,6 +30,7 @@ import type { CoreState } from '../core-state.ts';
 import type { EnrollmentState } from '../enrollment/state.ts';
 import { fleetCheckOf, isRemovedFleetCheck } from '../fleet-selection.ts';
 import { type ApplyResult, reject } from '../outcome.ts';
+import { removePlansOf, type SilencesState } from '../silences/table.ts';
 import { siteOf } from '../site-members.ts';
 import { commandList, count, eventEvidence } from '../table.ts';
 import { newCronRun, rescheduled, resumed } from './cron-commands.ts';
@@ -132,7 +133,7 @@ const byOperator: EventMeta = { Cause: 'operator' };
  * event.
  */
 export function applyDefinitions(
-  change: Change<FleetState & EnrollmentState>,
+  change: Change<FleetState & EnrollmentState & SilencesState>,
   body: Definitions,
 ): ApplyResult<{ event: number }> {
   return change.state.fleetRevision === body.after
@@ -142,7 +143,7 @@ export function applyDefinitions(
 
 /** Stores and removes definitions. The caller has verified that they are the ones that the leader has seen. */
 export function storeDefinitions(
-  change: Change<FleetState & EnrollmentState>,
+  change: Change<FleetState & EnrollmentState & SilencesState>,
   body: Omit<Definitions, 'after'> & { statusPage?: string; statusKeys?: readonly string[] },
   origin: Origin,
 ): ApplyResult<{ event: number }> {
@@ -156,6 +157,7 @@ export function storeDefinitions(
     if (kind === 'fleet_checks') continue;
     setAgents(state, name, []);
     setCronRun(state, name, null);
+    if (state.level >= 6) removePlansOf(change, name);
     deleteNode(change, catalog.node(name)!, 'operator');
   }
   for (const definition of body.put) {
@@ -187,7 +189,7 @@ export function storeDefinitions(
 
 /** Like `applyDefinitions`, but also stores the author and the status page. */
 export function applyFiles(
-  change: Change<FleetState & EnrollmentState>,
+  change: Change<FleetState & EnrollmentState & SilencesState>,
   body: z.infer<typeof filesBody>,
   isForPage = false,
 ): ApplyResult<{ event: number }> {

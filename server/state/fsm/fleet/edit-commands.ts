@@ -8,6 +8,7 @@ import type { CoreState } from '../core-state.ts';
 import type { EnrollmentState } from '../enrollment/state.ts';
 import { type ApplyResult, reject, unchanged } from '../outcome.ts';
 import { hasEndlessMaintenance } from '../silences/maintenance.ts';
+import type { SilencesState } from '../silences/table.ts';
 import { commandList, count } from '../table.ts';
 import {
   applyFiles,
@@ -57,7 +58,7 @@ export const editBody = definitionsBody
 export type Edit = z.infer<typeof editBody>;
 
 export function applyEdit(
-  change: Change<FleetState & EnrollmentState>,
+  change: Change<FleetState & EnrollmentState & SilencesState>,
   body: Edit,
 ): ApplyResult<{ event: number }> {
   const conflict = editConflict(change.state, body.name, body.revision);
@@ -80,7 +81,7 @@ export const publishBody = receiversBody.extend({ statusKeys });
 
 /** Like `applyFiles`, but also records which definitions belong to the page. */
 export function applyReceivers(
-  change: Change<FleetState & EnrollmentState>,
+  change: Change<FleetState & EnrollmentState & SilencesState>,
   body: z.infer<typeof receiversBody>,
 ): ApplyResult<{ event: number }> {
   const result = applyFiles(change, body, body.isForPage);

@@ -95,6 +95,15 @@ export function removeSilencesOfHost(change: Change<SilencesState>, host: string
   change.markChanged('silences');
 }
 
+/** Takes a removed target or cron job out of its plans, so that a successor with its name is not in maintenance. */
+export function removePlansOf(change: Change<SilencesState>, node: string): void {
+  for (const { id, isMaintenance, match } of change.state.silences.values()) {
+    if (!isMaintenance || match.node.toLowerCase() !== node.toLowerCase()) continue;
+    applyMaintenanceEnd(change, { id, action: 'cancelled', by: '', accessorId: '' });
+    change.markChanged('silences');
+  }
+}
+
 type PutBody = z.infer<typeof silencePutBody>;
 
 /**

@@ -1,0 +1,24 @@
+import { expect, test } from 'vitest';
+import { plannedMaintenanceCommands } from '../../../../server/leader/planned-maintenance.ts';
+import type { CommandBody } from '../../../../server/state/fsm/command.ts';
+import { silenceNodes } from '../../notify/commands.ts';
+import { Teams, target } from '../../notify/teams.ts';
+
+test('the successor of a removed target is not in its planned maintenance, and other plans stay', () => {
+  const run = new Teams([target('switch'), target('nas')]);
+  const { state } = run.fsm.fsm;
+  const followPlans = () => run.write(...plannedMaintenanceCommands(state, run.fsm.wallMs));
+  for (const node of ['switch', 'nas', 'web', 'db-*']) {
+    const { silence } = silenceNodes(node) as Extract<CommandBody, { kind: 'silence.put' }>;
+    run.write({ kind: 'silence.putMaintenance', v: 1, silence, announcement: '', accessorId: '' });
+  }
+  followPlans();
+  run.fleet.applyFiles({ targets: [target('nas')] }, true);
+  run.shutDown('web');
+  run.write({ kind: 'node.retire', v: 1, node: 'web', isLeaving: false });
+  expect([...state.silences.keys()]).toEqual(['nas', 'web', 'db-*']);
+  run.fleet.applyFiles({ targets: [target('switch'), target('nas')] });
+  followPlans();
+  run.turn(['switch', 'nas'], 'critical', 90);
+  expect(run.firstLines()).toEqual(['ops: switch is down: connection refused']);
+});
