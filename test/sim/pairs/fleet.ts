@@ -14,6 +14,8 @@ export interface Thing {
   readonly dependsOn?: Thing;
   /** A website at `localhost`, which only the first server can reach. */
   readonly isLoopback?: boolean;
+  /** A second host on which this service runs. */
+  readonly alsoOn?: Thing;
 }
 
 export interface Fleet {

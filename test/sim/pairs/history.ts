@@ -8,8 +8,17 @@ export interface Period {
 }
 
 export interface Failure extends Period {
-  /** A host or site loses power unless it `is shut down`, and a job reports failures unless it `does not run`. */
-  readonly how: 'fails' | 'is shut down' | 'does not run';
+  /**
+   * A host or site loses power unless it `is shut down`, and a job reports failures unless it `does not run`.
+   * A website that `fails` answers with status 502. One that `fails in part` does so at every second request.
+   */
+  readonly how:
+    | 'fails'
+    | 'is shut down'
+    | 'does not run'
+    | 'gives no answer'
+    | 'fails in part'
+    | 'has no host';
 }
 
 export interface Quiet extends Period {
@@ -36,6 +45,20 @@ export interface History {
   readonly quiets: readonly Quiet[];
   readonly actions: readonly Action[];
   readonly endS: number;
+  /** Without this, there is only the webhook `ops`. With it, `ops` and `shop` are chats. */
+  readonly teams?: {
+    /** The websites and jobs that name `shop` in `receivers`, in place of `ops`. */
+    readonly ofShop: readonly Thing[];
+    /** When the chat `shop` refuses all messages. */
+    readonly refusal: Omit<Period, 'thing'> | null;
+  };
+}
+
+/** What rollcall has recorded of a website from this second on; '' is unknown. */
+export interface Recorded {
+  readonly name: string;
+  readonly fromS: number;
+  readonly status: string;
 }
 
 /** One message about one thing. */
@@ -47,10 +70,11 @@ export interface Told {
   readonly kind: string;
   readonly status: string;
   readonly title: string;
+  readonly text: string;
 }
 
 export function describe(
-  { fleet, warnings, failures, quiets, actions }: History,
+  { fleet, warnings, failures, quiets, actions, teams }: History,
   told: readonly Told[],
 ): string[] {
   const things = fleet.groups
@@ -76,11 +100,16 @@ export function describe(
           [toS, `${thing.name}: ${way} ends ${isEndedByHand ? 'by hand' : 'by itself'}`],
         ] as const,
     ),
+    ...(teams?.ofShop ?? []).map(({ name }) => [0, `${name} belongs to shop`] as const),
+    ...(teams?.refusal
+      ? [[teams.refusal.fromS, `shop refuses messages until ${teams.refusal.toS}`] as const]
+      : []),
     ...actions.map(
       (each) => [each.atS, 'thing' in each ? `${each.thing.name} ${each.what}` : each.what] as const,
     ),
     ...told.map(
-      ({ atS, name, kind, status, title }) => [atS, `    ${kind} ${name} ${status}: "${title}"`] as const,
+      ({ atS, receiver, name, kind, status, title }) =>
+        [atS, `    ${receiver}: ${kind} ${name} ${status}: "${title}"`] as const,
     ),
   ];
   const timeline = lines

@@ -1,19 +1,26 @@
-/** Plays a history on real agents and servers in virtual time, with default settings and one receiver. */
+/** Plays a history on real agents and servers in virtual time, with default settings and no routes. */
 import { type CheckHost, checkTypes } from '../../../checks/types/index.ts';
 import type { CallMethod, ParamsOf } from '../../../proto/rpc/rpc.ts';
+import { NetworkError } from '../../../proto/runtime/check-host.ts';
 import type { VirtualProcess } from '../machine/process.ts';
 import { RemoteCluster } from '../remote/cluster.ts';
 import { apply, callLeader } from '../system/applying.ts';
 import { joinEnrolled } from '../system/enrollment.ts';
 import type { SystemHost } from '../system/host.ts';
 import { isMachine, type Thing } from './fleet.ts';
-import type { Action, Failure, History, Quiet, Told } from './history.ts';
+import type { Action, Failure, History, Quiet, Recorded, Told } from './history.ts';
 
 // Virtual time does not wait for `import()`.
 await Promise.all((['http', 'icmp'] as const).map((type) => checkTypes({} as CheckHost).load(type)));
 
 /** What DNS returns for services and targets. */
 const address = '192.0.2.1';
+const chats = ['ops', 'shop'].map((name) => ({
+  name,
+  type: 'slack',
+  url: `https://chat.example.com/${name}`,
+  default: name === 'ops',
+}));
 
 export class Play {
   readonly cluster: RemoteCluster;
@@ -32,9 +39,24 @@ export class Play {
     const cluster = await RemoteCluster.create({
       seed,
       servers: history.fleet.servers,
-      serverFile: { notify: { routes: undefined }, ...serverFile },
+      serverFile: {
+        notify: { routes: undefined, ...(history.teams && { receivers: chats }) },
+        ...serverFile,
+      },
     });
-    return new Play(cluster, history);
+    const play = new Play(cluster, history);
+    const accepting = cluster.observer.receiver.bind(cluster.observer);
+    cluster.observer.receiver = (name, clock) => ({
+      name,
+      send: async (notification, signal) => {
+        const { fromS = 0, toS = 0 } = history.teams?.refusal ?? {};
+        const isRefused = name === 'shop' && fromS <= play.nowS && play.nowS < toS;
+        return isRefused
+          ? { kind: 'retry', reason: 'HTTP 404' }
+          : accepting(name, clock).send(notification, signal);
+      },
+    });
+    return play;
   }
 
   get nowS(): number {
@@ -46,13 +68,26 @@ export class Play {
   }
 
   told(): Told[] {
-    return this.cluster.observer.messages.flatMap(({ atMs, receiver, kind, title, alerts }) =>
+    return this.cluster.observer.messages.flatMap(({ atMs, receiver, kind, title, text, alerts }) =>
       alerts.map(({ node, check, service, status }) => {
         const own = this.#things.find((each) => each.node === node && checkIdOf(each) === check);
         const name = own?.name ?? (node === '' ? `service ${service}` : `${node}/${check}`);
-        return { atS: (atMs - this.#startMs) / 1_000, receiver, name, kind, status, title };
+        return { atS: (atMs - this.#startMs) / 1_000, receiver, name, kind, status, title, text };
       }),
     );
+  }
+
+  /** Reads the uptime history of the websites. */
+  async recorded(): Promise<Recorded[]> {
+    const { system } = this.cluster;
+    const startWallMs = system.clock.wallMs() - this.nowS * 1_000;
+    const all: Recorded[] = [];
+    for (const { name } of this.#things.filter(({ kind }) => kind === 'website')) {
+      const query = { kind: 'node', name, sinceWallMs: 0, dayStartsWallMs: [] } as const;
+      for (const { fromWallMs, status } of (await callLeader(system, 'availability.read', query)).spans)
+        all.push({ name, fromS: (fromWallMs - startWallMs) / 1_000, status });
+    }
+    return all;
   }
 
   /** Resolves at the second 0 of the history. */
@@ -68,7 +103,8 @@ export class Play {
     system.newHost = (name, isServer) => this.#connect(newHost(name, isServer));
     for (const host of system.hosts) this.#connect(host);
     const fileOf = (name: string) => {
-      const own = (kind: Thing['kind']) => ofKind(kind).filter(({ node }) => node === name);
+      const own = (kind: Thing['kind']) =>
+        ofKind(kind).filter(({ node, alsoOn }) => node === name || alsoOn?.name === name);
       return {
         checks: own('check').map((each) => this.#checkOf(each)),
         services: own('service').map((each) => ({ name: each.name, address, checks: [this.#checkOf(each)] })),
@@ -87,6 +123,8 @@ export class Play {
       host!.start();
     }
     await cluster.run(5_000);
+    const receiversOf = (each: Thing) =>
+      this.#history.teams?.ofShop.includes(each) && { receivers: ['shop', '!ops'] };
     await apply(system, {
       targets: ofKind('website', 'ping').map((each) => {
         const { depends_on, ...check } = this.#checkOf(each);
@@ -96,6 +134,7 @@ export class Play {
           address,
           checks: [check],
           depends_on,
+          ...receiversOf(each),
           ...(each.kind === 'website' && each.on && { from }),
         };
       }),
@@ -104,6 +143,7 @@ export class Play {
         every: '30s',
         grace: '20s',
         ...dependsOn(each),
+        ...receiversOf(each),
       })),
     });
     // The history begins at a whole minute, as closing hours do, and after the start periods.
@@ -138,20 +178,25 @@ export class Play {
 
   /** Lets the real `http` and `icmp` checks of a host see what the history says at that moment. */
   #connect(host: SystemHost): SystemHost {
+    let requests = 0;
     const answerOf = (each: Thing) => {
       const isUnreachable = each.isLoopback
         ? host.name !== 's1'
         : each.kind === 'ping' && this.#failureOf(each.on);
-      if (isUnreachable || this.#failureOf(each)) return 502;
+      const how = this.#failureOf(each)?.how;
+      if (how === 'gives no answer') return null;
+      if (how === 'fails in part') return ++requests % 2 === 0 ? 502 : 200;
+      if (isUnreachable || (how && how !== 'has no host')) return 502;
       return this.nowS >= 0 && this.#history.warnings.includes(each) ? 429 : 200;
     };
     const ports = (process: VirtualProcess) => {
       const ask = (isIt: (each: Thing) => boolean) =>
-        new Promise<number>(
+        new Promise<number | null>(
           (resolve) => void process.after(5, () => resolve(answerOf(this.#things.find(isIt)!))),
         );
       const request = async ({ url }: { url: string }) => {
         const status = await ask(({ name }) => url.endsWith(`/${name}`));
+        if (status === null) throw new NetworkError('EHOSTUNREACH', 'connect: no route to host');
         return { status, statusText: '', headers: {}, body: new Uint8Array(), certificate: null };
       };
       const run = async ({ args }: { args: string[] }) => {

@@ -2,6 +2,7 @@
 import { SeededRandom } from '../machine/random.ts';
 import { isMachine, needs, randomFleet, type Thing } from './fleet.ts';
 import type { Action, Failure, History, Quiet } from './history.ts';
+import { randomTeams } from './teams.ts';
 
 /** Consecutive seeds take turns. */
 export const differences = [
@@ -74,7 +75,8 @@ export function randomPair(seed: string): Pair {
     },
     acknowledgements: () => adding(acknowledgements.filter(() => random.chance(0.7))),
   };
-  return { difference, first, second: { ...first, ...changes[difference]() } };
+  const withTeams = randomTeams(new SeededRandom(`teams ${seed}`), first);
+  return { difference, first: withTeams(first), second: withTeams({ ...first, ...changes[difference]() }) };
 }
 
 /** A new host or leader moves the moments at which targets are checked and judged. */

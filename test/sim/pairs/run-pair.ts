@@ -2,7 +2,7 @@ import type { Violation } from '../checkers/violations.ts';
 import { describe, type History } from './history.ts';
 import { Play } from './play.ts';
 import { randomPair } from './random-pair.ts';
-import { judge } from './rules.ts';
+import { judge, judgeUptime } from './rules.ts';
 
 export function repeatPairRun(seed: number | string): string {
   return `npm run sim -- --pairs --seed ${seed}`;
@@ -16,6 +16,8 @@ export async function runPairSeed(seed: number | string) {
     const playing = await Play.create(String(seed), history);
     await playing.start();
     await playing.runUntil(history.endS);
+    const recorded = await playing.recorded();
+    bugs.push(...judgeUptime(history, recorded));
     bugs.push(...playing.cluster.system.violations.list);
     return playing.told();
   };
