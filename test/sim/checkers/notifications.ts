@@ -76,7 +76,9 @@ export class NotificationsChecker {
       notification.text.includes('back before that could be notified');
     // So can, for people, any failure that was over by then.
     const wasOver =
-      kind === 'resolved' && notification.text.includes('This was over before it could be notified');
+      last === undefined &&
+      kind === 'resolved' &&
+      notification.text.includes('This was over before it could be notified');
     this.#check(
       last !== undefined || isAboutReturns || wasOver || ['firing', 'outage', 'flapping'].includes(kind),
       () => `${where()} without its start`,
