@@ -76,7 +76,7 @@ export class NotificationsChecker {
       notification.text.includes('back before that could be notified');
     // So can, for people, any failure that was over by then.
     const wasOver =
-      last === undefined &&
+      this.#combinesReturns &&
       kind === 'resolved' &&
       notification.text.includes('This was over before it could be notified');
     this.#check(
