@@ -131,3 +131,17 @@ test('a service that lacks a stopped till is notified if the site keeps answerin
   await run(80_000);
   expect(observer.told()).toEqual(['firing pos']);
 });
+
+test('a night sends nothing and is no down time', () => spendNight('stop'));
+
+test('a till and a job that do not return with the shop are notified, and the shop is not', async () => {
+  const { observer, run, switchOff, switchOn, close, job } = await startedShop();
+  await switchOff('stop');
+  await run(30_000);
+  await close(3 * minuteMs);
+  job.isRunning = false;
+  await run(170_000);
+  switchOn(1);
+  await run(150_000);
+  expect(observer.told().sort()).toEqual(['firing sync/run', 'firing till-2']);
+});

@@ -6,7 +6,9 @@ import { checkOf, started } from './planned-work.ts';
 
 const rarely = { interval: '3m', timeout: '4s' };
 
-/** The service `db` on `a1` and the target `shop` have failed in their maintenance, and run every 3 minutes. */
+/**
+ * The service `db` on `a1` and the target `shop` have failed in their maintenance, and run every 3 minutes.
+ */
 async function failedInMaintenance(keys: object = {}) {
   const run = await started({
     a1: { services: [{ name: 'db', checks: [checkOf('db', { ...rarely, ...keys })] }] },
