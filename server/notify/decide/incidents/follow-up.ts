@@ -2,7 +2,6 @@ import { rowsOf } from '../../../state/fsm/problems/state.ts';
 import { endedChecksText } from '../../../state/fsm/sites/texts.ts';
 import type { Incident, IncidentHead, ToldAlert } from '../../../state/fsm/tables/notify.ts';
 import { shortOutput } from '../../alert-list.ts';
-import { alertsMax } from '../../notification.ts';
 import { earliest } from '../../now.ts';
 import { combinedLane, summaryLane } from '../../records/records.ts';
 import { stillFailingText } from '../../word/context-text.ts';
@@ -25,7 +24,6 @@ import {
   notify,
 } from './content.ts';
 import { correctionMs, endWaitMs, isRemoteReturn } from './follow-up-times.ts';
-import { incidentAlertsMax } from './grouping.ts';
 import { recentMs } from './mass-failure.ts';
 
 /**
@@ -190,22 +188,10 @@ function repeat(pass: Pass, receiver: ReceiverInput, indexed: IndexedIncident): 
   const others = main
     ? [...pass.before.incidents.values()].filter((each) => each !== main && massFailureOf(each) === main)
     : [];
-  const keys = new Set(incident.members.map(({ key }) => key));
-  const added = others
-    .flatMap((each) => each.incident.members)
-    .filter(
-      (told) => isOpen(told) && needsAttention(pass, told) && !keys.has(told.key) && keys.add(told.key),
-    );
-  // These alerts join the incident, so that the link in the reminder acknowledges all that the reminder
-  // lists.
-  const joined = added
-    .slice(0, Math.min(alertsMax, incidentAlertsMax - incident.members.length))
-    .map((told): ToldAlert => ({ ...told, flapping: 'no' }));
-  const alerts = [...incident.members, ...joined].map((told) =>
-    nextAlert(pass, incident.receiver, told, { kind: 'listed' }),
-  );
+  const alerts = incident.members.map((told) => nextAlert(pass, incident.receiver, told, { kind: 'listed' }));
+  const open = [...others.flatMap((each) => each.incident.members), ...alerts].filter(isOpen);
   // People are not reminded of what is acknowledged or in maintenance. A program may need the complete list.
-  const listed = [...alerts, ...added.slice(joined.length)].filter(isOpen).flatMap((told) => {
+  const listed = [...new Map(open.map((told) => [told.key, told])).values()].flatMap((told) => {
     if (!needsAttention(pass, told)) return receiver.isForPeople ? [] : told;
     return {
       ...told,

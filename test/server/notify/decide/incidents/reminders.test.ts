@@ -50,7 +50,7 @@ test('a mass failure is one reminder a day, and a later failure has its own', ()
   expect(run.firstLines()).toEqual(['ops: site-0 is still down: connection refused']);
 });
 
-test('a reminder leaves out what is in maintenance, and its link acknowledges all the rest', () => {
+test('a reminder leaves out what is in maintenance', () => {
   const run = new Teams(sites(8).map((name) => target(name)));
   run.turn(sites(8), 'critical', 2);
   run.seconds(600);
@@ -64,7 +64,4 @@ test('a reminder leaves out what is in maintenance, and its link acknowledges al
       .match(/(?<=- )site-\d/g)
       ?.sort(),
   ).toEqual(['site-0', 'site-1', 'site-7']);
-  run.write(acknowledge({ incident: run.sent.at(-1)!.incident }));
-  run.hours(25);
-  expect(run.firstLines().filter((line) => !line.includes('acknowledged'))).toEqual([]);
 });
