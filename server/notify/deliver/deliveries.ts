@@ -147,7 +147,8 @@ export class Deliveries {
       this.outboxes.get(attempt.queued.receiver)?.settle(attempt, result, now.clusterMs) ?? 'retry';
     if (outcome === 'retry' || attempt.isRefresh) return;
     const detail = result.kind === 'delivered' ? result.detail : result.reason;
-    this.#finish(attempt.queued, { title, detail, result: outcome, atWallMs: now.wallMs });
+    const end = { title, detail, result: outcome, atWallMs: now.wallMs };
+    this.#finish(attempt.queued, end, attempt.isPartlyAccepted);
   }
 
   /**
@@ -200,12 +201,14 @@ export class Deliveries {
   #finish(
     queued: QueuedNotification,
     end: Pick<RecentNotification, 'title' | 'detail' | 'result' | 'atWallMs'>,
+    isPartlyAccepted?: true,
   ): void {
     const { sequence, receiver, incident, number, kind } = queued;
     this.#changes.remove(queuedKey(sequence), unitOf(queued));
     const recent: RecentNotification = { sequence, receiver, incident, number, kind, ...end };
     this.#changes.put(`recent/${sequence % recentMax}`, recent);
-    if (end.result === 'failed') this.#fail({ notice: queued, result: recent });
+    if (end.result === 'failed')
+      this.#fail({ notice: queued, result: recent, ...(isPartlyAccepted && { isPartlyAccepted }) });
     else this.#forgetFailed(queued);
     const counts = this.#receivers.get(receiver);
     if (counts === undefined) return;
@@ -226,14 +229,17 @@ export class Deliveries {
   }
 
   /**
-   * If the given notification reports the end of an incident, and the incident's first notification could not
-   * be delivered, returns that first notification. Otherwise returns undefined.
+   * If the given notification reports the end of an incident, and the incident's first notification has
+   * reached nobody, returns that first notification. Otherwise returns undefined.
    */
   #failedStartOf({ kind, receiver, incident }: QueuedNotification): FailedNotification | undefined {
     if (kind !== 'resolved' && kind !== 'steady') return undefined;
     return [...this.#failed.values()].find(
-      ({ notice: queued }) =>
-        queued.receiver === receiver && queued.incident === incident && queued.number === 1,
+      ({ notice: queued, isPartlyAccepted }) =>
+        queued.receiver === receiver &&
+        queued.incident === incident &&
+        queued.number === 1 &&
+        !isPartlyAccepted,
     );
   }
 

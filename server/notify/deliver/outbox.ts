@@ -25,6 +25,8 @@ export interface Attempt {
    * retried.
    */
   readonly isRefresh: boolean;
+  /** Set once a mail has reached some of its recipients, for whom it is neither late nor outdated. */
+  isPartlyAccepted?: true;
 }
 
 interface Waiting extends Attempt {
@@ -146,15 +148,23 @@ export class Outbox {
 
   get #hasBacklog(): boolean {
     if (this.#isCombined || !Number.isFinite(this.#backlog)) return false;
-    if (this.isWaiting(summaryLane) || this.#count >= (this.isRateLimited ? limitedBacklog : this.#backlog))
+    if (
+      this.#unsentSummary !== undefined ||
+      this.#count >= (this.isRateLimited ? limitedBacklog : this.#backlog)
+    )
       return true;
-    this.#isOutdated ??= outdatedIn(this.#inOrder()).size > 0;
+    this.#isOutdated ??= outdatedIn(this.#inOrder(({ isPartlyAccepted }) => !isPartlyAccepted)).size > 0;
     return this.#isOutdated;
   }
 
-  #inOrder(): QueuedNotification[] {
+  get #unsentSummary(): QueuedNotification | undefined {
+    return this.#lanes.get(summaryLane)?.find(({ isPartlyAccepted }) => !isPartlyAccepted)?.queued;
+  }
+
+  #inOrder(fits = (_: Waiting) => true): QueuedNotification[] {
     return [...this.#lanes.values()]
       .flat()
+      .filter(fits)
       .map(({ queued }) => queued)
       .sort((a, b) => a.sequence - b.sequence);
   }
@@ -253,6 +263,8 @@ export class Outbox {
     first.isSending = false;
     this.#sending -= 1;
     if (result.kind === 'retry' && result.accepted !== undefined) {
+      first.isPartlyAccepted = true;
+      this.#isOutdated = null;
       first.attempts += 1;
       first.notBeforeClusterMs = nowClusterMs + this.#backoff.waitMs(first.attempts);
       this.#noteAnswer(result.reason, nowClusterMs);
@@ -286,7 +298,7 @@ export class Outbox {
   }
 
   #followsSummary({ queued }: Waiting): boolean {
-    return queued.lane !== summaryLane && followsSummary(queued, this.#lanes.get(summaryLane)?.[0]?.queued);
+    return queued.lane !== summaryLane && followsSummary(queued, this.#unsentSummary);
   }
 
   get #pausedUntilClusterMs(): number {

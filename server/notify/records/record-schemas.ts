@@ -165,7 +165,11 @@ const flap = z.object({
   flapping: flag,
   periods: list(z.object({ fromClusterMs: number, lengthMs: number, expiresClusterMs: number })).optional(),
 } satisfies ShapeOf<Flap>);
-const failed = z.object({ notice: queued, result: recent } satisfies ShapeOf<FailedNotification>);
+const failed = z.object({
+  notice: queued,
+  result: recent,
+  isPartlyAccepted: z.literal(true).optional(),
+} satisfies ShapeOf<FailedNotification>);
 const receiver = z.object({
   delivered: number,
   failed: number,

@@ -73,6 +73,8 @@ export interface FailedNotification {
   /** The notification. The stored name has nothing to do with the notices of the status page. */
   readonly notice: QueuedNotification;
   readonly result: RecentNotification;
+  /** Set if the notification is a mail that has reached some of its recipients. */
+  readonly isPartlyAccepted?: true;
 }
 
 export interface RecentNotification extends NotificationResult {

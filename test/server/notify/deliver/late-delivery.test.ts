@@ -76,3 +76,11 @@ test('a failure that has ended in a warning is not called down', () => {
   run.seconds(120);
   expect(deliveredLate(run)).toEqual([expect.stringMatching(/^ops: site-0 is up again with a warning/)]);
 });
+
+test('a mail that one recipient defers is not late for the others', () => {
+  const run = new Teams([target('blog')]);
+  run.answer = () => ({ kind: 'retry', reason: '452 mailbox full', accepted: ['ann@example.com'] });
+  run.turn('blog', 'critical', 120);
+  run.turn('blog', 'passing', 120);
+  expect([...new Set(run.sent.map(({ kind }) => kind))]).toEqual(['firing', 'resolved']);
+});
