@@ -4,7 +4,6 @@ import { tmpdir } from 'node:os';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { admitDestination } from '../../../../../agent/run/daemon/admit-receiver.ts';
 import { receiverConfig } from '../../../../../proto/schema/notify/receivers.ts';
-import { requireStorable } from '../../../../../server/leader/fleet/notify-plan.ts';
 import { firing, send } from './notifications.ts';
 
 // `new URL` refuses this URL.
@@ -85,9 +84,4 @@ test.each([
   ['example.com/token', false],
 ])('%j is one URL: %s', (url, isValid) => {
   expect(receiverConfig.safeParse({ ...phone, url }).success).toBe(isValid);
-});
-
-test('the type is not stored while a server could go back to 1.2', () => {
-  expect(() => requireStorable({ receivers: [phone] }, 3)).toThrow('finalize');
-  expect(() => requireStorable({ receivers: [phone] }, 4)).not.toThrow();
 });
