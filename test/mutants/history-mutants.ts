@@ -19,23 +19,23 @@ const bugs: readonly Mutant[] = [
   {
     name: 'flapping-hides-failure',
     bug: 'a flapping check that fails for good is not notified as failing',
-    file: 'server/notify/decide/incidents/follow-up.ts',
-    from: "flapping !== 'yes' || severity !== current",
+    file: 'server/notify/decide/incidents/follow-up-times.ts',
+    from: "state !== 'flapping'",
     to: 'true',
   },
   {
     name: 'flapping-stops-repeats',
     bug: 'a flapping check gets no reminders',
-    file: 'server/notify/decide/incidents/follow-up.ts',
-    from: 'if (!needsAttention(pass, member)) return never;',
-    to: "if (!needsAttention(pass, member) || member.flapping !== 'no') return never;",
+    file: 'server/notify/decide/incidents/follow-up-times.ts',
+    from: 'repeatMs: isUnattended ?',
+    to: "repeatMs: isUnattended && told.flapping === 'no' ?",
   },
   {
     name: 'no-start-period',
     bug: 'a healthy deployment is notified',
     file: 'server/notify/decide/reasons/suppressions.ts',
-    from: 'problem.isStarting',
-    to: 'false',
+    from: "{ kind: 'start_period', reason: 'it or its agent has just started or reconnected' }",
+    to: 'null',
   },
 ];
 
