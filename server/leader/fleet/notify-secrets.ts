@@ -13,10 +13,10 @@ import { formatPath, type Path } from '../../../proto/text/key-path.ts';
  * safe too.
  */
 const publicKey =
-  /^(?:name|type|default|timeout|interval|tls(?:_\w+)?|labels|channel|username|server|from|to|hello|chat_id|message_thread_id|args\.0|headers\.content-type)$/i;
+  /^(?:name|type|default|repeat|timeout|interval|tls(?:_\w+)?|labels|channel|username|server|from|to|hello|chat_id|message_thread_id|args\.0|headers\.content-type)$/i;
 /** The keys that have no influence on which host or program gets the secrets of a receiver. */
 const harmlessKey =
-  /^(?:default|timeout|interval|labels|channel|username|from|to|hello|chat_id|message_thread_id|body|secret|password|token|routing_key)$/;
+  /^(?:default|repeat|timeout|interval|labels|channel|username|from|to|hello|chat_id|message_thread_id|body|secret|password|token|routing_key)$/;
 const onlyReference = /^\$\{(?:env|file):[^}]*\}$/;
 
 /** Returns a copy of a receiver or of the heartbeat in which `replace` has replaced each secret. */

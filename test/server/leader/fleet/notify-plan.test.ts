@@ -28,7 +28,7 @@ const stored = {
   heartbeat: { url },
 };
 const plan = (given: unknown, prune = false, appliedNotify = JSON.stringify(stored)) =>
-  planNotify({ appliedNotify, pageReceivers: new Map(), level: 1 }, JSON.stringify(given), {
+  planNotify({ appliedNotify, pageReceivers: new Map(), level: 6 }, JSON.stringify(given), {
     prune,
     datacenter: 'dc1',
   });
@@ -47,6 +47,11 @@ test('an export has no secrets, and applying it keeps them, but only in the same
     to: ['e@f'],
     password: 'SECRET',
   });
+});
+
+test('the interval of reminders is no secret, and changes without the URL', () => {
+  const { block } = plan(edited('chat', { repeat: '4h' }));
+  expect(JSON.stringify(exportedNotify(block!))).toContain('"repeat":"4h"');
 });
 
 test.each([
