@@ -61,6 +61,8 @@ export interface LocalRuntimePorts {
   readonly folder: DataFolder;
   readonly clock: Clock;
   readonly random: Random;
+  /** See `AgentHost.bootId`. */
+  readonly bootId?: string | null | undefined;
   /** See `AgentHost.suspendedMs`. */
   readonly suspendedMs?: (() => number) | undefined;
   readonly logger: Logger;

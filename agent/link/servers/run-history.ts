@@ -19,7 +19,7 @@ export interface RunHistoryOptions {
   readonly file: RunFile;
   readonly node: string;
   readonly nodeId: string;
-  /** The id that the kernel chose when the host booted; null if the system has none. */
+  /** See `AgentHost.bootId`. */
   readonly bootId: string | null;
   /** When the host booted, on its monotonic clock. Default: 0. */
   readonly bootedMs?: number | undefined;

@@ -31,6 +31,7 @@ import { openSharedMemoryFolder } from '../host/runtime-folder.ts';
 import { measureSuspends } from '../host/suspended-time.ts';
 import type { AgentHost } from '../start/context.ts';
 import { findHostLimits } from './find-limits.ts';
+import { withSoftReboots } from './host-state.ts';
 import { countSurvivedKills, runtimeFolder, takePreviousKill } from './previous-kill.ts';
 import { realRemoteNetwork } from './remote-network.ts';
 import type { TlsReloader } from './tls-reloader.ts';
@@ -81,7 +82,7 @@ export async function openHost(
     checkHost,
     ...(disk instanceof FallbackDisk && { directDisk: new RealDisk() }),
     ...(config.dataDir !== null && { runtimeFolder: findRuntimeFolder(folder) }),
-    bootId: await readBootId(prefixOf(config.hostRoot)),
+    bootId: await withSoftReboots(await readBootId(prefixOf(config.hostRoot))),
     previousKill,
     limits: await findHostLimits(),
     ...(onDiskProblem === undefined ? {} : { onDiskProblem }),

@@ -35,7 +35,7 @@ export interface AgentHost {
   readonly directDisk?: Disk;
   /** Where the agent notes every few seconds that it runs. Default: the data directory, with syncs. */
   readonly runtimeFolder?: RuntimeFolder | undefined;
-  /** The id that the kernel chose when the host booted. Null or missing if the system has no such id. */
+  /** Changes with each reboot and soft-reboot of the host. Null or missing if the system has no such id. */
   readonly bootId?: string | null;
   /** When the host booted, on its monotonic clock. Default: 0. */
   readonly bootedMs?: number;

@@ -60,6 +60,7 @@ export async function openLocal(context: AgentContext, servers: () => Servers): 
     directDisk: host.directDisk,
     clock,
     random,
+    bootId: host.bootId,
     suspendedMs: host.suspendedMs,
     folder,
     logger,

@@ -1,0 +1,25 @@
+/** Asks systemd about the host. An agent that does not run as a service of systemd asks nothing. */
+import { execFile } from 'node:child_process';
+import type { Environment } from './service-manager.ts';
+
+const timeoutMs = 10_000;
+
+/**
+ * Returns an id of the present start of the host. `systemctl soft-reboot` restarts all programs, but keeps the
+ * kernel and its boot id, so the number of soft-reboots is added. systemd counts them from version 256 on.
+ */
+export async function withSoftReboots(bootId: string | null, env = process.env): Promise<string | null> {
+  const count = Number(await readProperty('SoftRebootsCount', env));
+  return bootId !== null && count > 0 ? `${bootId}+${count}` : bootId;
+}
+
+/** Returns '' if systemd does not answer. */
+function readProperty(name: string, env: Environment): Promise<string> {
+  if (env.INVOCATION_ID === undefined) return Promise.resolve('');
+  const options = { env: { PATH: env.PATH }, timeout: timeoutMs };
+  return new Promise<string>((resolve) => {
+    execFile('systemctl', ['show', '--value', `--property=${name}`], options, (_, text) =>
+      resolve(text.trim()),
+    );
+  }).catch(() => '');
+}
