@@ -42,6 +42,7 @@ export class CheckRunner {
   /** Promises that resolve when the last run of a removed or replaced check has ended. */
   readonly #stopping = new Set<Promise<void>>();
   #outputLimits: OutputLimits;
+  #hasRebooted = false;
   #stopped = false;
 
   constructor({ onRun = () => {}, ...options }: CheckRunnerOptions) {
@@ -64,8 +65,12 @@ export class CheckRunner {
     this.#outputLimits = limits;
   }
 
-  /** Sets the check states that were saved before the agent restarted. Call it before checks are added. */
-  restore(saved: readonly SavedCheck[]): void {
+  /**
+   * Sets the check states that were saved before the agent restarted. Call it before checks are added. With
+   * `hasRebooted`, a check with an interval that affects discovery is pending until it has passed or failed.
+   */
+  restore(saved: readonly SavedCheck[], hasRebooted = false): void {
+    this.#hasRebooted = hasRebooted;
     this.#saved = new Map(saved.map((check) => [check.id, check]));
   }
 
@@ -83,7 +88,7 @@ export class CheckRunner {
     if (before?.fingerprint === fingerprintOf(definition)) return 'unchanged';
     const check = new ScheduledCheck(this.#host, definition, this.#isExternal(definition), firstRunMs);
     const saved = before?.save() ?? this.#saved.get(id);
-    if (saved !== undefined) check.restore(saved, before === undefined);
+    if (saved !== undefined) check.restore(saved, !before, !before && this.#hasRebooted);
     this.#saved.delete(id);
     this.#checks.set(id, check);
     const start = () => {

@@ -15,6 +15,8 @@ export interface SavedCheck extends CheckRecord {
   readonly fingerprint: string;
   /** The entries of the check's `CheckMemory`. Missing if there are none. */
   readonly memory?: ReadonlyArray<readonly [key: string, value: unknown]>;
+  /** Set if the check has not passed since its host rebooted. */
+  readonly awaitsPass?: boolean;
   /** Only for a TTL check. */
   readonly ttl?: SavedTtl;
 }
@@ -44,7 +46,7 @@ export function lastingPartOf(checks: readonly SavedCheck[], hasCron: (id: strin
  * until the next result, but its counts of successes and failures start over.
  */
 export function restoreState(
-  { id, fingerprint, memory, ttl, statusForMs, ...record }: SavedCheck,
+  { id, fingerprint, memory, ttl, awaitsPass, statusForMs, ...record }: SavedCheck,
   isSameDefinition: boolean,
   { nowMs, wallMs }: Now,
 ): CheckState {

@@ -10,12 +10,13 @@ import { afterRunning } from '../proto/runtime/tasks/running-time.ts';
 import { withKeys } from '../proto/runtime/with-keys.ts';
 import { startPeriodDefaultMs } from '../proto/schema/constants.ts';
 import type { CheckDefinition } from '../proto/schema/definitions.ts';
+import type { CheckStatus } from '../proto/schema/status.ts';
 import { FailedRuns } from './failed-runs.ts';
 import { truncateOutput, truncateTtlOutput } from './output-buffer.ts';
 import type { ChangeCause, CheckView, RunReport, StatusChange } from './reports.ts';
 import { RunLoop, type RunLoopHost } from './run-loop.ts';
 import { fingerprintOf, recordOf, restoreState, type SavedCheck } from './saved-check.ts';
-import { type CheckSchedule, scheduleOf, staleAtMs } from './schedule.ts';
+import { type CheckSchedule, nextStartMs, scheduleOf, staleAtMs } from './schedule.ts';
 import {
   acceptsInconclusive,
   applyResult,
@@ -49,6 +50,15 @@ const recheck = { forMs: 25_000, afterFailureMs: 5_000, afterSuccessMs: 250 };
 
 /** Longest time before a check that has begun with a failure runs again. See `#nextRepeatMs`. */
 const repeatPauseMs = 5_000;
+
+/** Must not be empty: see `isInReboot`. */
+const rebootedOutput = 'The host has rebooted, and this check has not passed since.';
+/**
+ * For this long after a reboot, an inconclusive result does not count as a pass, because the unit or container
+ * may still be starting. Some checks never get another result.
+ */
+const inconclusiveMsMax = 10 * 60_000;
+const neverFailing = { ...immediate, failuresBeforeWarning: Infinity, failuresBeforeCritical: Infinity };
 
 /**
  * Number of bytes by which a result may exceed the output limit. Check types truncate the output of the
@@ -95,6 +105,14 @@ export class ScheduledCheck {
   #restored = false;
   /** Whether the check was restored after an agent restart and has not passed since. */
   #isRestarting = false;
+  /**
+   * Whether the check has not passed since its host rebooted. It is then reported as pending instead of
+   * passing or a warning. `#state` goes on from the saved status, so that `failures_before_critical` applies.
+   */
+  #awaitsPass = false;
+  /** When the schedule has the next run. A check that awaits a pass also runs earlier. */
+  #scheduledAtMs = Number.NEGATIVE_INFINITY;
+  #reportedStatus: CheckStatus;
   #lastRun: RunReport | null = null;
   #expiryTimer: Timer | null = null;
   #startedAtMs = 0;
@@ -121,6 +139,7 @@ export class ScheduledCheck {
     this.#host = host;
     this.#schedule = scheduleOf(host.node, definition, firstRunMs);
     this.#state = initialState(this.#now(), definition.initialStatus ?? 'pending');
+    this.#reportedStatus = this.#state.status;
     this.#ttl = this.#newTtl();
     this.#failedRuns = host.warnsOfFailedRuns ? new FailedRuns() : null;
     this.#repeatsLeft = definition.failuresBeforeCritical - 1;
@@ -136,11 +155,15 @@ export class ScheduledCheck {
           onRepeat: (result) => result.cannotCheck || this.#failedRuns?.countRepeated(result),
           onResult: (report) => {
             const { failures } = this.#state;
-            this.recordRun(report);
+            const startedAtMs = this.#now().nowMs - report.durationMs;
+            const isEarly = this.#isWaitingForPass() && startedAtMs < this.#scheduledAtMs;
+            this.recordRun(report, isEarly ? neverFailing : definition);
             // The repeats must not reach `failures_before_critical` sooner than the interval allows. Otherwise
             // an agent that restarts during a short outage of a target would confirm that outage.
-            if (this.#now().nowMs >= this.#repeatAtMs && this.#state.failures > failures && failures > 0)
-              this.#state = { ...this.#state, failures };
+            const isRepeat = isEarly || (this.#now().nowMs >= this.#repeatAtMs && failures > 0);
+            if (isRepeat && this.#state.failures > failures) this.#state = { ...this.#state, failures };
+            if (this.#isWaitingForPass() && !isEarly)
+              this.#scheduledAtMs = nextStartMs(this.#schedule, this.#state, startedAtMs, this.#now());
             this.#repeatAtMs = this.#nextRepeatMs();
             const items = report.result.items === undefined ? [] : host.itemsOf(definition.id);
             return [this, ...items].map((check) => check.#state);
@@ -151,17 +174,21 @@ export class ScheduledCheck {
         });
   }
 
-  restore(saved: SavedCheck, afterRestart: boolean): void {
+  restore(saved: SavedCheck, afterRestart: boolean, afterReboot: boolean): void {
     this.#state = restoreState(saved, saved.fingerprint === this.fingerprint, this.#now());
     for (const [key, value] of saved.memory ?? []) this.#memory.set(key, value);
     // A new definition takes over from a running check, but loses no report.
     this.#ttl = this.#newTtl(afterRestart ? saved.ttl : saved.ttl && { ...saved.ttl, keptRunning: false });
     this.#isRestarting = afterRestart;
     this.#restored = afterRestart && saved.resultWallMs !== null;
+    this.#awaitsPass = saved.awaitsPass === true;
+    this.#reportedStatus = this.#status();
+    this.#awaitsPass ||= afterReboot && this.#hasInterval() && this.definition.affectsDiscovery !== false;
   }
 
   start(): void {
     this.#startedAtMs = this.#now().nowMs;
+    this.#setState(this.#state, 'check');
     this.#loop?.start();
     this.#scheduleExpiry();
   }
@@ -211,6 +238,12 @@ export class ScheduledCheck {
   #pauseMsMax(): number {
     const { id, spec } = this.definition;
     const { status, result } = this.#state;
+    if (this.#isWaitingForPass() && this.#hasInterval()) {
+      // With `interval: 5m`, a program that needs 20 s to start must not be out of DNS for five minutes. The
+      // pause grows to a tenth of the wait, such as a minute after ten minutes.
+      const { nowMs } = this.#now();
+      return Math.min(Math.max(repeatPauseMs, (nowMs - this.#startedAtMs) / 10), this.#scheduledAtMs - nowMs);
+    }
     if (this.#isFailing() && this.#now().nowMs < this.#recheckUntilMs)
       return result === status || result === 'critical' ? recheck.afterFailureMs : recheck.afterSuccessMs;
     const hasStartingItem = 'pattern' in spec && this.#host.itemsOf(id).some((item) => item.#isStarting());
@@ -262,6 +295,7 @@ export class ScheduledCheck {
 
   setStatus(status: ResultStatus, output: string, cause: ChangeCause): void {
     this.#ttl?.recordReport(this.#host.clock.nowMs());
+    if (status !== 'critical') this.#awaitsPass = false;
     this.#apply(immediate, status, truncateTtlOutput(output, this.#outputBytesMax()), cause);
     this.#scheduleExpiry();
   }
@@ -286,6 +320,8 @@ export class ScheduledCheck {
 
   view(): CheckView {
     return withKeys(recordOf(this.#state, this.#now().nowMs), {
+      ...(this.#isWaitingForPass() && { status: 'pending' as const }),
+      ...(this.#isWaitingForPass() && this.#restored && { output: rebootedOutput }),
       definition: this.definition,
       restored: this.#restored,
       lastResult: this.#lastRun?.result ?? null,
@@ -295,25 +331,28 @@ export class ScheduledCheck {
 
   save(): SavedCheck {
     const record = recordOf(this.#state, this.#now().nowMs);
-    const saved = withKeys(record, { id: this.definition.id, fingerprint: this.fingerprint });
+    const awaits = this.#awaitsPass && { awaitsPass: true };
+    const saved = withKeys(record, { id: this.definition.id, fingerprint: this.fingerprint, ...awaits });
     if (this.#ttl !== null) return withKeys(saved, { ttl: this.#ttl.save(this.#now(), !this.#stopped) });
     return this.#memory.size === 0 ? saved : withKeys(saved, { memory: [...this.#memory] });
   }
 
   /** Applies the result of a run to the status, according to the thresholds of the definition. */
-  recordRun(report: RunReport): void {
+  recordRun(report: RunReport, thresholds: StatusThresholds = this.definition): void {
     const { isInconclusive } = report.result;
+    const mayBeStarting = isInconclusive && this.#now().nowMs < this.#startedAtMs + inconclusiveMsMax;
+    if (report.result.status !== 'critical' && !mayBeStarting) this.#awaitsPass = false;
     // Do not keep the results of all items, such as 300 units. They would reach the old generation of the
     // heap after each run, and V8 rarely collects that generation in an idle process.
     this.#lastRun = report.result.items === undefined ? report : withoutItems(report);
     if (report.result.cannotCheck && this.#host.skipsOwnFailures) {
       this.#setState(markStale(this.#state, this.#now()), 'stale');
     } else if (isInconclusive && !acceptsInconclusive(this.#state)) {
-      this.#state = renewResult(this.#state, this.#now());
+      this.#setState(renewResult(this.#state, this.#now()), 'check');
     } else {
       const { status, output } = this.#withFailedRuns(report.result);
       this.#apply(
-        this.definition,
+        thresholds,
         status,
         truncateOutput(output, this.#outputBytesMax() + sentenceBytesMax),
         'check',
@@ -332,8 +371,8 @@ export class ScheduledCheck {
     const result = { status, output: this.#host.outputLimits().discard ? '' : output };
     this.#restored = false;
     // A check that was a warning before the restart has started when it is a warning again.
-    if (status === 'passing' || (status === 'warning' && this.#state.status === status))
-      this.#isRestarting = false;
+    const hasStarted = status === 'passing' || (status === 'warning' && this.#state.status === status);
+    if (hasStarted && !this.#awaitsPass) this.#isRestarting = false;
     this.#setState(applyResult(this.#state, thresholds, result, this.#now()), cause);
   }
 
@@ -347,11 +386,24 @@ export class ScheduledCheck {
     return this.#state.status === 'warning' || this.#state.status === 'critical';
   }
 
+  #hasInterval(): boolean {
+    return this.#loop !== null && this.definition.cron === null;
+  }
+
+  #isWaitingForPass(): boolean {
+    return this.#awaitsPass && (this.#state.status === 'passing' || this.#state.status === 'warning');
+  }
+
+  #status(): CheckStatus {
+    return this.#isWaitingForPass() ? 'pending' : this.#state.status;
+  }
+
   #setState(state: CheckState, cause: ChangeCause): void {
-    const from = this.#state.status;
     this.#state = state;
-    const { status: to, output, changedWallMs: wallMs } = state;
+    const [from, to] = [this.#reportedStatus, this.#status()];
     if (from === to) return;
+    this.#reportedStatus = to;
+    const [output, wallMs] = [to === 'pending' ? rebootedOutput : state.output, state.changedWallMs];
     const restart = this.#isRestarting && {
       sinceRestartMs: Math.round(this.#now().nowMs - this.#startedAtMs),
     };

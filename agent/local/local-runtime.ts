@@ -117,6 +117,9 @@ export class LocalRuntime {
     this.#logger = logger;
     this.#refused = store.value('refused-records');
     this.#states = store.value<readonly SavedCheck[]>('checks');
+    const savedBootId = rows.read()?.bootId;
+    // A host without services has nothing to keep out of DNS, and needs no events for that.
+    const hasRebooted = found.services.length > 0 && (savedBootId ?? ports.bootId) !== ports.bootId;
     this.state = new LocalState(
       { wallMs: () => clock.wallMs(), record: (draft) => this.record(draft) },
       found,
@@ -153,7 +156,7 @@ export class LocalRuntime {
           outputBytesMax: config.checkOutputBytesMax,
           discardOutput: config.discardCheckOutput,
         });
-        runner.restore(reconcileCheckStates(this.#states.read() ?? [], found, clock.wallMs()));
+        runner.restore(reconcileCheckStates(this.#states.read() ?? [], found, clock.wallMs()), hasRebooted);
         return runner;
       },
     });
@@ -228,7 +231,9 @@ export class LocalRuntime {
     // Warn only once the servers answer. An earlier warning could end, or be dropped, before they see it.
     this.journal.onLossDelivered = ({ count }) => this.#warnOfLostChanges(count);
     // Save that the TTL checks run again, and which grace times have begun, in case the agent crashes soon.
-    if (this.#states.read()?.some(({ ttl }) => ttl !== undefined)) this.#saveSoon();
+    // Save a new boot id too, so that a restart after that crash does not count as a reboot.
+    const hasTtl = this.#states.read()?.some(({ ttl }) => ttl !== undefined);
+    if (hasTtl || this.#rows.read()?.bootId !== (this.#ports.bootId ?? undefined)) this.#saveSoon();
     void every(
       { clock: this.#clock, signal: this.#stopping.signal, intervalMs: saveMs },
       () => void this.#saveUnlessIdle(),
@@ -307,6 +312,7 @@ export class LocalRuntime {
         checks: this.#keepsResults ? this.state.ownChecks() : [],
         journalId,
         revision,
+        ...(this.#ports.bootId && { bootId: this.#ports.bootId }),
       });
     }
     const states = this.#keepsResults ? this.services.runner.save() : [];

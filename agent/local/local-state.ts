@@ -33,6 +33,8 @@ export interface PersistedRows {
    */
   readonly journalId?: string;
   readonly revision?: number;
+  /** The `AgentHost.bootId` of the agent that saved them. */
+  readonly bootId?: string;
 }
 
 /** Called after a check has changed. `check` is undefined if the check was removed. */

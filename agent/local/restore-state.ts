@@ -6,6 +6,7 @@
  */
 import type { SavedCheck } from '../../checks/saved-check.ts';
 import type { OwnCheck, OwnService } from '../../proto/schema/catalog.ts';
+import { isInReboot } from '../../proto/schema/consul-status.ts';
 import type { JournalRecord } from '../../proto/schema/journal.ts';
 import type { CheckStatus } from '../../proto/schema/status.ts';
 import type { PersistedRows } from './local-state.ts';
@@ -97,7 +98,17 @@ export function reconcileCheckStates(
 ): readonly SavedCheck[] {
   const known = new Map(states.map((state) => [state.id, state]));
   return rows.checks.map((row) => {
-    const state = known.get(row.id) ?? { ...newState, id: row.id, changedWallMs: wallMs };
+    const { awaitsPass: _, ...state } = known.get(row.id) ?? {
+      ...newState,
+      id: row.id,
+      changedWallMs: wallMs,
+    };
+    if (isInReboot(row)) {
+      // Any other status is from the shutdown, or is outdated.
+      const worked = state.status === 'passing' || state.status === 'warning';
+      const passed = !worked && ({ status: 'passing', result: 'passing', failures: 0 } as const);
+      return { ...state, ...passed, awaitsPass: true };
+    }
     if (row.status === state.status) return state;
     const { output } = row;
     const status = row.status as CheckStatus;

@@ -27,3 +27,11 @@ export function consulStatus({ id, status, definition }: Check, pending: Pending
 export function discoveryStatus(check: Check, pending: PendingStatus): string {
   return affectsDiscovery(check) ? consulStatus(check, pending) : 'passing';
 }
+
+/**
+ * Whether a check is pending because its host has just rebooted. Its agent ends that state, with a pass or
+ * with a failure. A new check is pending too, but has no output.
+ */
+export function isInReboot({ status, output }: Pick<CheckRow, 'status' | 'output'>): boolean {
+  return status === 'pending' && output !== '';
+}

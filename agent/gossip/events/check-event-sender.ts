@@ -1,8 +1,8 @@
 /**
  * Sends each status change of a local check as a gossip user event, so that all agents learn of it even when
- * no server is running. A change from pending to passing is not sent, because when a whole fleet starts,
- * those events would crowd out the events about failures. After a burst of five, at most one event per second
- * is sent, so that a host on which everything fails does not overload the cluster.
+ * no server is running. A change to pending, or from pending to passing, is not sent, because when a whole
+ * fleet starts, those events would crowd out the events about failures. After a burst of five, at most one
+ * event per second is sent, so that a host on which everything fails does not overload the cluster.
  */
 import type { Clock, Timer } from '../../../proto/runtime/host.ts';
 import type { StatusTransition } from '../../../proto/schema/status-transition.ts';
@@ -46,7 +46,7 @@ export class CheckEventSender {
   }
 
   receive(change: StatusTransition): void {
-    if (change.from === 'pending' && change.to === 'passing') return;
+    if (change.to === 'pending' || (change.from === 'pending' && change.to === 'passing')) return;
     const { id } = change.check;
     const isFull = this.#queue.size >= queueMax;
     if (this.#queue.has(id) || isFull) this.#countOmitted();

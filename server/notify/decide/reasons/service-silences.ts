@@ -84,11 +84,12 @@ function planOfHosts(state: Readonly<State>, problem: Problem, inputs?: Inputs):
   const { catalog, removedInstances, maintenanceLimits } = state;
   const { serviceName } = problem;
   inputs?.services.add(serviceName);
-  // A host joins with only `serfHealth`. Its services follow, and the problem lists them a moment later.
+  // A host joins with only `serfHealth`, and the statuses in its journal, which have no type. Its services
+  // follow, and the problem lists them a moment later.
   const isReturning = (node: string) => {
     const row = catalog.node(node);
     if (!runningPlan(state, node) || row?.state !== 'alive' || row.external) return false;
-    if (catalog.servicesOf(node).length === 0) return catalog.sizeOf(node).rows <= 1;
+    if (catalog.servicesOf(node).length === 0) return catalog.checksOf(node).every(({ type }) => type === '');
     return (
       !problem.nodes?.includes(node) && catalog.servicesOf(node).some(({ name }) => name === serviceName)
     );

@@ -6,6 +6,7 @@
 
 import type { CheckRow } from '../../../../proto/schema/catalog.ts';
 import { serfHealth } from '../../../../proto/schema/constants.ts';
+import { isInReboot } from '../../../../proto/schema/consul-status.ts';
 import { shownCheckName } from '../../../../proto/text/plain-words.ts';
 import type { Instance, ServiceInstances } from '../../catalog/discovery.ts';
 import { end, momentOf, pause, put } from './lifecycle.ts';
@@ -53,13 +54,18 @@ export function updateService(change: ProblemChange, name: string): void {
   }
   const { up, down, missing, maintenance, minimums } = instances;
   const needed = neededOf(instances);
+  // An instance that is out of service discovery only because of a reboot has neither failed nor recovered.
+  // Otherwise its service would be notified before its check has reached `failures_before_critical`.
+  const isRebooting = ({ blockers }: Instance) => state.level >= 6 && blockers.every(isInReboot);
+  const rebooting = up.size < needed ? [...down].filter(isRebooting).length : 0;
+  const lacking = needed - up.size - rebooting;
   // A service is no problem if it lacks instances only because they are in maintenance.
-  const isBad = up.size < needed && (down.size + missing.length > 0 || up.size + maintenance.size < needed);
+  const isBad = lacking > 0 && (down.size + missing.length > rebooting || maintenance.size < lacking);
   const wasBad = known?.ended === null;
   if (!isBad && !wasBad) return;
   const summary = `Instances of ${name} in service discovery: ${up.size} of ${up.size + down.size + missing.length + maintenance.size}${minimums.size > 0 ? ` (min_passing needs ${needed})` : ''}.`;
   // Only enough instances in service discovery count as a recovery. If the failing instances are put into
-  // maintenance instead, the last line of this function pauses the problem.
+  // maintenance or reboot instead, the last line of this function pauses the problem.
   const isRepaired = up.size >= needed;
   if (wasBad && isRepaired && waitForChecks(change, known, instances)) return;
   if (isRepaired) state.removedInstances.delete(name);
