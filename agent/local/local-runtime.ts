@@ -69,6 +69,7 @@ export interface LocalRuntimePorts {
   readonly checkTypes: CheckTypes;
   /** Whether many hosts have failed, see `LocalServicesPorts.isOutage`. Default: never. */
   readonly isOutage?: () => Promise<boolean>;
+  readonly isShuttingDown?: LocalServicesPorts['isShuttingDown'];
   readonly accessOf?: LocalServicesPorts['accessOf'];
   readonly askTimeLeft?: LocalServicesPorts['askTimeLeft'];
 }
@@ -135,6 +136,7 @@ export class LocalRuntime {
       onOverride: (id) =>
         logger.warn(`the fleet check ${id} does not run on this host, because a local check has the same id`),
       isOutage: ports.isOutage ?? (async () => false),
+      isShuttingDown: ports.isShuttingDown,
       accessOf: ports.accessOf,
       askTimeLeft: ports.askTimeLeft,
       onServiceRemoved: (serviceId, checkId, criticalMs) =>

@@ -25,6 +25,7 @@ import { Maintenance, type MaintenancePorts } from './maintenance.ts';
 import type { Registrations, Source } from './registrations.ts';
 import { ServiceRemovals } from './service-removals.ts';
 import { chooseSharedChecks, type SharedCheck } from './shared-checks.ts';
+import { ShutdownFailures, type ShutdownFailuresPorts } from './shutdown-failures.ts';
 import type { CheckMetrics, CheckRun, LocalCheck, TtlUpdateResult } from './types.ts';
 import { ValueHistory } from './value-history.ts';
 
@@ -39,7 +40,7 @@ export interface ClientRights {
   readonly hasNodeWrite?: boolean;
 }
 
-export interface LocalServicesPorts extends MaintenancePorts {
+export interface LocalServicesPorts extends MaintenancePorts, Pick<ShutdownFailuresPorts, 'isShuttingDown'> {
   readonly node: string;
   readonly registrations: Registrations;
   /** Called when the agent itself removes a check that an API client had registered. */
@@ -76,6 +77,7 @@ export class LocalServices {
   readonly #maintenance: Maintenance;
   readonly #items: ItemChecks;
   readonly #failureOutputs: FailureOutputs;
+  readonly #shutdown: ShutdownFailures;
   /**
    * The fleet checks (checks distributed with `rollcall apply`) that are meant for this host, keyed by id.
    * This includes fleet checks that a local check overrides.
@@ -100,8 +102,9 @@ export class LocalServices {
     const report = this.#setAliasStatus.bind(this);
     this.#aliasAccess = accessOf === undefined ? null : new AliasAccess({ node, clock, accessOf, report });
     this.values = new ValueHistory(ports.clock);
+    this.#shutdown = new ShutdownFailures({ ...ports, report: (change) => this.#receiveChange(change) });
     this.runner = ports.makeRunner(
-      (change) => this.#receiveChange(change),
+      (change) => this.#shutdown.receive(change),
       (report) => {
         this.values.record(report);
         this.#items.receive(report);
@@ -266,6 +269,7 @@ export class LocalServices {
   }
 
   async stop(): Promise<void> {
+    this.#shutdown.stop();
     this.#removals.stop();
     this.#maintenance.stop();
     this.agentChecks.stop();
@@ -523,6 +527,7 @@ export class LocalServices {
     // a check changes to or from that type, because the old status says nothing about the new check.
     const known = state.check(definition.id);
     if (known !== undefined && (known.type === 'refused') !== (spec.type === 'refused')) {
+      this.#shutdown.settle(definition.id);
       this.runner.remove(definition.id);
       state.removeCheck(definition.id);
     }
@@ -548,6 +553,7 @@ export class LocalServices {
   }
 
   #stopCheck(id: string): void {
+    this.#shutdown.settle(id);
     this.#items.removeAllOf(id);
     this.runner.remove(id);
     this.#aliases.define(id, null);
@@ -563,7 +569,9 @@ export class LocalServices {
       this.#putRow(definition);
     }
     this.#ports.state.changeStatus(definition.id, to, output, cause, sinceRestartMs);
-    this.#removals.update(definition, this.runner.view(definition.id));
+    // The definition may have been replaced while the change was held back.
+    const view = this.runner.view(definition.id);
+    this.#removals.update(view?.definition ?? definition, view);
   }
 
   #receiveAliasResult(id: string, result: CheckResult): void {

@@ -29,8 +29,8 @@ export function discoveryStatus(check: Check, pending: PendingStatus): string {
 }
 
 /**
- * Whether a check is pending because its host has just rebooted. Its agent ends that state, with a pass or
- * with a failure. A new check is pending too, but has no output.
+ * Whether a check is pending because its host shuts down or has just rebooted. Its agent ends that state, with
+ * a pass or a failure. A new check is pending too, but has no output.
  */
 export function isInReboot({ status, output }: Pick<CheckRow, 'status' | 'output'>): boolean {
   return status === 'pending' && output !== '';

@@ -31,7 +31,7 @@ import { openSharedMemoryFolder } from '../host/runtime-folder.ts';
 import { measureSuspends } from '../host/suspended-time.ts';
 import type { AgentHost } from '../start/context.ts';
 import { findHostLimits } from './find-limits.ts';
-import { withSoftReboots } from './host-state.ts';
+import { shutdownQuestion, withSoftReboots } from './host-state.ts';
 import { countSurvivedKills, runtimeFolder, takePreviousKill } from './previous-kill.ts';
 import { realRemoteNetwork } from './remote-network.ts';
 import type { TlsReloader } from './tls-reloader.ts';
@@ -83,6 +83,7 @@ export async function openHost(
     ...(disk instanceof FallbackDisk && { directDisk: new RealDisk() }),
     ...(config.dataDir !== null && { runtimeFolder: findRuntimeFolder(folder) }),
     bootId: await withSoftReboots(await readBootId(prefixOf(config.hostRoot))),
+    isShuttingDown: shutdownQuestion(),
     previousKill,
     limits: await findHostLimits(),
     ...(onDiskProblem === undefined ? {} : { onDiskProblem }),

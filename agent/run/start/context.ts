@@ -37,6 +37,8 @@ export interface AgentHost {
   readonly runtimeFolder?: RuntimeFolder | undefined;
   /** Changes with each reboot and soft-reboot of the host. Null or missing if the system has no such id. */
   readonly bootId?: string | null;
+  /** Whether the host is shutting down, or null without an answer. Undefined if the agent cannot ask. */
+  readonly isShuttingDown?: (() => Promise<boolean | null>) | undefined;
   /** When the host booted, on its monotonic clock. Default: 0. */
   readonly bootedMs?: number;
   /**

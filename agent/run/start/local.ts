@@ -61,6 +61,7 @@ export async function openLocal(context: AgentContext, servers: () => Servers): 
     clock,
     random,
     bootId: host.bootId,
+    isShuttingDown: host.isShuttingDown,
     suspendedMs: host.suspendedMs,
     folder,
     logger,

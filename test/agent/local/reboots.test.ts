@@ -3,6 +3,7 @@ import { expect, test } from 'vitest';
 import type { AgentConfig } from '../../../agent/config/agent-config.ts';
 import { LocalRuntime } from '../../../agent/local/local-runtime.ts';
 import type { DataFolder } from '../../../proto/runtime/store/data-dir.ts';
+import { sleep } from '../../../proto/runtime/tasks/notifier.ts';
 import { isInReboot } from '../../../proto/schema/consul-status.ts';
 import { parseServiceDefinition } from '../../../proto/schema/definitions.ts';
 import { every10s, FakeCheckTypes } from '../../checks/fakes.ts';
@@ -20,6 +21,7 @@ class Host {
   readonly #config: AgentConfig;
   runtime!: LocalRuntime;
   bootId: string | null = 'boot';
+  isShuttingDown: boolean | null = false;
   /** The changes since the last start, each with its second. */
   changes: Array<[change: string, second: number]> = [];
 
@@ -43,6 +45,7 @@ class Host {
     const { clock, bootId } = this;
     const opening = LocalRuntime.open({
       ...{ config: this.#config, disk: this.#disk, clock, bootId, checkTypes: this.kinds, logger: silent },
+      isShuttingDown: () => sleep(clock, 20).then(() => this.isShuttingDown),
       folder: { part: (name: string) => name } as DataFolder,
       random: new SeededRandom(`start ${clock.nowMs()}`),
     });
@@ -64,6 +67,7 @@ class Host {
 
   async reboot(): Promise<void> {
     this.bootId += '+';
+    this.isShuttingDown = false;
     await this.restart();
   }
 
@@ -168,4 +172,58 @@ test('an inconclusive result, as for a unit that is starting, is a pass only aft
   expect(host.statuses()).toEqual(['port pending']);
   await host.seconds(30);
   expect(host.statuses()).toEqual(['port pending', 'port passing']);
+});
+
+async function failingInShutdown(checks?: object[]): Promise<Host> {
+  const host = await started(checks);
+  host.changes = [];
+  host.isShuttingDown = true;
+  await host.run('critical', 40);
+  return host;
+}
+
+test('a failure in a shutdown is pending for ten minutes, also if systemd no longer answers', async () => {
+  const host = await failingInShutdown();
+  host.isShuttingDown = null;
+  await host.seconds(560);
+  expect([host.statuses(), isInReboot(host.runtime.state.check('port')!)]).toEqual([['port pending'], true]);
+  await host.seconds(50);
+  expect(host.statuses()).toEqual(['port pending', 'port critical']);
+});
+
+test('a failure is reported when the shutdown is cancelled, unless it is over or its check is gone', async () => {
+  const host = await failingInShutdown([port, ...['over', 'gone'].map((id) => ({ id, ttl: '1h' }))]);
+  const { services } = host.runtime;
+  for (const id of ['over', 'gone']) services.updateTtl(id, 'passing', '');
+  host.changes = [];
+  for (const id of ['over', 'gone']) services.updateTtl(id, 'critical', '');
+  await host.seconds(1);
+  services.updateTtl('over', 'passing', '');
+  services.deregisterCheck('gone');
+  host.isShuttingDown = false;
+  await host.seconds(11);
+  expect(host.statuses()).toEqual(['over pending', 'gone pending', 'over passing', 'port critical']);
+});
+
+test('a failure in the shutdown does not count after the reboot', async () => {
+  const host = await failingInShutdown();
+  await host.reboot();
+  await host.seconds(12);
+  expect(host.statuses()).toEqual([]);
+  await host.seconds(20);
+  expect(host.statuses()).toEqual(['port critical']);
+});
+
+test('a shutdown does not change an earlier failure', async () => {
+  const host = await started([port], 'critical');
+  host.isShuttingDown = true;
+  await host.seconds(60);
+  expect(host.statuses()).toEqual(['port critical']);
+});
+
+test('a failure that ends before systemd has answered is not lost', async () => {
+  const host = await started([{ id: 'ttl', ttl: '1h' }]);
+  for (const status of ['critical', 'passing'] as const) host.runtime.services.updateTtl('ttl', status, '');
+  await host.seconds(1);
+  expect(host.statuses()).toEqual(['ttl critical', 'ttl passing']);
 });

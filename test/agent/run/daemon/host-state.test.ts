@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { withSoftReboots } from '../../../../agent/run/daemon/host-state.ts';
+import { shutdownQuestion, withSoftReboots } from '../../../../agent/run/daemon/host-state.ts';
 
 /** Returns the environment of a service on a host whose `systemctl` runs this script. */
 function serviceWith(script: string) {
@@ -23,4 +23,12 @@ test.each([
   ['does not answer', 'echo "Failed to connect to bus" >&2; exit 1'],
 ])('the boot id is the one that release 1.4 has saved if systemd %s', async (_, script) => {
   expect(await withSoftReboots('boot', serviceWith(script))).toBe('boot');
+});
+
+test.each([
+  ['echo stopping', true],
+  ['echo degraded', false],
+  ['exit 1', null],
+])('if systemctl runs `%s`, the host is shutting down: %s', async (script, isShuttingDown) => {
+  expect(await shutdownQuestion(serviceWith(script))!()).toBe(isShuttingDown);
 });
