@@ -20,6 +20,7 @@ import { type Decoded, decode } from './decode.ts';
 import { dependenciesOf, dependsOnKey, labelsKey, labelsOf } from './dependencies.ts';
 import { duration, type Refuse, textOrList } from './fields.ts';
 import { levelOfKeys } from './key-levels.ts';
+import { endpointOf } from './own-address.ts';
 import { type ParsedDefinition, type Path, problem } from './problem.ts';
 
 export type FleetKind = (typeof fleetKinds)[number];
@@ -184,8 +185,8 @@ export interface Target extends FleetNode, Distributed {
    */
   readonly spread: string;
   /**
-   * Set if the target has no `depends_on`, and all its checks are `icmp` or `tcp` checks of this one host. If a
-   * member advertises this address, the target depends on that member.
+   * Set if the target has no `depends_on`, and all its checks connect to this one host. If a member
+   * advertises this address, the target depends on that member.
    */
   readonly hostAddress?: string;
   readonly checks: readonly FleetCheckDefinition[];
@@ -352,9 +353,9 @@ function buildTarget(raw: Raw<'targets'>, parsing: Parsing): Target {
   };
 }
 
-/** Returns the host of an `icmp` or `tcp` check. An IPv6 address gets its shortest form, as in the catalog. */
+/** Returns the host that a check connects to. An IPv6 address gets its shortest form, as in the catalog. */
 function reachedHostOf(spec: CheckDefinition['spec']): string | undefined {
-  const host = spec.type === 'icmp' ? spec.host : spec.type === 'tcp' ? spec.target.host : undefined;
+  const host = spec.type === 'icmp' ? spec.host : endpointOf(spec)?.host;
   return host?.includes(':') ? URL.parse(`http://[${host}]`)?.hostname.slice(1, -1) : host;
 }
 

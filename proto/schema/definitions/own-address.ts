@@ -3,13 +3,16 @@
 import type { Endpoint } from '../../runtime/host.ts';
 import { isListed, loopback } from '../../text/address-lists.ts';
 import type { CheckSpec } from './check-types.ts';
-import type { Target } from './fleet.ts';
 
 /** The address of systemd-resolved, which answers for other name servers. */
 const localResolver = '127.0.0.53';
 
 /** Returns the first address, such as `localhost`, with which a check of the target reaches its agent's host. */
-export function ownAddressOf({ checks }: Pick<Target, 'checks'>): string | undefined {
+export function ownAddressOf({
+  checks,
+}: {
+  readonly checks: readonly { readonly definition: { readonly spec: CheckSpec } }[];
+}): string | undefined {
   return checks.map(({ definition }) => ownAddressIn(definition.spec)).find(Boolean);
 }
 

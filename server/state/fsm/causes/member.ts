@@ -1,5 +1,5 @@
 /**
- * The parent of a target that only pings a gossip member, or connects to its ports: that member. It holds back
+ * The parent of a target whose checks all use the IP address of a gossip member: that member. It holds back
  * only messages, because a host chooses its own address, and must not change the uptime of a target.
  */
 import { groupBy } from '../../../../proto/runtime/group-by.ts';
@@ -45,10 +45,13 @@ function membersOf(walk: Walk, { node, check }: Failure): string[] {
   return meta?.[nodeDependenciesKey]?.split(',').some((each) => each.trim() === node) ? [] : [name];
 }
 
-function hostAddressOf({ catalog, fleet }: CauseState, target: string): string | undefined {
+/** Matches a part of each IPv4 and IPv6 address. */
+const addressPattern = /\d\.\d+\.\d+\.\d|::|(:[\da-f]+){7}/i;
+
+function hostAddressOf({ fleet }: CauseState, target: string): string | undefined {
   const row = fleet.targets.get(target);
-  // The types are known without parsing, which takes long for thousands of websites.
-  const mayHaveOne = row && catalog.checksOf(target).some(({ type }) => type === 'icmp' || type === 'tcp');
+  // Parsing takes long for thousands of websites, and most have no IP address.
+  const mayHaveOne = row && addressPattern.test(row.source);
   return mayHaveOne ? parsedOrNull('targets', row)?.hostAddress : undefined;
 }
 

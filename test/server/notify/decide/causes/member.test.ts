@@ -7,6 +7,7 @@ import { Scenario } from '../../scenario.ts';
 const address = '192.0.2.7';
 const down = 'ops ping has a problem';
 const failed = 'ops db has failed';
+const website = [{ http: `http://${address}/` }];
 
 /** The first check has the id `port`. */
 const targetOf = (checks: object[] = [{ icmp: address }], keys: object = {}) => ({
@@ -39,13 +40,16 @@ function cutPower(run: Scenario): string[] {
 test.each([
   [targetOf(), {}],
   [targetOf([{ tcp: `${address}:22` }, { icmp: address }]), {}],
+  [targetOf([{ http: `http://${address}/` }, { tls: address }, { icmp: address }]), {}],
+  [targetOf([{ http: 'http://[2001:db8:1:2:3:4:5:6]/' }]), { address: '2001:db8:1:2:3:4:5:6' }],
   [targetOf([{ tcp: '[2001:DB8:0::7]:22' }]), { address: '2001:db8::7' }],
 ])('the member is notified in place of %j', (target, host) => {
   expect(cutPower(started(target, host))).toEqual([failed]);
 });
 
 test.each([
-  [targetOf([{ icmp: address }, { http: `http://${address}/` }]), {}],
+  [targetOf([{ icmp: address }, { http: 'http://db/' }]), {}],
+  [targetOf([{ http: `http://${address}/`, proxy: 'http://proxy/' }]), {}],
   [targetOf([{ icmp: address }, { icmp: '192.0.2.8' }]), {}],
   [targetOf([{ icmp: 'db' }], { address }), {}],
   [targetOf(undefined, { depends_on: [] }), {}],
@@ -82,7 +86,7 @@ test('the receiver of a target that is stored during the failure is told about t
 });
 
 test.each(['fail', 'shutDown'] as const)('nothing is sent if the member is in maintenance: %s', (how) => {
-  const run = started();
+  const run = started(targetOf(website));
   run.fleet.setMaintenance('db', true);
   run.fleet[how]('db');
   run.fleet.setTarget('ping', 'critical');
