@@ -59,7 +59,8 @@ function voterWarning(
   result: ProbeResult,
 ): WarningDraft | null {
   const { isOpen, ...draft } = draftOf(leader, 'voter', id, id);
-  const applies = isOpen ? result.successes < 2 : result.problem !== '' && result.failingMs >= voterDownMs;
+  const isDown = result.problem !== '' && result.failingMs >= voterDownMs && !result.isExpectedBack;
+  const applies = isOpen ? result.successes < 2 : isDown;
   if (!applies) return null;
   const member = memberWithId(leader.gossip, id, draft.node);
   const reason =

@@ -22,9 +22,11 @@ export interface ProbeResult {
   readonly problem: string;
   /**
    * How long the server has been failing probes. It is reset to 0 only after two consecutive successes, so
-   * that a restart loop does not count as a recovery.
+   * that a restart loop does not count as a recovery, and when the server returns from a shutdown in time.
    */
   readonly failingMs: number;
+  /** Whether the server was shut down, and its host is not missing yet. */
+  readonly isExpectedBack: boolean;
   /** Number of consecutive times that the server has passed the leader's probe. */
   readonly successes: number;
   readonly space: DiskSpace | null;
@@ -92,9 +94,7 @@ export class ProgressProbes {
     const answers = await Promise.all(probes);
     if (signal.aborted) return;
     const passedMs = this.#running.lapMs();
-    this.#results = new Map(
-      answers.map(([voter, answer]) => [voter, nextResult(this.#results.get(voter), answer, passedMs)]),
-    );
+    this.#results = new Map(answers.map(([voter, answer]) => [voter, this.#next(voter, answer, passedMs)]));
     const working = answers.filter(([, { problem }]) => problem === '').map(([voter]) => voter);
     const hasMajority = working.length * 2 > answers.length;
     const isSuccess = hasMajority && working.includes(id) && raftStatus().applied >= this.#lastIndex;
@@ -107,6 +107,22 @@ export class ProgressProbes {
       logger.warn(`this server transfers its leadership: ${own.problem}`);
       await transferLeadership(working[0]!);
     }
+  }
+
+  #next(voter: ServerId, answer: Answer, passedMs: number): ProbeResult {
+    const { catalog, absentNodes } = this.#leader.state();
+    const before = this.#results.get(voter);
+    const node = catalog.nodeById(voter);
+    const absent = node && absentNodes.get(node.name);
+    const hasReturned = before?.isExpectedBack && node?.state === 'alive';
+    const successes = answer.problem === '' ? (before?.successes ?? 0) + 1 : 0;
+    return {
+      ...answer,
+      notify: answer.notify ?? before?.notify ?? null,
+      successes,
+      failingMs: successes >= 2 || hasReturned ? 0 : (before?.failingMs ?? 0) + passedMs,
+      isExpectedBack: absent?.missingClusterMs != null && !absent.isUnconfirmed,
+    };
   }
 
   async #probe(voter: ServerId, period: string): Promise<Answer> {
@@ -131,14 +147,4 @@ export class ProgressProbes {
   }
 }
 
-type Answer = Omit<ProbeResult, 'failingMs' | 'successes'>;
-
-function nextResult(before: ProbeResult | undefined, answer: Answer, passedMs: number): ProbeResult {
-  const successes = answer.problem === '' ? (before?.successes ?? 0) + 1 : 0;
-  return {
-    ...answer,
-    notify: answer.notify ?? before?.notify ?? null,
-    successes,
-    failingMs: successes >= 2 ? 0 : (before?.failingMs ?? 0) + passedMs,
-  };
-}
+type Answer = Omit<ProbeResult, 'failingMs' | 'successes' | 'isExpectedBack'>;

@@ -25,6 +25,7 @@ import { hostsOfSite, siteOf } from '../site-members.ts';
 import type { State } from '../state.ts';
 import { type Root, rootOf, waitOf } from './graph.ts';
 import { serversLink } from './link.ts';
+import { stoppedHostOf } from './member.ts';
 import { beforeParentMs, type Failure } from './parent-kind.ts';
 
 /**
@@ -76,7 +77,13 @@ export function holdingRootOf(
   const isPlanned = (failure: Failure) =>
     failure.maintenance !== undefined ||
     (failure.node !== serversLink && plannedOfFailure(state, named(failure), nowWallMs) !== null);
-  const isIgnored = (failure: Failure) => hasHostSilence(failure) || isPastMaintenanceLimit(failure);
+  // Like a host that reboots, its ping holds nothing back, because nobody would be told of either.
+  const isPingOfReboot = (failure: Failure) => {
+    const host = stoppedHostOf({ state, inputs }, failure);
+    return host?.missingClusterMs != null && maintenanceOf(state, namedOf(host.subject)) === null;
+  };
+  const isIgnored = (failure: Failure) =>
+    hasHostSilence(failure) || isPastMaintenanceLimit(failure) || isPingOfReboot(failure);
   const root = rootOf(state, subject, { inputs, isIgnored, isPlanned });
   if (root === null) return null;
   const words = root.kind.describe?.(state, root);

@@ -20,7 +20,10 @@ import {
 
 export const member: ParentKind = {
   parents: (walk, child) => (walk.isForUptime ? [] : membersOf(walk, child).map(onNode)),
-  failuresOf: (walk, { node }) => nodeFailures(walk, node),
+  failuresOf(walk, { node }, child) {
+    const found = nodeFailures(walk, node);
+    return found.length === 0 && stoppedHostOf(walk, child) ? [{ node, check: '' }] : found;
+  },
   children({ state }, { node, check }) {
     const row = state.catalog.node(node);
     if (check !== '' || row?.external !== false) return [];
@@ -28,6 +31,17 @@ export const member: ParentKind = {
   },
   verdictMs: (state, child) => (membersOf({ state }, child).length > 0 ? beforeParentMs : 0),
 };
+
+/**
+ * Returns the record of the member that this check pings, if that member was shut down and is expected back.
+ * The ping then says nothing new, so it waits until the host is told as missing. Other checks do not wait,
+ * because somebody has lost what they check.
+ */
+export function stoppedHostOf(walk: Walk, ping: Failure) {
+  const { catalog, absentNodes } = walk.state;
+  if (catalog.check(ping.node, ping.check)?.type !== 'icmp') return undefined;
+  return membersOf(walk, ping).map((name) => absentNodes.get(name))[0];
+}
 
 /** Returns the member on which a check of a target depends, or [] if none or several have its address. */
 function membersOf(walk: Walk, { node, check }: Failure): string[] {

@@ -24,18 +24,27 @@ test('a nearly full disk gives one warning while it stays near the limit, and ch
   ]);
 });
 
-test('a voter that stays shut down gives a warning, which waits for the end of its silence', async () => {
+test('a voter that stays down gives a warning, which waits for the end of its silence', async () => {
   const { system, followers, wait, told } = await startSystem();
   const match = { node: followers[0]!.name, service: '', check: '', tag: '', labels: {} };
   const times = { startWallMs: null, durationMs: 120_000, recurring: null };
   await callLeader(system, 'silence.put', {
     silence: { id: 's', by: 'ann', reason: 'upgrade', match, ...times },
   });
-  followers[0]!.stop();
+  followers[0]!.end('kill');
   await wait(115);
   expect(told()).toEqual([]);
   await wait(20);
-  expect(told()).toEqual(['firing _server_voter']);
+  expect(told()).toContain('firing _server_voter');
+});
+
+test('a voter that is shut down has as long as its host to return', async () => {
+  const { followers, wait, told } = await startSystem(3, {}, 120_000);
+  followers[0]!.stop();
+  await wait(110);
+  followers[0]!.start();
+  await wait(20);
+  expect(told()).toEqual([]);
 });
 
 test.each([

@@ -9,9 +9,13 @@ const accessControl = {
   aclTokens: { initialManagement: root, agent: root, default: '', dns: '', agentRecovery: '' },
 } as const;
 
-export async function startSystem(servers = 3, changed: NotifySettings = {}) {
+export async function startSystem(servers = 3, changed: NotifySettings = {}, missingAfterMs = 600_000) {
   const routes = [{ receiver: [...receiverNames], match: { severity: 'critical' as const } }];
-  const settings = { ...accessControl, notify: notifyConfigOf({ ...notifySettings, routes, ...changed }) };
+  const settings = {
+    ...accessControl,
+    missingAfterMs,
+    notify: notifyConfigOf({ ...notifySettings, routes, ...changed }),
+  };
   const system = await WholeSystem.create({ seed: 'self-monitoring', servers, agents: 1, settings });
   const wait = (seconds: number) => system.clock.settleFor(seconds * 1_000);
   system.start();

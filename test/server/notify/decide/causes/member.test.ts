@@ -115,3 +115,51 @@ test('the maintenance of a member holds the target at its address back for 24 ho
   expect(harness.spans('ping', 'node').at(-1)).toBe('critical 60');
   expect(harness.fsm.state.failingDependents.get('blog')!.nodes).not.toContain('db');
 });
+
+function shutDown(run: Scenario, seconds: number, targets = ['ping']): string[] {
+  run.fleet.shutDown('db');
+  for (const name of targets) run.fleet.setTarget(name, 'critical');
+  run.seconds(seconds);
+  return titles(run);
+}
+
+test('the ping of a member that reboots tells nobody, unless it goes on failing', () => {
+  const run = started();
+  for (const [status, told] of [
+    ['passing', []],
+    ['critical', [down]],
+  ] as const) {
+    expect(shutDown(run, 590)).toEqual([]);
+    run.fleet.start('db');
+    run.seconds(10);
+    run.fleet.setTarget('ping', status);
+    run.seconds(100);
+    expect(titles(run)).toEqual(told);
+  }
+});
+
+test('the receiver of a ping is told of the member when that is missing', () => {
+  const routes = [
+    { receiver: 'ops', match: { node: 'db' } },
+    { receiver: 'boss', match: { node: 'ping' } },
+  ];
+  const run = started(targetOf(), {}, new Scenario(...routes));
+  expect(shutDown(run, 590)).toEqual([]);
+  run.seconds(100);
+  expect(titles(run)).toEqual(['boss db is missing', 'ops db is missing']);
+});
+
+test('a shutdown holds back neither a website, nor the ping of a host that is not expected back', () => {
+  expect(shutDown(started(targetOf(website)), 60)).toEqual([down]);
+  expect(shutDown(started(targetOf(), { missingAfterMs: null }), 60)).toEqual([down]);
+});
+
+test.each([
+  [false, ['ops blog has a problem']],
+  [true, []],
+])('what depends on the ping of a member that is shut down, in maintenance: %s', (isPlanned, told) => {
+  const run = started();
+  run.fleet.addTarget('blog', [], { depends_on: [{ node: 'ping' }] });
+  if (isPlanned) run.fleet.setMaintenance('db', true);
+  expect(shutDown(run, 60, ['ping', 'blog'])).toEqual(told);
+});
