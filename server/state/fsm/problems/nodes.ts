@@ -16,10 +16,11 @@ import type { HealthEvent } from '../../../../proto/schema/event.ts';
 import type { FailureEvidence } from '../../../../proto/schema/failure.ts';
 import { isCordoned } from '../../../../proto/schema/kubernetes-nodes.ts';
 import { formatDuration } from '../../../../proto/text/duration.ts';
+import type { Change } from '../change.ts';
 import { siteMaintenanceReason } from '../silences/maintenance.ts';
 import { resumeChecks } from './checks.ts';
 import { end, fail, momentOf, pause, put, storedOutput } from './lifecycle.ts';
-import { type AbsentNode, type ProblemChange, type ProblemRow, rowsOf } from './state.ts';
+import { type AbsentNode, type ProblemChange, type ProblemRow, type ProblemsState, rowsOf } from './state.ts';
 import { problemSubjectOf, serviceSubject } from './subject.ts';
 
 /**
@@ -102,11 +103,16 @@ export function reportMissing(change: ProblemChange, absent: AbsentNode): void {
   });
 }
 
+/** The part of `NodeExitsState` that says since when each node is gone. */
+export interface GoneNodes {
+  readonly nodeExits: ReadonlyMap<string, { readonly current: { readonly goneWallMs: number } | null }>;
+}
+
 /**
  * Handles the events whose kind begins with `node.`. They affect the problem of the node itself and the
  * problems of its checks.
  */
-export function onNodeEvent(change: ProblemChange, event: HealthEvent): void {
+export function onNodeEvent(change: Change<ProblemsState & GoneNodes>, event: HealthEvent): void {
   const { state, catalog } = change;
   const { Node: node, Output: output } = event;
   const at = momentOf(change, event);
@@ -116,7 +122,15 @@ export function onNodeEvent(change: ProblemChange, event: HealthEvent): void {
     case 'node.failed':
     case 'node.missing': {
       const subject = absent?.subject ?? problemSubjectOf(catalog, node);
-      fail(change, { subject, status: event.To || 'missing', output, start: null, causes: [] }, at);
+      const row = fail(
+        change,
+        { subject, status: event.To || 'missing', output, start: null, causes: [] },
+        at,
+      );
+      // A missing host has been gone since its shutdown. The delays of routes still count from now.
+      const goneWallMs = state.nodeExits.get(node)?.current?.goneWallMs ?? Infinity;
+      if (state.level >= 6 && event.Kind === 'node.missing' && goneWallMs < row.sinceWallMs)
+        put(change, { ...row, sinceWallMs: goneWallMs });
       return;
     }
     case 'node.evidence':

@@ -12,6 +12,7 @@ import type { FleetSelectors } from '../fleet-selection.ts';
 import type { RestoreContext } from '../table.ts';
 import { endRemovedFleetChecks } from './checks.ts';
 import { end, momentOf, put } from './lifecycle.ts';
+import type { GoneNodes } from './nodes.ts';
 import { updateService } from './services.ts';
 import { deleteRow, newestRows, type ProblemsState, rowsOf } from './state.ts';
 
@@ -20,8 +21,8 @@ import { deleteRow, newestRows, type ProblemsState, rowsOf } from './state.ts';
  * before.
  */
 export function restoreProblems(
-  change: Change<FleetSelectors & ProblemsState>,
-  saved: FleetSelectors & ProblemsState,
+  change: Change<FleetSelectors & GoneNodes & ProblemsState>,
+  saved: FleetSelectors & GoneNodes & ProblemsState,
   { catalogBefore, isSameLog, shiftMs }: RestoreContext,
 ): void {
   const { state, catalog } = change;

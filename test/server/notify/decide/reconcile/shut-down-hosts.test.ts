@@ -128,3 +128,11 @@ test('a host that is often off need not be silenced with the others', () => {
   run.write(silenceNodes('w1'), silenceNodes('w2'));
   expect(afterShutdown(run, 300, ['pc', 'w1', 'w2'])).toEqual([]);
 });
+
+test('the message about a missing host says since when it is off', () => {
+  const run = started();
+  const time = new Date(run.fsm.wallMs).toISOString().slice(11, 16);
+  run.shutDown('w1');
+  run.seconds(610);
+  expect(run.messages()).toEqual([expect.stringContaining(`Since ${time} UTC (10 min)`)]);
+});
