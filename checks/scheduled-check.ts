@@ -54,7 +54,7 @@ const repeatPauseMs = 5_000;
 /** Must not be empty: see `isInReboot`. */
 const rebootedOutput = 'The host has rebooted, and this check has not passed since.';
 /**
- * For this long after a reboot, an inconclusive result does not count as a pass, because the unit or container
+ * For this long after a reboot, an inconclusive result is no pass, because the unit or container
  * may still be starting. Some checks never get another result.
  */
 const inconclusiveMsMax = 10 * 60_000;

@@ -48,7 +48,7 @@ export class ShutdownFailures {
 
   /**
    * Call it before the next change or the removal of a check. Reports a failure that still waits for the
-   * answer, so that no change is lost. Forgets a failure that is held back, and returns whether there was one.
+   * answer, so that no change is lost. Forgets a failure that is held back, and returns true if it did.
    */
   settle(id: string): boolean {
     const change = this.#undecided.get(id);

@@ -29,7 +29,7 @@ export function discoveryStatus(check: Check, pending: PendingStatus): string {
 }
 
 /**
- * Whether a check is pending because its host shuts down or has just rebooted. Its agent ends that state, with
+ * Whether a check is pending because its host shuts down or has rebooted. Its agent ends that state, with
  * a pass or a failure. A new check is pending too, but has no output.
  */
 export function isInReboot({ status, output }: Pick<CheckRow, 'status' | 'output'>): boolean {

@@ -3,7 +3,7 @@ import { execFile } from 'node:child_process';
 import type { Environment } from './service-manager.ts';
 
 /**
- * Returns an id of the present start of the host. `systemctl soft-reboot` restarts all programs, but keeps the
+ * Returns an id of the host's present start. `systemctl soft-reboot` restarts all programs, but keeps the
  * kernel and its boot id, so the number of soft-reboots is added. systemd counts them from version 256 on.
  */
 export async function withSoftReboots(bootId: string | null, env = process.env): Promise<string | null> {

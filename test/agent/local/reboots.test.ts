@@ -146,7 +146,7 @@ test('a host without services reports nothing after a reboot', async () => {
   expect(host.changes).toEqual([]);
 });
 
-test('a restart of the agent keeps a passing check, also after an upgrade, and keeps a pending one', async () => {
+test('a restart of the agent keeps a passing or pending check, also in an upgrade', async () => {
   const host = new Host([{ ...port, interval: '1m' }]);
   host.bootId = null;
   await (await host.start()).seconds(10);
@@ -191,7 +191,7 @@ test('a failure in a shutdown is pending for ten minutes, also if systemd no lon
   expect(host.statuses()).toEqual(['port pending', 'port critical']);
 });
 
-test('a failure is reported when the shutdown is cancelled, unless it is over or its check is gone', async () => {
+test('a cancelled shutdown reports the failures that are neither over nor removed', async () => {
   const host = await failingInShutdown([port, ...['over', 'gone'].map((id) => ({ id, ttl: '1h' }))]);
   const { services } = host.runtime;
   for (const id of ['over', 'gone']) services.updateTtl(id, 'passing', '');
