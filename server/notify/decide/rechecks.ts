@@ -8,6 +8,7 @@ import { isSite } from '../../../proto/schema/catalog.ts';
 import { recheckMs, targetCheckId } from '../../../proto/schema/constants.ts';
 import { outputChecksMax } from '../../../proto/schema/rpc/agents.ts';
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
+import { parsedOrNull } from '../../state/fsm/parsed-rows.ts';
 import type { State } from '../../state/fsm/state.ts';
 
 /** Interval at which the leader asks the agents whether the runs have ended. */
@@ -24,29 +25,38 @@ type Run = { readonly agent: string; readonly id: string };
 export function canRecheck(state: Readonly<State>, problem: Problem): boolean {
   const { kind, ended, paused, status } = problem;
   const isRegistered = ended === null && (paused === '' || paused === 'pending');
-  return kind === 'check' && isRegistered && status !== 'stale' && runsOf(state, problem).length > 0;
+  return kind === 'check' && isRegistered && status !== 'stale' && runsOf(state, problem) !== null;
 }
 
-function runsOf({ catalog, targetAgents }: Readonly<State>, { node, check }: Problem): Run[] {
+/** Returns null if the check cannot be run on request, and [] while a target has no agent. */
+function runsOf({ catalog, targetAgents }: Readonly<State>, { node, check }: Problem): Run[] | null {
   const [host, row] = [catalog.node(node), catalog.check(node, check)];
-  if (host === undefined || row === undefined || isReservedCheckId(check)) return [];
+  if (host === undefined || row === undefined || isReservedCheckId(check)) return null;
   // A check with `cron` must run only at its times.
-  if (row.definition.Scheduled || row.type === 'ttl') return [];
+  if (row.definition.Scheduled || row.type === 'ttl') return null;
   if (!host.external) return [{ agent: node, id: check }];
   const runner = isSite(host) && catalog.check(node, row.definition.ItemOf ?? check)?.definition.AliasNode;
   if (runner) return [{ agent: runner, id: check }];
+  if (host.appliedAs !== 'targets') return null;
   return (targetAgents.get(node) ?? []).map((agent) => ({ agent, id: targetCheckId(node, check) }));
+}
+
+/** Returns the timeout of a target's check, which may have no agent to state it; 0 for any other check. */
+function targetTimeoutMs({ fleet }: Readonly<State>, { node, check }: Problem): number {
+  const row = fleet.targets.get(node);
+  const found = row && parsedOrNull('targets', row)?.checks.find(({ definition }) => definition.id === check);
+  return Math.min(timeoutMsMax, found?.definition.timeoutMs ?? 0);
 }
 
 interface Recheck {
   /** Lets the agents distinguish this request from an earlier one about the same check. */
   readonly releasedClusterMs: number;
   readonly startedMs: number;
-  readonly runs: readonly Run[];
-  /** The timeout of the check, once an agent has said it. */
+  problem: Problem;
+  /** The timeout of the check, or 0 until it is known. */
   timeoutMs: number;
-  /** The status that the check has after the run, by agent. Null if the agent cannot run the check. */
-  readonly statuses: Map<string, string | null>;
+  /** The status that the check has after the run, by agent. */
+  readonly statuses: Map<string, string>;
 }
 
 export interface RecheckPorts {
@@ -81,9 +91,15 @@ export class Rechecks {
       this.#start(problem, releasedClusterMs);
       return false;
     }
-    const statuses = [...known.statuses.values()];
-    const confirming = statuses.filter((each) => each === null || each === problem.status).length;
-    return 2 * confirming > known.runs.length || this.#isOverdue(known);
+    known.problem = problem;
+    const runs = this.#runsOf(known);
+    const confirming = runs.filter(({ agent }) => known.statuses.get(agent) === problem.status);
+    return 2 * confirming.length > runs.length || this.#isOverdue(known);
+  }
+
+  /** The agents can change during the wait, as when the only agent of a target restarts. */
+  #runsOf({ problem }: Recheck): Run[] {
+    return runsOf(this.#ports.state(), problem) ?? [];
   }
 
   #start(problem: Problem, releasedClusterMs: number): void {
@@ -92,9 +108,9 @@ export class Rechecks {
       if (startedMs - each.startedMs - each.timeoutMs < keptMs) break;
       this.#rechecks.delete(id);
     }
-    const runs = runsOf(this.#ports.state(), problem);
+    const timeoutMs = targetTimeoutMs(this.#ports.state(), problem);
     this.#rechecks.delete(problem.id);
-    this.#rechecks.set(problem.id, { releasedClusterMs, startedMs, runs, timeoutMs: 0, statuses: new Map() });
+    this.#rechecks.set(problem.id, { releasedClusterMs, startedMs, problem, timeoutMs, statuses: new Map() });
     if (!this.#isPolling) void this.#poll();
   }
 
@@ -107,11 +123,11 @@ export class Rechecks {
     // Let the pass finish, so that each agent gets all its checks in one call.
     await sleep(this.#ports.clock, 1, this.#signal);
     while (!this.#signal.aborted) {
-      const waiting = [...this.#rechecks.values()]
-        .filter((recheck) => !this.#isOverdue(recheck))
-        .flatMap((recheck) => recheck.runs.map((run) => ({ ...run, recheck })))
+      const open = [...this.#rechecks.values()].filter((recheck) => !this.#isOverdue(recheck));
+      if (open.length === 0) break;
+      const waiting = open
+        .flatMap((recheck) => this.#runsOf(recheck).map((run) => ({ ...run, recheck })))
         .filter(({ agent, recheck }) => !recheck.statuses.has(agent));
-      if (waiting.length === 0) break;
       for (const [agent, runs] of groupBy(waiting, (run) => run.agent))
         if (!this.#asked.has(agent)) void this.#ask(agent, runs.slice(0, outputChecksMax));
       // Ask at most 1,000 agents a second.
@@ -127,8 +143,10 @@ export class Rechecks {
       const { results } = await this.#ports.localRpc.call('agent.recheck', { node, checks });
       for (const [at, { recheck }] of runs.entries()) {
         const result = results[at];
-        recheck.timeoutMs = Math.max(recheck.timeoutMs, Math.min(timeoutMsMax, result?.timeoutMs ?? 0));
-        if (result?.isRunning !== true) recheck.statuses.set(node, result?.status ?? null);
+        // An agent that has just started may not have loaded the check yet, so it is asked again.
+        if (!result) continue;
+        recheck.timeoutMs = Math.max(recheck.timeoutMs, Math.min(timeoutMsMax, result.timeoutMs));
+        if (!result.isRunning) recheck.statuses.set(node, result.status);
       }
     } catch (error) {
       if (!isExpected(error)) throw error;
