@@ -15,6 +15,7 @@ import type { State } from '../../state/fsm/state.ts';
 export const recheckPollMs = 250;
 /** An agent states the timeout, and must not hold a problem back for long. */
 const timeoutMsMax = 10 * 60_000;
+export const recheckMsMax = recheckMs + timeoutMsMax;
 /** How long the outcome is kept for a pass that is late. */
 const keptMs = 10 * 60_000;
 

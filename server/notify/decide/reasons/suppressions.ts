@@ -10,7 +10,7 @@ import {
 import { namedOf } from '../../../state/fsm/silences/planned-suppression.ts';
 import { earliest, never } from '../../now.ts';
 import { needsConfirmation } from '../lost-history.ts';
-import { canRecheck, recheckPollMs } from '../rechecks.ts';
+import { canRecheck, recheckMsMax, recheckPollMs } from '../rechecks.ts';
 import { inputOf } from '../reconcile/inputs.ts';
 import type { Pass } from '../reconcile/pass.ts';
 import { defaultDelayMs } from '../routing/routing.ts';
@@ -53,24 +53,29 @@ export function failedParent(pass: Pass, problem: Problem): Suppression | null {
   return { kind: 'parent', reason: parent.reason, parent };
 }
 
-/** The check or its agent is new, and has a minute to pass by default. */
-export function startPeriod(_: Pass, { isStarting }: Problem): Suppression | null {
-  return isStarting
+/**
+ * The check or its agent is new, and has a minute to pass by default. A check that passes in the `recheck`
+ * after that period has started in time too.
+ */
+export function startPeriod({ before }: Pass, { id, isStarting, ended }: Problem): Suppression | null {
+  const record = ended?.status === 'passing' ? before.progress.get(id) : undefined;
+  const wasRechecked =
+    record?.suppressedBy === 'start_period' && (record.releasedClusterMs !== null || record.ended !== null);
+  return isStarting || wasRechecked
     ? { kind: 'start_period', reason: 'it or its agent has just started or reconnected' }
     : null;
 }
 
 /**
- * A silence, maintenance or failed parent has ended, but the check's result is from before that, and the
- * fault may have been repaired since. The suppression keeps its kind until the check has run again. See
- * `rechecks.ts`.
+ * A silence, maintenance, failed parent or start period has ended, but the check's result is from before
+ * that, and the fault may have been repaired since. The suppression keeps its kind until the check has run
+ * again. See `rechecks.ts`.
  */
 export function recheck(pass: Pass, problem: Problem): Suppression | null {
   const { state, isRechecked } = pass.input;
   const { suppressedBy, releasedClusterMs = null } = pass.before.progress.get(problem.id) ?? {};
-  // Without a record, the problem began after the last pass, and its event says whether it was suppressed.
-  const kind = suppressedBy === undefined && problem.isMarked ? 'silence' : suppressedBy;
-  if (kind !== 'silence' && kind !== 'maintenance' && kind !== 'parent') return null;
+  const kind = suppressedBy === undefined ? firstKindOf(problem) : suppressedBy;
+  if (kind === null || kind === 'unconfirmed') return null;
   // A stale check can become critical while it has time to recover, and then needs a new result too.
   const isStale = kind === 'parent' && problem.ended === null && problem.status === 'stale';
   const mayFail = isStale && (releasedClusterMs === null || !pass.hasReached(releasedClusterMs));
@@ -78,7 +83,9 @@ export function recheck(pass: Pass, problem: Problem): Suppression | null {
   // The check runs again at `releasedClusterMs`. That is null in the first pass after the suppression, and
   // after a parent it lies in the future, because the problem first gets time to recover.
   if (releasedClusterMs === null || pass.hasReached(releasedClusterMs)) {
-    if (releasedClusterMs !== null && isRechecked(problem, releasedClusterMs)) return null;
+    // Each leader begins the wait anew, so a server that keeps restarting would never end it.
+    const isOverdue = pass.now.clusterMs - (releasedClusterMs ?? never) >= recheckMsMax;
+    if (releasedClusterMs !== null && (isOverdue || isRechecked(problem, releasedClusterMs))) return null;
     pass.hasReached(pass.now.clusterMs + recheckPollMs);
   }
   const isRecovering = kind === 'parent' && (releasedClusterMs ?? never) > pass.now.clusterMs;
@@ -86,6 +93,12 @@ export function recheck(pass: Pass, problem: Problem): Suppression | null {
     ? 'it gets time to recover after its parent'
     : 'rollcall waits for a new result';
   return { kind, reason, isRechecking: true };
+}
+
+/** Returns what suppressed a problem that has no record, because it began after the last pass. */
+function firstKindOf({ isMarked, sinceWallMs, startPeriodUntilWallMs }: Problem) {
+  if (isMarked) return 'silence';
+  return sinceWallMs < (startPeriodUntilWallMs ?? -never) ? 'start_period' : null;
 }
 
 /**

@@ -22,13 +22,13 @@ export function recordOf(pass: Pass, problem: Problem): ProblemRecord | null {
   const earlier = before?.suppressedBy ?? (problem.isMarked && isUnseen(pass, problem) ? 'silence' : null);
   const isGone =
     !isOpen || problem.paused === 'deregistered' || (problem.kind !== 'check' && problem.paused !== '');
-  // This is the reason `suppressed_until_gone`. A start period need not be kept in this way, because
-  // `problem.isStarting` stays true after the problem has ended.
+  // This is the reason `suppressed_until_gone`. A start period is not kept in this way, because a crash
+  // loop ends it when the check is removed.
   const suppressedBy = suppression?.kind ?? (isGone && earlier !== 'start_period' ? earlier : null);
   const isAcknowledged = pass.acknowledgedBy(problem) !== null;
   // A warning that becomes critical starts afresh: it does not wait because the warning was held back.
   const same = before?.severity === 'warning' && problem.severity === 'critical' ? undefined : before;
-  // A problem is released when its silence, maintenance or failed parent ends, and not after its recheck.
+  // A problem is released when its suppression ends, and not after its recheck.
   const isHeld = suppressedBy !== null && suppression?.isRechecking !== true;
   const isReleasedNow =
     earlier !== null ? before?.releasedClusterMs == null : before?.isAcknowledged && !isAcknowledged;
