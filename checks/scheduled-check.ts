@@ -217,8 +217,8 @@ export class ScheduledCheck {
 
   /**
    * Returns when to repeat a check that has been critical since its first run, or Infinity. A first result
-   * counts at once, so with `interval: 5m` one lost request would outlast the start period and be notified.
-   * With `failures_before_critical: 3`, the check is repeated after 5 s and 10 s, and a last time at 45 s.
+   * counts at once, so with `interval: 5m` one lost request would outlast the start period. With
+   * `failures_before_critical: 3`, the check is repeated after 5 s and 10 s.
    */
   #nextRepeatMs(): number {
     const { failuresBeforeCritical, successBeforePassing, startPeriodMs, cron } = this.definition;
@@ -230,9 +230,7 @@ export class ScheduledCheck {
     const periodMs = startPeriodMs ?? startPeriodDefaultMs;
     const pauseMs = Math.min(repeatPauseMs, (periodMs || startPeriodDefaultMs) / 3 / failuresBeforeCritical);
     if (successes > 0 && nowMs < this.#startedAtMs + periodMs) return nowMs + pauseMs / successBeforePassing;
-    if (this.#repeatsLeft-- > 0) return nowMs + pauseMs;
-    const lastMs = this.#startedAtMs + periodMs * 0.75;
-    return nowMs < lastMs && intervalMs > periodMs / 2 ? lastMs : Number.POSITIVE_INFINITY;
+    return this.#repeatsLeft-- > 0 ? nowMs + pauseMs : Number.POSITIVE_INFINITY;
   }
 
   #pauseMsMax(): number {

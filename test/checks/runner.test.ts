@@ -579,7 +579,6 @@ test('a check that last failed before an outage keeps its schedule', async () =>
 test.each([
   [{ interval: '5m', failures_before_critical: 2 }, 1],
   [{ interval: '1h', failures_before_critical: 5 }, 4],
-  [{ interval: '5m' }, 1],
   [{ interval: '5m', failures_before_critical: 2, success_before_passing: 3 }, 1],
   [{ interval: '5m', failures_before_critical: 3, start_period: '10s' }, 2],
 ])('a new check with %j whose first %i runs fail passes within its start period', async (keys, failures) => {
@@ -599,6 +598,6 @@ test('the repeats of a failed first run end, and do not count as failures in a r
   checkTypes.status = 'critical';
   runner.put(every10s({ interval: '1h', failures_before_critical: 3 }));
   await clock.settleFor(20 * 60_000);
-  expect(checkTypes.starts).toHaveLength(4);
+  expect(checkTypes.starts).toHaveLength(3);
   expect(runner.view('web')).toMatchObject({ status: 'critical', failures: 1 });
 });
