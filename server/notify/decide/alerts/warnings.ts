@@ -24,6 +24,8 @@ import { flapName } from './flapping.ts';
 const waitsPerWindow = 4;
 const endsAfterMsMax = 15 * 60_000;
 const furtherFindingPauseMs = 3_600_000;
+/** By how much the pass at the end of a start period may be late. */
+const lateMs = 1_000;
 /** Beyond these numbers, the oldest periods and findings are forgotten. */
 const periodsMax = 200;
 const findingsMax = 20;
@@ -101,6 +103,24 @@ export function untoldOf(pass: Pass, problem: Problem, receiver: string) {
     presentMs: all.reduce((sum, { lengthMs }) => sum + lengthMs, 0),
     sinceMs: pass.now.clusterMs - (all[0]?.fromClusterMs ?? pass.now.clusterMs),
   };
+}
+
+/**
+ * Returns for how many milliseconds at most the problem's own failure counts toward a lasting warning: since
+ * it was last suppressed. After 29 minutes of an outage in maintenance, a slow start would otherwise be told
+ * at once. Earlier warnings still count, as periods.
+ */
+export function countedMsMax(pass: Pass, problem: Problem, { route, receiver }: Recipient): number {
+  if (lastingWaitMs(route) === 0 || toldAlertOf(pass, problem, receiver) !== undefined) return never;
+  const { releasedClusterMs, warning } = pass.record(problem.id) ?? {};
+  const releasedMs = pass.now.clusterMs - (releasedClusterMs ?? -never);
+  // The end of an acknowledgement or of the start period is a release too, but their time counts.
+  const wasAcknowledged = (warning?.sinceClusterMs ?? never) < (releasedClusterMs ?? -never);
+  const wasStarting = pass.now.wallMs - releasedMs < (problem.startPeriodUntilWallMs ?? -never) + lateMs;
+  // A recovery deletes the record, so an outage before it counts only if the receiver has heard of it.
+  const wasTold = pass.before.flap.has(flapName(receiver, problem.key, 'critical'));
+  const reopenedMs = wasTold ? never : pass.now.wallMs - (problem.reopenedWallMs ?? -never);
+  return Math.min(wasAcknowledged || wasStarting ? never : Math.max(0, releasedMs), reopenedMs);
 }
 
 /** Stores the period of an untold warning when that period ends. Call it after `recordOf`. */

@@ -6,7 +6,7 @@ import type { Problem } from '../../../../proto/schema/rpc/problems.ts';
 import { waitOf } from '../../../state/fsm/causes/graph.ts';
 import { beforeParentMs } from '../../../state/fsm/causes/parent-kind.ts';
 import { earliest, never } from '../../now.ts';
-import { untoldOf } from '../alerts/warnings.ts';
+import { countedMsMax, untoldOf } from '../alerts/warnings.ts';
 import type { Pass } from '../reconcile/pass.ts';
 import type { Recipient } from '../routing/routing.ts';
 import { defaultDelayMs, waitMsOf } from '../routing/routing.ts';
@@ -14,8 +14,8 @@ import { defaultDelayMs, waitMsOf } from '../routing/routing.ts';
 /**
  * Returns how much of the route's `delay` and `escalate_after` is left.
  *
- * - For a warning, all time as a warning or critical counts, and so do earlier untold periods (see
- *   `warnings.ts`).
+ * - For a warning, all time as a warning or critical counts, and so do earlier untold periods.
+ *   `warnings.ts` has these, and the exceptions.
  * - For a critical problem, the time as a warning counts only if the route also selects warnings. With
  *   `delay: 5m`, a disk that was a warning for an hour is then told after it has been critical for 3 s.
  */
@@ -26,7 +26,10 @@ export function delayLeftMs(pass: Pass, problem: Problem, recipient: Recipient, 
   if (severity === 'warning') {
     // Otherwise a route for warnings would tell of each critical problem that ends through a short warning.
     const isOver = problem.ended !== null && route.match.severity !== undefined;
-    const ownMs = isOver ? failingMs - criticalMs : failingMs;
+    const ownMs = Math.min(
+      isOver ? failingMs - criticalMs : failingMs,
+      countedMsMax(pass, problem, recipient),
+    );
     return waitMs - Math.max(ownMs, untoldOf(pass, problem, receiver).presentMs);
   }
   const selectsWarnings = route.match.severity?.includes('warning') ?? true;

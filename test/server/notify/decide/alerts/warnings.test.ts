@@ -195,3 +195,40 @@ test('the end of a warning that was told before the upgrade to 1.4 waits for 15 
   run.seconds(2 * minutes);
   expect(run.take()).toEqual(['ops resolved 2: web (1)']);
 });
+
+/** `disk` is critical for 29 minutes of maintenance, and a warning in the last one. */
+function afterMaintenance(run = new Scenario()): Scenario {
+  run.fleet.setMaintenance('web', true);
+  run.disk('critical', 29 * minutes);
+  run.disk('warning', 1 * minutes);
+  run.fleet.setMaintenance('web', false);
+  return run;
+}
+
+test('a slow start after long maintenance is not told, also if it passes in between', () => {
+  const run = afterMaintenance();
+  run.seconds(140);
+  run.disk('passing', 30);
+  run.disk('warning', 140);
+  run.disk('passing', 20 * minutes);
+  expect(run.titles()).toEqual([]);
+});
+
+test.each([
+  [0, 15],
+  [10, 5],
+])('a warning of %i minutes before maintenance is told %i minutes after it', (before, after) => {
+  const run = new Scenario();
+  if (before > 0) run.disk('warning', before * minutes);
+  afterMaintenance(run).seconds(after * minutes - 5);
+  expect(run.titles()).toEqual([]);
+  run.seconds(10);
+  expect(run.titles()).toEqual([warns]);
+});
+
+test('the start period counts toward the 15 minutes of a warning', () => {
+  const run = new Scenario();
+  run.check('load', { status: 'warning' });
+  run.seconds(15 * minutes + 5);
+  expect(run.titles()).toEqual(['ops web: load has a warning']);
+});
