@@ -42,10 +42,15 @@ export function newAlert(
     receiver.refreshMs === null &&
     kind !== 'combined' &&
     problem.status !== 'missing';
-  // After a long `delay` or a silence, the failure has already lasted too long to be told as flapping.
+  // The end of a flapping check waits, so the receiver must have read that it flaps. A failure that has
+  // lasted a minute or outlasted its start period is an ordinary one, unless the check has flapped before it.
   const lastedMs = pass.unchangedMs(problem.id);
-  const phase = lastedMs >= lastingMs ? 'lasting' : 'yes';
-  const flapping = isFlapping && mayFlap ? phase : 'no';
+  const isLasting = lastedMs >= lastingMs;
+  const hasFlapped = pass.before.flap.get(flapName(receiver.name, problem.key, severity))?.flapping;
+  const wasStarting = severitySinceWallMs(problem, severity) < (problem.startPeriodUntilWallMs ?? -Infinity);
+  const isOrdinary = known === undefined && !hasFlapped && (isLasting || wasStarting);
+  const phase = known !== undefined && isLasting ? 'lasting' : 'yes';
+  const flapping = isFlapping && mayFlap && !isOrdinary ? phase : 'no';
   const { earlierHealthyMs, ...start } = alertStart(pass, receiver.name, problem, severity, known);
   const alert = {
     ...alertOf(recipient.instance ? { ...problem, ...recipient.instance } : problem, kind),

@@ -54,6 +54,28 @@ test('a lasting failure after flapping is notified as critical, and its recovery
   ]);
 });
 
+test.each([0, 20])('a third failure, %i s after a reboot, is ordinary, and ends at once', (seconds) => {
+  const run = new Scenario();
+  for (const status of ['critical', 'passing', 'critical', 'passing'] as const) run.disk(status, 70);
+  run.titles();
+  run.shutDown();
+  run.fleet.start('web');
+  run.disk('pending', seconds);
+  run.disk('critical', 120);
+  run.disk('passing', 1);
+  expect(run.titles()).toEqual([critical, 'ops web: disk has recovered after 2 min']);
+});
+
+test('failures that outlast a long `delay` are told as flapping from the fourth on', () => {
+  const run = new Scenario({ receiver: 'ops', delay: '70s' });
+  for (let n = 0; n < 6; n++) {
+    run.disk('critical', 80);
+    run.disk('passing', 70);
+  }
+  const ordinary = [critical, 'ops web: disk has recovered after 1 min'];
+  expect(run.titles().slice(0, 7)).toEqual([...ordinary, ...ordinary, ...ordinary, `${critical} (flapping)`]);
+});
+
 test.each([2, 90])(
   'a check that flaps with recoveries of %i s is repeated and escalates until it is acknowledged',
   (seconds) => {
