@@ -7,6 +7,7 @@ import { waitOf } from '../../../state/fsm/causes/graph.ts';
 import { beforeParentMs } from '../../../state/fsm/causes/parent-kind.ts';
 import { earliest, never } from '../../now.ts';
 import { countedMsMax, untoldOf } from '../alerts/warnings.ts';
+import { inputOf } from '../reconcile/inputs.ts';
 import type { Pass } from '../reconcile/pass.ts';
 import type { Recipient } from '../routing/routing.ts';
 import { defaultDelayMs, waitMsOf } from '../routing/routing.ts';
@@ -51,12 +52,13 @@ function parentWaitMs(pass: Pass, problem: Problem, severity = problem.severity)
     const waitMs = earliest(pass.causes(problem), (cause) => parentWaitMs(pass, cause));
     return waitMs > beforeParentMs && waitMs !== never ? waitMs : 0;
   }
-  const { verdictMs } = waitOf(pass.input.state, problem);
+  const { verdictMs, contactMs } = waitOf(pass.input.state, problem);
+  if (verdictMs > contactMs) pass.inputs.add(inputOf('definitions', ''));
   if (problem.ended === null && severity === problem.severity) return verdictMs;
   // If the link of a site is down for 20 s, the checks there fail, but the site never counts as failed. So a
   // failure of a check that ends before such a slow verdict is told only if it keeps happening.
-  const mayBeOutage = problem.kind === 'check' && verdictMs > beforeParentMs;
-  return mayBeOutage && !keepsFailing(pass, problem, verdictMs) ? verdictMs : 0;
+  const mayBeOutage = problem.kind === 'check' && contactMs > beforeParentMs;
+  return mayBeOutage && !keepsFailing(pass, problem, contactMs) ? contactMs : 0;
 }
 
 /** This many short failures are notified, even if each of them may only show an outage of a link. */

@@ -24,6 +24,8 @@ const nodesMax = 300;
 const hostsMax = 100;
 /** Maximum number of the failed instances of a service among which a root is sought. */
 const instancesMax = 20;
+/** The wait for the check of a parent also delays each failure whose parent is healthy, so it has a limit. */
+const detectionMsMax = 60_000;
 
 export const declared: ParentKind = {
   parents(walk, child) {
@@ -44,8 +46,27 @@ export const declared: ParentKind = {
     const parents = namedParents(state.catalog, child);
     return parents.length === 0 ? 0 : verdictAbout(state, parents.flatMap(hostsOf), child);
   },
+  detectionMs(state, child) {
+    const timesMs = namedParents(state.catalog, child).map((parent) => detectionMsOf(state, parent, child));
+    return Math.min(detectionMsMax, Math.max(0, ...timesMs));
+  },
   recoveryMs: ({ catalog }, child) => (hasParent(catalog, child) ? afterParentMs : 0),
 };
+
+/**
+ * Returns how long a parent that is a target may need to fail; 0 for other parents. With `interval: 5s` and
+ * `timeout: 10s`, a parent that hangs needs up to 33 s, because its failed run is repeated.
+ */
+function detectionMsOf({ catalog, fleet }: CauseState, parent: Dependency, child: Failure): number {
+  const node = parent.node || child.node;
+  const times = (parent.service === '' && fleet.targets.get(node)?.detection) || [];
+  const deciding = times.filter(({ check }) => {
+    const row = catalog.check(node, check);
+    if (row === undefined || (node === child.node && check === child.check)) return false;
+    return parent.check === '' ? affectsDiscovery(row) : check === parent.check;
+  });
+  return Math.max(0, ...deciding.map(({ failureMs }) => failureMs));
+}
 
 /** Whether `depends_on` is set for the check or its node. */
 export function hasParent(catalog: Catalog, { node, check }: Failure): boolean {

@@ -110,15 +110,19 @@ export function behind(state: CauseState, root: Failure, inputs?: Walk['inputs']
 }
 
 /**
- * Returns two times in milliseconds: how long a failure waits for the verdict about its parents, and how long
- * it gets to recover after its root has recovered. Each is the longest of all kinds.
+ * Returns times in milliseconds, each the longest of all kinds:
+ * - `verdictMs`: how long a failure waits for the verdict about its parents;
+ * - `contactMs`: the same without the time that the checks of parents need;
+ * - `recoveryMs`: how long it gets to recover after its root has recovered.
  */
 export function waitOf(state: CauseState, child: Failure & { readonly status?: string }) {
-  const all = (time: 'verdictMs' | 'recoveryMs') =>
+  const all = (time: 'verdictMs' | 'detectionMs' | 'recoveryMs') =>
     parentKinds.map((kind) => kind[time]?.(state, child) ?? 0);
   // A failed host has already had its `remote.failed_after` to return.
   const usualMs = child.status === 'failed' ? 0 : afterParentMs;
-  return { verdictMs: Math.max(...all('verdictMs')), recoveryMs: Math.max(usualMs, ...all('recoveryMs')) };
+  const contactMs = Math.max(...all('verdictMs'));
+  const verdictMs = Math.max(contactMs, ...all('detectionMs'));
+  return { verdictMs, contactMs, recoveryMs: Math.max(usualMs, ...all('recoveryMs')) };
 }
 
 function keyOf({ node, check }: Failure): string {

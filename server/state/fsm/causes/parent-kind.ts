@@ -74,6 +74,8 @@ export interface ParentKind {
   readonly cutsOff?: true;
   /** How many milliseconds after the child a parent may be found to have failed. Default: 0. */
   verdictMs?(state: CauseState, child: Failure): number;
+  /** The same for a parent whose own check needs several runs to fail. Default: 0. */
+  detectionMs?(state: CauseState, child: Failure): number;
   /** How many milliseconds the child gets to recover after such a parent, if that is more than usual. */
   recoveryMs?(state: CauseState, child: Failure & { readonly status?: string }): number;
   /** Words a failed parent. Default: `node NAME` and `NAME is down`, or the same for a check. */
