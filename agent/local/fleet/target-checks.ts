@@ -95,6 +95,7 @@ export class TargetChecks {
   #assigned: Parameters<TargetChecks['set']> | null = null;
   /** No result is older than this time on the monotonic clock. */
   #resultsSinceMs: number;
+  readonly #startedMs: number;
   readonly #times: UnsentTimes;
   #isUrgent = false;
   #discardsOutput = false;
@@ -104,6 +105,7 @@ export class TargetChecks {
     this.#ports = ports;
     this.#changes = new Notifier(clock);
     this.#times = new UnsentTimes(clock);
+    this.#startedMs = clock.nowMs();
     this.#resultsSinceMs = clock.nowMs();
     const onChange = ({ definition, to }: { definition: CheckDefinition; to: string }) => {
       if (to === 'stale') this.#update(definition.id);
@@ -232,9 +234,10 @@ export class TargetChecks {
   }
 
   async #send(report: ParamsOf<'targets.report'>): Promise<void> {
-    const { rpc, onIndex } = this.#ports;
+    const { rpc, onIndex, clock } = this.#ports;
     const times = this.#times.next();
-    const params = { ...report, ...(times && { times }) };
+    const uptimeMs = Math.round(clock.nowMs() - this.#startedMs);
+    const params = { ...report, uptimeMs, ...(times && { times }) };
     const { wantsAll, index } = await rpc().call('targets.report', params, { timeoutMs: reportMs });
     if (times) this.#times.confirm(times);
     if (wantsAll) this.#unsent = null;
@@ -271,6 +274,8 @@ export class TargetChecks {
     const output = isCurrent ? newest.slice(0, reportedLengthMax) : before.output;
     if (isSame && output === before.output) return;
     const { target, check, revision } = before;
+    const isFailingSinceStart =
+      status === 'critical' && (before.status === 'pending' || before.isFailingSinceStart);
     this.#results.set(id, {
       target,
       check,
@@ -279,6 +284,7 @@ export class TargetChecks {
       isConfirmed,
       output,
       ...(fallbackStatus && { fallbackStatus }),
+      ...(isFailingSinceStart && { isFailingSinceStart }),
     });
     this.#unsent?.add(id);
     if (!isSame) this.#sendSoon();

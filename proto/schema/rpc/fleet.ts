@@ -61,6 +61,8 @@ const targetResult = z.object({
    * results in a row have reached the check's threshold, or the status has changed again.
    */
   isConfirmed: z.boolean(),
+  /** Set while the check has been critical since its first result on this agent. */
+  isFailingSinceStart: z.boolean().optional(),
   /** Output of the most recent failed run, or of the run that made the check passing. */
   output: z.string().max(reportedLengthMax),
 });
@@ -244,6 +246,8 @@ export const fleetRpc = {
       ...agent,
       runId: z.string().max(64),
       sequence: count,
+      /** How long ago the agent has started. Missing before release 1.5. */
+      uptimeMs: count.optional(),
       isComplete: z.boolean(),
       /** Set if the results did not fit into one request, and the next request continues this report. */
       hasMore: z.boolean().optional(),

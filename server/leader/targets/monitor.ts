@@ -14,9 +14,10 @@ import { Notifier, sleep } from '../../../proto/runtime/tasks/notifier.ts';
 import { RunningClock } from '../../../proto/runtime/tasks/running-time.ts';
 import type { ApiTarget } from '../../../proto/schema/api/fleet.ts';
 import type { CheckRow } from '../../../proto/schema/catalog.ts';
+import { startPeriodOf } from '../../../proto/schema/check-labels.ts';
 import type { TargetResult } from '../../../proto/schema/rpc/fleet.ts';
 import { linksOf } from '../../state/fsm/causes/link.ts';
-import type { TargetUpdate } from '../../state/fsm/fleet/commands.ts';
+import type { TargetStart, TargetUpdate } from '../../state/fsm/fleet/commands.ts';
 import { agentNodes } from '../../state/fsm/fleet/definitions.ts';
 import type { FleetRow } from '../../state/fsm/fleet/state.ts';
 import { isWithheld } from '../../state/fsm/fleet/withheld.ts';
@@ -150,8 +151,24 @@ export class TargetMonitor {
     const rows = [...fleet.targets.values(), ...fleet.cron_jobs.values()];
     await runSliced(clock, this.#statuses.compare(rows, this.#running.nowMs(), updates));
     for (let at = 0; at < updates.length && !signal.aborted; at += updatesMax) {
-      await propose({ kind: 'targets.status', v: 1, updates: updates.slice(at, at + updatesMax) });
+      const some = updates.slice(at, at + updatesMax);
+      const checks = state().level >= 6 ? some.flatMap((update) => this.#startOf(update)) : [];
+      if (checks.length > 0) await propose({ kind: 'targets.started', v: 1, checks });
+      await propose({ kind: 'targets.status', v: 1, updates: some });
     }
+  }
+
+  /**
+   * A check that becomes critical has its start period if all its agents have just started, because the
+   * program may run on the same host, and start later than the agent.
+   */
+  #startOf(update: TargetUpdate): TargetStart[] {
+    const { catalog, targetAgents } = this.#leader.state();
+    const { target, check, status } = update;
+    const row = catalog.check(target, check);
+    if (status !== 'critical' || row === undefined || row.status === status) return [];
+    const agoMs = Math.round(this.#reports.startedAgoMs(targetAgents.get(target) ?? [], update));
+    return agoMs < startPeriodOf(row) ? [{ target, check, agoMs }] : [];
   }
 
   async #assign(signal: AbortSignal): Promise<void> {

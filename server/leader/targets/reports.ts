@@ -30,11 +30,15 @@ interface Reporter {
   runId: string;
   sequence: number;
   silentMs: number;
+  /** How long the agent had run at its last report. */
+  uptimeMs?: number | undefined;
   /** The agent's latest result for each check, keyed by `targetCheckId`. */
   results: Map<string, TargetResult>;
   /** The earlier results, which still count while a complete report arrives in several requests. */
   earlier?: Map<string, TargetResult> | undefined;
 }
+
+type TargetCheck = Pick<TargetResult, 'target' | 'check' | 'revision'>;
 
 interface Refusals {
   readonly revision: number;
@@ -69,7 +73,8 @@ export class Reports {
    * Stores an agent's report. Returns false if the report contains only changes and an earlier report is
    * missing.
    */
-  receive({ node, runId, sequence, isComplete, hasMore, results }: ParamsOf<'targets.report'>): boolean {
+  receive(report: ParamsOf<'targets.report'>): boolean {
+    const { node, runId, sequence, uptimeMs, isComplete, hasMore, results } = report;
     this.heardOf(node);
     const known = this.#reporters.get(node);
     const isSameRun = known?.runId === runId;
@@ -85,6 +90,7 @@ export class Reports {
       runId,
       sequence,
       silentMs: 0,
+      uptimeMs,
       results: all,
       earlier: hasMore ? earlier : undefined,
     });
@@ -189,6 +195,19 @@ export class Reports {
   /** Whether the agent has not reported to this leader yet, and still has time to. */
   isExpected(node: string): boolean {
     return this.#reporters.get(node)?.runId === '';
+  }
+
+  /**
+   * Returns how long ago the first of these agents has started, or Infinity if one of them has seen the check
+   * work since its start. An agent without a result yet may still be starting.
+   */
+  startedAgoMs(nodes: readonly string[], { target, check, revision }: TargetCheck): number {
+    const timesMs = nodes.map((node) => {
+      const { uptimeMs = Infinity, silentMs = 0 } = this.#reporters.get(node) ?? {};
+      const { status = 'pending', isFailingSinceStart } = this.resultOf(node, target, check, revision) ?? {};
+      return isFailingSinceStart || status === 'pending' ? uptimeMs + silentMs : Infinity;
+    });
+    return timesMs.length === 0 ? Infinity : Math.max(...timesMs);
   }
 
   isSilent(node: string): boolean {

@@ -116,3 +116,35 @@ test('the old result is told if none has come after 15 s plus the timeout', asyn
   await clock.settleFor(3_000);
   expect(Object.keys(told()).sort()).toEqual(['a1 db', 'service db']);
 });
+
+/** The only server checks `wiki`, which has the default start period. */
+async function onOnlyServer() {
+  const run = await started({ a1: {}, a2: {} });
+  const keys = { interval: '30s', start_period: '1m' };
+  const wiki = targetOf(run.system, 'wiki', { from: { select: { node: 's1' } } }, keys);
+  await apply(run.system, { targets: [wiki] });
+  await run.clock.settleFor(10_000);
+  const restart = async (seconds: number) => {
+    const server = run.system.servers[0]!;
+    server.end('kill');
+    run.devices.set('wiki', false);
+    await run.clock.settleFor(2_000);
+    server.start();
+    await run.clock.settleFor(seconds * 1_000);
+  };
+  return { ...run, restart };
+}
+
+test('a program that starts 50 s after the only server is not told', async () => {
+  const { clock, devices, restart, told } = await onOnlyServer();
+  await restart(50);
+  devices.set('wiki', true);
+  await clock.settleFor(60_000);
+  expect(told()).toEqual({});
+});
+
+test('a target that stays down is told although the only server restarts every 20 s', async () => {
+  const { restart, told } = await onOnlyServer();
+  for (let count = 0; count < 8; count++) await restart(20);
+  expect(told()).toHaveProperty('wiki port');
+});

@@ -30,6 +30,8 @@ import type { CoreState } from '../core-state.ts';
 import type { EnrollmentState } from '../enrollment/state.ts';
 import { fleetCheckOf, isRemovedFleetCheck } from '../fleet-selection.ts';
 import { type ApplyResult, reject } from '../outcome.ts';
+import { startTarget } from '../problems/checks.ts';
+import type { ProblemsState } from '../problems/state.ts';
 import { removePlansOf, type SilencesState } from '../silences/table.ts';
 import { siteOf } from '../site-members.ts';
 import { commandList, count, eventEvidence } from '../table.ts';
@@ -348,6 +350,22 @@ export function applyTargetStatuses(
     else if (status === '') removeCheck(change, target, check, meta);
     else putCheck(change, checkInput(change, target, builtInRow(builtIn, status, output)), meta, 'newest');
   }
+  return {};
+}
+
+/** A check of a target whose agents have all started at most `agoMs` ago. */
+const targetStart = z.object({ target: boundedName, check: boundedCheckId, agoMs: count });
+export type TargetStart = z.infer<typeof targetStart>;
+
+export const targetStartsBody = z.object({ checks: commandList(targetStart) });
+
+export function applyTargetStarts(
+  change: Change<FleetState & ProblemsState>,
+  { checks }: z.infer<typeof targetStartsBody>,
+): ApplyResult {
+  for (const { target, check, agoMs } of checks)
+    if (change.catalog.check(target, check))
+      startTarget(change, target, check, change.state.clusterMs - agoMs);
   return {};
 }
 

@@ -16,12 +16,14 @@ import {
   applyMaintenance,
   applySiteClosed,
   applyTargetAgents,
+  applyTargetStarts,
   applyTargetStatuses,
   definitionsBody,
   filesBody,
   maintenanceBody,
   siteClosedBody,
   targetAgentsBody,
+  targetStartsBody,
   targetStatusesBody,
 } from './commands.ts';
 import {
@@ -142,6 +144,7 @@ export const fleetTable = defineTable({
     'site.closed': { version: 1, schema: siteClosedBody, apply: applySiteClosed },
     'targets.assign': { version: 1, schema: targetAgentsBody, apply: applyTargetAgents },
     'targets.status': { version: 1, schema: targetStatusesBody, apply: applyTargetStatuses },
+    'targets.started': { level: 6, version: 1, schema: targetStartsBody, apply: applyTargetStarts },
     'cron.ping': { version: 1, schema: cronPingBody, refusal: cronPingRefusal, apply: applyCronPing },
     'cron.remotePing': {
       version: 1,

@@ -105,6 +105,19 @@ export function startsAnew(
 }
 
 /**
+ * Begins the start period of a target's check, whose agents have started at `clusterMs`. The check may have
+ * become stale while they were away. That problem gets the period only if it has had none, so that an agent
+ * that keeps restarting cannot hide the failure.
+ */
+export function startTarget(change: ProblemChange, node: string, check: string, clusterMs: number): void {
+  const { checkStarts, problems } = change.state;
+  setIn(checkStarts, node, check, Math.max(clusterMs, checkStarts.get(node)?.get(check) ?? -Infinity));
+  const row = problems.get(node)?.get(check);
+  if (row?.ended === null && row.status === 'stale' && row.start === null)
+    put(change, { ...row, start: startOf(change, node, check) });
+}
+
+/**
  * Lets a newly registered check take over the problem of its predecessor, so that a crash loop is one
  * problem. Schedulers often register a restarted instance with new ids. The predecessor is therefore the
  * check with the same id, or else a removed check on the same node with the same check name and service name.
