@@ -8,6 +8,7 @@ import { eventLogReceiver } from '../../notification.ts';
 import { overText } from '../../word/context-text.ts';
 import { isAboutNode } from '../../word/message-text.ts';
 import { withCause } from '../../word/summary.ts';
+import { flapName, withChange } from '../alerts/flapping.ts';
 import { newAlert } from '../alerts/new-alert.ts';
 import { isNew, type PendingAlert } from '../alerts/pending.ts';
 import { isOpen, nextAlert, problemOf } from '../alerts/states.ts';
@@ -81,6 +82,10 @@ function isOverAlready(pass: Pass, { incident, pending }: AlertGroup): boolean {
 function tellAsOver(pass: Pass, receiver: ReceiverInput, incident: Incident): Incident[] {
   const members = incident.members.map((told) => {
     const next = updatedAlert(pass, receiver, incident, told);
+    // `countChange` counts once in a step, but here the failure and its end are in the same step.
+    const name = flapName(receiver.name, told.key, told.severity);
+    if (incident.lane !== returnedLane)
+      pass.changedFlaps.set(name, withChange(pass.changedFlaps.get(name), pass.now.clusterMs));
     return { ...next, alert: withCause(next.alert, told.alert) };
   });
   const nodes = members.length === 1 ? 'This node was down, and was' : 'These nodes were down, and were';

@@ -49,11 +49,15 @@ function toldOutages(seed: number, good: 'passing' | 'warning'): string[] {
   }
   run.seconds(10 * minutes);
   let isDown = false;
-  return run.sent.flatMap(({ kind, alerts, createdWallMs }: QueuedNotification) => {
+  return run.sent.flatMap(({ kind, alerts, createdWallMs, context }: QueuedNotification) => {
     const alert = alerts.find(({ check }) => check === 'app');
+    const time = new Date(createdWallMs).toISOString().slice(11, 19);
+    // An outage that is over when it is told is one message if the check passes, and two if it is a warning.
+    if (alert !== undefined && kind === 'resolved' && context?.startsWith('This was over before'))
+      return [`${time} firing`, `${time} end`];
     if (alert === undefined || (alert.status !== 'critical' && !isDown)) return [];
     isDown = alert.status === 'critical';
-    return `${new Date(createdWallMs).toISOString().slice(11, 19)} ${isDown ? kind : 'end'}`;
+    return `${time} ${isDown ? kind : 'end'}`;
   });
 }
 
