@@ -42,10 +42,12 @@ export function fire(pass: Pass, receiver: ReceiverInput, group: AlertGroup): In
     0,
     Math.max(0, incidentAlertsMax - keys.size),
   );
+  // This comes first, because each new alert counts toward flapping.
+  if (pending.length === 0 && kept.filter(isOpen).length + rest.length < pass.input.config.outage.min)
+    return [];
   const others = fittingAlerts(pass, receiver, group, rest, [...added, ...kept]);
   const alerts = [...added, ...kept, ...others];
   const failing = alerts.filter(isOpen);
-  if (pending.length === 0 && failing.length < pass.input.config.outage.min) return [];
   const incident = {
     ...(group.incident ?? newIncident(pass, receiver.name, group, alerts[0]!)),
     scope: group.scope,
