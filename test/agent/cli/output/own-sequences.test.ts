@@ -28,7 +28,7 @@ test('JSON has no control characters, and keeps its values', async () => {
 
 test('YAML has no control characters, and keeps its values', async () => {
   const body = { targets: [{ name, notes: 'plain\u202etext', meta: { 'k\u202e': 'two\n\u202elines\n' } }] };
-  const { out } = await ask({ 'GET /v1/apply': { body } }, ['export']);
+  const { out } = await ask({ 'GET /v1/apply': { body }, 'GET /v1/definitions': { body: [] } }, ['export']);
   expect([isPrintable(out), parse(out)]).toEqual([true, body]);
 });
 
