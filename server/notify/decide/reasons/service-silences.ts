@@ -71,7 +71,7 @@ function silenceOfSites(
  * Returns the stopped hosts whose instances the service lacks. A laptop that is off has not caused a total
  * outage, so it need not be in maintenance too.
  */
-function stoppedHosts(state: Readonly<State>, name: string) {
+export function stoppedHosts(state: Readonly<State>, name: string) {
   const hasNone = !state.catalog.discovery.of(name)?.up.size;
   return [...state.absentNodes].filter(
     ([node, { services, missingClusterMs }]) =>

@@ -15,7 +15,7 @@ import { inputOf } from '../reconcile/inputs.ts';
 import type { Pass } from '../reconcile/pass.ts';
 import { defaultDelayMs } from '../routing/routing.ts';
 import type { Suppression } from './reason.ts';
-import { hidesOtherHosts, silenceOfService } from './service-silences.ts';
+import { hidesOtherHosts, silenceOfService, stoppedHosts } from './service-silences.ts';
 
 /** The servers were restored, and the agent has not yet confirmed that the problem still exists. */
 export function unconfirmed(pass: Pass, problem: Problem): Suppression | null {
@@ -57,7 +57,10 @@ export function failedParent(pass: Pass, problem: Problem): Suppression | null {
  * The check or its agent is new, and has a minute to pass by default. A check that passes in the `recheck`
  * after that period has started in time too.
  */
-export function startPeriod({ before }: Pass, { id, isStarting, ended }: Problem): Suppression | null {
+export function startPeriod({ before, input }: Pass, problem: Problem): Suppression | null {
+  const { id, isStarting, ended, kind, serviceName } = problem;
+  if (isStarting && kind === 'service' && stoppedHosts(input.state, serviceName).length > 1)
+    return { kind: 'start_period', reason: 'its hosts were just shut down, and may only be rebooting' };
   const record = ended?.status === 'passing' ? before.progress.get(id) : undefined;
   const wasRechecked =
     record?.suppressedBy === 'start_period' && (record.releasedClusterMs !== null || record.ended !== null);
