@@ -181,7 +181,8 @@ function isCommand(program: Command, line: string): boolean {
     command = inner;
   }
   const known = ['--help', ...command.options.map(({ long }) => long)];
-  return (line.match(/--[a-z][a-z-]*/g) ?? []).every((option) => known.includes(option));
+  // What follows `--` belongs to another program.
+  return (line.split(' -- ')[0]!.match(/--[a-z][a-z-]*/g) ?? []).every((option) => known.includes(option));
 }
 
 test('paths of the HTTP API exist', () => {
