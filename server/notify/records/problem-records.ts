@@ -25,6 +25,8 @@ export interface ProblemRecord {
    * `node router-1`; '' if there is none.
    */
   readonly parent: string;
+  /** The reason of the maintenance that holds or has held the problem back, or the name of a parent in maintenance. */
+  readonly maintenance?: string | undefined;
   /** The alerts that are due or told, one for each receiver. */
   readonly due: readonly PendingRecord[];
   /**

@@ -150,6 +150,7 @@ const problemRecord = z.object({
   isAcknowledged: flag,
   releasedClusterMs: number.nullable(),
   parent: text,
+  maintenance: text.optional(),
   due: list(due),
   ended: problem.nullable(),
   warning: z

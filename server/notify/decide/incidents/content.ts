@@ -2,6 +2,7 @@
 
 import { groupBy } from '../../../../proto/runtime/group-by.ts';
 import type { Problem, ProblemSubject } from '../../../../proto/schema/rpc/problems.ts';
+import { joinNames } from '../../../../proto/text/join-names.ts';
 import { isCausedBy } from '../../../state/fsm/causes/held-back.ts';
 import type { Incident, ToldAlert } from '../../../state/fsm/tables/notify.ts';
 import { mayStateDurations } from '../../../state/fsm/unconfirmed-stop.ts';
@@ -188,6 +189,10 @@ export function contentWithCauses(
     return direct.some((each) => each.receiver !== eventLogReceiver && isActive(each.route.hours, wallMs));
   };
   const by = only && alerts[0]!.isAcknowledged ? pass.acknowledgedBy(only) : null;
+  const works = alerts.flatMap(({ problem: id }) => {
+    const reason = pass.record(id)?.maintenance;
+    return reason !== undefined && pass.problem(id)?.ended === null && isOwn(pass.problem(id)) ? reason : [];
+  });
   const context = [
     ...(by === null ? [] : [by === '' ? 'Acknowledged' : `Acknowledged by ${by}`]),
     ...(only?.ended ? [overText([only])] : []),
@@ -197,6 +202,7 @@ export function contentWithCauses(
       ? ['These details may be out of date, because the servers have lost their latest events']
       : []),
     ...causes,
+    ...(works.length > 0 ? [`Still failing after maintenance: ${joinNames([...new Set(works)])}`] : []),
     ...kubernetesLines(
       state,
       alerts.map(({ alert }) => alert),

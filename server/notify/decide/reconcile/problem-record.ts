@@ -4,10 +4,13 @@
 
 import type { Severity } from '../../../../proto/schema/notify/settings.ts';
 import type { Problem } from '../../../../proto/schema/rpc/problems.ts';
+import { withoutEnd } from '../../../../proto/text/shorten.ts';
 import { waitOf } from '../../../state/fsm/causes/graph.ts';
 import type { ProblemRecord } from '../../records/problem-records.ts';
 import { warningOf } from '../alerts/warnings.ts';
 import type { Pass } from './pass.ts';
+
+const reasonLengthMax = 200;
 
 /**
  * Returns the current record of the problem, or null if it has ended and an earlier pass has finished with
@@ -40,12 +43,20 @@ export function recordOf(pass: Pass, problem: Problem): ProblemRecord | null {
     releasedClusterMs = Math.min(same.releasedClusterMs, afterRecoveryClusterMs(pass, problem));
   const warning = suppressedBy === null ? warningOf(pass, problem, isAcknowledged) : undefined;
   const receivers = pass.named(problem);
+  const root = suppression?.parent;
+  // The reason of a parent's maintenance is not meant for this problem's receivers, who may be customers.
+  const ownReason = isHeld && suppression?.kind === 'maintenance' ? suppression.reason : undefined;
+  const reason = root?.isInMaintenance ? root.name : ownReason;
+  const maintenance =
+    reason && pass.input.state.level >= 6 ? withoutEnd(reason, reasonLengthMax) : same?.maintenance;
+  const failedParent = root?.isInMaintenance ? undefined : root?.name;
   return {
     severity: isOpen ? problem.severity : null,
     suppressedBy,
     isAcknowledged,
     releasedClusterMs,
-    parent: suppressedBy === 'unconfirmed' ? '' : (suppression?.parent?.name ?? same?.parent ?? ''),
+    parent: suppressedBy === 'unconfirmed' ? '' : (failedParent ?? same?.parent ?? ''),
+    ...(maintenance && { maintenance }),
     due: [],
     announced: before?.announced ?? null,
     ended: isOpen ? null : withRoutedMeta(pass, problem),

@@ -43,6 +43,8 @@ export interface HoldingRoot extends Failure {
   readonly reason: string;
   /** Whether the root is silenced or in maintenance, so that nobody is notified. */
   readonly isSilenced: boolean;
+  /** Set if the root counts as down because of its maintenance. */
+  readonly isInMaintenance?: true;
   /** The direct parent that leads to the root. Undefined if that is the root, and its kind words it. */
   readonly dependency: Dependency | undefined;
 }
@@ -77,7 +79,7 @@ export function holdingRootOf(
   const isPlanned = (failure: Failure) =>
     failure.maintenance !== undefined ||
     (failure.node !== serversLink && plannedOfFailure(state, named(failure), nowWallMs) !== null);
-  // Like a host that reboots, its ping holds nothing back, because nobody would be told of either.
+  // The ping of a host that reboots is not told, so it must not hold back what depends on it.
   const isPingOfReboot = (failure: Failure) => {
     const host = stoppedHostOf({ state, inputs }, failure);
     return host?.missingClusterMs != null && maintenanceOf(state, namedOf(host.subject)) === null;
@@ -89,7 +91,14 @@ export function holdingRootOf(
   const words = root.kind.describe?.(state, root);
   const dependency = root.via ?? (words === undefined ? root.dependency : undefined);
   const { node, check } = root;
-  return { node, check, ...(words ?? describe(state, root)), isSilenced: isPlanned(root), dependency };
+  return {
+    node,
+    check,
+    ...(words ?? describe(state, root)),
+    isSilenced: isPlanned(root),
+    dependency,
+    ...(root.maintenance !== undefined && { isInMaintenance: true }),
+  };
 }
 
 /**
