@@ -196,3 +196,6 @@ export const outputAgeMsMax = 15 * 60_000;
 
 /** Maximum number of silences that one `rollcall silence add` adds. */
 export const addedSilencesMax = 100;
+
+/** The phases of `rollcall maint -- COMMAND`; see `agent/local/work.ts`. */
+export const workPhases = ['waiting', 'ready', 'running', 'checking', 'ended'] as const;

@@ -18,6 +18,7 @@ import type { Consensus } from '../raft/consensus/consensus.ts';
 import { transferLeadership } from '../raft/consensus/transfer-leadership.ts';
 import type { SoftState } from '../raft/core/ready.ts';
 import type { SizeLimit } from '../state/fsm/catalog/size-limit.ts';
+import type { Blocker } from '../state/fsm/catalog/turns.ts';
 import { AgentMonitor } from './agent-monitor.ts';
 import { Autopilot, type AutopilotLimits } from './autopilot.ts';
 import { monitorClock } from './clock-monitor.ts';
@@ -125,6 +126,8 @@ export class LeaderTasks {
   readonly responseTimes: ResponseTimes;
   readonly sizeLimit: SizeLimit;
   readonly storeBytesMax: number;
+  /** The hosts that have recently asked for a turn and must wait, by name. `untilMs` is monotonic time. */
+  readonly waitingHosts = new Map<string, { readonly blocker: Blocker; readonly untilMs: number }>();
   /** When this server began to take part in its cluster, on the monotonic clock. */
   readonly startedMs: number;
   /**

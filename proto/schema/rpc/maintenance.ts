@@ -1,8 +1,9 @@
 /** What the servers know about maintenance mode. `agent.maintenance` starts and ends it. */
 import { z } from 'zod';
 import { boundedName } from '../bounded.ts';
+import { maintenanceDuration } from './agents.ts';
 import { subjectKind } from './availability.ts';
-import { call } from './wire.ts';
+import { call, type Nothing, noParams } from './wire.ts';
 
 const name = z.string().max(1_024);
 /** The entries of a status page. With `showsTitle`, the title of a node replaces the published `name`. */
@@ -22,7 +23,38 @@ export interface Announcement {
   readonly names: readonly string[];
 }
 
+/** The hosts that have this service, or this key and value in `node_meta`. */
+export const turnGroup = z.object({
+  service: z.string().optional(),
+  meta: z.tuple([z.string(), z.string()]).readonly().optional(),
+});
+export type TurnGroup = z.infer<typeof turnGroup>;
+
+/** `id` identifies the work. `onePer` is a key of `node_meta`, or ''. */
+export const turnRequest = z.object({
+  node: boundedName,
+  id: z.int(),
+  durationMs: maintenanceDuration,
+  onePer: boundedName,
+});
+
 export const maintenanceRpc = {
+  /**
+   * Gives the host its turn for `durationMs`, unless it must wait. Then `waitsFor` says for whom, as in
+   * `w1 is down (service shop)`, and the host asks again after `retryMs`. `isAlone` says that its groups have
+   * no other host.
+   */
+  'maintenance.beginTurn': call(turnRequest).returns<{
+    waitsFor: string;
+    retryMs: number;
+    isAlone: boolean;
+  }>(),
+  /** Ends the turn with this id, or the wait for it. */
+  'maintenance.endTurn': call(turnRequest.pick({ node: true, id: true })).returns<Nothing>(),
+  /** Lists the readable hosts that have a turn, which ends at `untilWallMs` at the latest, or wait for one. */
+  'maintenance.turns': call(noParams).returns<{
+    rows: ReadonlyArray<{ node: string; untilWallMs: number | null; waitsFor: string }>;
+  }>(),
   /** Returns the published names of the readable entries that maintenance of this node would affect. */
   'maintenance.affected': call(z.object({ node: boundedName, entries })).returns<{
     names: readonly string[];

@@ -35,6 +35,8 @@ const methodsByRule: Readonly<Record<RemoteRule, readonly RpcMethod[]>> = {
     'site.lease',
     'silence.put',
     'silence.remove',
+    'maintenance.beginTurn',
+    'maintenance.endTurn',
   ],
   host: [
     // The agent's own work.
@@ -46,6 +48,7 @@ const methodsByRule: Readonly<Record<RemoteRule, readonly RpcMethod[]>> = {
     // Its maintenance and silences.
     'maintenance.list',
     'maintenance.timeLeft',
+    'maintenance.turns',
     'silence.list',
     // The secret in the parameters is the proof of access.
     'acl.resolve',

@@ -51,7 +51,7 @@ export const leaderCommands = [
   'site.closed',
   'maintenance.setPlanned',
   ...['node.silent', 'link.failed', 'link.recovered', 'node.failedAlone', 'site.resolved', 'cron.remotePing'],
-  'maintenance.expire',
+  ...['maintenance.expire', 'maintenance.beginTurn', 'maintenance.endTurn'],
   'node.forget',
 ];
 

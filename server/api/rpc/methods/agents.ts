@@ -9,7 +9,7 @@ import { type ErrorCode, ExpectedError, isExpected } from '../../../../proto/err
 import type { RpcCalls } from '../../../../proto/rpc/rpc.ts';
 import { agentRpc } from '../../../../proto/schema/rpc/agents.ts';
 import type { AgentConnection } from '../../../host.ts';
-import { isClosed } from '../../../state/fsm/fleet/commands.ts';
+import { isClosed } from '../../../state/fsm/catalog/maintenance-limits.ts';
 import { verifyAgentsOf } from '../caller.ts';
 import { defineMethods, localRead, type MethodRequest } from '../method.ts';
 import { linkDelayMs } from '../slow-links.ts';

@@ -16,10 +16,22 @@ import { plannedLimit, runningPlan, siteMaintenanceReason } from '../../../state
 import { activeUntil } from '../../../state/fsm/silences/match.ts';
 import { siteOf } from '../../../state/fsm/site-members.ts';
 import type { State } from '../../../state/fsm/state.ts';
-import { defineMethods, leaderRead } from '../method.ts';
+import { defineMethods, idempotentWrite, leaderRead, type MethodRequest } from '../method.ts';
 import { affectedEntries, announcementsOf } from './announcements.ts';
+import { beginTurn, endTurn, listTurns } from './turns.ts';
+
+const ofOwnNode = ({ node }: { node: string }, { caller }: MethodRequest) =>
+  caller.access().require('node:write', node);
 
 export const maintenanceMethods = defineMethods(maintenanceRpc, {
+  'maintenance.beginTurn': {
+    access: ofOwnNode,
+    ...idempotentWrite,
+    readBarrier: 'default',
+    handle: beginTurn,
+  },
+  'maintenance.endTurn': { access: ofOwnNode, ...idempotentWrite, readBarrier: 'default', handle: endTurn },
+  'maintenance.turns': { access: 'filtered', ...leaderRead, handle: listTurns },
   'maintenance.affected': {
     access: ({ node }, { caller }) => caller.access().require('node:read', node),
     ...leaderRead,
@@ -74,7 +86,7 @@ export const maintenanceMethods = defineMethods(maintenanceRpc, {
     },
   },
   'maintenance.timeLeft': {
-    access: ({ node }, { caller }) => caller.access().require('node:write', node),
+    access: ofOwnNode,
     ...leaderRead,
     handle: ({ node }, { context, consensus }) => {
       const { state } = consensus.fsm;

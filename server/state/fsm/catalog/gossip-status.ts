@@ -130,7 +130,8 @@ export function applyNodeLeft(
     Cause: observedWallMs === undefined ? body.cause : 'late',
     Life: row.life,
   });
-  recordExit(change, row, offset, { state: 'left', goneWallMs: observedWallMs ?? change.wallMs });
+  const { services } = change.state.absentNodes.get(row.name) ?? {};
+  recordExit(change, row, offset, { state: 'left', goneWallMs: observedWallMs ?? change.wallMs }, services);
   return {};
 }
 

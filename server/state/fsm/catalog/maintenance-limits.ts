@@ -8,11 +8,12 @@ import { boundedName, shortenedText } from '../../../../proto/schema/bounded.ts'
 import { isMaintenanceId } from '../../../../proto/schema/built-in-checks.ts';
 import type { OwnCheck } from '../../../../proto/schema/catalog.ts';
 import { clockSetMs, nodeMaintenance, serviceMaintenancePrefix } from '../../../../proto/schema/constants.ts';
+import { turnGroup } from '../../../../proto/schema/rpc/maintenance.ts';
 import { type ByNode, deleteIn, setIn } from '../../catalog/by-node.ts';
 import type { Change } from '../change.ts';
 import type { ApplyResult } from '../outcome.ts';
 import type { AbsentNode, ProblemsState } from '../problems/state.ts';
-import { plannedLimit, runningPlan } from '../silences/maintenance.ts';
+import { plannedLimit, runningPlan, turnLimit } from '../silences/maintenance.ts';
 import { commandList, defineTable, type RestoreContext } from '../table.ts';
 import type { ClockState } from '../tables/clock.ts';
 import { unconfirmedStop } from '../unconfirmed-stop.ts';
@@ -20,7 +21,7 @@ import { emitCheckEvent, removeCheck } from './checks.ts';
 
 const timeLimit = z.object({
   node: z.string(),
-  /** The id of the maintenance check, or `plannedLimit`. */
+  /** The id of the maintenance check, `plannedLimit` or `turnLimit`. */
   check: z.string(),
   /** The `ID` that the agent has given to the limit. Without an agent it is 0, or 1 for closing hours. */
   id: z.number(),
@@ -29,6 +30,8 @@ const timeLimit = z.object({
   isOver: z.boolean(),
   /** Set for planned maintenance, which has no check that could hold the reason. */
   reason: z.string().optional(),
+  /** Set for a turn: the groups whose other hosts must wait. */
+  groups: z.array(turnGroup).optional(),
 });
 type TimeLimit = Readonly<z.infer<typeof timeLimit>>;
 
@@ -104,7 +107,7 @@ export function setTimeLimit(
   const known = state.maintenanceLimits.get(node);
   if (known !== undefined && known.size >= spareLimits + 2 * catalog.sizeOf(node).rows) {
     for (const id of known.keys())
-      if (id !== plannedLimit && catalog.check(node, id) === undefined) known.delete(id);
+      if (id !== plannedLimit && id !== turnLimit && catalog.check(node, id) === undefined) known.delete(id);
   }
   if (limit === null) deleteIn(state.maintenanceLimits, node, check);
   else store(state, { node, check, ...limit, startWallMs, isOver: false });
@@ -170,6 +173,15 @@ export function maintenanceEndWallMs(
 ): number | null {
   const limit = limits?.get(check);
   return limit === undefined || limit.isOver ? null : limit.startWallMs + limit.durationMs;
+}
+
+/** The id of the time limit of maintenance that closing hours have started. */
+export const closingLimitId = 1;
+
+/** Whether a site is in maintenance because of its closing hours. */
+export function isClosed({ maintenanceLimits }: MaintenanceLimitsState, site: string): boolean {
+  const limit = maintenanceLimits.get(site)?.get(nodeMaintenance);
+  return limit?.id === closingLimitId && !limit.isOver;
 }
 
 function applyExpire(change: TableChange, _body: object): ApplyResult {

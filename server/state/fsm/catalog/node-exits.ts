@@ -35,6 +35,8 @@ const nodeExit = z.object({
     .nullable(),
   /** The absences that have ended, the last one to be logged first. */
   past: z.array(pastAbsence).readonly(),
+  /** The names of the services that the node has lost with its shutdown. */
+  services: z.array(z.string()).readonly().optional(),
 });
 export type NodeExit = Readonly<z.infer<typeof nodeExit>>;
 
@@ -127,11 +129,13 @@ export function recordExit(
   { life, name, state: stateBefore }: NodeRow,
   offset: number,
   absence: NonNullable<NodeExit['current']>,
+  services: readonly string[] = [],
 ): void {
   const { nodeExits, clusterMs } = change.state;
   const earlier = nodeExits.get(name);
   const current = (stateBefore === 'failed' && earlier?.current) || absence;
-  nodeExits.set(name, { life, offset, clusterMs, current, past: earlier?.past ?? [] });
+  const lost = change.state.level >= 6 && services.length > 0 && { services };
+  nodeExits.set(name, { life, offset, clusterMs, current, past: earlier?.past ?? [], ...lost });
   change.markChanged(nodeExitsTable.name);
 }
 

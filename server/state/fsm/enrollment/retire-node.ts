@@ -2,7 +2,9 @@
 
 import { z } from 'zod';
 import { boundedName } from '../../../../proto/schema/bounded.ts';
+import { deleteIn } from '../../catalog/by-node.ts';
 import { applyNodeLeft } from '../catalog/gossip-status.ts';
+import type { MaintenanceLimitsState } from '../catalog/maintenance-limits.ts';
 import type { NodeExitsState } from '../catalog/node-exits.ts';
 import { deleteNode } from '../catalog/nodes.ts';
 import type { Change } from '../change.ts';
@@ -11,6 +13,7 @@ import { type ApplyResult, reject, unchanged } from '../outcome.ts';
 import { forgetInstances } from '../problems/forget-instances.ts';
 import { retireAbsent } from '../problems/nodes.ts';
 import type { ProblemsState } from '../problems/state.ts';
+import { turnLimit } from '../silences/maintenance.ts';
 import { count } from '../table.ts';
 import { type EnrollmentChange, type EnrollmentState, removedAt, revokeName, revokeNode } from './state.ts';
 
@@ -36,7 +39,7 @@ const retiringMs = 120_000;
  * running server the command is rejected with `QUORUM`.
  */
 export function applyRetire(
-  change: Change<ProblemsState & NodeExitsState> & EnrollmentChange,
+  change: Change<ProblemsState & NodeExitsState & MaintenanceLimitsState> & EnrollmentChange,
   { node, isLeaving, evenIfAlive }: z.infer<typeof retireBody>,
 ): ApplyResult<{ isRetired: boolean; isRevoked: boolean }> {
   const { state, catalog } = change;
@@ -49,6 +52,11 @@ export function applyRetire(
   }
   change.markChanged('problems');
   const isRevoked = (row?.state !== 'alive' || evenIfAlive === true) && revokeNode(change, node);
+  // Other hosts must not wait for the end of a turn that this host can no longer use.
+  if ((row?.state !== 'alive' || isRevoked) && state.maintenanceLimits.get(node)?.has(turnLimit)) {
+    deleteIn(state.maintenanceLimits, node, turnLimit);
+    change.markChanged('maintenanceLimits');
+  }
   let hadInstances = false;
   // The host may have left by itself in order to keep what it has registered, so its state does not matter
   // here.

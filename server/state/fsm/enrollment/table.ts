@@ -24,6 +24,7 @@ import {
   siteName,
 } from '../../../../proto/schema/rpc/enrollment.ts';
 import { type AclState, removeToken } from '../acl/state.ts';
+import type { MaintenanceLimitsState } from '../catalog/maintenance-limits.ts';
 import type { NodeExitsState } from '../catalog/node-exits.ts';
 import type { Change } from '../change.ts';
 import { EnrolledNodes } from '../enrolled-nodes.ts';
@@ -56,7 +57,11 @@ import {
 import { type EnrollmentState, ensureReadPolicy, putEnrolledNode, revokeNode } from './state.ts';
 
 type TableChange = Change<
-  EnrollmentState & SilencesState & ProblemsState & NodeExitsState & { acl: AclState }
+  EnrollmentState &
+    MaintenanceLimitsState &
+    SilencesState &
+    ProblemsState &
+    NodeExitsState & { acl: AclState }
 >;
 
 /** The fields that the leader adds to an enrollment command, from which the host's ACL tokens are created. */

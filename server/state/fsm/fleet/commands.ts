@@ -23,7 +23,7 @@ import type { AclState } from '../acl/state.ts';
 import { maintenanceAuthor } from '../acl/user-name.ts';
 import { registerNode } from '../catalog/catalog-register.ts';
 import { checkInput, type EventMeta, putCheck, removeCheck } from '../catalog/checks.ts';
-import { type MaintenanceLimitsState, setTimeLimit } from '../catalog/maintenance-limits.ts';
+import { closingLimitId, type MaintenanceLimitsState, setTimeLimit } from '../catalog/maintenance-limits.ts';
 import { deleteNode } from '../catalog/nodes.ts';
 import type { Change } from '../change.ts';
 import type { CoreState } from '../core-state.ts';
@@ -413,9 +413,6 @@ export function applyMaintenance(
   return {};
 }
 
-/** The id of the time limit of maintenance that closing hours have started. */
-const closingLimitId = 1;
-
 export const siteClosedBody = z.object({ site: boundedName, reason: shortenedText, untilWallMs: z.number() });
 
 /** Puts a site into maintenance for its closing hours. A time in the past ends that maintenance. */
@@ -425,10 +422,4 @@ export function applySiteClosed(
 ): ApplyResult {
   const durationMs = untilWallMs - change.wallMs;
   return applyMaintenance(change, { node: site, enable: durationMs > 0, reason, durationMs }, closingLimitId);
-}
-
-/** Whether a site is in maintenance because of its closing hours. */
-export function isClosed({ maintenanceLimits }: MaintenanceLimitsState, site: string): boolean {
-  const limit = maintenanceLimits.get(site)?.get(builtInChecks.nodeMaintenance.id);
-  return limit?.id === closingLimitId && !limit.isOver;
 }

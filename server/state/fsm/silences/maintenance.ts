@@ -9,6 +9,8 @@ interface AbsentNode {
 
 /** The key in `maintenanceLimits` of the planned maintenance that a node is in, or was in last. */
 export const plannedLimit = '_planned';
+/** The key in `maintenanceLimits` of a host's turn; see `catalog/turns.ts`. */
+export const turnLimit = '_turn';
 
 export interface Limits {
   readonly maintenanceLimits: ByNode<{

@@ -9,6 +9,7 @@ import { availabilityTable } from '../availability/table.ts';
 import { maintenanceLimitsTable } from '../catalog/maintenance-limits.ts';
 import { nodeExitsTable } from '../catalog/node-exits.ts';
 import { catalogTable } from '../catalog/table.ts';
+import { turnsTable } from '../catalog/turns.ts';
 import { enrollmentTable } from '../enrollment/table.ts';
 import { fleetTable } from '../fleet/table.ts';
 import { sessionsTable } from '../kv/sessions-table.ts';
@@ -67,6 +68,7 @@ export const tableList = [
   fleetTable,
   // This table comes after the problems table, which decides whether a removed node is expected back.
   maintenanceLimitsTable,
+  turnsTable,
   availabilityTable,
   responseTimesTable,
   restoreTable,

@@ -256,6 +256,9 @@ const table: { [M in RpcMethod]: [allowed: Who[], params: ParamsOf<M>] } = {
   'session.versions': [validTokens, { queries: [allSessions], mode: 'default', maxStaleMs: null }],
   'maintenance.affected': [ownNode, { node, entries: [] }],
   'maintenance.announced': [validTokens, { entries: [] }],
+  'maintenance.beginTurn': [ownNode, { node, id: 1, durationMs: 1_000, onePer: '' }],
+  'maintenance.endTurn': [ownNode, { node, id: 1 }],
+  'maintenance.turns': [validTokens, {}],
   'maintenance.list': [ownNode, { node }],
   'maintenance.timeLeft': [ownNode, { node }],
   'silence.list': [readers, {}],
@@ -638,7 +641,8 @@ test('the token of a remote host changes only its own node', async () => {
       'journal.deliver',
       'liveness.confirmLeave',
     ],
-    ...['liveness.reportGaps', 'node.kubernetesDeleted', 'node.leaving', 'silence.put'],
+    ...['liveness.reportGaps', 'maintenance.beginTurn', 'maintenance.endTurn'],
+    ...['node.kubernetesDeleted', 'node.leaving', 'silence.put'],
     ...['site.lease', 'targets.report'],
   ]);
 });

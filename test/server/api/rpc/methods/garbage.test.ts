@@ -39,6 +39,7 @@ test('invalid parameters of any method give an expected error', async () => {
     'server.list',
     'silence.list',
     'outage.list',
+    'maintenance.turns',
     'notify.settings',
     'problems.list',
     'sso.status',

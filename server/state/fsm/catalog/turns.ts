@@ -1,0 +1,180 @@
+/**
+ * Decides when a host may begin work that it announces with `rollcall maint --wait`. A group is the hosts of
+ * a service, the servers, or the hosts with the same value of a key in `node_meta`.
+ *
+ * A turn is a time limit among those of `maintenance-limits.ts`, so it lasts through a reboot and ends by
+ * itself. The state machine admits the host, so that two hosts are never admitted together, even by two
+ * leaders.
+ */
+import type { z } from 'zod';
+import { isMaintenanceId, isReservedServiceId } from '../../../../proto/schema/built-in-checks.ts';
+import { consulServiceName } from '../../../../proto/schema/constants.ts';
+import { discoveryStatus } from '../../../../proto/schema/consul-status.ts';
+import { type TurnGroup, turnRequest } from '../../../../proto/schema/rpc/maintenance.ts';
+import { deleteIn, setIn } from '../../catalog/by-node.ts';
+import { metaPair } from '../../catalog/lookups.ts';
+import type { Change } from '../change.ts';
+import type { CoreState } from '../core-state.ts';
+import { type ApplyResult, unchanged } from '../outcome.ts';
+import type { ProblemsState } from '../problems/state.ts';
+import { plannedReason, turnLimit } from '../silences/maintenance.ts';
+import type { MemberState } from '../site-members.ts';
+import { defineTable } from '../table.ts';
+import { isClosed, type MaintenanceLimitsState } from './maintenance-limits.ts';
+import type { NodeExitsState } from './node-exits.ts';
+
+type State = CoreState &
+  MemberState &
+  NodeExitsState &
+  MaintenanceLimitsState &
+  Pick<ProblemsState, 'absentNodes'>;
+type TurnRequest = z.infer<typeof turnRequest>;
+
+/** The host for which another host waits. Without a group, one of the two is the only server. */
+export interface Blocker {
+  readonly node: string;
+  readonly group?: TurnGroup | undefined;
+  readonly reason:
+    | 'has its turn'
+    | 'is down'
+    | 'is in maintenance'
+    | 'has a critical check'
+    | 'has a check without a result'
+    | 'is behind in Raft';
+}
+
+const endTurnBody = turnRequest.pick({ node: true, id: true });
+
+/** This table has no rows of its own. */
+export const turnsTable = defineTable({
+  name: 'turns',
+  empty: () => ({}),
+  records: {},
+  restore() {},
+  commands: {
+    'maintenance.beginTurn': { version: 1, level: 6, schema: turnRequest, apply: applyBeginTurn },
+    'maintenance.endTurn': { version: 1, level: 6, schema: endTurnBody, apply: applyEndTurn },
+  },
+});
+
+/** Returns the running turn of a host. */
+export function turnOf({ maintenanceLimits }: MaintenanceLimitsState, node: string) {
+  const turn = maintenanceLimits.get(node)?.get(turnLimit);
+  return turn?.isOver === false ? turn : undefined;
+}
+
+/** Returns the first host that keeps this host from its turn, or undefined if it may begin. */
+export function blockerOf(state: State, request: TurnRequest): Blocker | undefined {
+  const { node, id } = request;
+  const groups = groupsOf(state, request);
+  for (const other of state.maintenanceLimits.keys()) {
+    const turn = turnOf(state, other);
+    if (turn === undefined || (other === node && turn.id === id)) continue;
+    // A turn has its own list of groups, because its host may have lost its services in the work.
+    const group =
+      turn.groups?.find((each) => isIn(state, node, each)) ?? groups.find((each) => isIn(state, other, each));
+    // Nothing can be stored while the only server restarts, so its turn excludes all others.
+    if (group || other === node || isOnlyServer(state, node) || isOnlyServer(state, other))
+      return { node: other, group, reason: 'has its turn' };
+  }
+  const isOut = isOutOfDns(state, node);
+  for (const group of groups)
+    for (const other of hostsIn(state, group)) {
+      const reason = other === node ? undefined : troubleOf(state, other, node);
+      // A host that serves nobody cannot make things worse, and its work may be the repair. But a server
+      // still votes, so it waits for a server that is down.
+      if (reason && (!isOut || (reason === 'is down' && group.service === consulServiceName)))
+        return { node: other, group, reason };
+    }
+  return undefined;
+}
+
+/** Whether no other host is in any group of this host. */
+export function isAlone(state: State, request: TurnRequest): boolean {
+  return groupsOf(state, request).every((group) =>
+    hostsIn(state, group).every((each) => each === request.node),
+  );
+}
+
+/** The servers are the hosts of the service `consul`. */
+function groupsOf(state: State, { node, onePer }: TurnRequest): TurnGroup[] {
+  const value = state.catalog.node(node)?.meta?.[onePer];
+  const ofMeta = typeof value === 'string' ? [{ meta: [onePer, value] as const }] : [];
+  return [...[...new Set(servicesOf(state, node))].map((service) => ({ service })), ...ofMeta];
+}
+
+function servicesOf(state: State, node: string): readonly string[] {
+  if (isReturning(state, node)) return state.nodeExits.get(node)!.services!;
+  return state.absentNodes.get(node)?.services ?? state.catalog.servicesOf(node).map(({ name }) => name);
+}
+
+/** A host that is back from a shutdown needs some seconds to register its services again. It gets 30. */
+function isReturning({ nodeExits, catalog, events }: State, node: string): boolean {
+  const exit = nodeExits.get(node);
+  if (exit?.services === undefined || exit.current !== null) return false;
+  return events.wallMs < exit.past[0]!.returnedWallMs + 30_000 && catalog.servicesOf(node).length === 0;
+}
+
+function isIn(state: State, node: string, { service, meta }: TurnGroup): boolean {
+  if (meta === undefined) return servicesOf(state, node).includes(service!);
+  const [row, absent] = [state.catalog.node(node), state.absentNodes.get(node)];
+  const isGone = row?.external || (row?.state === 'left' && absent === undefined);
+  return !isGone && (row ?? absent?.subject)?.meta?.[meta[0]] === meta[1];
+}
+
+/** Includes the hosts that are expected back, and a server that is still in Raft. */
+function hostsIn(state: State, group: TurnGroup): string[] {
+  const { catalog, absentNodes, nodeExits } = state;
+  const listed = group.meta
+    ? catalog.lookups.nodeMeta.nodes(metaPair(...group.meta)).keys()
+    : catalog.nodesWithService(group.service!);
+  const returning = [...nodeExits.keys()].filter((node) => isReturning(state, node));
+  return [...listed, ...absentNodes.keys(), ...returning].filter((node) => isIn(state, node, group)).sort();
+}
+
+function troubleOf(state: State, node: string, waiter: string): Blocker['reason'] | undefined {
+  const row = state.catalog.node(node);
+  if (row?.remote && (row.remote.sleeps || isClosed(state, row.remote.site))) return undefined;
+  if (row?.state !== 'alive' || isReturning(state, node)) return 'is down';
+  const checks = state.catalog.checksOf(node);
+  if (checks.some(({ id }) => isMaintenanceId(id))) return 'is in maintenance';
+  if (checks.some(({ status }) => status === 'critical')) return 'has a critical check';
+  const pending = row.settings?.pendingStatus ?? 'critical';
+  if (checks.some((check) => discoveryStatus(check, pending) === 'critical'))
+    return 'has a check without a result';
+  // Hosts that share a window of planned maintenance would otherwise all wait for each other.
+  const isPlanned = plannedReason(state, node) !== undefined && plannedReason(state, waiter) === undefined;
+  return isPlanned ? 'is in maintenance' : undefined;
+}
+
+/** A check without a result does not count, because it only shows that the host has just started. */
+function isOutOfDns({ catalog }: State, node: string): boolean {
+  const services = catalog.servicesOf(node).filter(({ id }) => !isReservedServiceId(id));
+  const failing = catalog
+    .checksOf(node)
+    .filter((check) => discoveryStatus(check, 'passing') === 'critical')
+    .map(({ serviceId }) => serviceId);
+  return services.length > 0 && (failing.includes('') || services.every(({ id }) => failing.includes(id)));
+}
+
+function isOnlyServer({ servers, catalog }: State, node: string): boolean {
+  return servers.size === 1 && servers.has(catalog.node(node)?.id ?? '');
+}
+
+/** A repeated request begins the same turn anew, because the host may not have got the first answer. */
+function applyBeginTurn(change: Change<State>, request: TurnRequest): ApplyResult {
+  const { state, wallMs: startWallMs } = change;
+  const { node, id, durationMs } = request;
+  if (state.catalog.node(node) === undefined || blockerOf(state, request) !== undefined) return unchanged;
+  const turn = { node, check: turnLimit, id, startWallMs, durationMs, isOver: false };
+  setIn(state.maintenanceLimits, node, turnLimit, { ...turn, groups: groupsOf(state, request) });
+  change.markChanged('maintenanceLimits');
+  return {};
+}
+
+function applyEndTurn(change: Change<State>, { node, id }: z.infer<typeof endTurnBody>): ApplyResult {
+  if (turnOf(change.state, node)?.id !== id) return unchanged;
+  deleteIn(change.state.maintenanceLimits, node, turnLimit);
+  change.markChanged('maintenanceLimits');
+  return {};
+}
