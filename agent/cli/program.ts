@@ -145,7 +145,7 @@ async function runCommand(words: readonly string[], io: Io): Promise<void> {
     await program.parseAsync(argv, { from: 'user' });
   } catch (error) {
     const explained = await withRightCommand(error, argv);
-    if (isAccepted || !runsProgram(named) || !(explained instanceof Exit)) throw explained;
+    if (isAccepted || !runsProgram(named, argv) || !(explained instanceof Exit)) throw explained;
     throw new Exit(explained.code, `${explained.message}\n${notStartedText}`);
   }
 }

@@ -8,6 +8,7 @@ import { CheckRunner } from '../../checks/runner.ts';
 import { lastingPartOf, type SavedCheck } from '../../checks/saved-check.ts';
 import { ttlGraceMsMax } from '../../checks/ttl-deadline.ts';
 import type { CheckTypes } from '../../checks/types/check-type.ts';
+import { ExpectedError } from '../../proto/errors.ts';
 import type { Clock, Disk, Random, StoredValue, Timer } from '../../proto/runtime/host.ts';
 import type { Logger } from '../../proto/runtime/logger.ts';
 import type { DataFolder } from '../../proto/runtime/store/data-dir.ts';
@@ -26,6 +27,7 @@ import { PersistedValues } from './persisted-values.ts';
 import { type ApiRegistrations, Registrations } from './registrations.ts';
 import { JournalReplay, reconcileCheckStates } from './restore-state.ts';
 import { readValues, writeValues } from './value-file.ts';
+import { type WorkPorts, Works } from './work.ts';
 
 /**
  * How often the check states are saved. A crash loses the success and failure counts since the last save. It
@@ -72,6 +74,8 @@ export interface LocalRuntimePorts {
   readonly isShuttingDown?: LocalServicesPorts['isShuttingDown'];
   readonly accessOf?: LocalServicesPorts['accessOf'];
   readonly askTimeLeft?: LocalServicesPorts['askTimeLeft'];
+  /** Asks the servers for turns. Default: there are no servers. */
+  readonly rpc?: WorkPorts['rpc'];
 }
 
 interface Opened {
@@ -87,6 +91,7 @@ export class LocalRuntime {
   readonly journal: Journal;
   readonly state: LocalState;
   readonly services: LocalServices;
+  readonly works: Works;
   readonly #ports: LocalRuntimePorts;
   readonly #clock: Clock;
   readonly #rows: StoredValue<PersistedRows>;
@@ -154,13 +159,28 @@ export class LocalRuntime {
           clock,
           checkTypes,
           onChange,
-          onRun,
+          onRun: (report) => {
+            onRun(report);
+            this.works.receive(report);
+          },
           outputBytesMax: config.checkOutputBytesMax,
           discardOutput: config.discardCheckOutput,
         });
         runner.restore(reconcileCheckStates(this.#states.read() ?? [], found, clock.wallMs()), hasRebooted);
         return runner;
       },
+    });
+    const { runner, maintenance } = this.services;
+    this.works = new Works({
+      node: config.nodeName,
+      clock,
+      state: this.state,
+      bootId: ports.bootId ?? null,
+      saved: store.value('work'),
+      journal,
+      runner,
+      maintenance,
+      rpc: ports.rpc ?? (() => ({ call: () => Promise.reject(new ExpectedError('NO_LEADER')) })),
     });
   }
 
@@ -226,6 +246,7 @@ export class LocalRuntime {
 
   start(settings: LocalSettings, fleetChecks: readonly CheckDefinition[] = []): void {
     this.services.start(settings, fleetChecks);
+    this.works.restore();
     const losses = this.store.corruptFiles.map(
       ({ file }) => `${file} was damaged and is not used.${adviceByFile[basename(file)] ?? ''}`,
     );
@@ -252,6 +273,7 @@ export class LocalRuntime {
   async stop(): Promise<void> {
     this.#stopping.abort();
     this.journal.onLossDelivered = null;
+    this.works.stop();
     await this.services.stop();
     this.#extraSave?.cancel();
     this.#save();

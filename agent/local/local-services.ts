@@ -74,7 +74,7 @@ export class LocalServices {
   readonly #aliases = new LocalAliases((id, result) => this.#receiveAliasResult(id, result));
   readonly #aliasAccess: AliasAccess | null;
   readonly #removals: ServiceRemovals;
-  readonly #maintenance: Maintenance;
+  readonly maintenance: Maintenance;
   readonly #items: ItemChecks;
   readonly #failureOutputs: FailureOutputs;
   readonly #shutdown: ShutdownFailures;
@@ -96,7 +96,7 @@ export class LocalServices {
 
   constructor(ports: LocalServicesPorts) {
     this.#ports = ports;
-    this.#maintenance = new Maintenance(ports);
+    this.maintenance = new Maintenance(ports);
     this.agentChecks = new AgentChecks(ports.clock, ports.state);
     const { node, clock, accessOf } = ports;
     const report = this.#setAliasStatus.bind(this);
@@ -145,7 +145,7 @@ export class LocalServices {
     this.apply(settings);
     this.agentChecks.restore();
     this.#removeUnregistered();
-    this.#maintenance.restore();
+    this.maintenance.restore();
   }
 
   /**
@@ -271,7 +271,7 @@ export class LocalServices {
   async stop(): Promise<void> {
     this.#shutdown.stop();
     this.#removals.stop();
-    this.#maintenance.stop();
+    this.maintenance.stop();
     this.agentChecks.stop();
     await this.runner.stop();
     this.#aliasAccess?.stop();
@@ -423,7 +423,7 @@ export class LocalServices {
       for (const check of registrations.checksOf(id)) this.#stopCheck(check.id);
       state.removeService(id);
     });
-    this.#maintenance.save();
+    this.maintenance.save();
     const existed = registrations.removeService(id);
     this.#runSharedChecks();
     return existed;
@@ -440,11 +440,11 @@ export class LocalServices {
     durationMs?: number,
     accessorId?: string,
   ): void {
-    this.#maintenance.set(serviceId, enable, reason, durationMs, accessorId);
+    this.maintenance.set(serviceId, enable, reason, durationMs, accessorId);
   }
 
   async saved(): Promise<void> {
-    await Promise.all([this.#ports.registrations.saved(), this.#maintenance.saved()]);
+    await Promise.all([this.#ports.registrations.saved(), this.maintenance.saved()]);
   }
 
   #putService(definition: ServiceDefinition, source: Source, hasNodeWrite = false): void {

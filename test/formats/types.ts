@@ -18,6 +18,7 @@ import type { PersistedRows } from '../../agent/local/local-state.ts';
 import type { SavedMaintenance } from '../../agent/local/maintenance.ts';
 import type { ApiRegistrations } from '../../agent/local/registrations.ts';
 import type { SavedSeries } from '../../agent/local/value-history.ts';
+import type { SavedWork } from '../../agent/local/work.ts';
 import type { SavedCheck } from '../../checks/saved-check.ts';
 import type * as exchange from '../../proto/enrollment/exchange.ts';
 import type { PacketMessage, SerfStructMessage, StreamMessage } from '../../proto/gossip/messages.ts';
@@ -78,6 +79,7 @@ export interface Formats extends RaftCommands, RpcMethods {
   'file local/feeds.state.json': SavedFeeds;
   'file local/key-rotation.state.json': SavedRotation | null;
   'file local/maintenance.state.json': SavedMaintenance;
+  'file local/work.state.json': readonly SavedWork[];
   'file local/refused-records.state.json': readonly unknown[];
   'file local/registrations.state.json': ApiRegistrations;
   'file local/remote-urls.state.json': readonly string[];

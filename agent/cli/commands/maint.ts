@@ -1,4 +1,4 @@
-/** `rollcall maint`: turns maintenance mode on or off, or lists what is in maintenance. */
+/** `rollcall maint`: turns maintenance mode on or off, runs a command in it, or lists what is in maintenance. */
 
 import { Command, Option } from 'commander';
 import { tokenOptionsFor } from '../../../proto/acl/refusal-advice.ts';
@@ -12,23 +12,34 @@ import type { ApiMaintenance } from '../../api/http/ui/node-actions-schemas.ts';
 import { apiOf, durationMs, printJson, type SharedOptions, withAgent } from '../common-options.ts';
 import { type Api, pathSegment } from '../http-api.ts';
 import { readSiteNodes } from '../listed-nodes.ts';
+import { runWork, type WorkOptions } from '../maintenance/work.ts';
 import { list, requireNode, unknownName, unlessFailed } from '../names.ts';
 import { printTable } from '../output/table.ts';
 import { Exit, exitUsage, type Io, stripControlChars } from '../terminal.ts';
+import { notStartedText } from '../usage/argument-rules.ts';
+import { answerTo } from '../usage/guesses.ts';
 
-interface Options extends SharedOptions {
+interface Options extends SharedOptions, Partial<WorkOptions> {
   readonly enable?: boolean;
   readonly disable?: boolean;
   readonly node?: string;
   readonly site?: string;
   readonly service?: string;
-  readonly reason?: string;
-  /** In milliseconds. */
-  readonly for?: number;
 }
+
+const help = `
+With a command, maintenance mode ends by itself when the checks have passed for
+a minute afterwards, or at the latest after --for. The exit code is that of the
+command, 1 if the host does not become healthy, or 124 if --wait runs out.
+
+Examples:
+  rollcall maint --for 30m --wait 2h -- apt-get -y upgrade
+  rollcall maint --for 15m --wait 2h --reboot -- systemctl reboot`;
 
 export function command(io: Io): Command {
   return withAgent(new Command())
+    .usage('[options] [-- <command...>]')
+    .argument('[command...]', 'program and arguments to run in maintenance mode; no shell is used')
     .addOption(new Option('--enable', 'enable maintenance mode').conflicts('disable'))
     .option('--disable', 'disable maintenance mode')
     .option('--for <time>', 'end by itself after this time, such as 1h (default: no time limit)', durationMs)
@@ -41,8 +52,24 @@ export function command(io: Io): Command {
     )
     .option('--service <id>', 'id or name of a service; without it the whole node')
     .addOption(new Option('--reason <text>', 'reason, shown to other operators').conflicts('disable'))
-    .action(async (options: Options) => {
-      if (options.for !== undefined && !options.enable) throw new Exit(exitUsage, '--for needs --enable');
+    .option('--reboot', 'the command reboots the host, so wait for its new start')
+    .option('--wait <time>', 'first wait this long for a turn among the hosts of each service', durationMs)
+    .option('--one-per <key>', 'also take turns with the hosts that have the same value in node_meta')
+    .addHelpText('after', help)
+    .action(async (argv: string[], options: Options, { parent }: Command) => {
+      // Otherwise `rollcall maint off` would run a program.
+      if (argv.length > 0 && !(parent as Command & { rawArgs: string[] }).rawArgs.includes('--')) {
+        const advice = options.for === undefined ? answerTo(['maint', ...argv]) : '';
+        throw new Exit(
+          exitUsage,
+          `unexpected argument "${argv[0]}"\n${advice || 'Write -- before a command.'}`,
+        );
+      }
+      if (argv.length > 0) return run(argv, options, io);
+      if (options.reboot || (options.wait ?? options.onePer) !== undefined)
+        throw new Exit(exitUsage, '--reboot, --wait and --one-per need a command, after --');
+      if (options.for !== undefined && !options.enable)
+        throw new Exit(exitUsage, '--for needs --enable, or a command after --');
       if (options.site !== undefined) await readSiteNodes(apiOf(options, io), options.site);
       if (options.enable || options.disable) return set(options, io);
       if ((options.service ?? options.reason) !== undefined) {
@@ -50,6 +77,18 @@ export function command(io: Io): Command {
       }
       return show(options, io);
     });
+}
+
+async function run(argv: readonly string[], options: Options, io: Io): Promise<void> {
+  const { enable, disable, node, site, service, for: limitMs, wait, onePer } = options;
+  const refuse = (text: string) => new Exit(exitUsage, `${text}. ${notStartedText}`);
+  if (enable || disable || (node ?? site) !== undefined)
+    throw refuse('a command runs on this host, without --enable, --disable, --node and --site');
+  if (limitMs === undefined) throw refuse('a command needs a time limit, such as --for 30m');
+  if (onePer !== undefined && wait === undefined) throw refuse('--one-per needs --wait');
+  const api = apiOf(options, io);
+  const services = service === undefined ? [] : await serviceIds(api, service);
+  await runWork(api, io, argv, { ...options, for: limitMs }, services);
 }
 
 async function set(options: Options, io: Io): Promise<void> {

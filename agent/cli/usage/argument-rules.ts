@@ -96,7 +96,7 @@ function requireNeededOptions(command: Command): void {
  * as it would take `--timeout 5s` in `lock KEY backup.sh --timeout 5s`. `argv` is the whole command line.
  */
 export function requireWholeProgram(command: Command, argv: readonly string[]) {
-  if (!runsProgram(command)) return;
+  if (!runsProgram(command, argv)) return;
   const words: string[] = command.processedArgs.at(-1);
   if (!isDeepStrictEqual(words, argv.slice(argv.length - words.length)))
     throw new Exit(exitUsage, `put the options of rollcall first, and write -- before ${words[0]}`);
@@ -104,8 +104,11 @@ export function requireWholeProgram(command: Command, argv: readonly string[]) {
 
 export const notStartedText = 'The program was not started.';
 
-/** Whether the last arguments of the command are a program to run, as with `lock` and `cron-jobs run`. */
-export function runsProgram({ registeredArguments }: Command): boolean {
+/**
+ * Whether the last words of the command line `argv` are a program to run, as with `lock` and `cron-jobs run`.
+ * An optional program, as that of `maint`, needs `--`.
+ */
+export function runsProgram({ registeredArguments }: Command, argv: readonly string[]): boolean {
   const last = registeredArguments.at(-1);
-  return last?.name() === 'command' && last.variadic;
+  return last?.name() === 'command' && last.variadic && (last.required || argv.includes('--'));
 }

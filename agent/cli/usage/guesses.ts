@@ -241,12 +241,15 @@ export function usageAdvice(
 ): string {
   const usage = `Usage: ${command.createHelp().commandUsage(command)}`;
   if (
-    runsProgram(command) &&
+    runsProgram(command, argv) &&
     !argv.includes('--') &&
     /^[^-]/.test(command.args[1] ?? '') &&
     !command.args[0]!.startsWith('-')
   )
     return `Write -- before ${command.args[1]}, so that rollcall does not read the options of that program.\n${usage}`;
+  const isBeforeProgram =
+    command.name() === 'maint' && argv.includes('--for') && /^[^-]/.test(command.args[0] ?? '');
+  if (isBeforeProgram) return `Write -- before ${command.args[0]}.\n${usage}`;
   if (code === 'commander.unknownOption') return optionAdvice(command, /'([^'=]*)/.exec(message)![1]!, usage);
   if (code === 'commander.unknownCommand') {
     const known = command.commands.map((inner) => inner.name());

@@ -85,6 +85,7 @@ function httpContext(context: AgentContext, parts: Parts, cluster: Cluster, agen
     gossip,
     rpc,
     local: local.services,
+    works: local.works,
     cronReports,
     savedFeeds: local.store.value('feeds'),
     onBug,
@@ -102,7 +103,7 @@ function httpContext(context: AgentContext, parts: Parts, cluster: Cluster, agen
     linkStatus: () => link?.status() ?? null,
     syncStatus: () => sync.status(),
     saved: async () => {
-      await Promise.all([local.services.saved(), local.journal.settled()]);
+      await Promise.all([local.services.saved(), local.works.saved(), local.journal.settled()]);
     },
     journalLength: () => local.journal.length,
     raftStatus: () => server?.raftStatus() ?? null,

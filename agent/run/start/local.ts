@@ -67,6 +67,7 @@ export async function openLocal(context: AgentContext, servers: () => Servers): 
     logger,
     checkTypes,
     accessOf: config.acl === null ? undefined : (token) => servers().acl!.accessOf(token),
+    rpc,
     isOutage: () => isOutage(rpc()),
     askTimeLeft: () => rpc().call('maintenance.timeLeft', { node: config.nodeName }),
   });
@@ -140,6 +141,7 @@ export function startChecks(
  * runs.
  */
 export function stopChecks({ local, fleet, siteChecks }: LocalParts): void {
+  local.works.stop();
   void local.services.runner.stop();
   void fleet.stop();
   void siteChecks.stop();

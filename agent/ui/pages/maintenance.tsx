@@ -8,6 +8,7 @@ import { PlanButtons } from '../parts/maintenance.tsx';
 import { At, Relative } from '../parts/since.tsx';
 import { Status } from '../parts/status.tsx';
 import { type Columns, Table } from '../parts/table.tsx';
+import { Turns } from '../parts/turns.tsx';
 import { href, navigate, nodeHref } from '../route.ts';
 import { lengthText } from '../text/plans.ts';
 
@@ -65,6 +66,7 @@ function Plans({ plans }: { plans: readonly Plan[] }) {
   return (
     <>
       <p class="quiet">During maintenance, nobody is notified, and the uptime does not fall.</p>
+      <Turns />
       {mayMaintain.value && (
         <div class="actions">
           <a class="button primary" href={href('maintenance', 'new')}>

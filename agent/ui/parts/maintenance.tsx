@@ -16,6 +16,7 @@ import { lengthText } from '../text/plans.ts';
 import { Actions, ChangeButton, MaintenanceBanner, setMaintenanceMode } from './actions.tsx';
 import { SilenceNote } from './silence-note.tsx';
 import { When } from './since.tsx';
+import { Turns } from './turns.tsx';
 
 interface Props {
   readonly node: ListedNode;
@@ -72,6 +73,7 @@ export function NodeActions({ node, definition, children }: Props) {
       {plans.map((plan) => (
         <PlanBanner key={plan.ID} plan={plan} name={Name} canEnd={!isInMode} />
       ))}
+      {Kind === 'host' && <Turns node={Name} />}
       <SilenceNote {...subject} />
       <Actions
         node={Name}

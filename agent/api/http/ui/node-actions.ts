@@ -1,18 +1,22 @@
 /**
  * `/v1/health/run/NODE` and `/v1/health/maintenance/NODE`: run a check or set maintenance mode on any node
  * that has an agent. The endpoints in `/v1/agent/…` do the same for the local node only.
+ * This file also has the routes for `rollcall maint -- COMMAND`.
  */
 
-import { requireRemoteMaintenance, silencePermissions } from '../../../../proto/acl/on-call.ts';
+import { isOnCallFor, requireRemoteMaintenance, silencePermissions } from '../../../../proto/acl/on-call.ts';
 import { ExpectedError } from '../../../../proto/errors.ts';
+import { cutToLength } from '../../../../proto/schema/limits.ts';
 import { isoTime } from '../../../../proto/text/iso-time.ts';
 import { runCheck, setMaintenance } from '../../../local/operator-actions.ts';
+import { commandStates } from '../../../local/work.ts';
+import { requireServiceWrite } from '../consul/local-access.ts';
 import { parseTimeLimit } from '../consul/maintenance-limit.ts';
 import { maintenanceQuery } from '../openapi/parameters.ts';
 import type { ApiRequest } from '../request.ts';
 import { type ApiResponse, empty, json } from '../response.ts';
 import { defineRoutes, type RouteContext } from '../route.ts';
-import type { ApiMaintenance, NodeCheckRun } from './node-actions-schemas.ts';
+import type { ApiMaintenance, ApiTurn, NodeCheckRun, WorkStatus } from './node-actions-schemas.ts';
 
 export const nodeActionRoutes = defineRoutes(() => import('./node-actions-schemas.ts'), {
   'PUT /v1/health/run/{node}': {
@@ -36,6 +40,27 @@ export const nodeActionRoutes = defineRoutes(() => import('./node-actions-schema
     access: { inHandler: ['node:read'] },
     answer: 'maintenanceRow[]',
     handler: listMaintenance,
+  },
+  'GET /v1/health/turns': {
+    summary: 'Lists the hosts that have their turn for maintenance, and those that wait for one.',
+    access: { filtered: ['node:read'] },
+    answer: 'turnRow[]',
+    handler: listTurns,
+  },
+  'PUT /v1/agent/work/{id}': {
+    summary:
+      'Reports the progress of `rollcall maint -- COMMAND`, and returns that of its maintenance. The caller chooses a number as the id, and repeats all parameters.',
+    access: { inHandler: ['node:write', 'service:write', 'oncall:write'] },
+    query: {
+      command: '`waiting`, `running`, `finished` or `cancelled`. Repeat `waiting` at least every 10 s.',
+      for: 'The time limit of the maintenance, such as `30m`.',
+      reason: 'The reason of the maintenance.',
+      service: 'Id of a service, which may be repeated. Without it, the whole host enters maintenance mode.',
+      turn: 'With `true`, the host first waits for its turn.',
+      'one-per': 'A key of `node_meta`. The hosts with the same value take turns too.',
+    },
+    answer: 'workStatus',
+    handler: reportWork,
   },
 });
 
@@ -104,4 +129,46 @@ async function listMaintenance(
       ...(isPlanned && { Planned: true }),
     })),
   );
+}
+
+async function listTurns(_: ApiRequest, { rpc }: RouteContext): Promise<ApiResponse<ApiTurn[]>> {
+  const { rows } = await rpc.call('maintenance.turns', {});
+  return json(
+    rows.map((row) => ({ Node: row.node, Until: isoTime(row.untilWallMs), WaitsFor: row.waitsFor })),
+  );
+}
+
+async function reportWork(request: ApiRequest, context: RouteContext): Promise<ApiResponse<WorkStatus>> {
+  const { local, facts } = context;
+  const { access, query, param } = request;
+  const named = [...new Set(query.getAll('service'))];
+  if (!isOnCallFor(access, facts.node) && !access.allows('node:write', facts.node)) {
+    if (named.length === 0) access.require('node:write', facts.node);
+    for (const id of named) requireServiceWrite(request, context, id);
+  }
+  const command = commandStates.find((each) => each === request.get('command'));
+  const durationMs = parseTimeLimit(request, true);
+  if (!/^\d{1,15}$/.test(param) || command === undefined || durationMs === undefined)
+    throw new ExpectedError('BAD_REQUEST', 'The id must be a number, and "command" and "for" are required');
+  const onePer = request.get('one-per');
+  if (command === 'waiting') {
+    const unknown = named.find((id) => !local.services().some((service) => service.id === id));
+    if (unknown !== undefined)
+      throw new ExpectedError('NOT_FOUND', `there is no service "${unknown}" on this node`);
+    if (onePer !== '' && !Object.hasOwn(context.config().nodeMeta, onePer))
+      throw new ExpectedError('BAD_REQUEST', `the node_meta of this host has no key "${onePer}"`);
+  }
+  const work = context.works.report(
+    {
+      id: Number(param),
+      services: named.length === 0 ? [''] : named,
+      reason: cutToLength(request.get('reason')),
+      durationMs,
+      turn: request.flag('turn') ? { onePer } : undefined,
+      accessorId: access.accessorId,
+    },
+    command,
+  );
+  await context.saved();
+  return json({ Phase: work.phase, Detail: work.detail, Remarks: work.remarks, Stored: work.isStored });
 }

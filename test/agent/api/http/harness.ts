@@ -151,6 +151,11 @@ export async function startApi(
     },
     rpc: server,
     local,
+    works: {
+      report() {
+        throw new ExpectedError('NOT_FOUND');
+      },
+    },
     savedFeeds: { read: () => undefined, write() {} },
     cronReports: { submit: () => Promise.reject(new ExpectedError('NOT_FOUND', 'no cron job has this URL')) },
     linkStatus: () => ({

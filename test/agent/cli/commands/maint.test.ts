@@ -33,3 +33,15 @@ test('maint turns maintenance mode on and off and lists it', async () => {
     'Node  Service  Ends                  Reason\nn1             never                 new kernel\nn1    web:1    2026-12-24 22:00:00Z  deploy\n',
   );
 });
+
+test.each([
+  ['off', 'Use: rollcall maint --disable'],
+  ['--for 5m apt-get upgrade', 'Write -- before a command'],
+  ['--for 5m apt-get -y upgrade', 'Write -- before apt-get'],
+  ['-- reboot', 'a command needs a time limit'],
+  ['--for 5m --node w2 -- reboot', 'a command runs on this host'],
+  ['--enable --wait 1h', 'need a command'],
+])('maint %s runs nothing, and says what to type', async (words, advice) => {
+  const { code, error, requests } = await ask({}, ['maint', ...words.split(' ')]);
+  expect([code, error, requests]).toEqual([2, expect.stringContaining(advice), []]);
+});

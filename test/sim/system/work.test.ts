@@ -1,0 +1,120 @@
+import { expect, test } from 'vitest';
+import { callLeader } from './applying.ts';
+import { webHosts } from './work.ts';
+
+test('the maintenance ends when a check with a long interval has passed for a minute', async () => {
+  const { host, devices, caller, seconds, maintenanceOf, messages } = await webHosts(1, 1, {
+    interval: '1h',
+    failures_before_critical: 20,
+  });
+  const work = caller(host);
+  work.start();
+  devices.set('web-a1', false);
+  work.report('finished');
+  await seconds(70);
+  // The status is still passing.
+  expect(work.report('finished').detail).toBe('port is failing');
+  devices.set('web-a1', true);
+  await seconds(40);
+  // Only the last run of the minute finds this crash.
+  devices.set('web-a1', false);
+  await seconds(40);
+  devices.set('web-a1', true);
+  await seconds(55);
+  expect(await maintenanceOf(host)).toEqual(['apt upgrade']);
+  await seconds(20);
+  expect(work.report('finished')).toMatchObject({ phase: 'ended', detail: '', isStored: true });
+  expect([await maintenanceOf(host), messages]).toEqual([[], []]);
+});
+
+test('a restart of the agent does not end a running command, but a reboot does', async () => {
+  const { host, caller, seconds, maintenanceOf, messages } = await webHosts(1, 1);
+  caller(host).start();
+  host.stop();
+  await seconds(5);
+  host.start();
+  await seconds(90);
+  expect(await maintenanceOf(host)).toEqual(['apt upgrade']);
+  host.shutDown();
+  await seconds(20);
+  host.start();
+  await seconds(55);
+  expect(await maintenanceOf(host)).toEqual(['apt upgrade']);
+  await seconds(20);
+  expect([await maintenanceOf(host), messages]).toEqual([[], []]);
+});
+
+test('a host that stays broken is told after the time limit, and blocks the next host until its repair', async () => {
+  const { system, devices, caller, seconds, messages } = await webHosts(1, 2);
+  const [first, second] = system.clients.map((each) =>
+    caller(each, { durationMs: 30_000, turn: { onePer: '' } }),
+  );
+  const ask = async (count: number) => {
+    for (let asked = 0; asked < count; asked += 5) {
+      second!.report('waiting');
+      await seconds(5);
+    }
+    return second!.report('waiting');
+  };
+  first!.report('waiting');
+  await seconds(1);
+  expect(first!.report('running').phase).toBe('running');
+  devices.set('web-a1', false);
+  first!.report('finished');
+  expect((await ask(20)).detail).toBe('a1 has its turn (service shop)');
+  expect((await callLeader(system, 'maintenance.turns', {})).rows).toMatchObject([
+    { node: 'a1', waitsFor: '' },
+    { node: 'a2', waitsFor: 'a1 has its turn' },
+  ]);
+  expect(messages).toEqual([]);
+  expect((await ask(25)).detail).toBe('a1 has a critical check (service shop)');
+  expect(first!.report('finished')).toMatchObject({ phase: 'ended', detail: 'port is failing' });
+  expect(messages).toEqual([expect.stringContaining('Still failing after maintenance: apt upgrade')]);
+  devices.set('web-a1', true);
+  expect((await ask(10)).phase).toBe('ready');
+});
+
+test('earlier maintenance and earlier failures stay as they were', async () => {
+  const { host, devices, caller, seconds, maintenanceOf } = await webHosts(1, 1);
+  devices.set('web-a1', false);
+  host.api!.local.setMaintenance(null, true, 'new disk');
+  await seconds(10);
+  const [ofHost, ofService] = [caller(host), caller(host, { id: 2, services: ['shop'], reason: 'deploy' })];
+  ofHost.start();
+  ofService.start();
+  ofService.report('finished');
+  await seconds(70);
+  expect(ofService.report('finished').detail).toBe('other work is in progress: apt upgrade');
+  expect(await maintenanceOf(host)).toEqual(['new disk', 'deploy']);
+  ofHost.report('finished');
+  await seconds(65);
+  expect(ofHost.report('finished')).toMatchObject({ phase: 'ended', detail: '' });
+  expect(await maintenanceOf(host)).toEqual(['new disk']);
+});
+
+test('a caller that is killed before its command starts leaves no maintenance and no turn', async () => {
+  const { system, host, caller, seconds, maintenanceOf } = await webHosts(1, 2);
+  const [first, second] = system.clients.map((each) => caller(each, { turn: { onePer: '' } }));
+  first!.report('waiting');
+  await seconds(5);
+  expect(await maintenanceOf(host)).toEqual(['apt upgrade']);
+  await seconds(20);
+  second!.report('waiting');
+  await seconds(2);
+  expect([await maintenanceOf(host), second!.report('waiting').phase]).toEqual([[], 'ready']);
+});
+
+test('a check that fails now and then, but never becomes critical, is not healthy at the time limit', async () => {
+  const { host, devices, caller, seconds } = await webHosts(1, 1, { failures_before_critical: 3 });
+  const work = caller(host, { durationMs: 30_000 });
+  work.start();
+  work.report('finished');
+  devices.set('web-a1', false);
+  await seconds(4);
+  devices.set('web-a1', true);
+  await seconds(30);
+  expect(work.report('finished')).toMatchObject({
+    phase: 'ended',
+    detail: 'port has failed within the last minute',
+  });
+});
