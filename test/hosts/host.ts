@@ -21,6 +21,8 @@ export interface HostOptions {
   readonly hasEngines?: boolean;
   /** Whether the web servers, databases and mail servers of `package-layer` are installed. Default: false. */
   readonly hasServers?: boolean;
+  /** Whether unattended-upgrades is installed. Default: false. */
+  readonly hasUpdates?: boolean;
 }
 
 export interface RunOptions {
@@ -49,6 +51,7 @@ export class Host {
   readonly #bridges: Record<string, string>;
   readonly #hasEngines: boolean;
   readonly #hasServers: boolean;
+  readonly #hasUpdates: boolean;
   #container: Container | null = null;
   #hasDisk = false;
 
@@ -61,6 +64,7 @@ export class Host {
     this.#bridges = { ...options.bridges };
     this.#hasEngines = options.hasEngines ?? false;
     this.#hasServers = options.hasServers ?? false;
+    this.#hasUpdates = options.hasUpdates ?? false;
   }
 
   get interfaces(): Interfaces {
@@ -107,6 +111,12 @@ export class Host {
   /** Runs `systemctl reboot`, and resolves when the host has booted again. */
   async reboot(): Promise<void> {
     await this.#stopWith('reboot');
+    await this.boot();
+  }
+
+  /** Waits until a program on the host reboots it, and resolves when the host has booted again. */
+  async awaitReboot(): Promise<void> {
+    await this.#awaitStop();
     await this.boot();
   }
 
@@ -186,7 +196,8 @@ export class Host {
     for (const name of ['changes', 'work', 'root']) await mkdir(`${folder}/${name}`);
     const engines = this.#hasEngines ? `${process.env.ROLLCALL_HOSTS_ENGINES}:` : '';
     const servers = this.#hasServers ? `${process.env.ROLLCALL_HOSTS_SERVERS}:` : '';
-    const layers = `lowerdir=${engines}${servers}${process.env.ROLLCALL_HOSTS_SYSTEM},upperdir=${folder}/changes,workdir=${folder}/work`;
+    const updates = this.#hasUpdates ? `${process.env.ROLLCALL_HOSTS_UPDATES}:` : '';
+    const layers = `lowerdir=${engines}${servers}${updates}${process.env.ROLLCALL_HOSTS_SYSTEM},upperdir=${folder}/changes,workdir=${folder}/work`;
     await run(['mount', '--types=overlay', `--options=${layers}`, 'overlay', this.disk]);
     this.#hasDisk = true;
     await writeFile(`${this.disk}/etc/hostname`, `${this.name}\n`);
@@ -252,10 +263,13 @@ export class Host {
   }
 
   async #stopWith(command: 'poweroff' | 'reboot'): Promise<void> {
-    const { ended } = this.#running();
     // The shutdown may kill the command before it returns.
     await this.attempt(`systemctl ${command}`);
-    await ended;
+    await this.#awaitStop();
+  }
+
+  async #awaitStop(): Promise<void> {
+    await this.#running().ended;
     await this.#router.disconnect(this.#id);
     await this.#removeContainer();
   }
