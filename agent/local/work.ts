@@ -219,8 +219,7 @@ export class Works {
       const answer = await rpc().call('maintenance.beginTurn', { node, id, durationMs, ...turn! });
       if (work.phase !== 'waiting' || this.#stopping.signal.aborted) return;
       work.detail = answer.waitsFor;
-      if (answer.isAlone)
-        work.remarks.push('this host shares no service with another host, so it has not waited for one');
+      if (answer.isAlone) work.remarks.push('this host shares no service with another host');
       if (answer.waitsFor === '') this.#begin(progress);
       else await sleep(clock, answer.retryMs - stepMs, this.#stopping.signal);
     } catch (error) {

@@ -95,7 +95,7 @@ async function awaitHealth(reports: Reports, { for: limitMs }: WorkOptions): Pro
   if (Phase !== 'ended') throw new Exit(exitFailed, Detail);
   // The next host of a playbook may leave DNS as soon as this command has returned.
   await reports.repeat('finished', ({ Stored }, ms) => Stored || ms > storeMs);
-  return Detail && `the time is over, and the host has not become healthy: ${Detail}`;
+  return Detail && `the maintenance has ended, and the host has not become healthy: ${Detail}`;
 }
 
 /** Tells the agent the state of the command, and tells the user what the agent waits for. */

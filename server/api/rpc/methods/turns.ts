@@ -18,24 +18,25 @@ export async function beginTurn(
   request: MethodRequest,
 ): Promise<ResultOf<'maintenance.beginTurn'>> {
   const { node, id } = params;
+  const { clock } = request.context;
   const state = () => request.consensus.fsm.state;
   if (state().level < 6)
     throw new ExpectedError('BAD_REQUEST', 'turns work after `rollcall operator finalize-upgrade`');
   if (state().catalog.node(node) === undefined) throw new ExpectedError('NOT_FOUND', `No node ${node}`);
   const { waitingHosts } = leaderTasksOf(request.context);
   // Waiting writes nothing.
-  let blocker = blockerOf(state(), params) ?? unhealthyVoter(node, request);
+  let blocker = blockerOf(state(), params, clock.wallMs()) ?? unhealthyVoter(node, request);
   if (blocker === undefined) {
     await write(request, { kind: 'maintenance.beginTurn', v: 1, ...params });
     if (turnOf(state(), node)?.id === id) {
       waitingHosts.delete(node);
-      return { waitsFor: '', retryMs: 0, isAlone: isAlone(state(), params) };
+      return { waitsFor: '', retryMs: 0, isAlone: isAlone(state(), params, clock.wallMs()) };
     }
-    blocker = blockerOf(state(), params);
+    blocker = blockerOf(state(), params, clock.wallMs());
   }
   const retryMs = Math.max(retry.minMs, retry.perHostMs * waitingHosts.size);
   if (blocker === undefined) return { waitsFor: 'another host was admitted first', retryMs, isAlone: false };
-  waitingHosts.set(node, { blocker, untilMs: request.context.clock.nowMs() + 3 * retryMs });
+  waitingHosts.set(node, { blocker, untilMs: clock.nowMs() + 3 * retryMs });
   return { waitsFor: blockerText(blocker, node, request) + groupText(blocker), retryMs, isAlone: false };
 }
 

@@ -28,6 +28,8 @@ type State = CoreState &
   NodeExitsState &
   MaintenanceLimitsState &
   Pick<ProblemsState, 'absentNodes'>;
+/** `returning` has the services of each host that is back, but has not registered them yet. */
+type Hosts = State & { readonly returning: ReadonlyMap<string, readonly string[]> };
 type TurnRequest = z.infer<typeof turnRequest>;
 
 /** The host for which another host waits. Without a group, one of the two is the only server. */
@@ -64,7 +66,8 @@ export function turnOf({ maintenanceLimits }: MaintenanceLimitsState, node: stri
 }
 
 /** Returns the first host that keeps this host from its turn, or undefined if it may begin. */
-export function blockerOf(state: State, request: TurnRequest): Blocker | undefined {
+export function blockerOf(stored: State, request: TurnRequest, nowWallMs: number): Blocker | undefined {
+  const state = hostsAt(stored, nowWallMs);
   const { node, id } = request;
   const groups = groupsOf(state, request);
   for (const other of state.maintenanceLimits.keys()) {
@@ -90,32 +93,37 @@ export function blockerOf(state: State, request: TurnRequest): Blocker | undefin
 }
 
 /** Whether no other host is in any group of this host. */
-export function isAlone(state: State, request: TurnRequest): boolean {
+export function isAlone(stored: State, request: TurnRequest, nowWallMs: number): boolean {
+  const state = hostsAt(stored, nowWallMs);
   return groupsOf(state, request).every((group) =>
     hostsIn(state, group).every((each) => each === request.node),
   );
 }
 
 /** The servers are the hosts of the service `consul`. */
-function groupsOf(state: State, { node, onePer }: TurnRequest): TurnGroup[] {
+function groupsOf(state: Hosts, { node, onePer }: TurnRequest): TurnGroup[] {
   const value = state.catalog.node(node)?.meta?.[onePer];
   const ofMeta = typeof value === 'string' ? [{ meta: [onePer, value] as const }] : [];
   return [...[...new Set(servicesOf(state, node))].map((service) => ({ service })), ...ofMeta];
 }
 
-function servicesOf(state: State, node: string): readonly string[] {
-  if (isReturning(state, node)) return state.nodeExits.get(node)!.services!;
-  return state.absentNodes.get(node)?.services ?? state.catalog.servicesOf(node).map(({ name }) => name);
+function servicesOf({ returning, absentNodes, catalog }: Hosts, node: string): readonly string[] {
+  return (
+    returning.get(node) ?? absentNodes.get(node)?.services ?? catalog.servicesOf(node).map(({ name }) => name)
+  );
 }
 
 /** A host that is back from a shutdown needs some seconds to register its services again. It gets 30. */
-function isReturning({ nodeExits, catalog, events }: State, node: string): boolean {
-  const exit = nodeExits.get(node);
-  if (exit?.services === undefined || exit.current !== null) return false;
-  return events.wallMs < exit.past[0]!.returnedWallMs + 30_000 && catalog.servicesOf(node).length === 0;
+function hostsAt(state: State, nowWallMs: number): Hosts {
+  const returning = new Map<string, readonly string[]>();
+  for (const [node, { services, current, past }] of state.nodeExits) {
+    const isRecent = current === null && nowWallMs < (past[0]?.returnedWallMs ?? 0) + 30_000;
+    if (services && isRecent && state.catalog.servicesOf(node).length === 0) returning.set(node, services);
+  }
+  return { ...state, returning };
 }
 
-function isIn(state: State, node: string, { service, meta }: TurnGroup): boolean {
+function isIn(state: Hosts, node: string, { service, meta }: TurnGroup): boolean {
   if (meta === undefined) return servicesOf(state, node).includes(service!);
   const [row, absent] = [state.catalog.node(node), state.absentNodes.get(node)];
   const isGone = row?.external || (row?.state === 'left' && absent === undefined);
@@ -123,19 +131,20 @@ function isIn(state: State, node: string, { service, meta }: TurnGroup): boolean
 }
 
 /** Includes the hosts that are expected back, and a server that is still in Raft. */
-function hostsIn(state: State, group: TurnGroup): string[] {
-  const { catalog, absentNodes, nodeExits } = state;
+function hostsIn(state: Hosts, group: TurnGroup): string[] {
+  const { catalog, absentNodes, returning } = state;
   const listed = group.meta
     ? catalog.lookups.nodeMeta.nodes(metaPair(...group.meta)).keys()
     : catalog.nodesWithService(group.service!);
-  const returning = [...nodeExits.keys()].filter((node) => isReturning(state, node));
-  return [...listed, ...absentNodes.keys(), ...returning].filter((node) => isIn(state, node, group)).sort();
+  return [...listed, ...absentNodes.keys(), ...returning.keys()]
+    .filter((node) => isIn(state, node, group))
+    .sort();
 }
 
-function troubleOf(state: State, node: string, waiter: string): Blocker['reason'] | undefined {
+function troubleOf(state: Hosts, node: string, waiter: string): Blocker['reason'] | undefined {
   const row = state.catalog.node(node);
   if (row?.remote && (row.remote.sleeps || isClosed(state, row.remote.site))) return undefined;
-  if (row?.state !== 'alive' || isReturning(state, node)) return 'is down';
+  if (row?.state !== 'alive' || state.returning.has(node)) return 'is down';
   const checks = state.catalog.checksOf(node);
   if (checks.some(({ id }) => isMaintenanceId(id))) return 'is in maintenance';
   if (checks.some(({ status }) => status === 'critical')) return 'has a critical check';
@@ -165,9 +174,13 @@ function isOnlyServer({ servers, catalog }: State, node: string): boolean {
 function applyBeginTurn(change: Change<State>, request: TurnRequest): ApplyResult {
   const { state, wallMs: startWallMs } = change;
   const { node, id, durationMs } = request;
-  if (state.catalog.node(node) === undefined || blockerOf(state, request) !== undefined) return unchanged;
+  if (state.catalog.node(node) === undefined || blockerOf(state, request, startWallMs) !== undefined)
+    return unchanged;
   const turn = { node, check: turnLimit, id, startWallMs, durationMs, isOver: false };
-  setIn(state.maintenanceLimits, node, turnLimit, { ...turn, groups: groupsOf(state, request) });
+  setIn(state.maintenanceLimits, node, turnLimit, {
+    ...turn,
+    groups: groupsOf(hostsAt(state, startWallMs), request),
+  });
   change.markChanged('maintenanceLimits');
   return {};
 }

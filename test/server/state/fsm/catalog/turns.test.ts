@@ -21,7 +21,7 @@ class Hosts extends Scenario {
     const request = { node, id, durationMs: 600_000, onePer };
     this.write({ kind: 'maintenance.beginTurn', v: 1, ...request });
     if (turnOf(this.fsm.fsm.state, node)?.id === id) return 'admitted';
-    const blocker = blockerOf(this.fsm.fsm.state, request)!;
+    const blocker = blockerOf(this.fsm.fsm.state, request, this.fsm.wallMs)!;
     return `${blocker.node} ${blocker.reason}`;
   }
 
@@ -58,7 +58,8 @@ test('the hosts of a service take turns, and a host of another service does not 
   expect(run.ask('w2', '', 2)).toBe('w2 has its turn');
   run.endTurn('w2');
   expect(run.ask('w1')).toBe('admitted');
-  const alone = (node: string) => isAlone(run.fsm.fsm.state, { node, id: 1, durationMs: 1, onePer: '' });
+  const alone = (node: string) =>
+    isAlone(run.fsm.fsm.state, { node, id: 1, durationMs: 1, onePer: '' }, run.fsm.wallMs);
   expect([alone('w1'), alone('db1')]).toEqual([false, true]);
 });
 
