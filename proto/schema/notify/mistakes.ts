@@ -10,7 +10,13 @@ import {
   findUnroutedKinds,
   findUnusedKeys,
 } from './route-mistakes.ts';
-import { type NotifyConfig, type NotifySettings, notifyConfigOf, writtenRoutes } from './settings.ts';
+import {
+  defaultReceivers,
+  type NotifyConfig,
+  type NotifySettings,
+  notifyConfigOf,
+  writtenRoutes,
+} from './settings.ts';
 
 /** Calls `report` for each mistake. `complete` is false if other files may define more receivers. */
 export function reportNotifyMistakes(
@@ -61,7 +67,11 @@ function checkRoutes(
   for (const [index, route] of writtenRoutes(routes).entries()) {
     for (const [path, reason] of findNeverMatching(route, routes.slice(0, index), datacenter))
       report('error', ['routes', index, ...path], `can never match: ${reason}`);
-    for (const [path, message] of findOverriddenByDefault(route, routes))
+    for (const [path, message] of findOverriddenByDefault(
+      route,
+      writtenRoutes(routes),
+      defaultReceivers(routes),
+    ))
       report('warning', ['routes', index, ...path], message);
   }
   for (const kind of findUnroutedKinds(routes.filter((each) => each.receivers.length > 0))) {

@@ -7,13 +7,7 @@ import { matchesGlob, matchesPatterns, splitPatterns } from '../../text/glob.ts'
 import type { Path } from '../../text/key-path.ts';
 import { aliveCheck, checkPattern, shownCheckId } from '../../text/plain-words.ts';
 import { builtInChecks } from '../built-in-checks.ts';
-import {
-  defaultReceivers,
-  type NotifySettings,
-  type RouteConfig,
-  type RouteMatch,
-  writtenRoutes,
-} from './settings.ts';
+import type { NotifySettings, RouteConfig, RouteMatch } from './settings.ts';
 
 /** An error in a route. Its path is relative to the route. */
 type RouteError = readonly [path: Path, message: string];
@@ -58,19 +52,18 @@ export function* findNeverMatching(
 
 /**
  * Yields what a written route cannot do, because the default routes send its critical problems to the same
- * receiver anyway. `routes` are all routes, including the default ones.
+ * receiver anyway. `written` are all written routes, and `defaults` the receivers of the default routes.
  */
 export function* findOverriddenByDefault(
   route: RouteConfig,
-  routes: readonly RouteConfig[],
+  written: readonly RouteConfig[],
+  defaults: readonly string[],
 ): Iterable<RouteError> {
   if (route.match.severity?.includes('critical') === false) return;
   // An earlier route for the same problems, such as one with a `delay`, takes the place of the default route.
   const isToldAnyway = (name: string) =>
-    defaultReceivers(routes).includes(name) &&
-    !writtenRoutes(routes).some(
-      (each) => each !== route && each.receivers.includes(name) && includesAll(each, route),
-    );
+    defaults.includes(name) &&
+    !written.some((each) => each !== route && each.receivers.includes(name) && includesAll(each, route));
   const advice = 'because it has `default: true`: remove that key from the receiver';
   for (const name of route.escalation?.receivers.filter(isToldAnyway) ?? [])
     yield [['escalate_to'], `"${name}" is told at once, ${advice}`];
