@@ -7,7 +7,7 @@ import { pipeline } from 'node:stream/promises';
 import type { DiskSpace, FileFacts, HostFacts } from '../../proto/runtime/check-host.ts';
 import { unlessOutOfFiles } from '../open-file-limits.ts';
 import { containerMemory, meminfoBytes } from './container-memory.ts';
-import { listenersReader, readWaitingClients } from './listeners.ts';
+import { listenersReader, readWaitingClients, tcpListeners } from './listeners.ts';
 import { hostMounts, ownMounts, readOptional } from './mounts.ts';
 import { accessPath, firstLine, isDirectlyAccessible, type PathOperation } from './path-access.ts';
 import type { HostProcesses } from './process/processes.ts';
@@ -30,6 +30,7 @@ export function hostFacts(processes: Pick<HostProcesses, 'list'>, root = '', net
     kernelFile: async (path) => (existsSync(root + path) ? readOptional(root + path) : ''),
     kernelFolders: (path) => kernelFolders(root + path),
     listeners: async () => readListeners(),
+    isListening: async (port) => tcpListeners(net).some(({ name }) => name === String(port)),
     waitingClients: () => readWaitingClients(net),
     memory: () => memory(root),
     load,

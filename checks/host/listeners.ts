@@ -39,7 +39,8 @@ export function listenersReader(folder: string): () => Listener[] {
   };
 }
 
-function tcpListeners(folder: string): Listener[] {
+/** Reads the TCP listeners anew. `listenersReader` does not notice a closed port until a connection arrives. */
+export function tcpListeners(folder: string): Listener[] {
   const text = readTable(`${folder}/tcp`, tcpConnection) + readIfPresent(`${folder}/tcp6`, tcpConnection);
   return Array.from(text.matchAll(tcpListener), ([, port, queue, uid, inode]) => ({
     name: String(Number.parseInt(port!, 16)),

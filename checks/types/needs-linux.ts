@@ -2,7 +2,14 @@
 import type { CheckSpec, CheckTypeName } from '../../proto/schema/definitions.ts';
 import { type CheckType, warning } from './check-type.ts';
 
-const linuxTypes: readonly CheckTypeName[] = ['memory', 'process', 'bond', 'listeners', 'os_service'];
+const linuxTypes: readonly CheckTypeName[] = [
+  'memory',
+  'process',
+  'bond',
+  'listeners',
+  'listening',
+  'os_service',
+];
 
 /**
  * Returns the check type for a system without the /proc of Linux. A check that needs Linux is not run there.

@@ -34,6 +34,7 @@ export const checkTypeSchemas = [
   host.load,
   host.bond,
   host.listeners,
+  host.listening,
   host.processes,
   host.fileAge,
   host.clock,

@@ -52,7 +52,7 @@ const graceMsDefault = 3_600_000;
  * they would measure the host of the checking agent instead.
  */
 const hostTypes: ReadonlySet<string> = new Set(
-  'alias bond clock container disk docker file_age kubernetes listeners load memory os_service process ttl'.split(
+  'alias bond clock container disk docker file_age kubernetes listeners listening load memory os_service process ttl'.split(
     ' ',
   ),
 );

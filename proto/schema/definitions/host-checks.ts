@@ -120,6 +120,21 @@ export const listeners = checkTypeSchema({
   },
 });
 
+export const listening = checkTypeSchema({
+  type: 'listening',
+  chosenBy: ['listening'],
+  ...looked,
+  keys: {
+    listening: z
+      .int()
+      .min(1)
+      .max(65_535)
+      .optional()
+      .describe('A TCP port at which a program of this host must listen. The check opens no connection.'),
+  },
+  spec: ({ listening: port = 0 }) => ({ port }),
+});
+
 export const processes = checkTypeSchema({
   type: 'process',
   chosenBy: ['process'],

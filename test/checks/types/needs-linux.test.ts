@@ -16,6 +16,7 @@ test.each([
   { process: 'nginx' },
   { bond: '*' },
   { listeners: '*' },
+  { listening: 80 },
   { os_service: 'nginx' },
   { os_service: '*' },
   { disk: '*' },
