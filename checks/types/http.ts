@@ -63,6 +63,7 @@ export function httpCheck(http: HttpClient, clock: Pick<Clock, 'nowMs' | 'wallMs
           // Read one byte more than the limit, to detect a body that is too long to be checked completely.
           bodyBytesMax: needsBody(spec.assertion) ? bodyAssertedBytesMax + 1 : outputBytesMax,
           redirectsMax: spec.followRedirects ? redirectsMax : 0,
+          staysOnSite: staysOnSite(spec),
           onRedirect: (url) => {
             redirect = shownUrl(url, context);
           },
@@ -87,6 +88,12 @@ export function httpCheck(http: HttpClient, clock: Pick<Clock, 'nowMs' | 'wallMs
       }
     },
   };
+}
+
+/** A check that names a site and accepts a redirect is about one server, which DNS may not lead to. */
+function staysOnSite({ headers, assertion }: HttpSpec): boolean {
+  const acceptsRedirect = assertion?.statuses?.some(({ from, to }) => from <= 399 && to >= 300) ?? false;
+  return acceptsRedirect && headers.some(([name]) => /^host$/i.test(name));
 }
 
 /** Leaves out the parts of a URL that may hold credentials or a session, such as `?code=…` and `;jsessionid=…`. */

@@ -66,6 +66,8 @@ export interface HttpRequest {
   readonly bodyBytesMax: number;
   /** Maximum number of redirects to follow; with 0 the redirect is the result. */
   readonly redirectsMax: number;
+  /** Follows only redirects within the site, at the address of `url`. Any other redirect is the result. */
+  readonly staysOnSite?: boolean;
   /** Receives the URL of each redirect before it is followed. */
   readonly onRedirect?: (url: string) => void;
   /** TLS settings for https URLs. By default the certificate must be valid for the host of the URL. */

@@ -27,7 +27,7 @@ import { type ProxyFor, proxyFromEnvironment } from './http-proxy.ts';
 import { Http1Reader } from './http1-reader.ts';
 import { bodyOf, joinHeaders, unlessClosed, withSession } from './http2.ts';
 import { networkError } from './network-error.ts';
-import { withSettingsForServer } from './redirect-settings.ts';
+import { urlWithinSite, withSettingsForServer } from './redirect-settings.ts';
 import { chunksOf } from './socket-chunks.ts';
 
 export function hostHttp(lookup: Lookup, proxyFor: ProxyFor = proxyFromEnvironment(process.env)): HttpClient {
@@ -97,10 +97,13 @@ function redirected(request: HttpRequest, response: HttpResponse): HttpRequest |
   if (!/^https?:$/.test(to.protocol)) {
     throw new NetworkError('BAD_LOCATION', `unsupported protocol scheme "${to.protocol.slice(0, -1)}"`);
   }
-  if (repeats) return { ...request, url: to.href };
+  const host = request.headers.find(([name]) => /^host$/i.test(name))?.[1];
+  const url = request.staysOnSite ? urlWithinSite(to, request.url, host) : to.href;
+  if (url === undefined) return null;
+  if (repeats) return { ...request, url };
   return {
     ...request,
-    url: to.href,
+    url,
     headers: request.headers.filter(([name]) => !/^content-/i.test(name)),
     method: request.method === 'HEAD' ? 'HEAD' : 'GET',
     body: '',

@@ -28,3 +28,15 @@ export function withSettingsForServer(request: HttpRequest, definedUrl: string):
   );
   return isSameHost ? next : { ...next, tls: { ...tls, serverName: '', certFile: '', keyFile: '' } };
 }
+
+/**
+ * Returns the URL at which the server of `from` has the page `to`, or undefined if that is of another site.
+ * `host` is the header `Host`. With `shop`, the page `http://shop/v2/` is `http://127.0.0.1:8080/v2/`.
+ */
+export function urlWithinSite(to: URL, from: string, host = ''): string | undefined {
+  const { protocol, port, origin } = new URL(from);
+  // A server that builds the URL from a header without a port leaves the port out.
+  const isNamed = to.hostname === host.replace(/:\d+$/, '').toLowerCase() && [port, ''].includes(to.port);
+  const isWithin = to.origin === origin || (isNamed && to.protocol === protocol);
+  return isWithin ? origin + to.pathname + to.search : undefined;
+}
