@@ -5,10 +5,11 @@ import { userInfo } from 'node:os';
 import { Command } from 'commander';
 import { hasLinuxProc } from '../../../proto/runtime/linux.ts';
 import { readAgentChecks } from '../discover/agent-checks.ts';
+import { outputOf } from '../discover/output-of.ts';
 import { realProbes } from '../discover/probes.ts';
 import { ProposalFile } from '../discover/proposals.ts';
 import { proposeChecks } from '../discover/propose.ts';
-import { outputOf, withSites } from '../discover/read-sites.ts';
+import { withSites } from '../discover/read-sites.ts';
 import { findServers } from '../discover/servers.ts';
 import { defaultConfigDir } from '../enrollment/local-tokens.ts';
 import { Exit, exitFailed, type Io } from '../terminal.ts';
@@ -37,6 +38,8 @@ async function discover(path: string, io: Io): Promise<void> {
   const socketUnits = await outputOf('systemctl', ['list-sockets', '--full']).catch(() => '');
   const servers = await Promise.all((await findServers(socketUnits)).map(withSites));
 
+  // The user of the service may not be allowed to enter the current folder, in which some programs start.
+  process.chdir('/');
   // From here on, this process has only the rights, programs and trusted authorities that the agent has.
   const isService = service !== null && becomeServiceUser(service.unit);
   if (isService) process.env = { HOME: userInfo().homedir, ...service.unit.env };
@@ -45,4 +48,10 @@ async function discover(path: string, io: Io): Promise<void> {
   await io.progress('Trying checks', () => proposeChecks({ ...known, probes, file }, servers)).finally(stop);
   const user = isService ? `the user ${service.unit.user} of the service` : 'you, not as the service';
   await io.print(file.text([`Proposed by \`rollcall discover\`, and tried as ${user}.`, ...warnings]));
+  await io.printError(
+    file.summary
+      .lines()
+      .map((line) => `${line}\n`)
+      .join(''),
+  );
 }

@@ -27,12 +27,11 @@ function keysOf({ target, starttls, name }: Served) {
 const isValid = ({ metrics }: CheckResult) => (metrics?.[0]?.value ?? 0) > 0;
 
 /**
- * Adds the checks to the file, and returns whether a certificate of the program is checked now. Programs that
- * share a certificate get a check each, because each must be reloaded after a renewal.
+ * Adds the checks to the file. Programs that share a certificate get a check each, because each must be
+ * reloaded after a renewal.
  */
 export async function proposeCertificates(into: Discovery, owner: string, served: Served[], parent?: string) {
   const { probes, existing, file } = into;
-  let isChecked = false;
   for (const fingerprint of new Set(served.map(({ certificate }) => certificate.fingerprint))) {
     const all = served.filter(({ certificate }) => certificate.fingerprint === fingerprint);
     // Prefer the names in the certificate. Other names get it only while it is the default of the server.
@@ -45,13 +44,13 @@ export async function proposeCertificates(into: Discovery, owner: string, served
     const subject = `${owner} certificate ${name || certificate.names[0] || `at port ${target.port}`}`;
     const check = all.map((way) => findNetworkCheck(existing, 'tls', way.target, way.name)).find(Boolean);
     if (check !== undefined) {
-      isChecked = true;
       file.covered(subject, check);
       continue;
     }
     const candidates = [...ways.map(keysOf), { ...keysOf(ways[0]!), tls_skip_verify: true }];
     const { keys, result, firstFailure } = await firstPassing(probes, candidates, isValid);
     if (keys === undefined || result === undefined) {
+      file.summary.set(subject, { coverage: 'none' });
       file.note(`${subject}: fails now: ${certificate.hasExpired ? 'it has expired' : firstFailure}`);
       continue;
     }
@@ -59,8 +58,6 @@ export async function proposeCertificates(into: Discovery, owner: string, served
       'tls_skip_verify' in keys && `Only the expiry is checked, because of: ${firstFailure}`,
       result.status !== 'passing' && `This check is ${result.status} now: ${reasonOf(result)}`,
     ];
-    isChecked = true;
     file.add({ name: subject, keys, interval: '10m', parent, comments });
   }
-  return isChecked;
 }

@@ -3,7 +3,7 @@ import { isIP } from 'node:net';
 import { basename } from 'node:path';
 import type { Endpoint } from '../../../proto/runtime/host.ts';
 import type { CheckDefinition } from '../../../proto/schema/definitions.ts';
-import { isLoopback } from '../../../proto/text/address.ts';
+import { isLoopback, urlHost } from '../../../proto/text/address.ts';
 import type { Program } from './known-programs.ts';
 import { addressesOf, type Server } from './servers.ts';
 
@@ -25,7 +25,7 @@ function targetOf({ spec }: CheckDefinition): (Endpoint & { readonly name: strin
   };
 }
 
-const isLocal = (host: string) => host === 'localhost' || isLoopback(host);
+export const isLocal = (host: string) => host === 'localhost' || isLoopback(host);
 const isSameHost = (one: string, other: string) => one === other || (isLocal(one) && isLocal(other));
 const isOfWebServer = ({ labels }: CheckDefinition) => labels?.discovered === webServerLabels.discovered;
 
@@ -35,7 +35,9 @@ export function findNetworkCheck(checks: Checks, type: 'http' | 'tls', at: Endpo
     const target = check.spec.type === type && !isOfWebServer(check) ? targetOf(check) : undefined;
     if (target?.port !== at.port) return false;
     if (isIP(target.host) === 0 && target.host === name) return true;
-    return isSameHost(target.host, at.host) && target.name.toLowerCase() === name;
+    return (
+      isSameHost(target.host, at.host) && [name, name || urlHost(at.host)].includes(target.name.toLowerCase())
+    );
   });
 }
 
@@ -47,6 +49,17 @@ export function findWebServerCheck(checks: Checks, addresses: readonly Endpoint[
   });
 }
 
+/** Finds a check that fails when a port of the server is closed. */
+export function findPortCheck(checks: Checks, server: Server) {
+  return checks.find((check) => {
+    const { spec } = check;
+    const target = spec.type === 'tls' ? undefined : targetOf(check);
+    return addressesOf(server).some(({ host, port }) =>
+      spec.type === 'listening' ? spec.port === port : port === target?.port && isSameHost(host, target.host),
+    );
+  });
+}
+
 /**
  * Finds a script that runs a client of the program against this server. A script that names no host is taken
  * to ask this host, and one that names no port the default port.
@@ -54,9 +67,10 @@ export function findWebServerCheck(checks: Checks, addresses: readonly Endpoint[
 export function findScript(checks: Checks, { clients, defaultPort }: Program, server: Server) {
   return checks.find(({ spec }) => {
     if (spec.type !== 'script') return false;
-    // A script such as `pgrep memcached` only mentions the program. `bash -c CODE NAME` has its name fourth.
+    // A script such as `pgrep memcached` only mentions the program. `bash -c CODE NAME` has its name fourth,
+    // and so has `perl -e CODE NAME`.
     const [first = '', second, , name = ''] = spec.args;
-    if (!clients.test(basename(second === '-c' ? name : first))) return false;
+    if (!clients.test(basename(second === '-c' || first === 'perl' ? name : first))) return false;
     const line = ` ${spec.args.join(' ')} `;
     const socket = / (?:-[sS] |--socket[= ])(\/\S+)/.exec(line)?.[1];
     if (socket !== undefined)

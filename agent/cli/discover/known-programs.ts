@@ -1,114 +1,170 @@
 /**
  * The databases, mail servers and other programs that `rollcall discover` knows how to ask. Each script needs
- * an answer of the program, because the kernel accepts connections for a frozen program too. None needs a
- * password.
+ * an answer of the program, because the kernel accepts connections for a frozen program too. None logs
+ * in. Each prints "NAME answers" or the cause of its failure, because that becomes the text of a message.
  */
 import type { StarttlsProtocol } from '../../../proto/schema/definitions.ts';
 import type { Server } from './servers.ts';
+
+export interface Script {
+  /** A command line to try at each TCP address, for `HOST` and `PORT`, or at each Unix `SOCKET`. */
+  readonly args: string[];
+  /** A command line that must pass at the same address first. */
+  readonly onlyIf?: string[];
+  /** Whether the script may be tried at this Unix socket. Default: at each. */
+  readonly suits?: (socket: string, server: Server) => boolean;
+  /** Default: `20s`. */
+  readonly interval?: string;
+  readonly comments?: readonly string[];
+}
 
 export interface Program {
   readonly name: string;
   /** Matches the name of the process, followed by a space and its command line. */
   readonly process: RegExp;
-  /** Command lines to try at each TCP address, with `HOST` and `PORT` for that address. */
-  readonly atPort?: readonly string[][];
-  /** Command lines to try at each Unix socket, with `SOCKET`, its `DIR`, and the `PORT` in its name. */
-  readonly atSocket?: readonly string[][];
+  /** The first that passes is proposed. */
+  readonly scripts: readonly Script[];
   /** Matches the program of each script that checks this program, also of one that a person has written. */
   readonly clients: RegExp;
   readonly defaultPort: number;
   /** The ways to get its certificate. `undefined` is TLS from the start. */
   readonly tls?: readonly (StarttlsProtocol | undefined)[];
-  /** Whether the check of the certificate is enough. A mail server logs each connection. */
-  readonly prefersTls?: boolean;
-  readonly interval?: string;
-  readonly comments?: readonly string[];
 }
 
-/** Returns a command line for each of the `choices`, which take the place of `?`. */
-function commands(line: string, choices = ['']): string[][] {
-  return choices.map((choice) => line.replace('?', choice).split(' '));
-}
+const noAnswer = 'the connection was refused, or closed without an answer';
+const address = '-h HOST -p PORT';
 
 /**
- * Returns a script that talks to the program on descriptor 3. It gets the address as arguments, not as code.
+ * Returns a script that runs `steps`, and passes if `test` holds for their `$out` and their exit `$code`. It
+ * gets the words of `line` as `$0` and as arguments, not as code.
  */
-function dialog(name: string, steps: string): string[][] {
-  return [['bash', '-c', `exec 3<>"/dev/tcp/$2/$4" && ${steps}`, name, '-h', 'HOST', '-p', 'PORT']];
+function bash(name: string, line: string, test: string, steps = '"$0" "$@"'): string[] {
+  const passes = `[[ ${test} ]] && echo '${name} answers' && exit`;
+  const fails = `[[ $out ]] || out='${noAnswer}'; echo "$out"; exit $((code ? code : 2))`;
+  return ['bash', '-c', `out=$({ ${steps}; } 2>&1); code=$?; ${passes}; ${fails}`, ...line.split(' ')];
 }
 
-const queryAdvice = 'It also passes when all connections are taken. A query finds that, but needs a user:';
-const redisClients = ['redis-cli -e', 'redis-cli', 'valkey-cli -e', 'valkey-cli'];
+/** Returns a script whose `steps` talk to the program on descriptor 3. */
+function dialog(name: string, client: string, steps: string, answer: string): string[] {
+  return bash(name, `${client} ${address}`, `$out =~ ^(${answer})`, `exec 3<>"/dev/tcp/$2/$4" && ${steps}`);
+}
+
+/** Like `dialog`, at a Unix socket, which bash cannot open. MySQL's refusals have a header of 7 bytes. */
+function socketDialog(name: string, answer: string, request = ''): string[] {
+  const code = [
+    String.raw`use IO::Socket; $s = IO::Socket::UNIX->new($p = pop) or die "cannot connect to $p: $!\n"`,
+    `${request && `print $s ${request}; `}sysread $s, $_, 200`,
+    String.raw`/^${answer}/s or die substr($_, 7) || '${noAnswer}', "\n"; print "${name} answers\n"`,
+  ];
+  return ['perl', '-e', code.join('; '), name.toLowerCase(), '--socket', 'SOCKET'];
+}
+
+const queryAdvice = 'It can pass when all connections are taken. A query finds that, but needs a user:';
+const ofPostgres = [queryAdvice, 'args: [psql, -XAtw, "postgresql://USER@127.0.0.1/DATABASE", -c, select 1]'];
+const pgIsReady = bash('PostgreSQL', `pg_isready ${address} -t 9`, '$code = 0');
+const pgAsksForPassword = bash('PostgreSQL', `psql ${address} -Xwc ;`, '$out =~ fe_sendauth');
+const ofMysql = (client: string) => `args: [${client}, -h, 127.0.0.1, -u, USER, -Ne, select 1]`;
+
+/** Never over TCP, where connections without a login count toward a block of the host. */
+const mysqlGreeting = (name: string, comment: string): Script => ({
+  args: socketDialog(name, String.raw`....\x0a`),
+  // `connection_control` holds each such connection a second longer than the last, until none is left.
+  suits: (socket, { delaysLogins }) => !socket.includes('mysqlx') && !delaysLogins,
+  interval: '1m',
+  comments: [comment, queryAdvice, ofMysql(name.toLowerCase())],
+});
+const mysqlClients = /^(mariadb|mariadb-admin|mysql|mysqladmin|check_mysql)$/;
+const askVersion = String.raw`printf 'version\r\n' >&3 && head -n 1 <&3`;
+const greetAndQuit = String.raw`grep -m 1 '^... ' <&3 && printf 'QUIT\r\n' >&3`;
+/** A mail server logs each connection. */
+const ofMail = { interval: '2m' };
 
 const programs: readonly Program[] = [
   {
     name: 'PostgreSQL',
     process: /^(postgres|postmaster) /,
-    atPort: commands('pg_isready -h HOST -p PORT -t 9'),
-    atSocket: commands('pg_isready -h DIR -p PORT -t 9'),
-    clients: /^(pg_isready|psql|check_pgsql)$/,
+    scripts: [
+      // `pg_isready` is a failed login in the log, unless the server asks it for a password.
+      { args: pgIsReady, onlyIf: pgAsksForPassword, comments: ofPostgres },
+      {
+        // This asks for TLS, which the server always declines at a Unix socket.
+        args: socketDialog('PostgreSQL', 'N', 'pack "NN", 8, 80877103'),
+        comments: ['It also passes while the server starts, recovers or shuts down.', ...ofPostgres],
+      },
+      { args: pgIsReady, comments: ofPostgres },
+    ],
+    clients: /^(pg_isready|psql|check_pgsql|postgresql)$/,
     defaultPort: 5432,
     tls: ['postgres'],
-    comments: [queryAdvice, 'args: [psql, -XAtw, "postgresql://USER@127.0.0.1/DATABASE", -c, select 1]'],
   },
-  ...Object.entries({ MariaDB: /^mariadbd /, MySQL: /^mysqld / }).map(([name, process]) => ({
-    name,
-    process,
-    // Never over TCP, where connections without a login count toward a block of the host.
-    atSocket: commands('? --no-defaults --no-beep --socket SOCKET ping', ['mariadb-admin', 'mysqladmin']),
-    clients: /^(mariadb|mariadb-admin|mysql|mysqladmin|check_mysql)$/,
-    defaultPort: 3306,
-    comments: [
-      'This check passes on "Access denied", which is an answer of the server.',
-      queryAdvice,
-      `args: [${name.toLowerCase()}, -h, 127.0.0.1, -u, USER, -Ne, select 1]`,
-    ],
-  })),
   {
-    name: 'Redis',
-    process: /^(redis|valkey)-(server|sentinel) /,
-    atPort: commands('? -h HOST -p PORT ping', redisClients),
-    atSocket: commands('? -s SOCKET ping', redisClients),
+    name: 'MariaDB',
+    process: /^mariadbd /,
+    scripts: [mysqlGreeting('MariaDB', 'Each run logs "Aborted connection", unless log_warnings is 1.')],
+    clients: mysqlClients,
+    defaultPort: 3306,
+  },
+  {
+    name: 'MySQL',
+    process: /^mysqld /,
+    scripts: [
+      // Only the greeting of the X protocol does not count as a failed login.
+      {
+        args: socketDialog('MySQL', String.raw`....\x0b`),
+        suits: (socket) => socket.includes('mysqlx'),
+        comments: [queryAdvice, ofMysql('mysql')],
+      },
+      mysqlGreeting('MySQL', 'If you install connection_control, this takes all connections in time.'),
+    ],
+    clients: mysqlClients,
+    defaultPort: 3306,
+  },
+  ...['Redis', 'Valkey'].map((name) => ({
+    name,
+    process: new RegExp(`^${name.toLowerCase()}-(server|sentinel) `),
+    scripts: [address, '-s SOCKET'].flatMap((at) =>
+      [...new Set([name.toLowerCase(), 'redis', 'valkey'])].map((client) => ({
+        args: bash(name, `${client}-cli ${at} ping`, '$out =~ PONG|NOAUTH|NOPERM'),
+        comments: ['The request for a password counts as an answer.'],
+      })),
+    ),
     clients: /^(redis|valkey)-cli$/,
     defaultPort: 6379,
-    comments: ['Without -e, each answer passes, such as the request for a password.'],
-  },
+  })),
   {
     name: 'memcached',
     process: /^memcached /,
-    atPort: dialog('memcached', String.raw`printf 'version\r\n' >&3 && head -n 1 <&3 | grep ^VERSION`),
+    scripts: [{ args: dialog('memcached', 'memcached', askVersion, 'VERSION') }],
     clients: /^memcached$/,
     defaultPort: 11_211,
   },
   {
     name: 'Postfix',
     process: /^master \S*\/postfix\//,
-    atPort: dialog('smtp', String.raw`grep -m 1 '^... ' <&3 | grep ^220 && printf 'QUIT\r\n' >&3`),
+    scripts: [{ args: dialog('Postfix', 'smtp', greetAndQuit, '220'), ...ofMail }],
     clients: /^(check_)?smtp$/,
     defaultPort: 25,
     tls: ['smtp', undefined],
-    prefersTls: true,
-    interval: '10m',
   },
   {
     name: 'Dovecot',
     process: /^dovecot /,
-    atPort: dialog('mailbox', `head -n 1 <&3 | grep -E '^([*] OK|[+]OK|220)'`),
+    scripts: [{ args: dialog('Dovecot', 'mailbox', 'head -n 1 <&3', '[*].OK|[+]OK|220'), ...ofMail }],
     clients: /^(mailbox|check_imap)$/,
     defaultPort: 143,
     tls: ['imap', 'pop3', undefined],
-    prefersTls: true,
-    interval: '10m',
   },
   {
     name: 'sshd',
     // The title of a session is `sshd: USER`, and its ports are forwarded to other programs.
     process: /^sshd?\.socket |^sshd (.*\[listener\]|\S*sshd( |$))/,
     // ssh-keyscan prints nothing at its own timeout, so that of the check comes first.
-    atPort: commands('ssh-keyscan -T 20 -t ? -p PORT -- HOST', ['ed25519', 'ecdsa', 'rsa']),
+    scripts: ['ed25519', 'ecdsa', 'rsa'].map((type) => ({
+      args: bash('sshd', `ssh-keyscan -T 20 -t ${type} -p PORT -- HOST`, '$code = 0'),
+      interval: '5m',
+    })),
     clients: /^(ssh-keyscan|check_ssh)$/,
     defaultPort: 22,
-    interval: '5m',
   },
 ];
 

@@ -1,5 +1,6 @@
 /** Reads the names and addresses of the sites in the output of `nginx -T`. */
 import { posix } from 'node:path';
+import { isLocal } from './existing-checks.ts';
 import { type Site, siteAddress } from './site-lists.ts';
 
 interface Directive {
@@ -29,17 +30,34 @@ export function nginxSites(dump: string): Site[] {
       return [...files].flatMap(([file, its]) => (pattern.test(file) ? named(name, its, depth + 1) : []));
     });
 
-  const servers = named('http', files.get(main) ?? []).flatMap(({ block }) => named('server', block));
+  const http = named('http', files.get(main) ?? []).flatMap(({ block }) => block);
+  const backendPortOf = (server: Directive[]) => {
+    const at = (path: string) =>
+      named('location', server).find((its) => its.words.slice(1).join('') === path);
+    const root = (at('=/') ?? at('^~/') ?? at('/'))?.block ?? [];
+    const [pass] = ['proxy_pass', 'uwsgi_pass'].flatMap((name) => named(name, root));
+    const to = pass?.words[1]?.replace(/^\w+:\/\/|\/.*/g, '') ?? '';
+    const upstream = named('upstream', http).find(({ words }) => words[1] === to);
+    // With several servers, the site still works when one of them has failed.
+    const all = upstream ? named('server', upstream.block).map(({ words }) => words[1] ?? '') : [to];
+    const { host, port } = siteAddress(all.length === 1 ? all[0]! : '');
+    return isLocal(host) ? port : undefined;
+  };
+
+  const servers = named('server', http);
   return servers.flatMap(({ block }) => {
     const names = named('server_name', block)
       .flatMap(({ words }) => words.slice(1))
       .flatMap((name) => (name.startsWith('.') ? [name.slice(1), `*${name}`] : name))
       .filter((name) => /[a-z\d*~]/i.test(name));
+    const backendPort = backendPortOf(block);
     const listens = named('listen', block).map(({ words }) => words.slice(1));
     return (listens.length === 0 ? [['80']] : listens)
       .filter((words) => !words.includes('quic') && !words[0]?.startsWith('unix:'))
       .map(([address = '']) => siteAddress(address, '0.0.0.0'))
-      .flatMap((address) => (names.length === 0 ? [''] : names).map((name) => ({ ...address, name })));
+      .flatMap((address) =>
+        (names.length === 0 ? [''] : names).map((name) => ({ ...address, name, backendPort })),
+      );
   });
 }
 

@@ -34,7 +34,7 @@ export interface Probes {
   run(keys: CheckKeys): Promise<CheckResult>;
   /** Resolves with undefined if the TLS handshake fails. */
   certificate(target: Endpoint, name: string, starttls?: StarttlsProtocol): Promise<Certificate | undefined>;
-  /** Follows no redirect, and keeps one byte of the body. Rejects if there is no response. */
+  /** Follows no redirect, and keeps the start of the body. Rejects if there is no response. */
   get(url: string, name: string): Promise<Pick<HttpResponse, 'status' | 'headers' | 'body'>>;
 }
 
@@ -85,7 +85,7 @@ export function realProbes(): Probes & { stop(): Promise<void> } {
     },
     get(url, name) {
       const headers = [...defaultHeaders, ...(name === '' ? [] : [['Host', name] as const])];
-      const limits = { timeoutMs, bodyBytesMax: 1, redirectsMax: 0, proxy: null };
+      const limits = { timeoutMs, bodyBytesMax: 512, redirectsMax: 0, proxy: null };
       return host.http.request({ method: 'GET', url, headers, body: '', tls: tlsFor(name), ...limits });
     },
     stop: () => host.sandbox.stop(),

@@ -1,44 +1,76 @@
-/** Proposes the checks of one of the known programs: a script, and its certificates. */
-import { dirname, extname } from 'node:path';
+/** Proposes the checks of a program that is no web server: its own check, and those of its certificates. */
+import { formatAddress } from '../../../proto/text/address.ts';
 import { proposeCertificates, type Served } from './certificates.ts';
-import { findScript } from './existing-checks.ts';
-import type { Program } from './known-programs.ts';
-import { type Discovery, firstPassing } from './proposals.ts';
+import { findPortCheck, findScript } from './existing-checks.ts';
+import type { Program, Script } from './known-programs.ts';
+import type { CheckKeys } from './probes.ts';
+import { firstPassing, type Section } from './proposals.ts';
 import { addressesOf, portsOf, type Server } from './servers.ts';
 
 const tlsPorts = [465, 993, 995];
-const portIn = (socket: string) => extname(socket).slice(1);
+/** From here on, the kernel gives out ports to programs that ask for any, so they change at each start. */
+const firstRandomPort = 32_768;
 const scriptKeys = { warning_exit_codes: [], timeout: '10s' };
+const handshakeKeys = { tcp_use_tls: true, tls_skip_verify: true };
 
-export async function proposeProgramChecks(discovery: Discovery, program: Program, server: Server) {
-  const atPorts = portsOf(server).map((port) => certificateAt(discovery, program, server, port));
+/** Returns the id of the program's own check, if it has one. */
+export async function proposeProgramChecks(section: Section, program: Program) {
+  const atPorts = portsOf(section.server).map((port) => certificateAt(section, program, port));
   const served = (await Promise.all(atPorts)).flat();
-  if (program.prefersTls && (await proposeCertificates(discovery, program.name, served))) return;
-  const parent = await proposeScript(discovery, program, server);
-  if (!program.prefersTls) await proposeCertificates(discovery, program.name, served, parent);
+  const parent = (await proposeAnswer(section, program)) ?? proposeListening(section);
+  await proposeCertificates(section, program.name, served, parent);
+  return parent;
 }
 
-/** Returns the id of the script that checks the program, if there is one. */
-async function proposeScript(discovery: Discovery, program: Program, server: Server) {
-  const { probes, existing, allowsScripts, file } = discovery;
-  const { name, atPort = [], atSocket = [], interval, comments } = program;
-  const check = findScript(existing, program, server);
+/** Proposes the check for a program that cannot be asked, and returns its id if there is one. */
+export function proposeListening({ existing, file, server, name }: Section) {
+  const check = findPortCheck(existing, server);
+  const [port = firstRandomPort] = portsOf(server);
+  if (check === undefined && port >= firstRandomPort)
+    return void file.note(`No check: it has no TCP port below ${firstRandomPort}, and others may be random.`);
+  if (check === undefined && !server.isEnabled)
+    return void file.note(
+      `No check: no enabled unit starts it. If it must run, write \`listening: ${port}\`.`,
+    );
+  if (check?.spec.type !== 'http') file.summary.set(server, { coverage: 'port' });
   if (check !== undefined) return file.covered(name, check);
-  if (!allowsScripts) return void file.note('It needs a script, but enable_local_script_checks is false.');
-  const filled = (lines: readonly string[][], values: Record<string, string>) =>
-    lines.map((line) => ({ args: line.map((arg) => values[arg] ?? arg), ...scriptKeys }));
-  // The paths of a container may belong to another server on this host. MySQL's X socket has another
-  // protocol.
-  const sockets = server.unixSockets.filter((path) => !server.isInContainer && !path.includes('mysqlx'));
-  const { keys, firstFailure } = await firstPassing(probes, [
-    ...addressesOf(server).flatMap(({ host, port }) => filled(atPort, { HOST: host, PORT: String(port) })),
-    ...sockets.flatMap((SOCKET) => filled(atSocket, { SOCKET, DIR: dirname(SOCKET), PORT: portIn(SOCKET) })),
-  ]);
-  if (keys !== undefined) return file.add({ name, keys, interval, comments });
-  return void file.note(`No check has passed: ${firstFailure || 'it has no socket that is safe to ask.'}`);
+  const comments = ['This makes no connection. It passes while the program is frozen.'];
+  return file.add({ name, keys: { listening: port }, comments });
 }
 
-async function certificateAt({ probes }: Discovery, { tls = [] }: Program, server: Server, port: number) {
+/** Proposes a check that needs an answer of the program, and returns its id if there is one. */
+async function proposeAnswer(section: Section, program: Program) {
+  const { probes, existing, allowsScripts, file, server, name } = section;
+  const handshakes = existing.filter(({ spec }) => spec.type === 'tcp' && spec.tls);
+  const check = findScript(existing, program, server) ?? findPortCheck(handshakes, server);
+  if (check !== undefined) return file.covered(name, check);
+  if (!allowsScripts) file.note('It needs a script, but enable_local_script_checks is false.');
+  const candidates = new Map<CheckKeys, Script>();
+  for (const script of allowsScripts ? program.scripts : [])
+    for (const values of placesOf(script, server)) {
+      const keysOf = (line: string[]) => ({ args: line.map((arg) => values[arg] ?? arg), ...scriptKeys });
+      if (script.onlyIf && (await probes.run(keysOf(script.onlyIf))).status !== 'passing') continue;
+      candidates.set(keysOf(script.args), script);
+    }
+  // A mail server may have only ports with TLS from the start.
+  for (const address of addressesOf(server).filter(({ port }) => tlsPorts.includes(port)))
+    candidates.set({ tcp: formatAddress(address), ...handshakeKeys }, program.scripts[0]!);
+  const { keys, firstFailure } = await firstPassing(probes, [...candidates.keys()]);
+  if (keys !== undefined) return file.add({ ...candidates.get(keys), name, keys });
+  const why = server.delaysLogins ? 'each run is a failed login for connection_control' : 'no socket is safe';
+  return allowsScripts ? void file.note(`It cannot be asked: ${firstFailure || why}`) : undefined;
+}
+
+/** Returns the values for the script's command line, for each address or socket at which to try it. */
+function placesOf({ args, suits = () => true }: Script, server: Server): Record<string, string>[] {
+  const plain = addressesOf(server).filter(({ port }) => !tlsPorts.includes(port));
+  if (!args.includes('SOCKET')) return plain.map(({ host, port }) => ({ HOST: host, PORT: String(port) }));
+  // The paths of a container may belong to another server on this host.
+  const sockets = server.isInContainer ? [] : server.unixSockets;
+  return sockets.filter((socket) => suits(socket, server)).map((SOCKET) => ({ SOCKET }));
+}
+
+async function certificateAt({ probes, server }: Section, { tls = [] }: Program, port: number) {
   for (const starttls of tlsPorts.includes(port) && tls.includes(undefined) ? [undefined] : tls)
     for (const target of addressesOf(server, port)) {
       const certificate = await probes.certificate(target, '', starttls);

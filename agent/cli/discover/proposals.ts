@@ -4,6 +4,8 @@ import type { CheckDefinition } from '../../../proto/schema/definitions.ts';
 import { plainNetworkResult } from '../../../proto/text/check-output.ts';
 import { toCompactYaml } from '../../config/yaml-text.ts';
 import type { CheckKeys, Probes } from './probes.ts';
+import type { Server } from './servers.ts';
+import { Summary } from './summary.ts';
 
 /** What the rules for a program work with. */
 export interface Discovery {
@@ -16,6 +18,9 @@ export interface Discovery {
   readonly file: ProposalFile;
 }
 
+/** `name` is that of the program's own check. */
+export type Section<Of = Server> = Discovery & { readonly server: Of; readonly name: string };
+
 export interface Proposal {
   /** The name of the check, from which its id is made. */
   readonly name: string;
@@ -24,6 +29,8 @@ export interface Proposal {
   readonly interval?: string | undefined;
   /** Id of the check that fails first when the whole program does. Default: none. */
   readonly parent?: string | undefined;
+  /** Id of the check of the program behind a site. Default: none. */
+  readonly application?: string | undefined;
   /** An entry that is false is left out. */
   readonly comments?: readonly (string | false)[] | undefined;
 }
@@ -35,6 +42,8 @@ const alone = { retry_interval: '10s', failures_before_critical: 3 };
  * needs at least 60 s to fail, which is longer than its parent needs, and is repeated often while it fails.
  */
 const dependent = { retry_interval: '30s', failures_before_critical: 3 };
+/** After a parent that runs only every few minutes, such as a mail server's, that takes 150 s. */
+const ofSlowParent = { ...dependent, failures_before_critical: 6 };
 const commentLengthMax = 300;
 const nothingNew = '# No new check was found.';
 const usage = `# Each check repeats a failed run before it notifies, and takes no service out of DNS.
@@ -43,7 +52,9 @@ const scripts = `# Some checks below run a program. This key allows that in all 
 enable_local_script_checks: true\n`;
 
 export class ProposalFile {
+  readonly summary = new Summary();
   readonly #ids: Set<string>;
+  readonly #slowIds = new Set<string>();
   readonly #lines: string[] = [];
   #hasScripts = false;
 
@@ -66,18 +77,21 @@ export class ProposalFile {
   }
 
   /** Adds a check, and returns its id, which no other check of the agent has. */
-  add({ name, keys, interval = '20s', parent, comments = [] }: Proposal): string {
+  add({ name, keys, interval = '20s', parent, application, comments = [] }: Proposal): string {
     const stem = (name.toLowerCase().match(/[a-z\d.]+/g) ?? []).join('-').slice(0, 100);
     let id = stem;
     for (let number = 2; this.#ids.has(id); number++) id = `${stem}-${number}`;
     this.#ids.add(id);
     this.#hasScripts ||= 'args' in keys;
+    if (interval.endsWith('m')) this.#slowIds.add(id);
+    const parents = [parent, application].filter((each) => each !== undefined);
+    const retries = parents.some((each) => this.#slowIds.has(each)) ? ofSlowParent : dependent;
     const check = {
       id,
       name,
       ...keys,
       interval,
-      ...(parent === undefined ? alone : { ...dependent, depends_on: [{ check: parent }] }),
+      ...(parents.length === 0 ? alone : { ...retries, depends_on: parents.map((check) => ({ check })) }),
       recovery_interval: '20s',
       affects_discovery: false,
     };
@@ -108,15 +122,20 @@ export function reasonOf({ output }: CheckResult): string {
 
 const isPassing = (result: CheckResult) => result.status === 'passing';
 
-/** Runs the candidates in their order. Returns the first that passes, or else why the first has failed. */
+/**
+ * Runs the candidates in their order. Returns the first that passes, or else why the first has failed. One
+ * that could not run, such as a client that is not installed, gives the reason only if no other could.
+ */
 export async function firstPassing(probes: Probes, candidates: readonly CheckKeys[], isGood = isPassing) {
   let firstFailure = '';
+  let notRun = '';
   let firstError: unknown;
   for (const keys of candidates) {
     const result = await probes.run(keys);
     if (isGood(result)) return { keys, result, firstFailure, firstError };
-    firstFailure ||= reasonOf(result);
+    if (result.cannotCheck) notRun ||= reasonOf(result);
+    else firstFailure ||= reasonOf(result);
     firstError ??= result.details?.error;
   }
-  return { firstFailure };
+  return { firstFailure: firstFailure || notRun };
 }

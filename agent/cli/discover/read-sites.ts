@@ -1,9 +1,11 @@
 /** Asks a web server for the sites in its configuration. */
-import { execFile } from 'node:child_process';
+import { readlink } from 'node:fs/promises';
 import { get, type IncomingMessage } from 'node:http';
+import { resolve } from 'node:path';
 import { text } from 'node:stream/consumers';
-import { promisify } from 'node:util';
 import { nginxSites } from './nginx.ts';
+import { outputOf, timeoutMs } from './output-of.ts';
+import { requireOnlyRoot } from './owners.ts';
 import { addressesOf, portsOf, type Server } from './servers.ts';
 import { apacheSites, caddySites, haproxySites, type Site } from './site-lists.ts';
 
@@ -15,8 +17,6 @@ export interface WebServer extends Server {
 }
 
 export const caddyAdminPort = 2019;
-const timeoutMs = 30_000;
-const PATH = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
 const executables = {
   nginx: /\/nginx(-debug)?$/,
   Apache: /\/(apache2|httpd(-\w+)?)$/,
@@ -27,7 +27,7 @@ const executables = {
 /** Adds the sites to a known web server, and returns other programs unchanged. */
 export async function withSites(server: Server): Promise<Server | WebServer> {
   const [program] = Object.entries(executables).find(([, path]) => path.test(server.executable)) ?? [];
-  if (program === undefined) return server;
+  if (program === undefined || server.isPersonal) return server;
   try {
     return { ...server, program, sites: await readSites(program, server) };
   } catch (error) {
@@ -44,16 +44,25 @@ async function readSites(program: string, server: Server): Promise<Site[]> {
   const given = (options: string) =>
     [...commandLine.matchAll(new RegExp(` (${options})[ =](\\S+)`, 'g'))].flatMap((match) => match.slice(1));
   const isRoot = process.getuid?.() === 0;
-  const run = (file: string, ...args: string[]) => {
+  const valuesOf = (options: string) => given(options).filter((_, at) => at % 2 === 1);
+  const run = async (file: string, ...args: string[]) => {
     if (server.isInContainer) throw new Error('it runs in a container');
     // Anybody can start a program with the name `nginx`. Root runs it again only if root has started it.
     // Programs of the system, such as `grep`, run as the user of the server.
     if (isRoot && uid !== 0 && file.includes('/')) throw new Error('it does not run as root');
+    if (isRoot && uid === 0) {
+      // A configuration can load modules, so it is as dangerous as the program.
+      const cwd = await readlink(`/proc/${pid}/cwd`);
+      const folders = program === 'HAProxy' ? [] : valuesOf('-p|-d');
+      const paths = [...folders, ...valuesOf('-c|-f|--config').map((path) => resolve(cwd, ...folders, path))];
+      for (const path of file.includes('/') ? [file, ...paths] : paths)
+        await requireOnlyRoot(resolve(cwd, path));
+    }
     return outputOf(file, args, { cwd: `/proc/${pid}/cwd`, ...(isRoot && { uid, gid }) });
   };
   if (program === 'nginx') return nginxSites(await run(executable, '-T', ...given('-c|-p')));
   // Unlike cat, grep also reads the files of a folder.
-  const files = given('-f').filter((word) => word !== '-f');
+  const files = valuesOf('-f');
   if (program === 'HAProxy') return haproxySites(await run('grep', '-Rh', '', '--', '/dev/null', ...files));
   // On Debian, the configuration needs the variables that apache2ctl sets.
   const apachectl = executable.replace(/apache2$/, 'apache2ctl');
@@ -71,10 +80,4 @@ async function loadedCaddyConfig(server: Server): Promise<string> {
   const request = get({ ...admin, path: '/config/', agent: false, signal: AbortSignal.timeout(timeoutMs) });
   const response: IncomingMessage = await new Promise((ok, no) => request.on('response', ok).on('error', no));
   return response.statusCode === 200 ? text(response) : Promise.reject(new Error(await text(response)));
-}
-
-/** Resolves with the standard output of a program, and rejects as `execFile` does. */
-export async function outputOf(file: string, args: string[], options = {}): Promise<string> {
-  const limits = { timeout: timeoutMs, killSignal: 'SIGKILL', maxBuffer: 64 * 1024 * 1024 } as const;
-  return (await promisify(execFile)(file, args, { ...limits, env: { PATH }, ...options })).stdout;
 }

@@ -5,6 +5,8 @@ import { endianness } from 'node:os';
 import type { Endpoint } from '../../../proto/runtime/host.ts';
 import { unmapIPv4 } from '../../../proto/text/address.ts';
 import { namesIn } from '../validate/service-unit.ts';
+import { outputOf } from './output-of.ts';
+import { isOfUserOrSystem, isSystemUser } from './owners.ts';
 
 /** The main process of a program that listens, with the sockets of all its processes. */
 export interface Server {
@@ -20,12 +22,21 @@ export interface Server {
   /** The service of systemd, or ''. */
   readonly unit: string;
   readonly isInContainer: boolean;
-  /** Whether a user has started the program in a login session. */
-  readonly isOfLogin?: boolean;
+  /** The name of its user, unless that is root. */
+  readonly user?: string | undefined;
+  /** Whether any user could have started the program, which is then no service of the system. */
+  readonly isPersonal?: boolean;
+  /** Whether systemd starts its service or socket at each boot. */
+  readonly isEnabled?: boolean;
+  /** Whether it is a MySQL with `connection_control`, which delays each connection without a login. */
+  readonly delaysLogins?: boolean;
   /** The TCP sockets, IPv4 first. `0.0.0.0` and `::` stand for all addresses. */
   readonly listeners: Endpoint[];
   readonly unixSockets: string[];
 }
+
+/** The control groups in which users run their own programs: sessions, their own services, and jobs. */
+const groupsOfUsers = /\/user-[1-9]\d*\.slice\/|\/(crond?|cronie|anacron|atd|sshd?(@.*)?)\.service$/m;
 
 const textOf = (path: string) => readFile(path, 'utf8').catch(() => '');
 const targetOf = (path: string) => readlink(path).catch(() => '');
@@ -39,35 +50,61 @@ export async function findServers(socketUnits: string): Promise<Server[]> {
   const sockets = await listeningSockets();
   const holders = await holdersOf(sockets);
   const servers = new Map<string, Server>();
-  const endpoints = [...sockets.values()].filter((socket) => typeof socket !== 'string');
+  const endpoints = [...sockets.values()].filter((socket): socket is Endpoint => !Array.isArray(socket));
   const ipv4Ports = new Set(endpoints.filter(({ host }) => isIPv4(host)).map(({ port }) => port));
   for (const [link, socket] of sockets) {
     const found = await mainProcessOf(holders.get(link) ?? 0);
     const isOfUnit = ([address = '']: string[]) =>
-      typeof socket !== 'string' && address.endsWith(`:${socket.port}`);
+      !Array.isArray(socket) && address.endsWith(`:${socket.port}`);
     const name = (found.pid === 1 && rowsOf(socketUnits).find(isOfUnit)?.[1]) || found.name;
     const server = servers.get(`${found.pid} ${name}`) ?? { ...found, name };
     servers.set(`${found.pid} ${name}`, server);
-    if (typeof socket === 'string') server.unixSockets.push(socket);
+    if (Array.isArray(socket)) server.unixSockets.push(...(await ownPath(socket, server)));
     // A socket at `::` usually takes IPv4 too, and the host may have no address `::1`.
     else if (socket.host === '::' && !ipv4Ports.has(socket.port))
       server.listeners.push({ ...socket, host: '0.0.0.0' }, socket);
     else server.listeners.push(socket);
   }
   const firstPort = (server: Server) => portsOf(server)[0] ?? 65_536;
-  return [...servers.values()].sort((a, b) => firstPort(a) - firstPort(b));
+  const all: Server[] = [];
+  for (const server of servers.values()) all.push(await withOwner(server, socketUnits));
+  return all.sort((a, b) => firstPort(a) - firstPort(b));
 }
 
-/** Returns the address or path of each listening socket, by the target of its links in `/proc/PID/fd`. */
-async function listeningSockets(): Promise<Map<string, Endpoint | string>> {
-  const sockets = new Map<string, Endpoint | string>();
+async function withOwner(server: Server, socketUnits: string): Promise<Server> {
+  const { pid, uid, name, unit } = server;
+  const sockets = rowsOf(socketUnits).flatMap((row) => (row.at(-1) === unit && row.at(-2)) || []);
+  const units = pid === 1 ? [name] : [unit, ...sockets];
+  const isOfUsers = groupsOfUsers.test(await textOf(`/proc/${pid}/cgroup`));
+  const show = () => outputOf('systemctl', ['show', '--property=UnitFileState,WantedBy', '--', ...units]);
+  const state = isOfUsers || units[0] === '' ? '' : await show().catch(() => '');
+  // A generated unit, such as that of an init script, has no state `enabled`.
+  const isEnabled = /^(UnitFileState=enabled|WantedBy=.*\.target)/m.test(state);
+  const isService = isEnabled || (!isOfUsers && (isSystemUser(uid) || uid === process.getuid?.()));
+  const account = (await textOf('/etc/passwd')).split('\n').find((line) => line.split(':')[2] === `${uid}`);
+  const user = uid > 0 ? (account?.split(':')[0] ?? `${uid}`) : undefined;
+  return { ...server, user, isEnabled, isPersonal: uid > 0 && !isService };
+}
+
+/** A line break in the name of any user's socket looks like a further row, with any inode and any path. */
+async function ownPath(claimed: readonly string[], { uid }: Server): Promise<string[]> {
+  const own: string[] = [];
+  for (const path of new Set(claimed)) if (await isOfUserOrSystem(path, uid)) own.push(path);
+  return own.length === 1 ? own : [];
+}
+
+/** Returns the address or paths of each listening socket, by the target of its links in `/proc/PID/fd`. */
+async function listeningSockets(): Promise<Map<string, Endpoint | string[]>> {
+  const sockets = new Map<string, Endpoint | string[]>();
   for (const file of ['tcp', 'tcp6'])
     for (const row of rowsOf(await textOf(`/proc/net/${file}`)))
       if (row[3] === '0A') sockets.set(`socket:[${row[9]}]`, endpointOf(row[1]!));
   // The flag 00010000 marks a socket that accepts connections. Only plain paths may become arguments.
   for (const row of rowsOf(await textOf('/proc/net/unix')))
-    if (row[3] === '00010000' && row.length === 8 && /^\/[\w./@-]+$/.test(row[7]!))
-      sockets.set(`socket:[${row[6]}]`, row[7]!);
+    if (row[3] === '00010000' && row.length === 8 && /^\/[\w./@-]+$/.test(row[7]!)) {
+      const paths = sockets.get(`socket:[${row[6]}]`) ?? [];
+      if (Array.isArray(paths)) sockets.set(`socket:[${row[6]}]`, [...paths, row[7]!]);
+    }
   return sockets;
 }
 
@@ -120,7 +157,7 @@ async function mainProcessOf(pid: number): Promise<Server> {
     executable,
     commandLine,
     unit: /\/([^/\n]+\.service)(\/[^/\n]*)?$/m.exec(cgroup)?.[1] ?? '',
-    isOfLogin: /\/user-[1-9]\d*\.slice\/session-[^/]*\.scope$/m.test(cgroup),
+    delaysLogins: field('Name') === 'mysqld' && /connection_control/.test(await textOf(`/proc/${pid}/maps`)),
     isInContainer: (await targetOf(`/proc/${pid}/ns/pid`)) !== (await targetOf('/proc/self/ns/pid')),
     listeners: [],
     unixSockets: [],

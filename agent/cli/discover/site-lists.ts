@@ -8,6 +8,8 @@ import type { Endpoint } from '../../../proto/runtime/host.ts';
 export interface Site extends Endpoint {
   /** Any text of the configuration, such as a pattern. It is '' for a site without a name. */
   readonly name: string;
+  /** The port of this host to which the requests for `/` are passed on, if that is known. */
+  readonly backendPort?: number | undefined;
 }
 
 /** Parses `80`, `:80`, `*:80`, `[::]:80` or `192.0.2.5`. `any` is the host for an address without one. */
@@ -38,7 +40,7 @@ export function apacheSites(dump: string, ports: readonly number[]): Site[] {
 export function caddySites(json: string): Site[] {
   const servers = JSON.parse(json)?.apps?.http?.servers ?? {};
   return Object.values<{ listen?: string[]; routes?: object }>(servers).flatMap(({ listen = [], routes }) => {
-    const names = matchedHosts(routes);
+    const names = matchedHosts(routes).filter((name) => typeof name === 'string');
     return listen
       .filter((address) => !/^(unix|fd|udp)/.test(address))
       .map((address) => siteAddress(address.replace(/^tcp[46]?\//, '').replace(/(:\d+)-\d+$/, '$1')))
@@ -47,7 +49,7 @@ export function caddySites(json: string): Site[] {
 }
 
 /** Collects the `host` matchers at any depth. Other keys of that name, as in headers, are not sites. */
-function matchedHosts(value: unknown): string[] {
+function matchedHosts(value: unknown): unknown[] {
   if (typeof value !== 'object' || value === null) return [];
   return Object.entries(value).flatMap(([key, inner]) =>
     key === 'match' && Array.isArray(inner) ? inner.flatMap((each) => each?.host ?? []) : matchedHosts(inner),

@@ -1,8 +1,11 @@
 /** Asks a running web server what it serves for each name of its configuration. */
 import { isIP } from 'node:net';
+import { networkInterfaces } from 'node:os';
+import { urlWithinSite } from '../../../checks/host/network/redirect-settings.ts';
 import type { Endpoint } from '../../../proto/runtime/host.ts';
 import { urlHost } from '../../../proto/text/address.ts';
 import { type Certificate, type Probes, serverNameOf } from './probes.ts';
+import type { WebServer } from './read-sites.ts';
 import { addressesOf, reachable, type Server } from './servers.ts';
 import type { Site } from './site-lists.ts';
 
@@ -12,19 +15,32 @@ export interface Visit {
   readonly target: Endpoint;
   /** Missing for plain HTTP. */
   readonly certificate: Certificate | undefined;
-  /** The last URL, with the address in place of the name. */
+  /** The URL of `/`, with an address in place of the name: that of `target`, unless the site refuses it. */
   readonly url: string;
+  /** Whether the web server has made each response by itself, without an application. */
+  readonly isOwn?: boolean;
+  readonly backendPort?: number | undefined;
   /** 0 if there was no response. */
   readonly status: number;
   readonly isEmpty?: boolean;
-  /** Where a redirect out of the site leads. */
+  /** Where a redirect leads that is not followed. */
   readonly location?: URL;
+  /** Whether the redirects have no end, as for a site that needs a cookie. */
+  readonly loops?: boolean;
   readonly error?: NodeJS.ErrnoException;
   /** Another address of the site, usually of the other IP family, with another status or certificate. */
   readonly differsAt?: Endpoint | undefined;
 }
 
 const redirectsMax = 5;
+const addressesMax = 4;
+/** The pages that web servers make by themselves for redirects and errors. Caddy's have no mark. */
+const ownPages: Record<string, (response: Awaited<ReturnType<Probes['get']>>) => boolean> = {
+  nginx: ({ body }) => /<hr><center>(nginx|openresty)/.test(Buffer.from(body).toString()),
+  Apache: ({ body }) =>
+    /^<!DOCTYPE HTML PUBLIC.*\n<html><head>\n<title>\d{3} /.test(Buffer.from(body).toString()),
+  HAProxy: ({ status, headers }) => status >= 300 && headers.date === undefined,
+};
 const isAny = (host: string) => ['*', '0.0.0.0', '::'].includes(host) || isIP(host) === 0;
 
 /** Keeps one of the sites that differ only in the IP family, and prefers IPv4. */
@@ -52,40 +68,56 @@ export function targetsOf({ host, port }: Site, sites: readonly Site[], server: 
 }
 
 /**
- * Tries TLS and then plain HTTP at each target, and returns the answer of the first that is open. With
- * `needsName`, no handshake is made without a name, for which Caddy might order a certificate.
+ * Tries TLS and then plain HTTP at each target, and returns the answer of the first that is open. Caddy gets
+ * no handshake without a name, for which it might order a certificate.
  */
-export async function visit(probes: Probes, name: string, targets: Endpoint[], needsName: boolean) {
-  const triesTls = !needsName || serverNameOf(name) !== '' || name === targets[0]?.host;
+export async function visit(probes: Probes, server: WebServer, site: Site, targets: Endpoint[]) {
+  const { name } = site;
+  const triesTls = server.program !== 'Caddy' || serverNameOf(name) !== '' || name === targets[0]?.host;
+  const ask = (target: Endpoint, certificate?: Certificate, host = target.host) =>
+    follow(probes, server.program, { name, target, certificate, backendPort: site.backendPort }, host);
   const visits: Visit[] = [];
-  for (const target of targets) {
-    const certificate = triesTls ? await probes.certificate(target, name) : undefined;
-    visits.push(await follow(probes, { name, target, certificate }));
-  }
+  for (const target of targets)
+    visits.push(await ask(target, triesTls ? await probes.certificate(target, name) : undefined));
   const first = visits.find(({ error }) => error?.code !== 'ECONNREFUSED') ?? visits[0]!;
   const answerOf = ({ status, certificate }: Visit) => `${status} ${certificate?.fingerprint}`;
   const other = visits.find((each) => each.status !== 0 && answerOf(each) !== answerOf(first));
+  // A site for the local network, as with `allow 10.0.0.0/8; deny all`, refuses the loopback address.
+  for (const host of first.status === 403 && isAny(site.host) ? ownAddresses(server, site.port) : []) {
+    const again = await ask(first.target, first.certificate, host);
+    if (again.status !== 0 && again.status !== 403) return again;
+  }
   return { ...first, differsAt: other?.target };
 }
 
-async function follow(probes: Probes, site: Pick<Visit, 'name' | 'target' | 'certificate'>): Promise<Visit> {
-  const { name, target, certificate } = site;
-  for (let path = '/', redirects = 0; ; redirects++) {
-    const urlAt = (host: string) => new URL(`http${certificate ? 's' : ''}://${host}:${target.port}${path}`);
-    const url = urlAt(urlHost(target.host)).href;
+/** Returns a few addresses of this host, without those at which another site takes all requests. */
+function ownAddresses({ sites }: WebServer, port: number): string[] {
+  return Object.values(networkInterfaces())
+    .flatMap((all = []) => all.filter(({ internal, family }) => !internal && family === 'IPv4'))
+    .map(({ address }) => address)
+    .filter((host) => !sites.some((site) => site.host === host && site.port === port))
+    .slice(0, addressesMax);
+}
+
+type Question = Omit<Visit, 'url' | 'status'>;
+
+/** Follows the redirects that the proposed check will follow. */
+async function follow(probes: Probes, program: string, site: Question, host: string): Promise<Visit> {
+  const url = new URL(`http${site.certificate ? 's' : ''}://${urlHost(host)}:${site.target.port}/`).href;
+  let isOwn = true;
+  for (let at = url, redirects = 0; ; redirects++) {
     try {
-      const { status, headers, body } = await probes.get(url, name);
+      const response = await probes.get(at, site.name);
+      const { status, headers, body } = response;
+      // The program behind the site may be a web server of the same kind.
+      isOwn &&= ownPages[program]?.(response) === true && !(status === 404 && site.backendPort);
       if (status < 300 || status > 399 || !headers.location)
-        return { ...site, url, status, isEmpty: body.length === 0 };
-      const here = urlAt(name || urlHost(target.host));
-      const location = new URL(headers.location, here);
-      // The header `Host` has no port, so a server that builds the URL from it leaves the port out.
-      const isWithin = [here.origin, `${here.protocol}//${here.hostname}`].includes(location.origin);
-      if (!isWithin || redirects === redirectsMax) return { ...site, url, status, location };
-      // A query may be a session, so it is kept only if nothing else has changed. A `$` may begin a
-      // reference.
-      const query = location.pathname === here.pathname ? location.search : '';
-      path = (location.pathname.split(';')[0] + query).replaceAll('$', '%24');
+        return { ...site, url, status, isOwn, isEmpty: body.length === 0 };
+      const location = new URL(headers.location, at);
+      const next = urlWithinSite(location, url, site.name || urlHost(host));
+      if (next === undefined) return { ...site, url, status, isOwn, location };
+      if (redirects === redirectsMax) return { ...site, url, status, isOwn, location, loops: true };
+      at = next;
     } catch (error) {
       return { ...site, url, status: 0, error: error as Error };
     }

@@ -40,11 +40,11 @@ const checksOfUnit = {
   mariadb: ['mariadb'],
   'redis-server': ['redis'],
   memcached: ['memcached'],
-  'postfix@-': ['postfix-certificate-mail.example'],
-  dovecot: ['dovecot-certificate-mail.example'],
+  'postfix@-': ['postfix', 'postfix-certificate-mail.example'],
+  dovecot: ['dovecot', 'dovecot-certificate-mail.example'],
   ssh: ['sshd'],
 };
-const ids = Object.values(checksOfUnit).flat();
+const ids = [...Object.values(checksOfUnit).flat(), 'mosquitto'];
 
 const saveChecks = () => follow(host, 'docs/how-to/discover-checks.md', 'Save the checks');
 const signalAll = (signal: string) =>
@@ -71,9 +71,9 @@ step('init names the command, which says what it leaves out', async () => {
   expect(file).toMatch(/# https:\/\/broken\.example: fails now: .* 502/);
   expect(file).toMatch(/# \[::1\]:443 answers with another .*https:\/\/soon\.example/);
   expect(file).toMatch(/# Port 3307: no site/);
-  expect(file).toMatch(/mosquitto .* 1883 .*\n.*rollcall does not know/);
+  expect(file).toMatch(/name: mosquitto\n +listening: 1883\n/);
   expect(file).not.toContain('${');
-  expect(await host.journal('--unit=mariadb')).not.toContain('Aborted connection');
+  expect(await host.journal('--unit=mariadb')).not.toContain('Access denied');
   expect(await host.run('cat /var/log/mosquitto/mosquitto.log')).not.toContain('New connection');
   expect(await host.run('rollcall discover', { user: 'admin' })).toMatch(/# Without root.* 3306/s);
 });
@@ -105,8 +105,8 @@ step('a second run proposes nothing, and a third only a new site', async () => {
 step('each check fails when its program is frozen, and each program is one message', async () => {
   await signalAll('STOP');
   // Checks with an interval of minutes start now, which is the earliest that they could notice.
-  await runNow(ids.filter((id) => /certificate|sshd/.test(id)));
-  await expect.poll(statuses, { timeout: 240_000 }).toEqual(each('critical'));
+  await runNow(ids.filter((id) => /certificate|sshd|postfix|dovecot|mariadb/.test(id)));
+  await expect.poll(statuses, { timeout: 280_000 }).toEqual({ ...each('critical'), mosquitto: 'passing' });
   await signalAll('CONT');
   await expect.poll(statuses).toEqual({ ...each('passing'), [expiring]: 'warning' });
   const roots = Object.values(checksOfUnit).map(([first]) => first);

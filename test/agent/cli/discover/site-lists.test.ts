@@ -52,6 +52,25 @@ test("nginx's streams, upstreams, comments and QUIC ports are no sites", () => {
   expect(lines(nginxSites(dump))).toEqual(['0.0.0.0 80 a.example', '0.0.0.0 80 *.a.example', '192.0.2.5 80']);
 });
 
+test('the backend of a site of nginx is the only local server that gets the requests for `/`', () => {
+  const locations = [
+    '/ { proxy_pass http://127.0.0.1:3001/; }',
+    '/ { proxy_pass http://one; }',
+    '/ { proxy_pass http://two; }',
+    '/ { proxy_pass http://192.0.2.5:3001; }',
+    '/api { proxy_pass http://one; }',
+  ];
+  const dump = `# configuration file /etc/nginx/nginx.conf:
+    http { upstream one { server localhost:8000; } upstream two { server [::1]:1; server [::1]:2; }
+    ${locations.map((location) => `server { location ${location} }`).join(' ')} }`;
+  expect(nginxSites(dump).map(({ backendPort }) => backendPort ?? 0)).toEqual([3001, 8000, 0, 0, 0]);
+});
+
+test('a host of Caddy that is no text is left out', () => {
+  const server = { listen: [':80'], routes: [{ match: [{ host: [5, 'a'] }] }] };
+  expect(lines(caddySites(JSON.stringify({ apps: { http: { servers: { server } } } })))).toEqual(['* 80 a']);
+});
+
 test("Apache's sites include aliases, and ports without a virtual host", () => {
   expect(lines(apacheSites(recorded('apachectl-S'), [8080, 8444, 8090]))).toEqual([
     '* 8080 wiki.example',
