@@ -19,7 +19,7 @@ export function osServicePatternCheck(
   facts: Pick<HostFacts, 'file' | 'mounts'>,
 ): CheckType<ItemPattern> {
   const trackedOf = new WeakMap<ItemPattern, TrackedUnits>();
-  return {
+  const once: CheckType<ItemPattern> = {
     async run(pattern, context) {
       const list = await listUnits(sandbox, context);
       if (typeof list === 'string') return listingFailure(list, facts, context);
@@ -38,6 +38,13 @@ export function osServicePatternCheck(
       const skipsMounts = !pattern.include.endsWith('.mount') && units.some(({ Where }) => Where !== '');
       const diskPaths = skipsMounts ? requiredMounts(await facts.mounts()).map(({ path }) => path) : [];
       return foundItems('unit', tracked.judge(units, diskPaths, clock.nowMs()));
+    },
+  };
+  return {
+    // One failed call of systemctl says nothing about the host, so only the second in a row is a warning.
+    async run(pattern, context) {
+      const result = await once.run(pattern, context);
+      return result.status === 'warning' && result.items === undefined ? once.run(pattern, context) : result;
     },
   };
 }

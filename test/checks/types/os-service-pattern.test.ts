@@ -38,7 +38,14 @@ function times(start: number, exit: number, leftActive: number): Properties {
 
 /** A check whose systemctl prints the units of `host`, or fails with `host.error`. */
 function check(keys: object = {}) {
-  const host = { units: [] as Properties[], error: '', timedOut: false, hasSystemd: true, nowMs: 0 };
+  const host = {
+    units: [] as Properties[],
+    error: '',
+    errorsLeft: Infinity,
+    timedOut: false,
+    hasSystemd: true,
+    nowMs: 0,
+  };
   const print = (args: readonly string[]) =>
     args[1] === 'list-units'
       ? host.units
@@ -54,6 +61,7 @@ function check(keys: object = {}) {
           .join('\n');
   const sandbox = {
     async run({ args }: { args: readonly string[] }) {
+      if (host.errorsLeft-- === 0) host.error = '';
       const output = Buffer.from(host.error || print(args));
       const exitCode = host.error === '' ? 0 : 1;
       return { ok: true, result: { output, outputBytes: output.length, exitCode, timedOut: host.timedOut } };
@@ -186,6 +194,12 @@ test.each([
   const { host, run } = check();
   Object.assign(host, { units: [running(0)] }, fault);
   expect(await run()).toEqual({ status: 'warning', output: expect.stringContaining(text) });
+});
+
+test('a listing that fails only once is repeated', async () => {
+  const { host, run } = check();
+  Object.assign(host, { units: [running(0)], error: 'Connection reset by peer', errorsLeft: 1 });
+  expect(await run()).toMatchObject({ status: 'passing', output: 'Watching 1 unit' });
 });
 
 test('a host without systemd has no problem', async () => {
