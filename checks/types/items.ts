@@ -1,7 +1,7 @@
 /** Helpers for check types that take a pattern, such as `disk: "*"`, and return one result for each item. */
 import type { ItemPattern } from '../../proto/schema/definitions/pattern.ts';
 import { starsMatcher } from '../../proto/text/glob.ts';
-import { type CheckResult, critical, type ItemResult, passing } from './check-type.ts';
+import { type CheckResult, critical, type ItemResult, passing, warning } from './check-type.ts';
 
 /** Maximum number of failing items of one check that become checks of their own. */
 export const failingItemsMax = 100;
@@ -20,13 +20,13 @@ export function selectorOf({ include, exclude }: ItemPattern): (...names: readon
 /**
  * Returns the result of a check with a pattern, given the results of the mounts, units or containers that it
  * found. The result passes even if items fail, because each failing item becomes a check of its own. At most
- * 100 such checks are created, so the result is critical if more than 100 items fail. `noun` is the singular
- * that the output uses, such as `unit`.
+ * 100 such checks are created, so the result has the worst status of the items if more than 100 fail. `noun`
+ * is the singular that the output uses, such as `unit`.
  */
 export function foundItems(noun: string, items: readonly ItemResult[]): CheckResult {
   const failing = items.filter(({ status }) => status !== 'passing').length;
   if (failing > failingItemsMax) {
-    return critical(
+    return (items.some(({ status }) => status === 'critical') ? critical : warning)(
       `${failing} ${noun}s are failing, but only ${failingItemsMax} of them are reported one by one`,
       { items },
     );

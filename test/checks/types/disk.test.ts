@@ -116,13 +116,16 @@ test('without a list of mounts, the check fails and returns no items', async () 
   expect([status, items]).toEqual(['warning', undefined]);
 });
 
-test('more than 100 failing items make the check itself critical', async () => {
-  const table = tableOf(Array.from({ length: 101 }, (_, number) => `/${number} xfs`));
-  expect(await run([table], { warning: '40%' })).toMatchObject({
-    status: 'critical',
-    output: expect.stringContaining('101 file systems'),
-  });
-});
+test.each(['warning', 'critical'])(
+  'with more than 100 items that are %s, so is the check',
+  async (status) => {
+    const table = tableOf(Array.from({ length: 101 }, (_, number) => `/${number} xfs`));
+    expect(await run([table], { [status]: '40%' })).toMatchObject({
+      status,
+      output: expect.stringContaining('101 file systems'),
+    });
+  },
+);
 
 test('a missing mount does not report the space of the file system that holds its mount point', async () => {
   expect(await run([tableOf(['/ ext4'], ['/data ext4'])], { disk: '/data', warning: '40%' })).toMatchObject({
