@@ -46,8 +46,9 @@ export function listenersCheck(ports: Ports): CheckType<SpecOf<'listeners'>> {
         queues.set(inode, queue);
         // Start `ss` only for a queue that would fail with some limit.
         if (!waitsTooLong(queue, 0, nowMs)) {
-          const isInconclusive = waiting >= waitingMin && !queue.hasShrunk;
-          return passing(describe(listener), { isInconclusive });
+          // A recovery quotes this output a minute later, when the number is out of date.
+          if (queue.hasShrunk) return passing(`Connections are accepted at ${placeOf(name)}`);
+          return passing(describe(listener), { isInconclusive: waiting >= waitingMin });
         }
         details ??= socketDetails(sandbox, context);
         const { limit = Number.POSITIVE_INFINITY, cgroup } = (await details).get(inode) ?? {};
@@ -81,7 +82,11 @@ function isPort(name: string): boolean {
   return /^\d+$/.test(name);
 }
 
+function placeOf(name: string): string {
+  return isPort(name) ? `port ${name}` : name;
+}
+
 function describe({ name, waiting }: Listener, unit?: string): string {
   const count = ['No connection waits', '1 connection waits'][waiting] ?? `${waiting} connections wait`;
-  return `${count} at ${isPort(name) ? `port ${name}` : name}${unit === undefined ? '' : ` (${unit})`}`;
+  return `${count} at ${placeOf(name)}${unit === undefined ? '' : ` (${unit})`}`;
 }

@@ -68,6 +68,14 @@ export function labelsOf(row: Row | undefined): Readonly<Record<string, string>>
   return row?.definition.Labels ?? none;
 }
 
+/**
+ * Returns the unit, ports and Unix sockets of the program that a check stands for, from a label such as
+ * `covers: nginx.service 80 443`. Returns [] for other checks.
+ */
+export function coveredBy(labels: Labelled['labels']): string[] {
+  return labels?.covers?.match(/\S+/g) ?? [];
+}
+
 export function dependenciesOf(row: Row | undefined): readonly Dependency[] {
   const list = row?.definition.DependsOn ?? [];
   return list.map(({ Node = '', Service = '', Check = '' }) => ({

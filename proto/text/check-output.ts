@@ -210,6 +210,7 @@ function readOther(output: string): ReadableOutput {
     // The performance data of a Nagios plugin.
     .replace(/(?<=\S) ?\| ?(?:'[^'|]+'|[^\s=|]+)=-?[\d.].*/, '');
   const details = isFailedRun(cause) ? endOfLog(lines) : lines;
+  if (cause.startsWith('Nothing listens at port ')) return { cause, details, meansDown: true };
   if (page === null) return { cause, details };
   return {
     cause: cause || 'The check printed a web page',

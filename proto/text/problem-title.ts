@@ -1,8 +1,8 @@
 /**
  * Says in the user's words what has happened, such as `webshop is down: 502 Bad Gateway`. Notifications, the
- * web page and `rollcall problems` share these titles. Hosts and their own checks have the sentence
- * of `problem-sentence.ts`.
+ * web page and `rollcall problems` share these titles.
  */
+import { coveredBy } from '../schema/check-labels.ts';
 import { isAboutProblem } from '../schema/constants.ts';
 import type { HealthEvent } from '../schema/event.ts';
 import type { NodeKind } from '../schema/node-kind.ts';
@@ -26,6 +26,9 @@ export interface NodeFacts {
   readonly keepsService?: boolean;
   /** Whether the check is the warning that the agents of a target disagree. */
   readonly isTie?: boolean;
+  /** The id and the labels of the check. */
+  readonly check?: string;
+  readonly labels?: Readonly<Record<string, string>>;
 }
 
 export interface Title {
@@ -33,7 +36,7 @@ export interface Title {
   readonly owner: string;
   /** The name of the check, or '' if the title is about the owner as a whole. */
   readonly part: string;
-  /** The owner with the part: `web-1: disk`, `shop on web-1` or `webshop (checkout)`. */
+  /** The owner with the part: `disk on web-1` or `webshop (checkout)`. */
   readonly subject: string;
   /** The state, which begins with `is`, `has` or `was`. */
   readonly phrase: string;
@@ -44,6 +47,8 @@ export interface Title {
 }
 
 const causeLengthMax = 80;
+/** The check of a program also fails because of a certificate, or because its client is missing. */
+const notDown = /^(?:TLS |(?:fork\/)?exec\b)/;
 
 /** `status` is the status of an open problem, or the status with which a problem has ended. */
 export function titleOf(names: ProblemNames & NodeFacts, status: string, output: string): Title {
@@ -73,8 +78,15 @@ export function titleOf(names: ProblemNames & NodeFacts, status: string, output:
     }
     default: {
       const named = partOf(names);
-      if (names.serviceName === '' || names.node === '')
+      // The warnings of the servers about themselves begin with no short cause.
+      if (named === '' || names.node === '' || names.check?.startsWith('_server_'))
         return { ...whole, part: named, subject: [owner, named].filter(Boolean).join(': ') };
+      if (names.serviceName === '') {
+        // A disk or a user's script may be critical while everything runs.
+        const isDown = meansDown || (coveredBy(names.labels).length > 0 && !notDown.test(output));
+        const phrase = isCritical && isDown ? 'is down' : whole.phrase;
+        return { ...withCause, phrase, part: named, subject: `${named} on ${owner}` };
+      }
       if (causeLength(output) > 0) return { ...withCause, part: named, subject: `${named} on ${owner}` };
       // One failing check takes the service down, but its recovery says nothing about the other checks.
       const part = names.isMainCheck || withCause.cause !== '' ? names.serviceName : named;

@@ -34,7 +34,7 @@ export class Webhook {
       const { Kind, Title, Text, Alerts } = (await json(request)) as Notification;
       const subjects = Alerts.map(({ Node, Check }) => `${Node} ${Check}`.trim()).join(', ');
       this.heard.push(`${Kind} ${subjects || Title}`);
-      this.texts.push(Text);
+      this.texts.push(`${Text}\n${Title}`);
       response.end();
     });
     await router.listen(server, 80);

@@ -43,8 +43,9 @@ export class Server {
       const { Kind, Title, Text, Alerts } = (await json(request)) as Notification;
       const subjects = Alerts.map(({ Node, Check }) => `${Node} ${Check}`.trim()).join(', ');
       // The server tells of its own absence after `kill`, if that has lasted long enough.
-      if (subjects !== 'server') this.#told.push({ line: `${Kind} ${subjects || Title}`, text: Text });
-      console.log(`${Title}\n${Text}`.replace(/^/gm, '    > '));
+      const text = `${Title}\n${Text}`;
+      if (subjects !== 'server') this.#told.push({ line: `${Kind} ${subjects || Title}`, text });
+      console.log(text.replace(/^/gm, '    > '));
       response.end();
     });
     beforeAll(async () => {

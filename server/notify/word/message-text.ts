@@ -19,7 +19,7 @@ type Headline = Pick<Content, 'kind' | 'alerts' | 'total' | 'note'> & Partial<Pi
 const titleNamesMax = 3;
 const listedOutputCharsMax = 100;
 
-/** Returns the one-line headline, which begins with what has failed: `web-1: Disk is critical`. */
+/** Returns the one-line headline, which begins with what has failed: `Disk on web-1 is critical: 96% used`. */
 export function summaryOf(content: Headline): string {
   const { alerts, kind, note } = content;
   // The sending server may merely be cut off from a majority that still works, so these titles state only
@@ -66,10 +66,10 @@ function sentenceOf({ kind, alerts, total, note }: Headline): string {
   // Two nodes may have the same title.
   const owners = [...new Map(titles.map(({ owner }, at) => [alerts[at]!.node || owner, owner])).values()];
   // The alerts that a large group leaves out have the same status, but may have another cause.
-  const isVague = ({ status, nodeKind, node }: ShownAlert) =>
-    alerts.length < total && status === 'critical' && (nodeKind !== undefined || node === '');
+  const isVague = ({ status }: ShownAlert, at: number) =>
+    alerts.length < total && status === 'critical' && titles[at]!.phrase !== 'is critical';
   const [phrase = '', ...otherPhrases] = new Set(
-    alerts.map((alert) => (isVague(alert) ? 'is failing' : phraseOf(alert, kind))),
+    alerts.map((alert, at) => (isVague(alert, at) ? 'is failing' : phraseOf(alert, kind))),
   );
   const [part = '', ...otherParts] = new Set(titles.map((title) => title.part));
   const after = kind === 'steady' ? '' : afterText(alerts, total);

@@ -123,3 +123,12 @@ test.each<[Host, string]>([
     output: `4 connections wait at ${where}. The oldest has waited for at least 2 min`,
   });
 });
+
+test('the output with which an item recovers has no number that is soon out of date', async () => {
+  const sample = watch(php);
+  for (const waiting of [10, 50, 90, 95, 101]) await sample(waiting);
+  expect(await sample(80)).toMatchObject({
+    status: 'passing',
+    output: `Connections are accepted at ${php.name}`,
+  });
+});

@@ -73,9 +73,9 @@ describeWithPeers('guides to notifications, events and uptime', ['curl'], () => 
     const titles = requests.map((request) => JSON.parse(request.slice('/ '.length)).title);
     expect(titles).toEqual([
       expect.stringContaining('test notification'),
-      'server-1: first-alert is critical',
-      'server-1: first-alert is critical (acknowledged by ada)',
-      expect.stringContaining('server-1: first-alert has recovered'),
+      expect.stringMatching(/^first-alert on server-1 is critical: File /),
+      expect.stringMatching(/^first-alert on server-1 is critical: .* \(acknowledged by ada\)$/),
+      expect.stringContaining('first-alert on server-1 has recovered'),
     ]);
   });
 

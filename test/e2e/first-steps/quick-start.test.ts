@@ -48,7 +48,7 @@ describeWithPeers('commands of the documents', ['python3'], () => {
     const user = await prepare({ 'https://example.com': slack.url, 'https://hooks.slack.com': slack.url });
     await user.follow('README.md');
     await until('the failure is notified', () =>
-      slack.messages.some((body) => body.includes(' is critical')),
+      slack.messages.some((body) => body.includes(' is down: 404')),
     );
   });
 

@@ -8,7 +8,7 @@ import type { Scenario } from '../scenario.ts';
 export const ownFailures: Record<string, Scenario> = {
   async 'disk-full'({ faults, expect, leader, followers: [follower] }) {
     faults.fillDisk(follower, 4);
-    await expect.notification(new RegExp(`${follower}: .* has a warning.*(free|full)`, 's'));
+    await expect.notification(new RegExp(`${follower}.* has a warning.*(free|full)`, 's'));
     faults.fillDisk(follower);
     await faults.writeToCatalog(leader);
     await Promise.all([

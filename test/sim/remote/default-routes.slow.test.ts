@@ -54,5 +54,7 @@ test('each severity of a packaged check and of a check of a site is sent within 
       'broken/app critical',
     ]),
   );
-  expect(observer.message('firing filling/host-disks').title).toBe('filling: file systems has a warning');
+  expect(observer.message('firing filling/host-disks').title).toMatch(
+    /^file systems on filling has a warning/,
+  );
 });

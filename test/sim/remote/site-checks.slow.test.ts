@@ -12,8 +12,9 @@ test('an item stays one problem through an upgrade, an election and the death of
     servers: 3,
   });
   await failWeb();
-  expect(observer.message('firing prod/apps:web').text).toMatch(/exit code 3/);
-  expect(observer.message('firing prod/apps:web').title).toBe('prod: apps: web is critical');
+  expect(observer.message('firing prod/apps:web').title).toMatch(
+    /^apps: web on prod is critical: .*exit code 3/,
+  );
   expect(new Set(apps.readers).size).toBe(1);
   const rows = Object.keys(await cluster.catalog()).filter((key) => key.includes('apps'));
   expect(rows).toEqual(['prod/apps', 'prod/apps:web']);

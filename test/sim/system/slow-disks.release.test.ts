@@ -28,7 +28,7 @@ test.each([700, 2_000, 5_000])('with flushes of %i ms on all servers, a failure 
   system.clients[0]!.programs[0]!.isUp = true;
   await system.clock.settleFor(60_000);
   expect([system.leader, elections()]).toEqual([leader, before]);
-  expect(system.receivers.arrivals.at(-1)!.notification.title).toContain('web has recovered');
+  expect(system.receivers.arrivals.at(-1)!.notification.title).toMatch(/web( on a1)? has recovered/);
 });
 
 test.each([

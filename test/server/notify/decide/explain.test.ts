@@ -141,7 +141,7 @@ test('explain lists the receivers of what a check holds back, before and after t
   run.titles();
   run.disk('critical', 60);
   expect(explained()).toMatchObject([{ Receiver: 'boss', AfterMs: 60_000 }]);
-  expect(run.titles()).toEqual(['boss web: disk is critical']);
+  expect(run.titles()).toEqual(['boss disk on web is critical']);
 });
 
 test('explain names the receivers of the service that a check would take down', () => {

@@ -55,7 +55,9 @@ test('each problem that its agent confirms is notified once more, and no key rep
   scenario.restart();
   scenario.seconds(600);
   expect(told()).toEqual(expected);
-  expect(scenario.sent.map((queued) => scenario.render(queued).title)).toContain('web: ended has recovered');
+  expect(scenario.sent.map((queued) => scenario.render(queued).title)).toContain(
+    'ended on web has recovered',
+  );
   const keys = [...sentBefore, ...scenario.sent].map((queued) => scenario.render(queued).key);
   expect(keys).toEqual([...new Set(keys)]);
 });

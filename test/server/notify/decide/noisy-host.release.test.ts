@@ -56,7 +56,7 @@ test('a host that fills the queue of a receiver does not hide the failure of ano
   run.restart();
   flood(run, 30);
   run.disk('critical', 4);
-  expect(run.render(run.sent[0]!).text).toContain('web: disk is critical');
+  expect(run.render(run.sent[0]!).text).toContain('disk on web is critical');
 });
 
 test('a summary of the many failures of one host does not replace the notification about another', () => {
@@ -66,7 +66,7 @@ test('a summary of the many failures of one host does not replace the notificati
   run.check('disk', { status: 'critical' });
   flood(run, 60);
   run.seconds(4);
-  expect(run.titles()).toContain('ops web: disk is critical');
+  expect(run.titles()).toContain('ops disk on web is critical');
 });
 
 test.each(['critical', 'warning'] as const)(
@@ -75,7 +75,7 @@ test.each(['critical', 'warning'] as const)(
     const run = new Scenario(grouped);
     flood(run, 1_000);
     run.disk(status, 9);
-    expect(run.render(run.sent[0]!).text).toContain('web: disk');
+    expect(run.render(run.sent[0]!).text).toContain('disk on web');
   },
 );
 

@@ -22,9 +22,9 @@ test('the end of an acknowledged outage is told, and the warning that remains is
   run.seconds(5 * minutes);
   run.disk('warning', 1);
   expect(run.titles()).toEqual([
-    'ops web: disk is critical',
-    'ops web: disk is critical (acknowledged by ann)',
-    'ops web: disk has a warning',
+    'ops disk on web is critical',
+    'ops disk on web is critical (acknowledged by ann)',
+    'ops disk on web has a warning',
   ]);
   run.withoutLeader(7 * days);
   run.seconds(1 * minutes);
@@ -33,8 +33,8 @@ test('the end of an acknowledged outage is told, and the warning that remains is
   run.withoutLeader(7 * days);
   run.seconds(1 * minutes);
   expect(run.titles()).toEqual([
-    'ops web: disk still has a warning',
-    'ops web: disk has a warning (acknowledged by ann)',
+    'ops disk on web still has a warning',
+    'ops disk on web has a warning (acknowledged by ann)',
   ]);
 });
 
@@ -67,7 +67,7 @@ test('the recovery after an outage that ends through a short warning does not wa
   run.disk('critical', 5 * minutes);
   run.disk('warning', 10);
   run.disk('passing', 11);
-  expect(run.titles().at(-1)).toBe('ops web: disk has recovered after 5 min');
+  expect(run.titles().at(-1)).toBe('ops disk on web has recovered after 5 min');
 });
 
 test.each([
@@ -147,7 +147,7 @@ test('an outage does not name the parent for which only the warning before it ha
   run.seconds(120);
   set('critical', 20);
   expect(run.render(run.sent.at(-1)!)).toMatchObject({
-    title: 'web: app is critical',
+    title: 'app on web is critical',
     text: expect.not.stringContaining('router'),
   });
 });
@@ -218,7 +218,7 @@ test('an outage that was acknowledged before it was told leaves the warning unac
   set('warning', 60);
   run.withoutLeader(7 * days);
   run.seconds(60);
-  expect(run.titles()).toEqual(['ops web: app still has a warning']);
+  expect(run.titles()).toEqual(['ops app on web still has a warning']);
 });
 
 test('an acknowledged warning is not told again after an outage during maintenance', () => {
@@ -239,5 +239,5 @@ test('a written route without `severity` counts the time as a warning toward its
   const run = new Scenario({ receiver: 'ops', delay: '5m' });
   run.disk('warning', 4 * minutes);
   run.disk('critical', 1 * minutes + 1);
-  expect(run.titles()).toEqual(['ops web: disk is critical']);
+  expect(run.titles()).toEqual(['ops disk on web is critical']);
 });

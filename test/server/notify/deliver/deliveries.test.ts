@@ -122,5 +122,5 @@ test('a mail that one recipient keeps deferring does not hold back the next one 
   run.answer = () => ({ kind: 'retry', reason: '452 mailbox full', accepted: ['oncall@example.com'] });
   run.disk('warning', 5);
   run.disk('critical', 40);
-  expect(run.titles()).toContain('ops web: disk is critical');
+  expect(run.titles()).toContain('ops disk on web is critical');
 });

@@ -73,9 +73,12 @@ test('the other receivers hear of each outage that waits for a broken receiver, 
     await cluster.settle(100_000);
   }
   expect(warnings.map(({ text }) => text.match(/^(Waiting|No longer).*/gm))).toEqual([
-    ['Waiting: wiki: up is critical'],
-    ['Waiting: blog: up is critical', 'Waiting: wiki: up is critical'],
-    ['Waiting: blog: up is critical', 'No longer critical: wiki (up)'],
+    ['Waiting: up on wiki is critical: wiki is critical'],
+    [
+      'Waiting: up on blog is critical: blog is critical',
+      'Waiting: up on wiki is critical: wiki is critical',
+    ],
+    ['Waiting: up on blog is critical: blog is critical', 'No longer critical: wiki (up)'],
   ]);
   expect(new Set(warnings.map(({ key }) => key)).size).toBe(3);
 });

@@ -53,8 +53,8 @@ test('a late message about a mass failure does not call a recovered website down
 });
 
 test.each([
-  [true, ['ops: web: disk has recovered after 30 s']],
-  [false, ['ops: web: disk is critical', 'ops: web: disk has recovered after 30 s']],
+  [true, ['ops: disk on web has recovered after 30 s']],
+  [false, ['ops: disk on web is critical: full', 'ops: disk on web has recovered after 30 s']],
 ])('a failure that was over before there was a leader says so (for people: %s)', (isForPeople, titles) => {
   const run = new Teams();
   run.traits = { isForPeople };

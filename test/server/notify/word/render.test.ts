@@ -43,7 +43,9 @@ test('a line of a group does not end inside the mark of a shortened output', () 
     node,
     output: shortOutput('x'.repeat(300), 'group'),
   }));
-  expect(run.render({ ...first, alerts, total: 2 }).text).toMatch(/- a: .*x …\n- b: .*x …\nSince/);
+  expect(run.render({ ...first, alerts, total: 2 }).text).toMatch(
+    /- disk on a .*x …\n- disk on b .*x …\nSince/,
+  );
 });
 
 test('the end of a refusal of services has a title that names what has recovered', () => {

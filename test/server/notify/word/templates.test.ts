@@ -45,8 +45,8 @@ const over = { resolvedWallMs: startMs + 720_000 };
 
 test('a notification about one check says what, where, since when, and the output', () => {
   const content = contentOf([alertOn('web-1')]);
-  expect(title(content)).toBe('web-1: Disk is critical');
-  expect(text(content)).toBe('/var: 97 % used\nSince 03:12 UTC (12 min)\ninodes: 12 %');
+  expect(title(content)).toBe('Disk on web-1 is critical: /var: 97 % used');
+  expect(text(content)).toBe('Since 03:12 UTC (12 min)\ninodes: 12 %');
 });
 
 test.each([
@@ -55,21 +55,27 @@ test.each([
     'shop on web-1 has a warning: /var: 97 % used',
     contentOf([alertOn('web-1', { name: 'HTTP', service: 'shop', status: 'warning' })]),
   ],
-  ['web-1: Disk is still critical', contentOf([alertOn('web-1')], { kind: 'repeat' })],
+  ['Disk on web-1 is still critical: /var: 97 % used', contentOf([alertOn('web-1')], { kind: 'repeat' })],
   [
-    'web-1: Disk still has no new results',
+    'Disk on web-1 still has no new results',
     contentOf([alertOn('web-1', { status: 'stale' })], { kind: 'repeat' }),
   ],
   [
-    'web-1: Disk has recovered after 12 min',
+    'Disk on web-1 has recovered after 12 min',
     contentOf([alertOn('web-1', { ...over, status: 'passing' })], { kind: 'resolved' }),
   ],
   [
-    'web-1: Disk was removed after 12 min',
+    'Disk on web-1 was removed after 12 min',
     contentOf([alertOn('web-1', { ...over, status: '' })], { kind: 'resolved' }),
   ],
-  ['web-1: Disk is critical (flapping)', contentOf([alertOn('web-1')], { kind: 'flapping' })],
-  ['web-1: Disk is critical (acknowledged)', contentOf([alertOn('web-1')], { kind: 'acknowledged' })],
+  [
+    'Disk on web-1 is critical: /var: 97 % used (flapping)',
+    contentOf([alertOn('web-1')], { kind: 'flapping' }),
+  ],
+  [
+    'Disk on web-1 is critical: /var: 97 % used (acknowledged)',
+    contentOf([alertOn('web-1')], { kind: 'acknowledged' }),
+  ],
   ['Server s1 reaches a working quorum again', contentOf([], { kind: 'quorum_back', note: 's1' })],
 ])('title: %s', (expected, content) => {
   expect(title(content)).toBe(expected);
@@ -81,7 +87,7 @@ test('a notification about a group has the total and its first members', () => {
   expect(title(content)).toBe('web-1, web-2, web-3 and 197 more: Disk is critical');
   const lines = text(content).split('\n');
   expect(lines.at(-1)).toBe('Since 03:12 UTC (12 min)');
-  expect(lines[0]).toBe('- web-1: Disk is critical. /var: 97 % used');
+  expect(lines[0]).toBe('- Disk on web-1 is critical: /var: 97 % used');
   expect(lines.at(-2)).toBe('… and 190 more');
   expect(lines).toHaveLength(12);
 });
@@ -97,7 +103,8 @@ test('a group of failed nodes, and one of several checks of a node', () => {
 
 test('colors and control characters of an output are removed', () => {
   const output = '\x1b[1;31mCRIT\x1b[0m disk\r\n\x07full\tnow\0';
-  expect(text(contentOf([alertOn('web-1', { output })]))).toMatch(/^CRIT disk\nSince .*\nfull\tnow$/);
+  const content = contentOf([alertOn('web-1', { output })]);
+  expect(`${title(content)}\n${text(content)}`).toMatch(/: CRIT disk\nSince .*\nfull\tnow$/);
 });
 
 test('a short problem has no needless times', () => {

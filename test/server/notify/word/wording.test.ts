@@ -225,3 +225,34 @@ test("the end of a website's warning does not read like the end of an outage", (
     'shop has no warning any more after 20 min',
   );
 });
+
+const ofHost = (changes: Partial<Alert>) => message({ node: 'web-1', ...changes }, { appliedAs: '' });
+const labels = { covers: '3306' };
+
+test.each([
+  [{ name: 'disk', output: '96% used' }, 'disk on web-1 is critical: 96% used'],
+  [{ name: 'disk', output: '86% used', status: 'warning' }, 'disk on web-1 has a warning: 86% used'],
+  [{ name: 'app', output: 'Nothing listens at port 81' }, 'app on web-1 is down: Nothing listens at port 81'],
+  [{ name: 'MySQL', output: 'no greeting', labels }, 'MySQL on web-1 is down: no greeting'],
+  [{ name: 'MySQL', output: 'exec: not found', labels }, 'MySQL on web-1 is critical: exec: not found'],
+])('the title of the check of a host has its name, the host and the cause: %j', (changes, title) => {
+  expect(ofHost(changes).title).toBe(title);
+});
+
+test('a site that is asked on its host is shown by its name', () => {
+  const output = 'HTTP GET https://127.0.0.1/cart: 502 Bad Gateway Output: ';
+  const { title, text } = ofHost({ name: 'https://shop.example', output });
+  expect(title).toBe('https://shop.example on web-1 is down: 502 Bad Gateway');
+  expect(text).toMatch(/\nGET https:\/\/shop.example\/cart \(asked on this host\)$/);
+  expect(ofHost({ name: 'cart', output }).text).toMatch(/\nGET https:\/\/127.0.0.1\/cart$/);
+});
+
+test.each([
+  [{ name: 'https://shop.example', output: response('401 Unauthorized') }, 'It answers again'],
+  [{ labels, output: 'A program listens at port 3306' }, 'It answers again'],
+  [{ labels, output: 'Uptime: 3' }, 'Uptime: 3'],
+  [{ output: response('200 OK') }, '200 OK'],
+])('only the recovery of a proposed check replaces the answer: %j', (changes, line) => {
+  const { text } = ofHost({ ...changes, status: 'passing', resolvedWallMs: sinceWallMs + 1 });
+  expect(text.split('\n')[0]).toBe(line);
+});

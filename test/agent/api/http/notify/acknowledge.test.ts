@@ -51,13 +51,15 @@ notify:
   const show = async () => (await harness.request('GET', link)).text;
   const press = async (by: string) => (await harness.request('POST', `${link}&by=${by}`)).text;
   expect(await show()).toMatch(
-    /<h1>web-1: &#60;i&#62;Disk is critical.*<form.*ui\/nodes\/web-1\/checks\/disk/s,
+    /<h1>&#60;i&#62;Disk on web-1 is critical.*<form.*ui\/nodes\/web-1\/checks\/disk/s,
   );
-  expect(await press('%3Cann')).toMatch(/Disk is critical.*Acknowledged by &#60;ann/s);
+  expect(await press('%3Cann')).toMatch(/Disk on web-1 is critical.*Acknowledged by &#60;ann/s);
   expect(await show()).not.toContain('<form');
   await harness.request('PUT', '/v1/notify/release', { Node: 'web-1', Check: 'disk', By: 'ann' });
   expect(await show()).toContain('<form');
   expect(await press('bob')).toContain('Acknowledged by bob');
   await harness.request('PUT', '/v1/agent/check/pass/disk');
-  await expect.poll(show, { timeout: 60_000 }).toMatch(/Nothing to acknowledge.*Disk has recovered/s);
+  await expect
+    .poll(show, { timeout: 60_000 })
+    .toMatch(/Nothing to acknowledge.*Disk on web-1 has recovered/s);
 });

@@ -5,7 +5,7 @@ import { serviceOf } from '../../../fsm-harness.ts';
 import { acknowledge, silenceNodes } from '../../commands.ts';
 import { Scenario, settingsOf } from '../../scenario.ts';
 
-const critical = 'ops web: disk is critical';
+const critical = 'ops disk on web is critical';
 
 test('a check is notified after 3 s, and a failed node at once', () => {
   const run = new Scenario();
@@ -65,7 +65,7 @@ test('a warning that becomes critical takes the route for critical problems', ()
   run.disk('critical', 3);
   expect(run.titles()).toEqual([critical]);
   run.disk('passing');
-  expect(run.titles()).toEqual(['ops web: disk has recovered after 3 s']);
+  expect(run.titles()).toEqual(['ops disk on web has recovered after 3 s']);
 });
 
 test('a new route gets the open problems but no past ones, and a removed route gets no false recovery', () => {
@@ -76,7 +76,7 @@ test('a new route gets the open problems but no past ones, and a removed route g
   run.titles();
   run.restart(settingsOf({ receiver: 'boss' }));
   run.seconds(60);
-  expect(run.titles()).toEqual(['boss web: disk is critical']);
+  expect(run.titles()).toEqual(['boss disk on web is critical']);
   run.disk('passing');
   expect(run.take()).toEqual(['ops resolved 2: web (1)', 'boss resolved 2: web (1)']);
 });
@@ -107,7 +107,7 @@ test.each([
       run.restart();
       run.seconds(60);
     }
-    expect(run.titles()).toEqual([critical, `ops web: disk ${word} after 20 s`]);
+    expect(run.titles()).toEqual([critical, `ops disk on web ${word} after 20 s`]);
   },
 );
 
@@ -148,7 +148,7 @@ test('a route for services gets the service, although another route escalates th
   );
   run.instance('a', 'passing');
   run.disk('critical', 40);
-  expect(run.titles().sort()).toEqual(['boss shop is down', 'boss web: disk is critical', critical]);
+  expect(run.titles().sort()).toEqual(['boss disk on web is critical', 'boss shop is down', critical]);
 });
 
 function withStoppedParent(parent: object, isInMaintenance: boolean, isUnconfirmed = false): Scenario {
@@ -197,7 +197,7 @@ test('a parent that stays shut down for maintenance holds a problem back for 24 
   expect(run.titles()).toEqual([]);
   expect(suppressed()).toContain('maintenance');
   run.seconds(hourSeconds);
-  expect(run.titles()).toEqual(['ops web: app is critical']);
+  expect(run.titles()).toEqual(['ops app on web is critical']);
   expect(suppressed()).toBe('');
 });
 
@@ -221,5 +221,5 @@ test.each([
   run.seconds(12 * hourSeconds);
   expect(run.titles()).toEqual([]);
   run.seconds(60);
-  expect(run.titles()).toEqual(['ops web: app is critical']);
+  expect(run.titles()).toEqual(['ops app on web is critical']);
 });

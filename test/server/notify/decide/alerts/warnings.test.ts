@@ -6,7 +6,7 @@ import { acknowledge, silenceNodes } from '../../commands.ts';
 import { Scenario } from '../../scenario.ts';
 
 const minutes = 60;
-const warns = 'ops web: disk has a warning';
+const warns = 'ops disk on web has a warning';
 
 /** Sets the status of `disk` once a minute. */
 function runEachMinute(run: Scenario, count: number, isWarning: (minute: number) => boolean): void {
@@ -230,5 +230,5 @@ test('the start period counts toward the 15 minutes of a warning', () => {
   const run = new Scenario();
   run.check('load', { status: 'warning' });
   run.seconds(15 * minutes + 5);
-  expect(run.titles()).toEqual(['ops web: load has a warning']);
+  expect(run.titles()).toEqual(['ops load on web has a warning']);
 });

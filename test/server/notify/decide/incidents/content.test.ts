@@ -14,7 +14,7 @@ test('after a recovery that was notified, the next failure has its own length', 
   run.disk('warning', 10);
   run.disk('critical', 21);
   run.disk('passing', 1);
-  expect(run.titles().at(-1)).toBe('ops web: disk has recovered after 21 s');
+  expect(run.titles().at(-1)).toBe('ops disk on web has recovered after 21 s');
 });
 
 test('failures of 1 s and 7 s that are 48 s apart, and are notified as one, have lasted for 8 s', () => {
@@ -24,7 +24,7 @@ test('failures of 1 s and 7 s that are 48 s apart, and are notified as one, have
   run.disk('critical', 7);
   run.disk('passing', 1);
   expect(run.render(run.sent.at(-1)!)).toMatchObject({
-    title: 'web: disk has recovered after 8 s',
+    title: 'disk on web has recovered after 8 s',
     text: expect.stringContaining('(failing for 8 s of 56 s)'),
   });
 });
@@ -40,7 +40,7 @@ test('a member of a group that fails again after minutes has not been failing in
   run.disk('passing', 1);
   const { title, text } = run.render(run.sent.at(-1)!);
   expect(title).toBe('web: 2 checks have recovered after up to 2 min');
-  expect(text).toContain('- web: disk has recovered after 30 s');
+  expect(text).toContain('- disk on web has recovered after 30 s');
 });
 
 /** The check `srv` fails on six hosts, and `s3` fails a second later. */
@@ -81,7 +81,7 @@ test('the title of an outage of a check names a host that is down', () => {
 });
 
 test.each([
-  ['severity', 'web: disk is critical', false],
+  ['severity', 'disk on web is critical', false],
   ['node', 'web: 2 checks are failing', true],
 ])('with a group by %s, a warning that becomes critical waits only for group_wait', (name, title, isSame) => {
   const run = new Scenario({ receiver: 'ops', group: [name], group_interval: '1h' });
@@ -106,9 +106,9 @@ test('a chat gets no message that looks like a recovery when a warning moves to 
   run.disk('critical', 40);
   run.disk('passing', 10);
   expect(run.titles()).toEqual([
-    'ops web: disk has a warning',
-    'ops web: disk is critical',
-    'ops web: disk has recovered after 40 s',
+    'ops disk on web has a warning',
+    'ops disk on web is critical',
+    'ops disk on web has recovered after 40 s',
   ]);
 });
 
@@ -137,7 +137,7 @@ test('a chat hears of the end of a new warning after an earlier warning of that 
   run.check('load', { status: 'passing' });
   run.seconds(700);
   run.disk('passing', 700);
-  expect(run.titles().at(-1)).toMatch(/^ops web: disk has recovered/);
+  expect(run.titles().at(-1)).toMatch(/^ops disk on web has recovered/);
 });
 
 const sixHosts = ['s1', 's2', 's3', 's4', 's5', 's6'];

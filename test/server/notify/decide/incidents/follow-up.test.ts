@@ -7,9 +7,9 @@ import { identityOf } from '../../../fsm-harness.ts';
 import { acknowledge, silenceNodes } from '../../commands.ts';
 import { Scenario, settingsOf } from '../../scenario.ts';
 
-const critical = 'ops web: disk is critical';
-const reminder = 'ops web: disk is still critical';
-const escalated = 'boss web: disk is critical';
+const critical = 'ops disk on web is critical';
+const reminder = 'ops disk on web is still critical';
+const escalated = 'boss disk on web is critical';
 const disk = { node: 'web', check: 'disk' };
 
 test.each(['check', 'incident'])(
@@ -48,9 +48,9 @@ test('a lasting failure after flapping is notified as critical, and its recovery
   run.disk('critical', 600);
   run.disk('passing');
   expect(run.titles()).toEqual([
-    'ops web: disk is critical (flapping)',
+    'ops disk on web is critical (flapping)',
     critical,
-    'ops web: disk has recovered after 10 min',
+    'ops disk on web has recovered after 10 min',
   ]);
 });
 
@@ -63,7 +63,7 @@ test.each([0, 20])('a third failure, %i s after a reboot, is ordinary, and ends 
   run.disk('pending', seconds);
   run.disk('critical', 120);
   run.disk('passing', 1);
-  expect(run.titles()).toEqual([critical, 'ops web: disk has recovered after 2 min']);
+  expect(run.titles()).toEqual([critical, 'ops disk on web has recovered after 2 min']);
 });
 
 test('failures that outlast a long `delay` are told as flapping from the fourth on', () => {
@@ -72,7 +72,7 @@ test('failures that outlast a long `delay` are told as flapping from the fourth 
     run.disk('critical', 80);
     run.disk('passing', 70);
   }
-  const ordinary = [critical, 'ops web: disk has recovered after 1 min'];
+  const ordinary = [critical, 'ops disk on web has recovered after 1 min'];
   expect(run.titles().slice(0, 7)).toEqual([...ordinary, ...ordinary, ...ordinary, `${critical} (flapping)`]);
 });
 
@@ -126,7 +126,7 @@ test('the incident of a flapping check ends as soon as its passing instance is d
 test('a critical problem that stays a warning is notified as one, and again when it gets worse', () => {
   const run = new Scenario({ receiver: 'ops' });
   for (const status of ['critical', 'warning', 'critical'] as const) run.disk(status, 40);
-  expect(run.titles()).toEqual([critical, 'ops web: disk has a warning', critical]);
+  expect(run.titles()).toEqual([critical, 'ops disk on web has a warning', critical]);
 });
 
 test.each([
@@ -161,9 +161,12 @@ test("the error at the end of a job's log reaches the message about that job, an
   const log = `The job failed with exit code 2.\n${'copying a file\n'.repeat(300)}FATAL: no space left`;
   const run = new Scenario({ receiver: 'ops' });
   run.disk('critical', 40, log);
-  const { text, alerts } = run.render(run.sent[0]!);
-  expect(text).toMatch(/The job failed with exit code 2.*\n… (copying a file\n){11}FATAL: no space left$/s);
-  const job = { ...alerts[0]!, check: 'run', output: shortOutput(alerts[0]!.output, 'group') };
+  const { title, text, alerts } = run.render(run.sent[0]!);
+  expect(`${title}\n${text}`).toMatch(
+    /The job failed with exit code 2.*\n… (copying a file\n){11}FATAL: no space left$/s,
+  );
+  const output = shortOutput(alerts[0]!.output, 'group');
+  const job = { ...alerts[0]!, nodeKind: 'job' as const, check: 'run', output };
   expect(alertLines({ ...run.render(run.sent[0]!), alerts: [job, job], total: 2 }, 0)).toContain(
     'The job failed with exit code 2. … FATAL: no space left',
   );
@@ -337,5 +340,5 @@ test('a flapping check that has failed throughout a silence is told as failing, 
   run.write({ kind: 'silence.remove', v: 1, id: 'web' });
   run.seconds(120);
   run.disk('passing');
-  expect(run.titles()).toEqual([critical, 'ops web: disk has recovered after 6 min']);
+  expect(run.titles()).toEqual([critical, 'ops disk on web has recovered after 6 min']);
 });

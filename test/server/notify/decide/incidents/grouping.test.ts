@@ -79,7 +79,7 @@ test('an outage that is detected over a minute is at most six messages, and an u
   }
   run.seconds(60);
   expect(run.sent.length - 1, `${run.sent.map(({ total }) => total)}`).toBeLessThanOrEqual(6);
-  expect(run.titles()).toContain('ops web: disk is critical');
+  expect(run.titles()).toContain('ops disk on web is critical');
 });
 
 test('an outage is notified once when its nodes have failed too slowly to be combined', () => {

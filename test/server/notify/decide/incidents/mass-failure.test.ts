@@ -40,7 +40,7 @@ test('a full disk does not wait with dead hosts', () => {
   const { run, nodes, kill } = fleetOf(8);
   nodes.forEach(kill);
   run.disk('critical', 3);
-  expect(run.titles()).toEqual(['ops web: disk is critical']);
+  expect(run.titles()).toEqual(['ops disk on web is critical']);
 });
 
 test.each([

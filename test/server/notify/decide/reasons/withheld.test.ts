@@ -57,7 +57,7 @@ test('rare critical moments of a lasting warning do not add up to the delay', ()
   expect(run.titles()).toEqual([]);
   run.disk('warning', 10);
   run.disk('critical', 40);
-  expect(run.titles()).toEqual(['ops web: disk is critical']);
+  expect(run.titles()).toEqual(['ops disk on web is critical']);
 });
 
 test('when an acknowledged warning turns critical, there is time to acknowledge it before it escalates', () => {
@@ -67,10 +67,10 @@ test('when an acknowledged warning turns critical, there is time to acknowledge 
   run.seconds(600);
   run.titles();
   run.disk('critical', 55);
-  expect(run.titles()).toEqual(['ops web: disk is critical']);
+  expect(run.titles()).toEqual(['ops disk on web is critical']);
   run.restart();
   run.seconds(10);
-  expect(run.titles()).toEqual(['boss web: disk is critical']);
+  expect(run.titles()).toEqual(['boss disk on web is critical']);
 });
 
 test('a service that has just recovered is not notified when its instance is critical while it stops', () => {

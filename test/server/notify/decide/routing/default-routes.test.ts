@@ -26,14 +26,14 @@ test('a warning is sent after 15 minutes and every week, but not to PagerDuty, a
   s.disk('warning', 15 * minutes - 1);
   expect(s.titles()).toEqual([]);
   s.seconds(2);
-  expect(s.titles()).toEqual(['ops web: disk has a warning']);
+  expect(s.titles()).toEqual(['ops disk on web has a warning']);
   s.withoutLeader((7 * 24 * 60 - 1) * minutes);
   s.seconds(30);
   expect(s.titles()).toEqual([]);
   s.seconds(1 * minutes);
-  expect(s.titles()).toEqual(['ops web: disk still has a warning']);
+  expect(s.titles()).toEqual(['ops disk on web still has a warning']);
   s.disk('passing', 15 * minutes);
-  expect(s.titles()).toEqual(['ops web: disk has recovered after 7 d']);
+  expect(s.titles()).toEqual(['ops disk on web has recovered after 7 d']);
   expect(s.fsm.log.filter(({ Kind }) => Kind.startsWith('alert.'))).toEqual([]);
 });
 
@@ -77,7 +77,7 @@ test.each([
     s.disk('warning', seconds - 1);
     expect(s.titles()).toEqual([]);
     s.seconds(2);
-    expect(s.titles()).toEqual(['ops web: disk has a warning']);
+    expect(s.titles()).toEqual(['ops disk on web has a warning']);
   },
 );
 
@@ -110,8 +110,8 @@ test('each message counts from the time when the problem got its severity', () =
   s.disk('critical', 30);
   s.disk('passing', 60 * minutes);
   expect(told()).toEqual([
-    'web: disk is critical. Since 03:15 UTC',
-    'web: disk has recovered after 30 s. Began at 03:15 UTC and lasted 30 s',
+    'disk on web is critical. Since 03:15 UTC',
+    'disk on web has recovered after 30 s. Began at 03:15 UTC and lasted 30 s',
   ]);
   s.disk('warning', 60 * minutes);
   s.disk('critical', 10 * minutes);
@@ -119,10 +119,10 @@ test('each message counts from the time when the problem got its severity', () =
   s.disk('critical', 5 * minutes);
   s.disk('passing', 1);
   expect(told()).toEqual([
-    'web: disk has a warning. Since 04:15 UTC (15 min)',
-    'web: disk is critical. Since 05:15 UTC',
-    'web: disk has a warning. Since 05:25 UTC',
-    'web: disk is critical. Since 06:25 UTC',
-    'web: disk has recovered after 5 min. From 06:25 to 06:30 UTC (5 min)',
+    'disk on web has a warning. Since 04:15 UTC (15 min)',
+    'disk on web is critical. Since 05:15 UTC',
+    'disk on web has a warning. Since 05:25 UTC',
+    'disk on web is critical. Since 06:25 UTC',
+    'disk on web has recovered after 5 min. From 06:25 to 06:30 UTC (5 min)',
   ]);
 });

@@ -146,8 +146,8 @@ test('each step of an alert has the title that a receiver gets', () => {
     'shop on web has recovered after 1 min',
     'web has failed',
     expect.stringContaining('web has recovered after'),
-    'web: disk is critical',
-    'web: disk has a warning',
+    'disk on web is critical',
+    'disk on web has a warning',
   ]);
   expect(scenario.fsm.log.filter(({ Title }) => Title !== undefined).map(({ Title }) => Title)).toEqual(
     titles,
