@@ -1,9 +1,10 @@
 /**
  * Ties the warning about connections that wait at a port to the checks that connect there. While such a check is
- * critical, its message has told of the frozen program, and the warning is held back.
+ * critical, its message has told of the frozen program, and the warning is held back. That does not apply to a
+ * program with a check of its own: see `program-checks.ts`.
  */
 import { networkInterfaces } from 'node:os';
-import type { Dependency } from '../../proto/schema/check-labels.ts';
+import { coveredBy, type Dependency } from '../../proto/schema/check-labels.ts';
 import type { CheckDefinition, CheckSpec } from '../../proto/schema/definitions.ts';
 import { isLoopback } from '../../proto/text/address.ts';
 
@@ -11,13 +12,19 @@ const dependenciesMax = 16;
 
 /** `listener` is a port or the path of a Unix socket. */
 export function dependenciesOfListener(listener: string, checks: readonly CheckDefinition[]): Dependency[] {
+  if (checks.some((check) => programOf(check).includes(listener))) return [];
   return checks
     .filter(({ spec }) => connectsTo(spec, listener))
     .slice(0, dependenciesMax)
     .map(({ id }) => ({ node: '', service: '', check: id }));
 }
 
-function connectsTo(spec: CheckSpec, listener: string): boolean {
+/** Returns what the check covers. A service covers nothing, because it must not hide the crash of nginx. */
+export function programOf({ labels, serviceId, itemOf }: CheckDefinition): string[] {
+  return serviceId === '' && itemOf === undefined ? coveredBy(labels) : [];
+}
+
+export function connectsTo(spec: CheckSpec, listener: string): boolean {
   if (spec.type === 'script') {
     const after = (flags: RegExp) => spec.args.find((_, at) => flags.test(spec.args[at - 1] ?? ''));
     if (listener.startsWith('/')) return spec.args.includes(listener);
@@ -33,13 +40,13 @@ function connectsTo(spec: CheckSpec, listener: string): boolean {
   );
 }
 
-function isHere(host: string): boolean {
+export function isHere(host: string): boolean {
   const address = host.replace(/^\[|\]$/g, '');
   if (address === 'localhost' || isLoopback(address)) return true;
   try {
     return Object.values(networkInterfaces()).some((all) => all?.some((own) => own.address === address));
   } catch {
-    // Without a free file descriptor, the warning is only not held back.
+    // Without a free file descriptor, the problem is only not held back.
     return false;
   }
 }

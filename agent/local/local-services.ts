@@ -22,6 +22,7 @@ import { LocalAliases } from './alias-checks.ts';
 import { FailureOutputs } from './failure-outputs.ts';
 import { ItemChecks } from './item-checks.ts';
 import { Maintenance, type MaintenancePorts } from './maintenance.ts';
+import { ProgramChecks } from './program-checks.ts';
 import type { Registrations, Source } from './registrations.ts';
 import { ServiceRemovals } from './service-removals.ts';
 import { chooseSharedChecks, type SharedCheck } from './shared-checks.ts';
@@ -76,6 +77,7 @@ export class LocalServices {
   readonly #removals: ServiceRemovals;
   readonly maintenance: Maintenance;
   readonly #items: ItemChecks;
+  readonly #programs: ProgramChecks;
   readonly #failureOutputs: FailureOutputs;
   readonly #shutdown: ShutdownFailures;
   /**
@@ -108,16 +110,14 @@ export class LocalServices {
       (report) => {
         this.values.record(report);
         this.#items.receive(report);
+        this.#programs.receive(report);
         this.#failureOutputs.update(report.definition);
       },
     );
     this.#failureOutputs = new FailureOutputs(ports.clock, ports.state, this.runner);
-    this.#items = new ItemChecks({
-      state: ports.state,
-      runner: this.runner,
-      putRow: (definition) => this.#putRow(definition),
-      remove: (id) => this.#removeCheck(id),
-    });
+    const rows = { node, state: ports.state, runner: this.runner, putRow: this.#putRow.bind(this) };
+    this.#items = new ItemChecks({ ...rows, remove: (id) => this.#removeCheck(id) });
+    this.#programs = new ProgramChecks(rows);
     this.#removals = new ServiceRemovals({
       clock: ports.clock,
       isOutage: () => ports.isOutage(),
@@ -174,6 +174,7 @@ export class LocalServices {
     for (const service of settings.services) this.#putService(service, 'file');
     for (const check of own) this.#putCheck(check, 'file');
     this.#runSharedChecks({ hasNewDefaults: true });
+    this.#programs.update();
     return diffDefinitions(before, this.#registered());
   }
 
@@ -243,7 +244,7 @@ export class LocalServices {
     const source = registrations.sourceOf(definedId);
     const refusedId = this.#shared.get(id)?.refusedId;
     return {
-      ...withLabels(definition),
+      ...withLabels(this.#programs.withDependencies(definition)),
       ...(source === 'fleet' && { FleetCheck: true }),
       ...(source !== 'api' && this.#defaults.has(definedId) && { HasDefault: true }),
       ...(refusedId !== undefined && { RefusedFleetCheck: refusedId }),
@@ -522,6 +523,7 @@ export class LocalServices {
     const { state, node } = this.#ports;
     const { spec } = definition;
     this.#items.define(definition);
+    this.#programs.define(definition);
     const isLocalAlias = spec.type === 'alias' && (spec.node === '' || spec.node === node);
     // The type `refused` is a placeholder for a check that this host refuses to run. Start from scratch when
     // a check changes to or from that type, because the old status says nothing about the new check.
@@ -555,6 +557,7 @@ export class LocalServices {
   #stopCheck(id: string): void {
     this.#shutdown.settle(id);
     this.#items.removeAllOf(id);
+    this.#programs.remove(id);
     this.runner.remove(id);
     this.#aliases.define(id, null);
     this.#aliasAccess?.cancel(id);
@@ -568,8 +571,10 @@ export class LocalServices {
       if (to === 'passing') return;
       this.#putRow(definition);
     }
-    this.#ports.state.changeStatus(definition.id, to, output, cause, sinceRestartMs);
     // The definition may have been replaced while the change was held back.
+    if (to === 'warning' || to === 'critical')
+      this.#programs.beforeFailure(this.runner.view(definition.id)?.definition ?? definition);
+    this.#ports.state.changeStatus(definition.id, to, output, cause, sinceRestartMs);
     const view = this.runner.view(definition.id);
     this.#removals.update(view?.definition ?? definition, view);
   }

@@ -1,7 +1,13 @@
 /** The parents that `depends_on` names, and the host of a check. */
 
 import { type CheckRow, isSite } from '../../../../proto/schema/catalog.ts';
-import { affectsDiscovery, type Dependency, dependenciesOf } from '../../../../proto/schema/check-labels.ts';
+import {
+  affectsDiscovery,
+  coveredBy,
+  type Dependency,
+  dependenciesOf,
+  labelsOf,
+} from '../../../../proto/schema/check-labels.ts';
 import { afterParentMs } from '../../../../proto/schema/constants.ts';
 import { isHostDependency } from '../../../../proto/schema/kubernetes-nodes.ts';
 import type { Catalog } from '../../catalog/catalog.ts';
@@ -54,10 +60,14 @@ export const declared: ParentKind = {
 };
 
 /**
- * Returns how long a parent that is a target may need to fail; 0 for other parents. With `interval: 5s` and
- * `timeout: 10s`, a parent that hangs needs up to 33 s, because its failed run is repeated.
+ * Returns how long a parent that is a target or the check of a program may need to fail; 0 for other parents.
+ * With `interval: 5s` and `timeout: 10s`, a target that hangs needs up to 33 s, because its failed run is
+ * repeated.
  */
 function detectionMsOf({ catalog, fleet }: CauseState, parent: Dependency, child: Failure): number {
+  // An agent adds such an entry, with its own name, and removes it as soon as the program's check passes.
+  const own = parent.node === child.node ? catalog.check(child.node, parent.check) : undefined;
+  if (coveredBy(labelsOf(own)).length > 0) return detectionMsMax;
   const node = parent.node || child.node;
   const times = (parent.service === '' && fleet.targets.get(node)?.detection) || [];
   const deciding = times.filter(({ check }) => {

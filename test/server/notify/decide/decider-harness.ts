@@ -9,6 +9,7 @@ import type { NotifySettings } from '../../../../proto/schema/notify/settings.ts
 import { notifyConfigOf } from '../../../../proto/schema/notify/settings.ts';
 import type { ProblemNotifications } from '../../../../proto/schema/rpc/problems.ts';
 import { Decider } from '../../../../server/notify/decide/decider.ts';
+import type { ReconcileInput } from '../../../../server/notify/decide/reconcile/types.ts';
 import { notificationsOf } from '../../../../server/notify/decide/withheld.ts';
 import type { DeliveryResult, Notification, ReceiverTraits } from '../../../../server/notify/notification.ts';
 import type { QueuedNotification } from '../../../../server/notify/records/records.ts';
@@ -34,7 +35,7 @@ export class CoreHarness {
   /** Whether the agents have synced with the leader. */
   hasComparedAll = false;
   /** Whether a check has had a new result after its suppression. By default, no check waits for one. */
-  isRechecked: (() => boolean) | undefined;
+  isRechecked: ReconcileInput['isRechecked'];
   core!: Decider;
   #settings: NotifySettings;
 
