@@ -1,7 +1,7 @@
 /**
  * Ties the warning about connections that wait at a port to the checks that connect there. While such a check is
  * critical, its message has told of the frozen program, and the warning is held back. That does not apply to a
- * program with a check of its own: see `program-checks.ts`.
+ * program whose own check finds a freeze: see `program-checks.ts`.
  */
 import { networkInterfaces } from 'node:os';
 import { coveredBy, type Dependency } from '../../proto/schema/check-labels.ts';
@@ -12,9 +12,12 @@ const dependenciesMax = 16;
 
 /** `listener` is a port or the path of a Unix socket. */
 export function dependenciesOfListener(listener: string, checks: readonly CheckDefinition[]): Dependency[] {
-  if (checks.some((check) => programOf(check).includes(listener))) return [];
+  const roots = checks.filter((check) => programOf(check).includes(listener));
+  if (roots.some(({ spec }) => spec.type !== 'listening')) return [];
+  // A `listening` check passes while its program is frozen. A site in front of that program does not.
+  const needsRoot = ({ check }: Dependency) => roots.some(({ id }) => id === check);
   return checks
-    .filter(({ spec }) => connectsTo(spec, listener))
+    .filter(({ spec, dependsOn = [] }) => connectsTo(spec, listener) || dependsOn.some(needsRoot))
     .slice(0, dependenciesMax)
     .map(({ id }) => ({ node: '', service: '', check: id }));
 }

@@ -35,7 +35,7 @@ export function proposeListening({ existing, file, server, name }: Section) {
   if (check?.spec.type !== 'http') file.summary.set(server, { coverage: 'port' });
   if (check !== undefined) return file.covered(name, check);
   const comments = ['This makes no connection. It passes while the program is frozen.'];
-  return file.add({ name, keys: { listening: port }, comments });
+  return file.add({ name, keys: { listening: port }, comments, rootOf: server });
 }
 
 /** Proposes a check that needs an answer of the program, and returns its id if there is one. */
@@ -56,7 +56,7 @@ async function proposeAnswer(section: Section, program: Program) {
   for (const address of addressesOf(server).filter(({ port }) => tlsPorts.includes(port)))
     candidates.set({ tcp: formatAddress(address), ...handshakeKeys }, program.scripts[0]!);
   const { keys, firstFailure } = await firstPassing(probes, [...candidates.keys()]);
-  if (keys !== undefined) return file.add({ ...candidates.get(keys), name, keys });
+  if (keys !== undefined) return file.add({ ...candidates.get(keys), name, keys, rootOf: server });
   const why = server.delaysLogins ? 'each run is a failed login for connection_control' : 'no socket is safe';
   return allowsScripts ? void file.note(`It cannot be asked: ${firstFailure || why}`) : undefined;
 }

@@ -4,7 +4,7 @@ import type { CheckDefinition } from '../../../proto/schema/definitions.ts';
 import { plainNetworkResult } from '../../../proto/text/check-output.ts';
 import { toCompactYaml } from '../../config/yaml-text.ts';
 import type { CheckKeys, Probes } from './probes.ts';
-import type { Server } from './servers.ts';
+import { portsOf, type Server } from './servers.ts';
 import { Summary } from './summary.ts';
 
 /** What the rules for a program work with. */
@@ -31,6 +31,8 @@ export interface Proposal {
   readonly parent?: string | undefined;
   /** Id of the check of the program behind a site. Default: none. */
   readonly application?: string | undefined;
+  /** Set for the check that stands for this whole program. */
+  readonly rootOf?: Server;
   /** An entry that is false is left out. */
   readonly comments?: readonly (string | false)[] | undefined;
 }
@@ -42,8 +44,6 @@ const alone = { retry_interval: '10s', failures_before_critical: 3 };
  * needs at least 60 s to fail, which is longer than its parent needs, and is repeated often while it fails.
  */
 const dependent = { retry_interval: '30s', failures_before_critical: 3 };
-/** After a parent that runs only every few minutes, such as a mail server's, that takes 150 s. */
-const ofSlowParent = { ...dependent, failures_before_critical: 6 };
 const commentLengthMax = 300;
 const nothingNew = '# No new check was found.';
 const usage = `# Each check repeats a failed run before it notifies, and takes no service out of DNS.
@@ -54,7 +54,6 @@ enable_local_script_checks: true\n`;
 export class ProposalFile {
   readonly summary = new Summary();
   readonly #ids: Set<string>;
-  readonly #slowIds = new Set<string>();
   readonly #lines: string[] = [];
   #hasScripts = false;
 
@@ -77,21 +76,20 @@ export class ProposalFile {
   }
 
   /** Adds a check, and returns its id, which no other check of the agent has. */
-  add({ name, keys, interval = '20s', parent, application, comments = [] }: Proposal): string {
+  add({ name, keys, interval = '20s', parent, application, rootOf, comments = [] }: Proposal): string {
     const stem = (name.toLowerCase().match(/[a-z\d.]+/g) ?? []).join('-').slice(0, 100);
     let id = stem;
     for (let number = 2; this.#ids.has(id); number++) id = `${stem}-${number}`;
     this.#ids.add(id);
     this.#hasScripts ||= 'args' in keys;
-    if (interval.endsWith('m')) this.#slowIds.add(id);
     const parents = [parent, application].filter((each) => each !== undefined);
-    const retries = parents.some((each) => this.#slowIds.has(each)) ? ofSlowParent : dependent;
     const check = {
       id,
       name,
       ...keys,
+      ...(rootOf && { labels: { ...(keys.labels as object), covers: coversOf(rootOf) } }),
       interval,
-      ...(parents.length === 0 ? alone : { ...retries, depends_on: parents.map((check) => ({ check })) }),
+      ...(parents.length === 0 ? alone : { ...dependent, depends_on: parents.map((check) => ({ check })) }),
       recovery_interval: '20s',
       affects_discovery: false,
     };
@@ -107,6 +105,13 @@ export class ProposalFile {
     const start = hasChecks ? [usage, ...(this.#hasScripts ? [scripts] : []), 'checks:'] : [nothingNew];
     return `${[...header.map(comment), ...start, ...this.#lines].join('\n')}\n`;
   }
+}
+
+/** Returns the label `covers`, which has at most 512 characters. A container's unit and paths are not its own. */
+function coversOf(server: Server): string {
+  const [unit, sockets] = server.isInContainer ? ['', []] : [server.unit, server.unixSockets];
+  const names = [unit, ...portsOf(server), ...sockets].filter((name) => /^[\w@./:-]+$/.test(`${name}`));
+  return /^.{0,512}(?= |$)/.exec(names.join(' '))?.[0] ?? '';
 }
 
 /** Text of other programs must not end the comment, or become a reference if somebody removes the `#`. */

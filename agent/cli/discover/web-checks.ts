@@ -127,7 +127,7 @@ async function proposeServerCheck(section: Section<WebServer>, visits: Visit[]) 
   const { keys, firstFailure } = await firstPassing(probes, program === 'Caddy' ? ofCaddy : usual);
   if (keys === undefined) return void file.note(`${program}: fails now: ${firstFailure}`);
   const comments = [`Passes while ${program} responds at all. Its failure is one message for all its sites.`];
-  return file.add({ name, keys: { ...keys, labels: webServerLabels }, comments });
+  return file.add({ name, keys: { ...keys, labels: webServerLabels }, comments, rootOf: server });
 }
 
 async function inBatches<Item, Result>(items: readonly Item[], work: (item: Item) => Promise<Result>) {

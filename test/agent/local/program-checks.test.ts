@@ -17,6 +17,7 @@ async function host({
   interval = '20s',
   labels = {},
   shop = { http: 'http://localhost/' } as object,
+  root = { http: 'http://127.0.0.1:80/' } as object,
   healthyS = 70,
 } = {}) {
   const { local, clock, kinds, records } = localHost({ node: 'web' });
@@ -45,7 +46,7 @@ async function host({
     { id: 'queues', listeners: '*', interval: '15s' },
     {
       id: 'nginx',
-      http: 'http://127.0.0.1:80/',
+      ...root,
       labels: { covers: 'nginx.service 80 443' },
       interval,
       retry_interval: '10s',
@@ -111,6 +112,15 @@ test('connections that wait at any port are held back only by the check of the p
   const run = await host({ shop: { tcp: 'localhost:443' } });
   expect(titles(await run(1_000, { shop: refused, queues })).at(-1)).toContain('9 connections wait');
 });
+
+test.each([{ tcp: 'localhost:443' }, { http: 'http://localhost:81/', depends_on: [{ check: 'nginx' }] }])(
+  'a frozen program whose own check is `listening` is one message, of %j',
+  async (shop) => {
+    const run = await host({ root: { listening: 80 }, shop });
+    const queues = item('443', warning('9 connections wait at port 443'));
+    expect(titles(await run(1_000, { shop: refused, queues }))).toEqual([expect.stringContaining('shop on')]);
+  },
+);
 
 test('an old failure of the check of a program does not hide the crash of its unit', async () => {
   const run = await host();

@@ -50,6 +50,7 @@ test('a site gets a check if its application answers below 500, and the others a
   const server = withNames('shop', 'www', 'admin', 'wiki', 'api', 'broken', 'files', 'closed');
   const { text, checks, ids, summary } = await discover([server], real);
   expect(ids).toEqual(['nginx', ...['shop', 'admin', 'wiki', 'api'].map((name) => `http-${name}-${port}`)]);
+  expect(checks.map(({ labels }) => labels?.covers).filter(Boolean)).toEqual([`${port}`]);
   expect(checks[1]).toMatchObject({ dependsOn: [{ check: 'nginx' }] });
   for (const check of checks) expect(check.failuresBeforeCritical).toBeGreaterThan(1);
   expect(text.match(/affects_discovery: false/g)).toHaveLength(5);
