@@ -23,11 +23,15 @@ export async function proposeProgramChecks(section: Section, program: Program) {
 }
 
 /** Proposes the check for a program that cannot be asked, and returns its id if there is one. */
-export function proposeListening({ existing, file, server, name }: Section) {
+export function proposeListening({ existing, file, server, name, others }: Section) {
   const check = findPortCheck(existing, server);
-  const [port = firstRandomPort] = portsOf(server);
-  if (check === undefined && port >= firstRandomPort)
+  const fixed = portsOf(server).filter((port) => port < firstRandomPort);
+  if (check === undefined && fixed.length === 0)
     return void file.note(`No check: it has no TCP port below ${firstRandomPort}, and others may be random.`);
+  // For example, Unbound and systemd-resolved both listen at port 53.
+  const port = fixed.find((each) => !others.flatMap(portsOf).includes(each));
+  if (check === undefined && port === undefined)
+    return void file.note(`No check: another program listens at port ${fixed[0]} too, and would pass it.`);
   if (check === undefined && !server.isEnabled)
     return void file.note(
       `No check: no enabled unit starts it. If it must run, write \`listening: ${port}\`.`,

@@ -18,8 +18,13 @@ export interface Discovery {
   readonly file: ProposalFile;
 }
 
-/** `name` is that of the program's own check. */
-export type Section<Of = Server> = Discovery & { readonly server: Of; readonly name: string };
+export interface Section<Of = Server> extends Discovery {
+  readonly server: Of;
+  /** The name of the program's own check. */
+  readonly name: string;
+  /** The other programs of the system. */
+  readonly others: readonly Server[];
+}
 
 export interface Proposal {
   /** The name of the check, from which its id is made. */

@@ -9,7 +9,7 @@ import { proposeWebChecks } from './web-checks.ts';
 
 type Found = Server | WebServer;
 
-const forwarders = /^(docker-proxy|conmon|rootlessport|rootlesskit|slirp4netns|pasta)/;
+const forwarders = /^(docker-proxy|dockerd|conmon|rootlessport|rootlesskit|slirp4netns|pasta)/;
 const ofContainer = `No check: it forwards to a container. A \`container\` check passes while the program
 there is frozen, unless the image has a HEALTHCHECK. Write an \`http\` check if the port serves HTTP.`;
 const ofPhp = 'Not tried: only a check of a page that PHP renders covers it. Add one if there is none.';
@@ -24,10 +24,10 @@ export async function proposeChecks(discovery: Discovery, found: readonly Found[
   const servers = [...distinct.values()].sort((a, b) => rank(a) - rank(b));
   for (const server of servers) {
     const own = nameOf(server);
-    const isAlone = !servers.some((other) => other !== server && !other.isPersonal && nameOf(other) === own);
-    const name = isAlone ? own : own + placeOf(server);
+    const others = servers.filter((other) => other !== server && !other.isPersonal);
+    const name = others.some((other) => nameOf(other) === own) ? own + placeOf(server) : own;
     file.heading(headingOf(server));
-    const check = await proposeFor({ ...discovery, server, name }).catch(
+    const check = await proposeFor({ ...discovery, server, name, others }).catch(
       (error) => void file.note(`This section is incomplete: ${messageOf(error)}`),
     );
     const isUnknown = !isKnown(server) && !server.isPersonal && portsOf(server).length > 0;

@@ -1,4 +1,5 @@
 /** Asks a web server for the sites in its configuration. */
+import { existsSync } from 'node:fs';
 import { readlink } from 'node:fs/promises';
 import { get, type IncomingMessage } from 'node:http';
 import { resolve } from 'node:path';
@@ -22,6 +23,12 @@ const executables = {
   Apache: /\/(apache2|httpd(-\w+)?)$/,
   Caddy: /\/caddy$/,
   HAProxy: /\/haproxy$/,
+};
+
+/** What the servers of distributions read if no option names a configuration. */
+const defaultFiles: Record<string, string[]> = {
+  nginx: ['/etc/nginx/nginx.conf'],
+  Apache: ['/etc/apache2/apache2.conf', '/etc/apache2/envvars', '/etc/httpd/conf/httpd.conf'],
 };
 
 /** Adds the sites to a known web server, and returns other programs unchanged. */
@@ -55,6 +62,7 @@ async function readSites(program: string, server: Server): Promise<Site[]> {
       const cwd = await readlink(`/proc/${pid}/cwd`);
       const folders = program === 'HAProxy' ? [] : valuesOf('-p|-d');
       const paths = [...folders, ...valuesOf('-c|-f|--config').map((path) => resolve(cwd, ...folders, path))];
+      if (paths.length === 0) paths.push(...(defaultFiles[program] ?? []).filter(existsSync));
       for (const path of file.includes('/') ? [file, ...paths] : paths)
         await requireOnlyRoot(resolve(cwd, path));
     }

@@ -36,7 +36,10 @@ export interface Server {
 }
 
 /** The control groups in which users run their own programs: sessions, their own services, and jobs. */
-const groupsOfUsers = /\/user-[1-9]\d*\.slice\/|\/(crond?|cronie|anacron|atd|sshd?(@.*)?)\.service$/m;
+const groupsOfUsers =
+  /\/user-[1-9]\d*\.slice\/|\/(crond?|cronie|anacron|atd|sshd?(@.*)?|dropbear|tailscaled)\.service$/m;
+/** A supervisor such as PM2 has the same executable as each of its applications. */
+const interpreters = /\/(node|python|ruby|java|perl)[^/]*$/;
 
 const textOf = (path: string) => readFile(path, 'utf8').catch(() => '');
 const targetOf = (path: string) => readlink(path).catch(() => '');
@@ -53,7 +56,7 @@ export async function findServers(socketUnits: string): Promise<Server[]> {
   const endpoints = [...sockets.values()].filter((socket): socket is Endpoint => !Array.isArray(socket));
   const ipv4Ports = new Set(endpoints.filter(({ host }) => isIPv4(host)).map(({ port }) => port));
   for (const [link, socket] of sockets) {
-    const found = await mainProcessOf(holders.get(link) ?? 0);
+    const found = await mainProcessOf(holders.get(link) ?? 0, link);
     const isOfUnit = ([address = '']: string[]) =>
       !Array.isArray(socket) && address.endsWith(`:${socket.port}`);
     const name = (found.pid === 1 && rowsOf(socketUnits).find(isOfUnit)?.[1]) || found.name;
@@ -75,11 +78,13 @@ async function withOwner(server: Server, socketUnits: string): Promise<Server> {
   const { pid, uid, name, unit } = server;
   const sockets = rowsOf(socketUnits).flatMap((row) => (row.at(-1) === unit && row.at(-2)) || []);
   const units = pid === 1 ? [name] : [unit, ...sockets];
-  const isOfUsers = groupsOfUsers.test(await textOf(`/proc/${pid}/cgroup`));
-  const show = () => outputOf('systemctl', ['show', '--property=UnitFileState,WantedBy', '--', ...units]);
-  const state = isOfUsers || units[0] === '' ? '' : await show().catch(() => '');
+  const args = ['show', '--property=UnitFileState,WantedBy,MainPID', '--', ...units];
+  const state = units[0] === '' ? '' : await outputOf('systemctl', args).catch(() => '');
+  // sshd itself is in the control group of its sessions.
+  const isMain = uid === 0 && state.split('\n').includes(`MainPID=${pid}`);
+  const isOfUsers = !isMain && groupsOfUsers.test(await textOf(`/proc/${pid}/cgroup`));
   // A generated unit, such as that of an init script, has no state `enabled`.
-  const isEnabled = /^(UnitFileState=enabled|WantedBy=.*\.target)/m.test(state);
+  const isEnabled = !isOfUsers && /^(UnitFileState=enabled|WantedBy=.*\.target)/m.test(state);
   const isService = isEnabled || (!isOfUsers && (isSystemUser(uid) || uid === process.getuid?.()));
   const account = (await textOf('/etc/passwd')).split('\n').find((line) => line.split(':')[2] === `${uid}`);
   const user = uid > 0 ? (account?.split(':')[0] ?? `${uid}`) : undefined;
@@ -136,7 +141,7 @@ async function holdersOf(sockets: ReadonlyMap<string, unknown>): Promise<Map<str
  * Describes the process, or its oldest ancestor that is the same program or the master of a mail server. The
  * texts are empty for a process that cannot be read.
  */
-async function mainProcessOf(pid: number): Promise<Server> {
+async function mainProcessOf(pid: number, socketLink: string): Promise<Server> {
   const status = await textOf(`/proc/${pid}/status`);
   // A process chooses its own name. The kernel escapes only the line feed in it, so nothing else ends a line.
   const field = (key: string) => new RegExp(`(?:^|\\n)${key}:\\s*(\\S*)`).exec(status)?.[1] ?? '';
@@ -146,9 +151,10 @@ async function mainProcessOf(pid: number): Promise<Server> {
   const [executable, ofParent] = [await executableOf(pid), await executableOf(parent)];
   const commandLine = (await textOf(`/proc/${pid}/cmdline`)).replaceAll('\0', ' ').trim();
   // A session of sshd listens on the ports that its user forwards, which lead to other programs.
-  const isWorker = ofParent === executable && executable !== '' && field('Name') !== 'sshd';
+  const isSame = ofParent === executable && executable !== '' && field('Name') !== 'sshd';
+  const isWorker = isSame && (!interpreters.test(executable) || (await holds(parent, socketLink)));
   if (parent > 1 && (isWorker || /\/(dovecot|postfix\/(sbin\/)?master)$/.test(ofParent)))
-    return mainProcessOf(parent);
+    return mainProcessOf(parent, socketLink);
   return {
     name: field('Name'),
     pid,
@@ -162,6 +168,12 @@ async function mainProcessOf(pid: number): Promise<Server> {
     listeners: [],
     unixSockets: [],
   };
+}
+
+async function holds(pid: number, socketLink: string): Promise<boolean> {
+  for (const descriptor of await namesIn(`/proc/${pid}/fd`))
+    if ((await targetOf(`/proc/${pid}/fd/${descriptor}`)) === socketLink) return true;
+  return false;
 }
 
 /** Returns the ports of a server, each only once. */

@@ -63,6 +63,17 @@ test('an unknown program of an enabled unit gets a check of its port, and others
   expect((await discover(servers, unasked)).ids).toEqual([]);
 });
 
+test('a check of a port that another program has too is not proposed', async () => {
+  const at = (...ports: number[]) => ({
+    isEnabled: true,
+    listeners: ports.map((port) => ({ host: '::', port })),
+  });
+  const servers = [serverOf('resolved', 53, at(53)), serverOf('named', 53, at(53, 953))];
+  const { text, checks } = await discover(servers, unasked);
+  expect(checks).toMatchObject([{ spec: { port: 953 } }]);
+  expect(text).toContain('another program listens at port 53 too');
+});
+
 test('a program of a user gets only a comment with that user, and changes no other check', async () => {
   const ofGuest = serverOf('memcached', 11_210, { uid: 1_001, user: 'guest', isPersonal: true });
   const { text, ids } = await discover([ofGuest, serverOf('memcached', 11_211)], healthy());

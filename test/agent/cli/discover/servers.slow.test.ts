@@ -23,8 +23,8 @@ test.skipIf(!existsSync('/proc/net/tcp'))('the name of a process cannot change i
   const program = `process.title = 'a\\rUid:7';
     process.stdin.on('end', () => process.exit()).resume();
     net.createServer().listen(0, '127.0.0.1', () => console.log('ready'));`;
-  // Without the shell between them, the program would count as a worker of the test process.
-  const child = spawn('sh', ['-c', '"$@"; :', 'sh', process.execPath, '--eval', program]);
+  // The program is found by its name only if it does not count as a worker of the test process.
+  const child = spawn(process.execPath, ['--eval', program]);
   onTestFinished(() => void child.stdin.end());
   await once(child.stdout, 'data');
   const servers = await findServers('');
