@@ -30,7 +30,7 @@ export function hostFacts(processes: Pick<HostProcesses, 'list'>, root = '', net
     kernelFile: async (path) => (existsSync(root + path) ? readOptional(root + path) : ''),
     kernelFolders: (path) => kernelFolders(root + path),
     listeners: async () => readListeners(),
-    isListening: async (port) => tcpListeners(net).some(({ name }) => name === String(port)),
+    listenersAt: async (port) => tcpListeners(net).filter(({ name }) => name === String(port)),
     waitingClients: () => readWaitingClients(net),
     memory: () => memory(root),
     load,

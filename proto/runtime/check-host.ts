@@ -374,8 +374,8 @@ export interface HostFacts {
   kernelFolders(path: string): Promise<readonly string[]>;
   /** Lists the listening sockets of the host, without those in the networks of containers. */
   listeners(): Promise<readonly Listener[]>;
-  /** Whether a socket of the host listens at this TCP port, at any address. */
-  isListening(port: number): Promise<boolean>;
+  /** Lists the sockets of the host that listen at this TCP port, at any address. */
+  listenersAt(port: number): Promise<readonly Listener[]>;
   /** Returns, by port, a text for each TCP connection that is not accepted yet. Slow with many connections. */
   waitingClients(): Promise<ReadonlyMap<string, readonly string[]>>;
   memory(): Promise<HostMemory>;

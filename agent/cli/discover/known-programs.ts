@@ -46,7 +46,12 @@ function bash(name: string, line: string, test: string, steps = '"$0" "$@"'): st
 
 /** Returns a script whose `steps` talk to the program on descriptor 3. */
 function dialog(name: string, client: string, steps: string, answer: string): string[] {
-  return bash(name, `${client} ${address}`, `$out =~ ^(${answer})`, `exec 3<>"/dev/tcp/$2/$4" && ${steps}`);
+  return bash(
+    name,
+    `${client} ${address}`,
+    `$out =~ ^(${answer})`,
+    `{ exec 3<>"/dev/tcp/$2/$4"; } 2>/dev/null && ${steps}`,
+  );
 }
 
 /** Like `dialog`, at a Unix socket, which bash cannot open. MySQL's refusals have a header of 7 bytes. */

@@ -1,9 +1,7 @@
 /** Tells the programs and files of the system from those that any user of the host can start or change. */
 import { lstat, realpath } from 'node:fs/promises';
 import { dirname } from 'node:path';
-
-/** Root, the accounts of packages, and the range of systemd's `DynamicUser=`. */
-export const isSystemUser = (uid: number) => uid < 1_000 || (uid >= 61_184 && uid <= 65_519);
+import { isSystemUser } from '../../../proto/runtime/linux.ts';
 
 /** Returns the file and each folder above it. Links are not followed, and a missing file is undefined. */
 async function upwards(path: string) {

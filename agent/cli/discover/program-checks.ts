@@ -39,7 +39,7 @@ export function proposeListening({ existing, file, server, name, others }: Secti
   if (check?.spec.type !== 'http') file.summary.set(server, { coverage: 'port' });
   if (check !== undefined) return file.covered(name, check);
   const comments = ['This makes no connection. It passes while the program is frozen.'];
-  return file.add({ name, keys: { listening: port }, comments, rootOf: server });
+  return file.add({ name, keys: { listening: port, listening_uid: server.uid }, comments, rootOf: server });
 }
 
 /** Proposes a check that needs an answer of the program, and returns its id if there is one. */

@@ -131,8 +131,15 @@ export const listening = checkTypeSchema({
       .max(65_535)
       .optional()
       .describe('A TCP port at which a program of this host must listen. The check opens no connection.'),
+    listening_uid: z
+      .int()
+      .nonnegative()
+      .optional()
+      .describe(
+        'Counts only the sockets of this user id and of system accounts; default: those of all users.',
+      ),
   },
-  spec: ({ listening: port = 0 }) => ({ port }),
+  spec: ({ listening: port = 0, listening_uid: uid }) => ({ port, ...(uid !== undefined && { uid }) }),
 });
 
 export const processes = checkTypeSchema({

@@ -14,7 +14,11 @@ import { isRecord } from '../../encoding/type-guards.ts';
  *     'check.exclude=number': 6       a new type of a value
  *     'targets.from.zone': 6          a new key inside another one
  */
-export const keyLevels: Record<string, number> = { 'notify.receivers.repeat': 6, 'check.listening': 6 };
+export const keyLevels: Record<string, number> = {
+  'notify.receivers.repeat': 6,
+  'check.listening': 6,
+  'check.listening_uid': 6,
+};
 
 /** Returns the level that a decoded check, target, cron job or `notify` block needs for its own keys. */
 export function levelOfKeys(subject: 'check' | 'targets' | 'cron_jobs' | 'notify', decoded: unknown): number {

@@ -3,7 +3,9 @@ import { type AddressInfo, createServer } from 'node:net';
 import { expect, test } from 'vitest';
 import { realCheckHost } from '../../../checks/host/real-check-host.ts';
 import { type CheckHost, checkTypes } from '../../../checks/types/index.ts';
+import { listeningCheck } from '../../../checks/types/listening.ts';
 import { hasLinuxProc } from '../../../proto/runtime/linux.ts';
+import type { SpecOf } from '../../../proto/schema/definitions.ts';
 import { define } from '../fakes.ts';
 import { context } from '../real-host.ts';
 
@@ -23,4 +25,14 @@ test('a closed port is found at the next run, and the program gets no connection
     { status: 'critical', output: `Nothing listens at port ${port}` },
     0,
   ]);
+});
+
+test.each([
+  [0, 'passing'],
+  [1_000, 'passing'],
+  [1_001, 'critical'],
+])('with `listening_uid: 1000`, a socket of the user %i is %s', async (uid, status) => {
+  const type = listeningCheck({ listenersAt: async () => [{ name: '80', inode: '1', waiting: 0, uid }] });
+  const { spec } = define({ listening: 80, listening_uid: 1_000, interval: '20s' });
+  expect(await type.run(spec as SpecOf<'listening'>, context())).toMatchObject({ status });
 });

@@ -56,7 +56,7 @@ test('an unknown program of an enabled unit gets a check of its port, and others
   const { text, checks, summary } = await discover(servers, unasked);
   const ports = { mosquitto: 1883, 'shop (gunicorn)': 8000, MariaDB: 3306 };
   expect(checks).toMatchObject(
-    Object.entries(ports).map(([name, port]) => ({ name, spec: { type: 'listening', port } })),
+    Object.entries(ports).map(([name, port]) => ({ name, spec: { type: 'listening', port, uid: 0 } })),
   );
   expect(text).toMatch(/40000.*random.*5432.*HEALTHCHECK.*`http`.*6010.*no enabled unit.*3306.*no socket/s);
   expect(summary[1]).toMatch(/statd. at port 40000, docker-proxy at port 5432, sshd at port 6010$/);
