@@ -38,6 +38,26 @@ export const authorization: Compound = {
   },
 };
 
+const isWholeNode = (entry: unknown) => Object.keys(Object(entry)).join() === 'node';
+export const otherParents = (value: unknown) => [value ?? []].flat().filter((each) => !isWholeNode(each));
+
+/** The entries of `depends_on` that name only a node. Those with a service or a check stay as they are. */
+export const parentNodes: Compound = {
+  split: (value) => ({
+    'Depends on': [value ?? []]
+      .flat()
+      .filter(isWholeNode)
+      .map((each) => Object(each).node)
+      .join(', '),
+  }),
+  join({ 'Depends on': text = '' }, stored) {
+    const nodes = text.split(', ').flatMap((node) => (node === '' ? [] : { node }));
+    const all = [...otherParents(stored), ...nodes];
+    return all.length === 0 ? undefined : all;
+  },
+  mistakes: () => ({}),
+};
+
 /** The first entry of `assert.json`. The other entries stay as they are. */
 export const jsonAssertion: Compound = {
   split(value) {

@@ -5,6 +5,7 @@ import type { ApiDefinition } from '../../../proto/schema/api/definitions.ts';
 import type { ListedNode } from '../../../proto/schema/lists.ts';
 import { usePolled } from '../data/polled.ts';
 import { mayEdit, mayOperate } from '../data/rights.ts';
+import { Fact } from '../parts/about.tsx';
 import { NodeActions } from '../parts/maintenance.tsx';
 import { When } from '../parts/since.tsx';
 import { href, navigate } from '../route.ts';
@@ -13,7 +14,7 @@ import { textOf } from './draft.ts';
 import { requiredTextField } from './forms.ts';
 import { listHref } from './links.tsx';
 import { base, definitionPath, justSaved, removeDefinition } from './requests.ts';
-import { RemovalQuestion } from './who-is-told.tsx';
+import { RemovalQuestion, Sentences } from './who-is-told.tsx';
 
 const everyMs = 10_000;
 
@@ -29,10 +30,8 @@ export function DefinitionActions({ node }: { node: ListedNode }) {
   }, []);
   // A node that was registered through the catalog's API has no definition.
   const found = typeof answer === 'object' ? answer : undefined;
-  const required = found && textOf(requiredTextField, found.Definition);
   return (
     <>
-      {required && <p class="aside">The page must contain “{required}”.</p>}
       <NodeActions node={node} definition={found}>
         {found?.Owner === 'page' && (
           <a class="button" href={href('nodes', name, 'edit')}>
@@ -50,14 +49,19 @@ export function DefinitionActions({ node }: { node: ListedNode }) {
           </button>
         )}
       </NodeActions>
-      {saved?.Warnings.map((text) => (
-        <p key={text} class="banner warn" role="alert">
-          {text}
-        </p>
-      ))}
+      <Sentences
+        texts={saved?.Warnings.map((text) => text.replace(`${saved.Kind} ${name}: `, '')) ?? []}
+        class="banner warn"
+      />
       {showsCrontab && found?.Crontab && <Crontab job={found} />}
     </>
   );
+}
+
+export function RequiredText({ name }: { name: string }) {
+  const [found] = usePolled<ApiDefinition>(definitionPath(name), everyMs);
+  const text = typeof found === 'object' && textOf(requiredTextField, found.Definition);
+  return text ? <Fact name="Must contain">“{text}”</Fact> : null;
 }
 
 /** Says how a website, a device or a cron job is stored. Only editors may read more than the name. */

@@ -6,6 +6,7 @@
 import { isRecord } from '../../../proto/encoding/type-guards.ts';
 import type { EditableKind } from '../../../proto/schema/api/definitions.ts';
 import { foldedText } from '../../../proto/text/node-title.ts';
+import { otherParents } from './compounds.ts';
 import {
   addressForms,
   type Definition,
@@ -43,6 +44,9 @@ export function keysWithoutField({ fields }: Form, definition: Definition): stri
   const keysIn = (value: unknown, prefix: string): string[] =>
     Object.entries(Object(value)).flatMap(([key, inner]) => {
       const path = prefix + key;
+      // “Depends on” shows only the entries that name nothing but a node.
+      if (path === 'depends_on')
+        return otherParents(inner).map((each) => `${path} {${itemsOf(each).join(', ')}}`);
       if (shown.includes(path)) return [];
       return shown.some((each) => each.startsWith(`${path}.`)) ? keysIn(inner, `${path}.`) : path;
     });
@@ -96,11 +100,14 @@ function nameFor(address: string): string {
   return (text.match(/[\w.-]+/g) ?? []).join('-').slice(0, 120);
 }
 
-/** Returns the mistakes between the fields of a compound. The path of each is the label of its field. */
-export function compoundMistakes(fields: readonly Field[], base: Definition, edits: Edits) {
+/** Returns the mistakes that the servers cannot find or word. The path of each is the label of its field. */
+export function formMistakes(fields: readonly Field[], base: Definition, edits: Edits) {
   return fields.flatMap((field) => {
     const { compound, label } = field;
-    const Message = compound?.mistakes({ ...compound.split(valueIn(field, base)), ...edits })[label];
+    const text = edits[label]?.trim();
+    const Message =
+      compound?.mistakes({ ...compound.split(valueIn(field, base)), ...edits })[label] ??
+      (text ? field.mistakeOf?.(text) : undefined);
     return Message === undefined ? [] : [{ Path: [label], Message }];
   });
 }

@@ -1,4 +1,4 @@
-import type { RefObject } from 'preact';
+import type { ComponentChildren, RefObject } from 'preact';
 import { useId, useLayoutEffect, useRef } from 'preact/hooks';
 import type { Field } from './forms.ts';
 
@@ -32,6 +32,28 @@ export function useMistakeFocus(form: RefObject<HTMLFormElement | null>, mistake
 /** With `new-password`, the browser does not fill in the token with which the user logs in to this page. */
 const password: object = { type: 'password', autocomplete: 'new-password' };
 
+interface SwitchProps {
+  readonly isOn: boolean;
+  readonly children: ComponentChildren;
+  onChange(isOn: boolean): void;
+}
+
+export function Switch({ isOn, onChange, children, ...attributes }: SwitchProps) {
+  return (
+    <label class="switch">
+      <input
+        {...attributes}
+        type="checkbox"
+        role="switch"
+        aria-checked={isOn}
+        checked={isOn}
+        onInput={(event) => onChange(event.currentTarget.checked)}
+      />
+      <span>{children}</span>
+    </label>
+  );
+}
+
 export function FieldInput({ field, text, mistake, onInput }: FieldProps) {
   const id = useId();
   const isHidden = text.includes('(hidden)');
@@ -41,7 +63,7 @@ export function FieldInput({ field, text, mistake, onInput }: FieldProps) {
   const shared = { id, name: field.name, 'aria-invalid': mistake !== '', 'aria-describedby': `${id}-help` };
   return (
     <div class="field">
-      <label for={id}>{field.label}</label>
+      {!field.isCheckbox && <label for={id}>{field.label}</label>}
       {field.choices ? (
         <select {...shared} value={text} onChange={(event) => onInput(event.currentTarget.value)}>
           {Object.entries(field.choices).map(([value, label]) => (
@@ -51,12 +73,9 @@ export function FieldInput({ field, text, mistake, onInput }: FieldProps) {
           ))}
         </select>
       ) : field.isCheckbox ? (
-        <input
-          {...shared}
-          type="checkbox"
-          checked={text === 'true'}
-          onInput={(event) => onInput(event.currentTarget.checked ? 'true' : '')}
-        />
+        <Switch {...shared} isOn={text === 'true'} onChange={(isOn) => onInput(isOn ? 'true' : '')}>
+          {field.label}
+        </Switch>
       ) : hasLines.current ? (
         <textarea {...shared} rows={6} value={text} onInput={(event) => onInput(event.currentTarget.value)} />
       ) : (

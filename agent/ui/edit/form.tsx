@@ -9,11 +9,21 @@ import { Output } from '../parts/output.tsx';
 import { Status } from '../parts/status.tsx';
 import { usePublishing } from '../publishing/fields.tsx';
 import { navigate, nodeHref } from '../route.ts';
+import { FormButtons } from './buttons.tsx';
 import { CopyBox } from './copy.tsx';
-import { compoundMistakes, type Edits, fieldAt, keysWithoutField, textOf, withEdits } from './draft.ts';
+import { type Edits, fieldAt, formMistakes, keysWithoutField, textOf, withEdits } from './draft.ts';
 import { FieldInput, useMistakeFocus } from './field.tsx';
-import { type Definition, type Field, type Form, groupField, nameField, receiversField } from './forms.ts';
+import {
+  type Definition,
+  type Field,
+  type Form,
+  groupField,
+  list,
+  nameField,
+  receiversField,
+} from './forms.ts';
 import { listHref } from './links.tsx';
+import { NodePicker } from './node-picker.tsx';
 import { defaultField } from './receiver-forms.ts';
 import {
   addDefinition,
@@ -76,7 +86,12 @@ export function DefinitionForm({ form, opened, extra }: Props) {
     const missing = toCheck.filter((field) => field.isRequired && textOf(field, draft) === '');
     const found = [
       ...missing.map(({ keys }) => ({ Path: [keys[0]!], Message: 'must not be empty' })),
-      ...compoundMistakes(fields, base, edits),
+      ...formMistakes(fields, base, edits),
+      // Whoever has typed a name into a search may believe that it is chosen.
+      ...[...element.current!.querySelectorAll<HTMLElement>('[data-unchosen]')].map(({ dataset }) => ({
+        Path: [dataset.unchosen!],
+        Message: 'choose from the list, or empty the search',
+      })),
       ...(publishing?.needsTitle && !draft.title && missing.length === 0
         ? [{ Path: ['title'], Message: 'must not be empty, because customers see it' }]
         : []),
@@ -147,6 +162,20 @@ export function DefinitionForm({ form, opened, extra }: Props) {
         .join('; '),
       onInput: (text: string) => setEdits((others) => ({ ...others, [field.label]: text })),
     };
+    if (field.offers) {
+      const names = list(props.text);
+      return (
+        <NodePicker
+          key={field.label}
+          field={{ ...field, offers: (node) => node.Name !== stored?.Name && field.offers!(node) }}
+          mistake={props.mistake}
+          chosen={names.map((name) => ({ name }))}
+          onChange={(name, isOn) =>
+            props.onInput((isOn ? [...names, name] : names.filter((each) => each !== name)).join(', '))
+          }
+        />
+      );
+    }
     if (field !== receiversField) return <FieldInput key={field.label} {...props} />;
     return choice && <ReceiverSwitches key={field.label} choice={choice} {...props} />;
   };
@@ -156,7 +185,7 @@ export function DefinitionForm({ form, opened, extra }: Props) {
   };
   return (
     <form class="definition" ref={element} onSubmit={submit} autocomplete="off" noValidate>
-      <div class="fields">{fields.filter((field) => !field.isAdvanced).map(input)}</div>
+      {fields.filter((field) => !field.isAdvanced).map(input)}
       {extra?.view}
       {!isReceiver && publishing?.view(String(draft.title ?? draft.name ?? ''))}
       <details>
@@ -169,11 +198,7 @@ export function DefinitionForm({ form, opened, extra }: Props) {
           change them with “Copy as YAML” and <code>rollcall apply --for-page FILE</code>.
         </p>
       )}
-      <div class="actions">
-        {/* The second click of a double click must not confirm a conflict that the first has found. */}
-        <button type="submit" class="primary" onClick={(event) => event.detail > 1 && event.preventDefault()}>
-          Save
-        </button>
+      <FormButtons label="Save">
         {form.kind !== 'cron_jobs' && (
           <button type="button" onClick={() => attempt('Testing …', test)}>
             Test
@@ -183,7 +208,7 @@ export function DefinitionForm({ form, opened, extra }: Props) {
           Copy as YAML
         </button>
         <a href={stored ? pageOf(stored) : listHref(form.kind)}>Cancel</a>
-      </div>
+      </FormButtons>
       <Outcome version={result}>
         {mistakesAt(undefined).map(({ Path, Message }) => (
           <p key={`${Path} ${Message}`} class="banner bad">

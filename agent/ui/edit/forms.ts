@@ -1,7 +1,9 @@
 /** The fields of the forms for websites, devices and cron jobs. The servers validate the values. */
 import { isRecord } from '../../../proto/encoding/type-guards.ts';
 import type { EditableKind } from '../../../proto/schema/api/definitions.ts';
-import { authorization, type Compound, jsonAssertion } from './compounds.ts';
+import type { ListedNode } from '../../../proto/schema/lists.ts';
+import { parseDuration } from '../../../proto/text/duration.ts';
+import { authorization, type Compound, jsonAssertion, parentNodes } from './compounds.ts';
 
 /** An entry of `targets` or `cron_jobs`, as in a file. */
 export type Definition = Record<string, unknown>;
@@ -31,6 +33,12 @@ export interface Field {
   readonly section?: string;
   /** A key without which this field is neither shown nor stored. */
   readonly needs?: string;
+  /** Set if the text is a list of nodes, which are chosen among those that this accepts. */
+  offers?(node: ListedNode): boolean;
+  /** Whether a pattern such as `berlin-*` can be chosen too. */
+  readonly takesPatterns?: boolean;
+  /** Says what is wrong with a text, where the servers cannot know what the field accepts. */
+  mistakeOf?(text: string): string | undefined;
   /** Chooses among several `keys`. */
   keyFor?(text: string): string;
   /** Converts a text that is not empty to its value, which replaces `stored`. Default: the text itself. */
@@ -76,7 +84,8 @@ export const duration = (text: string) =>
   text
     .replace(/(?<=\d *)(sec(ond)?|min(ute)?|hour|day)s?\b/gi, (unit) => unit[0]!.toLowerCase())
     .replace(/(?<=\D) +| +(?=\D)/g, '');
-const isCron = (text: string) => /^@|\*|^(\S+\s+){4}/.test(text);
+const isCron = (text: string) => /^@|\*|^\d(\S*\s+){4}/.test(text);
+const every = (text: string) => duration(text.replace(/^every /i, ''));
 
 const under = (section: string) => ({ section, isAdvanced: true });
 const [answer, certificate, timing] = [under('Answer'), under('Certificate'), under('Timing')];
@@ -106,6 +115,15 @@ const interval: Field = {
 
 /** `ReceiverSwitches` shows this field. */
 export const receiversField: Field = { label: 'Who is told', keys: ['receivers'], parse: list };
+
+const dependsOnField: Field = {
+  label: 'Depends on',
+  keys: ['depends_on'],
+  hint: 'While one of these is down or in maintenance, this causes no message of its own.',
+  compound: parentNodes,
+  offers: ({ Kind, Addresses = [] }) =>
+    Kind === 'host' || (Kind === 'target' && !Addresses[0]?.includes('://')),
+};
 
 export const groupField: Field = {
   label: 'Group',
@@ -144,6 +162,7 @@ export const requiredTextField: Field = {
 
 const targetFields: readonly Field[] = [
   receiversField,
+  dependsOnField,
   {
     label: 'Failures in a row before it is down',
     keys: ['checks.0.failures_before_critical'],
@@ -156,9 +175,11 @@ const targetFields: readonly Field[] = [
   {
     label: 'Check from these hosts',
     keys: ['from.select.node'],
-    hint: 'If only some hosts can reach it, such as office-1, berlin-*. For localhost, rollcall fills in the host that serves this page.',
+    hint: 'If only some hosts can reach it. You can also search for a pattern such as berlin-*. For localhost, rollcall fills in the host that serves this page.',
     ...origin,
     parse: list,
+    offers: ({ Kind }) => Kind === 'host',
+    takesPatterns: true,
   },
   { label: 'Check from this site', keys: ['from.site'], ...origin },
   { ...notes, keys: ['checks.0.notes'] },
@@ -270,7 +291,11 @@ const cronJob: Form = {
       hint: 'As in the crontab, such as 0 3 * * *, or the time between two runs, such as 15m or 1d.',
       isRequired: true,
       keyFor: (text) => (isCron(text) ? 'cron' : 'every'),
-      parse: (text) => (isCron(text) ? text : duration(text.replace(/^every /i, ''))),
+      parse: (text) => (isCron(text) ? text : every(text)),
+      mistakeOf: (text) =>
+        isCron(text) || parseDuration(every(text)).ok
+          ? undefined
+          : 'must be as in the crontab, such as 0 3 * * * for every day at 3:00, or a time such as 15m or 1d',
     },
     {
       label: 'Time zone',
@@ -289,6 +314,7 @@ const cronJob: Form = {
       parse: duration,
     },
     receiversField,
+    dependsOnField,
     { ...notes, keys: ['notes'] },
     labels,
     nameField,

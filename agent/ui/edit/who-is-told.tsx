@@ -1,4 +1,4 @@
-/** Shows and changes who is told of a website, a device or a cron job. */
+/** Shows who is told of a host, a website, a device or a cron job, and changes that for the last three. */
 import type { ComponentChildren } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import type { ApiDefinitionSummary } from '../../../proto/schema/api/definitions.ts';
@@ -6,8 +6,11 @@ import type { NotifyStatus, ReceiverChoice } from '../../../proto/schema/api/not
 import type { ApiApplyResult } from '../../api/http/fleet/apply-schemas.ts';
 import { request, withParams } from '../data/api.ts';
 import { usePolled } from '../data/polled.ts';
+import { status } from '../data/status.ts';
+import { Fact } from '../parts/about.tsx';
 import { ChangeButton } from '../parts/actions.tsx';
-import { asSentence, type FieldProps } from './field.tsx';
+import { nodeHref, serviceHref } from '../route.ts';
+import { asSentence, type FieldProps, Switch } from './field.tsx';
 import { list } from './forms.ts';
 
 /** Returns undefined while loading, and null without an answer. */
@@ -19,15 +22,37 @@ export function useReceiverChoice(node: string): ReceiverChoice | null | undefin
   return choice === undefined ? undefined : last.current;
 }
 
+/** The facts that decide who is told of a node. */
 export function WhoIsTold({ node }: { node: string }) {
   const choice = useReceiverChoice(node);
   if (!choice) return null;
-  const told = choice.Receivers.filter(({ Told, Routed }) => Told || Routed);
-  if (told.length === 0) return <p class="banner warn">Nobody is told when it fails.</p>;
+  const { Receivers, DependsOn = [] } = choice;
+  const told = Receivers.filter(({ Told, Routed }) => Told || Routed);
+  const servers = status.value?.Servers ?? [];
+  const names =
+    servers.length === 1 && servers[0]!.Name === node
+      ? 'only whoever watches its heartbeat, because it is the only server'
+      : told.map(({ Name, Routed }) => Name + (Routed ? ' (by a route)' : '')).join(', ');
   return (
-    <p class="aside">
-      Told when it fails: {told.map(({ Name, Routed }) => Name + (Routed ? ' (by a route)' : '')).join(', ')}
-    </p>
+    <>
+      {names ? (
+        <Fact name="Told when it fails">{names}</Fact>
+      ) : (
+        <span class="marked warn">Nobody is told when it fails.</span>
+      )}
+      {DependsOn.length > 0 && (
+        <Fact name="Depends on">
+          {DependsOn.map(({ Node, Title, Service, Check }, at) => (
+            <>
+              {at > 0 && ', '}
+              {Service ? <a href={serviceHref(Service)}>{Service}</a> : Check}
+              {Node && (Service || Check) && ' on '}
+              {Node && <a href={nodeHref(Node)}>{Title}</a>}
+            </>
+          ))}
+        </Fact>
+      )}
+    </>
   );
 }
 
@@ -46,22 +71,19 @@ export function ReceiverSwitches({
       Receivers.some(({ Name }) => Name !== name && [Name, `!${Name}`].includes(entry)),
     );
   return (
-    <fieldset class="field switches">
+    <fieldset class="switches">
       <legend>{field.label}</legend>
       {Receivers.map(({ Name, Default, Routed }) => (
-        <label key={Name}>
-          <input
-            type="checkbox"
-            checked={Default ? !entries.includes(`!${Name}`) : entries.includes(Name)}
-            onInput={({ currentTarget: { checked } }) =>
-              onInput(
-                [...others(Name), ...(checked === Default ? [] : [checked ? Name : `!${Name}`])].join(', '),
-              )
-            }
-          />{' '}
+        <Switch
+          key={Name}
+          isOn={Default ? !entries.includes(`!${Name}`) : entries.includes(Name)}
+          onChange={(isOn) =>
+            onInput([...others(Name), ...(isOn === Default ? [] : [isOn ? Name : `!${Name}`])].join(', '))
+          }
+        >
           {Name}
           {Routed && <span class="quiet"> (a route tells it anyway)</span>}
-        </label>
+        </Switch>
       ))}
       <small class="quiet">
         {mistake && <strong class="bad">{asSentence(mistake)}</strong>}

@@ -6,14 +6,15 @@ import type { PublishedEntries } from '../../api/http/notify/silences-schemas.ts
 import { request } from '../data/api.ts';
 import { mayEdit, mayMaintain } from '../data/rights.ts';
 import { agentNowWallMs } from '../data/status.ts';
-import { FieldInput, useMistakeFocus } from '../edit/field.tsx';
+import { FormButtons } from '../edit/buttons.tsx';
+import { FieldInput, Switch, useMistakeFocus } from '../edit/field.tsx';
 import { duration, type Field } from '../edit/forms.ts';
+import { NodePicker } from '../edit/node-picker.tsx';
 import { NameField, rememberName } from '../parts/actions.tsx';
 import { href } from '../route.ts';
 import { browserZone, isWeekly, weeklyFrom } from '../text/plans.ts';
 import { inputTime } from '../text/time.ts';
-import { type Plan, type Subject, savePlan, subjectOfPlan } from './plans.ts';
-import { SubjectPicker, subjectOfNode } from './subject-picker.tsx';
+import { type Plan, type Subject, savePlan, subjectOfNode, subjectOfPlan } from './plans.ts';
 
 const dayMs = 24 * 3_600_000;
 const timedWays = { now: 'Now', later: 'Later', weekly: 'Every week' };
@@ -170,26 +171,31 @@ export function MaintenanceForm({ node, plan, startEndless, onDone }: Props) {
   );
   const verb = way === 'later' || way === 'weekly' ? 'Plan' : 'Start';
   return (
-    <form class={node ? 'plan' : 'plan definition'} ref={form} onSubmit={submit} autocomplete="off">
+    <form class="definition" ref={form} onSubmit={submit} autocomplete="off">
       {!node && (
-        <SubjectPicker
+        <NodePicker
+          field={{ label: 'What', keys: [], hint: 'Choose one or more.' }}
           chosen={subjects}
           mistake={subjects.length === 0 ? mistakeAt('subjects') : ''}
-          onChange={setSubjects}
+          onChange={(name, isOn, row) =>
+            setSubjects(
+              isOn ? [...subjects, subjectOfNode(row!)] : subjects.filter((each) => each.name !== name),
+            )
+          }
         />
       )}
-      <fieldset>
+      <fieldset class="switches">
         <legend>When</legend>
         {Object.entries(ways).map(([value, label]) => (
-          <label key={value}>
-            <input type="radio" name="way" checked={way === value} onInput={() => setWay(value as Way)} />{' '}
+          <label key={value} class="switch">
+            <input type="radio" name="way" checked={way === value} onInput={() => setWay(value as Way)} />
             {label}
           </label>
         ))}
+        <small class="quiet">
+          {way === 'endless' ? withoutEnd?.effect : `${usualEffect} What still fails at the end is notified.`}
+        </small>
       </fieldset>
-      <p class="quiet">
-        {way === 'endless' ? withoutEnd?.effect : `${usualEffect} What still fails at the end is notified.`}
-      </p>
       {way === 'later' && field('start', 'Start', `In your time zone, ${browserZone}.`, 'time')}
       {way === 'weekly' &&
         field(
@@ -201,10 +207,9 @@ export function MaintenanceForm({ node, plan, startEndless, onDone }: Props) {
       {way !== 'endless' && field('length', 'Length', 'Such as 30 min, 2 h or 1 day.')}
       {field('reason', 'Reason', 'For your colleagues. It is never published.', 'prose')}
       {offersAnnouncement && mayEdit.value && (
-        <label>
-          <input type="checkbox" checked={isAnnounced} onInput={() => setAnnounced(!isAnnounced)} /> Announce
-          it on the status page{entries.length > 0 && `, for ${entries.join(', ')}`}
-        </label>
+        <Switch isOn={isAnnounced} onChange={setAnnounced}>
+          Announce it on the status page{entries.length > 0 && `, for ${entries.join(', ')}`}
+        </Switch>
       )}
       {announces &&
         mayEdit.value &&
@@ -215,13 +220,12 @@ export function MaintenanceForm({ node, plan, startEndless, onDone }: Props) {
           'lines',
         )}
       <NameField />
-      <div class="actions">
-        <button type="submit" class="primary">
-          {plan ? 'Save' : way === 'endless' && withoutEnd === pause ? 'Pause' : `${verb} maintenance`}
-        </button>
+      <FormButtons
+        label={plan ? 'Save' : way === 'endless' && withoutEnd === pause ? 'Pause' : `${verb} maintenance`}
+        mistake={mistakeAt('')}
+      >
         {!node && <a href={href('maintenance')}>Back</a>}
-        <output class="outcome bad">{mistakeAt('')}</output>
-      </div>
+      </FormButtons>
     </form>
   );
 }

@@ -1,4 +1,6 @@
 /** A plan of maintenance for several nodes or sites, which the servers store as one silence for each. */
+
+import type { ListedNode } from '../../../proto/schema/lists.ts';
 import { groupPlans } from '../../../proto/text/plan-groups.ts';
 import type { ApiSilence } from '../../api/http/notify/silences-schemas.ts';
 import { request, userKey, withParams } from '../data/api.ts';
@@ -53,4 +55,8 @@ export async function endSilences(ids: readonly string[], current?: true): Promi
   } finally {
     await reloadSilences();
   }
+}
+
+export function subjectOfNode({ Name, Title, Kind }: ListedNode): Subject {
+  return { name: Name, title: Title || Name, isSite: Kind === 'site' };
 }

@@ -5,6 +5,7 @@ import type { NoticeKind } from '../../../proto/schema/constants.ts';
 import { stateOf } from '../../../proto/text/incident-state.ts';
 import { ApiError, request } from '../data/api.ts';
 import { agentNowWallMs } from '../data/status.ts';
+import { FormButtons } from '../edit/buttons.tsx';
 import { FieldInput, useMistakeFocus } from '../edit/field.tsx';
 import { type Mistakes, mistakesOf } from '../edit/requests.ts';
 import { href, navigate } from '../route.ts';
@@ -86,8 +87,7 @@ export function NoticeForm({ opened }: { opened: ApiCustomerNotice | undefined }
   };
   const mistakeAt = (label?: Label) => mistakes.find(({ Path }) => Path[0] === label)?.Message ?? '';
   return (
-    // The second click of a double click must not confirm a conflict that the first has found.
-    <form class="definition" ref={element} onSubmit={save} onClickCapture={ignoreSecondClick} noValidate>
+    <form class="definition" ref={element} onSubmit={save} noValidate>
       {fields.map((field) => {
         const saved = field.label === 'Kind' ? Kind : (stored?.[field.label] ?? '');
         return (
@@ -100,10 +100,7 @@ export function NoticeForm({ opened }: { opened: ApiCustomerNotice | undefined }
           />
         );
       })}
-      <div class="actions">
-        <button type="submit" class="primary">
-          {stored ? 'Save' : 'Post'}
-        </button>
+      <FormButtons label={stored ? 'Save' : 'Post'} mistake={mistakeAt()}>
         {stored && stateOf(stored, agentNowWallMs.value) === 'Ongoing' && (
           <button type="button" onClick={(event) => save(event, { End: 'now' })}>
             Save and end now
@@ -111,12 +108,7 @@ export function NoticeForm({ opened }: { opened: ApiCustomerNotice | undefined }
         )}
         <a href={href('notices')}>Cancel</a>
         <output>{isBusy && 'Saving …'}</output>
-      </div>
-      {mistakeAt() && (
-        <p class="banner bad" role="alert" tabIndex={-1}>
-          {mistakeAt()}
-        </p>
-      )}
+      </FormButtons>
       {hasConflict && stored && (
         <>
           <p class="banner warn" role="alert" tabIndex={-1}>
@@ -133,10 +125,4 @@ export function NoticeForm({ opened }: { opened: ApiCustomerNotice | undefined }
       )}
     </form>
   );
-}
-
-function ignoreSecondClick(event: MouseEvent): void {
-  if (event.detail < 2 || !(event.target instanceof HTMLButtonElement)) return;
-  event.preventDefault();
-  event.stopPropagation();
 }

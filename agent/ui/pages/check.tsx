@@ -80,7 +80,6 @@ export function CheckPage({ node, id }: { node: string; id: string }) {
           />
           {check.NodeKind === 'job' && <Job name={node} />}
           <NewestResult check={check} />
-          {check.NodeKind === 'target' && <TargetAgents target={node} check={id} />}
           <Values checks={[check]} />
         </>
       )}
@@ -107,6 +106,7 @@ function NewestResult({ check: listed }: { check: ListedCheck }) {
         <ResultAge check={check} />
       </div>
       {output === '' ? <p class="quiet">The check printed nothing.</p> : <Output text={text} />}
+      {check.NodeKind === 'target' && <TargetAgents check={check} />}
       {text !== output && (
         <details>
           <summary>Whole output</summary>

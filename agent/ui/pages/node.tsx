@@ -3,13 +3,13 @@ import { shutdownText } from '../../../proto/text/shutdown-text.ts';
 import { kindTitles } from '../../api/text/report.ts';
 import { useList } from '../data/lists.ts';
 import { mayEdit } from '../data/rights.ts';
-import { DefinitionActions, DefinitionDetails } from '../edit/definition.tsx';
+import { DefinitionActions, DefinitionDetails, RequiredText } from '../edit/definition.tsx';
 import { WhoIsTold } from '../edit/who-is-told.tsx';
 import { FailureStorySection } from '../history/failure.tsx';
 import { AvailabilityHistory } from '../history/history.tsx';
 import { RecordedEvents } from '../history/recorded-events.tsx';
 import { TargetValues, Values } from '../history/values.tsx';
-import { Address, Labels, Notes } from '../parts/about.tsx';
+import { Address, Fact, Labels, Notes } from '../parts/about.tsx';
 import { CheckList } from '../parts/check-list.tsx';
 import { KeyFigures } from '../parts/figures.tsx';
 import { Job } from '../parts/job.tsx';
@@ -21,7 +21,7 @@ import { RemoteConnection, SiteHosts, SiteMembers } from '../parts/remote.tsx';
 import { Resources } from '../parts/resources.tsx';
 import { Since, When } from '../parts/since.tsx';
 import { Status } from '../parts/status.tsx';
-import { TargetAgents } from '../parts/target-agents.tsx';
+import { TargetChecks } from '../parts/target-agents.tsx';
 import { serviceHref } from '../route.ts';
 import { kindLists, ownServices } from '../text/names.ts';
 import { resourceRank } from '../text/resources.ts';
@@ -40,6 +40,7 @@ export function NodePage({ name }: { name: string }) {
   const [node] = found.Rows;
   const version = `${node?.Status} ${node?.Since}`;
   const isTarget = node?.Kind === 'target';
+  const isFailed = node?.State === 'failed' && node.Status !== 'maintenance';
   const measuring = checks?.Rows.toSorted((a, b) => resourceRank(a) - resourceRank(b)) ?? [];
   return (
     <>
@@ -63,7 +64,7 @@ export function NodePage({ name }: { name: string }) {
           }
         />
       )}
-      {node?.State === 'failed' && <FailureStorySection node={name} isFailed />}
+      {isFailed && <FailureStorySection node={name} isFailed />}
       {node?.Kind === 'job' && <Job name={name} version={version} />}
       {node?.Kind === 'site' && (
         <>
@@ -75,7 +76,12 @@ export function NodePage({ name }: { name: string }) {
       {checks !== undefined && checks.Matching > 0 && node?.Kind !== 'job' && (
         <section>
           <h2>Checks</h2>
-          {checks.Rows.length > 0 && <CheckList checks={checks.Rows} />}
+          {checks.Rows.length > 0 &&
+            (isTarget ? (
+              <TargetChecks checks={checks.Rows} version={version} />
+            ) : (
+              <CheckList checks={checks.Rows} />
+            ))}
           {pager.buttons(checks.Matching)}
         </section>
       )}
@@ -83,8 +89,7 @@ export function NodePage({ name }: { name: string }) {
       {!isTarget && (
         <AvailabilityHistory kind="node" name={name} version={version} isSite={node?.Kind === 'site'} />
       )}
-      {node?.Kind === 'target' && <TargetAgents target={name} version={version} />}
-      {node?.State !== 'failed' && <FailureStorySection node={name} isFailed={false} />}
+      {!isFailed && <FailureStorySection node={name} isFailed={false} />}
       <RecordedEvents params={{ node: name }} />
       {(isTarget || node?.Kind === 'job') && <DefinitionDetails name={name} />}
     </>
@@ -107,11 +112,16 @@ function Summary({ node, checks }: { node: ListedNode; checks: readonly ListedCh
           <Address key={text} text={text} />
         ))}
       </p>
+      <div class="about">
+        {Kind !== 'site' && <WhoIsTold node={Name} />}
+        {Kind === 'target' && mayEdit.value && <RequiredText name={Name} />}
+        <Services node={node} />
+        <Labels list={kindLists[Kind].page} labels={{ ...node.Meta, ...node.Labels }} />
+      </div>
       {isDefined && <Notes texts={checks.map(({ ID, Notes }) => (ID.startsWith('_') ? '' : Notes))} />}
-      <Labels list={kindLists[Kind].page} labels={{ ...node.Meta, ...node.Labels }} />
-      <Services node={node} />
-      {isDefined && <WhoIsTold node={Name} />}
-      {(node.Status === 'shutdown' || node.Status === 'missing') && <Absence node={node} />}
+      {(node.Status === 'shutdown' || node.Status === 'missing') && node.Maintenance === null && (
+        <Absence node={node} />
+      )}
       {mayEdit.value && isDefined ? <DefinitionActions node={node} /> : <NodeActions node={node} />}
     </>
   );
@@ -121,15 +131,14 @@ function Services({ node }: { node: ListedNode }) {
   const { names, count } = ownServices(node);
   if (count === 0) return null;
   return (
-    <p>
-      {node.State === 'alive' ? 'Services' : 'Its services were'}:{' '}
+    <Fact name={node.State === 'alive' ? 'Services' : 'Its services were'}>
       {names.map((service) => (
         <a key={service} class="tag" href={serviceHref(service)}>
           {service}
         </a>
       ))}
       {count > names.length && ` and ${count - names.length} more`}
-    </p>
+    </Fact>
   );
 }
 

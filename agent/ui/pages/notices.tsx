@@ -137,8 +137,9 @@ function List({ notices, onChange }: { notices: readonly ApiCustomerNotice[]; on
       </div>
       {notices.length > 0 && <ol class="problems">{inPageOrder(notices, nowWallMs).map(card)}</ol>}
       <p class="quiet">
-        To tell customers how it ended, press Update, and then “Save and end now”. Notices from files are not
-        listed here. Announced maintenance is under <a href={href('maintenance')}>Maintenance</a>.
+        {notices.length > 0 && 'To tell customers how it ended, press Update, and then “Save and end now”. '}
+        Notices from files are not listed here. Announced maintenance is under{' '}
+        <a href={href('maintenance')}>Maintenance</a>.
       </p>
     </>
   );

@@ -36,14 +36,29 @@ const columns: Columns<Row> = {
     </>
   ),
   ...figures,
-  Uptime: ({ Uptime, Estimated, Ongoing }) =>
+  Uptime: ({ Uptime, Estimated }) =>
     Uptime !== null && (
-      <span class={`marked ${Ongoing ? 'bad' : Uptime < 1 ? 'warn' : 'good'}`}>
+      <span class={`marked ${Uptime >= 0.999 ? 'good' : Uptime >= 0.99 ? 'warn' : 'bad'}`}>
         {Estimated && '~'}
         {formatShare(Uptime)}
       </span>
     ),
 };
+
+/** Leaves out what says nothing: less than a minute that is no downtime, and the longest of one recovery. */
+function withoutNegligible(row: Row): Row {
+  const shown = { ...row, ...(row.Incidents < 2 && { LongestRecoverySeconds: null }) };
+  for (const key of ['DegradedSeconds', 'MaintenanceSeconds', 'UnknownSeconds'] as const)
+    if (row[key] < 60) shown[key] = 0;
+  return shown;
+}
+
+function ReportTable({ rows }: { rows: readonly Row[] }) {
+  const filled = Object.entries(columns).filter(([, cell]) => rows.some(cell));
+  return (
+    <Table rows={rows} keyOf={({ Kind, Name }) => `${Kind} ${Name}`} columns={Object.fromEntries(filled)} />
+  );
+}
 
 export function Report() {
   const names = ['month', 'since', 'until', 'kind', 'q'];
@@ -84,7 +99,7 @@ export function Report() {
           {report.Rows.length === 0 ? (
             <p class="quiet">Nothing is recorded in this period.</p>
           ) : (
-            <Table rows={report.Rows} keyOf={({ Kind, Name }) => `${Kind} ${Name}`} columns={columns} />
+            <ReportTable rows={report.Rows.map(withoutNegligible)} />
           )}
           {pager.buttons(report.Matching)}
           <p class="quiet">

@@ -1,4 +1,5 @@
 /** The lines below the title of a page that say what the thing is: its address, its notes and its labels. */
+import type { ComponentChildren } from 'preact';
 import { withParams } from '../data/api.ts';
 import { href } from '../route.ts';
 
@@ -10,6 +11,15 @@ export function Address({ text }: { text: string }) {
     <a class="address" href={text} target="_blank" rel="noreferrer">
       {text}
     </a>
+  );
+}
+
+/** One entry of the line of facts, which has the class `about`. */
+export function Fact({ name, children }: { name: string; children: ComponentChildren }) {
+  return (
+    <span>
+      <span class="quiet">{name}:</span> {children}
+    </span>
   );
 }
 

@@ -8,6 +8,7 @@ import { type Params, request } from '../data/api.ts';
 import { problemsPath } from '../data/lists.ts';
 import { reload } from '../data/live.ts';
 import { maySilence, userName } from '../data/rights.ts';
+import { FormButtons } from '../edit/buttons.tsx';
 import { NameField, rememberName } from './actions.tsx';
 import { LoginToAcknowledge } from './token-form.tsx';
 
@@ -45,9 +46,11 @@ export function Acknowledge({
 }
 
 const wasNotified = ({ Notified }: ApiProblem) => Notified.length > 0;
+const isHeldBack = ({ Withheld, Causes }: ApiProblem) =>
+  Withheld?.Reason === 'parent' || (Withheld?.Reason === 'maintenance' && Causes.length > 0);
 /** What a root holds back is not acknowledged with it, so that it is notified if it outlasts the root. */
 const followsCard = (related: ApiProblem) =>
-  related.Withheld?.Reason !== 'parent' || wasNotified(related) || !isUnacknowledged(related);
+  !isHeldBack(related) || wasNotified(related) || !isUnacknowledged(related);
 const isUnacknowledged = ({ AcknowledgedBy }: ApiProblem) => AcknowledgedBy === '';
 
 /**
@@ -158,12 +161,12 @@ function Form({ texts, badge, count, canRelease, load }: FormProps) {
         ))}
       {canRelease && maySilence.value && opener('release', 'Release')}
       {asking !== null && (
-        <form onSubmit={submit}>
+        <form class="definition" onSubmit={submit}>
           {asking === 'release' && (
             <span>The problem is notified again, and reminders and escalation resume.</span>
           )}
           <NameField />
-          <button type="submit">{labels[asking]}</button>
+          <FormButtons label={labels[asking]} />
         </form>
       )}
       <output class="outcome">{outcome}</output>

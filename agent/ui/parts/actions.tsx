@@ -8,6 +8,7 @@ import type { NodeCheckRun } from '../../api/http/ui/node-actions-schemas.ts';
 import { type Params, request, userKey, withParams } from '../data/api.ts';
 import { mayChangeNodes, mayMaintain, maySilence, userName } from '../data/rights.ts';
 import { reloadSilences } from '../data/silences.ts';
+import { FormButtons } from '../edit/buttons.tsx';
 import { FieldInput } from '../edit/field.tsx';
 import type { Field } from '../edit/forms.ts';
 import { formatTime } from '../text/time.ts';
@@ -230,12 +231,12 @@ function ReasonForm({
     });
   };
   return (
-    <form onSubmit={submit}>
+    <form class="definition" onSubmit={submit}>
       <p class="quiet">{effects[kind]}</p>
       <RequiredInput label="For" name="length" choices={choices} initial="2h" />
       <RequiredInput label="Reason" name="reason" input="prose" lengthMax={500} />
       <NameField />
-      <button type="submit">{kind === 'silence' ? 'Silence' : 'Start maintenance'}</button>
+      <FormButtons label={kind === 'silence' ? 'Silence' : 'Start maintenance'} />
     </form>
   );
 }

@@ -1,4 +1,5 @@
 /** Lists checks of one node, each with its newest result and a bar of its recent history. */
+import type { ComponentChildren } from 'preact';
 import type { ListedCheck } from '../../../proto/schema/lists.ts';
 import { networkTypes } from '../../../proto/schema/network-checks.ts';
 import { causeOf, outputText, readOutput } from '../../../proto/text/check-output.ts';
@@ -10,9 +11,16 @@ import { Output } from './output.tsx';
 import { Relative, Since } from './since.tsx';
 import { Status } from './status.tsx';
 
-/** Shows between 1 and 20 checks. */
-export function CheckList({ checks }: { checks: readonly ListedCheck[] }) {
+interface Props {
+  /** Between 1 and 20. */
+  readonly checks: readonly ListedCheck[];
+  agentsOf?(check: ListedCheck): ComponentChildren;
+}
+
+export function CheckList({ checks, agentsOf }: Props) {
   const isAway = checks[0]!.NodeState !== 'alive';
+  // The problem card of a website with one check already has the details of its failure.
+  const shortened = (text: string) => (agentsOf && checks.length === 1 ? text.split('\n')[0]! : text);
   const rows = useCheckHistories(useCheckFigures(checks));
   return (
     <ul class="check-rows">
@@ -23,8 +31,9 @@ export function CheckList({ checks }: { checks: readonly ListedCheck[] }) {
             {check.Name}
           </a>
           <div class="value">
-            <Output text={resultText(check) || check.Notes} lines={3} />
+            <Output text={shortened(resultText(check, checks.length > 1)) || check.Notes} lines={3} />
             <ResultAge check={check} />
+            {agentsOf?.(check)}
           </div>
           <RecentBar history={check.History} />
           {!isAway && <Since ms={Date.parse(check.Since)} />}
@@ -34,11 +43,18 @@ export function CheckList({ checks }: { checks: readonly ListedCheck[] }) {
   );
 }
 
-/** Words the newest result. A passing check gets a line such as `200 OK in 54 ms`, and its URL. */
-export function resultText({ Type, Status: status, Output: recorded, Figures }: ListedCheck): string {
+/**
+ * Words the newest result. A passing check gets a line such as `200 OK in 54 ms`, and its URL. That of a target
+ * stands below the title of the page, so it is only repeated to tell several checks apart.
+ */
+export function resultText(
+  { Type, Address, Status: status, Output: recorded, Figures }: ListedCheck,
+  isOneOfSeveral = false,
+): string {
   const output = Figures?.Output ?? recorded;
   if (status !== 'passing') return outputText(output);
-  const address = networkTypes.includes(Type) ? readOutput(output).details.slice(0, 1) : [];
+  const address =
+    networkTypes.includes(Type) && (isOneOfSeveral || !Address) ? readOutput(output).details.slice(0, 1) : [];
   return [causeOf(output, Figures?.ResponseMs), ...address].join('\n');
 }
 

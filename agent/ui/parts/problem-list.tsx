@@ -62,7 +62,7 @@ function Card({ row, selection }: { row: Row; selection: Params }) {
   const notes = (isService ? Related[0] : problem)?.Notes;
   const members = { ...selection, expected: problem.Expected, 'in-group': group?.Key, output: 0 };
   return (
-    <li class={toneOf(problem.Severity)}>
+    <li class={problem.Expected ? 'is-expected' : toneOf(problem.Severity)}>
       <div class="what">
         <Status status={problem.Status} short={group === null && problem.Title !== undefined} />
         <Title row={row} />

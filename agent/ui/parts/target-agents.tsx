@@ -4,53 +4,52 @@
  * here.
  */
 import type { ApiTarget } from '../../../proto/schema/api/fleet.ts';
+import type { ListedCheck } from '../../../proto/schema/lists.ts';
 import { causeOf } from '../../../proto/text/check-output.ts';
 import { usePolled } from '../data/polled.ts';
 import { nodeHref } from '../route.ts';
+import { CheckList } from './check-list.tsx';
 import { Status } from './status.tsx';
-import { Table } from './table.tsx';
 
 const everyMs = 5_000;
 
-/**
- * Shows the result of each agent that checks the node `target`. It shows one check, or all checks of that
- * node if `check` is not given. The results are read again when `version` changes.
- */
-export function TargetAgents({
-  target,
-  check,
-  version,
-}: {
-  target: string;
-  check?: string;
-  version?: string;
-}) {
+/** Returns a function that shows the agents of one check. They are read again when `version` changes. */
+function useAgents(target: string, version?: string) {
   const [found] = usePolled<ApiTarget>(`/v1/targets/${encodeURIComponent(target)}`, everyMs, version);
-  if (found === undefined) return null;
-  const checks =
-    typeof found === 'string' ? [] : found.Checks.filter(({ CheckID }) => (check ?? CheckID) === CheckID);
-  const rows = checks.flatMap(({ CheckID, Agents }) => Agents.map((agent) => ({ ...agent, CheckID })));
-  if (typeof found !== 'string' && checks.length === 0) return null;
-  const isNew = checks.every((each) => each.Status === 'pending');
-  return (
-    <section>
-      <h2>Checked by</h2>
-      {typeof found === 'string' && <p class="quiet">The agents cannot be loaded: {found}</p>}
-      {typeof found !== 'string' && rows.length === 0 && (
-        <p>{isNew ? 'No agent has been chosen yet.' : 'No agent checks this website or device.'}</p>
-      )}
-      {rows.length > 0 && (
-        <Table
-          rows={rows}
-          keyOf={({ CheckID, Node }) => `${CheckID} ${Node}`}
-          columns={{
-            Status: (row) => <Status status={row.Status} />,
-            Agent: ({ Node }) => <a href={nodeHref(Node)}>{Node}</a>,
-            Check: ({ CheckID }) => CheckID,
-            Output: ({ Output }) => causeOf(Output).slice(0, 200),
-          }}
-        />
-      )}
-    </section>
-  );
+  return ({ ID, Figures, Output }: ListedCheck) => {
+    if (typeof found === 'string') return <p class="agents quiet">The agents cannot be loaded: {found}</p>;
+    const check = found?.Checks.find(({ CheckID }) => CheckID === ID);
+    if (check === undefined) return null;
+    if (check.Agents.length === 0)
+      return (
+        <p class="agents">
+          {check.Status === 'pending'
+            ? 'No agent has been chosen yet.'
+            : 'No agent checks this website or device.'}
+        </p>
+      );
+    const shownCause = causeOf(Figures?.Output ?? Output);
+    return (
+      <p class="agents">
+        <span class="quiet">Checked by</span>
+        {check.Agents.map(({ Node, Status: status, Output: own }) => {
+          const agrees = status === check.Status && (status === 'passing' || causeOf(own) === shownCause);
+          return (
+            <span key={Node}>
+              <Status status={status} short />
+              <a href={nodeHref(Node)}>{Node}</a> {!agrees && (causeOf(own).slice(0, 200) || status)}
+            </span>
+          );
+        })}
+      </p>
+    );
+  };
+}
+
+export function TargetAgents({ check }: { check: ListedCheck }) {
+  return useAgents(check.Node)(check);
+}
+
+export function TargetChecks({ checks, version }: { checks: readonly ListedCheck[]; version: string }) {
+  return <CheckList checks={checks} agentsOf={useAgents(checks[0]!.Node, version)} />;
 }

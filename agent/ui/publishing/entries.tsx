@@ -1,8 +1,14 @@
 /** The list of what the status page shows, in which an operator adds and removes entries. */
+import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
 import type { ApiStatusSettings } from '../../../proto/schema/api/status-settings.ts';
+import type { ListedNode, ListPage } from '../../../proto/schema/lists.ts';
 import { type PublicGroups, withNodeIn, withoutEntries } from '../../../proto/text/published-nodes.ts';
+import { withParams } from '../data/api.ts';
+import { usePolled } from '../data/polled.ts';
+import { FormButtons } from '../edit/buttons.tsx';
 import { asSentence, FieldInput } from '../edit/field.tsx';
+import type { Field } from '../edit/forms.ts';
 import { mistakesOf } from '../edit/requests.ts';
 import { nodeHref, serviceHref } from '../route.ts';
 import { EntriesInFile, groupField } from './fields.tsx';
@@ -11,6 +17,7 @@ import { changeGroups, saveSettings } from './requests.ts';
 const nameField = {
   label: 'Name',
   keys: [],
+  isRequired: true,
   hint: 'Of a host, or of something that a file defines. Other things have “Show on the status page” in their form.',
 };
 
@@ -60,8 +67,16 @@ export function Entries({ settings, onChange }: { settings: ApiStatusSettings; o
     );
     void attempt(work.then(() => setAdded({ ...added, name: '', publicName: '' })));
   };
+  const input = (key: keyof typeof added, of: Field) => (
+    <FieldInput
+      field={of}
+      text={added[key]}
+      mistake=""
+      onInput={(text) => setAdded({ ...added, [key]: text })}
+    />
+  );
   return (
-    <section class="definition">
+    <section>
       <h2>Entries</h2>
       {groups.map((group) => (
         <div key={group.name} class="story entries">
@@ -69,20 +84,20 @@ export function Entries({ settings, onChange }: { settings: ApiStatusSettings; o
             <h3>{group.name}</h3>
             {upButton(groups, group, group.name)}
           </div>
-          {group.services.map((entry) => {
-            const name = entry.node ?? entry.service!;
-            return (
-              <div key={name} class="title">
-                <a href={entry.node ? nodeHref(name) : serviceHref(name)}>{entry.name ?? name}</a>
-                {upButton(group.services, entry, name)}
-                {!isInFile && (
-                  <button type="button" aria-label={`Take off ${name}`} onClick={() => takeOff(entry)}>
-                    Take off
-                  </button>
-                )}
-              </div>
-            );
-          })}
+          {group.services.map((entry) => (
+            <Entry key={entry.node ?? entry.service} entry={entry}>
+              {(title) => (
+                <>
+                  {upButton(group.services, entry, title)}
+                  {!isInFile && (
+                    <button type="button" aria-label={`Take off ${title}`} onClick={() => takeOff(entry)}>
+                      Take off
+                    </button>
+                  )}
+                </>
+              )}
+            </Entry>
+          ))}
         </div>
       ))}
       <p role="status" class="bad">
@@ -91,28 +106,34 @@ export function Entries({ settings, onChange }: { settings: ApiStatusSettings; o
       {isInFile ? (
         <EntriesInFile />
       ) : (
-        <form onSubmit={add}>
-          <FieldInput
-            field={{ ...nameField, isRequired: true }}
-            text={added.name}
-            mistake=""
-            onInput={(name) => setAdded({ ...added, name })}
-          />
-          <FieldInput
-            field={publicNameField}
-            text={added.publicName}
-            mistake=""
-            onInput={(publicName) => setAdded({ ...added, publicName })}
-          />
-          <FieldInput
-            field={field}
-            text={added.heading}
-            mistake=""
-            onInput={(heading) => setAdded({ ...added, heading })}
-          />
-          <button type="submit">Add the entry</button>
+        <form class="definition" onSubmit={add}>
+          <h3>Add an entry</h3>
+          {input('name', nameField)}
+          {input('publicName', publicNameField)}
+          {input('heading', field)}
+          <FormButtons label="Add the entry" />
         </form>
       )}
     </section>
+  );
+}
+
+interface EntryProps {
+  readonly entry: PublicGroups[number]['services'][number];
+  children(title: string): ComponentChildren;
+}
+
+/** Shows an entry by the name that customers see. */
+function Entry({ entry: { node, service, name }, children }: EntryProps) {
+  const [found] = usePolled<ListPage<ListedNode>>(
+    withParams('/v1/lists/nodes', { node, limit: node ? 1 : 0 }),
+    600_000,
+  );
+  const title = name ?? (typeof found === 'object' ? found.Rows[0]?.Title : undefined) ?? node ?? service!;
+  return (
+    <div class="title">
+      <a href={node ? nodeHref(node) : serviceHref(service!)}>{title}</a>
+      {children(title)}
+    </div>
   );
 }

@@ -3,6 +3,7 @@ import { useRef, useState } from 'preact/hooks';
 import type { ApiStatusSettings } from '../../../proto/schema/api/status-settings.ts';
 import { logoBytesMax, logoRule, readLogo } from '../../../proto/text/logo.ts';
 import { ApiError } from '../data/api.ts';
+import { FormButtons } from '../edit/buttons.tsx';
 import { asSentence, FieldInput, useMistakeFocus } from '../edit/field.tsx';
 import { type Mistakes, mistakesOf } from '../edit/requests.ts';
 import { href, navigate } from '../route.ts';
@@ -104,18 +105,9 @@ function HeaderForm({
           <code>rollcall apply --for-page FILE</code> gives the settings of a file to this page.
         </p>
       )}
-      {mistakeAt() && (
-        <p class="banner bad" role="alert" tabIndex={-1}>
-          {mistakeAt()}
-        </p>
-      )}
-      <div class="actions">
-        {/* The second click of a double click must not confirm a conflict that the first has found. */}
-        <button type="submit" class="primary" onClick={(event) => event.detail > 1 && event.preventDefault()}>
-          Save
-        </button>
+      <FormButtons label="Save" mistake={mistakeAt()}>
         <a href={href('notices')}>Cancel</a>
-      </div>
+      </FormButtons>
     </form>
   );
 }

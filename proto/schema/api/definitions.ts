@@ -41,7 +41,9 @@ export const savedDefinition = definition.extend({
   Warnings: z.array(text),
   Losses: z
     .array(text)
-    .describe('Says which receivers get nothing afterwards, and which failures reach nobody.'),
+    .describe(
+      'What to confirm first, such as failures that reach nobody, or an address that is checked twice.',
+    ),
 });
 export type ApiSavedDefinition = JsonOf<typeof savedDefinition>;
 

@@ -73,11 +73,15 @@ export const receiverChoice = z.object({
       Routed: z.boolean().describe('Whether a written route does, at any hour or as an escalation.'),
     }),
   ),
+  DependsOn: z
+    .array(z.object({ Node: text, Title: text, Service: text, Check: text }))
+    .optional()
+    .describe('The parents in `depends_on`, or else the host at the address of a target.'),
 });
 export type ReceiverChoice = JsonOf<typeof receiverChoice>;
 
 export const receiverChoiceQuery = {
-  node: textParameter('node', 'Name of a target or cron job. Default: a new one, without labels.'),
+  node: textParameter('node', 'Name of a host, target or cron job. Default: a new target, without labels.'),
 };
 
 export const testedReceiver = z

@@ -29,7 +29,7 @@ export const problem = z.object({
   Paused: z.enum(['', 'deregistered', 'left', 'pending']).describe('Why there is no current result.'),
   Expected: z
     .boolean()
-    .describe('It is not counted: `Opened` is 0, or `Suppressed` is a silence or maintenance.'),
+    .describe('It is not counted: `Opened` is 0, or it or its root is silenced or in maintenance.'),
   Opened: count.describe(
     'Offset of its `problem.opened` event; 0 in its start period, and in the first 3 s of a failure of a service or its check.',
   ),

@@ -4,6 +4,7 @@
  */
 import type { Work } from '../../../proto/runtime/slices/scheduler.ts';
 import { isReservedCheckId } from '../../../proto/schema/built-in-checks.ts';
+import type { Dependency } from '../../../proto/schema/check-labels.ts';
 import { fleetKindNames, fleetKinds } from '../../../proto/schema/constants.ts';
 import type { FleetDefinitions, FleetKind } from '../../../proto/schema/definitions/fleet.ts';
 import { receiversIn } from '../../../proto/schema/notify/mistakes.ts';
@@ -12,6 +13,8 @@ import type { Subject } from '../../notify/decide/routing/route-match.ts';
 import { recipientsOf } from '../../notify/decide/routing/routing.ts';
 import { receiverHint } from '../../notify/deliver/sample.ts';
 import { destinationOf } from '../../notify/records/renamed-receivers.ts';
+import { declared } from '../../state/fsm/causes/declared.ts';
+import { member } from '../../state/fsm/causes/member.ts';
 import { agentNodes } from '../../state/fsm/fleet/definitions.ts';
 import { cronCheckId, type FleetRow } from '../../state/fsm/fleet/state.ts';
 import { isSelected } from '../../state/fsm/fleet-selection.ts';
@@ -82,18 +85,30 @@ function reachesNobody(routes: readonly RouteConfig[], subject: Subject): boolea
   return recipientsOf(routes, subject, 'critical').length === 0;
 }
 
-/** Returns the hosts whose failure reaches nobody. One that was registered over HTTP fails through its checks. */
-export function* unroutedHosts(state: Readonly<State>, { routes }: Rules): Work<string[]> {
+/** Describes the failure of a host for routes. One that was registered over HTTP fails through its checks. */
+export function subjectsOfHost(state: Readonly<State>, name: string): Subject[] {
   const { catalog } = state;
+  const checks = catalog.node(name)?.external
+    ? catalog.checksOf(name).flatMap(({ id }) => (isReservedCheckId(id) ? [] : id))
+    : [''];
+  return checks.map((id) => withSite(state, problemSubjectOf(catalog, name, id)));
+}
+
+/** Returns the parents of the subjects of one node, each once. */
+export function parentsOf(state: Readonly<State>, subjects: readonly Subject[]): Dependency[] {
+  const all = subjects.flatMap((child) =>
+    [declared, member].flatMap((kind) => kind.parents({ state }, child)),
+  );
+  return [...new Map(all.map((each) => [`${each.node} ${each.service} ${each.check}`, each])).values()];
+}
+
+/** Returns the hosts whose failure reaches nobody. */
+export function* unroutedHosts(state: Readonly<State>, { routes }: Rules): Work<string[]> {
   const names: string[] = [];
-  for (const { name, external, appliedAs, state: life } of catalog.nodes()) {
+  for (const { name, appliedAs, state: life } of state.catalog.nodes()) {
     if (life === 'left' || appliedAs === 'targets' || appliedAs === 'cron_jobs') continue;
-    const checks = external
-      ? catalog.checksOf(name).flatMap(({ id }) => (isReservedCheckId(id) ? [] : id))
-      : [''];
-    const missed = checks.filter((id) =>
-      reachesNobody(routes, withSite(state, problemSubjectOf(catalog, name, id))),
-    );
+    const checks = subjectsOfHost(state, name);
+    const missed = checks.filter((each) => reachesNobody(routes, each)).map(({ check }) => check);
     if (missed.length > 0)
       names.push(...(missed.length < checks.length ? missed.map((id) => `${name}/${id}`) : [name]));
     yield;

@@ -98,10 +98,11 @@ function isPlanned(suppressedBy: string | null | undefined): boolean {
   return suppressedBy === 'silence' || suppressedBy === 'maintenance';
 }
 
-/** Lists show such a problem as a part of its root. */
+/** Lists show such a problem as a part of its root. A root in maintenance need not have a problem itself. */
 function isCausedBySilencedRoot(pass: Pass, problem: Problem): boolean {
   if (problem.kind !== 'service') {
     const root = pass.suppression(problem)?.parent;
+    if (root?.isInMaintenance) return true;
     return root?.isSilenced === true && isCausedBy(pass.input.state, problem, root);
   }
   // A service can also have failed instances elsewhere, which nobody has planned.
@@ -123,7 +124,7 @@ function withheldOf(
     // down. Name the parent only if `namesParents` is set, because the API client's ACL token may not permit
     // reading the parent.
     return {
-      reason: 'parent',
+      reason: suppression.parent?.isInMaintenance ? 'maintenance' : 'parent',
       text:
         namesParents || suppression.isRechecking
           ? `held back while ${suppression.reason}`

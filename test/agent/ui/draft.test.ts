@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import {
-  compoundMistakes,
   type Edits,
   fieldAt,
+  formMistakes,
   formOf,
   keysWithoutField,
   textOf,
@@ -131,7 +131,7 @@ test.each<[Edits, string[]]>([
 ])('with a stored password, the edits %j have mistakes at %j', (edits, labels) => {
   const { fields } = forms.get('website')!;
   const stored = check({ http: 'https://a.test', header: { Authorization: ['Basic (hidden)'] } });
-  const mistakes = compoundMistakes(fields, stored, edits);
+  const mistakes = formMistakes(fields, stored, edits);
   expect(mistakes.map(({ Path }) => fieldAt(fields, Path)?.label)).toEqual(labels);
 });
 
@@ -166,4 +166,26 @@ test.each<[Record<string, string>, object | undefined]>([
 ])('the group and the other labels are edited apart: %j', (edits, labels) => {
   const job = { name: 'job', every: '1h', labels: { group: 'Shop', team: 'a' } };
   expect(withEdits(formOf('cron_jobs', job), job, edits).labels).toEqual(labels);
+});
+
+test('“Depends on” changes the nodes, and keeps and names the entries that it cannot show', () => {
+  const form = forms.get('cron-job')!;
+  const kept = { node: 'db-1', service: 'postgres' };
+  const stored = { name: 'a', depends_on: [{ node: 'web-1' }, kept] };
+  expect(textOf(fieldAt(form.fields, ['depends_on', 0])!, stored)).toBe('web-1');
+  expect(withEdits(form, stored, { 'Depends on': 'nas' }).depends_on).toEqual([kept, { node: 'nas' }]);
+  expect(keysWithoutField(form, stored)).toEqual(['depends_on {node=db-1, service=postgres}']);
+  const cleared = withEdits(form, { name: 'a', depends_on: [{ node: 'nas' }] }, { 'Depends on': '' });
+  expect(cleared).toStrictEqual({ name: 'a' });
+});
+
+test.each([
+  ['daily at 3am', true],
+  ['every day at 3 am', true],
+  ['every 15 minutes', false],
+  ['0 3 1 1 1', false],
+  ['@daily', false],
+])('the schedule %j is answered with both forms: %s', (Schedule, isWrong) => {
+  const mistake = { Path: ['Schedule'], Message: expect.stringMatching(/0 3 \* \* \*.*15m/) };
+  expect(formMistakes(forms.get('cron-job')!.fields, {}, { Schedule })).toEqual(isWrong ? [mistake] : []);
 });

@@ -20,6 +20,7 @@ import { editableRow, isPaused } from '../../../state/fsm/fleet/edit-commands.ts
 import { type FleetRow, storedPage } from '../../../state/fsm/fleet/state.ts';
 import type { State } from '../../../state/fsm/state.ts';
 import { defineMethods, leaderRead, type MethodRequest } from '../method.ts';
+import { findQuestions } from './edit-questions.ts';
 import {
   editorOf,
   editors,
@@ -67,7 +68,8 @@ export const definitionMethods = defineMethods(definitionsRpc, {
       if (message !== null) throw invalidFields([{ path: ['receivers'], message }]);
       const exposure = author.isEditor ? findExposure(state, plan) : null;
       if (exposure !== null) throw invalidFields([{ path: [exposure.key], message: exposure.message }]);
-      const losses = await lossesOf(plan, request);
+      const questions = await runSliced(context.clock, findQuestions(state, plan.given[0]!));
+      const losses = [...questions, ...(await lossesOf(plan, request))];
       const effects = await runSliced(context.clock, effectsOf(state, plan));
       const warnings = [...edit.warnings, ...effects.warnings];
       const revision = seen?.revision ?? 0;

@@ -19,9 +19,11 @@ import { makeUuid } from '../../../../proto/text/uuid.ts';
 import { whyPageCannotAdd } from '../../../leader/fleet/receiver-plan.ts';
 import {
   noRules,
+  parentsOf,
   placeOf,
   storedDefinitions,
   subjectsOf,
+  subjectsOfHost,
   unknownReceiverText,
   unroutedHosts,
   usedReceivers,
@@ -135,15 +137,17 @@ export const notifyMethods = defineMethods(notifyRpc, {
       const { receivers, routes } = context.notify.config() ?? noRules;
       const row = editableRow(state, node);
       const definition = row && parsedOrNull(row.kind, row);
-      if (node !== '' && !definition)
+      if (node !== '' && !definition && state.catalog.node(node) === undefined)
         throw new ExpectedError(
           'NOT_FOUND',
-          `there is no website, device or cron job ${JSON.stringify(node)}`,
+          `there is no host, website, device or cron job ${JSON.stringify(node)}`,
         );
       const { datacenter } = context;
       const subjects = definition
         ? subjectsOf(state, definition, datacenter)
-        : [{ ...problemSubjectOf(state.catalog, '', 'new'), datacenter }];
+        : node !== ''
+          ? subjectsOfHost(state, node)
+          : [{ ...problemSubjectOf(state.catalog, '', 'new'), datacenter }];
       const told = subjects.flatMap((each) => recipientsOf(routes, each, 'critical'));
       const isTold = (name: string, byDefault: boolean) =>
         told.some(({ receiver, route }) => receiver === name && (route.nameable !== undefined) === byDefault);
@@ -155,6 +159,10 @@ export const notifyMethods = defineMethods(notifyRpc, {
           Told: isTold(name, true),
           Routed: isTold(name, false),
         })),
+        DependsOn: parentsOf(state, subjects).map(({ node: Node, service: Service, check: Check }) => {
+          const Title = (access.allows('node:read', Node) && state.catalog.node(Node)?.title) || Node;
+          return { Node, Title, Service, Check };
+        }),
       };
     },
   },

@@ -12,7 +12,12 @@ import { inertTitle } from '../../../../proto/text/node-title.ts';
 import { isExpectedToAnswer } from '../../catalog/site-counts.ts';
 import type { Inputs } from '../problems/change-feed.ts';
 import { problemSubjectOf } from '../problems/subject.ts';
-import { hasEndlessMaintenance, runningPlan, siteMaintenanceReason } from '../silences/maintenance.ts';
+import {
+  hasEndlessMaintenance,
+  plannedReason,
+  runningPlan,
+  siteMaintenanceReason,
+} from '../silences/maintenance.ts';
 import {
   isSilencedByHost,
   maintenanceOf,
@@ -159,9 +164,11 @@ function describe(state: Readonly<State>, { node, check, maintenance }: Root) {
     return { name, reason: check === '' ? `${shown} is down` : `${name} is ${status}` };
   }
   // Maintenance cannot be turned off on an agent that is not running, so tell the operator how to remove a
-  // node that will not come back.
-  const advice = state.absentNodes.has(node)
-    ? `, which is down; if it will not return, run \`rollcall force-leave ${node}\``
-    : '';
+  // node that will not come back. Maintenance with an end needs no such help.
+  const hasEnd = [...(state.maintenanceLimits.get(node)?.values() ?? [])].some(({ isOver }) => !isOver);
+  const advice =
+    state.absentNodes.has(node) && !hasEnd && plannedReason(state, node) === undefined
+      ? `, which is down; if it will not return, run \`rollcall force-leave ${node}\``
+      : '';
   return { name, reason: `there is maintenance on ${name}${advice}` };
 }

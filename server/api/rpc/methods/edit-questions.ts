@@ -1,0 +1,33 @@
+/** Finds the likely mistakes in a valid target, about which the web page asks before it saves. */
+import type { Work } from '../../../../proto/runtime/slices/scheduler.ts';
+import type { Given } from '../../../leader/fleet/plan.ts';
+import { agentNodes } from '../../../state/fsm/fleet/definitions.ts';
+import { mayCheckTarget } from '../../../state/fsm/fleet-selection.ts';
+import { parsedOrNull, type SourceRow } from '../../../state/fsm/parsed-rows.ts';
+import type { State } from '../../../state/fsm/state.ts';
+import { addressesOf } from '../../lists/target-addresses.ts';
+
+/** Addresses with a secret are not compared, so that an editor cannot test a guess. */
+function comparable(row: SourceRow | undefined): string[] {
+  return [...addressesOf(row).values()].flatMap((each) =>
+    each.includes('(hidden)') ? [] : each.replace(/\/$/, ''),
+  );
+}
+
+/** Returns sentences without a full stop. */
+export function* findQuestions(state: Readonly<State>, given: Given): Work<string[]> {
+  if (given.kind !== 'targets') return [];
+  const { select } = given.definition;
+  if (!agentNodes(state).some((row) => row.state !== 'left' && mayCheckTarget(select, row)))
+    return ['no host matches “Where it is checked from”, so it would get no results, which is notified'];
+  const before = comparable(given.before);
+  const added = comparable(given).filter((address) => !before.includes(address));
+  for (const row of added.length > 0 ? [...state.fleet.targets.values()] : []) {
+    const other = comparable(row).some((each) => added.includes(each)) && parsedOrNull('targets', row);
+    // From other hosts, an address such as 192.168.1.1 can be another device.
+    if (other && JSON.stringify(other.select) === JSON.stringify(select))
+      return [`“${other.title ?? other.name}” already checks this address`];
+    yield;
+  }
+  return [];
+}
