@@ -130,6 +130,12 @@ describeWithPeers('the web page', ['chromium'], () => {
     expect(await findBarriers(page, ...schemes)).toEqual([]);
   });
 
+  test('the report leaves out empty columns', async () => {
+    await open('/ui/report', 'Report');
+    await page.locator('th', { hasText: 'Name' }).waitFor();
+    expect(await page.locator('th').allTextContents()).not.toContain('Maintenance');
+  });
+
   test('filters by label and tag, and groups; the address keeps the selection', async () => {
     await open('/ui/checks', 'Checks');
     await page.getByLabel('Label', { exact: true }).selectOption('team=mail');
