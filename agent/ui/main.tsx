@@ -21,6 +21,7 @@ import { NodePage } from './pages/node.tsx';
 import { Notices } from './pages/notices.tsx';
 import { Notifications } from './pages/notifications.tsx';
 import { Overview } from './pages/overview.tsx';
+import { People } from './pages/people.tsx';
 import { ReceiverPage } from './pages/receivers.tsx';
 import { Report } from './pages/report.tsx';
 import { ServicePage } from './pages/service.tsx';
@@ -49,6 +50,7 @@ function View() {
   if (list === 'services') return name === undefined ? <Services /> : <ServicePage key={name} name={name} />;
   if (list === 'notices') return <Notices id={name} />;
   if (list === 'maintenance') return <Maintenance id={name} />;
+  if (list === 'people') return <People />;
   if (list === 'locks') return <Locks />;
   if (list === 'events') return <Events />;
   if (list === 'report') return <Report />;

@@ -1,9 +1,6 @@
 /** Who may edit targets and cron jobs. An operator may store any definition, and an editor only harmless ones. */
 import type { Access } from './access.ts';
 
-/** What an editor may write, in addition to reading what a viewer reads. */
-export const editedResources = ['oncall', 'editor'] as const;
-
 export const editPermissions = ['editor:write', 'operator:write'] as const;
 
 /** An editor must be able to read everything, because definitions and warnings name any node or service. */

@@ -20,6 +20,7 @@ import {
 } from '../../proto/schema/notify/settings.ts';
 import type { NotifyFindings } from '../../proto/schema/rpc/notify.ts';
 import { joinNames } from '../../proto/text/join-names.ts';
+import { redactor } from '../../proto/text/redact.ts';
 import { tryParseJson } from '../../proto/text/try-parse-json.ts';
 import type { State } from '../state/fsm/state.ts';
 import type { MessageSettings } from '../state/fsm/tables/message-settings.ts';
@@ -265,6 +266,17 @@ export class NotifyRules implements NotifyPorts {
     const admitted = await this.#admitInTime(config);
     if ('reason' in admitted) return admitted;
     return this.#ports.applied.makeReceiver(admitted.resolved, admitted.secrets);
+  }
+
+  /** As `makeUnsaved`, for one request to a heartbeat URL. Returns why it has failed, or null. */
+  async pingUnsaved(url: string): Promise<string | null> {
+    const admitted = await this.#admitInTime({ url });
+    if ('reason' in admitted) return admitted.reason;
+    const hide = redactor(admitted.secrets);
+    return this.#ports.applied.ping(admitted.resolved.url).then(
+      () => null,
+      (error) => hide(messageOf(error)),
+    );
   }
 
   async ping(url: string): Promise<void> {

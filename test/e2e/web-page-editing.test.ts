@@ -21,7 +21,7 @@ describeWithNamespace('editing on the web page', ['chromium'], () => {
   let page: Page;
   const errors: string[] = [];
   const agent = useIsolatedAgent((request, response) =>
-    response.writeHead(request.headers.authorization === login ? 200 : 401).end(),
+    response.writeHead(request.headers.authorization === login || request.url === '/beat' ? 200 : 401).end(),
   );
 
   const asAdmin = (...words: string[]) =>
@@ -216,7 +216,7 @@ describeWithNamespace('editing on the web page', ['chromium'], () => {
     await field('End').fill('');
     await press('Post');
     await press('Update');
-    await field('Text').fill('The cause is found.');
+    await field('Text').fill('The cause is found. Ask help@example.com.');
 
     const other = await logIn('--editor', 'Ben');
     await other.goto(page.url());
@@ -231,6 +231,7 @@ describeWithNamespace('editing on the web page', ['chromium'], () => {
     await press('Save');
     await see('Saved by Ada');
     await see('The cause is found.');
+    await page.locator('a[href="mailto:help@example.com"]').waitFor();
     await press('End now');
     await see('Resolved');
     await press('Delete …');
@@ -247,6 +248,11 @@ describeWithNamespace('editing on the web page', ['chromium'], () => {
     page = await browser.newPage();
     page.on('pageerror', (error) => errors.push(error.message));
     await page.addInitScript(`localStorage.setItem('rollcall-token', '${managementToken}')`);
+    await page.goto(`${agent.url}/ui/notifications`);
+    expect(await field('Link in messages').inputValue()).toBe('');
+    await field('Time zone of messages').fill('Europe/Berlin');
+    await press('Use these values');
+    await control('Use these values').waitFor({ state: 'detached' });
     await open('');
     await press('Add a website');
     await field('URL').fill(`http://${address}/shop`);
@@ -276,6 +282,7 @@ describeWithNamespace('editing on the web page', ['chromium'], () => {
     await field('Link home').fill('https://bikes.example');
     await page.keyboard.press('Enter');
     await see('Bike shop');
+    await see('Days are in the time zone Europe/Berlin');
     await page.getByRole('link', { name: 'bikes.example' }).waitFor();
     await page.waitForFunction('document.querySelector(".masthead img").naturalWidth === 120');
     await photograph(page, 'status-preview');
@@ -377,7 +384,7 @@ status_page: {groups: [{name: Web, services: [{node: api, name: Orders}]}]}`,
     });
     expect(added.status()).toBe(403);
 
-    page = await logIn('--policy-name=global-management', 'Olga');
+    page = await logIn('--operator', 'Olga');
     const button = (name: string) => page.getByRole('button', { name, exact: true }).click();
     await open('');
     await press('Add a receiver');
@@ -526,6 +533,54 @@ status_page: {groups: [{name: Web, services: [{node: api, name: Orders}]}]}`,
     await writeFile(file, JSON.stringify({ targets: edited, notify: { receivers } }));
     expect((await asAdmin('apply', '--for-page', file)).out).toBe('No differences (5 unchanged).\n');
     expect(applied.out + applied.error + (await asAdmin('export')).out + agent.log).not.toContain('T0KEN');
+  });
+
+  test('an administrator closes the gaps that the overview lists, and adds and removes a person', async () => {
+    page = await logIn('--policy-name=global-management', 'Root');
+    const button = (name: string) => page.getByRole('button', { name, exact: true });
+    await open('');
+    await see('Nobody is told if the only server dies');
+    await photograph(page, 'still-to-set-up');
+    await button('Dismiss the link').click();
+    await press('Add a heartbeat');
+    await page.getByRole('button', { name: /^Enter http:..mon.test/ }).click();
+    expect(await field('Link in messages').inputValue()).toContain('mon.test');
+    await field('Heartbeat URL').fill(`http://${address}/wrong`);
+    await button('Test').click();
+    await see('The test has failed: HTTP 401');
+    await field('Heartbeat URL').fill('http://169.254.169.254/beat');
+    await button('Test').click();
+    await see(/The test has failed: .*applied_checks/);
+    await field('Heartbeat URL').fill(`http://${address}/beat`);
+    await press('Save');
+    await see('The heartbeat is saved');
+    await button('Test').click();
+    await see('The request was accepted');
+    await field('Heartbeat URL').scrollIntoViewIfNeeded();
+    await photograph(page, 'heartbeat');
+    expect((await asAdmin('export')).out).not.toContain('/beat');
+    await open('/events');
+    await see(/Root .*heartbeat/);
+
+    await asAdmin('acl', 'token', 'create', '--subscriber', 'pager', '--description', 'A program');
+    await open('/people');
+    await see('You cannot remove your own login');
+    expect(await page.getByText(/A program|Management Token/).count()).toBe(0);
+    await field('Name').fill('Flo');
+    await field('Role').selectOption('operator');
+    await button('Add').click();
+    const headers = { 'X-Consul-Token': (await page.locator('pre.output').textContent())! };
+    const askRights = () => fetch(`${agent.url}/v1/status/rights`, { headers });
+    expect(await (await askRights()).json()).toMatchObject({
+      Name: 'Flo',
+      OperatorWrite: true,
+      ACLWrite: false,
+    });
+    await button('Remove Flo …').click();
+    await photograph(page, 'people');
+    expect(await findBarriers(page, 'light')).toEqual([]);
+    await button('Remove Flo').click();
+    await expect.poll(async () => (await askRights()).status).toBe(403);
   });
 
   test('a colleague on call is not offered to edit', async () => {

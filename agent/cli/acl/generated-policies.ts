@@ -1,12 +1,11 @@
 /**
- * The policies behind `--viewer`, `--editor`, `--subscriber` and `--allow` of `rollcall acl token`. They are
+ * The policies behind `--viewer`, `--allow` and similar options of `rollcall acl token`. They are
  * ordinary policies, which the command creates when a token first needs them, so that nobody has to write
  * rules for the common cases.
  */
 import { createHash } from 'node:crypto';
-import { editedResources } from '../../../proto/acl/editor.ts';
 import { type Resource, resources, unnamedResources } from '../../../proto/acl/permission.ts';
-import { viewedResources } from '../../../proto/acl/refusal-advice.ts';
+import { rolePolicy, rule } from '../../../proto/acl/roles.ts';
 import { isCursorName } from '../../../proto/schema/cursor-name.ts';
 import type { Api } from '../http-api.ts';
 import { Exit, exitFailed, exitUsage } from '../terminal.ts';
@@ -14,6 +13,7 @@ import { Exit, exitFailed, exitUsage } from '../terminal.ts';
 export interface GeneratedPolicyOptions {
   readonly viewer?: boolean;
   readonly editor?: boolean;
+  readonly operator?: boolean;
   /** The name of the subscriber's cursor. */
   readonly subscriber?: string;
   /** The names of the cron jobs whose runs the token may report. */
@@ -32,17 +32,16 @@ export interface GeneratedPolicy {
 export function generatePolicies({
   viewer,
   editor,
+  operator,
   subscriber,
   cronJob = [],
   allow = [],
 }: GeneratedPolicyOptions): GeneratedPolicy[] {
   const readAll = (resource: Resource) => rule(resource, 'read', '', true);
   const policies = allow.map((text) => policy(`allow ${text}`, [ruleOfAllow(text)]));
-  if (viewer) policies.push(policy('viewer', viewedResources.map(readAll)));
-  if (editor) {
-    const writes = editedResources.map((resource) => rule(resource, 'write', '', true));
-    policies.push(policy('editor', [...viewedResources.map(readAll), ...writes]));
-  }
+  if (viewer) policies.push(rolePolicy('viewer'));
+  if (editor) policies.push(rolePolicy('editor'));
+  if (operator) policies.push(rolePolicy('operator'));
   if (subscriber !== undefined) {
     if (!isCursorName(subscriber))
       throw new Exit(exitUsage, '--subscriber: the name of a cursor has 1 to 128 characters');
@@ -108,9 +107,4 @@ function ruleOfAllow(text: string): string {
   if (name === undefined) throw wrong(`add =NAME, =PREFIX* or =*, as in '${text}=*'`);
   if (name.slice(0, -1).includes('*')) throw wrong('* may only be at the end of the name');
   return rule(resource, access, name.replace(/\*$/, ''), name.endsWith('*'));
-}
-
-function rule(resource: Resource, access: string, name: string, isPrefix: boolean): string {
-  if (unnamedResources.has(resource)) return `${resource} = "${access}"`;
-  return `${resource}${isPrefix ? '_prefix' : ''} ${JSON.stringify(name)} { policy = "${access}" }`;
 }

@@ -41,6 +41,10 @@ export function addTokenCommands(tokens: Command, io: Io): void {
       .option('--viewer', 'may look at the web page, lists and metrics, but not at keys, and change nothing')
       .option('--on-call', 'like --viewer, and may also acknowledge, silence, and start and end maintenance')
       .option('--editor', 'like --on-call, and may also edit websites, devices and cron jobs')
+      .option(
+        '--operator',
+        'like --editor, and may also change receivers, the status page, nodes and servers',
+      )
       .option('--subscriber <cursor>', 'may read nodes, services and their events, and move this cursor')
       .option('--cron-job <name>', 'may report the runs of this cron job; may be repeated', collect)
       .option(
@@ -81,7 +85,7 @@ export function addTokenCommands(tokens: Command, io: Io): void {
     withId(
       add(
         'update',
-        'Change a token. --viewer, --on-call, --editor, --subscriber, --cron-job and --allow add rights; other options replace the values of their kind.',
+        'Change a token. --viewer, --on-call, --editor, --operator, --subscriber, --cron-job and --allow add rights; other options replace the values of their kind.',
       ),
     ),
   )

@@ -8,6 +8,7 @@ import { Command, Option } from 'commander';
 import { messageOf } from '../../../proto/errors.ts';
 import type { SampleResult } from '../../../proto/schema/api/notify.ts';
 import type { ReceiverConfig } from '../../../proto/schema/notify/receivers.ts';
+import { pageUrlOf } from '../../../proto/schema/notify/settings.ts';
 import { makeReceiver } from '../../../server/notify/deliver/receivers/index.ts';
 import { receiverHint, sendSample } from '../../../server/notify/deliver/sample.ts';
 import type { Notification } from '../../../server/notify/notification.ts';
@@ -114,7 +115,7 @@ async function sendFromFiles(
 ): Promise<SampleResult[]> {
   const { receiver: config, settings, secrets } = await findReceiver(name, paths, io);
   const host = realReceiverHost(() => secrets);
-  const { templates = {}, page_url: pageUrl = '', timezone } = settings;
+  const { templates = {}, page_url, timezone } = settings;
   const sample = {
     id: randomUUID(),
     node: hostname(),
@@ -122,7 +123,7 @@ async function sendFromFiles(
     severity,
     resolve,
     templates,
-    pageUrl,
+    pageUrl: pageUrlOf(page_url),
     timezone,
   };
   return io.progress(`Sending to ${name}`, () =>

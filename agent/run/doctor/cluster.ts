@@ -167,7 +167,7 @@ export async function examineHeartbeat(
   return [
     warning(
       'No heartbeat is configured: nobody is told when all servers are down or cannot reach any receiver.',
-      'Set notify.heartbeat.url where your receivers are defined, for example to a check of healthchecks.io.',
+      'Set it under Notifications on the web page, or as notify.heartbeat.url, for example to a check of healthchecks.io.',
     ),
   ];
 }

@@ -23,6 +23,8 @@ export const maySilence = computed(() => isOnCall.value || mayOperate.value);
 export const mayMaintain = computed(() => isOnCall.value || mayChangeNodes.value);
 /** Whether the page offers to add, change, pause and remove websites, devices and cron jobs. */
 export const mayEdit = computed(() => !isReadOnly.value && rights.value?.EditorWrite === true);
+/** Whether the page offers to add and remove people. */
+export const mayInvite = computed(() => !isReadOnly.value && rights.value?.ACLWrite === true);
 
 /** The name of the person who is logged in, or '' if the token is not a personal one. */
 export const userName = computed(() => rights.value?.Name ?? '');

@@ -3,12 +3,14 @@
 import { useEffect, useState } from 'preact/hooks';
 import type { ApiDefinition } from '../../../proto/schema/api/definitions.ts';
 import type { ListedNode } from '../../../proto/schema/lists.ts';
+import { useSharedAddress } from '../data/notify-status.ts';
 import { usePolled } from '../data/polled.ts';
 import { mayEdit, mayOperate } from '../data/rights.ts';
 import { Fact } from '../parts/about.tsx';
 import { NodeActions } from '../parts/maintenance.tsx';
 import { When } from '../parts/since.tsx';
 import { href, navigate } from '../route.ts';
+import { isLocalUrl } from '../text/addresses.ts';
 import { CopyBox } from './copy.tsx';
 import { textOf } from './draft.ts';
 import { requiredTextField } from './forms.ts';
@@ -116,16 +118,23 @@ export function RemoveDefinition({ found }: { found: ApiDefinition }) {
 }
 
 function Crontab({ job }: { job: ApiDefinition }) {
+  const address = useSharedAddress();
   return (
     <>
       <p>
         On the computer that runs the job, add this line with <code>crontab -e</code>, and replace the words
         in capitals. Keep the URL secret. {!mayOperate.value && 'Other editors cannot see it.'}
       </p>
-      <CopyBox text={job.Crontab} />
+      {isLocalUrl(address) && (
+        <p class="banner warn">
+          Another computer cannot report to {address}. Replace it there, or first set{' '}
+          <a href={href('notifications')}>Link in messages</a>.
+        </p>
+      )}
+      <CopyBox text={job.Crontab.replace(base, () => address)} />
       <p>If rollcall is not installed there, append this to the job's present line instead:</p>
       <CopyBox
-        text={`; curl -fsS -m 10 --retry 5 --retry-connrefused -o /dev/null ${base}${job.PingPath}/$?`}
+        text={`; curl -fsS -m 10 --retry 5 --retry-connrefused -o /dev/null ${address}${job.PingPath}/$?`}
       />
     </>
   );

@@ -3,16 +3,19 @@ import { useState } from 'preact/hooks';
 import type { NotifyStatus } from '../../../proto/schema/api/notify.ts';
 import { request } from '../data/api.ts';
 import { ChangeButton } from '../parts/actions.tsx';
+import { isLocalUrl } from '../text/addresses.ts';
 import { FieldInput } from './field.tsx';
 import { base } from './requests.ts';
 
 type Settings = NonNullable<NotifyStatus['Settings']>;
 
+const ownAddress = isLocalUrl(base) ? '' : base;
+
 const fields = {
   page_url: {
     label: 'Link in messages',
-    hint: 'The address of this page, as recipients can open it. With it, a message has links that open and acknowledge the problem. Single sign-on needs it too.',
-    proposed: base,
+    hint: 'The address of this page, as recipients can open it, such as https://rollcall.example.com. That needs a reverse proxy or a VPN, and can wait. With it, a message has links that open and acknowledge the problem. Single sign-on needs it too.',
+    proposed: ownAddress,
   },
   timezone: {
     label: 'Time zone of messages',
@@ -41,7 +44,7 @@ export function useMessageSettings(settings: Settings | undefined) {
         key={key}
         field={{ ...field, keys: [key] }}
         text={values[key]}
-        mistake=""
+        mistake={isLocalUrl(values[key]) ? 'This address leads each recipient to their own device. ' : ''}
         onInput={onInput}
       />
     );
@@ -51,15 +54,24 @@ export function useMessageSettings(settings: Settings | undefined) {
     if (!isUnsaved) return;
     await request(`/v1/notify/settings?${new URLSearchParams(values)}`, { method: 'PUT' });
   };
-  return { view, isUnsaved, save, reset: () => setEdits({}) };
+  const offersOwn = ownAddress !== '' && (values.page_url ?? ownAddress) !== ownAddress;
+  const takeOwn = offersOwn ? () => setEdits({ ...edits, page_url: ownAddress }) : undefined;
+  return { view, isUnsaved, save, takeOwn, reset: () => setEdits({}) };
 }
 
 export function MessageSettings({ settings, reload }: { settings: Settings; reload(): void }) {
-  const { view, isUnsaved, save, reset } = useMessageSettings(settings)!;
+  const { view, isUnsaved, save, takeOwn, reset } = useMessageSettings(settings)!;
   return (
     <section>
       <h2>Links and times in messages</h2>
       <div class="definition">{view}</div>
+      {takeOwn && (
+        <p>
+          <button type="button" class="link" onClick={takeOwn}>
+            Enter {ownAddress} as the link
+          </button>
+        </p>
+      )}
       {isUnsaved && (
         <p class="actions">
           <ChangeButton change={() => save().then(reload).then(reset)}>Use these values</ChangeButton>

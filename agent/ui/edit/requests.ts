@@ -49,6 +49,12 @@ export function sendSample(to: string | Definition): Promise<SampleResult[]> {
     : request(withParams('/v1/notify/test-unsaved', { by: author() }), { ...options, body: to });
 }
 
+/** '' removes the heartbeat. With `test`, the leader only requests the URL once. */
+export function putHeartbeat(URL: string, test: boolean): Promise<void> {
+  const path = withParams('/v1/notify/heartbeat', { by: author(), ...(test && { test }) });
+  return request(path, { method: 'PUT', body: { URL }, timeoutMs: sampleTimeoutMs });
+}
+
 type Body = { readonly Kind: EditableKind; readonly Definition: Definition };
 
 /** Rejects with status 409 if `stored` is out of date. */

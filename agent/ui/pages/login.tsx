@@ -81,7 +81,8 @@ function TokenLogin({ hasSso }: { hasSso: boolean }) {
       <details hidden={hasSso}>
         <summary>I have no token</summary>
         <p>
-          Ask an administrator to run this command on a server, and to send you the <code>SecretID</code>:
+          Ask an administrator to add you under <b>People</b>, or to run this command on a server and send you
+          the <code>SecretID</code>:
         </p>
         <pre class="output">
           {createTokenCommand} {isReadOnly.value ? '--viewer' : '--on-call'} --description YOUR_NAME

@@ -8,15 +8,17 @@ import { countText } from '../../api/text/problems.ts';
 import { usePolled } from '../data/polled.ts';
 import { mayOperate } from '../data/rights.ts';
 import { silences } from '../data/silences.ts';
+import { Heartbeat } from '../edit/heartbeat.tsx';
 import { MessageSettings } from '../edit/message-settings.tsx';
 import { Unnotified } from '../edit/who-is-told.tsx';
 import { EndSilence } from '../parts/silence-note.tsx';
 import { When } from '../parts/since.tsx';
 import { Status } from '../parts/status.tsx';
+import { StillToSetUp } from '../parts/still-to-set-up.tsx';
 import { href } from '../route.ts';
 import { notificationLines, statusOf } from '../text/notification-lines.ts';
 import { lengthText } from '../text/plans.ts';
-import { addReceiverHref, ReceiverList } from './receivers.tsx';
+import { ReceiverList } from './receivers.tsx';
 
 const everyMs = 5_000;
 const overviewEveryMs = 30_000;
@@ -28,9 +30,10 @@ export function Notifications() {
       <h1 tabIndex={-1}>Notifications</h1>
       {typeof status === 'string' && <p class="quiet">They cannot be loaded: {status}</p>}
       {typeof status === 'object' && <ReceiverList status={status} reload={reload} />}
-      {typeof status === 'object' && status.Configured && status.Settings && mayOperate.value && (
+      {typeof status === 'object' && status.Settings && mayOperate.value && (
         <MessageSettings settings={status.Settings} reload={reload} />
       )}
+      {typeof status === 'object' && mayOperate.value && <Heartbeat status={status} reload={reload} />}
       <Silences />
       {typeof status === 'object' && status.Configured && <Latest recent={status.Recent} />}
     </>
@@ -38,7 +41,7 @@ export function Notifications() {
 }
 
 /**
- * Shows banners on the overview if there is no receiver, a receiver cannot be reached, or no route matches
+ * Shows banners on the overview if something is still to set up, a receiver cannot be reached, or no route matches
  * `unrouted` open problems. Without a leader or the right to ask, the page says nothing about the receivers.
  */
 export function NotificationBanners({ unrouted }: { unrouted: number }) {
@@ -46,16 +49,9 @@ export function NotificationBanners({ unrouted }: { unrouted: number }) {
   const [status] = usePolled<NotifyStatus>('/v1/notify/status', overviewEveryMs, unrouted);
   if (status === undefined) return null;
   const { Configured = true, Receivers = [] } = typeof status === 'object' ? status : {};
-  if (!Configured) {
-    return (
-      <p class="banner warn">
-        <strong>Nobody is notified:</strong> there is no receiver, such as Slack or e-mail.{' '}
-        {mayOperate.value ? <a href={addReceiverHref}>Add a receiver</a> : 'An operator can add one.'}
-      </p>
-    );
-  }
   return (
     <>
+      {typeof status === 'object' && <StillToSetUp status={status} />}
       {Receivers.filter(({ Reachable }) => !Reachable).map(({ Name, LastError }) => (
         <p key={Name} class="banner warn">
           <strong>
@@ -65,7 +61,7 @@ export function NotificationBanners({ unrouted }: { unrouted: number }) {
         </p>
       ))}
       {typeof status === 'object' && <Unnotified status={status} />}
-      {unrouted > 0 && (
+      {Configured && unrouted > 0 && (
         <p class="banner warn">
           <strong>Nobody is notified of {countText(unrouted, 'open problem')}:</strong> no route matches now.
           Turn on a receiver in the form of the website, device or cron job, or “Gets everything” for{' '}

@@ -22,8 +22,6 @@ import { StoredForm } from './edit.tsx';
 
 const everyMs = 5_000;
 
-export const addReceiverHref = href('notifications', 'add');
-
 /** Without `name`, the page adds a receiver. */
 export function ReceiverPage({ name }: { name?: string | undefined }) {
   const form = name === undefined ? <NewReceiver /> : <StoredForm name={name} kind="receivers" />;
@@ -41,7 +39,7 @@ function NewReceiver() {
   const [type, setType] = useState('slack');
   const [status] = usePolled<NotifyStatus>('/v1/notify/status', everyMs);
   const settings = useMessageSettings(
-    typeof status === 'object' && !status.Configured ? status.Settings : undefined,
+    typeof status === 'object' && !status.Configured && !status.Settings?.Saved ? status.Settings : undefined,
   );
   if (typeof status === 'object' && status.PageRefusal) {
     const parts = status.PageRefusal.split('`').map((part, at) =>
@@ -79,7 +77,7 @@ export function ReceiverList({ status, reload }: ListProps) {
       {mayOperate.value ? (
         <>
           <div class="actions">
-            <a class="button primary" href={addReceiverHref}>
+            <a class="button primary" href={href('notifications', 'add')}>
               Add a receiver
             </a>
             {failed > 0 && <ChangeButton change={retry}>Send the failed ones again</ChangeButton>}

@@ -2,9 +2,9 @@
 import { useState } from 'preact/hooks';
 import type { ApiCronJob } from '../../../proto/schema/api/fleet.ts';
 import { request, withParams } from '../data/api.ts';
+import { useSharedAddress } from '../data/notify-status.ts';
 import { usePolled } from '../data/polled.ts';
 import { mayOperate } from '../data/rights.ts';
-import { root } from '../data/root.ts';
 import { agentNowWallMs } from '../data/status.ts';
 import { formatAge } from '../text/time.ts';
 import { Output } from './output.tsx';
@@ -82,9 +82,10 @@ function Runs({ runs }: { runs: ApiCronJob['Runs'] }) {
 /** Shows the URL only on request, because whoever sees it can report for the job. */
 function ReportUrl({ name }: { name: string }) {
   const [text, setText] = useState('');
+  const address = useSharedAddress();
   const load = () =>
     request<Record<string, string>>('/v1/cron-jobs/paths').then(
-      (paths) => setText(`${location.origin}${root}${paths[name]}`),
+      (paths) => setText(address + paths[name]),
       (error: Error) => setText(error.message),
     );
   return (

@@ -5,7 +5,7 @@ import type { NodeKind } from '../../../proto/schema/node-kind.ts';
 import { isReadOnly } from '../data/api.ts';
 import { problemCounts } from '../data/lists.ts';
 import { isStale } from '../data/live.ts';
-import { mayEdit } from '../data/rights.ts';
+import { mayEdit, mayInvite } from '../data/rights.ts';
 import { status } from '../data/status.ts';
 import { markUrl } from '../mark.ts';
 import { href, path } from '../route.ts';
@@ -29,7 +29,7 @@ const entries: readonly Entry[] = [
   { ...named('Services'), fromRem: 48 },
   // "Notices" would be mistaken for "Notifications".
   { page: 'notices', title: 'Status page', fromRem: 56 },
-  ...['Maintenance', 'Notifications', 'Events', 'Report', 'Checks', 'Locks', 'Cluster'].map(named),
+  ...['Maintenance', 'Notifications', 'People', 'Events', 'Report', 'Checks', 'Locks', 'Cluster'].map(named),
 ];
 
 const measureRem = () => innerWidth / Number.parseFloat(getComputedStyle(document.documentElement).fontSize);
@@ -39,6 +39,7 @@ addEventListener('resize', () => {
 });
 
 function isOffered({ page }: Entry): boolean {
+  if (page === 'people') return mayInvite.value;
   return page === 'notices' ? mayEdit.value : page !== 'locks' || !isReadOnly.value;
 }
 

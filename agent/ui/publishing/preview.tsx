@@ -1,10 +1,12 @@
 /** Shows editors what customers see, and where they see it. */
 import type { StatusPage } from '../../../proto/schema/status-page.ts';
+import { useSharedAddress } from '../data/notify-status.ts';
 import { usePolled } from '../data/polled.ts';
 import { mayOperate } from '../data/rights.ts';
 import { CopyBox } from '../edit/copy.tsx';
 import { href } from '../route.ts';
 import { Content } from '../status-page/content.tsx';
+import { isLocalUrl } from '../text/addresses.ts';
 import { useStatusSettings } from './requests.ts';
 
 /** The answer contains the logo, and the servers compute it for each request. */
@@ -36,6 +38,7 @@ export function Preview() {
 
 export function PublicPort() {
   const [settings] = useStatusSettings();
+  const address = useSharedAddress();
   if (typeof settings !== 'object') return null;
   const { Port, OnlyLoopback } = settings;
   return (
@@ -55,9 +58,11 @@ export function PublicPort() {
           This agent serves it on port {Port}, but only to its own host, as for a reverse proxy.{' '}
           <code>{'addresses: {status_page: 0.0.0.0}'}</code> opens the port to everybody.
         </p>
+      ) : isLocalUrl(address) ? (
+        <p>Customers open port {Port} at the public name or address of this agent's host.</p>
       ) : (
         <p>
-          <a href={`http://${location.hostname}:${Port}/`}>
+          <a href={`http://${new URL(address).hostname}:${Port}/`}>
             Open the status page (port {Port} of this agent)
           </a>
         </p>

@@ -1,5 +1,6 @@
 /** The requests that read and change the settings and the entries of the status page. */
 import { useRef } from 'preact/hooks';
+import type { NotifyStatus } from '../../../proto/schema/api/notify.ts';
 import type { ApiStatusSettings } from '../../../proto/schema/api/status-settings.ts';
 import type { PublicGroups } from '../../../proto/text/published-nodes.ts';
 import { request, userKey, withParams } from '../data/api.ts';
@@ -26,6 +27,9 @@ export function saveSettings(Values: object, Seen: object): Promise<void> {
 
 /** Changes the newest entries, so that what colleagues have published in the meantime stays. */
 export async function changeGroups(change: (groups: PublicGroups) => PublicGroups): Promise<void> {
-  const { groups = null } = (await request<ApiStatusSettings>(path)).Values;
-  await saveSettings({ groups: change(structuredClone(groups ?? []) as PublicGroups) }, { groups });
+  const { groups = null, timezone } = (await request<ApiStatusSettings>(path)).Values;
+  // The first entry publishes the page, perhaps before anybody has opened its settings.
+  const zone = !groups && !timezone && (await request<NotifyStatus>('/v1/notify/status')).Settings?.Timezone;
+  const changed = change(structuredClone(groups ?? []) as PublicGroups);
+  await saveSettings({ groups: changed, ...(zone && { timezone: zone }) }, { groups });
 }

@@ -3,6 +3,7 @@ import { useRef, useState } from 'preact/hooks';
 import type { ApiStatusSettings } from '../../../proto/schema/api/status-settings.ts';
 import { logoBytesMax, logoRule, readLogo } from '../../../proto/text/logo.ts';
 import { ApiError } from '../data/api.ts';
+import { useStoredSettings } from '../data/notify-status.ts';
 import { FormButtons } from '../edit/buttons.tsx';
 import { asSentence, FieldInput, useMistakeFocus } from '../edit/field.tsx';
 import { type Mistakes, mistakesOf } from '../edit/requests.ts';
@@ -45,9 +46,11 @@ function HeaderForm({
   settings: ApiStatusSettings;
   onConflict(): void;
 }) {
-  const [edits, setEdits] = useState<Texts>({});
+  const [typed, setEdits] = useState<Texts>({});
+  const timezone = useStoredSettings()?.Timezone;
+  const edits: Texts = { ...(timezone && !Values.timezone && { timezone }), ...typed };
   // The stored value of each field when the user began to change it.
-  const [seen, setSeen] = useState<Texts>({});
+  const [seen, setSeen] = useState<Texts>(Values.timezone ? {} : { timezone: null });
   const [mistakes, setMistakes] = useState<Mistakes>([]);
   const element = useRef<HTMLFormElement>(null);
   useMistakeFocus(element, mistakes);

@@ -7,6 +7,7 @@ import { Status } from '../parts/status.tsx';
 import { formatFull } from '../text/time.ts';
 import { headlineOf, shownStatus } from './headline.ts';
 import { IncidentCard } from './incident.tsx';
+import { Linked } from './linked.tsx';
 
 const labels: Readonly<Record<string, string>> = {
   passing: 'Operational',
@@ -42,7 +43,11 @@ export function Content({ page, heading: Heading, children }: Props) {
           </a>
         )}
       </div>
-      {Description && <p class="note">{Description}</p>}
+      {Description && (
+        <p class="note">
+          <Linked text={Description} />
+        </p>
+      )}
       <p class={`banner headline ${tone}`} role="status">
         <strong>{text}</strong>
       </p>

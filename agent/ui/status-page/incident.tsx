@@ -2,6 +2,7 @@ import type { ComponentChildren } from 'preact';
 import type { Incident } from '../../../proto/schema/status-page.ts';
 import { labelOf } from '../../../proto/text/incident-state.ts';
 import { formatDateTime } from '../text/time.ts';
+import { Linked } from './linked.tsx';
 
 interface Props {
   readonly incident: Incident;
@@ -24,7 +25,9 @@ export function IncidentCard({ incident, nowWallMs, heading: Heading, children }
         {formatDateTime(Date.parse(Start))}
         {End !== '' && ` to ${formatDateTime(Date.parse(End))}`}
       </div>
-      <div class="note">{Text}</div>
+      <div class="note">
+        <Linked text={Text} />
+      </div>
       {children}
     </li>
   );

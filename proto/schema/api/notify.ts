@@ -46,6 +46,7 @@ export const notifyStatus = z.object({
     .array(text)
     .optional()
     .describe('Says which failed hosts would reach nobody, and which definitions name an unknown receiver.'),
+  Heartbeat: z.enum(['page', 'file', '']).optional().describe("Who owns the heartbeat; '' if there is none."),
   HeartbeatError: text.describe("Why the leader's last heartbeat failed or was not sent, or ''."),
   PageRefusal: text.optional().describe("Why the web page cannot add a receiver now, or ''."),
   Settings: z
@@ -62,6 +63,8 @@ export const notifyStatus = z.object({
   Recent: z.array(notification),
 });
 export type NotifyStatus = JsonOf<typeof notifyStatus>;
+
+export const heartbeatInput = z.object({ URL: text.describe("'' removes the heartbeat.") });
 
 export const receiverChoice = z.object({
   CanChoose: z.boolean().describe('Always true.'),

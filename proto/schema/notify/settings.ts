@@ -282,6 +282,9 @@ export const notifySchema = z
 export type NotifySettings = z.infer<typeof notifySchema>;
 export type Route = z.infer<typeof route>;
 
+/** People copy the address from the browser: `https://a.example/ui/hosts` stands for `https://a.example`. */
+export const pageUrlOf = (given = '') => given.trim().replace(/(?<!\/)\/ui([/?#].*)?$|\/+$/, '');
+
 /** Converts already validated `notify` settings to a `NotifyConfig`, and fills in the defaults. */
 export function notifyConfigOf(settings: NotifySettings): NotifyConfig {
   const { receivers = [], outage = {}, heartbeat, warnings_after: after } = settings;
@@ -291,7 +294,7 @@ export function notifyConfigOf(settings: NotifySettings): NotifyConfig {
   const ofServers = (general.length > 0 ? general : receivers).map(({ name }) => name);
   const warningsAfterMs = after === undefined || after === 'never' ? after : ms(after);
   return {
-    pageUrl: (settings.page_url ?? '').replace(/\/+$/, ''),
+    pageUrl: pageUrlOf(settings.page_url),
     receivers,
     routes: [...(written ?? []), ...defaultRoutesTo(receivers, defaults, warningsAfterMs)],
     ...(settings.routes === undefined && { hasDefaultRoutes: true }),

@@ -48,7 +48,7 @@ export const aclRpc = {
    */
   'acl.list': call(z.object({ accessorId: z.string().optional() })).returns<{
     index: number;
-    tokens: ReadonlyArray<Omit<AclToken, 'secretHash'>>;
+    tokens: ReadonlyArray<Omit<AclToken, 'secretHash'> & { isPersonal?: boolean }>;
     policies: ReadonlyArray<Omit<AclPolicy, 'parsedRules'>>;
     roles: readonly AclRole[];
   }>(),

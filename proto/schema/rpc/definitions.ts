@@ -55,6 +55,8 @@ export const definitionsRpc = {
   ).returns<Nothing>(),
 };
 
+const heartbeat = z.object({ url: z.string().max(4_096), by });
+
 /** The same for the applied receivers. No result has a secret. */
 export const receiversRpc = {
   'receiver.list': call(z.object({ name })).returns<readonly ApiDefinitionSummary[]>(),
@@ -67,6 +69,10 @@ export const receiversRpc = {
   'receiver.removeNamed': call(
     z.object({ names: z.array(name).min(1).max(100), dryRun: z.boolean(), by }),
   ).returns<{ changes: readonly FleetChange[]; warnings: readonly string[]; offset: number }>(),
+  /** Sets the heartbeat of the web page. '' removes it. */
+  'heartbeat.put': call(heartbeat).returns<Nothing>(),
+  /** Makes the leader request a heartbeat URL once. A failure is a BAD_REQUEST. */
+  'heartbeat.test': call(heartbeat).returns<Nothing>(),
   /** Sets the web page's values for messages. '' removes a value, and a missing one stays. */
   'notify.settings': call(
     z.object({ pageUrl: z.string().max(512).optional(), timezone: z.string().max(128).optional() }),

@@ -1,7 +1,7 @@
 /**
  * Compares the `notify` block of a `rollcall apply` with the stored block. Each receiver is one definition,
  * and so is each other key, such as `routes`. As with all definitions, only `--prune` removes those that the
- * files lack, except the receivers of the web page.
+ * files lack, except the receivers and the heartbeat of the web page.
  */
 import { isDeepStrictEqual } from 'node:util';
 import { isRecord } from '../../../proto/encoding/type-guards.ts';
@@ -27,6 +27,13 @@ import { hideSecrets, withStoredSecrets } from './notify-secrets.ts';
 export const takenOverText = 'the web page can no longer change a definition that a file takes over';
 
 export const pageCanEdit = (receiverType: unknown) => receiverType !== 'exec';
+
+/** The key of a definition in `pageReceivers`. The name of a receiver has no space, so no two keys are equal. */
+export const pageKeyOf = ({ kind, name }: Pick<FleetChange, 'kind' | 'name'>) =>
+  kind === 'receivers' ? name : `${kind} ${name}`;
+export const heartbeatKey = pageKeyOf({ kind: 'notify', name: 'heartbeat' });
+/** Below this command level, a leader would not know that the page can own the heartbeat. */
+export const pageHeartbeatLevel = 6;
 
 export interface NotifyPlan {
   /** The block to store, or null if the servers are to use their files. */
@@ -56,13 +63,16 @@ export function planNotify(
       [],
       `"${useFiles}" would switch off the receivers of the web page. If that is intended, first run \`rollcall remove receiver ${pageNames.join(' ')}\``,
     );
+  const heartbeat = state.pageReceivers.has(heartbeatKey) ? stored.heartbeat : undefined;
+  if (submitted === useFiles && heartbeat)
+    throw invalid([], `"${useFiles}" would stop the heartbeat of the web page: first remove it there`);
   if (submitted === useFiles)
     return { block: null, changes: changesOf(stored, {}), unchanged: 0, warnings: [] };
   const given = validated(isRecord(submitted) ? withSecrets(submitted, stored) : submitted);
   const givenParts = partsOf(given);
   if (givenParts.size === 0)
     throw invalid([], `is empty. To remove the applied rules, write \`notify: ${useFiles}\``);
-  const unpruned = ofPage.length > 0 ? { receivers: ofPage } : {};
+  const unpruned = { ...(ofPage.length > 0 && { receivers: ofPage }), ...(heartbeat && { heartbeat }) };
   const block = merged(prune ? unpruned : stored, given);
   requireStorable(block, state.level);
   const warnings: string[] = [];
@@ -84,6 +94,8 @@ export function planNotify(
   const { receivers = [] } = given;
   const toPage = receivers.flatMap(({ name, type }) => (isForPage && pageCanEdit(type) ? [name] : []));
   const givenOfPage = pageNames.filter((name) => receivers.some((each) => each.name === name));
+  if (given.heartbeat && heartbeat) givenOfPage.push(heartbeatKey);
+  if (given.heartbeat && isForPage && state.level >= pageHeartbeatLevel) toPage.push(heartbeatKey);
   const taken = givenOfPage.filter((name) => !toPage.includes(name));
   if (taken.length > 0) warnings.push(`${joinNames(taken)}: ${takenOverText}`);
   const changes = changesOf(stored, block, givenOfPage, toPage);
@@ -159,8 +171,8 @@ export function partsOf(block: NotifySettings) {
 }
 
 /**
- * `ofPage` names the given receivers that belong to the page, and `toPage` those that `--for-page` stores. A
- * receiver in only one of the lists counts as changed, even if its settings stay the same.
+ * `ofPage` has the keys of the given definitions that belong to the page, and `toPage` those that `--for-page`
+ * stores. One in only one of the lists counts as changed, even if its settings stay the same.
  */
 export function changesOf(
   stored: NotifySettings,
@@ -171,8 +183,8 @@ export function changesOf(
   const [old, next] = [partsOf(stored), partsOf(block)];
   return [...new Map([...next, ...old])].flatMap(([key, { kind, name }]) => {
     const [before, after] = [old.get(key)?.value, next.get(key)?.value];
-    const wasFromPage = kind === 'receivers' && ofPage.includes(name);
-    const isForPage = kind === 'receivers' && toPage.includes(name);
+    const wasFromPage = ofPage.includes(pageKeyOf({ kind, name }));
+    const isForPage = toPage.includes(pageKeyOf({ kind, name }));
     if (wasFromPage === isForPage && isDeepStrictEqual(before, after)) return [];
     const hasSecrets = kind === 'receivers' || name === 'heartbeat';
     const shown = (value: unknown) =>

@@ -24,13 +24,13 @@ import type { State } from '../../state/fsm/state.ts';
 import { invalidFields, type Seen } from './edit-plan.ts';
 import { entryOf } from './editor-keys.ts';
 import { serverWarningsOf, stillNamed } from './notify-effects.ts';
-import { changesOf, type NotifyPlan, pageCanEdit, requireStorable } from './notify-plan.ts';
+import { changesOf, type NotifyPlan, pageCanEdit, pageKeyOf, requireStorable } from './notify-plan.ts';
 import { withStoredSecrets } from './notify-secrets.ts';
 import { type Author, commandOf, type Given, storedAuthorOf } from './plan.ts';
 import { namesIn, placeOf } from './who-is-told.ts';
 
 /** What each server says about its files and about a receiver; null if the server has not answered. */
-type Answers = ReadonlyArray<readonly [server: string, findings: NotifyFindings | null]>;
+export type Answers = ReadonlyArray<readonly [server: string, findings: NotifyFindings | null]>;
 
 export interface ReceiverPlan extends Omit<NotifyPlan, 'unchanged'> {
   /** See `Plan.after`. */
@@ -39,7 +39,7 @@ export interface ReceiverPlan extends Omit<NotifyPlan, 'unchanged'> {
   readonly given?: readonly Given[];
 }
 
-const invalidAt = (path: Path, message: string) => invalidFields([{ path: [...path], message }]);
+export const invalidAt = (path: Path, message: string) => invalidFields([{ path: [...path], message }]);
 
 export function appliedBlock({ appliedNotify }: Readonly<State>): NotifySettings {
   return JSON.parse(appliedNotify || '{}');
@@ -88,11 +88,15 @@ export function requireSameReceiver(state: Readonly<State>, { name, revision }: 
 }
 
 /** Returns why the page may not add a receiver now, or null. */
-export function whyPageCannotAdd({ appliedNotify }: Readonly<State>, answers: Answers): string | null {
+export function whyPageCannotAdd(
+  { appliedNotify }: Readonly<State>,
+  answers: Answers,
+  what = 'a receiver',
+): string | null {
   const found = appliedNotify === '' && serverWithRules(answers);
   if (!found) return null;
   const [server, findings] = found;
-  return `the notification rules are in ${joinNames(findings!.files) || 'the files'} on ${server}, and a receiver of the web page would switch them off. To move the rules, copy the block \`notify\` into a file outside of that folder, and run \`rollcall apply FILE\`. Then remove the block from the files of each server, and run \`rollcall reload\` there`;
+  return `the notification rules are in ${joinNames(findings!.files) || 'the files'} on ${server}, and ${what} of the web page would switch them off. To move the rules, copy the block \`notify\` into a file outside of that folder, and run \`rollcall apply FILE\`. Then remove the block from the files of each server, and run \`rollcall reload\` there`;
 }
 
 function serverWithRules(answers: Answers) {
@@ -164,18 +168,24 @@ export function planReceiverRemoval(
   const changes = receiverChanges(state, block, names);
   const wasLast = changes.length > 0 && block.receivers.length === 0;
   if (wasLast) warnings.push('nobody is notified without this receiver, because it is the last one');
-  // An empty block would make the servers ignore rules that are put into their files later. But rules that
-  // are already there, and are ignored, must not come back to life.
-  const isEmpty = wasLast && Object.keys(others).length === 0 && !hasFileRules;
   const gone = changes.map(({ name }) => name);
   const rows = fleetKinds.flatMap((kind) => [...state.fleet[kind].values()]);
   return {
     after: state.fleetRevision,
-    block: isEmpty ? null : block,
+    block: wasLast ? unlessEmpty(block, answers) : block,
     changes,
     warnings,
     given: rows.flatMap((row) => without(gone, row)),
   };
+}
+
+/**
+ * An empty block would make the servers ignore rules that are put into their files later. But rules that are
+ * already there, and are ignored, must not come back to life.
+ */
+export function unlessEmpty(block: NotifySettings, answers: Answers): NotifySettings | null {
+  const { receivers = [], ...others } = block;
+  return receivers.length + Object.keys(others).length === 0 && !serverWithRules(answers) ? null : block;
 }
 
 /** Returns the definition without these receivers, or nothing if it names none of them. */
@@ -204,9 +214,9 @@ function receiverChanges(state: Readonly<State>, block: NotifySettings, names: r
 
 /** Chooses the Raft command for these changes, and says which owners change. */
 export function applyKindFor(changes: readonly FleetChange[], hasPageDefinitions = false) {
-  const receivers = changes.filter(({ kind }) => kind === 'receivers');
-  const fromPage = receivers.flatMap(({ name, wasFromPage }) => (wasFromPage ? [name] : []));
-  const toPage = receivers.flatMap(({ name, isForPage }) => (isForPage ? [name] : []));
+  const ofNotify = changes.filter(({ kind }) => kind === 'receivers' || kind === 'notify');
+  const fromPage = ofNotify.filter((each) => each.wasFromPage).map(pageKeyOf);
+  const toPage = ofNotify.filter((each) => each.isForPage).map(pageKeyOf);
   const isForPage = hasPageDefinitions || changes.some((each) => each.isForPage);
   return fromPage.length === 0 && !isForPage
     ? ({ kind: 'fleet.apply' } as const)

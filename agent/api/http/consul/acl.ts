@@ -49,6 +49,7 @@ export const aclRoutes = defineRoutes(() => import('./acl-schemas.ts'), {
       role: 'Only tokens that have the role with this id.',
       authmethod: 'Only tokens from logins with this auth method.',
       servicename: 'Only tokens with this service identity.',
+      personal: 'Only tokens with a description, and none of hosts, services or logins.',
     },
     answer: 'token[]',
     handler: needsAcls(listTokens),
@@ -246,7 +247,8 @@ async function listTokens(request: ApiRequest, context: RouteContext): Promise<A
   const has = (parameter: string, values: ReadonlyArray<string | undefined>) =>
     request.get(parameter) === '' || values.includes(request.get(parameter));
   const wanted = tokens.filter(
-    ({ policyIds, roleIds = [], login, serviceIdentities }) =>
+    ({ policyIds, roleIds = [], login, serviceIdentities, isPersonal }) =>
+      (isPersonal || !request.flag('personal')) &&
       has('policy', policyIds) &&
       has('role', roleIds) &&
       has('authmethod', [login?.authMethod]) &&

@@ -47,6 +47,20 @@ export const sampleRoutes = defineRoutes(() => import('../../../../proto/schema/
       return json(true);
     },
   },
+  'PUT /v1/notify/heartbeat': {
+    summary: 'Sets the heartbeat of the web page. The rules and errors are those of its receivers.',
+    access: 'operator:write',
+    query: { test: 'Only request the URL once.', by: 'Name of the author.' },
+    body: 'heartbeatInput',
+    answer: 'boolean',
+    handler: async (request, { rpc }) => {
+      const url = Object(decodeJsonBody(request.body)).URL;
+      if (typeof url !== 'string') throw new ExpectedError('BAD_REQUEST', 'Invalid URL: must be a string');
+      const method = request.flag('test') ? 'heartbeat.test' : 'heartbeat.put';
+      await rpc.call(method, { url: url.trim(), by: request.get('by') }, { timeoutMs });
+      return json(true);
+    },
+  },
   'PUT /v1/notify/test-unsaved': {
     summary:
       'Makes the leader send a sample notification to the receiver in the body, and stores nothing. The rules and errors are those of `POST /v1/definitions`.',

@@ -41,6 +41,7 @@ export const rights = z.object({
   OnCallWrite: z.boolean().describe('Whether the token has `oncall:write`.'),
   EditorWrite: z.boolean().describe('Whether the token may edit targets and cron jobs.'),
   OperatorWrite: z.boolean().describe('Whether the token has `operator:write`.'),
+  ACLWrite: z.boolean().describe('Whether access control is on, and the token has `acl:write`.'),
   NodeWrite: z.boolean().describe('Whether the token has `node:write` for any node.'),
 });
 export type Rights = JsonOf<typeof rights>;

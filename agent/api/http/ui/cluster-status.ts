@@ -52,6 +52,7 @@ async function rightsOf(request: ApiRequest, context: RouteContext): Promise<Rig
     OnCallWrite: access.allows('oncall:write'),
     EditorWrite: mayEdit(access),
     OperatorWrite: access.allows('operator:write'),
+    ACLWrite: context.acl !== null && access.allows('acl:write'),
     NodeWrite: access.allowsAny('node:write'),
   };
 }

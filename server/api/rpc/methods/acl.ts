@@ -8,7 +8,7 @@ import { makeSecret } from '../../../../proto/text/own-secrets.ts';
 import { makeUuid } from '../../../../proto/text/uuid.ts';
 import { requireInitialized } from '../../../authority.ts';
 import type { AclState } from '../../../state/fsm/acl/state.ts';
-import { isSignedIn, userNameOf } from '../../../state/fsm/acl/user-name.ts';
+import { isPersonal, isSignedIn, userNameOf } from '../../../state/fsm/acl/user-name.ts';
 import { bind, checkBindingRule } from '../../acl/binding-rules.ts';
 import { denied } from '../../acl/denied.ts';
 import type { TokenAccess } from '../../acl/token-access.ts';
@@ -53,7 +53,8 @@ export const aclMethods = defineMethods(aclRpc, {
     ...leaderRead,
     handle: ({ accessorId }, { context, consensus }) => {
       tokensOf(context);
-      const { tokens, policies, roles, index } = consensus.fsm.state.acl;
+      const { acl } = consensus.fsm.state;
+      const { tokens, policies, roles, index } = acl;
       const nowWallMs = context.clock.wallMs();
       const isValid = ({ expiresWallMs }: { expiresWallMs: number | null }) =>
         expiresWallMs === null || expiresWallMs > nowWallMs;
@@ -62,7 +63,11 @@ export const aclMethods = defineMethods(aclRpc, {
         index,
         policies: [...policies.values()].map(withoutParsed),
         roles: [...roles.values()],
-        tokens: wanted.filter(isValid).map(({ secretHash: _, ...token }) => token),
+        tokens: wanted
+          .filter(isValid)
+          .map(({ secretHash: _, ...token }) =>
+            isPersonal(acl, token.accessorId) ? { ...token, isPersonal: true } : token,
+          ),
       };
     },
   },

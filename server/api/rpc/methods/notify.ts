@@ -16,6 +16,7 @@ import {
 import { isoTime } from '../../../../proto/text/iso-time.ts';
 import { joinNames } from '../../../../proto/text/join-names.ts';
 import { makeUuid } from '../../../../proto/text/uuid.ts';
+import { heartbeatKey } from '../../../leader/fleet/notify-plan.ts';
 import { whyPageCannotAdd } from '../../../leader/fleet/receiver-plan.ts';
 import {
   noRules,
@@ -88,7 +89,8 @@ export const notifyMethods = defineMethods(notifyRpc, {
         const text = unknownReceiverText(definition, rules);
         return text !== null && access.allows('node:read', row.name) ? `In ${placeOf(row)}, ${text}` : [];
       });
-      const { notify, events, messageSettings } = consensus.fsm.state;
+      const { notify, events, messageSettings, pageReceivers } = consensus.fsm.state;
+      const owner = pageReceivers.has(heartbeatKey) ? 'page' : 'file';
       const { pageUrl, timezone, fromFile } = context.notify.messageSettings();
       const recent = recordsOf<RecentNotification>(notify, 'recent').sort((a, b) => b.atWallMs - a.atWallMs);
       const { monitor } = leaderTasksOf(context);
@@ -107,6 +109,7 @@ export const notifyMethods = defineMethods(notifyRpc, {
               ]),
           ...unknown.slice(0, 5),
         ],
+        Heartbeat: context.notify.config()?.heartbeat ? owner : '',
         HeartbeatError: monitor?.heartbeatError() ?? '',
         PageRefusal: whyPageCannotAdd(consensus.fsm.state, [[context.name, ownFiles]]) ?? '',
         Settings: {

@@ -4,15 +4,17 @@ import { ExpectedError } from '../../../../proto/errors.ts';
 import { runSliced } from '../../../../proto/runtime/slices/scheduler.ts';
 import type { ApiDefinitionSummary } from '../../../../proto/schema/api/definitions.ts';
 import { isTimezone } from '../../../../proto/schema/notify/hours.ts';
-import { notifyConfigOf, type ReceiverConfig } from '../../../../proto/schema/notify/settings.ts';
+import { notifyConfigOf, pageUrlOf, type ReceiverConfig } from '../../../../proto/schema/notify/settings.ts';
 import { receiversRpc, type ShownDefinition } from '../../../../proto/schema/rpc/definitions.ts';
 import { isoTime } from '../../../../proto/text/iso-time.ts';
 import type { Destination } from '../../../../proto/text/secrets.ts';
 import { tryParseJson } from '../../../../proto/text/try-parse-json.ts';
+import { parseHeartbeat, planHeartbeat } from '../../../leader/fleet/heartbeat-plan.ts';
 import { hideSecrets } from '../../../leader/fleet/notify-secrets.ts';
 import {
   appliedBlock,
   appliedReceiver,
+  invalidAt,
   parseReceiver,
   planReceiver,
   planReceiverRemoval,
@@ -83,12 +85,37 @@ export const receiverMethods = defineMethods(receiversRpc, {
       return { changes, warnings: [...plan.warnings, ...losses], offset };
     },
   },
+  'heartbeat.put': {
+    ...write,
+    handle: async ({ url, by }, request) => {
+      const { fsm } = request.consensus;
+      const heartbeat = url === '' ? undefined : parseHeartbeat(fsm.state, url);
+      const plan = planHeartbeat(
+        fsm.state,
+        heartbeat,
+        await askServers(heartbeat ? { heartbeat } : {}, request),
+      );
+      if (plan.changes.length > 0) await propose(plan, by, true, request);
+      return {};
+    },
+  },
+  'heartbeat.test': {
+    ...write,
+    handle: async ({ url: given, by }, request) => {
+      const { context, consensus } = request;
+      const { url } = parseHeartbeat(consensus.fsm.state, given);
+      context.logger.info(`${callerText(request, by)} tests a heartbeat: ${URL.parse(url)?.host ?? ''}`);
+      const failure = await context.notify.pingUnsaved(url);
+      if (failure !== null) throw invalidAt(['url'], `the test has failed: ${failure}`);
+      return {};
+    },
+  },
   'notify.settings': {
     ...write,
     handle: async (given, request) => {
       const { consensus, context } = request;
       const stored = consensus.fsm.state.messageSettings;
-      const pageUrl = (given.pageUrl ?? stored?.pageUrl ?? '').trim().replace(/\/ui(\/.*)?$|\/+$/, '');
+      const pageUrl = pageUrlOf(given.pageUrl ?? stored?.pageUrl);
       const timezone = (given.timezone ?? stored?.timezone ?? '').trim();
       if (pageUrl !== '' && !(/^https?:\/\/[^\s?#@]+$/.test(pageUrl) && URL.canParse(pageUrl)))
         throw new ExpectedError('BAD_REQUEST', 'the link must be a URL such as https://rollcall.example.com');

@@ -19,6 +19,13 @@ export function userNameOf(acl: AclState, accessorId: string): string {
   return isGenerated ? '' : description.trim().slice(0, 100);
 }
 
+/** Whether somebody has created this token under a name, and not for a host or a service. */
+export function isPersonal(acl: AclState, accessorId: string): boolean {
+  if (userNameOf(acl, accessorId) === '') return false;
+  const { login, nodeIdentities, serviceIdentities } = acl.tokens.get(accessorId)!;
+  return !login && nodeIdentities.length + serviceIdentities.length === 0;
+}
+
 /** Returns the `Evidence` for the event of a maintenance that the token `accessorId` has started or ended. */
 export function maintenanceAuthor(
   { acl }: { readonly acl: AclState },

@@ -142,7 +142,7 @@ export interface FleetState {
   readonly fleet: Record<FleetKind, Map<string, FleetRow>>;
   /** The JSON of the applied `notify` block, or ''. It has secrets, and must never be shown. */
   appliedNotify: string;
-  /** By name. The other receivers in `appliedNotify` belong to files. */
+  /** By name, and the heartbeat as `notify heartbeat`. The rest of `appliedNotify` belongs to files. */
   pageReceivers: Map<string, PageReceiver>;
   /** The JSON of the applied `status_page` block, or ''. */
   appliedStatusPage: string;

@@ -117,6 +117,8 @@ const table: { [M in RpcMethod]: [allowed: Who[], params: ParamsOf<M>] } = {
   'receiver.put': [operators, { source: '{}', seen: null, dryRun: true, by: '' }],
   'receiver.remove': [operators, { seen: { name: 'ops', revision: 1 }, by: '' }],
   'receiver.removeNamed': [operators, { names: ['ops'], dryRun: true, by: '' }],
+  'heartbeat.put': [operators, { url: '', by: '' }],
+  'heartbeat.test': [operators, { url: '', by: '' }],
   'notify.settings': [operators, {}],
   'statusPage.read': [operators, {}],
   'statusPage.edit': [operators, { edit: '{"Values":{}}', by: '' }],

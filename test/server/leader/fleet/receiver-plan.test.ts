@@ -1,8 +1,10 @@
 import { expect, test } from 'vitest';
 import { encode } from '../../../../proto/encoding/codec.ts';
+import { notifyConfigOf } from '../../../../proto/schema/notify/settings.ts';
 import type { NotifyFindings } from '../../../../proto/schema/rpc/notify.ts';
 import { commandLevels } from '../../../../proto/version.ts';
 import { editCommand, planEdit } from '../../../../server/leader/fleet/edit-plan.ts';
+import { parseHeartbeat, planHeartbeat } from '../../../../server/leader/fleet/heartbeat-plan.ts';
 import { planNotify } from '../../../../server/leader/fleet/notify-plan.ts';
 import {
   appliedBlock,
@@ -38,6 +40,11 @@ class Cluster {
 
   save(given: { name: string }, seen = this.state.pageReceivers.get(given.name) ?? null) {
     return this.#commit(planReceiver(this.state, parseReceiver(this.state, given), seen, this.answers));
+  }
+
+  setHeartbeat(url: string) {
+    const heartbeat = url === '' ? undefined : parseHeartbeat(this.state, url);
+    return this.#commit(planHeartbeat({ ...this.state, level: 6 }, heartbeat, this.answers));
   }
 
   remove(...names: string[]) {
@@ -171,4 +178,47 @@ test('a restore brings back the receivers with their owners, and outdates open f
   cluster.harness.commit({ kind: 'restore.finish', v: 1, id: 'r', pieces: 1 });
   expect([cluster.names, [...cluster.state.pageReceivers.keys()]]).toEqual([['chat'], ['chat']]);
   expect(() => cluster.save(chat, seen)).toThrow('in the meantime');
+});
+
+test('the heartbeat of the page is secret, survives --prune, and can be taken over by a file', () => {
+  const cluster = new Cluster();
+  const heartbeat = { url: chat.url };
+  expect(JSON.stringify(cluster.setHeartbeat(chat.url).changes)).not.toContain('SECRET');
+  expect(parseHeartbeat(cluster.state, '(hidden)')).toEqual(heartbeat);
+  expect(() => cluster.apply('files')).toThrow('would stop the heartbeat');
+  cluster.apply({ receivers: [ops] }, true);
+  expect(appliedBlock(cluster.state)).toEqual({ receivers: [ops], heartbeat });
+  expect(cluster.apply({ heartbeat }).warnings).toEqual([expect.stringContaining('takes over')]);
+  expect(() => cluster.setHeartbeat('')).toThrow('belongs to a file');
+  cluster.apply({ receivers: [ops] }, true);
+  expect(appliedBlock(cluster.state)).toEqual({ receivers: [ops] });
+});
+
+test('without its heartbeat and its last receiver, the page leaves no applied rules', () => {
+  const cluster = new Cluster();
+  cluster.save(chat);
+  cluster.setHeartbeat(chat.url);
+  cluster.remove('chat');
+  expect(appliedBlock(cluster.state).heartbeat).toBeDefined();
+  cluster.setHeartbeat('');
+  expect(cluster.state).toMatchObject({ appliedNotify: '', pageReceivers: new Map() });
+});
+
+test('the page sets no heartbeat that is invalid, that a server refuses, or that switches files off', () => {
+  const cluster = new Cluster();
+  expect(() => cluster.setHeartbeat('example.com')).toThrow('url: ');
+  expect(() => planHeartbeat({ ...cluster.state, level: 5 }, chat, [])).toThrow('not finalized');
+  cluster.answers[1] = ['s2', { ...noFiles, refused: [['the heartbeat', 'it needs a right']] }];
+  expect(() => cluster.setHeartbeat(chat.url)).toThrow('s2 cannot use this heartbeat');
+  cluster.answers[1] = ['s2', { ...noFiles, hasOwnReceivers: true }];
+  expect(() => cluster.setHeartbeat(chat.url)).toThrow('would switch them off');
+});
+
+test.each([
+  ['https://a.example/ui', 'https://a.example'],
+  ['https://a.example/mon/ui/hosts?q=web', 'https://a.example/mon'],
+  ['https://a.example/uis/', 'https://a.example/uis'],
+  ['http://ui/', 'http://ui'],
+])('the page_url %s of a file stands for %s', (page_url, expected) => {
+  expect(notifyConfigOf({ page_url }).pageUrl).toBe(expected);
 });
