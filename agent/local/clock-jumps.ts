@@ -7,7 +7,7 @@ import type { Clock } from '../../proto/runtime/host.ts';
 import type { Logger } from '../../proto/runtime/logger.ts';
 import { every } from '../../proto/runtime/tasks/tasks.ts';
 import type { JournalDraft } from '../../proto/schema/journal.ts';
-import { formatDuration } from '../../proto/text/duration.ts';
+import { durationText } from '../../proto/text/duration.ts';
 
 const intervalMs = 5_000;
 /** Smallest jump that is reported. Smaller corrections by NTP are normal. */
@@ -32,7 +32,7 @@ export function reportClockJumps(
     const jumpMs = Math.round(differenceMs - beforeMs);
     if (Math.abs(jumpMs) < jumpMinMs) return;
     const direction = jumpMs > 0 ? 'forward' : 'backward';
-    const size = formatDuration(Math.round(Math.abs(jumpMs) / 1000) * 1000);
+    const size = durationText(Math.abs(jumpMs));
     const output = `the wall clock of this host jumped ${direction} by ${size}`;
     logger.warn(output);
     record({

@@ -15,7 +15,7 @@ import type { DataFolder } from '../../proto/runtime/store/data-dir.ts';
 import { every } from '../../proto/runtime/tasks/tasks.ts';
 import type { CheckDefinition } from '../../proto/schema/definitions.ts';
 import type { JournalDraft } from '../../proto/schema/journal.ts';
-import { formatDuration } from '../../proto/text/duration.ts';
+import { durationText } from '../../proto/text/duration.ts';
 import type { AgentConfig } from '../config/agent-config.ts';
 import type { DefinitionChange } from '../config/reload/config-diff.ts';
 import type { RefusedRecord } from '../link/journal/batch-sender.ts';
@@ -146,7 +146,7 @@ export class LocalRuntime {
       askTimeLeft: ports.askTimeLeft,
       onServiceRemoved: (serviceId, checkId, criticalMs) =>
         logger.warn(
-          `removed service ${serviceId}: its check ${checkId} was critical for ${formatDuration(criticalMs)}`,
+          `removed service ${serviceId}: its check ${checkId} was critical for ${durationText(criticalMs, 'exact')}`,
         ),
       onTtlReport: (pauseMs) => {
         // A crash must not lose the only report of a nightly job. The grace time after a restart covers

@@ -2,6 +2,7 @@
  * Reads containers and their events through Docker's HTTP API, which Podman offers too. It only sends GET
  * requests.
  */
+
 import {
   type HttpClient,
   type HttpRequest,
@@ -9,7 +10,7 @@ import {
   NetworkError,
 } from '../../proto/runtime/check-host.ts';
 import type { Clock } from '../../proto/runtime/host.ts';
-import { formatDuration } from '../../proto/text/duration.ts';
+import { durationText } from '../../proto/text/duration.ts';
 import { tryParseJson } from '../../proto/text/try-parse-json.ts';
 import { textOf } from '../output-buffer.ts';
 import type { RunContext } from '../types/check-type.ts';
@@ -338,7 +339,7 @@ export class Engine {
       case 'ECONNREFUSED':
         return `nothing listens at ${socketPath}. Is Docker or the Podman service running?`;
       case 'ETIMEDOUT':
-        return `${socketPath} did not respond within ${formatDuration(this.#context.timeoutMs)}`;
+        return `${socketPath} did not respond within ${durationText(this.#context.timeoutMs, 'exact')}`;
       default:
         return error.message;
     }

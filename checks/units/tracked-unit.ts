@@ -1,5 +1,5 @@
 /** Derives the state of one systemd unit from its properties, and holds the rules that depend on time. */
-import { formatDuration } from '../../proto/text/duration.ts';
+import { durationText } from '../../proto/text/duration.ts';
 import { describe, type Unit, waitsForRestart } from '../types/systemctl.ts';
 import { Crashes, lifetimeInLoopMsMax } from './crashes.ts';
 import { failedWhileStopped, lostDependencyOf } from './exits.ts';
@@ -76,7 +76,7 @@ export class TrackedUnit {
     if (changingMs >= changeMsMax && isEnabled(unit))
       return {
         state: 'broken',
-        output: `${output}; it has been starting or stopping for more than ${formatDuration(changeMsMax)}`,
+        output: `${output}; it has been starting or stopping for more than ${durationText(changeMsMax, 'exact')}`,
       };
     const isChanging = this.#changingSinceMs !== null || waitsForRestart(unit);
     if (isChanging || crashes === 'possible-loop' || mayFailAgain(unit, host, history))
@@ -145,7 +145,7 @@ function observeRunningJob(
     state: 'broken',
     // A job that has failed and now hangs has not become better.
     severity: record?.was === 'broken' ? record.status : 'warning',
-    output: `${output}; it has not finished within ${formatDuration(limitMs)}, and its timer cannot start it again`,
+    output: `${output}; it has not finished within ${durationText(limitMs, 'exact')}, and its timer cannot start it again`,
   };
 }
 

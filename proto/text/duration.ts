@@ -81,13 +81,23 @@ function decimal(value: number): string {
   return String(Number(value.toFixed(9)));
 }
 
-/** Formats a duration for a sentence that people read: `45 s`, `12 min`, `3 h 20 min`, `2 d 4 h`. */
-export function durationText(ms: number): string {
-  const seconds = Math.round(ms / 1_000);
-  if (seconds < 60) return `${seconds} s`;
-  const minutes = Math.floor(seconds / 60);
-  if (minutes < 60) return `${minutes} min`;
-  const hours = Math.floor(minutes / 60);
-  if (hours < 24) return minutes % 60 === 0 ? `${hours} h` : `${hours} h ${minutes % 60} min`;
-  return hours % 24 === 0 ? `${hours / 24} d` : `${Math.floor(hours / 24)} d ${hours % 24} h`;
+/**
+ * Formats a duration for people: `45 s`, `12 min`, `3 h 20 min`, `2 days 4 h`, `34 days`. A negative duration
+ * is `0 s`. A setting or a measurement must be `exact`, which keeps all units: `1 min 30 s`, `1.5 s`, `250 ms`.
+ */
+export function durationText(ms: number, precision: 'rounded' | 'exact' = 'rounded'): string {
+  const isExact = precision === 'exact';
+  if (isExact && ms > 0 && ms < 10_000)
+    return ms < 1_000 ? `${Math.round(ms)} ms` : `${Math.round(ms / 100) / 10} s`;
+  const seconds = Math.max(0, Math.round(ms / 1_000));
+  const hours = Math.floor(seconds / 3_600);
+  const days = hours < 48 ? 0 : Math.floor(hours / 24);
+  const parts = [
+    [days, 'days', true],
+    [hours - 24 * days, 'h', days < 7],
+    [Math.floor(seconds / 60) % 60, 'min', days === 0],
+    [seconds % 60, 's', seconds < 60],
+  ] as const;
+  const shown = parts.filter(([count, , matters]) => count > 0 && (matters || isExact));
+  return shown.map(([count, unit]) => `${count} ${unit}`).join(' ') || '0 s';
 }

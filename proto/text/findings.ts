@@ -15,9 +15,9 @@ const foreignTypes: ReadonlySet<string> = new Set([
   'refused',
 ]);
 
-/** A number with its unit, because the unit changes with the number: `2 more days`, `47 more hours`. */
+/** A number with its unit, because the unit changes with the number: `2 more days`, `47 more hours`, `2 h 3 min`. */
 const quantity =
-  /-?\d[\d.]*(?: ?(?:more )?(?:[KMGTP]iB|B|ms|min|[smhd]|(?:day|hour|minute|second)s?)(?![a-z]))?/g;
+  /-?\d[\d.]*(?: ?(?:more )?(?:[KMGTP]iB|B|ms|min|[smhd]|(?:day|hour|minute|second)s?)(?![a-z])(?: (?=\d+ (?:h|min|s)\b))?)?/g;
 
 /**
  * Returns what a check of this type has found, without numbers. Returns [] for a type such as `script`, whose

@@ -120,9 +120,9 @@ export function notificationsJson({ notified, withheld, acknowledgedBy }: Listed
 /** Returns a sentence that says who was notified of a problem, or why nobody was. */
 export function notifiedText({ Notified, Withheld, AcknowledgedBy }: Notifications): string {
   const reason = Withheld === null || Withheld.Reason === 'acknowledged' ? '' : Withheld.Text;
-  const parts =
-    Notified.length > 0
-      ? [`Notified ${Notified.join(', ')}`, reason]
-      : [`Not notified${reason && `: ${reason}`}`];
+  const isPeriod = /^(silence|maintenance|start period): /.test(reason);
+  const why = reason && (isPeriod ? ` during the ${reason}` : `: ${reason}`);
+  const notYet = Withheld?.Reason === 'delay' ? reason : `Not notified${why}`;
+  const parts = Notified.length > 0 ? [`Notified ${Notified.join(', ')}`, reason] : [notYet];
   return [...parts, AcknowledgedBy && `acknowledged by ${AcknowledgedBy}`].filter(Boolean).join('; ');
 }

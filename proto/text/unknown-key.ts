@@ -87,7 +87,8 @@ const replacements: ReadonlyArray<readonly [foreign: string, own: string, advice
   ['host_name service_description display_name slug title id', 'name'],
   ['desc description comment alias', 'notes'],
   ['parent parents depends dependencies', 'depends_on', 'write depends_on: [{node: NAME}]'],
-  ['tags group groups hostgroups servicegroups', 'labels', 'write labels: {team: shop}'],
+  ['group groups hostgroups servicegroups', 'labels', 'write labels: {group: NAME}'],
+  ['tags', 'labels', 'write labels: {team: shop}'],
   [otherReceiverKeys, 'receivers', 'write receivers: [NAME]'],
   [
     `${otherReceiverKeys} receivers`,
@@ -142,15 +143,16 @@ export interface KeyAdvice {
   readonly meant?: string;
 }
 
-/** Explains the unknown `key` of a block whose valid keys are `known`. */
-export function explainUnknownKey(key: string, known: readonly string[]): KeyAdvice {
+/** Explains the unknown `key` of a block whose valid keys are `known`. The advice has its `value`. */
+export function explainUnknownKey(key: string, known: readonly string[], value?: unknown): KeyAdvice {
   const plain = (text: string) => text.toLowerCase().replaceAll(/[_-]/g, '');
   const [, own, advice] =
     replacements.find(
       ([foreign, each]) => known.includes(each) && plain(foreign).split(' ').includes(plain(key)),
     ) ?? [];
+  const name = typeof value === 'string' && /^[\p{L}\d ._-]{1,64}$/u.test(value) ? value : 'NAME';
   if (own !== undefined && advice !== undefined)
-    return { message: `${unknownKeyText}: ${advice}`, meant: own };
+    return { message: `${unknownKeyText}: ${advice.replace('NAME', name)}`, meant: own };
   const suggestion = own ?? suggest(key, known);
   if (suggestion !== undefined) return { message: unknownKeyText, suggestion, meant: suggestion };
   const keys =

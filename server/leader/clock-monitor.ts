@@ -2,8 +2,9 @@
  * Writes to Raft what has happened to the time itself: steps of the servers' clocks, and pauses of all
  * servers.
  */
+
 import { every } from '../../proto/runtime/tasks/tasks.ts';
-import { formatDuration } from '../../proto/text/duration.ts';
+import { durationText } from '../../proto/text/duration.ts';
 import type { Consensus } from '../raft/consensus/consensus.ts';
 import type { LeaderContext } from './context.ts';
 
@@ -35,7 +36,7 @@ export function monitorClock(
     const stepMs = raftNode.wallClock.neededStepMs();
     if (stepMs === 0) return;
     await propose({ kind: 'clock.step', v: 1, stepMs });
-    const size = formatDuration(Math.round(Math.abs(stepMs) / 1_000) * 1_000);
+    const size = durationText(Math.abs(stepMs));
     logger.warn(
       `the clocks of most servers were set ${stepMs > 0 ? 'forward' : 'back'} by ${size}; silences, tokens and cron jobs keep their remaining time`,
     );

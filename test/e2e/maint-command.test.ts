@@ -59,7 +59,7 @@ test('a check that the command breaks is exit code 1, and a wait for a turn that
   expect(await start('$maint --for 1m --wait 1s -- echo started').ended).toMatchObject({
     status: 124,
     stdout: '',
-    stderr: expect.stringMatching(/no turn within 1s: \S+ has its turn/),
+    stderr: expect.stringMatching(/no turn within 1 s: \S+ has its turn/),
   });
   const { status, stderr } = await first.ended;
   expect(status).toBe(1);

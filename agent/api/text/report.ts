@@ -1,6 +1,8 @@
 /** The uptime report as text, for the page and for `rollcall report`. */
+
 import type { ReportKind } from '../../../proto/schema/node-kind.ts';
 import type { Figures, Report } from '../../../proto/schema/report.ts';
+import { durationText } from '../../../proto/text/duration.ts';
 import { Calendar } from '../../../proto/text/period.ts';
 
 /** The name of each kind of row, for the heading of a column or page. */
@@ -36,14 +38,10 @@ export function formatUptime(share: number | null): string {
     : `${(Math.min(99_999, Math.floor(share * 100_000 + 1e-7)) / 1_000).toFixed(3)} %`;
 }
 
-/** Formats a duration in at most two units, such as `3h20m`. Zero and null become `-`. */
+/** Formats a cell with a duration. Zero and null become `-`. */
 export function formatSeconds(seconds: number | null): string {
   if (seconds === null || seconds === 0) return '-';
-  if (seconds < 1) return '<1s';
-  const whole = Math.round(seconds);
-  const counts = [whole / 86_400, (whole / 3_600) % 24, (whole / 60) % 60, whole % 60].map(Math.floor);
-  const first = counts.findIndex((count) => count > 0);
-  return counts.map((count, at) => (count === 0 || at > first + 1 ? '' : `${count}${'dhms'[at]}`)).join('');
+  return seconds < 1 ? 'under 1 s' : durationText(seconds * 1_000);
 }
 
 export function periodText({ Since, Until, Timezone }: Report): string {

@@ -16,6 +16,7 @@ import { hostRandom } from '../../../proto/runtime/host-random.ts';
 import type { Backup } from '../../../proto/runtime/store/backup-file.ts';
 import { DataFolder } from '../../../proto/runtime/store/data-dir.ts';
 import { formatAddress } from '../../../proto/text/address.ts';
+import { durationText } from '../../../proto/text/duration.ts';
 import { quoted } from '../../../proto/text/shell-word.ts';
 import {
   requireFreeName,
@@ -37,7 +38,6 @@ import { printJson, type SharedOptions } from '../common-options.ts';
 import { HostFiles } from '../enrollment/host-files.ts';
 import { addressAdvice, startAdvice, tokenAdvice } from '../enrollment/host-options.ts';
 import { containerAccessNotes } from '../enrollment/host-profile.ts';
-import { shortDuration } from '../output/age.ts';
 import { Exit, exitFailed, type Io } from '../terminal.ts';
 import { hostForFiles } from '../validate/as-service.ts';
 import { FilePlan } from './file-plan.ts';
@@ -204,7 +204,7 @@ function summaryOf({ backup, saved: { state } }: NewHostRestore, OutsideWrites: 
 type Summary = ReturnType<typeof summaryOf> & RemainingSteps;
 
 function backupText({ Created, CreatedBy }: Summary): string {
-  return `the backup that ${CreatedBy} wrote at ${Created}, ${shortDuration(Math.max(0, Date.now() - Date.parse(Created)))} ago`;
+  return `the backup that ${CreatedBy} wrote at ${Created}, ${durationText(Math.max(0, Date.now() - Date.parse(Created)))} ago`;
 }
 
 function printDryRun({ backup, format }: NewHostRestore, summary: Summary, io: Io): Promise<void> {

@@ -3,7 +3,7 @@
 import { Command, Option } from 'commander';
 import { serfHealth } from '../../../proto/schema/constants.ts';
 import { causeOf } from '../../../proto/text/check-output.ts';
-import { formatDuration } from '../../../proto/text/duration.ts';
+import { durationText } from '../../../proto/text/duration.ts';
 import { joinNames } from '../../../proto/text/join-names.ts';
 import { shownCheckId, storedCheckId } from '../../../proto/text/plain-words.ts';
 import type { ApiLocalCheck, ApiCheck as CatalogCheck } from '../../api/http/consul/row-schemas.ts';
@@ -18,7 +18,7 @@ import {
   readSiteNodes,
 } from '../listed-nodes.ts';
 import { anyEquals, requireNode, similarNames, unknownName, warnIfHidden } from '../names.ts';
-import { shortDuration, timeOrAge } from '../output/age.ts';
+import { timeOrAge } from '../output/age.ts';
 import { printTable } from '../output/table.ts';
 import { wrap } from '../output/width.ts';
 import {
@@ -227,26 +227,25 @@ function statusOf(check: ApiCheck): string {
 }
 
 /**
- * Returns a suffix such as " (5m old)" if the status was restored from before the agent's start, otherwise
+ * Returns a suffix such as " (5 min old)" if the status was restored from before the agent's start, otherwise
  * ''.
  */
 function ageOf({ Restored = false, LastResult = '' }: ApiCheck): string {
   if (!Restored) return '';
-  const seconds = Math.max(0, Math.round((Date.now() - Date.parse(LastResult)) / 1_000));
-  return ` (${formatDuration(seconds * 1_000)} old)`;
+  return ` (${durationText(Date.now() - Date.parse(LastResult))} old)`;
 }
 
 /**
- * Returns a prefix such as "(11m old) " for an output that is not fresh, otherwise ''. If the agent of the
+ * Returns a prefix such as "(11 min old) " for an output that is not fresh, otherwise ''. If the agent of the
  * check could not be asked, the output is from the last change of status or later, so the prefix is "(up to
- * 11m old) ".
+ * 11 min old) ".
  */
 function outputAgeOf(check: ApiCheck): string {
   const ageMs = Date.now() - Date.parse(check.OutputTime ?? '');
   // The servers write these outputs themselves, so they are always current.
   const isCurrent = check.CheckID === serfHealth || ['maintenance', 'cron_job'].includes(check.Type);
   if (isCurrent || !(ageMs >= freshMs) || check.Output.trim() === '') return '';
-  return `(${check.OutputLive ? '' : 'up to '}${shortDuration(ageMs)} old) `;
+  return `(${check.OutputLive ? '' : 'up to '}${durationText(ageMs)} old) `;
 }
 
 function rank(check: ApiCheck): number {

@@ -5,7 +5,7 @@ import { allowOption, tokenOptionsFor } from '../../../proto/acl/refusal-advice.
 import { messageOf } from '../../../proto/errors.ts';
 import { hostClock } from '../../../proto/runtime/host-clock.ts';
 import { fitsUrl, urlRule } from '../../../proto/schema/kv.ts';
-import { formatDuration } from '../../../proto/text/duration.ts';
+import { durationText, formatDuration } from '../../../proto/text/duration.ts';
 import { joinNames } from '../../../proto/text/join-names.ts';
 import { type AgentOptions, apiOf, durationMs, withConnection } from '../common-options.ts';
 import type { Api } from '../http-api.ts';
@@ -136,7 +136,7 @@ async function runWithLock(key: string, argv: string[], options: LockOptions, io
       .catch((error) => explainRefusal(error, key, api, io));
     interrupted.signal.throwIfAborted();
     if (token === null)
-      throw new Exit(exitTimeout, `${key} was not acquired within ${formatDuration(timeout)}`);
+      throw new Exit(exitTimeout, `${key} was not acquired within ${durationText(timeout, 'exact')}`);
     const env = { ...io.env, ROLLCALL_LOCK_TOKEN: `${token}`, CONSUL_LOCK_HELD: 'true' };
     const start = () => {
       interrupted.signal.throwIfAborted();

@@ -1,7 +1,8 @@
 /** `rollcall notify explain NODE[/CHECK]`: who would be notified of a problem, and when. */
+
 import { Command } from 'commander';
 import type { Explanation } from '../../../proto/schema/api/notify.ts';
-import { formatDuration } from '../../../proto/text/duration.ts';
+import { durationText } from '../../../proto/text/duration.ts';
 import { apiOf, printJson, type SharedOptions, withAgent } from '../common-options.ts';
 import { findTargets } from '../names.ts';
 import { formatTable } from '../output/table.ts';
@@ -27,7 +28,7 @@ function formatExplanation(found: Explanation, display: Display): string {
     each.Severity,
     each.Receiver,
     each.Default ?? (DefaultRoutes ? 'default' : `routes[${each.Route}]`),
-    each.RepeatMs === null ? 'never' : formatDuration(each.RepeatMs),
+    each.RepeatMs === null ? 'never' : durationText(each.RepeatMs, 'exact'),
     whenText(each),
   ]);
   const condition = `If ${Check === '' ? `node ${Node}` : `${Node}/${Check}`} fails`;
@@ -52,7 +53,7 @@ function formatExplanation(found: Explanation, display: Display): string {
 
 function whenText({ AfterMs, Escalation, Group, Active }: Explanation['Receivers'][number]): string {
   return [
-    AfterMs === 0 ? 'at once' : `after ${formatDuration(AfterMs)}`,
+    AfterMs === 0 ? 'at once' : `after ${durationText(AfterMs, 'exact')}`,
     Escalation && 'unless acknowledged',
     Group !== null && (Group.length === 0 ? 'in one group' : `grouped by ${Group.join(' and ')}`),
     !Active && 'at other hours (not now)',
@@ -83,7 +84,7 @@ function notesOf({
   if (others.length > 0) notes.push(`Notified if a service then has too few instances: ${others.join(', ')}`);
   if (StartPeriodMs > 0)
     notes.push(
-      `After a registration or reboot, it has ${formatDuration(StartPeriodMs)} to pass (start_period).`,
+      `After a registration or reboot, it has ${durationText(StartPeriodMs, 'exact')} to pass (start_period).`,
     );
   return notes;
 }

@@ -67,7 +67,7 @@ export function testCommand(io: Io): Command {
     .addOption(
       new Option('--severity <severity>', 'severity of the sample')
         .choices(['critical', 'warning', 'info'])
-        .default('warning'),
+        .default('info'),
     )
     .option('--resolve', 'also send that the problem is over')
     .addHelpText(

@@ -2,7 +2,7 @@
 
 import { Command } from 'commander';
 import type { ApiNotification, Retried } from '../../../proto/schema/api/notify.ts';
-import { formatDuration } from '../../../proto/text/duration.ts';
+import { durationText } from '../../../proto/text/duration.ts';
 import { apiOf, printJson, type SharedOptions, withAgent } from '../common-options.ts';
 import { timeOrAge } from '../output/age.ts';
 import { firstLine, formatTable } from '../output/table.ts';
@@ -90,5 +90,5 @@ function resultTable(results: readonly ApiNotification[], { display }: Io): stri
 }
 
 function age(time: string): string {
-  return formatDuration(Math.max(0, Math.round((Date.now() - Date.parse(time)) / 1000) * 1000));
+  return durationText(Date.now() - Date.parse(time));
 }

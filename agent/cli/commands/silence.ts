@@ -3,7 +3,7 @@
 import { Command, InvalidArgumentError } from 'commander';
 import { tokenOptionsFor } from '../../../proto/acl/refusal-advice.ts';
 import { addedSilencesMax } from '../../../proto/schema/constants.ts';
-import { formatDuration } from '../../../proto/text/duration.ts';
+import { durationText } from '../../../proto/text/duration.ts';
 import type { AddedSilence, ApiSilence } from '../../api/http/notify/silences-schemas.ts';
 import { countText } from '../../api/text/problems.ts';
 import {
@@ -181,9 +181,7 @@ async function list(options: SharedOptions & { all?: boolean }, io: Io): Promise
 function stateOf({ ActiveUntil, Next }: ApiSilence, { display }: Io): string {
   if (isTerminal(display) && (ActiveUntil || Next)) {
     const minutes = Math.max(1, Math.round((Date.parse(ActiveUntil || Next) - Date.now()) / 60_000));
-    const time = formatDuration(minutes * 60_000)
-      .replace(/0s$/, '')
-      .replace(/h0m$/, 'h');
+    const time = durationText(minutes * 60_000);
     return ActiveUntil === '' ? `in ${time}` : `${time} left`;
   }
   if (ActiveUntil !== '') return `until ${timeOf(ActiveUntil)}`;

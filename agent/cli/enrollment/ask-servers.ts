@@ -1,4 +1,5 @@
 /** The enrolling host's side of the protocol in `proto/enrollment/exchange.ts`. */
+
 import { setTimeout as pause } from 'node:timers/promises';
 import {
   type Answer,
@@ -13,6 +14,7 @@ import { ExpectedError, isExpected } from '../../../proto/errors.ts';
 import { RemoteDialError } from '../../../proto/remote/network.ts';
 import type { ByteStream } from '../../../proto/rpc/byte-stream.ts';
 import type { EnrollmentRequest } from '../../../proto/schema/rpc/enrollment.ts';
+import { durationText } from '../../../proto/text/duration.ts';
 import {
   clockDifferenceMsMax,
   pinnedCa,
@@ -23,7 +25,6 @@ import {
 } from '../../link/enrollment/connect.ts';
 import { type EnrollmentDialer, withRemoteServer } from '../../link/enrollment/connect-remote.ts';
 import type { KeyPair } from '../../link/enrollment/x509.ts';
-import { shortDuration } from '../output/age.ts';
 
 export interface Cluster {
   /** The cluster's CA certificate in PEM format. Its fingerprint matches the join token. */
@@ -105,7 +106,7 @@ export function requestEnrollment(
 function requireSameTime(server: string, serverWallMs: number): void {
   const aheadMs = Date.now() - serverWallMs;
   if (Math.abs(aheadMs) < clockDifferenceMsMax) return;
-  const difference = `${shortDuration(Math.abs(aheadMs) + 5_000)} ${aheadMs > 0 ? 'ahead of' : 'behind'}`;
+  const difference = `${durationText(Math.abs(aheadMs) + 5_000)} ${aheadMs > 0 ? 'ahead of' : 'behind'}`;
   const text = `the clock of this host is ${difference} that of the server at ${server}, and certificates need the right time: correct the wrong one (timedatectl set-ntp true)`;
   throw new ExpectedError('BAD_REQUEST', text);
 }

@@ -8,11 +8,12 @@
  *   lock delay − 1 s       SIGKILL
  *   lock delay             another session may have the lock
  */
+
 import { messageOf } from '../../../proto/errors.ts';
 import type { Clock, Timer } from '../../../proto/runtime/host.ts';
 import { sleep } from '../../../proto/runtime/tasks/notifier.ts';
 import { every } from '../../../proto/runtime/tasks/tasks.ts';
-import { formatDuration } from '../../../proto/text/duration.ts';
+import { durationText } from '../../../proto/text/duration.ts';
 import type { Lock } from './lock.ts';
 
 export interface RunningCommand {
@@ -106,7 +107,8 @@ export async function supervise(options: Supervision): Promise<number | null> {
     onLost(reason);
     decided.abort();
   };
-  const expire = () => lose(`the lock was not confirmed for ${formatDuration(unconfirmedMsMax)}: ${problem}`);
+  const expire = () =>
+    lose(`the lock was not confirmed for ${durationText(unconfirmedMsMax, 'exact')}: ${problem}`);
   let expiry = clock.after(unconfirmedMsMax, expire);
   const confirm = async () => {
     const sentMs = clock.nowMs();

@@ -2,7 +2,7 @@
 import { randomInt } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
 import { messageOf } from '../../../proto/errors.ts';
-import { formatDuration } from '../../../proto/text/duration.ts';
+import { durationText, formatDuration } from '../../../proto/text/duration.ts';
 import { redactor } from '../../../proto/text/redact.ts';
 import { credentialsInArgs } from '../../../proto/text/secrets.ts';
 import { withoutEnd } from '../../../proto/text/shorten.ts';
@@ -72,14 +72,14 @@ async function begin(reports: Reports, { wait, for: limitMs }: WorkOptions): Pro
     (status, ms) => status.Phase !== 'waiting' || (ms >= (wait ?? restartMs) && status.Detail !== ''),
   );
   if (Phase === 'waiting')
-    throw new Exit(exitWaitOver, `no turn within ${formatDuration(wait ?? restartMs)}: ${Detail}`);
+    throw new Exit(exitWaitOver, `no turn within ${durationText(wait ?? restartMs, 'exact')}: ${Detail}`);
   for (const remark of Remarks) await reports.say(remark);
   // Without `--wait`, the command also runs while the servers are down, because it may be their repair.
   const storeMsMax = wait === undefined ? storeMs : limitMs;
   const { Stored } = await reports.repeat('waiting', (status, ms) => status.Stored || ms > storeMsMax);
   const unstored = Stored ? '' : ', but no server has stored that';
   await reports.say(
-    `in maintenance for at most ${formatDuration(limitMs)}${unstored}; the command starts in 5 s`,
+    `in maintenance for at most ${durationText(limitMs, 'exact')}${unstored}; the command starts in 5 s`,
   );
   await reports.repeat('waiting', (_, ms) => ms >= moveMs);
   const last = await reports.repeat('running', (status, ms) => status.Phase === 'running' || ms > restartMs);

@@ -3,7 +3,7 @@
 import { isRecord } from '../../../proto/encoding/type-guards.ts';
 import type { FailedProbe, FailureEvidence, GossipDetails } from '../../../proto/schema/failure.ts';
 import { causeOf } from '../../../proto/text/check-output.ts';
-import { formatDuration } from '../../../proto/text/duration.ts';
+import { durationText } from '../../../proto/text/duration.ts';
 import { failureSentence, isFailureEvidence } from '../../../proto/text/failure-sentence.ts';
 import { plainDisplay, stripControlChars } from '../terminal.ts';
 import { wrap } from './width.ts';
@@ -101,5 +101,5 @@ function describeHealth(agent: string, { HealthScore, LoopLagMs, Members }: Goss
 }
 
 function duration(ms: number): string {
-  return formatDuration(Math.round(ms));
+  return durationText(ms, 'exact');
 }

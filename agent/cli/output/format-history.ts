@@ -1,7 +1,7 @@
 /** Prints the history of a node, service or check: a summary, a timeline and a table of status changes. */
 
 import { causeOf } from '../../../proto/text/check-output.ts';
-import { formatDuration } from '../../../proto/text/duration.ts';
+import { durationText } from '../../../proto/text/duration.ts';
 import type { ApiHistory } from '../../api/http/events/history-schemas.ts';
 import { formatUptime } from '../../api/text/report.ts';
 import { type Display, isTerminal, plainDisplay, stripControlChars } from '../terminal.ts';
@@ -45,7 +45,7 @@ export function formatHistory(history: ShownHistory, spansShown: number, display
   const rows = newest.map((span) => [
     timeOrAge(span.From, display),
     statusText(span.Status),
-    formatDuration(span.Seconds < 10 ? Math.round(span.Seconds * 1_000) : Math.round(span.Seconds) * 1_000),
+    durationText(span.Seconds * 1_000, 'exact'),
     span.Offset === 0 ? '' : String(span.Offset),
     causeOf(span.Output),
   ]);

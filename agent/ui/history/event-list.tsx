@@ -9,6 +9,7 @@ import { ownValue } from '../../../proto/encoding/type-guards.ts';
 import type { AbsenceEvidence } from '../../../proto/schema/absence.ts';
 import { builtInChecks } from '../../../proto/schema/built-in-checks.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
+import { durationText } from '../../../proto/text/duration.ts';
 import { isFailureEvidence } from '../../../proto/text/failure-sentence.ts';
 import { editedName } from '../../../proto/text/node-title.ts';
 import { eventOutputText } from '../../../proto/text/problem-title.ts';
@@ -28,7 +29,7 @@ import {
   timeOf,
 } from '../text/event-lines.ts';
 import { serviceTitle } from '../text/names.ts';
-import { formatAge, formatStep } from '../text/time.ts';
+import { formatStep } from '../text/time.ts';
 
 /** The status whose icon is shown for an event that has no `To`. */
 const statusOfKind: Partial<Record<HealthEvent['Kind'], string>> = {
@@ -103,7 +104,7 @@ function startSentenceOf({ main, events }: EventLine): ComponentChild[] {
   if (left === undefined) return sentenceOf(main);
   const { Absence, AbsentMs = timeOf(main) - timeOf(left) } = (main.Event.Evidence ?? {}) as AbsenceEvidence;
   const what = Absence === 'host_rebooted' ? [node, ' rebooted'] : ['The agent on ', node, ' restarted'];
-  return [what, ` and was away for ${formatAge(Math.max(1_000, AbsentMs))}.`];
+  return [what, ` and was away for ${durationText(Math.max(1_000, AbsentMs))}.`];
 }
 
 function nodeLink({ Titles = {} }: FoundEvent, node: string): ComponentChild {

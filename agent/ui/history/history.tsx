@@ -2,10 +2,12 @@
  * The last hours, days and weeks of a check, node or service: a bar of its statuses, uptime by day, and its
  * changes.
  */
+
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
 import type { Availability } from '../../../proto/schema/status-page.ts';
 import { outputText } from '../../../proto/text/check-output.ts';
+import { durationText } from '../../../proto/text/duration.ts';
 import { Calendar, localTimezone } from '../../../proto/text/period.ts';
 import type { ApiHistory, ApiSpan } from '../../api/http/events/history-schemas.ts';
 import { withParams } from '../data/api.ts';
@@ -22,7 +24,7 @@ import {
   ranges,
   type Timeline,
 } from '../text/history.ts';
-import { formatAge, formatShare, formatTime } from '../text/time.ts';
+import { formatShare, formatTime } from '../text/time.ts';
 import { StatusBar } from './status-bar.tsx';
 import { DayBoxes } from './uptime.tsx';
 
@@ -183,7 +185,7 @@ function Changes({ history }: { history: ApiHistory }) {
                 {formatTime(fromWallMs, untilWallMs)}
                 <span class="quiet">
                   {' '}
-                  {span.To === '' ? 'until now' : `for ${formatAge(toWallMs - fromWallMs)}`}
+                  {span.To === '' ? 'until now' : `for ${durationText(toWallMs - fromWallMs)}`}
                 </span>
               </span>
               {toneOf(span.Status) !== 'good' && <Output text={outputText(span.Output)} lines={3} />}

@@ -1,9 +1,11 @@
 /** Draws a chart with uPlot, and shows the values at the time that the mouse, a finger or a key has chosen. */
+
 import { useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
 import uPlot from 'uplot';
+import { durationText } from '../../../proto/text/duration.ts';
 import { trouble } from '../data/status.ts';
 import { type Chart, formatValue, readingAt, type Shade, stopsOf } from '../text/chart.ts';
-import { formatAge, formatStep, formatTick } from '../text/time.ts';
+import { formatStep, formatTick } from '../text/time.ts';
 
 interface Props {
   readonly chart: Chart;
@@ -139,7 +141,7 @@ function describe(
 ): string[] {
   const format = (value: number) => formatValue(value, unit);
   const shaded = shades.slice(0, 3).map(({ kind, from, to }) => {
-    return `${names[kind]}: ${formatAge((to - from) * 1_000)} from ${formatStep(from * 1_000)}`;
+    return `${names[kind]}: ${durationText((to - from) * 1_000)} from ${formatStep(from * 1_000)}`;
   });
   if (shades.length > 3) shaded.push(`and ${shades.length - 3} more`);
   if (sample === undefined) return [formatStep(at * 1_000), 'No value', ...shaded];

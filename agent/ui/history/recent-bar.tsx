@@ -1,10 +1,11 @@
 import type { RecentHistory } from '../../../proto/schema/lists.ts';
+import { durationText } from '../../../proto/text/duration.ts';
 import { toneOf } from '../parts/status.tsx';
-import { formatClock, formatInterval } from '../text/time.ts';
+import { formatClock } from '../text/time.ts';
 
 /** Returns the period that a bar covers, such as `Last 24 h`. */
 export function periodTitle(history: RecentHistory | null | undefined): string {
-  return history ? `Last ${formatInterval(history.PartSeconds * history.Parts.length)}` : 'History';
+  return history ? `Last ${durationText(history.PartSeconds * history.Parts.length * 1_000)}` : 'History';
 }
 
 /** Draws the recent history of a row as a bar of small boxes, with the newest on the right. */

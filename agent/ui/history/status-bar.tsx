@@ -1,6 +1,7 @@
+import { durationText } from '../../../proto/text/duration.ts';
 import { toneOf } from '../parts/status.tsx';
 import { type Period, periodOf, type Timeline } from '../text/history.ts';
-import { formatAge, formatFull, formatTime } from '../text/time.ts';
+import { formatFull, formatTime } from '../text/time.ts';
 
 /**
  * Draws a history as one colored bar, from the oldest status on the left to the current status on the right.
@@ -22,7 +23,7 @@ export function StatusBar({ history, period }: { history: Timeline; period: Peri
         viewBox="0 0 1000 10"
         preserveAspectRatio="none"
         role="img"
-        aria-label={`Last ${formatAge(lengthMs)}: ${label}`}
+        aria-label={`Last ${durationText(lengthMs)}: ${label}`}
       >
         {spans.map(({ span, fromWallMs, toWallMs }) => {
           const x = (Math.max(0, fromWallMs - period.fromWallMs) / lengthMs) * 1000;
@@ -37,7 +38,7 @@ export function StatusBar({ history, period }: { history: Timeline; period: Peri
               width={width}
               height="10"
             >
-              <title>{`${span.Status || 'no data'} from ${formatFull(fromWallMs)}, ${formatAge(toWallMs - fromWallMs)}`}</title>
+              <title>{`${span.Status || 'no data'} from ${formatFull(fromWallMs)}, ${durationText(toWallMs - fromWallMs)}`}</title>
             </rect>
           );
         })}

@@ -1,6 +1,7 @@
 /** One box for each day, and the uptime in percent. */
+import { durationText } from '../../../proto/text/duration.ts';
 import { type Day, uptimeOf } from '../text/history.ts';
-import { formatAge, formatDate, formatShare } from '../text/time.ts';
+import { formatDate, formatShare } from '../text/time.ts';
 
 export function DayBoxes({ days }: { days: readonly Day[] }) {
   return (
@@ -51,7 +52,7 @@ function describeDay(day: Day): string {
     unknown: day.UnknownSeconds,
   };
   const texts = Object.entries(lengths).flatMap(([text, seconds]) =>
-    seconds === 0 ? [] : [`${text} ${formatAge(seconds * 1_000)}`],
+    seconds === 0 ? [] : [`${text} ${durationText(seconds * 1_000)}`],
   );
   if (uptimeOf([day]) !== null) texts.unshift(shareText([day]));
   return `${formatDate(day.Date)}: ${texts.join(', ') || 'no data'}`;

@@ -1,7 +1,9 @@
 /** The single figures of websites, hosts and checks. Each renders nothing if its figure is unknown. */
+
 import type { CheckFigures, NodeFigures, RecentHistory } from '../../../proto/schema/lists.ts';
+import { durationText } from '../../../proto/text/duration.ts';
 import { agentNowWallMs } from '../data/status.ts';
-import { formatAge, formatFull, formatInterval, formatShare } from '../text/time.ts';
+import { formatFull, formatShare } from '../text/time.ts';
 import { Relative } from './since.tsx';
 import { toneOf } from './status.tsx';
 
@@ -23,7 +25,7 @@ export function Certificate({ end }: { end: string | undefined }) {
   const tone = leftMs <= 0 ? 'marked bad' : leftMs < expiresSoonMs ? 'marked warn' : '';
   return (
     <time class={tone} dateTime={end} title={`Valid until ${formatFull(Date.parse(end))}`}>
-      {leftMs <= 0 ? 'expired' : `${formatAge(leftMs)} left`}
+      {leftMs <= 0 ? 'expired' : `${durationText(leftMs)} left`}
     </time>
   );
 }
@@ -45,7 +47,7 @@ export function Checked({ figures: { Time, IntervalSeconds } }: { figures: Check
   return (
     <>
       checked <Relative ms={Date.parse(Time)} />
-      {IntervalSeconds !== null && `, every ${formatInterval(IntervalSeconds)}`}
+      {IntervalSeconds !== null && `, every ${durationText(IntervalSeconds * 1_000, 'exact')}`}
     </>
   );
 }

@@ -1,4 +1,5 @@
 /** How old the data is, and what is wrong with the agent or the servers. */
+import { durationText } from '../../../proto/text/duration.ts';
 import { isProxySessionOver, isTokenUnknown } from '../data/api.ts';
 import { isStale, lastEventWallMs, loadError } from '../data/live.ts';
 import {
@@ -11,7 +12,7 @@ import {
   trouble,
 } from '../data/status.ts';
 import { href } from '../route.ts';
-import { formatAge, formatClock, formatTime } from '../text/time.ts';
+import { formatClock, formatTime } from '../text/time.ts';
 
 export function TroubleBanner() {
   if (isProxySessionOver.value) return <ProxySessionBanner />;
@@ -66,7 +67,7 @@ function DataAge() {
   if (Number.isNaN(ms)) return null;
   return (
     <p>
-      Data of {formatTime(ms, nowWallMs.value)}, {formatAge(nowWallMs.value - ms)} ago.
+      Data of {formatTime(ms, nowWallMs.value)}, {durationText(nowWallMs.value - ms)} ago.
     </p>
   );
 }
@@ -78,7 +79,7 @@ export function Freshness() {
   if (status.value === null || isStale.value) return null;
   return (
     <p class={isLost.value ? 'freshness bad' : 'freshness'}>
-      Data of {formatClock(heardWallMs.value)}, {formatAge(nowWallMs.value - heardWallMs.value)} ago, from{' '}
+      Data of {formatClock(heardWallMs.value)}, {durationText(nowWallMs.value - heardWallMs.value)} ago, from{' '}
       {Agent}
       {ConnectedTo === '' ? '' : ` by way of ${ConnectedTo}`}. Leader: {Leader || 'none'}.
     </p>

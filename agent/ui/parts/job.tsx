@@ -1,12 +1,13 @@
 /** The schedule, the next deadline and the last runs of a cron job. */
+
 import { useState } from 'preact/hooks';
 import type { ApiCronJob } from '../../../proto/schema/api/fleet.ts';
+import { durationText } from '../../../proto/text/duration.ts';
 import { request, withParams } from '../data/api.ts';
 import { useSharedAddress } from '../data/notify-status.ts';
 import { usePolled } from '../data/polled.ts';
 import { mayOperate } from '../data/rights.ts';
 import { agentNowWallMs } from '../data/status.ts';
-import { formatAge } from '../text/time.ts';
 import { Output } from './output.tsx';
 import { When } from './since.tsx';
 import { Status } from './status.tsx';
@@ -33,7 +34,8 @@ export function Job({ name, version }: { name: string; version?: string }) {
         <dl class="facts">
           <dt>Runs</dt>
           <dd>
-            <code>{job.Schedule}</code>, with a grace time of {formatAge(job.GraceSeconds * 1_000)}
+            <code>{job.Schedule}</code>, with a grace time of{' '}
+            {durationText(job.GraceSeconds * 1_000, 'exact')}
           </dd>
           {times
             .filter(([, time]) => time !== '')
@@ -72,7 +74,7 @@ function Runs({ runs }: { runs: ApiCronJob['Runs'] }) {
           />
         ),
         Time: ({ Time }) => <When ms={Date.parse(Time)} />,
-        Took: ({ Seconds }) => (Seconds === null ? null : formatAge(Math.round(Seconds) * 1_000)),
+        Took: ({ Seconds }) => (Seconds === null ? null : durationText(Math.round(Seconds) * 1_000)),
         'Exit code': ({ ExitCode }) => ExitCode,
       }}
     />

@@ -1,6 +1,7 @@
 /** Times that stay correct while the page is open. */
+import { durationText } from '../../../proto/text/duration.ts';
 import { agentNowWallMs } from '../data/status.ts';
-import { formatAge, formatFull, formatTime } from '../text/time.ts';
+import { formatFull, formatTime } from '../text/time.ts';
 
 /**
  * Shows the time since `ms`, such as `for 12 min`, with the exact time as a tooltip. `exceptSeconds` are left
@@ -18,7 +19,7 @@ export function Since({
   if (!(ms > 0)) return null;
   return (
     <time class="since" dateTime={new Date(ms).toISOString()} title={`since ${formatFull(ms)}`}>
-      {word} {formatAge(agentNowWallMs.value - ms - exceptSeconds * 1_000)}
+      {word} {durationText(agentNowWallMs.value - ms - exceptSeconds * 1_000)}
     </time>
   );
 }
@@ -49,7 +50,7 @@ export function Relative({ ms, isAhead = false }: { ms: number; isAhead?: boolea
   const ageMs = agentNowWallMs.value - ms;
   return (
     <span title={formatFull(ms)}>
-      {isAhead && ageMs < 0 ? `in ${formatAge(-ageMs)}` : `${formatAge(ageMs)} ago`}
+      {isAhead && ageMs < 0 ? `in ${durationText(-ageMs)}` : `${durationText(ageMs)} ago`}
     </span>
   );
 }

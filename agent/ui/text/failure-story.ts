@@ -1,7 +1,8 @@
 /** Turns the evidence of a failed node into sentences for the web page: what was tried, by whom, and when. */
+
 import type { FailedProbe, GossipDetails } from '../../../proto/schema/failure.ts';
+import { durationText } from '../../../proto/text/duration.ts';
 import { isFailureEvidence } from '../../../proto/text/failure-sentence.ts';
-import { formatAge } from './time.ts';
 
 export interface StoryStep {
   readonly atWallMs: number;
@@ -45,7 +46,7 @@ export function tellFailure(node: string, evidence: unknown): FailureStory | nul
       atWallMs: Date.parse(Gossip.FailedAt),
       text: isCrash
         ? `${DeclaredBy} declared it failed.`
-        : `${DeclaredBy} declared it failed: in ${formatAge(Suspicion.DurationMs)} it did not contradict.`,
+        : `${DeclaredBy} declared it failed: in ${durationText(Suspicion.DurationMs)} it did not contradict.`,
     },
   ];
   return {
@@ -69,7 +70,7 @@ function tellProbe(agent: string, { Address, TimeoutMs, Helpers, Tcp }: FailedPr
  */
 function doubtOf(agent: string, { HealthScore, LoopLagMs }: GossipDetails): string {
   if (HealthScore === 0 && LoopLagMs < 500) return '';
-  const stall = LoopLagMs < 500 ? '' : ` It had stood still for ${formatAge(Math.max(1_000, LoopLagMs))}.`;
+  const stall = LoopLagMs < 500 ? '' : ` It had stood still for ${durationText(Math.max(1_000, LoopLagMs))}.`;
   return `${agent} had trouble itself at that time, so look at it too.${stall}`;
 }
 

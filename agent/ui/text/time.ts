@@ -5,19 +5,6 @@ const minuteMs = 60_000;
 const hourMs = 60 * minuteMs;
 const dayMs = 24 * hourMs;
 
-/** Formats a duration, such as `12 s`, `12 min`, `3 h 20 min` or `2 days`. */
-export function formatAge(ms: number): string {
-  if (ms < 1_000) return '0 s';
-  if (ms < minuteMs) return `${Math.floor(ms / 1_000)} s`;
-  if (ms < hourMs) return `${Math.floor(ms / minuteMs)} min`;
-  if (ms < dayMs) {
-    const minutes = Math.floor((ms % hourMs) / minuteMs);
-    return `${Math.floor(ms / hourMs)} h${minutes === 0 ? '' : ` ${minutes} min`}`;
-  }
-  const days = Math.floor(ms / dayMs);
-  return days === 1 ? '1 day' : `${days} days`;
-}
-
 const clock = new Intl.DateTimeFormat(undefined, {
   hour: '2-digit',
   minute: '2-digit',
@@ -85,12 +72,6 @@ export function formatFull(wallMs: number): string {
 export function formatShare(share: number): string {
   const percent = Math.floor(share * 10_000) / 100;
   return `${percent === 100 || percent === 0 ? percent : percent.toFixed(2)} %`;
-}
-
-/** Formats an interval without rounding it: 90 seconds are `90 s`, and 120 seconds are `2 min`. */
-export function formatInterval(seconds: number): string {
-  if (seconds % 3_600 === 0) return `${seconds / 3_600} h`;
-  return seconds % 60 === 0 ? `${seconds / 60} min` : `${seconds} s`;
 }
 
 /** Converts RFC 3339 to the value of a `datetime-local` input. */

@@ -10,7 +10,7 @@ export const job = z.object({
   Output: text,
   LastRun: text.describe("When a run last reported its end, or ''."),
   LateAfter: text.describe('The job is critical without a success until then.'),
-  Schedule: text.describe('Such as `every 15m` or `0 3 * * * (Europe/Berlin)`.'),
+  Schedule: text.describe('Such as `every 15 min` or `0 3 * * * (Europe/Berlin)`.'),
   GraceSeconds: z.number(),
   NextRun: text.describe(
     'The scheduled time of the first run that the job has not reported. It may have passed.',

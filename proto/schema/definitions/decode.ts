@@ -196,7 +196,7 @@ class KeyReader {
       const item: unknown = (value as Record<string, unknown>)[key];
       const name = known.get(key) ?? nameOf(shape, key);
       if (name === undefined && this.#options.unknownKeys === 'ignored') continue;
-      if (name === undefined) this.#report(() => this.#unknownKey(key, Object.keys(shape)));
+      if (name === undefined) this.#report(() => this.#unknownKey(key, Object.keys(shape), item));
       else if (Object.hasOwn(out, name)) {
         const former = this.spelling(shape, value, name);
         this.#report(() => problem([...this.#at, key], `is given twice, here and as "${former}"`));
@@ -207,8 +207,8 @@ class KeyReader {
     return out;
   }
 
-  #unknownKey(key: string, known: string[]): DefinitionProblem {
-    const { message, suggestion, meant } = explainUnknownKey(key, known);
+  #unknownKey(key: string, known: string[], value: unknown): DefinitionProblem {
+    const { message, suggestion, meant } = explainUnknownKey(key, known, value);
     if (meant !== undefined) this.faulty.add(JSON.stringify([...this.#at, meant]));
     return problem([...this.#at, key], message, {
       ...(suggestion === undefined ? {} : { suggestion }),

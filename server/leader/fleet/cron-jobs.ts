@@ -2,6 +2,7 @@
  * Monitors cron jobs by the rules of Healthchecks: a job becomes critical if it reports a failure, or if it
  * reports no success before its grace time ends.
  */
+
 import { ExpectedError } from '../../../proto/errors.ts';
 import type { ParamsOf } from '../../../proto/rpc/rpc.ts';
 import { runSliced, type Work } from '../../../proto/runtime/slices/scheduler.ts';
@@ -11,7 +12,7 @@ import type { NodeRow } from '../../../proto/schema/catalog.ts';
 import { nodeMaintenance } from '../../../proto/schema/constants.ts';
 import type { CronJob } from '../../../proto/schema/definitions/fleet.ts';
 import { parseCron } from '../../../proto/text/cron.ts';
-import { formatDuration } from '../../../proto/text/duration.ts';
+import { durationText } from '../../../proto/text/duration.ts';
 import { isoTime, timeText } from '../../../proto/text/iso-time.ts';
 import { reportingNodeOf } from '../../state/fsm/causes/reporter.ts';
 import {
@@ -137,10 +138,9 @@ export function cronJobStatus(state: Readonly<State>, stored: CronRun): ApiCronJ
   };
 }
 
-/** Formats a schedule as an operator writes it, so `every 2h` and not `every 2h0m0s`. */
 function scheduleText({ schedule }: CronJob): string {
   return 'everyMs' in schedule
-    ? `every ${formatDuration(schedule.everyMs).replaceAll(/(?<=[hm])0[ms]/g, '')}`
+    ? `every ${durationText(schedule.everyMs, 'exact')}`
     : `${schedule.cron} (${schedule.timezone})`;
 }
 
@@ -189,7 +189,7 @@ export function pingCommand(
   const length =
     start === undefined || !mayStateDurations(state, nowWallMs)
       ? ''
-      : ` after ${wholeSeconds(atWallMs - start.atWallMs)}`;
+      : ` after ${durationText(atWallMs - start.atWallMs, 'exact')}`;
   const delay = report.isDelayed ? ` It reported this at ${timeText(atWallMs)}.` : '';
   // A job that is late by the time from before a step of the clock has shown that it does not run by that
   // time.
@@ -327,7 +327,7 @@ function lateText(
   const start = started.find(({ isLate }) => !isLate);
   const what =
     start === undefined
-      ? `The job was due at ${timeText(expectedWallMs!)}, and has reported no success within its grace time of ${formatDuration(graceMs)}.`
+      ? `The job was due at ${timeText(expectedWallMs!)}, and has reported no success within its grace time of ${durationText(graceMs, 'exact')}.`
       : unfinished(start);
   const fromWallMs = start?.atWallMs ?? expectedWallMs!;
   const stop = clock.stops.findLast(
@@ -342,8 +342,4 @@ function lateText(
     ? ` rollcall was off ${when}, until ${timeText(stop.untilWallMs)}, so the report may have been lost.`
     : '';
   return `${what}${off} ${lastEnd === null ? 'It has never reported the end of a run.' : `Its last reported run ended at ${timeText(lastEnd.atWallMs)}.`}`;
-}
-
-function wholeSeconds(ms: number): string {
-  return formatDuration(Math.max(0, Math.round(ms / 1_000)) * 1_000);
 }

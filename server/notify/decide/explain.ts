@@ -161,6 +161,13 @@ function rowsOf(pass: Pass, problem: Problem, recipients: readonly Recipient[]):
   });
 }
 
+/** A website or cron job cannot fail by itself, so a question about it means its check if it has only one. */
+export function withOnlyCheck({ catalog }: Readonly<State>, which: Pick<Subject, 'node' | 'check'>) {
+  if (which.check !== '' || !hasOnlyChecks(catalog.node(which.node))) return which;
+  const own = catalog.checksOf(which.node).filter(({ id }) => !id.startsWith('_'));
+  return own.length === 1 ? { node: which.node, check: own[0]!.id } : which;
+}
+
 /**
  * Returns the properties of a check or node that notification routes match on. This also works for a node
  * that has been shut down. Throws NOT_FOUND if the check or node is unknown.

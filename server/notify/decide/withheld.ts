@@ -149,9 +149,10 @@ function withheldOf(
   const shown = all.some(({ reason }) => reason === 'delay')
     ? all.filter(({ reason }) => reason === 'delay')
     : all;
-  const texts = [...groupBy(shown, ({ why }) => why('')).values()].map((same) =>
-    same[0]!.why(same.map(({ who }) => who).join(', ')),
-  );
+  const texts = [...groupBy(shown, ({ why }) => why('', '')).values()].map((same) => {
+    const who = same.map(({ receiver, when }, at) => `${receiver}${at === 0 ? ' will be told' : ''} ${when}`);
+    return same[0]!.why(who.join(', '), same.map(({ receiver }) => receiver).join(', '));
+  });
   return { reason: shown[0]!.reason, text: texts.join('; ') };
 }
 
@@ -162,13 +163,9 @@ function waitOfReceiver(pass: Pass, problem: Problem, recipient: Recipient | und
   const { name, why, untilClusterMs, leftMs } = forecastOf(pass, problem, recipient);
   const reason = namedWaits.has(name) ? name : 'delay';
   const receiver = recipient?.receiver ?? '';
-  if (untilClusterMs === never) return { reason, why, who: receiver };
+  if (untilClusterMs === never) return { reason, why, receiver, when: 'if it fails again' };
   if (untilClusterMs > pass.now.clusterMs)
-    return { reason, why, who: `${receiver} in ${durationText(leftMs)}` };
+    return { reason, why, receiver, when: `in ${durationText(leftMs)}` };
   // The alert is due. Only the leader knows for which other alerts it waits.
-  return {
-    reason,
-    why: (who: string) => `delay: ${who}`,
-    who: `${receiver} with the next message of its group`,
-  };
+  return { reason, why: (who: string) => who, receiver, when: 'with the next message of its group' };
 }

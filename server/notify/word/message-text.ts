@@ -27,7 +27,7 @@ export function summaryOf(content: Headline): string {
   const sender = note ? `Server ${note}` : 'A server';
   if (kind === 'quorum_lost') return `${sender} cannot reach a working quorum: failures may not be notified`;
   if (kind === 'quorum_back') return `${sender} reaches a working quorum again`;
-  if (kind === 'test') return `${alerts[0]?.node}: test notification`;
+  if (kind === 'test') return `Test message from rollcall on ${alerts[0]?.node}`;
   const remark = remarkOf(content);
   // A website with a warning was up, so "has recovered after 20 d" would tell of an outage that it never had.
   const wasUp = ({ nodeKind, status }: ShownAlert) =>
@@ -209,7 +209,8 @@ function afterText(shown: readonly ShownAlert[], total: number): string {
  * the clock may be wrong.
  */
 export function timeOf({ alerts, kind, timezone }: Content, atWallMs: number): string {
-  if (alerts.length === 0 || kind === 'quorum_back' || isDurationUncertain(alerts)) return '';
+  if (alerts.length === 0 || kind === 'quorum_back' || kind === 'test' || isDurationUncertain(alerts))
+    return '';
   const { startWallMs, endWallMs } = spanOf(alerts);
   const start = localTime(startWallMs, { atWallMs, timezone });
   const spanMs = Math.max(0, (endWallMs ?? atWallMs) - startWallMs);

@@ -51,7 +51,7 @@ export function notesOf(catalog: Catalog, { node, check }: Pick<Problem, 'node' 
   return isBuiltIn(check) ? '' : withoutEnd(catalog.check(node, check)?.notes.trim() ?? '', notesLengthMax);
 }
 
-/** Returns the texts of a problem in a list. It has a `title` if it is about a target, cron job, site or service. */
+/** Returns the texts of a problem in a list. Only a warning about the servers has no `title`. */
 export function listedTitle(
   catalog: Catalog,
   problem: Problem,
@@ -62,6 +62,6 @@ export function listedTitle(
     ...(facts.nodeTitle !== undefined && { nodeTitle: facts.nodeTitle }),
     ...(notes && { notes }),
   };
-  if (facts.nodeKind === undefined && problem.kind !== 'service') return ofNode;
+  if (problem.kind === 'server') return ofNode;
   return { ...ofNode, title: titleText(titleOf({ ...problem, ...facts }, problem.status, problem.output)) };
 }

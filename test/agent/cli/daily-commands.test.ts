@@ -140,6 +140,14 @@ test.each([
   expect((await run(`notify explain ${name}`)).error).toContain(`did you mean "${meant}"?`);
 });
 
+test('notify explain takes a device for its only check', async () => {
+  const file = join(mkdtempSync(join(harness.folder, 'files-')), 'nas.yaml');
+  writeFileSync(file, 'targets: [{name: nas, checks: [{id: ping, tcp: "127.0.0.1:1", interval: 1h}]}]');
+  await run(`apply ${file}`);
+  expect((await run('notify explain nas')).out).toContain('If nas/ping fails');
+  await run('remove target nas');
+});
+
 test('notify explain accepts the name of a service that fails on one node', async () => {
   expect((await run('notify explain shop')).out).toContain('If web-1/');
 });

@@ -22,8 +22,8 @@ test('a jump of the wall clock is recorded once, small corrections are not', asy
   clock.wallAheadMs = 0;
   await world.settleFor(60_000);
   expect(records).toMatchObject([
-    { event: 'agent.clock_jumped', output: 'the wall clock of this host jumped forward by 2h0m0s' },
-    { event: 'agent.clock_jumped', output: 'the wall clock of this host jumped backward by 2h0m2s' },
+    { event: 'agent.clock_jumped', output: 'the wall clock of this host jumped forward by 2 h' },
+    { event: 'agent.clock_jumped', output: 'the wall clock of this host jumped backward by 2 h' },
   ]);
   await stop();
 });

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { ApiHistory } from '../../../agent/api/http/events/history-schemas.ts';
 import { daysOfCheck, uptimeOf } from '../../../agent/ui/text/history.ts';
-import { formatAge, formatShare } from '../../../agent/ui/text/time.ts';
+import { formatShare } from '../../../agent/ui/text/time.ts';
 
 const hourMs = 3_600_000;
 
@@ -32,15 +32,4 @@ test('a short outage is never rounded to 100 %', () => {
   expect(formatShare(1)).toBe('100 %');
   expect(formatShare(0.999999)).toBe('99.99 %');
   expect(formatShare(0)).toBe('0 %');
-});
-
-test.each([
-  [400, '0 s'],
-  [12 * 60_000 + 59_000, '12 min'],
-  [3 * hourMs + 20 * 60_000, '3 h 20 min'],
-  [2 * hourMs, '2 h'],
-  [30 * hourMs, '1 day'],
-  [100 * hourMs, '4 days'],
-])('%i ms are %s', (ms, text) => {
-  expect(formatAge(ms)).toBe(text);
 });

@@ -421,7 +421,7 @@ describe('an engine that fails', () => {
   test.each([
     ['EACCES', 'permission denied for /docker.sock'],
     ['ECONNREFUSED', 'nothing listens at /docker.sock'],
-    ['ETIMEDOUT', '/docker.sock did not respond within 1m'],
+    ['ETIMEDOUT', '/docker.sock did not respond within 1 min'],
     ['ENOENT', 'there is no socket at /docker.sock.'],
   ])(
     '%s is explained, and neither ends problems nor moves the check to another engine',

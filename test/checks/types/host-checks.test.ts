@@ -87,7 +87,7 @@ test('file_age: a file is as old as its last change', async () => {
     fileAgeCheck({ file: async () => file }, clock).run(spec({ file_age: '/x', ...keys }), context());
   expect(await run({ critical: '2h' })).toMatchObject({
     status: 'passing',
-    output: 'File /x: written 1h0m0s ago',
+    output: 'File /x: written 1 h ago',
   });
   expect(await run({ warning: '1h', critical: '2h' })).toMatchObject({ status: 'warning' });
   expect(await run({ critical: '30m' })).toMatchObject({ status: 'critical' });
@@ -100,9 +100,9 @@ test('file_age: a file is as old as its last change', async () => {
 });
 
 test.each([
-  ['30s', 'passing', 'written 0s ago'],
-  ['1h0m0s', 'warning', 'dated 1h0m0s in the future'],
-  ['48h0m0s', 'critical', 'dated 48h0m0s in the future'],
+  ['30s', 'passing', 'written 0 s ago'],
+  ['1h0m0s', 'warning', 'dated 1 h in the future'],
+  ['48h0m0s', 'critical', 'dated 2 days in the future'],
 ])('file_age: a file from %s in the future is %s', async (ahead, status, text) => {
   const modifiedWallMs = wallStartMs + Number.parseInt(ahead, 10) * (ahead.includes('h') ? 3_600_000 : 1_000);
   const facts = { file: async () => ({ path: '/x', mode: 0o644, uid: 0, isFile: true, modifiedWallMs }) };

@@ -72,7 +72,7 @@ describeWithPeers('guides to notifications, events and uptime', ['curl'], () => 
     await server.follow('docs/tutorials/first-alert.md');
     const titles = requests.map((request) => JSON.parse(request.slice('/ '.length)).title);
     expect(titles).toEqual([
-      expect.stringContaining('test notification'),
+      expect.stringContaining('Test message from rollcall'),
       expect.stringMatching(/^first-alert on server-1 is critical: File /),
       expect.stringMatching(/^first-alert on server-1 is critical: .* \(acknowledged by ada\)$/),
       expect.stringContaining('first-alert on server-1 has recovered'),

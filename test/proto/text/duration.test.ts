@@ -1,6 +1,11 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { durationFromNanoseconds, formatDuration, parseDuration } from '../../../proto/text/duration.ts';
+import {
+  durationFromNanoseconds,
+  durationText,
+  formatDuration,
+  parseDuration,
+} from '../../../proto/text/duration.ts';
 
 test.each([
   ['10s', 10_000],
@@ -44,6 +49,18 @@ test.each([
   [-5_000, '-5s'],
 ])('%d ms is printed as %s', (ms, text) => {
   expect(formatDuration(ms)).toBe(text);
+});
+
+test.each([
+  [-1, '0 s', '0 s'],
+  [250, '0 s', '250 ms'],
+  [90_000, '1 min', '1 min 30 s'],
+  [191_000, '3 min', '3 min 11 s'],
+  [86_400_000, '24 h', '24 h'],
+  [100.5 * 3_600_000, '4 days 4 h', '4 days 4 h 30 min'],
+  [34.5 * 86_400_000, '34 days', '34 days 12 h'],
+])('people read %d ms as %s, or exactly as %s', (ms, rounded, exact) => {
+  expect([durationText(ms), durationText(ms, 'exact')]).toEqual([rounded, exact]);
 });
 
 test('a JSON number is in nanoseconds', () => {

@@ -18,13 +18,13 @@ export const sampleRoutes = defineRoutes(() => import('../../../../proto/schema/
     access: 'operator:write',
     query: {
       receiver: 'Name of the receiver.',
-      severity: '`critical`, `warning` (the default) or `info`.',
+      severity: '`critical`, `warning` or `info` (the default).',
       resolve: 'Also send that the problem is over.',
       by: 'Name of the author, for the text of the sample.',
     },
     answer: 'sampleResult[]',
     handler: async (request, { rpc }) => {
-      const severity = request.get('severity') || 'warning';
+      const severity = request.get('severity') || 'info';
       if (severity !== 'critical' && severity !== 'warning' && severity !== 'info')
         throw new ExpectedError('BAD_REQUEST', 'Invalid severity: must be critical, warning or info');
       const params = {

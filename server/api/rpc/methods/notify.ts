@@ -29,7 +29,7 @@ import {
   unroutedHosts,
   usedReceivers,
 } from '../../../leader/fleet/who-is-told.ts';
-import { explain, knownSubject } from '../../../notify/decide/explain.ts';
+import { explain, knownSubject, withOnlyCheck } from '../../../notify/decide/explain.ts';
 import { recipientsOf } from '../../../notify/decide/routing/routing.ts';
 import { relay } from '../../../notify/deliver/relay.ts';
 import { receiverHint, sendSample } from '../../../notify/deliver/sample.ts';
@@ -172,9 +172,10 @@ export const notifyMethods = defineMethods(notifyRpc, {
   'GET /v1/notify/explain': {
     runsOn: 'leader',
     idempotency: 'read',
-    handle: (which, { caller, context, consensus }) => {
-      if (which.node === '') throw new ExpectedError('BAD_REQUEST', 'Missing node: add ?node=NAME');
+    handle: (asked, { caller, context, consensus }) => {
+      if (asked.node === '') throw new ExpectedError('BAD_REQUEST', 'Missing node: add ?node=NAME');
       const { state } = consensus.fsm;
+      const which = withOnlyCheck(state, asked);
       const access = caller.access();
       access.require('node:read', which.node);
       const { service, serviceName } = knownSubject(state, which.node, which.check);

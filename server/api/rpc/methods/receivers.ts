@@ -145,7 +145,7 @@ export const receiverMethods = defineMethods(receiversRpc, {
       );
       // PagerDuty would keep the incident open, and escalate it.
       const resolve = config.type === 'pagerduty';
-      const sample = { severity: 'warning', resolve, by: authorOf(request, by).by } as const;
+      const sample = { severity: 'info', resolve, by: authorOf(request, by).by } as const;
       return testReceiver(receiver, config.type, sample, context);
     },
   },

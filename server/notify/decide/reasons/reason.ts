@@ -35,10 +35,10 @@ export interface Wait {
   /** `never` if waiting alone leads to no notification. A time in the past holds nothing back. */
   readonly untilClusterMs: number;
   /**
-   * Returns the reason in words. `who` names the receivers that wait for it, as in
-   * `ops in 2 s, boss in 15 min`.
+   * Returns the reason in words. `who` is a sentence about the receivers that wait for it, such as
+   * `ops will be told in 2 s, boss in 15 min`, and `names` has only their names.
    */
-  why(who: string): string;
+  why(who: string, names: string): string;
   /** Set if the later reasons of the list do not apply. */
   readonly isFinal?: true;
 }

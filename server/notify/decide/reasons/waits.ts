@@ -24,7 +24,7 @@ export function suppressedUntilGone(pass: Pass, { problem }: Question): Wait | n
   if (pass.record(problem.id)?.suppressedBy === null) return null;
   return {
     untilClusterMs: never,
-    why: (who) => `it was held back until it was removed: ${who} if it fails again`,
+    why: (who) => `${who}; it was held back until it was removed`,
   };
 }
 
@@ -36,7 +36,7 @@ export function furtherFinding(pass: Pass, { problem, severity, recipient }: Que
   const untilClusterMs = severity === 'warning' ? furtherFindingClusterMs(pass, problem, recipient) : null;
   if (untilClusterMs === null) return null;
   // An acknowledgement was about the earlier findings, and the problem itself has waited already.
-  return { untilClusterMs, why: (who) => `delay of a further finding: ${who}`, isFinal: true };
+  return { untilClusterMs, why: (who) => `${who}, because this is a further finding`, isFinal: true };
 }
 
 /**
@@ -52,7 +52,7 @@ export function acknowledged(pass: Pass, { problem, severity, recipient }: Quest
 /** A whole service is down, and the receiver is told of the check or host that has taken it down. */
 export function causeIsTold(pass: Pass, { problem, recipient }: Question): Wait | null {
   if (notifiedCause(pass, problem, recipient) === undefined) return null;
-  return { untilClusterMs: never, why: (who) => `its cause is sent to ${who} instead` };
+  return { untilClusterMs: never, why: (_, names) => `its cause is sent to ${names} instead` };
 }
 
 /**
@@ -62,7 +62,7 @@ export function noInstances(_: Pass, { problem }: Question): Wait | null {
   if (problem.kind !== 'service' || problem.paused === '') return null;
   return {
     untilClusterMs: never,
-    why: (who) => `its instances are gone or in maintenance: ${who} if it fails again`,
+    why: (who) => `${who}; its instances are gone or in maintenance`,
   };
 }
 
@@ -72,7 +72,7 @@ export function noInstances(_: Pass, { problem }: Question): Wait | null {
 export function routeDelay(pass: Pass, question: Question): Wait {
   const { problem, severity, recipient } = question;
   const leftMs = delayLeftMs(pass, problem, recipient, severity);
-  return untilItHasLasted(pass, question, leftMs + groupWaitMsIfOver(question), 'delay');
+  return untilItHasLasted(pass, question, leftMs + groupWaitMsIfOver(question));
 }
 
 /**
@@ -81,7 +81,7 @@ export function routeDelay(pass: Pass, question: Question): Wait {
  */
 export function parentVerdict(pass: Pass, question: Question): Wait {
   const leftMs = verdictLeftMs(pass, question.problem, question.severity) + groupWaitMsIfOver(question);
-  return untilItHasLasted(pass, question, leftMs, 'delay, to see whether a parent has failed too');
+  return untilItHasLasted(pass, question, leftMs, ', unless a parent has failed too');
 }
 
 /**
@@ -92,14 +92,14 @@ export function mayBeStopping(pass: Pass, question: Question): Wait | null {
   const { failingMs, earlierMs } = question.problem;
   if (earlierMs === 0 || wasDue(pass, question)) return null;
   const leftMs = Math.min(question.recipient.delayMs, defaultDelayMs) - (failingMs - earlierMs);
-  return untilItHasLasted(pass, question, leftMs, 'delay, to see whether it is only being stopped');
+  return untilItHasLasted(pass, question, leftMs, ', unless it is only being stopped');
 }
 
 /** Its root has recovered, and the problem gets time to follow, usually 30 s. */
 export function parentRecovery(pass: Pass, { problem }: Question): Wait {
   return {
     untilClusterMs: pass.record(problem.id)!.releasedClusterMs ?? -never,
-    why: (who) => `delay, so that it can recover after its parent: ${who}`,
+    why: (who) => `${who}, unless it recovers as its parent has`,
   };
 }
 
@@ -114,18 +114,18 @@ export function escalation(pass: Pass, question: Question): Wait | null {
   return {
     untilClusterMs:
       isOver(question) && !wasDue(pass, question) ? never : releasedClusterMs + escalatesAfterMs,
-    why: (who) => `delay: ${who}`,
+    why: (who) => who,
   };
 }
 
 /** Returns the wait for a problem that must fail for `leftMs` more. */
-function untilItHasLasted(pass: Pass, question: Question, leftMs: number, words: string): Wait {
+function untilItHasLasted(pass: Pass, question: Question, leftMs: number, unless = ''): Wait {
   // A problem without a result, as on a host that was shut down, does not get older.
   const lastedClusterMs = leftMs > 0 && question.problem.paused !== '' ? never : pass.now.clusterMs + leftMs;
   const untilClusterMs = Math.min(lastedClusterMs, latestEscalationClusterMs(pass, question));
   return {
     untilClusterMs,
-    why: (who) => `${words}: ${who}${untilClusterMs === never ? ' if it fails again' : ''}`,
+    why: (who) => (untilClusterMs === never ? who : who + unless),
   };
 }
 

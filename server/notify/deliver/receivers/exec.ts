@@ -1,5 +1,5 @@
 /** Runs a program for each notification, with JSON on standard input. Exit code 0 means delivered. */
-import { formatDuration } from '../../../../proto/text/duration.ts';
+import { durationText } from '../../../../proto/text/duration.ts';
 import type { DeliveryResult, Notification } from '../../notification.ts';
 import { toJson } from './common/notification-json.ts';
 import { oneLine } from './common/one-line.ts';
@@ -49,7 +49,7 @@ export function failure(
 ): string {
   if (startError === 'ENOENT') return 'does not exist';
   if (startError !== undefined) return `could not be started (${startError})`;
-  if (timedOut) return `was stopped after ${formatDuration(timeoutMs)}`;
+  if (timedOut) return `was stopped after ${durationText(timeoutMs, 'exact')}`;
   return exitCode === null ? `was killed by ${signal}` : `exited with code ${exitCode}`;
 }
 

@@ -15,7 +15,7 @@ import { missingAfterDefaultMs } from '../../../../proto/schema/constants.ts';
 import type { HealthEvent } from '../../../../proto/schema/event.ts';
 import type { FailureEvidence } from '../../../../proto/schema/failure.ts';
 import { isCordoned } from '../../../../proto/schema/kubernetes-nodes.ts';
-import { formatDuration } from '../../../../proto/text/duration.ts';
+import { durationText, formatDuration } from '../../../../proto/text/duration.ts';
 import type { Change } from '../change.ts';
 import { siteMaintenanceReason } from '../silences/maintenance.ts';
 import { resumeChecks } from './checks.ts';
@@ -91,7 +91,9 @@ export function unconfirmedLeaveText(node: string, host: Parameters<typeof isCor
 export function reportMissing(change: ProblemChange, absent: AbsentNode): void {
   const { node } = absent.subject;
   change.state.absentNodes.set(node, { ...absent, missingClusterMs: null });
-  const notBack = `has not returned within ${formatDuration(absent.missingAfterMs)}. To retire it, run \`rollcall force-leave ${node}\`.`;
+  const { missingAfterMs: ms } = absent;
+  const limit = change.state.level >= 6 ? durationText(ms, 'exact') : formatDuration(ms);
+  const notBack = `has not returned within ${limit}. To retire it, run \`rollcall force-leave ${node}\`.`;
   change.emit({
     Kind: 'node.missing',
     Node: node,

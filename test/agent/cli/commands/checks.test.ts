@@ -54,7 +54,7 @@ test('a status from before the start of the agent has its age', async () => {
     path === '/v1/agent/checks' ? { body: { disk: check('a', 'disk', 'passing', restored) } } : undefined,
   );
   const { out } = await rollcall(['checks', '--local', '--http-addr', agent.address]);
-  expect(out).toMatch(/^passing \(1h0m\d+s old\) {2}a {3,}disk/m);
+  expect(out).toMatch(/^passing \(1 h old\) {2}a {3,}disk/m);
 });
 
 test('an error of the agent is printed, with exit code 1', async () => {
@@ -88,7 +88,7 @@ test('on a terminal of 80 columns each line fits, the output is cut, and times a
   const { out } = await rollcall(['checks', '--http-addr', agent.address], {}, undefined, display);
   const lines = out.trimEnd().split('\n');
   expect(lines.map((line) => line.length <= 80)).toEqual([true, true, true]);
-  expect(lines[1]).toMatch(/^critical {2}production-web-frontend-01 .* 12m ago {2}x+…$/);
+  expect(lines[1]).toMatch(/^critical {2}production-web-frontend-01 .* 12 min ago {2}x+…$/);
   const colored = await rollcall(['checks', '--http-addr', agent.address], {}, undefined, {
     ...display,
     colors: true,
@@ -148,7 +148,7 @@ test('an output that is not fresh has its age', async () => {
       .trimEnd()
       .split('\n')
       .map((line) => line.split(/ {2,}/).at(-1)),
-  ).toEqual(['Output', '0 % used', '(11m old) 0 % used', '(up to 11m old) 0 % used']);
+  ).toEqual(['Output', '0 % used', '(11 min old) 0 % used', '(up to 11 min old) 0 % used']);
 });
 
 test('NAMESPACE/NAME finds the check of a workload, unless several have that name', async () => {

@@ -321,7 +321,7 @@ const impostors = {
     'certificate',
   ],
   'a client agent': [() => ({ pair: own.pairOf('server.dc1.rollcall', 'client') }), 'not that of a server'],
-  'a server with another time': [() => ({ aheadMs: 7_200_000 }), 'the clock of this host is 2h behind'],
+  'a server with another time': [() => ({ aheadMs: 7_200_000 }), 'the clock of this host is 2 h behind'],
 } as const;
 
 test.each(Object.entries(impostors))(

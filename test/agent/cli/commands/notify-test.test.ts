@@ -42,7 +42,12 @@ test('the answer of a receiver that rejects the sample is shown', async () => {
   const receivers = [{ name: 'ops', type: 'slack', url: `http://${hook.address}`, timeout: '60s' }];
   const { code, out } = await notifyTest('ops', { receivers });
   expect(code).toBe(1);
-  expect(out).toMatch(/^ops \(slack\) did not accept ".*: test notification": HTTP 403: invalid_token\n$/);
+  expect(out).toMatch(
+    /^ops \(slack\) did not accept "Test message from rollcall on .*": HTTP 403: invalid_token\n$/,
+  );
+  // Nothing has failed, so the message is blue and has no time.
+  expect(hook.requests[0]!.body).toContain('#4a7ebb');
+  expect(hook.requests[0]!.body).not.toContain('Since');
 });
 
 test('an invalid receiver, a missing variable and a misspelled name are named, and nothing is sent', async () => {

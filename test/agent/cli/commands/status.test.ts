@@ -24,7 +24,7 @@ test('status counts hosts, targets, jobs and services, and has the summary and t
     /^Servers +1 of 1 alive: web-1 \(leader\)\nHosts +1: 1 critical\nWebsites and devices +none\nCron jobs +2: /m,
   );
   expect(out).toMatch(/^Notifications +Nobody is notified: .*`rollcall apply notify.yaml`/ms);
-  expect(out).toMatch(/^critical +web-1\/backup, began [^,]*\n +too old$/m);
+  expect(out).toMatch(/^critical +backup on web-1 is critical: too old \(web-1\/backup\), began [^,]*$/m);
   expect(out).toContain(`Problems              ${(await run('problems')).out.split('\n')[0]}\n`);
   expect(JSON.parse((await run('status', '--format', 'json')).out)).toMatchObject({
     Leader: 'web-1',
@@ -36,12 +36,12 @@ test('status counts hosts, targets, jobs and services, and has the summary and t
   await harness.request('PUT', '/v1/agent/check/pass/backup');
   await poll('problems').not.toContain('web-1/backup');
   await harness.request('PUT', '/v1/agent/check/fail/backup');
-  await poll('problems').toMatch(/web-1\/backup, began .*, has since recovered and failed again/);
+  await poll('problems').toMatch(/web-1\/backup\), began .*, has since recovered and failed again/);
 
   await harness.request('PUT', '/v1/agent/check/register', { Name: 'raid', TTL: '10m', Status: 'warning' });
-  await poll('problems').toMatch(/^warning +web-1\/raid/m);
+  await poll('problems').toMatch(/^warning +raid on web-1 has a warning/m);
   await harness.request('PUT', '/v1/agent/check/fail/raid');
-  await poll('problems').toMatch(/web-1\/raid, began .* as a warning,\s+became\s+critical/s);
+  await poll('problems').toMatch(/web-1\/raid\), began .* as a warning,\s+became\s+critical/s);
 });
 
 const cluster = (Leader: string, ...states: string[]) => ({

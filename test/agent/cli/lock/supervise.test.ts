@@ -54,7 +54,7 @@ test.each([
   expect(log).toEqual([
     '0 start',
     '24000 SIGTERM',
-    `24000 the lock was not confirmed for 14s: ${reason}`,
+    `24000 the lock was not confirmed for 14 s: ${reason}`,
     '29000 SIGKILL',
     '29000 result null',
   ]);

@@ -31,9 +31,9 @@ test('evidence of a refused connection is one probe, the suspicion and the healt
   expect(formatEvidence(evidence).split('\n')).toEqual([
     '  2026-11-22T03:12:00.000Z  web-1 probed 10.0.0.2:8301: no answer over UDP, connection refused over TCP.',
     '  Indirect pings: web-3 (connection refused).',
-    '  2026-11-22T03:12:01.000Z  web-1 suspected it; suspicion timeout 4s.',
+    '  2026-11-22T03:12:01.000Z  web-1 suspected it; suspicion timeout 4 s.',
     '  No other member confirmed it.',
-    '  2026-11-22T03:12:01.200Z  web-1 declared it failed after 200ms: the process is gone.',
+    '  2026-11-22T03:12:01.200Z  web-1 declared it failed after 200 ms: the process is gone.',
     '  Health of web-1: score 2 (0 is healthy), no stall; it knew 3 members.',
     '',
   ]);

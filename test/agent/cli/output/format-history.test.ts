@@ -38,11 +38,11 @@ test('a history has a summary, a timeline and a table of changes', () => {
     'web-1/http: warning since 2026-11-22T02:59:54.000Z',
     '2026-11-22T02:00:00.000Z  3 changes, up 99.999 %',
     `[${'·'.repeat(10)}${'─'.repeat(20)}██${'─'.repeat(27)}▒] 2026-11-22T03:00:00.000Z`,
-    'From                      Status    For     Event  Output',
-    '2026-11-22T02:10:00.000Z  passing   20m0s',
-    '2026-11-22T02:30:00.000Z  critical  2m0s    101    refused',
-    '2026-11-22T02:32:00.000Z  passing   27m54s  102',
-    '2026-11-22T02:59:54.000Z  warning   6s      103',
+    'From                      Status    For          Event  Output',
+    '2026-11-22T02:10:00.000Z  passing   20 min',
+    '2026-11-22T02:30:00.000Z  critical  2 min        101    refused',
+    '2026-11-22T02:32:00.000Z  passing   27 min 54 s  102',
+    '2026-11-22T02:59:54.000Z  warning   6 s          103',
     '',
   ]);
 });
@@ -57,7 +57,7 @@ test('a truncated history of a removed check is marked', () => {
   const text = formatHistory({ ...past, StatusSince: '' }, 1);
   expect(text).toContain('web-1/http: (gone)\n');
   expect(text).toContain('up -, the event log does not reach back to the start');
-  expect(text.trimEnd().split('\n').slice(4)).toEqual(['2026-11-22T02:40:00.000Z  (gone)  20m0s  102']);
+  expect(text.trimEnd().split('\n').slice(4)).toEqual(['2026-11-22T02:40:00.000Z  (gone)  20 min  102']);
 });
 
 test('a history has the times without a leader', () => {

@@ -73,10 +73,10 @@ test('a failure is critical at once, with its exit code and text, and a new star
   const { at } = await started();
   await at('23 03:00:00', 'start');
   expect(await at('23 03:02:00', 3, { body: 'disk full' })).toBe(
-    'critical The job failed with exit code 3 after 2m0s.\ndisk full',
+    'critical The job failed with exit code 3 after 2 min.\ndisk full',
   );
   expect(await at('24 03:00:00', 'start')).toMatch(/^critical/);
-  expect(await at('24 03:00:05', 'success')).toBe('passing The job succeeded after 5s.');
+  expect(await at('24 03:00:05', 'success')).toBe('passing The job succeeded after 5 s.');
 });
 
 test('a run outside the schedule that reports no end is critical after the grace time', async () => {
@@ -141,12 +141,12 @@ test('the end of one run does not hide another run that hangs, and the next succ
   const { at } = await started();
   await at('23 03:00:00', 'start', { runId: 'A' });
   await at('23 03:10:00', 'start', { runId: 'B' });
-  expect(await at('23 03:20:00', 'success', { runId: 'A' })).toBe('passing The job succeeded after 20m0s.');
+  expect(await at('23 03:20:00', 'success', { runId: 'A' })).toBe('passing The job succeeded after 20 min.');
   expect(await at('23 04:09:59')).toMatch(/^passing/);
   expect(await at('23 04:10:00')).toMatch(/^critical The run B started at 2026-11-23T03:10:00Z/);
   await at('24 03:00:00', 'start', { runId: 'C' });
   await at('24 03:01:00', 'success');
-  expect(await at('24 12:00:00')).toBe('passing The job succeeded after 1m0s.');
+  expect(await at('24 12:00:00')).toBe('passing The job succeeded after 1 min.');
 });
 
 test('a job with post_only refuses other methods', async () => {
@@ -209,7 +209,7 @@ test('a start that a paused server reads late is still ended by the kept end of 
   await at('23 03:10:00', 'start', { sequence: 1e6 });
   await at('23 03:10:01', 'start', { sequence: 1e6, ageMs: 601_000, isDelayed: true });
   await at('23 03:10:02', 'success', { sequence: 1e6 + 1, ageMs: 542_000, isDelayed: true });
-  expect(await at('23 12:00:00')).toMatch(/^passing The job succeeded after 1m0s/);
+  expect(await at('23 12:00:00')).toMatch(/^passing The job succeeded after 1 min/);
 });
 
 test('a success that a paused server reads late does not count for a run that was missed meanwhile', async () => {

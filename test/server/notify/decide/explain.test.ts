@@ -32,14 +32,14 @@ test('a problem says who has got it, or why not', () => {
   run.disk('warning');
   expect(why()).toBe('[] no route matches');
   run.disk('critical', 1);
-  expect(why()).toBe('[] delay: ops in 2 s, boss in 15 min');
+  expect(why()).toBe('[] ops will be told in 2 s, boss in 15 min');
   run.answer = () => ({ kind: 'retry', reason: 'HTTP 503' });
   run.seconds(3);
   expect(why()).toBe('[] not yet delivered to ops');
   expect(why('disk', notifyConfigOf({}))).toBe('[] no receivers are configured');
   run.answer = () => ({ kind: 'delivered', detail: '' });
   run.seconds(10);
-  expect(why()).toBe('[ops] delay: boss in 14 min');
+  expect(why()).toBe('[ops] boss will be told in 14 min');
   run.write(acknowledge(disk));
   expect(why()).toBe('[ops] acknowledged by ann');
   run.check('new', { status: 'critical' });

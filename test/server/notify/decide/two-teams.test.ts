@@ -18,7 +18,7 @@ test('an acknowledgement of the root does not keep the other team from hearing o
   ]);
   run.turn(['webshop', 'router'], 'passing', 10);
   expect(run.firstLines()).toEqual(
-    ['ops', 'shop'].map((name) => `${name}: router has recovered after 1 d 1 h`),
+    ['ops', 'shop'].map((name) => `${name}: router has recovered after 25 h 3 min`),
   );
 });
 

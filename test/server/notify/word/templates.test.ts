@@ -116,7 +116,7 @@ test('a short problem has no needless times', () => {
 
 test('a problem that began on another day has its date', () => {
   const content = contentOf([alertOn('web-1', { sinceWallMs: startMs - 90_000_000 })]);
-  expect(text(content)).toContain('Since 2026-12-20 02:12 UTC (1 d 1 h)');
+  expect(text(content)).toContain('Since 2026-12-20 02:12 UTC (25 h 12 min)');
 });
 
 test('templates replace the texts; a line whose placeholders are all empty is left out', () => {

@@ -108,7 +108,9 @@ test('the command, the metrics and the status page show the same failure', async
   const [, open, expected = 0] =
     /^(\d) problems?;(?: (\d) (?:failing during the start period|not counted yet);)?/.exec(summary!) ?? [];
   expect(Number(open) + Number(expected)).toBe(blocks.length);
-  expect(await run('problems')).toMatch(/cause +web-1\/http .*service shop.*\n +refused\n +Notified ops/);
+  expect(await run('problems')).toMatch(
+    /cause +shop on web-1 is down: refused .*\n +Notified ops; boss will be told in /,
+  );
   expect(await run('problems')).toMatch(/critical +shop is down.*\n.*0 of 1.*\n.*on web-1 is critical/);
   expect((await request('GET', '/metrics')).text).toContain(
     'rollcall_problem{kind="check",node="web-1",check="http",service="shop",status="critical"} 1\n',
@@ -120,7 +122,7 @@ test('the command, the metrics and the status page show the same failure', async
 test('notify explain names the receivers and the escalation, and says what reaches nobody', async () => {
   const out = await run('notify explain web-1/shop');
   expect(out).toMatch(/critical +ops +routes\[0\] +never +at once\n/);
-  expect(out).toMatch(/critical +boss +routes\[0\] +never +after 15m.*unless acknowledged\n/);
+  expect(out).toMatch(/critical +boss +routes\[0\] +never +after 15 min.*unless acknowledged\n/);
   expect(out).toContain('Nobody is notified of the status warning');
   // A failed host goes to the receivers of its critical checks.
   expect(await run('notify explain web-1')).toMatch(/critical +ops +routes\[0\] +never +at once\n/);

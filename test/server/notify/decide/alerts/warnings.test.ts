@@ -152,7 +152,7 @@ test.each([
   ['http', expiring('2 more days'), expiring('47 more hours')],
   ['http', busy('request abc'), busy('request xyz')],
   ['disk', 'Disk /: 86.0 % of 10.0 GiB used, 1.4 GiB free', 'Disk /: 93.0 % of 10.0 GiB used, 717 MiB free'],
-  ['file_age', 'File /backup: written 59m0s ago', 'File /backup: written 2h3m0s ago'],
+  ['file_age', 'File /backup: written 59 min ago', 'File /backup: written 2 h 3 min ago'],
   ['script', 'fan 1 has failed', 'RAID is degraded'],
 ])(
   '%s: "%s" and then "%s" is one message, and the reminder has the current output',

@@ -91,7 +91,7 @@ const stories: Record<string, Story> = {
       run.seconds(1);
       run.write(endSilence);
     },
-    says: 'it was held back until it was removed: ops if it fails again',
+    says: 'ops will be told if it fails again; it was held back until it was removed',
     sent: [],
   },
   further_finding: {
@@ -109,7 +109,7 @@ const stories: Record<string, Story> = {
       });
       run.seconds(10);
     },
-    says: 'delay of a further finding: ops in 40 s',
+    says: 'ops will be told in 40 s, because this is a further finding',
     sent: ['ops after 40 s'],
   },
   acknowledged: {
@@ -142,14 +142,14 @@ const stories: Record<string, Story> = {
       run.shutDown();
     },
     about: 'shop',
-    says: 'its instances are gone or in maintenance: ops if it fails again',
+    says: 'ops will be told if it fails again; its instances are gone or in maintenance',
     // After 10 minutes the host is missing, and the rest of the delay passes.
     sent: ['ops after 620 s'],
   },
   delay: {
     routes: [{ receiver: 'ops', delay: '40s', group: 'check', group_wait: '5s' }],
     play: (run) => run.disk('critical', 10),
-    says: 'delay: ops in 35 s',
+    says: 'ops will be told in 35 s',
     sent: ['ops after 35 s'],
   },
   parent_verdict: {
@@ -159,7 +159,7 @@ const stories: Record<string, Story> = {
       run.seconds(4);
     },
     about: 'cart',
-    says: 'delay, to see whether a parent has failed too: ops in 6 s',
+    says: 'ops will be told in 6 s, unless a parent has failed too',
     sent: ['ops after 6 s'],
   },
   stopping: {
@@ -176,7 +176,7 @@ const stories: Record<string, Story> = {
       }
     },
     about: 'check-a',
-    says: 'delay, to see whether it is only being stopped: ops in 2 s',
+    says: 'ops will be told in 2 s, unless it is only being stopped',
     sent: ['ops after 2 s'],
   },
   parent_recovery: {
@@ -185,7 +185,7 @@ const stories: Record<string, Story> = {
       run.disk('passing', 5);
     },
     about: 'cart',
-    says: 'delay, so that it can recover after its parent: ops in 25 s',
+    says: 'ops will be told in 25 s, unless it recovers as its parent has',
     sent: ['ops after 25 s'],
   },
   escalation: {
@@ -196,7 +196,7 @@ const stories: Record<string, Story> = {
       run.write(endSilence);
       run.seconds(60);
     },
-    says: 'delay: boss in 4 min',
+    says: 'boss will be told in 4 min',
     // The leader sees the end of a silence within a second.
     sent: ['boss after 241 s'],
   },
@@ -223,7 +223,7 @@ test('the list gives the `group_interval` for a problem that will join an open i
   run.disk('critical', 8);
   run.check('load', { status: 'critical' });
   run.seconds(1);
-  expect(run.listed('load').withheld?.text).toBe('delay: ops in 49 s');
+  expect(run.listed('load').withheld?.text).toBe('ops will be told in 49 s');
   run.seconds(48);
   expect(run.take()).toEqual(['ops firing 1: web (1)']);
   run.seconds(1);

@@ -33,7 +33,7 @@ test('a warning is sent after 15 minutes and every week, but not to PagerDuty, a
   s.seconds(1 * minutes);
   expect(s.titles()).toEqual(['ops disk on web still has a warning']);
   s.disk('passing', 15 * minutes);
-  expect(s.titles()).toEqual(['ops disk on web has recovered after 7 d']);
+  expect(s.titles()).toEqual(['ops disk on web has recovered after 7 days']);
   expect(s.fsm.log.filter(({ Kind }) => Kind.startsWith('alert.'))).toEqual([]);
 });
 

@@ -207,5 +207,5 @@ test('the list says when a named receiver will be told of a new warning', () => 
   const { state } = s.fsm.fsm;
   const open = listOpenProblems(state, s.fsm);
   const of = runAtOnce(notificationsOf(state, open, notifyConfigOf(settingsWith()), s.fsm));
-  expect(of(open[0]!).withheld?.text).toBe('delay: mail in 14 min');
+  expect(of(open[0]!).withheld?.text).toBe('mail will be told in 14 min');
 });

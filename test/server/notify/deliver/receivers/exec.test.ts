@@ -18,7 +18,7 @@ test.each([
   [['true'], { kind: 'delivered', detail: 'exit code 0' }],
   [['/no/such/program'], { kind: 'retry', reason: '/no/such/program does not exist' }],
   [['sh', '-c', 'kill -9 $$'], { kind: 'retry', reason: 'sh was killed by SIGKILL' }],
-  [['sleep', '60'], { kind: 'retry', reason: 'sleep was stopped after 200ms' }],
+  [['sleep', '60'], { kind: 'retry', reason: 'sleep was stopped after 200 ms' }],
 ])('the result of %j', async (args, expected) => {
   const timeout = args[0] === 'sleep' ? '200ms' : '60s';
   expect(await send({ type: 'exec', args, timeout }, { ...firing, title: 'a\0b' })).toEqual(expected);
