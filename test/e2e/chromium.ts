@@ -2,9 +2,12 @@ import { type Browser, chromium } from 'playwright-core';
 import { findProgram } from '../peers.ts';
 
 /** Starts Debian's Chromium, in which the names `mon.test` and `rollcall.example.com` lead to loopback. */
-export function launchChromium(timeoutMs: number): Promise<Browser> {
+export function launchChromium(
+  timeoutMs: number,
+  executablePath = findProgram('chromium')!,
+): Promise<Browser> {
   return chromium.launch({
-    executablePath: findProgram('chromium')!,
+    executablePath,
     timeout: timeoutMs,
     // Containers often run as root and have little shared memory.
     args: [

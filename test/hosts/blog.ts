@@ -17,8 +17,8 @@ export async function serveBlog(router: Router, hosts: readonly Host[]): Promise
   const certificate = keyAndCertificate.slice(keyAndCertificate.indexOf('-----BEGIN CERTIFICATE'));
   for (const host of hosts)
     await appendFile(`${host.disk}/etc/ssl/certs/ca-certificates.crt`, `${certificate}\n`);
-  const server = createServer({ key: keyAndCertificate, cert: certificate }, (_, response) =>
-    response.end('a blog'),
+  const server = createServer({ key: keyAndCertificate, cert: certificate }, ({ url }, response) =>
+    response.writeHead(url === '/missing' ? 404 : 200).end('a blog'),
   );
   await router.listen(server, 443);
 }

@@ -23,6 +23,8 @@ export interface HostOptions {
   readonly hasServers?: boolean;
   /** Whether unattended-upgrades is installed. Default: false. */
   readonly hasUpdates?: boolean;
+  /** Whether Caddy is installed. Default: false. */
+  readonly hasCaddy?: boolean;
 }
 
 export interface RunOptions {
@@ -52,6 +54,7 @@ export class Host {
   readonly #hasEngines: boolean;
   readonly #hasServers: boolean;
   readonly #hasUpdates: boolean;
+  readonly #hasCaddy: boolean;
   #container: Container | null = null;
   #hasDisk = false;
 
@@ -65,6 +68,7 @@ export class Host {
     this.#hasEngines = options.hasEngines ?? false;
     this.#hasServers = options.hasServers ?? false;
     this.#hasUpdates = options.hasUpdates ?? false;
+    this.#hasCaddy = options.hasCaddy ?? false;
   }
 
   get interfaces(): Interfaces {
@@ -74,6 +78,11 @@ export class Host {
   /** The path at which this process sees the root file system of the host, also while the host is off. */
   get disk(): string {
     return `/run/hosts/${this.#id}/root`;
+  }
+
+  /** The file of the host's network namespace, for `nsenter --net`. */
+  get networkPath(): string {
+    return `/run/netns/${this.#id}`;
   }
 
   /** Returns the path at which this process sees a file of the running host, also one in `/run`. */
@@ -197,7 +206,8 @@ export class Host {
     const engines = this.#hasEngines ? `${process.env.ROLLCALL_HOSTS_ENGINES}:` : '';
     const servers = this.#hasServers ? `${process.env.ROLLCALL_HOSTS_SERVERS}:` : '';
     const updates = this.#hasUpdates ? `${process.env.ROLLCALL_HOSTS_UPDATES}:` : '';
-    const layers = `lowerdir=${engines}${servers}${updates}${process.env.ROLLCALL_HOSTS_SYSTEM},upperdir=${folder}/changes,workdir=${folder}/work`;
+    const caddy = this.#hasCaddy ? `${process.env.ROLLCALL_HOSTS_CADDY}:` : '';
+    const layers = `lowerdir=${engines}${servers}${updates}${caddy}${process.env.ROLLCALL_HOSTS_SYSTEM},upperdir=${folder}/changes,workdir=${folder}/work`;
     await run(['mount', '--types=overlay', `--options=${layers}`, 'overlay', this.disk]);
     this.#hasDisk = true;
     await writeFile(`${this.disk}/etc/hostname`, `${this.name}\n`);
@@ -230,7 +240,7 @@ export class Host {
       `--directory=${this.disk}`,
       `--machine=${this.#id}`,
       `--hostname=${this.name}`,
-      `--network-namespace-path=/run/netns/${this.#id}`,
+      `--network-namespace-path=${this.networkPath}`,
       // The machine that runs the tests need not have a running systemd.
       '--register=no',
       '--keep-unit',
