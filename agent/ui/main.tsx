@@ -1,7 +1,8 @@
 /** The web page at `/ui` of every agent. */
 import { render } from 'preact';
 import { nodeKinds } from '../../proto/schema/node-kind.ts';
-import { useAllProblems } from './data/lists.ts';
+import { HeldBackReader } from './data/held-back.ts';
+import { problemCounts, useAllProblems } from './data/lists.ts';
 import { hasData, isStale, startLive } from './data/live.ts';
 import { startRights } from './data/rights.ts';
 import { isSigningIn, resumeSignIn, signInError } from './data/sign-in.ts';
@@ -88,6 +89,7 @@ function Page() {
       </a>
       <Header />
       {list !== '' && hasData.value && <ProblemCounter />}
+      {Boolean(problemCounts.value?.ExpectedReasons?.maintenance) && <HeldBackReader />}
       <TroubleBanner />
       <main id="main" class={isStale.value && list !== 'cluster' ? 'stale' : ''}>
         <ReadOnlyNotice />

@@ -132,7 +132,7 @@ describeWithPeers('the web page', ['chromium'], () => {
 
   test('the report leaves out empty columns', async () => {
     await open('/ui/report', 'Report');
-    await page.locator('th', { hasText: 'Name' }).waitFor();
+    await page.locator('th', { hasText: 'Name' }).waitFor({ state: 'attached' });
     expect(await page.locator('th').allTextContents()).not.toContain('Maintenance');
   });
 
@@ -418,7 +418,7 @@ targets: [{name: blog, checks: [{id: home, http: "${server.url}/ui", interval: 1
     await page.reload();
     await page.locator('tr', { hasText: /failed.*3$/ }).waitFor();
     await page.locator('tr', { hasText: 'succeeded' }).waitFor();
-    expect(await page.locator('.facts').textContent()).toMatch(/every 2h,.*Next deadline.*in 2 h/);
+    expect(await page.locator('.facts').textContent()).toMatch(/every 2 h,.*Next deadline.*in 2 h/);
     await page.locator('.events').getByText('backup was added.').waitFor();
     await photograph(page, 'job');
     expect(await findBarriers(page, 'light')).toEqual([]);
@@ -428,7 +428,7 @@ targets: [{name: blog, checks: [{id: home, http: "${server.url}/ui", interval: 1
 
     await page.getByRole('link', { name: 'Overview' }).click();
     await page.locator('tr', { hasText: /measured.*\d %\d+ %$/ }).waitFor();
-    await page.locator('tr', { hasText: /backup every 2h.* agoin 2 h/ }).waitFor();
+    await page.locator('tr', { hasText: /backup every 2 h.* agoin 2 h/ }).waitFor();
     await page.locator('tr', { hasText: 'busy' }).locator('.boxes .warn').first().waitFor();
     await page
       .locator('tr', { hasText: /blog.*100 %.* ms$/ })

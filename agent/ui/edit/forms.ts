@@ -119,7 +119,7 @@ export const receiversField: Field = { label: 'Who is told', keys: ['receivers']
 const dependsOnField: Field = {
   label: 'Depends on',
   keys: ['depends_on'],
-  hint: 'While one of these is down or in maintenance, this causes no message of its own.',
+  hint: 'While one of these is down or in maintenance, this causes no message of its own. With none, something at the IP address of a host depends on that host.',
   compound: parentNodes,
   offers: ({ Kind, Addresses = [] }) =>
     Kind === 'host' || (Kind === 'target' && !Addresses[0]?.includes('://')),

@@ -64,20 +64,24 @@ export function MessageSettings({ settings, reload }: { settings: Settings; relo
   return (
     <section>
       <h2>Links and times in messages</h2>
-      <div class="definition">{view}</div>
-      {takeOwn && (
-        <p>
-          <button type="button" class="link" onClick={takeOwn}>
-            Enter {ownAddress} as the link
-          </button>
-        </p>
-      )}
-      {isUnsaved && (
-        <p class="actions">
-          <ChangeButton change={() => save().then(reload).then(reset)}>Use these values</ChangeButton>
-          <span class="quiet">Messages do not use them yet.</span>
-        </p>
-      )}
+      <div class="definition">
+        {view}
+        {(takeOwn || isUnsaved) && (
+          <p class="actions">
+            {takeOwn && (
+              <button type="button" onClick={takeOwn}>
+                Enter {ownAddress} as the link
+              </button>
+            )}
+            {isUnsaved && (
+              <>
+                <ChangeButton change={() => save().then(reload).then(reset)}>Use these values</ChangeButton>
+                <span class="quiet">Messages do not use them yet.</span>
+              </>
+            )}
+          </p>
+        )}
+      </div>
     </section>
   );
 }

@@ -36,7 +36,9 @@ export function CheckPage({ node, id }: { node: string; id: string }) {
   const isFailed = check?.NodeState === 'failed';
   return (
     <>
-      <h1 tabIndex={-1}>{check === undefined ? id : (title ?? headingOf(check))}</h1>
+      <h1 tabIndex={-1}>
+        {check === undefined ? id : (check.NodeKind !== 'host' && title) || headingOf(check)}
+      </h1>
       <p class="lead">
         {check === undefined ? (
           'There is no such check now. '

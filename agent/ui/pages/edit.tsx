@@ -3,7 +3,7 @@
 import type { ComponentChildren } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import type { ApiDefinition } from '../../../proto/schema/api/definitions.ts';
-import { request } from '../data/api.ts';
+import { isReadOnly, request } from '../data/api.ts';
 import { useList } from '../data/lists.ts';
 import { mayEdit, rights } from '../data/rights.ts';
 import { ownedByFile, RemoveDefinition } from '../edit/definition.tsx';
@@ -38,7 +38,9 @@ function ForEditors({ title, children }: { title: string; children: ComponentChi
       <h1 tabIndex={-1}>{title}</h1>
       {mayEdit.value
         ? children
-        : rights.value && <p>Only an editor can do this, at the page's main address.</p>}
+        : rights.value && (
+            <p>Only an editor can do this{isReadOnly.value && ", at the page's main address"}.</p>
+          )}
     </>
   );
 }

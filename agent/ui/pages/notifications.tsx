@@ -48,7 +48,7 @@ export function NotificationBanners({ unrouted }: { unrouted: number }) {
   // The first receiver changes the count, so reading again ends the banner about receivers at the same time.
   const [status] = usePolled<NotifyStatus>('/v1/notify/status', overviewEveryMs, unrouted);
   if (status === undefined) return null;
-  const { Configured = true, Receivers = [] } = typeof status === 'object' ? status : {};
+  const { Configured = true, Receivers = [], HeartbeatError } = typeof status === 'object' ? status : {};
   return (
     <>
       {typeof status === 'object' && <StillToSetUp status={status} />}
@@ -60,7 +60,17 @@ export function NotificationBanners({ unrouted }: { unrouted: number }) {
           {LastError}
         </p>
       ))}
+      {HeartbeatError && (
+        <p class="banner warn">
+          <a href={href('notifications')}>Heartbeat</a>: {HeartbeatError}
+        </p>
+      )}
       {typeof status === 'object' && <Unnotified status={status} />}
+      {!Configured && unrouted > 0 && (
+        <p class="banner warn">
+          No message was sent about {countText(unrouted, 'open problem')}: there is no receiver.
+        </p>
+      )}
       {Configured && unrouted > 0 && (
         <p class="banner warn">
           <strong>Nobody is notified of {countText(unrouted, 'open problem')}:</strong> no route matches now.

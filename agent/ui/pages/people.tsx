@@ -42,11 +42,7 @@ export function People() {
       {mayInvite.value ? (
         <PeopleList />
       ) : (
-        rights.value && (
-          <p>
-            This needs a token with <code>acl:write</code>.
-          </p>
-        )
+        rights.value && <p>Only an administrator can add and remove people.</p>
       )}
     </>
   );
@@ -64,7 +60,7 @@ function PeopleList() {
       {/* A failed read must not close the form, which may show a new token. */}
       {!isLoaded && <p>{[tokens, own].find((each) => typeof each === 'string') ?? 'Loading …'}</p>}
       {isLoaded && people.length === 0 && <p class="quiet">Nobody has a token of their own yet.</p>}
-      <ul class="checks">
+      <ul class="checks people">
         {isLoaded &&
           people.map((each) => (
             <Person
@@ -75,7 +71,7 @@ function PeopleList() {
             />
           ))}
       </ul>
-      <AddPerson taken={people.map(({ Description }) => Description)} reload={reload} />
+      <AddPerson taken={people.map(({ Description }) => Description.toLowerCase())} reload={reload} />
     </>
   );
 }
@@ -130,7 +126,7 @@ function AddPerson({ taken, reload }: { taken: readonly string[]; reload(): void
   const add = async () => {
     const body = { Description: name.trim(), Policies: [{ Name: role }] };
     if (body.Description === '') throw new Error('must not be empty');
-    if (taken.includes(body.Description)) throw new Error('somebody has this name already');
+    if (taken.includes(body.Description.toLowerCase())) throw new Error('somebody has this name already');
     if (role !== 'on-call') await ensurePolicy(role);
     setAdded(await request<Token>('/v1/acl/token', { method: 'PUT', body }));
     setName('');
@@ -168,7 +164,7 @@ function AddPerson({ taken, reload }: { taken: readonly string[]; reload(): void
           </button>
         </p>
       </form>
-      <div class="definition" role="status">
+      <div class={added && 'definition'} role="status">
         {added && (
           <>
             <p>

@@ -4,7 +4,7 @@ import type { ComponentChildren } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import type { ApiDefinitionSummary } from '../../../proto/schema/api/definitions.ts';
 import type { ApiReceiver, NotifyStatus } from '../../../proto/schema/api/notify.ts';
-import { request } from '../data/api.ts';
+import { isReadOnly, request } from '../data/api.ts';
 import { usePolled } from '../data/polled.ts';
 import { mayOperate, rights } from '../data/rights.ts';
 import { LastChange } from '../edit/definition.tsx';
@@ -30,7 +30,9 @@ export function ReceiverPage({ name }: { name?: string | undefined }) {
       <h1 tabIndex={-1}>{name === undefined ? 'Add a receiver' : `Edit the receiver ${name}`}</h1>
       {mayOperate.value
         ? form
-        : rights.value && <p>Only an operator can do this, at the page's main address.</p>}
+        : rights.value && (
+            <p>Only an operator can do this{isReadOnly.value && ", at the page's main address"}.</p>
+          )}
     </>
   );
 }
@@ -138,8 +140,8 @@ function Cards({ receivers, actionsOf }: CardsProps) {
           {Unrouted && (
             <p>
               This receiver is not told when a website, host or check fails. Turn on “Gets everything” in its
-              form, or turn it on in the form of a website, device or cron job. If a file defines it, add{' '}
-              <code>default: true</code> to it there. <code>rollcall export</code> prints the applied files.
+              form, or turn it on in the form of a website, device or cron job. In a file, the first is{' '}
+              <code>default: true</code>.
             </p>
           )}
           {actionsOf?.(Name)}

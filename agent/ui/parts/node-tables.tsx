@@ -5,6 +5,7 @@ import type { ListedCheck, ListedNode, NodeFigures, RecentHistory } from '../../
 import type { NodeKind } from '../../../proto/schema/node-kind.ts';
 import { causeOf } from '../../../proto/text/check-output.ts';
 import { countText } from '../../api/text/problems.ts';
+import { heldBackNodes } from '../data/held-back.ts';
 import { agentNowWallMs } from '../data/status.ts';
 import { periodTitle, RecentBar } from '../history/recent-bar.tsx';
 import { checkHref, nodeHref } from '../route.ts';
@@ -37,9 +38,11 @@ export function NodeTable({
     job: jobColumns,
     site: history,
   };
+  // A host can have further problems, such as one of a service that is not in maintenance.
+  const held = kind === 'target' || kind === 'job' ? heldBackNodes.value : [];
   const Name = (node: ListedNode) => (
     <RowName
-      status={node.Status}
+      status={held.includes(node.Name) ? 'maintenance' : node.Status}
       name={node.Title ?? node.Name}
       link={nodeHref(node.Name)}
       note={noteOf(node)}

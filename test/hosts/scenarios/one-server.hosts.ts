@@ -17,7 +17,7 @@ const { step, router } = scenario;
 const host = scenario.host('mon-1', { interfaces: { eth0: '10.20.0.11' }, hasCaddy: true });
 const tutorial = 'docs/tutorials/one-server.md';
 const [blog, publicPage] = ['https://blog.example.com', 'https://rollcall.example.com'];
-const timeout = 180_000;
+const timeout = 120_000;
 const phone: { title: string; click?: string }[] = [];
 let heartbeats = 0;
 let token: string;
@@ -59,14 +59,14 @@ async function changeUrl(url: string): Promise<void> {
   await press('Edit');
   await field('URL').fill(url);
   await press('Save');
-  await see('Saved by');
+  await see('Saved at');
 }
 
 step('the package is installed, and the operator logs in', async () => {
   const outside = createServer(async (request, response) => {
     if (request.url === '/beat') heartbeats++;
     else phone.push(JSON.parse(await text(request)));
-    response.end();
+    response.end('{"event": "message"}');
   });
   await Promise.all([
     router.listen(outside, 80),
@@ -93,7 +93,7 @@ step('a website and a receiver are added, and the phone gets a test message with
   await press('Test');
   await see('200 OK');
   await press('Save');
-  await see('Saved by');
+  await see('Saved at');
   await openNotifications();
   await press('Add a receiver', 'main');
   await field('Type').selectOption('ntfy');
@@ -122,7 +122,7 @@ step('behind Caddy, messages get a link, and the heartbeat ends the list', async
   await expect.poll(() => host.attempt(overHttps)).toMatchObject({ exitCode: 0 });
   await logIn(publicPage);
   await openNotifications();
-  expect(await field('Link in messages').inputValue()).toBe(publicPage);
+  await press(`Enter ${publicPage} as the link`);
   await press('Use these values');
 
   const heartbeat = 'section:has(h2:text-is("Heartbeat"))';
@@ -131,7 +131,7 @@ step('behind Caddy, messages get a link, and the heartbeat ends the list', async
   await expect.poll(() => heartbeats).toBe(1);
   await press('Save', heartbeat);
   await expect.poll(() => heartbeats, { timeout }).toBeGreaterThan(1);
-  await host.run('rollcall notify test');
+  await host.run('rollcall notify test ntfy');
   expect(phone.at(-1)!.click).toContain(publicPage);
   await page.goto(`${publicPage}/ui`);
   await see('Latest events');

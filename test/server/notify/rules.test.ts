@@ -39,9 +39,9 @@ test('messages use the link and the time zone of the web page, unless a file has
   const { system, wait, received, setShop } = await startSystem(1, noRules);
   await apply(system, { receivers: [steady] });
   const set = (params: object) => callLeader(system, 'notify.settings', params);
-  await expect(set({ pageUrl: 'page.example' })).rejects.toThrow('must be a URL');
-  await expect(set({ timezone: 'Berlin' })).rejects.toThrow('such as Europe/Berlin');
-  await set({ pageUrl: 'https://page.example/ui/', timezone: 'Asia/Tokyo' });
+  await expect(set({ pageUrl: 'page.example:8500' })).rejects.toThrow('must be a URL');
+  await expect(set({ timezone: 'Bavaria' })).rejects.toThrow('such as Europe/Berlin');
+  await set({ pageUrl: 'page.example/ui/', timezone: 'Tokyo' });
   setShop(false);
   await wait(70);
   await apply(system, { page_url: 'https://file.example', receivers: [steady] });

@@ -115,8 +115,11 @@ export const receiverMethods = defineMethods(receiversRpc, {
     handle: async (given, request) => {
       const { consensus, context } = request;
       const stored = consensus.fsm.state.messageSettings;
-      const pageUrl = pageUrlOf(given.pageUrl ?? stored?.pageUrl);
-      const timezone = (given.timezone ?? stored?.timezone ?? '').trim();
+      const link = pageUrlOf(given.pageUrl ?? stored?.pageUrl);
+      // A name without a port is that of a proxy for HTTPS, and `Berlin` can only be `Europe/Berlin`.
+      const pageUrl = /^[\w-]+(\.[\w-]+)*\.[a-z]+(\/|$)/i.test(link) ? `https://${link}` : link;
+      const zone = (given.timezone ?? stored?.timezone ?? '').trim();
+      const timezone = Intl.supportedValuesOf('timeZone').find((each) => each.endsWith(`/${zone}`)) ?? zone;
       if (pageUrl !== '' && !(/^https?:\/\/[^\s?#@]+$/.test(pageUrl) && URL.canParse(pageUrl)))
         throw new ExpectedError('BAD_REQUEST', 'the link must be a URL such as https://rollcall.example.com');
       if (timezone !== '' && !isTimezone(timezone))
