@@ -591,4 +591,22 @@ status_page: {groups: [{name: Web, services: [{node: api, name: Orders}]}]}`,
     await tab.getByRole('heading', { name: 'Cron jobs' }).waitFor();
     expect(await tab.getByText('Add a cron job').count()).toBe(0);
   });
+
+  test("a row that its parent's maintenance holds back is not red, unless another check fails", async () => {
+    const down = { tcp: '10.99.0.1:1', interval: '1s', start_period: '0s' };
+    const held = { ...down, id: 'held', depends_on: [{ node: 'server-1' }] };
+    const targets = [
+      { name: 'wiki', checks: [held] },
+      { name: 'crm', checks: [held, { ...down, id: 'own' }] },
+    ];
+    const file = join(agent.folder, 'held.json');
+    await writeFile(file, JSON.stringify({ targets }));
+    await asAdmin('maint', '--enable');
+    await asAdmin('apply', file);
+    await open('/websites');
+    const row = (name: string, status: string) =>
+      page.locator('.row-name', { hasText: name }).locator('.status', { hasText: status }).waitFor();
+    await row('wiki', 'maintenance');
+    await row('crm', 'critical');
+  });
 });

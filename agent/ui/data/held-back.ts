@@ -7,10 +7,14 @@ export const heldBackNodes = signal<readonly string[]>([]);
 
 /** Renders nothing. The page includes it only while there are such problems, because it polls. */
 export function HeldBackReader() {
-  const page = useProblems({ expected: true, output: 0 });
+  const page = useProblems({ output: 0 });
   useEffect(() => {
-    const held = page?.Rows.filter(({ Problem }) => Problem.Withheld?.Reason === 'maintenance') ?? [];
-    heldBackNodes.value = held.map(({ Problem }) => Problem.Node);
+    const problems = page?.Rows.map(({ Problem }) => Problem) ?? [];
+    // Another check of the node may really fail. Open problems come first, so the page has them.
+    const open = new Set(problems.filter(({ Expected }) => !Expected).map(({ Node }) => Node));
+    heldBackNodes.value = problems
+      .filter(({ Withheld, Node }) => Withheld?.Reason === 'maintenance' && !open.has(Node))
+      .map(({ Node }) => Node);
     return () => {
       heldBackNodes.value = [];
     };

@@ -27,7 +27,7 @@ const pause = {
     'No messages, and the uptime does not fall. If it is on the status page, it shows as “Not monitored”.',
 };
 const usualEffect =
-  'No messages, and the uptime does not fall. If it is on the status page, it shows as “Maintenance”, and what fails with it as “Unknown”.';
+  'No messages, and the uptime does not fall. If it is on the status page, it shows as “Maintenance”. A failing website that has it under “Depends on” shows as “Unknown”.';
 /** Maintenance without an end is maintenance mode, which differs between the kinds of nodes. */
 const endless = {
   target: pause,

@@ -68,7 +68,7 @@ export function NotificationBanners({ unrouted }: { unrouted: number }) {
       {typeof status === 'object' && <Unnotified status={status} />}
       {!Configured && unrouted > 0 && (
         <p class="banner warn">
-          No message was sent about {countText(unrouted, 'open problem')}: there is no receiver.
+          Nobody is notified of {countText(unrouted, 'open problem')}: there is no receiver.
         </p>
       )}
       {Configured && unrouted > 0 && (

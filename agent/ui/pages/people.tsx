@@ -1,7 +1,7 @@
 /** The page on which an administrator gives colleagues their tokens, and takes them away. */
 import { useState } from 'preact/hooks';
 import { type GeneratedRole, rolePolicy } from '../../../proto/acl/roles.ts';
-import { request } from '../data/api.ts';
+import { isReadOnly, request } from '../data/api.ts';
 import { useSharedAddress } from '../data/notify-status.ts';
 import { usePolled } from '../data/polled.ts';
 import { mayInvite, rights } from '../data/rights.ts';
@@ -42,7 +42,12 @@ export function People() {
       {mayInvite.value ? (
         <PeopleList />
       ) : (
-        rights.value && <p>Only an administrator can add and remove people.</p>
+        rights.value && (
+          <p>
+            Only an administrator can add and remove people
+            {isReadOnly.value && ", at the page's main address"}.
+          </p>
+        )
       )}
     </>
   );
