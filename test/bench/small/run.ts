@@ -11,7 +11,9 @@
  *                      `outage`  500 of 700 devices stop answering (4 minutes)
  *                      `disk`    a server checks 30 websites
  *                      `idle`    a client agent and a remote agent run the default checks
- *     --minutes 60     for `disk` and `idle`. Their rates leave out the first five minutes.
+ *                      `single`  memory and CPU time of a server with two hosts and 30 websites
+ *                      `timers`  how often a server without work wakes up (2 minutes)
+ *     --minutes 60     for `disk` and `idle`, whose rates leave out the first five minutes, and for `single`
  *     --programs A,B   `previous`, `rollcall`, or the path of a built checkout; default: the first two
  */
 import { spawn } from 'node:child_process';
@@ -23,8 +25,9 @@ import { endWithBenchmark } from '../support/program.ts';
 import { idle } from './idle.ts';
 import type { Figures } from './meters.ts';
 import { disk, outage, pings } from './server.ts';
+import { single, timers } from './single.ts';
 
-const parts = { pings, outage, disk, idle };
+const parts = { pings, outage, disk, idle, single, timers };
 const { values, positionals } = parseArgs({
   options: {
     parts: { type: 'string', default: Object.keys(parts).join() },
