@@ -26,11 +26,11 @@ export function nodeFlagsOfService(checkout = ownCheckout): string[] {
   return words.slice(1, programAt);
 }
 
-/** Returns the flags that the launcher script of the packages gives a server, or another agent. */
+/** Returns the flags that the launcher script of the packages gives an agent. Up to 1.4, they depended on `isServer`. */
 export function launcherFlagsOf(isServer: boolean, checkout = ownCheckout): string[] {
   const launcher = readFileSync(join(checkout, 'agent/package/rollcall'), 'utf8');
   const lines = launcher.matchAll(
-    new RegExp(`^(?:common|${isServer ? 'server' : 'client'})_flags='(.*)'$`, 'gm'),
+    new RegExp(`^(?:common|small|${isServer ? 'server' : 'client'})_flags='(.*)'$`, 'gm'),
   );
   return [...lines].flatMap(([, words]) => words!.split(' '));
 }
@@ -39,7 +39,7 @@ export function launcherFlagsOf(isServer: boolean, checkout = ownCheckout): stri
 export function nodeFlagsOf(isServer: boolean, checkout = ownCheckout): string[] {
   const isKnown = (flag: string) =>
     Number.parseInt(process.versions.node, 10) >= 24 ||
-    !/^--(external-memory|memory-saver|flush-code|bytecode-old-time)/.test(flag);
+    !/^--(external-memory|memory-saver|flush-code|bytecode-old-time|invocation)/.test(flag);
   return launcherFlagsOf(isServer, checkout).filter(isKnown);
 }
 

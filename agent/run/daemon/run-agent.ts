@@ -27,6 +27,7 @@ import { openCheckHost, openHost } from './real-host.ts';
 import { type ServiceManager, serviceManager } from './service-manager.ts';
 import { Signals } from './signals.ts';
 import { TlsReloader } from './tls-reloader.ts';
+import { adaptV8ToWork } from './v8-mode.ts';
 
 /**
  * If stopping the agent takes longer than this, the process exits anyway. That is safe because the files on
@@ -54,6 +55,7 @@ export async function runAgent(
   enrollAgain?: () => Promise<unknown>,
 ): Promise<{ reason: string; exitCode: number }> {
   const logger = makeLogger(config);
+  adaptV8ToWork(logger);
   const manager = serviceManager(logger);
   const uncaught = handleUncaughtErrors(logger);
   const tls = new TlsReloader();
