@@ -190,13 +190,14 @@ export class Replica {
     consensus.raftNode.onSoftState((softState) => this.#onSoftState(softState));
     consensus.raftNode.start();
     const { events } = consensus;
-    const backfill = { events, clock, logger, otherServers: () => this.others(), rpc };
+    const onChange = consensus.indexNotifier.anyChange.subscribe;
+    const backfill = { events, clock, logger, onChange, otherServers: () => this.others(), rpc };
     this.#stopTasks = startTask(async (signal) => {
       const { history, lastLeader, raftNode } = consensus;
       await Promise.all([
         backfillEvents(backfill, signal),
         history.index.follow(clock, events, signal),
-        raftNode.wallClock.follow(rpc, signal),
+        raftNode.wallClock.follow(rpc, onChange, signal),
         guard.run(signal),
         this.#server.notifyRules.run(signal),
         findServers({ name, clock, gossip, state: () => consensus.fsm.state }, signal),

@@ -44,10 +44,11 @@ class HostTimer implements Timer {
 
   /**
    * Schedules `run` for `dueMs`. A Node.js timer may fire a millisecond early, so this starts another timer
-   * if the time has not come yet.
+   * if the time has not come yet. A delay of 50 ms or more gets that millisecond added, and so needs one timer.
    */
   #start(dueMs: number, run: () => void, keepAlive: boolean): void {
-    const delayMs = Math.min(delayMsMax, Math.max(0, Math.ceil(dueMs - nowMs())));
+    const leftMs = Math.max(0, Math.ceil(dueMs - nowMs()));
+    const delayMs = Math.min(delayMsMax, leftMs < 50 ? leftMs : leftMs + 1);
     const timeout = setTimeout(() => {
       this.#timeout = null;
       if (nowMs() >= dueMs) run();

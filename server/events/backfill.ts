@@ -10,7 +10,8 @@ import type { ServerId } from '../../proto/raft/raft.ts';
 import type { Rpc } from '../../proto/rpc/rpc.ts';
 import type { Clock } from '../../proto/runtime/host.ts';
 import type { Logger } from '../../proto/runtime/logger.ts';
-import { every } from '../../proto/runtime/tasks/tasks.ts';
+import type { Subscribe } from '../../proto/runtime/tasks/notifier.ts';
+import { every, idleWhile } from '../../proto/runtime/tasks/tasks.ts';
 import type { HealthEvent } from '../../proto/schema/event.ts';
 import { StoredEvent } from './event-cache.ts';
 import type { EventLog } from './event-log.ts';
@@ -54,6 +55,8 @@ export interface BackfillOptions extends OtherServers {
   readonly events: EventLog;
   readonly clock: Clock;
   readonly logger: Logger;
+  /** Reports when `otherServers` may have changed. */
+  readonly onChange: Subscribe;
 }
 
 /** Time between two checks for missing events; a snapshot can arrive at any time. */
@@ -62,7 +65,8 @@ const intervalMs = 1_000;
 const batchMax = 256;
 
 export function backfillEvents(options: BackfillOptions, signal: AbortSignal): Promise<void> {
-  return every({ clock: options.clock, signal, intervalMs }, () => fill(options, signal));
+  const idle = idleWhile(() => options.otherServers().length === 0, options.onChange);
+  return every({ clock: options.clock, signal, intervalMs, idle }, () => fill(options, signal));
 }
 
 async function fill(options: BackfillOptions, signal: AbortSignal): Promise<void> {

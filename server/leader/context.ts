@@ -4,6 +4,7 @@ import type { Membership, ServerId } from '../../proto/raft/raft.ts';
 import type { ParamsOf, ResultOf, Rpc } from '../../proto/rpc/rpc.ts';
 import type { Clock, Random } from '../../proto/runtime/host.ts';
 import type { Logger } from '../../proto/runtime/logger.ts';
+import type { Subscribe } from '../../proto/runtime/tasks/notifier.ts';
 import type { InitialEnrollment } from '../../proto/schema/rpc/enrollment.ts';
 import type { EventLog } from '../events/event-log.ts';
 import type { GossipView } from '../gossip-view.ts';
@@ -46,6 +47,8 @@ export interface LeaderContext {
   readonly initialEnrollment?: InitialEnrollment | undefined;
   /** The current state on this server. */
   state(): Readonly<State>;
+  /** Reports every change of `state`. */
+  readonly onChange: Subscribe;
   /** Returns the cluster time in milliseconds, which does not jump when a wall clock is set. */
   clusterMs(): number;
   membership(): Membership;

@@ -13,13 +13,18 @@ const firstMs = 5_000;
  * `deadlinesPerCommandMax`.
  */
 const commandsMax = 50;
+/** If no deadline is this near, the task sleeps for this long, or until the state changes. */
+const aheadMs = 60_000;
+
+type Leader = Pick<LeaderContext, 'clock' | 'state' | 'onChange' | 'clusterMs' | 'propose'>;
 
 export function expireProblems(
-  { clock, state, clusterMs, propose }: Pick<LeaderContext, 'clock' | 'state' | 'clusterMs' | 'propose'>,
+  { clock, state, onChange, clusterMs, propose }: Leader,
   signal: AbortSignal,
 ): Promise<void> {
-  const isDue = () => dueCommand(state(), { clusterMs: clusterMs() }) !== null;
-  return every({ clock, signal, firstMs, intervalMs: 1_000 }, async () => {
+  const isDue = (inMs = 0) => dueCommand(state(), { clusterMs: clusterMs() + inMs }) !== null;
+  const idle = { forMs: () => (isDue(aheadMs) ? 0 : aheadMs), onChange };
+  return every({ clock, signal, firstMs, intervalMs: 1_000, idle }, async () => {
     for (let commands = 0; commands < commandsMax && !signal.aborted && isDue(); commands++)
       await propose({ kind: 'problems.expire', v: 1 });
   });

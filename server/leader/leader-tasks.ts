@@ -173,7 +173,7 @@ export class LeaderTasks {
   #firstLeaderMs = Infinity;
 
   constructor(options: LeaderTasksOptions, limits: LeaderTasksLimits) {
-    const { raftNode, fsm, identity, events } = options.consensus;
+    const { raftNode, fsm, identity, events, indexNotifier } = options.consensus;
     this.storeBytesMax = limits.storeBytesMax ?? storeBytesDefault;
     const leader: LeaderContext = {
       ...options,
@@ -183,6 +183,7 @@ export class LeaderTasks {
       retention: limits.retention ?? {},
       initialManagement: limits.acl?.initialManagement ?? null,
       state: () => fsm.state,
+      onChange: indexNotifier.anyChange.subscribe,
       clusterMs: () => raftNode.clusterMs,
       membership: () => raftNode.status().membership,
       raftStatus: () => raftNode.status(),

@@ -7,7 +7,7 @@
 import { isExpected } from '../../proto/errors.ts';
 import { TimeSlices } from '../../proto/filter/time-slices.ts';
 import type { Work } from '../../proto/runtime/slices/scheduler.ts';
-import { every } from '../../proto/runtime/tasks/tasks.ts';
+import { every, idleWhile } from '../../proto/runtime/tasks/tasks.ts';
 import type { HealthEvent } from '../../proto/schema/event.ts';
 import type { StoredEvent } from '../events/event-cache.ts';
 import type { EventLog } from '../events/event-log.ts';
@@ -33,7 +33,7 @@ const eventsBefore = 1_000;
 const membersMax = 100;
 
 export function monitorOutages(leader: LeaderContext, signal: AbortSignal): Promise<void> {
-  const { clock, events, notify, state } = leader;
+  const { clock, events, notify, state, onChange } = leader;
   /** Offset of the last event that was counted. */
   let position = Math.max(0, events.last - eventsBefore);
   /** Times of the failures within the last `withinMs`, in Unix milliseconds. */
@@ -41,7 +41,8 @@ export function monitorOutages(leader: LeaderContext, signal: AbortSignal): Prom
   let allNodesWallMs = 0;
   /** The only nodes that can begin an outage now. Null if all failing nodes must be examined. */
   let recentlyFailed: Set<string> | null = null;
-  return every({ clock, signal, intervalMs }, async () => {
+  const idle = idleWhile(() => position === events.last && state().outages.size === 0, onChange);
+  return every({ clock, signal, intervalMs, idle }, async () => {
     const nowWallMs = clock.wallMs();
     const settings = notify.config()?.outage ?? outageDefaults;
     const { failures, isComplete } = failuresAfter(events, position);

@@ -9,8 +9,8 @@
  * leader starts with full buckets.
  */
 import { ExpectedError } from '../../proto/errors.ts';
-import { sleep } from '../../proto/runtime/tasks/notifier.ts';
-import { every } from '../../proto/runtime/tasks/tasks.ts';
+import { anyOf, Notifier, sleep } from '../../proto/runtime/tasks/notifier.ts';
+import { every, idleWhile } from '../../proto/runtime/tasks/tasks.ts';
 import { builtInChecks } from '../../proto/schema/built-in-checks.ts';
 import type { NodeLimits } from '../../proto/schema/node-limits.ts';
 import { dataSize } from '../state/catalog/data-size.ts';
@@ -87,7 +87,7 @@ interface Account {
   warning: { readonly output: string; readonly node: string; untilMs: number } | null;
 }
 
-type Leader = Pick<LeaderContext, 'clock' | 'state' | 'propose' | 'retention'>;
+type Leader = Pick<LeaderContext, 'clock' | 'state' | 'onChange' | 'propose' | 'retention'>;
 
 /** The cost of a Raft command that causes up to `events` events. */
 export function costOf(command: object, events: number): Cost {
@@ -98,10 +98,13 @@ export class RateLimits {
   readonly #leader: Leader;
   readonly #limits: NodeLimits;
   readonly #accounts = new Map<string, Account>();
+  /** Wakes the idle task at a refusal, which does not change the state. */
+  readonly #refused: Notifier;
 
   constructor(leader: Leader, limits: NodeLimits) {
     this.#leader = leader;
     this.#limits = limits;
+    this.#refused = new Notifier(leader.clock);
   }
 
   /**
@@ -113,7 +116,9 @@ export class RateLimits {
     // Keep the previous leader's warnings until this leader has had time to see whether those writers still
     // exceed their limits.
     const endsFromMs = clock.nowMs() + quietMs;
-    void every({ clock, signal, intervalMs: tickMs }, () => this.#update(clock.nowMs() >= endsFromMs));
+    const isIdle = () => this.#accounts.size === 0 && this.#warnedNodes().length === 0;
+    const idle = idleWhile(isIdle, anyOf(this.#leader.onChange, this.#refused.subscribe));
+    void every({ clock, signal, intervalMs: tickMs, idle }, () => this.#update(clock.nowMs() >= endsFromMs));
   }
 
   /**
@@ -147,6 +152,7 @@ export class RateLimits {
     const output = limitText(writer, empty, rate[empty]);
     account.warning ??= { output, node: writer.node, untilMs: 0 };
     account.warning.untilMs = account.updatedMs + retryAfterMs + quietMs;
+    this.#refused.notify();
     throw new ExpectedError('RATE_LIMITED', output, { data: { retryAfterMs } });
   }
 
@@ -238,17 +244,22 @@ export class RateLimits {
       else if (units.every((unit) => account.balance[unit] >= burst[unit])) this.#accounts.delete(key);
     }
     const { catalog } = state();
-    const isWarned = (node: string) => catalog.check(node, builtInChecks.rateLimit.id) !== undefined;
+    const warned = new Set(this.#warnedNodes());
     const begun = [...wanted.keys()].filter(
-      (node) => !isWarned(node) && (catalog.node(node)?.state ?? 'left') !== 'left',
+      (node) => !warned.has(node) && (catalog.node(node)?.state ?? 'left') !== 'left',
     );
-    const candidates = mayEnd ? [...catalog.lookups.checkStatus.nodes('warning').keys()] : [];
-    const ended = candidates.filter((node) => isWarned(node) && !wanted.has(node));
+    const ended = [...warned].filter((node) => mayEnd && !wanted.has(node));
     await Promise.all(
       [...begun, ...ended].map((node) =>
         propose({ kind: 'node.rateWarning', v: 1, node, output: wanted.get(node) ?? '' }),
       ),
     );
+  }
+
+  #warnedNodes(): string[] {
+    const { catalog } = this.#leader.state();
+    const candidates = [...catalog.lookups.checkStatus.nodes('warning').keys()];
+    return candidates.filter((node) => catalog.check(node, builtInChecks.rateLimit.id) !== undefined);
   }
 }
 

@@ -9,7 +9,7 @@ import type { SessionRow } from '../../proto/rpc/rpc.ts';
 import { filterSliced, forEachSliced } from '../../proto/runtime/slices/lists.ts';
 import { runSliced, type Work } from '../../proto/runtime/slices/scheduler.ts';
 import { RunningClock } from '../../proto/runtime/tasks/running-time.ts';
-import { every, onAbort } from '../../proto/runtime/tasks/tasks.ts';
+import { every, idleWhile, onAbort } from '../../proto/runtime/tasks/tasks.ts';
 import { hasDueWait } from '../state/fsm/kv/sessions.ts';
 import { tableIndex } from '../state/fsm/state.ts';
 import { clientIndex } from '../state/fsm/tables/skipped-indexes.ts';
@@ -21,7 +21,7 @@ const pauseMsMax = 1_000;
 /** Maximum number of sessions that one Raft command expires. */
 const expiredMax = 1_000;
 
-type Leader = Pick<LeaderContext, 'clock' | 'state' | 'events' | 'clusterMs' | 'propose'>;
+type Leader = Pick<LeaderContext, 'clock' | 'state' | 'onChange' | 'events' | 'clusterMs' | 'propose'>;
 
 export class SessionExpiry {
   readonly #leader: Leader;
@@ -38,7 +38,11 @@ export class SessionExpiry {
   constructor(leader: Leader, signal: AbortSignal) {
     this.#leader = leader;
     this.#running = new RunningClock(leader.clock, pauseMsMax);
-    void every({ clock: leader.clock, signal, intervalMs }, () => this.#run(signal));
+    const idle = idleWhile(() => {
+      const { sessions, lockDelays, restarts } = leader.state();
+      return sessions.size + lockDelays.size + restarts.size === 0;
+    }, leader.onChange);
+    void every({ clock: leader.clock, signal, intervalMs, idle }, () => this.#run(signal));
     onAbort(
       signal,
       leader.events.onAppend(() => queueMicrotask(() => void this.#startLockDelays())),

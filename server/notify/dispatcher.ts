@@ -8,6 +8,7 @@ import { isExpected } from '../../proto/errors.ts';
 import type { Clock, Random } from '../../proto/runtime/host.ts';
 import type { Logger } from '../../proto/runtime/logger.ts';
 import { Notifier, sleep } from '../../proto/runtime/tasks/notifier.ts';
+import { alignedMs } from '../../proto/runtime/tasks/tasks.ts';
 import type { NotifyConfig } from '../../proto/schema/notify/settings.ts';
 import type { EventLog } from '../events/event-log.ts';
 import type { CommandBody } from '../state/fsm/command.ts';
@@ -268,7 +269,8 @@ export class Dispatcher {
 
   async #wait(decider: Decider): Promise<void> {
     const now = this.#now();
-    const waitMs = this.#ending === null ? decider.dueClusterMs(now) - now.clusterMs : retryMs;
+    const dueMs = this.#ending === null ? decider.dueClusterMs(now) - now.clusterMs : retryMs;
+    const waitMs = alignedMs(this.#ports.clock, dueMs);
     this.#wakeClusterMs = now.clusterMs + waitMs;
     // Wait at least 1 ms, because cluster time advances only in whole milliseconds.
     await this.#wake.wait(Math.max(1, waitMs), this.#stopped.signal);

@@ -5,6 +5,7 @@ import type { Logger } from '../../proto/runtime/logger.ts';
 import { readJson, writeJsonAtomically } from '../../proto/runtime/store/atomic-file.ts';
 import { Notifier } from '../../proto/runtime/tasks/notifier.ts';
 import { sharePending } from '../../proto/runtime/tasks/share-pending.ts';
+import { alignedMs } from '../../proto/runtime/tasks/tasks.ts';
 import {
   destinationName,
   destinationRights,
@@ -199,7 +200,7 @@ export class NotifyRules implements NotifyPorts {
       const findings = current.source === '' ? null : await this.examine(block);
       if (current !== this.#current || block !== this.#block) continue;
       this.#findings = findings;
-      await this.#changed.wait(examineMs, signal);
+      await this.#changed.wait(alignedMs(this.#ports.clock, examineMs), signal);
     }
   }
 

@@ -40,6 +40,13 @@ export class FsmHarness {
   wallMs = startMs;
   clusterMs = 0;
   #term = 1;
+  readonly #listeners = new Set<() => void>();
+
+  /** For the leader's tasks. Calls `listener` after each entry. */
+  readonly onChange = (listener: () => void) => {
+    this.#listeners.add(listener);
+    return () => void this.#listeners.delete(listener);
+  };
 
   commit<Body extends CommandBody>(
     body: Body,
@@ -98,6 +105,7 @@ export class FsmHarness {
     const applied = this.fsm.apply({ index: index + 1, term: this.#term, kind, data });
     this.log.push(...applied.events);
     this.events.push(...withoutProblems(applied.events));
+    for (const listener of [...this.#listeners]) listener();
     return applied.result;
   }
 

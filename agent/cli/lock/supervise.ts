@@ -12,7 +12,6 @@
 import { messageOf } from '../../../proto/errors.ts';
 import type { Clock, Timer } from '../../../proto/runtime/host.ts';
 import { sleep } from '../../../proto/runtime/tasks/notifier.ts';
-import { every } from '../../../proto/runtime/tasks/tasks.ts';
 import { durationText } from '../../../proto/text/duration.ts';
 import type { Lock } from './lock.ts';
 
@@ -125,11 +124,13 @@ export async function supervise(options: Supervision): Promise<number | null> {
     decided.abort();
   };
   // Do not await the request that confirms the lock, so that a hanging request cannot delay the next one.
-  void every({ clock, signal: done.signal, firstMs: 0, intervalMs: confirmEveryMs }, () => {
+  const keepConfirming = () => {
+    nextConfirmation = clock.after(confirmEveryMs, keepConfirming);
     confirm().catch((error) => {
       problem = messageOf(error);
     });
-  });
+  };
+  let nextConfirmation = clock.after(0, keepConfirming);
 
   const waitForRemaining = async (running: RunningCommand) => {
     let tellMs = clock.nowMs() + quietWaitMs;
@@ -167,6 +168,7 @@ export async function supervise(options: Supervision): Promise<number | null> {
     return isLost ? null : status;
   } finally {
     done.abort();
+    nextConfirmation.cancel();
     expiry.cancel();
     killTimer?.cancel();
   }

@@ -3,6 +3,10 @@
  * probes. The main thread therefore increments a shared counter, and the gossip thread sends a user event
  * when the counter stops.
  */
+
+import type { Timer } from '../../../proto/runtime/host.ts';
+import { hostClock } from '../../../proto/runtime/host-clock.ts';
+import { alignedMs } from '../../../proto/runtime/tasks/tasks.ts';
 import type { Gossip } from '../core/gossip.ts';
 import type { FromThread, ThreadChannel, ToThread } from './thread-messages.ts';
 
@@ -32,9 +36,14 @@ export function stallPayload(node: string, stallMs: number): Uint8Array {
  * function that stops it. Call it in the main thread.
  */
 export function startHeartbeat(heartbeats: Int32Array): () => void {
-  const timer = setInterval(() => Atomics.add(heartbeats, 0, 1), heartbeatIntervalMs);
-  timer.unref();
-  return () => clearInterval(timer);
+  const clock = hostClock();
+  const beat = (): Timer =>
+    clock.after(alignedMs(clock, heartbeatIntervalMs), () => {
+      Atomics.add(heartbeats, 0, 1);
+      timer = beat();
+    });
+  let timer = beat();
+  return () => timer.cancel();
 }
 
 /**

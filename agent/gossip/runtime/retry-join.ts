@@ -7,8 +7,8 @@
 import { messageOf } from '../../../proto/errors.ts';
 import type { Clock } from '../../../proto/runtime/host.ts';
 import type { Logger } from '../../../proto/runtime/logger.ts';
-import { sleep } from '../../../proto/runtime/tasks/notifier.ts';
-import { Backoff } from '../../../proto/runtime/tasks/tasks.ts';
+import { Notifier } from '../../../proto/runtime/tasks/notifier.ts';
+import { alignedMs, Backoff } from '../../../proto/runtime/tasks/tasks.ts';
 import type { JoinResult } from '../core/membership.ts';
 
 const firstRetryMs = 1_000;
@@ -42,6 +42,7 @@ export const joinCluster =
 
 export class RetryJoin {
   readonly #clock: Clock;
+  readonly #reloaded: Notifier;
   readonly #logger: Logger;
   #config: JoinConfig;
   /** The limit is `retry_interval`, which a reload can change. */
@@ -53,6 +54,7 @@ export class RetryJoin {
 
   constructor(ports: { readonly clock: Clock; readonly logger: Logger; readonly config: JoinConfig }) {
     this.#clock = ports.clock;
+    this.#reloaded = new Notifier(ports.clock);
     this.#logger = ports.logger;
     this.#config = ports.config;
   }
@@ -72,6 +74,7 @@ export class RetryJoin {
 
   /** Applies a reloaded configuration. */
   configure(config: JoinConfig): void {
+    if (this.#hasNothingToDo) this.#reloaded.notify();
     this.#config = config;
   }
 
@@ -85,8 +88,12 @@ export class RetryJoin {
     const { signal } = this.#stopping;
     while (!signal.aborted) {
       const waitMs = await this.#attempt(gossip);
-      await sleep(this.#clock, waitMs, signal);
+      await this.#reloaded.wait(this.#hasNothingToDo ? Infinity : waitMs, signal);
     }
+  }
+
+  get #hasNothingToDo(): boolean {
+    return this.#config.server && this.#config.retryJoin.length === 0;
   }
 
   /**
@@ -94,7 +101,7 @@ export class RetryJoin {
    * next call.
    */
   async #attempt(gossip: RetryJoinGossip): Promise<number> {
-    let waitMs = firstRetryMs;
+    let waitMs = alignedMs(this.#clock, firstRetryMs);
     // Always make the first attempt, even if a server is known. That server may have restarted at the same
     // time, and may not know the rest of the cluster yet.
     if (this.#hasTried && gossip.hasServer()) {

@@ -12,7 +12,7 @@ import { scaleFactor } from '../../../proto/rpc/sync-interval.ts';
 import type { Clock, Random } from '../../../proto/runtime/host.ts';
 import type { Logger } from '../../../proto/runtime/logger.ts';
 import { Notifier, sleep } from '../../../proto/runtime/tasks/notifier.ts';
-import { Backoff } from '../../../proto/runtime/tasks/tasks.ts';
+import { alignedMs, Backoff } from '../../../proto/runtime/tasks/tasks.ts';
 import type { GossipMembership } from '../../gossip/runtime/gossip-client.ts';
 import type { KeyringCopy } from '../../gossip/runtime/thread-messages.ts';
 import { type Lockout, needsRepair } from './ask-to-rejoin.ts';
@@ -108,7 +108,9 @@ export class Rejoin {
         backoff.reset();
         this.#logged = null;
       }
-      const waitMs = hadReason ? backoff.nextMs(retryMsMax * scaleFactor(gossip.members().length)) : lookMs;
+      const waitMs = hadReason
+        ? backoff.nextMs(retryMsMax * scaleFactor(gossip.members().length))
+        : alignedMs(clock, lookMs);
       if (!this.#isInvited) await this.#invited.wait(waitMs, signal);
       isDue = (hadReason || this.#isInvited) && hasReason();
     }

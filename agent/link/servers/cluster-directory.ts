@@ -13,7 +13,7 @@ import { knownServers, type SavedServers } from './known-servers.ts';
 export interface ClusterDirectoryPorts {
   readonly clock: Clock;
   readonly rpc: Pick<Rpc, 'call'>;
-  readonly gossip: Pick<GossipMembership, 'member' | 'members' | 'limitMembers'>;
+  readonly gossip: Pick<GossipMembership, 'member' | 'members' | 'limitMembers' | 'onChange'>;
   readonly savedServers: SavedServers;
   readonly datacenter: string;
 }
@@ -47,9 +47,11 @@ export class ClusterDirectory {
     const backoff = new Backoff({ firstMs: tickMs, maxMs: compareIntervalMs });
     let dueMs = 0;
     let retryAtMs = 0;
-    return every({ clock, signal, intervalMs: tickMs }, async () => {
-      const hasUnknown = knownServers(gossip, datacenter).length > savedServers.reachable(gossip).length;
-      if (!hasUnknown && clock.nowMs() < dueMs) return backoff.reset();
+    const hasUnknown = () => knownServers(gossip, datacenter).length > savedServers.reachable(gossip).length;
+    const forMs = () => (backoff.failures > 0 || hasUnknown() ? 0 : dueMs - clock.nowMs());
+    const idle = { forMs, onChange: (wake: () => void) => gossip.onChange(wake) };
+    return every({ clock, signal, intervalMs: tickMs, idle }, async () => {
+      if (!hasUnknown() && clock.nowMs() < dueMs) return backoff.reset();
       if (clock.nowMs() < retryAtMs) return;
       retryAtMs = clock.nowMs() + backoff.nextMs();
       if (await this.#ask()) dueMs = clock.nowMs() + compareIntervalMs * scaleFactor(this.clusterSize());

@@ -3,23 +3,38 @@
 import type { Clock } from '../host.ts';
 import type { LightAbortSignal } from './light-abort.ts';
 
-/** Resolves after `delayMs`, earlier when `signal` aborts or `subscribe` calls `wake`. Never rejects. */
+/** Calls `wake` at each change of something. Returns a function that unsubscribes. */
+export type Subscribe = (wake: () => void) => () => void;
+
+export function anyOf(...sources: Subscribe[]): Subscribe {
+  return (wake) => {
+    const stops = sources.map((subscribe) => subscribe(wake));
+    return () => {
+      for (const stop of stops) stop();
+    };
+  };
+}
+
+/**
+ * Resolves after `delayMs`, which may be Infinity, and earlier when `signal` aborts or `subscribe` calls
+ * `wake`. Never rejects.
+ */
 export async function sleep(
   clock: Clock,
   delayMs: number,
   signal?: LightAbortSignal,
-  subscribe: (wake: () => void) => () => void = () => () => {},
+  subscribe: Subscribe = () => () => {},
 ): Promise<void> {
   if (signal?.aborted) return;
   await new Promise<void>((resolve) => {
     const wake = () => {
       unsubscribe();
-      timer.cancel();
+      timer?.cancel();
       signal?.removeEventListener('abort', wake);
       resolve();
     };
     const unsubscribe = subscribe(wake);
-    const timer = clock.after(delayMs, wake);
+    const timer = delayMs === Infinity ? null : clock.after(delayMs, wake);
     signal?.addEventListener('abort', wake, { once: true });
   });
 }
@@ -45,11 +60,13 @@ export class Notifier {
     for (const wake of [...this.#waiters]) wake();
   }
 
+  readonly subscribe: Subscribe = (wake) => {
+    this.#waiters.add(wake);
+    return () => this.#waiters.delete(wake);
+  };
+
   /** Resolves at the next `notify`, after `timeoutMs`, or when `signal` aborts. */
   wait(timeoutMs: number, signal: AbortSignal): Promise<void> {
-    return sleep(this.#clock, timeoutMs, signal, (wake) => {
-      this.#waiters.add(wake);
-      return () => this.#waiters.delete(wake);
-    });
+    return sleep(this.#clock, timeoutMs, signal, this.subscribe);
   }
 }

@@ -1,13 +1,13 @@
 /** Loops for background tasks. A task is an async function that ends when its AbortSignal aborts. */
 import { type ExpectedError, isExpected } from '../../errors.ts';
 import type { Clock, Random } from '../host.ts';
-import { sleep } from './notifier.ts';
+import { type Subscribe, sleep } from './notifier.ts';
 
 export interface LoopOptions {
   readonly clock: Clock;
   /** AbortSignal that ends the loop. A run that has already begun is allowed to finish. */
   readonly signal: AbortSignal;
-  /** Time from the end of one run to the start of the next, so runs never overlap. */
+  /** Time from the end of one run to the start of the next, so runs never overlap. See `alignedMs`. */
   readonly intervalMs: number;
   /** Time until the first run. Default: `intervalMs`. */
   readonly firstMs?: number;
@@ -20,7 +20,45 @@ export interface LoopOptions {
    * Called before each wait with a function that ends the wait. Returns a function that unsubscribes.
    * Default: waits are never cut short.
    */
-  readonly wakeEarly?: (wake: () => void) => () => void;
+  readonly wakeEarly?: Subscribe;
+  /**
+   * Skips the runs that would find nothing to do, so that an idle process sleeps. After each run, `forMs` says
+   * how long there is no work unless `onChange` reports a change: 0, the time until a deadline, or Infinity.
+   * After a change, the loop keeps its old schedule. With an interval of 1 s, a change 7.3 s after the last run
+   * is handled at 8 s, as it would be without this option. Default: no run is skipped.
+   */
+  readonly idle?: { forMs(): number; readonly onChange: Subscribe };
+}
+
+/** Returns the option `idle` for a task that has no deadline while `isIdle` is true. */
+export function idleWhile(isIdle: () => boolean, onChange: Subscribe) {
+  return { forMs: () => (isIdle() ? Infinity : 0), onChange };
+}
+
+/**
+ * A little more than half a second. Three waits of 5 s must add up to at least 15 s although timers are not
+ * exact, or else a limit of 15 s would often be noticed one wait later.
+ */
+const stepMs = 501;
+
+/**
+ * Makes the wait between two looks of a task end at a multiple of `stepMs` on the monotonic clock. The tasks
+ * of a process then wake up together, and waking up costs an idle process more than their work. For example,
+ * a wait of 2 s that begins at 0.3 s ends at 2.004 s. Waits of less than half a second stay as they are.
+ */
+export function alignedMs(clock: Pick<Clock, 'nowMs'>, delayMs: number): number {
+  if (delayMs < 500) return delayMs;
+  const nowMs = clock.nowMs();
+  return (Math.floor((nowMs + 1) / stepMs) + Math.floor(delayMs / 500)) * stepMs - nowMs;
+}
+
+async function waitForNextRun({ clock, signal, intervalMs, wakeEarly, idle }: LoopOptions): Promise<void> {
+  const idleMs = alignedMs(clock, idle?.forMs() ?? 0);
+  if (idleMs <= intervalMs) return sleep(clock, alignedMs(clock, intervalMs), signal, wakeEarly);
+  const startMs = clock.nowMs();
+  await sleep(clock, idleMs, signal, idle?.onChange);
+  const sleptMs = clock.nowMs() - startMs;
+  if (idleMs - sleptMs >= 1) await sleep(clock, intervalMs - (sleptMs % intervalMs), signal);
 }
 
 /**
@@ -37,7 +75,7 @@ export async function retryUntilDone(options: LoopOptions, attempt: () => Promis
       if (!isExpected(error)) throw error;
       onError?.(error);
     }
-    await sleep(clock, intervalMs, signal, wakeEarly);
+    await waitForNextRun(options);
   }
 }
 

@@ -6,7 +6,7 @@
 import { ExpectedError } from '../../../proto/errors.ts';
 import type { ParamsOf } from '../../../proto/rpc/rpc.ts';
 import { runSliced, type Work } from '../../../proto/runtime/slices/scheduler.ts';
-import { every } from '../../../proto/runtime/tasks/tasks.ts';
+import { every, idleWhile } from '../../../proto/runtime/tasks/tasks.ts';
 import type { ApiCronJob } from '../../../proto/schema/api/fleet.ts';
 import type { NodeRow } from '../../../proto/schema/catalog.ts';
 import { nodeMaintenance } from '../../../proto/schema/constants.ts';
@@ -211,7 +211,7 @@ export function pingCommand(
  * critical. For `heardAgoMs`, see `RemoteLiveness`.
  */
 export function monitorCronJobs(
-  { clock, state, propose }: Pick<LeaderContext, 'clock' | 'state' | 'propose'>,
+  { clock, state, onChange, propose }: Pick<LeaderContext, 'clock' | 'state' | 'onChange' | 'propose'>,
   signal: AbortSignal,
   heardAgoMs: (row: NodeRow) => number = () => 0,
 ): Promise<void> {
@@ -232,16 +232,18 @@ export function monitorCronJobs(
   };
   let wait = beginWait();
   let lastRoundMs = clock.nowMs();
-  return every({ clock, signal, intervalMs }, async () => {
+  const hasNoJobs = () => state().cronRuns.size === 0;
+  return every({ clock, signal, intervalMs, idle: idleWhile(hasNoJobs, onChange) }, async () => {
     if (clock.nowMs() - lastRoundMs > intervalMs + pauseMs) wait = beginWait();
     if (clock.nowMs() >= wait.untilMs) wait.jobs.clear();
     for (const [job, untilMs] of awaitedUntilMs) if (clock.nowMs() >= untilMs) awaitedUntilMs.delete(job);
     try {
-      if (state().cronRuns.size === 0) return;
+      if (hasNoJobs()) return;
       const jobs = await runSliced(clock, deadlines(state(), clock.wallMs(), wait.jobs, awaitsLink));
       if (jobs.length > 0) await propose({ kind: 'cron.deadlines', v: 1, jobs });
     } finally {
-      lastRoundMs = clock.nowMs();
+      // Without jobs the task sleeps, which must not look like a pause of this process.
+      lastRoundMs = hasNoJobs() ? Infinity : clock.nowMs();
     }
   });
 }

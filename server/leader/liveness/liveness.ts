@@ -9,8 +9,8 @@ import { ExpectedError, isExpected, messageOf } from '../../../proto/errors.ts';
 import type { NodeProbe, Observation, ParamsOf } from '../../../proto/rpc/rpc.ts';
 import { forEachSliced } from '../../../proto/runtime/slices/lists.ts';
 import { runSliced, type Work } from '../../../proto/runtime/slices/scheduler.ts';
-import { sleep } from '../../../proto/runtime/tasks/notifier.ts';
-import { every, onAbort } from '../../../proto/runtime/tasks/tasks.ts';
+import { Notifier, sleep } from '../../../proto/runtime/tasks/notifier.ts';
+import { every, idleWhile, onAbort } from '../../../proto/runtime/tasks/tasks.ts';
 import { withKeys } from '../../../proto/runtime/with-keys.ts';
 import { builtInChecks } from '../../../proto/schema/built-in-checks.ts';
 import type { NodeRow } from '../../../proto/schema/catalog.ts';
@@ -68,6 +68,7 @@ const reasonRetryMs = 100;
 
 export class Liveness {
   readonly #context: LivenessContext;
+  readonly #newTracker: Notifier;
   readonly #signal: AbortSignal;
   readonly #sinceMs: number;
   readonly #closedPorts: ClosedPorts;
@@ -89,6 +90,7 @@ export class Liveness {
   constructor(context: LivenessContext, signal: AbortSignal) {
     const { clock, gossip, limits } = context;
     this.#context = context;
+    this.#newTracker = new Notifier(context.clock);
     this.#signal = signal;
     this.#sinceMs = clock.nowMs();
     this.#closedPorts = new ClosedPorts(context, signal);
@@ -108,7 +110,8 @@ export class Liveness {
     void this.compare();
     const intervalMs = limits.compareIntervalMs ?? defaults.compareIntervalMs;
     void every({ clock, signal, intervalMs }, () => this.compare());
-    void every({ clock, signal, intervalMs: retryMs, firstMs: 0 }, () => this.#queryUnknown());
+    const idle = idleWhile(() => this.#trackers.size === 0, this.#newTracker.subscribe);
+    void every({ clock, signal, intervalMs: retryMs, firstMs: 0, idle }, () => this.#queryUnknown());
   }
 
   /**
@@ -470,6 +473,7 @@ export class Liveness {
   #tracker(node: string): NodeTracker {
     const tracker = this.#trackers.get(node) ?? new NodeTracker(this.#context.clock);
     this.#trackers.set(node, tracker);
+    this.#newTracker.notify();
     return tracker;
   }
 

@@ -6,6 +6,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { isExpected, messageOf } from '../../../proto/errors.ts';
 import { sleep } from '../../../proto/runtime/tasks/notifier.ts';
+import { alignedMs } from '../../../proto/runtime/tasks/tasks.ts';
 import type { LeaderContext } from '../context.ts';
 
 /**
@@ -61,10 +62,10 @@ export async function sendHeartbeats(
     // Not awaited: a slow response must not delay the next heartbeat.
     if (heartbeat !== null) void send(heartbeat.url);
     else report('');
-    const nextMs = clock.nowMs() + (heartbeat?.intervalMs ?? rereadMs);
+    const nextMs = clock.nowMs() + (heartbeat?.intervalMs ?? Infinity);
     const isCurrent = () => isDeepStrictEqual(notify.config()?.heartbeat ?? null, heartbeat);
     while (!signal.aborted && nextMs - clock.nowMs() >= 1 && isCurrent())
-      await sleep(clock, Math.min(rereadMs, nextMs - clock.nowMs()), signal);
+      await sleep(clock, Math.min(alignedMs(clock, rereadMs), nextMs - clock.nowMs()), signal);
     dueMs = clock.nowMs();
   }
 }

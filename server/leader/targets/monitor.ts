@@ -12,6 +12,7 @@ import { forEachSliced } from '../../../proto/runtime/slices/lists.ts';
 import { runSliced, type Work } from '../../../proto/runtime/slices/scheduler.ts';
 import { Notifier, sleep } from '../../../proto/runtime/tasks/notifier.ts';
 import { RunningClock } from '../../../proto/runtime/tasks/running-time.ts';
+import { alignedMs } from '../../../proto/runtime/tasks/tasks.ts';
 import type { ApiTarget } from '../../../proto/schema/api/fleet.ts';
 import type { CheckRow } from '../../../proto/schema/catalog.ts';
 import { startPeriodOf } from '../../../proto/schema/check-labels.ts';
@@ -50,7 +51,7 @@ const replanMs = 5_000;
 const movesMax = 2_000;
 const updatesMax = 200;
 
-type Leader = Pick<LeaderContext, 'enrollment' | 'clock' | 'state' | 'propose' | 'gossip'>;
+type Leader = Pick<LeaderContext, 'enrollment' | 'clock' | 'state' | 'onChange' | 'propose' | 'gossip'>;
 
 /**
  * Assigns the targets (hosts or URLs without an agent) to agents, and derives each target's status from the
@@ -126,20 +127,23 @@ export class TargetMonitor {
   }
 
   async #run(signal: AbortSignal): Promise<void> {
-    const { clock, state } = this.#leader;
+    const { clock, state, onChange } = this.#leader;
+    const isIdle = () => state().fleet.targets.size + state().fleet.cron_jobs.size === 0;
     while (!signal.aborted) {
       const startMs = clock.nowMs();
       this.#hasNews = false;
-      const { agentTargets, catalog, fleet } = state();
+      const { agentTargets, catalog } = state();
       this.#reports.count(this.#running.lapMs(), agentTargets, (node) => catalog.node(node));
       try {
-        if (fleet.targets.size + fleet.cron_jobs.size > 0) await this.#round(signal);
+        if (!isIdle()) await this.#round(signal);
       } catch (error) {
         if (!isExpected(error)) throw error;
       }
-      const restMs = Math.min(roundMs, Math.max(gatherMs, 3 * (clock.nowMs() - startMs)));
-      await sleep(clock, restMs, signal);
-      if (!this.#hasNews) await this.#changes.wait(roundMs - restMs, signal);
+      const endMs = clock.nowMs();
+      const restMs = isIdle() ? roundMs : Math.min(roundMs, Math.max(gatherMs, 3 * (endMs - startMs)));
+      if (isIdle()) await sleep(clock, Infinity, signal, onChange);
+      else if (!this.#hasNews) await this.#changes.wait(alignedMs(clock, roundMs), signal);
+      if (clock.nowMs() < endMs + restMs) await sleep(clock, endMs + restMs - clock.nowMs(), signal);
     }
   }
 

@@ -15,8 +15,8 @@ import type { ServerHello } from '../../../proto/rpc/handshake/handshake.ts';
 import type { Rpc } from '../../../proto/rpc/rpc.ts';
 import type { Clock } from '../../../proto/runtime/host.ts';
 import type { Logger } from '../../../proto/runtime/logger.ts';
-import { sleep } from '../../../proto/runtime/tasks/notifier.ts';
-import { every } from '../../../proto/runtime/tasks/tasks.ts';
+import { Notifier, sleep } from '../../../proto/runtime/tasks/notifier.ts';
+import { every, idleWhile } from '../../../proto/runtime/tasks/tasks.ts';
 import { clientIndex } from '../../state/fsm/tables/skipped-indexes.ts';
 import type { Consensus } from './consensus.ts';
 import {
@@ -68,6 +68,8 @@ export class HistoryGuard {
   /** The servers whose different history has been logged. */
   readonly #diverged = new Set<ServerId>();
   readonly #asked = new Set<ServerId>();
+  /** Wakes the idle task when the leader changes or a summary arrives. */
+  readonly #news: Notifier;
   #startedMs: number;
   #hasHadLeader = false;
   /** The commit index of the first leader that this server has heard from. */
@@ -80,7 +82,9 @@ export class HistoryGuard {
   constructor(ports: HistoryGuardPorts) {
     this.#ports = ports;
     this.#startedMs = ports.clock.nowMs();
+    this.#news = new Notifier(ports.clock);
     ports.consensus.raftNode.onSoftState(({ leader }) => {
+      this.#news.notify();
       this.#hasHadLeader ||= leader !== null;
     });
   }
@@ -89,7 +93,12 @@ export class HistoryGuard {
   run(signal: AbortSignal): Promise<void> {
     const { clock, consensus, serversInGossip } = this.#ports;
     this.#startedMs = clock.nowMs();
-    return every({ clock, signal, intervalMs: askEveryMs, firstMs: 0 }, async () => {
+    const isSettled = () => this.#hasCaughtUp && this.#others.size === 0 && this.#lostIndex === 0;
+    const idle = idleWhile(
+      () => isSettled() && consensus.raftNode.softState.leader !== null,
+      this.#news.subscribe,
+    );
+    return every({ clock, signal, intervalMs: askEveryMs, firstMs: 0, idle }, async () => {
       for (const [id, { atMs }] of this.#others) if (this.#isStale(atMs)) this.#others.delete(id);
       this.noteProgress();
       if (consensus.raftNode.softState.leader !== null) return await this.#reportLostIndex();
@@ -259,6 +268,7 @@ export class HistoryGuard {
   /** Returns whether the other server has the same history as this server. */
   #compare(id: ServerId, other: HistorySummary, knownName?: string): boolean {
     const { consensus, clock, logger } = this.#ports;
+    this.#news.notify();
     const own = this.summary();
     const hasMissedVoters = other.votersIndex > own.votersIndex && leadsAlone(consensus.raftNode.status());
     if (!hasMissedVoters && !haveDiverged(own, other)) {

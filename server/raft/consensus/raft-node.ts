@@ -175,6 +175,8 @@ export class RaftNode {
         const { leader } = this.#softState;
         if (leader !== null && ports.isDisconnected?.(leader)) raft.leaderDisconnected();
       });
+      // A leader without peers needs ticks only to notice a stuck disk. `#handleReady` starts them again.
+      if (this.#writes.count === 0 && ports.raft.isAlone) this.#ticker.stop();
     });
   }
 
@@ -450,6 +452,7 @@ export class RaftNode {
   }
 
   #handleReady(ready: Ready): void {
+    if (ready.write !== null || ready.softState !== null) this.#ticker.start();
     if (ready.softState !== null) this.#updateSoftState(ready.softState);
     this.#send(ready.messages);
     if (ready.write !== null) this.#persist(ready.write, ready.messagesAfterWrite);

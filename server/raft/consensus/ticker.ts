@@ -20,7 +20,9 @@ export class Ticker {
     this.#onTick = onTick;
   }
 
+  /** Starts the ticks, unless they are running. */
   start(): void {
+    if (this.#timer !== null) return;
     this.#dueMs = this.#clock.nowMs();
     this.#differenceMs = this.#measureDifference();
     this.#schedule();
@@ -28,6 +30,7 @@ export class Ticker {
 
   stop(): void {
     this.#timer?.cancel();
+    this.#timer = null;
   }
 
   /**

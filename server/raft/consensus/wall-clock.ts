@@ -15,6 +15,7 @@ import { isExpected } from '../../../proto/errors.ts';
 import type { ServerId } from '../../../proto/raft/raft.ts';
 import type { Rpc } from '../../../proto/rpc/rpc.ts';
 import type { Clock } from '../../../proto/runtime/host.ts';
+import type { Subscribe } from '../../../proto/runtime/tasks/notifier.ts';
 import { every } from '../../../proto/runtime/tasks/tasks.ts';
 import type { ClockReport } from '../../../proto/schema/rpc/cluster.ts';
 import type { ClusterClock } from '../../state/fsm/cluster-clock.ts';
@@ -140,13 +141,17 @@ export class WallClock {
     return { hostWallMs: clock.wallMs(), clusterMs: clusterClock.ms, syncedTerm };
   }
 
-  /** Asks the other voters for their clocks until `signal` aborts. */
-  async follow(rpc: (server: ServerId) => Rpc, signal: AbortSignal): Promise<void> {
+  /** Asks the other voters for their clocks until `signal` aborts. `onChange` reports changes of the state. */
+  async follow(rpc: (server: ServerId) => Rpc, onChange: Subscribe, signal: AbortSignal): Promise<void> {
     const { id, clock, voters } = this.#ports;
     const waiting = new Map<ServerId, Promise<unknown>>();
     let askedMs = Number.NEGATIVE_INFINITY;
-    await every({ clock, signal, intervalMs: askEveryMs.otherwise, firstMs: 0 }, () => {
-      if (this.#isInSync && clock.nowMs() - askedMs < askEveryMs.inSync) return;
+    const idle = {
+      forMs: () => (this.#isInSync ? askedMs + askEveryMs.inSync - clock.nowMs() : 0),
+      onChange,
+    };
+    await every({ clock, signal, intervalMs: askEveryMs.otherwise, firstMs: 0, idle }, () => {
+      if (idle.forMs() >= 1) return;
       askedMs = clock.nowMs();
       for (const [server, { atMs }] of this.#others)
         if (askedMs - atMs > forgetMs) this.#others.delete(server);

@@ -295,6 +295,11 @@ export class Raft {
     return state.leader !== null && state.electionElapsed < state.electionTimeout;
   }
 
+  /** Whether this server leads and has no peer, not even a learner or a server that was just removed. */
+  get isAlone(): boolean {
+    return this.#state.leaderState?.peers.length === 0;
+  }
+
   status(): RaftStatus {
     const { id, role, term, vote, leader, log, members } = this.#state;
     return {

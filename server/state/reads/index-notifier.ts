@@ -6,7 +6,7 @@
 import type { Clock } from '../../../proto/runtime/host.ts';
 import { runPromptly } from '../../../proto/runtime/slices/scheduler.ts';
 import { WakeQueue } from '../../../proto/runtime/slices/wake-queue.ts';
-import { sleep } from '../../../proto/runtime/tasks/notifier.ts';
+import { Notifier, sleep } from '../../../proto/runtime/tasks/notifier.ts';
 import type { State } from '../fsm/state.ts';
 import { indexOf, type Read } from './read.ts';
 
@@ -24,6 +24,8 @@ export function prefixTopic(prefix: string): string {
 }
 
 export class IndexNotifier {
+  /** Wakes the idle tasks of this server at every change of the state. */
+  readonly anyChange: Notifier;
   readonly #clock: Clock;
   readonly #state: () => State;
   readonly #waiting = new Map<string, WakeQueue>();
@@ -34,10 +36,12 @@ export class IndexNotifier {
   constructor(clock: Clock, state: () => State) {
     this.#clock = clock;
     this.#state = state;
+    this.anyChange = new Notifier(clock);
   }
 
   /** Wakes the blocking queries whose data has changed. Call it after every change of the state. */
   notify(): void {
+    this.anyChange.notify();
     const changed = this.#state().catalog.indexes.takeChanged();
     if (this.#waiting.size === 0) return;
     const topics = changed === 'all' ? [...this.#waiting.keys()] : changed;

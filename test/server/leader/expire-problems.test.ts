@@ -35,6 +35,7 @@ test('when many deadlines pass together, one run ends all problems in commands o
   const leader = {
     clock,
     state: () => cluster.fsm.state,
+    onChange: () => () => {},
     clusterMs: () => cluster.clusterMs,
     propose: async (body: Parameters<typeof cluster.apply>[0]) => {
       const before = cluster.open().length;

@@ -5,7 +5,8 @@ import { VirtualClock } from '../../sim/machine/clock.ts';
 
 test('a new leader accepts no journal before it has compared the nodes', () => {
   const lastLeader = { moment: { wallMs: 0 } };
-  const consensus = { raftNode: { readBarrier: () => new Promise(() => {}) }, lastLeader };
+  const indexNotifier = { anyChange: {} };
+  const consensus = { raftNode: { readBarrier: () => new Promise(() => {}) }, lastLeader, indexNotifier };
   const tasks = new LeaderTasks(
     {
       clock: new VirtualClock(),

@@ -92,6 +92,7 @@ test('failures count toward an outage even if their events left the memory befor
     },
     notify: { config: () => null },
     state: () => cluster.fsm.state,
+    onChange: cluster.onChange,
     propose: async (body: CommandBody) => cluster.commit(body),
   };
   set('passing', 0, 40);

@@ -45,7 +45,13 @@ function slowLeader() {
   };
   const propose = vi.fn(async (_body: CommandBody) => {});
   const events = { onAppend: () => () => {} };
-  const context = { ...contextOf(clock, harness, gossip), state, propose, events };
+  const context = {
+    ...contextOf(clock, harness, gossip),
+    state,
+    onChange: harness.onChange,
+    propose,
+    events,
+  };
   /**
    * Runs the due timers, and returns the number of reads in each turn of the event loop until the task is
    * done.

@@ -4,6 +4,7 @@
  */
 
 import { encode } from '../../../proto/encoding/codec.ts';
+import { Notifier } from '../../../proto/runtime/tasks/notifier.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
 import { type NotifyConfig, notifyConfigOf } from '../../../proto/schema/notify/settings.ts';
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
@@ -49,6 +50,7 @@ export class SimLeader {
   readonly #history: History;
   readonly #clock = new SteppedClock();
   readonly #fsm = new Fsm({ logId: 'log-1', membership: membershipOf(['id-s1']) });
+  readonly #changes = new Notifier(this.#clock);
   readonly #listeners = new Set<() => void>();
   readonly #agents = new Map<string, AgentCommands>();
   readonly #keys = new Set<string>();
@@ -191,6 +193,7 @@ export class SimLeader {
       random: { unit: () => 0.5 },
       logger: { ...silent, error: (text: string) => void this.errors.push(text) },
       state: () => this.#fsm.state,
+      onChange: this.#changes.subscribe,
       clusterMs: () => Math.floor(this.#clock.nowMs()),
       propose: async (body: CommandBody) => this.#commit(body),
       events: {
@@ -219,6 +222,7 @@ export class SimLeader {
     });
     if (result?.error) this.errors.push(`${body.kind}: ${result.error.message}`);
     for (const event of events) this.#hear(event);
+    this.#changes.notify();
     if (events.length > 0) for (const listener of this.#listeners) listener();
   }
 

@@ -6,8 +6,9 @@
 import { isExpected, messageOf } from '../../../../proto/errors.ts';
 import { forEachSliced } from '../../../../proto/runtime/slices/lists.ts';
 import { runSliced } from '../../../../proto/runtime/slices/scheduler.ts';
+import { Notifier } from '../../../../proto/runtime/tasks/notifier.ts';
 import { RunningClock } from '../../../../proto/runtime/tasks/running-time.ts';
-import { every } from '../../../../proto/runtime/tasks/tasks.ts';
+import { every, idleWhile } from '../../../../proto/runtime/tasks/tasks.ts';
 import { isRemoteHost, type NodeRow, type RemoteRow } from '../../../../proto/schema/catalog.ts';
 import type { AgentIdentity } from '../../../../proto/schema/journal.ts';
 import { isCordoned } from '../../../../proto/schema/kubernetes-nodes.ts';
@@ -72,12 +73,18 @@ export class RemoteLiveness implements Presence {
     this.#signal = signal;
     this.#running = new RunningClock(clock, pauseMsMin);
     this.#pausedMs = clock.nowMs();
-    this.#trackers = new RemoteTrackers(context.state, () => this.#nowMs());
+    const newHost = new Notifier(clock);
+    this.#trackers = new RemoteTrackers(
+      context.state,
+      () => this.#nowMs(),
+      () => newHost.notify(),
+    );
+    const idle = idleWhile(() => this.#trackers.size === 0, newHost.subscribe);
     this.#survey = new Survey(context, () => this.#nowMs());
     this.#returns = new RemoteReturns(context, signal);
     // A round can take longer than `pauseMsMin`, so the running clock is read by a loop of its own.
-    void every({ clock, signal, intervalMs: tickMs }, () => void this.#nowMs());
-    void every({ clock, signal, intervalMs: tickMs }, () => this.#round());
+    void every({ clock, signal, intervalMs: tickMs, idle }, () => void this.#nowMs());
+    void every({ clock, signal, intervalMs: tickMs, idle }, () => this.#round());
     void every({ clock, signal, intervalMs: compareMs, firstMs: 0 }, () => this.compare());
   }
 

@@ -6,13 +6,15 @@ import { RemoteTracker } from './remote-tracker.ts';
 export class RemoteTrackers {
   readonly #state: LivenessContext['state'];
   readonly #nowMs: () => number;
+  readonly #onNew: () => void;
   readonly #byNode = new Map<string, RemoteTracker>();
   /** The node names by site. */
   readonly #bySite = new Map<string, Set<string>>();
 
-  constructor(state: LivenessContext['state'], nowMs: () => number) {
+  constructor(state: LivenessContext['state'], nowMs: () => number, onNew: () => void) {
     this.#state = state;
     this.#nowMs = nowMs;
+    this.#onNew = onNew;
   }
 
   get size(): number {
@@ -45,6 +47,7 @@ export class RemoteTrackers {
     tracker.row = row;
     this.#byNode.set(node, tracker);
     this.#bySite.set(row.remote.site, (this.#bySite.get(row.remote.site) ?? new Set<string>()).add(node));
+    this.#onNew();
     return tracker;
   }
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { ExpectedError } from '../../../../proto/errors.ts';
-import { sleep } from '../../../../proto/runtime/tasks/notifier.ts';
+import { Notifier, sleep } from '../../../../proto/runtime/tasks/notifier.ts';
 import { Backoff, every, onAbort, retryUntilDone, startTask } from '../../../../proto/runtime/tasks/tasks.ts';
 import { VirtualClock } from '../../../sim/machine/clock.ts';
 
@@ -33,6 +33,37 @@ test('an attempt is repeated after an expected error, and not after it is done',
   await clock.settleFor(5_000);
   expect(attemptsMs).toEqual([0, 100, 200]);
   expect(codes).toEqual(['NOT_LEADER']);
+});
+
+test('an idle task sleeps until a change or its deadline, and handles a change within its interval', async () => {
+  const clock = new VirtualClock();
+  const changes = new Notifier(clock);
+  const runsMs: number[] = [];
+  const idleMs = [Infinity, 0, 30_000, Infinity];
+  const idle = { forMs: () => idleMs.shift()!, onChange: changes.subscribe };
+  const stop = startTask((signal) =>
+    every({ clock, signal, intervalMs: 1_000, idle }, () => void runsMs.push(clock.nowMs())),
+  );
+  await clock.settleFor(7_300);
+  expect(clock.pendingTimers).toBe(0);
+  changes.notify();
+  await clock.settleFor(100_000);
+  await stop();
+  expect([runsMs, changes.hasWaiters]).toEqual([[1_000, 8_000, 8_517, 38_577], false]);
+});
+
+test('tasks that have begun at different times wake up together', async () => {
+  const clock = new VirtualClock();
+  const runsMs = [130, 390].map((firstMs) => {
+    const times: number[] = [];
+    void every({ clock, signal: never, intervalMs: 1_000, firstMs }, () => void times.push(clock.nowMs()));
+    return times;
+  });
+  await clock.settleFor(3_100);
+  expect(runsMs).toEqual([
+    [130, 1_002, 2_004, 3_006],
+    [390, 1_002, 2_004, 3_006],
+  ]);
 });
 
 test('a bug in a run rejects the task', async () => {

@@ -33,7 +33,10 @@ async function started(job: object = {}) {
   const stop = new AbortController();
   onTestFinished(() => stop.abort());
   const state = () => harness.fsm.state;
-  void monitorCronJobs({ clock, state, propose: async (body) => commit(body) }, stop.signal);
+  void monitorCronJobs(
+    { clock, state, onChange: harness.onChange, propose: async (body) => commit(body) },
+    stop.signal,
+  );
   await virtual.settleFor(35_000);
   const secret = () => state().cronRuns.get('backup')!.secret;
   /** `time`: `DAY HH:MM:SS` in November, UTC. Returns the check at that time. */

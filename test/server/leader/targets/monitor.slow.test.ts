@@ -32,7 +32,13 @@ async function started(agents: number, check: object = { interval: '1s' }, ...ot
   onTestFinished(() => term.abort());
   const gossip = { member: () => undefined } as unknown as GossipView;
   const monitor = new TargetMonitor(
-    { clock, gossip, state: () => state, propose: async (body) => harness.commit(body) },
+    {
+      clock,
+      gossip,
+      state: () => state,
+      onChange: harness.onChange,
+      propose: async (body) => harness.commit(body),
+    },
     term.signal,
   );
   let runs = 0;

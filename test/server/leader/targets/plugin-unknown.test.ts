@@ -24,7 +24,13 @@ async function passingTarget(agentCount: number) {
   const work = { target: 'ntp', revision: state.fleetRevision, definition: define(keys) };
   const gossip = { member: () => undefined } as never;
   const monitor = new TargetMonitor(
-    { clock, gossip, state: () => state, propose: async (body) => harness.commit(body) },
+    {
+      clock,
+      gossip,
+      state: () => state,
+      onChange: harness.onChange,
+      propose: async (body) => harness.commit(body),
+    },
     term.signal,
   );
   const call = async (_: string, report: ParamsOf<'targets.report'>) => ({

@@ -18,7 +18,13 @@ async function checkedBy(...nodes: string[]) {
   onTestFinished(() => term.abort());
   const { state } = run.fsm.fsm;
   const gossip = { member: () => undefined } as never;
-  const leader = { clock, gossip, state: () => state, propose: async (body: never) => run.write(body) };
+  const leader = {
+    clock,
+    gossip,
+    state: () => state,
+    onChange: run.fsm.onChange,
+    propose: async (body: never) => run.write(body),
+  };
   const monitor = new TargetMonitor(leader, term.signal);
   const call = async (_: string, report: ParamsOf<'targets.report'>) => ({
     wantsAll: !monitor.receive(report),
