@@ -39,7 +39,9 @@ export function launcherFlagsOf(isServer: boolean, checkout = ownCheckout): stri
 export function nodeFlagsOf(isServer: boolean, checkout = ownCheckout): string[] {
   const isKnown = (flag: string) =>
     Number.parseInt(process.versions.node, 10) >= 24 ||
-    !/^--(external-memory|memory-saver|flush-code|bytecode-old-time|invocation)/.test(flag);
+    !/^--(external-memory|memory-saver|flush-code|bytecode-old-time|invocation|maglev-filter|no-maglev-osr)/.test(
+      flag,
+    );
   return launcherFlagsOf(isServer, checkout).filter(isKnown);
 }
 

@@ -13,8 +13,8 @@ import type { Logger } from '../../../proto/runtime/logger.ts';
  */
 export const modeFlags = {
   small:
-    '--memory-saver-mode --heap-growing-percent=0 --no-sparkplug --invocation-count-for-maglev=1500 --invocation-count-for-turbofan=12000',
-  fast: '--no-memory-saver-mode --heap-growing-percent=100 --sparkplug --invocation-count-for-maglev=400 --invocation-count-for-turbofan=3000',
+    '--memory-saver-mode --heap-growing-percent=0 --no-sparkplug --maglev-filter=~ --invocation-count-for-maglev=3000',
+  fast: '--no-memory-saver-mode --heap-growing-percent=100 --sparkplug --maglev-filter=* --invocation-count-for-maglev=400',
 };
 
 export interface Workload {
