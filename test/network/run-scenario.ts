@@ -32,7 +32,12 @@ const observer = new Observer(cluster, truth, report);
 const faults = new Faults(cluster, truth, report);
 const expect = new Expectations({ cluster, faults, observer, receivers, report, truth });
 
-if (product === 'rollcall') cluster.serverConfig = { notify: receivers.config };
+// The warning about a voter that was shut down waits for `missing_after`, which is 10 minutes by default.
+if (product === 'rollcall')
+  cluster.serverConfig = {
+    notify: receivers.config,
+    ...(name === 'voter-shut-down' && { missing_after: '1m' }),
+  };
 await cluster.startAll();
 console.log(`${name}: ${product} has started`);
 observer.start();

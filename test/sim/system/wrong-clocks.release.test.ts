@@ -329,7 +329,8 @@ test.each([1, 3])(
     const goneSeconds = Number(/Gone for (\d+) s: the host lost power/.exec(statements(system))?.[1]);
     expect(goneSeconds).toBeGreaterThanOrEqual(8);
     expect(goneSeconds).toBeLessThanOrEqual(8 + (servers === 1 ? 61 : 6));
-    expect(statements(system)).not.toMatch(/\d h\b/);
+    // Only the jump of the clock really had that length.
+    expect(statements(system)).not.toMatch(/(?<!jumped backward by )\d h\b/);
   },
 );
 
