@@ -33,6 +33,7 @@ export const eventKinds = [
   'maintenance.planned',
   'maintenance.started',
   'maintenance.ended',
+  'silence.changed',
   'outage.started',
   'outage.ended',
   'incident.acknowledged',

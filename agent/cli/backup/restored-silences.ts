@@ -2,6 +2,7 @@
  * Lists the silences that a restore on a new host brings back. A silence that was removed after the backup
  * would hide real failures.
  */
+import { silenceMatchText } from '../../../proto/text/silence-match.ts';
 import { statusOf } from '../../../server/state/fsm/silences/match.ts';
 import type { State } from '../../../server/state/fsm/state.ts';
 
@@ -15,13 +16,9 @@ export function restoredSilences({ silences }: Readonly<State>, wallMs: number) 
   return [...silences.values()].flatMap((silence) => {
     const { id, by, reason, match, activeUntilWallMs, nextWallMs } = statusOf(silence, wallMs);
     if (activeUntilWallMs === null && nextWallMs === null) return [];
-    const { labels, ...names } = match;
-    const Match = [...Object.entries(names), ...Object.entries(labels)]
-      .flatMap(([name, pattern]) => (pattern === '' ? [] : `${name}=${pattern}`))
-      .join(' ');
     return {
       ID: id,
-      Match,
+      Match: silenceMatchText(match),
       ActiveUntil: timeOf(activeUntilWallMs),
       Next: timeOf(nextWallMs),
       By: by,

@@ -4,6 +4,7 @@ import { Command, InvalidArgumentError } from 'commander';
 import { tokenOptionsFor } from '../../../proto/acl/refusal-advice.ts';
 import { addedSilencesMax } from '../../../proto/schema/constants.ts';
 import { durationText } from '../../../proto/text/duration.ts';
+import { silenceMatchText } from '../../../proto/text/silence-match.ts';
 import type { AddedSilence, ApiSilence } from '../../api/http/notify/silences-schemas.ts';
 import { countText } from '../../api/text/problems.ts';
 import {
@@ -194,11 +195,7 @@ function timeOf(iso: string): string {
 }
 
 function matchOf({ Node, Service, Check, Tag, Labels }: ApiSilence): string {
-  const names = { node: Node, service: Service, check: Check, tag: Tag, ...Labels };
-  return Object.entries(names)
-    .filter(([, pattern]) => pattern !== '')
-    .map(([name, pattern]) => `${name}=${pattern}`)
-    .join(' ');
+  return silenceMatchText({ node: Node, service: Service, check: Check, tag: Tag, labels: Labels });
 }
 
 function collectLabel(

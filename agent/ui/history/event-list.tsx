@@ -170,6 +170,8 @@ function sentenceOf(found: FoundEvent): ComponentChild[] {
       const rest = after.length > 0 && [' of ', node, `: ${after.join(` of ${Node}: `)}`];
       return [before, rest, Start && ` (from ${formatStep(Date.parse(Start))})`];
     }
+    case 'silence.changed':
+      return [output, Start && ` (from ${formatStep(Date.parse(Start))})`];
     case 'maintenance.started':
       return ['Maintenance of ', maintained, ` started: ${output}`];
     case 'maintenance.ended':

@@ -75,7 +75,11 @@ export const receiversRpc = {
   'heartbeat.test': call(heartbeat).returns<Nothing>(),
   /** Sets the web page's values for messages. '' removes a value, and a missing one stays. */
   'notify.settings': call(
-    z.object({ pageUrl: z.string().max(512).optional(), timezone: z.string().max(128).optional() }),
+    z.object({
+      pageUrl: z.string().max(512).optional(),
+      timezone: z.string().max(128).optional(),
+      by: by.optional(),
+    }),
   ).returns<Nothing>(),
   /** Makes the leader send a sample to a receiver that need not be stored. */
   'receiver.test': call(z.object({ source: receiverSource, by })).returns<{

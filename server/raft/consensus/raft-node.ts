@@ -311,6 +311,7 @@ export class RaftNode {
     body: Body,
     idempotencyKey: IdempotencyKey | null = null,
     bytesMax?: number,
+    author?: Command['author'],
   ): Promise<CommandResultOf<Body['kind']>> {
     if (this.#halted !== null) return Promise.reject(this.#halted);
     if (!this.isLeader) return Promise.reject(this.#notLeader());
@@ -329,6 +330,7 @@ export class RaftNode {
       clockSteps: this.#ports.fsm.state.clock.steps,
       ...(this.wallClock.isAfterBoot && { isAfterBoot: true }),
       ...(recurringSilences.length > 0 && { recurringSilences }),
+      ...(author && { author }),
     };
     const refusal = this.#ports.refusalOf?.(command) ?? null;
     if (refusal !== null) return Promise.reject(refusal);

@@ -21,6 +21,9 @@ export interface ClockStep {
   hasPassed(wallMs: number): boolean;
 }
 
+/** The name of a person, and the id of the ACL token. Each is '' if it is unknown. */
+export type CommandAuthor = { readonly By: string; readonly AccessorID: string };
+
 /** Returns the `Suppressed` text for a new event, or null if no silence or maintenance applies. */
 type MarkOf = (event: HealthEvent) => string | null;
 
@@ -54,6 +57,7 @@ export class Change<Used = unknown> {
   informTables: () => void = () => {};
   /** How many of `events` the tables have received. */
   passedEvents = 0;
+  author: CommandAuthor | undefined;
   readonly #markOf: MarkOf;
   #time: string | null = null;
 
@@ -86,10 +90,15 @@ export class Change<Used = unknown> {
     events.last = this.gap.to;
   }
 
-  /** Emits an event with the next offset and the command's time. Returns its offset. */
+  /**
+   * Emits an event with the next offset and the command's time. Returns its offset. If the cause is `operator`
+   * or `maintenance`, the author of the command is added to `Evidence`.
+   */
   emit(fields: Partial<EventDraft> & Pick<EventDraft, 'Kind'>): number {
     const { events } = this.state;
     events.last += 1;
+    if (this.author !== undefined && (fields.Cause === 'operator' || fields.Cause === 'maintenance'))
+      fields = { ...fields, Evidence: { ...(fields.Evidence as object | null), ...this.author } };
     const event = { Schema: 1, Offset: events.last, Time: this.time, ...draftEvent(fields) } as const;
     const mark = this.#markOf(event);
     this.events.push(mark === null ? event : { ...event, Suppressed: mark });

@@ -8,7 +8,7 @@ import { type CodecLimit, CompactCodec, decode } from '../../../proto/encoding/c
 import { ExpectedError } from '../../../proto/errors.ts';
 import { commandLevels } from '../../../proto/version.ts';
 import { type PackedRegister, packRegister, unpackRegister } from './catalog/register-encoding.ts';
-import type { Change } from './change.ts';
+import type { Change, CommandAuthor } from './change.ts';
 import { commandShapes } from './command-shapes.ts';
 import { type CommandError, type CommandResult, unchanged } from './outcome.ts';
 import { removeMapPrototypes } from './plain-data.ts';
@@ -58,6 +58,8 @@ export interface Command {
    * leader computes them for all servers, because servers may have different time zone data.
    */
   readonly recurringSilences?: readonly string[];
+  /** Who has asked for this command. Its events name that author; see `Change.emit`. */
+  readonly author?: CommandAuthor;
   readonly body: CommandBody;
 }
 

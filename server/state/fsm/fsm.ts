@@ -184,6 +184,7 @@ export class Fsm {
       markOf(state, event, wallMs, recurringSilences),
     );
     change.informTables = () => informTables(change);
+    change.author = command.author;
     const fields = applyBody(change, body);
     const { restored, clockStep } = change;
     if (clockStep !== null) stepTables(change, clockStep);

@@ -45,6 +45,8 @@ const kinds: Readonly<Record<EventKind, string>> = {
     'A service has fewer healthy instances than its `min_passing` (`To` is `critical`), or has enough again (`To` is `passing`).',
   'maintenance.planned':
     'A person has changed [planned maintenance](../how-to/silence-notifications.md#plan-maintenance). In `Evidence`, `Action` is `added`, `cancelled`, `ended`, or `skipped` if one occurrence was ended early. `By` is the author, `AccessorID` identifies the ACL token, and `ID` the silence. `Start` is set if a start was chosen. `Node` is empty for a pattern.',
+  'silence.changed':
+    'A person has changed a [silence](notifications.md#silences-and-maintenance). `Evidence` is as in `maintenance.planned`, with the `Action` `added`, `changed` or `removed`. `Node` is empty for a pattern or a service.',
   'maintenance.started':
     'A node or service is in maintenance. `Check` is empty for planned maintenance of a node, which leaves DNS alone. `Output` is the reason. If a request with an ACL token has started it, `Evidence` has the name of the person in `By`, and the id of the token in `AccessorID`. For a host, its agent reports that token.',
   'maintenance.ended':
@@ -56,7 +58,7 @@ const kinds: Readonly<Record<EventKind, string>> = {
   'incident.released':
     'A person has released an acknowledged problem. `Evidence` is as in `incident.acknowledged`.',
   'definitions.applied':
-    '`rollcall apply` has changed [fleet checks, targets](fleet.md) or cron jobs. In `Evidence`, `By` is the author, and `AccessorID` identifies the ACL token. `Added`, `Changed` and `Removed` each have the number of definitions (`Count`) and the first 100 of their names (`Names`). If a person has changed a [notice for customers](web-page.md#notices-and-the-feed), `Notice` has its id instead.',
+    '`rollcall apply` has changed [fleet checks, targets](fleet.md) or cron jobs. In `Evidence`, `By` is the author, and `AccessorID` identifies the ACL token. `Added`, `Changed` and `Removed` each have the number of definitions (`Count`) and the first 100 of their names (`Names`). If a person has changed a [notice for customers](web-page.md#notices-and-the-feed), `Notice` has its id instead. A change of the link or time zone of messages has only `By` and `AccessorID`.',
   'session.ended':
     'A session that held a lock has ended. `Cause` is `probe` (its node has failed), `check`, `ttl`, `leave`, `reap` or `operator`, and `Ref` is the offset of the event that ended the session, if there is one. `Evidence` has the id (`Session`), `Name` and `Behavior` of the session, the number of keys that it had locked (`KeyCount`), and the first 10 of them (`Keys`).',
   'journal.lost':

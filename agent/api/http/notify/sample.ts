@@ -39,11 +39,15 @@ export const sampleRoutes = defineRoutes(() => import('../../../../proto/schema/
     summary:
       'Sets the address of the web page and the time zone that messages use, unless a file has `notify.page_url` or `notify.timezone`. An empty value removes the setting, and a missing one keeps it.',
     access: 'operator:write',
-    query: { page_url: 'Such as `https://rollcall.example.com`.', timezone: 'Such as `Europe/Berlin`.' },
+    query: {
+      page_url: 'Such as `https://rollcall.example.com`.',
+      timezone: 'Such as `Europe/Berlin`.',
+      by: 'Name of the author.',
+    },
     answer: 'boolean',
     handler: async ({ query }, { rpc }) => {
       const [pageUrl, timezone] = [query.get('page_url') ?? undefined, query.get('timezone') ?? undefined];
-      await rpc.call('notify.settings', { pageUrl, timezone });
+      await rpc.call('notify.settings', { pageUrl, timezone, by: query.get('by') ?? '' });
       return json(true);
     },
   },

@@ -15,6 +15,7 @@ import type { Author, Plan } from '../../../leader/fleet/plan.ts';
 import { findExposure } from '../../../leader/fleet/status-page-edit.ts';
 import { findLosses, lossTexts, noRules, unknownReceiverText } from '../../../leader/fleet/who-is-told.ts';
 import { userNameOf } from '../../../state/fsm/acl/user-name.ts';
+import type { CommandBody } from '../../../state/fsm/command.ts';
 import { parsed } from '../../../state/fsm/fleet/definitions.ts';
 import { editableRow, isPaused } from '../../../state/fsm/fleet/edit-commands.ts';
 import { type FleetRow, storedPage } from '../../../state/fsm/fleet/state.ts';
@@ -29,6 +30,7 @@ import {
   requireUnexposed,
   sourceFor,
 } from './editor-access.ts';
+import { proposeUnlessRefused } from './propose-unless-refused.ts';
 
 // A second attempt would report a conflict with the first one.
 const write = { access: editors, ...leaderRead, idempotency: 'notIdempotent' } as const;
@@ -102,12 +104,12 @@ export const definitionMethods = defineMethods(definitionsRpc, {
     ...write,
     idempotency: 'idempotent',
     handle: async ({ name, enable, by, reason: given }, request) => {
-      const { fsm, raftNode } = request.consensus;
+      const { fsm } = request.consensus;
       requireUnchanged(fsm.state, storedRow(name, request));
       const author = authorOf(request, by).by;
       const action = `${enable ? 'Paused' : 'Resumed'} ${author === '' ? 'on the web page' : `by ${author}`}`;
       const reason = given ? `${action}: ${given}` : action;
-      await raftNode.propose({ kind: 'fleet.pause', v: 1, node: name, enable, reason });
+      await proposeAs(request, by, { kind: 'fleet.pause', v: 1, node: name, enable, reason });
       return {};
     },
   },
@@ -132,6 +134,12 @@ export function authorOf({ caller, consensus }: MethodRequest, by: string): Requ
   const own = userNameOf(acl, token);
   const isEditor = isOnlyEditor(access);
   return { by: isEditor ? own || by : by || own, token, isEditor };
+}
+
+/** Proposes a command whose events name the person and the token of the request. `given` is as for `authorOf`. */
+export function proposeAs<Body extends CommandBody>(request: MethodRequest, given: string, body: Body) {
+  const { by: By, token: AccessorID } = authorOf(request, given);
+  return proposeUnlessRefused(request.consensus, body, null, undefined, { By, AccessorID });
 }
 
 /** Names the person and the token of a request for the log. `given` is the unverified name that the client has sent. */

@@ -35,6 +35,7 @@ import { serviceCounts } from '../../../state/fsm/problems/service-counts.ts';
 import { requireNode } from '../caller.ts';
 import { defineMethods, idempotentWrite, leaderRead, type MethodRequest } from '../method.ts';
 import { leaderTasksOf } from './context.ts';
+import { proposeAs } from './definitions.ts';
 import { proposeForNode } from './limited-write.ts';
 
 export const problemMethods = defineMethods(problemsRpc, {
@@ -76,7 +77,7 @@ export const problemMethods = defineMethods(problemsRpc, {
         throw new ExpectedError('BAD_REQUEST', fleetNodeError(row).error.message);
       // The name comes first, so that a host that enrolls between the two commands is revoked too.
       const isNameRevoked = evenIfUnknown && (await revokeUnenrolledName(request, node));
-      const { isRetired, isRevoked } = await request.consensus.raftNode.propose({
+      const { isRetired, isRevoked } = await proposeAs(request, '', {
         kind: 'node.retire',
         v: 1,
         node,
@@ -90,8 +91,8 @@ export const problemMethods = defineMethods(problemsRpc, {
   'service.retire': {
     access: 'operator:write',
     ...idempotentWrite,
-    handle: async ({ name }, { consensus }) => {
-      const { isRetired } = await consensus.raftNode.propose({ kind: 'service.retire', v: 1, name });
+    handle: async ({ name }, request) => {
+      const { isRetired } = await proposeAs(request, '', { kind: 'service.retire', v: 1, name });
       return { isRetired };
     },
   },

@@ -5,6 +5,7 @@
 import { ExpectedError } from '../../../../proto/errors.ts';
 import type { IdempotencyKey } from '../../../../proto/rpc/rpc.ts';
 import type { Consensus } from '../../../raft/consensus/consensus.ts';
+import type { CommandAuthor } from '../../../state/fsm/change.ts';
 import { type CommandBody, type CommandResultOf, refusalOf } from '../../../state/fsm/command.ts';
 import { repeatedResult } from '../../../state/fsm/fsm.ts';
 import type { CommandError } from '../../../state/fsm/outcome.ts';
@@ -18,16 +19,17 @@ export function proposeUnlessRefused<Body extends CommandBody>(
   body: Body,
   idempotencyKey: IdempotencyKey | null = null,
   bytesMax?: number,
+  author?: CommandAuthor,
 ): Promise<CommandResultOf<Body['kind']>> {
   const { raftNode } = consensus;
   if (errorOf(consensus, body, idempotencyKey) === null)
-    return raftNode.propose(body, idempotencyKey, bytesMax);
+    return raftNode.propose(body, idempotencyKey, bytesMax, author);
   // A refusal is a read. A new leader may not have applied all writes yet, and an old leader may have been
   // replaced.
   return raftNode.readBarrier('default').then(() => {
     const error = errorOf(consensus, body, idempotencyKey);
     if (error !== null) throw new ExpectedError(error.code, error.message);
-    return raftNode.propose(body, idempotencyKey, bytesMax);
+    return raftNode.propose(body, idempotencyKey, bytesMax, author);
   });
 }
 

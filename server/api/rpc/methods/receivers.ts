@@ -27,7 +27,7 @@ import { findLosses, lossTexts } from '../../../leader/fleet/who-is-told.ts';
 import type { State } from '../../../state/fsm/state.ts';
 import { defineMethods, leaderRead, type MethodRequest } from '../method.ts';
 import { askServers } from './apply-notify.ts';
-import { authorOf, callerText } from './definitions.ts';
+import { authorOf, callerText, proposeAs } from './definitions.ts';
 import { testReceiver } from './notify.ts';
 
 const read = { access: 'operator:write', ...leaderRead } as const;
@@ -124,10 +124,10 @@ export const receiverMethods = defineMethods(receiversRpc, {
         throw new ExpectedError('BAD_REQUEST', 'the link must be a URL such as https://rollcall.example.com');
       if (timezone !== '' && !isTimezone(timezone))
         throw new ExpectedError('BAD_REQUEST', 'the time zone must be a name such as Europe/Berlin');
-      await consensus.raftNode.propose({ kind: 'notify.settings', v: 1, pageUrl, timezone });
-      const by = authorOf(request, '').by || 'an operator';
+      const { by = '' } = given;
+      await proposeAs(request, by, { kind: 'notify.settings', v: 1, pageUrl, timezone });
       context.logger.info(
-        `${by} has set the link in messages to "${pageUrl}", and their time zone to "${timezone}"`,
+        `${callerText(request, by)} has set the link in messages to "${pageUrl}", and their time zone to "${timezone}"`,
       );
       return {};
     },

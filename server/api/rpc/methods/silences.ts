@@ -18,8 +18,7 @@ import { silenceSubjectOf } from '../../../state/fsm/silences/planned-suppressio
 import type { State } from '../../../state/fsm/state.ts';
 import { defineMethods, idempotentWrite, leaderRead, type MethodRequest } from '../method.ts';
 import { leaderTasksOf } from './context.ts';
-import { authorOf, callerText } from './definitions.ts';
-import { proposeUnlessRefused } from './propose-unless-refused.ts';
+import { authorOf, callerText, proposeAs } from './definitions.ts';
 
 export const silenceMethods = defineMethods(silenceRpc, {
   'silence.put': {
@@ -33,16 +32,21 @@ export const silenceMethods = defineMethods(silenceRpc, {
       if (announcement && !isAnnounced(silence, announcement, request)) requireEditing(access);
     },
     ...idempotentWrite,
+    readBarrier: 'default',
     handle: async ({ silence, isMaintenance, announcement = '' }, request) => {
       const { clock } = request.context;
       const { fsm } = request.consensus;
       const { recurring } = silence;
       const cron = recurring === null ? null : parseCron(recurring.cron, recurring.timezone);
       if (cron?.ok === false) throw new ExpectedError('BAD_REQUEST', `Invalid Cron: ${cron.message}`);
+      if (!isMaintenance && fsm.state.silences.get(silence.id)?.isMaintenance) {
+        const text = `"${silence.id}" is planned maintenance: set Maintenance to change it, or remove it first`;
+        throw new ExpectedError('BAD_REQUEST', text);
+      }
       const command = isMaintenance
         ? maintenanceCommand(silence, announcement, request)
         : ({ kind: 'silence.put', v: 1, silence } as const);
-      await write(request, silence.match.node, command);
+      await write(request, silence.by, silence.match.node, command);
       log(request, silence.by, 'has set', silence);
       const stored = fsm.state.silences.get(silence.id);
       if (stored === undefined)
@@ -70,7 +74,7 @@ export const silenceMethods = defineMethods(silenceRpc, {
           : 'remove only the silences that it has added',
       );
       if (stored === undefined) throw new ExpectedError('NOT_FOUND', `No silence "${id}"`);
-      await write(request, host, removalCommand(stored, by, keepsLater, request));
+      await write(request, by, host, removalCommand(stored, by, keepsLater, request));
       log(request, by, 'has ended', stored);
       return {};
     },
@@ -95,7 +99,7 @@ export const silenceMethods = defineMethods(silenceRpc, {
   },
 });
 
-/** A silence stops notifications and has no event, so the leader's log says who has set or ended it. */
+/** Until the upgrade from 1.4 is finalized, a silence has no event, and only the leader's log says who has set it. */
 function log(
   request: MethodRequest,
   by: string,
@@ -175,12 +179,12 @@ function brokenHostRule(
  * Proposes the command. If the caller may not silence everything, the command is limited to `host`, and
  * counts toward its rate limit.
  */
-function write(request: MethodRequest, host: string, command: SilenceCommand): Promise<unknown> {
-  const { caller, consensus, context } = request;
+function write(request: MethodRequest, by: string, host: string, command: SilenceCommand): Promise<unknown> {
+  const { caller, context } = request;
   request.authorize();
-  if (maySilence(caller.access())) return proposeUnlessRefused(consensus, command);
+  if (maySilence(caller.access())) return proposeAs(request, by, command);
   leaderTasksOf(context).rateLimits.take({ kind: 'silences', node: host }, costOf(command, 1));
-  return proposeUnlessRefused(consensus, { ...command, host });
+  return proposeAs(request, by, { ...command, host });
 }
 
 /**

@@ -10,11 +10,13 @@ import {
   type BootStop,
   hostSilenceLimits,
   type Silence,
+  type SilenceDraft,
   silence,
   silenceDraft,
 } from '../../../../proto/schema/rpc/silences.ts';
 import { durationText } from '../../../../proto/text/duration.ts';
 import { isoTime } from '../../../../proto/text/iso-time.ts';
+import { silenceMatchText } from '../../../../proto/text/silence-match.ts';
 import type { Change } from '../change.ts';
 import { type ApplyResult, reject, unchanged } from '../outcome.ts';
 import { sharedLimits, tooMany } from '../shared-limits.ts';
@@ -153,8 +155,24 @@ function applySilencePut(
     startWallMs: silence.startWallMs ?? Math.floor(change.wallMs),
     ...(silence.startWallMs === null && { isElapsed: true }),
   });
+  const action = change.state.silences.has(silence.id) ? 'changed' : 'added';
   change.state.silences = silences;
+  if (!more.isMaintenance) emitSilenceChange(change, silence, action);
   return {};
+}
+
+function emitSilenceChange(change: Change, row: SilenceDraft, Action: 'added' | 'changed' | 'removed'): void {
+  if (change.state.level < 6) return;
+  const { node, service } = row.match;
+  const length = `${durationText(row.durationMs)}${row.recurring === null ? '' : ', repeated'}`;
+  change.emit({
+    Kind: 'silence.changed',
+    // A token that may read the node need not be allowed to read its services.
+    Node: /[*?]/.test(node) || service !== '' ? '' : node,
+    Cause: 'operator',
+    Output: `${change.author?.By || 'The operator'} ${Action} the silence of ${silenceMatchText(row.match)} (${length}): ${row.reason}`,
+    Evidence: { ID: row.id, Action, Start: Action === 'removed' ? '' : isoTime(row.startWallMs) },
+  });
 }
 
 function applyMaintenancePut(
@@ -219,9 +237,11 @@ function applySilenceRemove(
   { id, host }: z.infer<typeof silenceRemoveBody>,
 ): ApplyResult {
   const silences = new Map(change.state.silences);
-  if (host !== undefined && silences.get(id)?.host !== host) return unchanged;
-  if (!silences.delete(id)) return unchanged;
+  const row = silences.get(id);
+  if (row === undefined || (host !== undefined && row.host !== host)) return unchanged;
+  silences.delete(id);
   change.state.silences = silences;
+  emitSilenceChange(change, row, 'removed');
   return {};
 }
 

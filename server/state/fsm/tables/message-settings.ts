@@ -33,7 +33,9 @@ export const messageSettingsTable = defineTable({
   commands: { 'notify.settings': { version: 1, schema: settings, apply } },
 });
 
-function apply({ state }: Change<MessageSettingsState>, { pageUrl, timezone }: MessageSettings): ApplyResult {
-  state.messageSettings = { pageUrl, timezone };
+function apply(change: Change<MessageSettingsState>, { pageUrl, timezone }: MessageSettings): ApplyResult {
+  change.state.messageSettings = { pageUrl, timezone };
+  const Output = `${change.author?.By || 'The operator'} set the link in messages to ${pageUrl || 'the default'}, and their time zone to ${timezone || 'the default'}`;
+  if (change.state.level >= 6) change.emit({ Kind: 'definitions.applied', Cause: 'operator', Output });
   return {};
 }
