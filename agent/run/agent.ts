@@ -104,6 +104,7 @@ async function startParts(context: AgentContext, autoReload: AutoReload): Promis
 
   const watches = new Watches({
     secrets: context.secrets.current,
+    acl: connection.acl,
     sandbox: host.checkHost.sandbox,
     logger,
     api: ownApi(config, host.httpsCertificates),

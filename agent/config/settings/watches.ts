@@ -4,6 +4,7 @@
  */
 
 import { z } from 'zod';
+import type { Permission } from '../../../proto/acl/permission.ts';
 import { isOneOf } from '../../../proto/encoding/type-guards.ts';
 import { fitsUrl, urlRule, withoutLeadingSlash } from '../../../proto/schema/kv.ts';
 import { parseDuration } from '../../../proto/text/duration.ts';
@@ -20,6 +21,8 @@ export interface WatchConfig {
   readonly path: string;
   /** ACL token of the watch. It is a secret and must not appear in any output. */
   readonly token: string;
+  /** The rights without which the response is always empty. A missing name stands for any name. */
+  readonly needs: ReadonlyArray<readonly [right: Permission, name?: string | undefined]>;
   readonly handler: WatchHandler;
 }
 
@@ -168,8 +171,16 @@ function resolveWatches(watches: readonly Watch[]): readonly WatchConfig[] {
       type: watch.type,
       path: pathOf(watch),
       token: watch.token ?? '',
+      needs: rightsOf(watch),
       handler: handlerOf(watch),
     }));
+}
+
+function rightsOf({ type, service, name }: Watch): WatchConfig['needs'] {
+  if (type === 'event') return [['event:read', name]];
+  if (type === 'key' || type === 'keyprefix') return [['key:read']];
+  if (type === 'services') return [['service:read']];
+  return service && type !== 'nodes' ? [['service:read', service], ['node:read']] : [['node:read']];
 }
 
 function pathOf(watch: Watch): string {

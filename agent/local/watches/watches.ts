@@ -10,6 +10,7 @@ import type { Sandbox } from '../../../checks/script/sandbox.ts';
 import { messageOf } from '../../../proto/errors.ts';
 import type { Logger } from '../../../proto/runtime/logger.ts';
 import { redactor } from '../../../proto/text/redact.ts';
+import type { AccessControl } from '../../api/acl/access-control.ts';
 import type { WatchConfig } from '../../config/agent-config.ts';
 import type { OwnApi } from './own-api.ts';
 import { runHandler } from './watch-handler.ts';
@@ -18,6 +19,8 @@ import { changedResponses } from './watch-query.ts';
 export interface WatchPorts {
   /** Address of this agent's HTTP API; null if the API is disabled or has no fixed port. */
   readonly api: OwnApi | null;
+  /** Null if access control is off. */
+  readonly acl: Pick<AccessControl, 'accessOf'> | null;
   readonly sandbox: Pick<Sandbox, 'run'>;
   readonly logger: Logger;
   /**
@@ -77,12 +80,23 @@ export class Watches {
     return { config, removed };
   }
 
+  /** As in Consul, the API leaves out what a token may not read, so a watch without rights gets no error. */
+  async #requireRights({ token, needs }: WatchConfig): Promise<void> {
+    const access = await this.#ports.acl?.accessOf(token);
+    for (const [right, name] of needs) {
+      if (!access || (name ? access.allows(right, name) : access.allowsAny(right))) continue;
+      const advice = `give the watch a \`token\` with ${right}${name ? ` for "${name}"` : ''}`;
+      throw new Error(`this watch may read nothing, so its handler will not run again: ${advice}`);
+    }
+  }
+
   async #follow(config: WatchConfig, api: OwnApi, signal: AbortSignal): Promise<void> {
     const stopped = this.#stopped.signal;
     const { sandbox, logger, secrets } = this.#ports;
     const onError = (message: string) => logger.warn(`watch ${config.path}: ${message}`);
     try {
       for await (const response of changedResponses(config, api, { signal, onError, pause })) {
+        this.#requireRights(config).catch((error: unknown) => onError(messageOf(error)));
         const problem = await runHandler(config.handler, response, sandbox, stopped);
         if (problem !== null && !stopped.aborted) onError(redactor(secrets())(problem, cutLine));
       }

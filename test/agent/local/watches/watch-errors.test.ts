@@ -1,5 +1,4 @@
 import { afterEach, expect, test } from 'vitest';
-import type { WatchConfig } from '../../../../agent/config/agent-config.ts';
 import { Watches } from '../../../../agent/local/watches/watches.ts';
 import type { Logger } from '../../../../proto/runtime/logger.ts';
 import { closeServers, httpServer } from '../../../checks/host/servers.ts';
@@ -15,6 +14,7 @@ test('the error of a handler is logged without secrets', async () => {
   const warnings: string[] = [];
   const watches = new Watches({
     api: { origin, certificates: () => null },
+    acl: null,
     sandbox: { run: () => Promise.reject(new Error('not used')) },
     logger: { warn: (message: string): void => void warnings.push(message) } as Logger,
     secrets: () => ['opensesame'],
@@ -25,8 +25,9 @@ test('the error of a handler is logged without secrets', async () => {
     url: `${origin}/opensesame`,
     headers: {},
     timeoutMs: 60_000,
-  };
-  watches.configure([{ type: 'nodes', path: '/nodes?', token: '', handler } as WatchConfig]);
+    tlsSkipVerify: false,
+  } as const;
+  watches.configure([{ type: 'nodes', path: '/nodes?', token: '', needs: [], handler }]);
   await expect.poll(() => warnings, { timeout: 20_000 }).toHaveLength(1);
   await watches.stop();
   expect(warnings[0]).toContain(`${origin}/(hidden) responded with status 500`);

@@ -11,6 +11,7 @@ const watch = (program: string): WatchConfig => ({
   type: 'nodes',
   path: '/nodes?',
   token: '',
+  needs: [],
   handler: { type: 'script', args: [program] },
 });
 
@@ -21,6 +22,7 @@ test('a reload neither repeats unchanged watches nor kills running handlers', as
   const runs: Array<{ program: string; signal: LightAbortSignal }> = [];
   const watches = new Watches({
     api: { origin: `http://127.0.0.1:${port}`, certificates: () => null },
+    acl: null,
     sandbox: {
       async run({ args }, { signal }) {
         runs.push({ program: args[0]!, signal });

@@ -1,4 +1,5 @@
 /** A whole agent whose watches run programs and send requests. */
+import { randomUUID } from 'node:crypto';
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -119,4 +120,32 @@ test('watches of keys get null without a key, and exact flags', async () => {
   expect(key.runs().at(-1)!.text).toContain('"Flags":18446744073709551615,');
   await agent.request('DELETE', '/v1/kv/app/a');
   await expectInputs([null, null]);
+});
+
+test('a watch whose token may read nothing says so in the log', async () => {
+  const [root, nodesOnly] = [randomUUID(), randomUUID()];
+  const acl = `acl: {enabled: true, default_policy: deny, tokens: {initial_management: ${root}}}`;
+  const agent = new AgentHarness();
+  agent.write(acl);
+  await agent.start();
+  const token = { SecretID: nodesOnly, NodeIdentities: [{ NodeName: 'web-1', Datacenter: 'dc1' }] };
+  const create = () => agent.request('PUT', '/v1/acl/token', token, { 'X-Consul-Token': root });
+  await vi.waitUntil(async () => (await create()).status === 200, { timeout: 60_000 });
+  const handlers = recorder('any');
+  agent.write(`${acl}
+watches:
+  - {type: service, service: shop, args: ${handlers.args}}
+  - {type: service, service: shop, token: ${nodesOnly}, args: ${handlers.args}}
+  - {type: event, token: ${nodesOnly}, args: ${handlers.args}}
+  - {type: checks, token: ${root}, args: ${handlers.args}}
+`);
+  await agent.agent.reload();
+  await eventually(() => expect(handlers.runs().length).toBeGreaterThanOrEqual(4));
+  const warnings = () => agent.lines.filter((line) => line.includes('may read nothing')).sort();
+  await eventually(() =>
+    expect(warnings()).toEqual([
+      expect.stringMatching(/^watch \/v1\/event\/list.* with event:read$/),
+      expect.stringMatching(/^watch \/v1\/health\/service\/shop.* with service:read for "shop"$/),
+    ]),
+  );
 });
