@@ -185,7 +185,14 @@ function readNetworkResult(text: string): ReadableOutput | null {
     const error = /^(?:From .*? icmp_seq=\d+|\d+ bytes from .*?:(?! (?:icmp_)?seq=)|ping:) (.+)/m.exec(
       text,
     )?.[1];
-    return { cause, details: [error === undefined ? place : `${place}: ${error}`], meansDown: true };
+    // A name can have several addresses, of which ping tries only one.
+    const tried = /^PING .*?\(([\da-f]*[.:][\da-f.:]*(?:%[^)]+)?)\)/m.exec(text)?.[1];
+    const from = tried === undefined || address === `ICMP ${tried}` ? '' : ` from ${tried}`;
+    return {
+      cause: cause + from,
+      details: [error === undefined ? place : `${place}: ${error}`],
+      meansDown: true,
+    };
   }
   return {
     cause,
