@@ -36,11 +36,12 @@ export interface Conversion {
 /**
  * Converts a file, or each file of a folder, to YAML. A file that is already YAML stays as it is. Only errors
  * that prevent the conversion are reported, such as syntax errors. Unknown keys are kept, and
- * `rollcall validate` finds them. A folder of Gatus files becomes a single file.
+ * `rollcall validate` finds them. A folder of Gatus files becomes a single file. `findNodeName` names the
+ * host that checks Kuma's monitors of `localhost`.
  */
-export async function convertFiles(path: string): Promise<Conversion> {
+export async function convertFiles(path: string, findNodeName = async () => hostname()): Promise<Conversion> {
   const database = await findDatabase(path);
-  if (database !== null) return convertDatabase(database);
+  if (database !== null) return convertDatabase(database, await findNodeName());
   const problems = new Problems();
   const inputs = await readConfigFiles([path], problems);
   const gatus = await readGatusFiles(path, inputs, problems);
@@ -60,9 +61,9 @@ export async function convertFiles(path: string): Promise<Conversion> {
   return { files, problems: problems.sorted(inputs.map((input) => input.path)) };
 }
 
-async function convertDatabase(path: string): Promise<Conversion> {
+async function convertDatabase(path: string, name: string): Promise<Conversion> {
   try {
-    const host = { name: hostname(), timezone: localTimezone(), nowWallMs: Date.now() };
+    const host = { name, timezone: localTimezone(), nowWallMs: Date.now() };
     const { text, summary } = convertKuma(await readDatabase(path), host);
     return { files: [{ name: yamlName({ path }), text }], problems: [], summary };
   } catch (error) {

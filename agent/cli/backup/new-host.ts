@@ -70,9 +70,9 @@ export async function restoreOnNewHost(request: NewHostRestore, io: Io): Promise
     throw refusal(messageOf(error));
   });
   const outside = await outsideWrites(filePlan, { configDir, ownDataDir, dataDir: flags.dataDir });
-  const summarize = async (unwritten: readonly string[]) => ({
+  const summarize = async (unwritten: readonly string[], newServer = flags.node ?? '') => ({
     ...summaryOf(request, outside),
-    ...(await remainingSteps(request.backup, saved.state, { configDir, unwritten }, io)),
+    ...(await remainingSteps(request.backup, saved.state, { configDir, unwritten, newServer }, io)),
   });
   if (request.dryRun) return printDryRun(request, await summarize([...filePlan.changes.keys()]), io);
   if (!request.allowsOutsideWrites) await confirmOutsideWrites(outside, request.format, io);
@@ -87,7 +87,8 @@ export async function restoreOnNewHost(request: NewHostRestore, io: Io): Promise
     throw refusal(messageOf(error));
   }
   await files.locked(() => writeServer(files, plan, request));
-  await printResult({ files, plan, restored, summary: await summarize([]), format: request.format }, io);
+  const summary = await summarize([], plan.config.nodeName);
+  await printResult({ files, plan, restored, summary, format: request.format }, io);
 }
 
 function refusal(text: string): Exit {

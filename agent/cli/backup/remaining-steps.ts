@@ -5,7 +5,11 @@
 import { existsSync } from 'node:fs';
 import { isAbsolute } from 'node:path';
 import type { Backup } from '../../../proto/runtime/store/backup-file.ts';
+import { matchesPatterns } from '../../../proto/text/glob.ts';
 import { quoted } from '../../../proto/text/shell-word.ts';
+import { serverNamesOf } from '../../../server/raft/consensus/restore-cluster.ts';
+import { agentNodes } from '../../../server/state/fsm/fleet/definitions.ts';
+import { parsedOrNull } from '../../../server/state/fsm/parsed-rows.ts';
 import type { State } from '../../../server/state/fsm/state.ts';
 import { type Io, stripControlChars } from '../terminal.ts';
 import { environmentOfAgent } from '../validate/as-service.ts';
@@ -26,16 +30,21 @@ export interface RemainingSteps {
   readonly Missing: readonly string[];
   /** The files of the backup that this host lacks, and that the restore does not write. */
   readonly FilesNotRestored: readonly string[];
+  readonly BoundToOldServers: readonly string[];
 }
 
 /**
  * Compares the backup with this host. `unwritten` has the paths that a dry run would write, which count as
- * present.
+ * present. `newServer` is the name of the server that replaces those of the backup, or '' if it is not known yet.
  */
 export async function remainingSteps(
   backup: Backup,
-  { cursors }: Pick<State, 'cursors'>,
-  { configDir, unwritten = [] }: { readonly configDir: string; readonly unwritten?: readonly string[] },
+  state: Readonly<State>,
+  {
+    configDir,
+    unwritten = [],
+    newServer,
+  }: { configDir: string; unwritten?: readonly string[]; newServer?: string },
   io: Io,
 ): Promise<RemainingSteps> {
   const here = (path: string) => (isAbsolute(path) ? restoredPath(path, backup.configDir, configDir) : path);
@@ -54,7 +63,8 @@ export async function remainingSteps(
   return {
     SubscribersToEnable: services(true),
     DisabledSubscribers: services(false),
-    CursorsWithoutSubscriber: cursorsWithoutSubscriber(backup.subscribers, cursors),
+    CursorsWithoutSubscriber: cursorsWithoutSubscriber(backup.subscribers, state.cursors),
+    BoundToOldServers: newServer === undefined ? [] : boundToOldServers(state, newServer),
     Missing: await missingRequirements(requirements, await environmentOfAgent(configDir, io)),
     FilesNotRestored: backup.files
       .flatMap(({ path, content }) => (content === null ? [] : here(path)))
@@ -68,6 +78,24 @@ export function cursorsWithoutSubscriber(
   cursors: State['cursors'],
 ): string[] {
   return [...cursors.keys()].filter((name) => !subscribers.some(({ cursor }) => cursor === name)).sort();
+}
+
+/**
+ * Lists the targets and fleet checks whose `select.node` fits a server of the backup, but neither another host
+ * nor `newServer`. An example is a target on `localhost`.
+ */
+function boundToOldServers(state: Readonly<State>, newServer: string): string[] {
+  const lost = serverNamesOf(state);
+  const remaining = agentNodes(state).flatMap(({ name }) => (lost.includes(name) ? [] : name));
+  return (['targets', 'fleet_checks'] as const).flatMap((kind) =>
+    [...state.fleet[kind].values()].flatMap((row) => {
+      const patterns = parsedOrNull(kind, row)?.select.node ?? [];
+      const selects = (name: string) => matchesPatterns(patterns, [name]);
+      const isBound = lost.some(selects) && !selects(newServer) && !remaining.some(selects);
+      const label = `${kind === 'targets' ? 'target' : 'fleet check'} ${row.name}`;
+      return isBound ? `${label} (${patterns.join(', ')})` : [];
+    }),
+  );
 }
 
 /** Returns a paragraph for each list that is not empty. Each paragraph ends with an empty line. */
@@ -89,6 +117,10 @@ export function remainingStepsText(steps: RemainingSteps): string {
     paragraph(
       'These subscribers are in the backup, but were not enabled. If you need them, run:',
       steps.DisabledSubscribers.map(enable),
+    ),
+    paragraph(
+      'Warning: only an old server may run these checks, so nobody runs them until a host has its name. To move one, write another host in its `select.node` (see `rollcall export`), or in "Check from these hosts" on the web page:',
+      steps.BoundToOldServers,
     ),
     cursorsText(steps.CursorsWithoutSubscriber),
   ].join('');

@@ -1,14 +1,16 @@
 /** `rollcall config explain` and `rollcall config convert` */
 import { mkdir, writeFile } from 'node:fs/promises';
+import { hostname } from 'node:os';
 import { join } from 'node:path';
 import { Command } from 'commander';
 import { messageOf } from '../../../proto/errors.ts';
+import { isLoopback } from '../../../proto/text/address.ts';
 import { type ConvertedFile, convertFiles } from '../../config/convert.ts';
 import { explain } from '../../config/explain.ts';
 import { loadConfig } from '../../config/load.ts';
 import { formatProblem, type Problem } from '../../config/problems.ts';
 import type { AgentFlags } from '../../config/sources/flags.ts';
-import { printJson, type SharedOptions, withFormat } from '../common-options.ts';
+import { apiOf, printJson, type SharedOptions, withFormat } from '../common-options.ts';
 import { printTable } from '../output/table.ts';
 import { Exit, exitFailed, exitUsage, type Io, stripControlChars } from '../terminal.ts';
 import { requestOf, withAgentFlags } from './agent.ts';
@@ -43,7 +45,8 @@ export function command(io: Io): Command {
     .argument('<path>', 'configuration file, directory of them, or kuma.db')
     .option('-o, --output <directory>', 'write NAME.yaml for each file; default: print the only file')
     .action(async (path: string, { output }: { readonly output?: string }) => {
-      const { files, problems, summary = [] } = await convertFiles(path);
+      const findNodeName = () => ownNodeName(io).catch(hostname);
+      const { files, problems, summary = [] } = await convertFiles(path, findNodeName);
       await reportProblems(problems, io);
       for (const sentence of summary) await io.printError(`${sentence}\n`);
       if (output !== undefined) await writeFiles(files, output);
@@ -51,6 +54,13 @@ export function command(io: Io): Command {
       else throw new Exit(exitUsage, `${path} has ${files.length} files: set --output DIRECTORY`);
     });
   return config;
+}
+
+/** Returns the node name of the agent on this machine. Rejects if no agent runs, or the user may not ask it. */
+async function ownNodeName(io: Io): Promise<string> {
+  const api = apiOf({}, io, 'recovery');
+  const isOwn = isLoopback(new URL(api.base).hostname.replace(/^\[|\]$/g, ''));
+  return isOwn ? String((await api.json('/v1/agent/self')).Config.NodeName) : hostname();
 }
 
 /** Prints the configuration's errors and warnings, and throws `Exit` if there is an error. */

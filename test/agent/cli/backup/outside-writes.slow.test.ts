@@ -31,6 +31,7 @@ import {
 import { writeArchive } from '../../../../proto/runtime/store/snapshot-archive.ts';
 import { snapshotBytes } from '../../../../proto/runtime/store/snapshot-file.ts';
 import { encodeState, viewState } from '../../../../server/state/fsm/snapshot.ts';
+import type { State } from '../../../../server/state/fsm/state.ts';
 import { rollcall } from '../harness.ts';
 
 const fixture = readFileSync(new URL('../../../fixtures/releases/1.4.0/server.backup', import.meta.url));
@@ -56,8 +57,9 @@ beforeEach(() => {
 afterEach(() => rmSync(home, { recursive: true }));
 
 /** A restore connects to the old servers, whose ports another test may be using now. */
-async function withoutServerAddresses(backup: Backup): Promise<Backup> {
+async function withoutServerAddresses(backup: Backup, edit = (_: State) => {}): Promise<Backup> {
   const { header, state } = await loadArchive('the fixture', backup.snapshot);
+  edit(state);
   const meta = { ...header.meta, membership: { ...header.meta.membership, addresses: {} } };
   const bytes = await buffer(snapshotBytes({ ...header, meta }, encodeState(viewState(state))));
   const sha256 = createHash('sha256').update(bytes).digest('hex');
@@ -83,7 +85,13 @@ async function restore(changes: Partial<Backup>, ...options: string[]) {
   const files = [...configFiles.map((each) => ({ ...each, ...owner })), ...(changes.files ?? [])];
   writeFileSync(`${home}/backup`, await packBackup({ ...original, ...changes, files }));
   const folders = ['--config', at('etc'), ...(changes.dataDir ? [] : ['--data-dir', at('data')])];
-  const flags = [...folders, '--node', 'new', '--bind', '127.0.0.1', ...options];
+  const flags = [
+    ...folders,
+    ...(options.includes('--node') ? [] : ['--node', 'new']),
+    '--bind',
+    '127.0.0.1',
+    ...options,
+  ];
   return rollcall(['restore', `${home}/backup`, ...flags], { ROLLCALL_HTTP_ADDR: '127.0.0.1:1' });
 }
 
@@ -180,4 +188,22 @@ test('--allow-outside-writes is refused for a running cluster', async () => {
     code: 2,
     error: expect.stringContaining('--allow-outside-writes is for a restore on a new server'),
   });
+});
+
+test('the restore lists the checks that only the old server may run, unless the new server has its name', async () => {
+  const checks = [{ id: 'port', tcp: '127.0.0.1:80', interval: '1m' }];
+  const { snapshot } = await withoutServerAddresses(original, ({ fleet }) => {
+    fleet.targets.clear();
+    const store = (kind: 'targets' | 'fleet_checks', name: string, keys: object) =>
+      fleet[kind].set(name, { kind, name, revision: 1, source: JSON.stringify(keys) });
+    store('targets', 'blog', { name: 'blog', from: { select: { node: original.node } }, checks });
+    store('targets', 'wiki', { name: 'wiki', from: { select: { node: [original.node, 'n*'] } }, checks });
+    store('fleet_checks', 'port', { ...checks[0], select: { node: original.node } });
+  });
+  const dryRun = await restore({ snapshot }, '--dry-run', '--node', original.node);
+  expect(dryRun).toMatchObject({ code: 0, out: expect.not.stringContaining('only an old server') });
+  const { out } = await restore({ snapshot });
+  expect(/only an old server may run these checks.*To move one.*\n\n((?: {2}.*\n)+)/.exec(out)?.[1]).toBe(
+    `  target blog (${original.node})\n  fleet check port (${original.node})\n`,
+  );
 });

@@ -119,6 +119,15 @@ describe.skipIf(DatabaseSync === undefined)('on a Node.js with node:sqlite', () 
     await expect.poll(differing, { interval: 500 }).toEqual([]);
   });
 
+  test('a monitor of localhost is checked by the agent of this machine, whatever its node name is', async () => {
+    const argv = ['config', 'convert', save(kumaFixture('company'))];
+    const hostsWith = async (ROLLCALL_HTTP_ADDR: string) =>
+      new Set((await rollcall(argv, { ROLLCALL_HTTP_ADDR })).out.match(/(?<=^ +node: ).*/gm));
+    expect(await hostsWith(harness.url)).toContain('web-1');
+    expect(await hostsWith(harness.url)).not.toContain(hostname());
+    expect(await hostsWith('127.0.0.1:1')).toContain(hostname());
+  });
+
   test('apply accepts the file, and the agent accepts the commands for the maintenance', async () => {
     const { out, error } = await convert(save(kumaFixture('company')));
     expect(error).toContain('Notifications: 9 of 9 converted');
