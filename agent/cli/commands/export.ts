@@ -22,7 +22,7 @@ export function command(io: Io): Command {
     .action(async (options: Options) => {
       const api = apiOf(options, io);
       const definitions = { ...(await api.json('/v1/apply')) };
-      const notify: { receivers?: unknown[] } = Object(definitions.notify);
+      const notify: { receivers?: unknown[]; heartbeat?: unknown } = Object(definitions.notify);
       const lists = { ...definitions, receivers: notify.receivers };
       const ofPage = await definitionsOfPage(api, notify.receivers !== undefined);
       const isOfPage = (kind: EditableKind, each: unknown) =>
@@ -46,6 +46,10 @@ export function command(io: Io): Command {
       for (const key of options.onlyFiles ? pageKeys : []) delete page[key];
       if (Object.keys(page).length === 0) delete definitions.status_page;
       const taken = [...ofPage.map(({ Name }) => Name), ...pageKeys.map((key) => `status_page.${key}`)];
+      if (notify.heartbeat && (await api.json('/v1/notify/status')).Heartbeat === 'page') {
+        taken.push('the heartbeat');
+        if (options.onlyFiles) delete notify.heartbeat;
+      }
       if (Object.keys(notify).length === 0) delete definitions.notify;
       await io.print(toYaml(definitions, comments));
       if (taken.length > 0 && !options.onlyFiles)

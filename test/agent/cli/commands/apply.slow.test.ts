@@ -333,9 +333,11 @@ test('a receiver of the page is in no answer with its secret, is exported, and i
   // The server's own `page_url` still applies.
   expect((await run('notify', 'test', 'shop')).out).toContain('{"link":"https://mon.example.com"}');
   expect((await run('export')).out).toMatch(/# Added on the web page.\n +- name: shop\n +type: webhook/);
+  await apply(`notify: {heartbeat: {url: "${siteUrl}"}}`, '--for-page');
+  expect((await run('export')).error).toContain('shop, the heartbeat from the web page');
   const { out } = await run('export', '--only-files');
   expect(out).toContain('name: shop');
-  expect(out).not.toContain('receivers');
+  expect(out).not.toMatch(/receivers|heartbeat/);
   expect(await apply(out, '--prune')).toMatchObject({
     out: expect.stringContaining('No differences'),
     error: expect.not.stringContaining('notify: files'),
