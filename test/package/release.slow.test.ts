@@ -23,11 +23,23 @@ test('the jobs of CI run each part of .ci/run once', () => {
   expect(jobs.join(' ').split(' ').sort()).toEqual(all.split(' ').sort());
 });
 
-test('the job that builds a release has no secret and no right to write, and the job that signs runs no npm', () => {
+test.each(['build', 'install'])('the job %s of a release has no secret and no right to write', (name) => {
   const { permissions, jobs } = parse(read('.github/workflows/release.yml'));
-  expect(jobs.build.permissions ?? permissions).toEqual({ contents: 'read' });
-  expect(JSON.stringify(jobs.build)).not.toMatch(/secrets\.|github\.token|environment/);
-  expect(JSON.stringify(jobs.publish)).not.toMatch(/npm|npx|build-release/);
+  expect(jobs[name].permissions ?? permissions).toEqual({ contents: 'read' });
+  expect(JSON.stringify(jobs[name])).not.toMatch(/secrets\.|github\.token|environment/);
+});
+
+test('only one job can read the signing key, and it runs no npm, restores no cache and starts no container', () => {
+  const { jobs, ...workflow } = parse(read('.github/workflows/release.yml'));
+  const { publish, ...others } = jobs;
+  expect(JSON.stringify([workflow, others])).not.toMatch(/secrets\b|environment/);
+  // Read what an action does before you add it here.
+  const allowed = /^actions\/(checkout|download-artifact|upload-pages-artifact|deploy-pages)@/;
+  const steps: Array<{ uses?: string; run?: string }> = publish.steps;
+  expect(steps.filter(({ uses = '' }) => !allowed.test(uses)).map(({ uses, run }) => uses ?? run)).toEqual([
+    '.ci/publish "$RUNNER_TEMP/files" "$RUNNER_TEMP/site"',
+  ]);
+  expect(publish.container ?? publish.services).toBeUndefined();
 });
 
 test.each(['ci', 'release'])('the workflow %s names each action by its commit', (name) => {
@@ -183,9 +195,9 @@ describeWithPeers('a folder of releases', ['apt-get', 'apt-ftparchive', 'gpg', '
         GITHUB_REPOSITORY=Owner/rollcall GITHUB_REF_NAME=v7.1.0 ${variables} clone/.ci/publish files site`);
 
     beforeEach(async () => {
-      await run('mkdir github; mv site/releases/7.0.0 github/v7.0.0; touch images');
+      await run('mkdir github; mv site/releases/7.0.0 github/v7.0.0');
       fake('npm', 'exit 1');
-      fake('docker', `echo "$*" >>${cwd}/images`);
+      fake('docker', 'exit 1');
       fake(
         'gh',
         `cd ${cwd}/github
@@ -201,7 +213,7 @@ describeWithPeers('a folder of releases', ['apt-get', 'apt-ftparchive', 'gpg', '
     test('a tag is published once, and each run gives Pages the whole repository', async () => {
       await publish();
       await publish();
-      expect(await run('cat images')).toMatch(/^.* ghcr.io\/owner\/rollcall:7.1.0 .*$/);
+      expect(await run('ls github')).toBe('v7.0.0\nv7.1.0');
       expect(await versionsIn('stable')).toEqual(['7.1.0', '7.0.0']);
       expect(await checksums('site')).not.toContain('.tgz');
     });
@@ -219,7 +231,7 @@ describeWithPeers('a folder of releases', ['apt-get', 'apt-ftparchive', 'gpg', '
       ['ROLLCALL_SECRET_KEY=', 'ROLLCALL_SECRET_KEY is not set'],
     ])('nothing is published with %s', async (variables, message) => {
       await expect(publish(variables)).rejects.toThrow(message);
-      expect(await run('ls github; cat images')).toBe('v7.0.0');
+      expect(await run('ls github')).toBe('v7.0.0');
     });
   });
 });
