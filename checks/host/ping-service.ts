@@ -12,6 +12,7 @@ export const pingSocket = '/run/rollcall-ping.sock';
  * short.
  */
 const waitMinMs = 1_000;
+const lastOutputMs = 500;
 /**
  * What the service writes before it starts ping. ping itself writes nothing to a socket until a response or
  * an error arrives.
@@ -28,11 +29,13 @@ export const pingServiceAt =
       let startedMs = Infinity;
       const socket = open().setEncoding('utf8');
       const stop = () => void socket.destroy();
-      const timer = setTimeout(() => {
+      let timer = setTimeout(() => {
         // A ping that systemd did not start, or started at the last moment, says nothing about the other
         // host.
         timedOut = performance.now() - startedMs >= Math.min(waitMinMs, timeoutMs / 2);
-        stop();
+        // The service then interrupts ping, which still writes the address that it has tried.
+        socket.end();
+        timer = setTimeout(stop, lastOutputMs);
       }, timeoutMs);
       signal.addEventListener('abort', stop);
       socket.on('data', (text: string) => {

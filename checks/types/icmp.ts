@@ -94,7 +94,8 @@ async function runPing(
   if (!ping) return cannotCheck(`ICMP ${host}: ${hostLimits.ping_socket}\n${own.output}`);
   const roundTrip = response.exec(ping.output)?.[1];
   if (roundTrip === undefined) {
-    if (hasTried(ping)) return critical(`ICMP ${host}: no response\n${ping.output}`);
+    // The statistics would change the output with each run.
+    if (hasTried(ping)) return critical(`ICMP ${host}: no response\n${ping.output.split('\n--- ')[0]}`);
     return cannotCheck(`ICMP ${host}: this host could not send a ping\n${ping.output}`);
   }
   const thresholds = { warning: warningMs, critical: criticalMs };

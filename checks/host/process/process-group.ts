@@ -104,7 +104,8 @@ export function limitTime(request: SpawnRequest, group: ProcessGroup): TimeLimit
     if (reason !== null) return;
     reason = why;
     timer?.cancel();
-    group.signalWithChildren('SIGTERM');
+    // A program that is stopped at its output is ping, which writes its buffered first line only after SIGINT.
+    group.signalWithChildren(request.stopAtOutput ? 'SIGINT' : 'SIGTERM');
     // A suspended process cannot handle SIGTERM until it is resumed.
     group.signalWithChildren('SIGCONT');
     timer = afterRunning(clock, killAfterMs, kill);

@@ -240,7 +240,12 @@ export const icmp = checkTypeSchema({
   chosenBy: ['icmp'],
   ...asked,
   keys: {
-    icmp: z.string().optional().describe('Host that has to answer a ping.'),
+    icmp: z
+      .string()
+      .optional()
+      .describe(
+        'Host that has to answer a ping. Of a name, only the first address is tried, which may be its IPv6 address.',
+      ),
     ...thresholdKeys('Round-trip time (a duration such as "200ms")'),
   },
   spec(raw, refuse) {

@@ -19,7 +19,7 @@ test.each([
     const outcome = pingServiceAt(() => socket)('192.0.2.1', /time=/, limits);
     await vi.advanceTimersByTimeAsync(afterMs);
     socket.push(text);
-    await vi.advanceTimersByTimeAsync(5_000 - afterMs);
+    await vi.advanceTimersByTimeAsync(6_000 - afterMs);
     expect(await outcome).toEqual({ output: text === started ? '' : text, timedOut });
   },
 );

@@ -74,7 +74,9 @@ step('a unit in a crash loop is critical', async () => {
 step('an ICMP check works as installed, and scripts have no capability', async () => {
   await expect.poll(() => resultOf('ping')).toMatch(/^passing: /);
   await expect.poll(() => resultOf('lost-ping')).toMatch(/^critical: .*no response/);
-  await expect.poll(() => resultOf('dropped-ping')).toMatch(/^critical: ICMP \S+ no response\s*$/);
+  await expect
+    .poll(() => resultOf('dropped-ping'))
+    .toMatch(/^critical: ICMP \S+ no response\nPING \S+ \(192.168.1.99\).*\s*$/);
   await expect.poll(() => host.run('ps -eo args')).not.toMatch(/ping .*\.99/);
   await expect.poll(() => resultOf('capabilities')).toMatch(/^passing: (Cap\w+:\s+0+\s*){5}$/);
 });
@@ -103,6 +105,8 @@ step('where sysctls are writable, as outside of containers, the agent pings by i
   await host.run('systemctl restart rollcall; systemctl stop rollcall-ping.socket');
   await expect.poll(() => host.run('rollcall check run ping')).toContain('ping: passing');
   expect(await host.run('rollcall check run dropped-ping || true')).toMatch(/critical.*no response/s);
+  // The message takes the address from this line.
+  await expect.poll(() => resultOf('dropped-ping')).toMatch(/\nPING \S+ \(192.168.1.99\)/);
 });
 
 step('a script can use sudo only with the drop-in of the guide', async () => {
