@@ -7,10 +7,10 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import { cutLine } from '../../../checks/output-buffer.ts';
 import type { Sandbox } from '../../../checks/script/sandbox.ts';
+import type { Access } from '../../../proto/acl/access.ts';
 import { messageOf } from '../../../proto/errors.ts';
 import type { Logger } from '../../../proto/runtime/logger.ts';
 import { redactor } from '../../../proto/text/redact.ts';
-import type { AccessControl } from '../../api/acl/access-control.ts';
 import type { WatchConfig } from '../../config/agent-config.ts';
 import type { OwnApi } from './own-api.ts';
 import { runHandler } from './watch-handler.ts';
@@ -20,7 +20,7 @@ export interface WatchPorts {
   /** Address of this agent's HTTP API; null if the API is disabled or has no fixed port. */
   readonly api: OwnApi | null;
   /** Null if access control is off. */
-  readonly acl: Pick<AccessControl, 'accessOf'> | null;
+  readonly acl: { accessOf(token: string): Access | Promise<Access> } | null;
   readonly sandbox: Pick<Sandbox, 'run'>;
   readonly logger: Logger;
   /**
@@ -83,11 +83,15 @@ export class Watches {
   /** As in Consul, the API leaves out what a token may not read, so a watch without rights gets no error. */
   async #requireRights({ token, needs }: WatchConfig): Promise<void> {
     const access = await this.#ports.acl?.accessOf(token);
-    for (const [right, name] of needs) {
-      if (!access || (name ? access.allows(right, name) : access.allowsAny(right))) continue;
-      const advice = `give the watch a \`token\` with ${right}${name ? ` for "${name}"` : ''}`;
-      throw new Error(`this watch may read nothing, so its handler will not run again: ${advice}`);
-    }
+    if (
+      !access ||
+      needs.every(([right, name]) => (name ? access.allows(right, name) : access.allowsAny(right)))
+    )
+      return;
+    const rights = needs.map(([right, name]) => (name ? `${right} for "${name}"` : right)).join(' and ');
+    throw new Error(
+      `this watch may read nothing, so its handler gets no changes: give it a \`token\` with ${rights}`,
+    );
   }
 
   async #follow(config: WatchConfig, api: OwnApi, signal: AbortSignal): Promise<void> {

@@ -145,7 +145,9 @@ watches:
   await eventually(() =>
     expect(warnings()).toEqual([
       expect.stringMatching(/^watch \/v1\/event\/list.* with event:read$/),
-      expect.stringMatching(/^watch \/v1\/health\/service\/shop.* with service:read for "shop"$/),
+      expect.stringMatching(
+        /^watch \/v1\/health\/service\/shop.* with service:read for "shop" and node:read$/,
+      ),
     ]),
   );
 });
