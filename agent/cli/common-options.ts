@@ -144,9 +144,13 @@ export function userName({ env }: Io): string {
   }
 }
 
-/** As `userName`, but an unknown person is named by the description of their token, if it has one. */
+/**
+ * Returns the name of the person to whom the token belongs, and else the `userName`. An unknown user is named by
+ * the description of the token, even if that token belongs to nobody.
+ */
 export async function authorName(api: Api, io: Io): Promise<string> {
-  const name = userName(io);
+  const rights = 'X-Consul-Token' in api.headers ? await api.json('/v1/status/rights').catch(() => {}) : null;
+  const name = rights?.Name || userName(io);
   if (name !== unknownPerson) return name;
   const token = await api.json('/v1/acl/token/self').catch(() => undefined);
   return token?.Description.trim().slice(0, 100) || name;

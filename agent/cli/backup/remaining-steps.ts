@@ -119,7 +119,7 @@ export function remainingStepsText(steps: RemainingSteps): string {
       steps.DisabledSubscribers.map(enable),
     ),
     paragraph(
-      'Warning: only an old server may run these checks, so nobody runs them until a host has its name. To move one, write another host in its `select.node` (see `rollcall export`), or in "Check from these hosts" on the web page:',
+      'Warning: only an old server may run these checks, so nobody runs them until a host has its name. To move one, write another host in `select.node` of its file (`rollcall export --only-files` prints that), or in "Check from these hosts" on the web page:',
       steps.BoundToOldServers,
     ),
     cursorsText(steps.CursorsWithoutSubscriber),

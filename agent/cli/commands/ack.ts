@@ -30,8 +30,7 @@ export function command(io: Io): Command {
 
 async function acknowledge(name: string, options: Options, io: Io): Promise<void> {
   const api = apiOf(options, io);
-  const by =
-    options.by || (await unlessFailed(api.json('/v1/status/rights')))?.Name || (await authorName(api, io));
+  const by = options.by || (await authorName(api, io));
   const path = options.release ? '/v1/notify/release' : '/v1/notify/ack';
   const answers: Partial<Release>[] = [];
   for (const target of await targetsOf(api, name))

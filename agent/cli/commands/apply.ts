@@ -36,7 +36,10 @@ export function command(io: Io): Command {
     )
     .option('--prune', 'remove what these files do not have, unless the web page owns it')
     .option('--for-page', 'give targets, cron jobs, receivers and the status page to the web page')
-    .option('--by <name>', 'the author, for the event (default: your user name)')
+    .option(
+      '--by <name>',
+      'the author, for the event (default: the description of your token, or your user name)',
+    )
     .action(async (paths: string[], options: Options) => {
       if (paths.indexOf('-') !== paths.lastIndexOf('-'))
         throw new Exit(exitUsage, '- can be given only once');

@@ -7,7 +7,7 @@ import { Command } from 'commander';
 import { isRecord } from '../../../proto/encoding/type-guards.ts';
 import { remoteAgentAdvice } from '../../../proto/text/remote-advice.ts';
 import { tryParseJson } from '../../../proto/text/try-parse-json.ts';
-import { apiOf, printJson, type SharedOptions, withAgent } from '../common-options.ts';
+import { apiOf, authorName, printJson, type SharedOptions, withAgent } from '../common-options.ts';
 import { type Api, HttpError, pathSegment } from '../http-api.ts';
 import { readUnreachable, stateOf } from '../member-list.ts';
 import { anyEquals, findMember, memberNames, similarNames, unknownName } from '../names.ts';
@@ -37,7 +37,7 @@ export function command(io: Io): Command {
       if (!options.revoke && (await runsUnreachable(api, node)))
         throw new Exit(exitFailed, `${stillAlive(node)}. ${remoteAgentAdvice}`);
       const answer = await api
-        .put(`/v1/agent/force-leave/${pathSegment(node)}`, query)
+        .put(`/v1/agent/force-leave/${pathSegment(node)}`, { ...query, by: await authorName(api, io) })
         .catch(async (error) => {
           // The servers may know a node that this agent does not list, and refuse for another reason.
           if (error instanceof HttpError && error.errorCode !== 'NOT_FOUND') throw error;

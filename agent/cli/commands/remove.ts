@@ -25,7 +25,10 @@ export function command(io: Io): Command {
     .addArgument(new Argument('<kind>', 'what to remove').choices(Object.keys(kinds)))
     .argument('<name...>', 'names of websites, devices, cron jobs or receivers, or ids of fleet checks')
     .option('--dry-run', 'only show what would be removed')
-    .option('--by <name>', 'the author, for the event (default: your user name)')
+    .option(
+      '--by <name>',
+      'the author, for the event (default: the description of your token, or your user name)',
+    )
     .addHelpText(
       'after',
       '\nTo remove a host, run `rollcall leave` on it, or `rollcall force-leave` if it is off.\nTo remove a route, delete it from your files and run `rollcall apply --prune`.',

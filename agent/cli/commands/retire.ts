@@ -4,14 +4,15 @@
  * those instances will not return.
  */
 import { Command } from 'commander';
-import { apiOf, printJson, type SharedOptions, withAgent } from '../common-options.ts';
+import { apiOf, authorName, printJson, type SharedOptions, withAgent } from '../common-options.ts';
 import { type Io, stripControlChars } from '../terminal.ts';
 
 export function command(io: Io): Command {
   return withAgent(new Command())
     .argument('<service>', 'name of the service')
     .action(async (service: string, options: SharedOptions) => {
-      await apiOf(options, io).put('/v1/problems/retire', { service });
+      const api = apiOf(options, io);
+      await api.put('/v1/problems/retire', { service, by: await authorName(api, io) });
       if (options.format === 'json') return printJson(io, { Service: service });
       await io.print(`The removed instances of ${stripControlChars(service)} no longer count as failed.\n`);
     });

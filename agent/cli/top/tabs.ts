@@ -117,8 +117,9 @@ export const tabs: readonly Tab[] = [
         ],
         details: () => {
           // Show the output instead of the evidence if the event has no evidence, or if it reports the return
-          // of a node. In the second case, the output already says in words what the evidence contains.
-          const showsOutput = Evidence === null || (To === 'alive' && Output !== '');
+          // of a node or what a person has done. The output then says in words what the evidence contains.
+          const showsOutput =
+            Evidence === null || ((To === 'alive' || 'By' in Object(Evidence)) && Output !== '');
           return `Event ${Offset} at ${Time}\n${showsOutput ? Output : formatEvidence(Evidence)}`;
         },
       })),

@@ -171,7 +171,7 @@ function sentenceOf(found: FoundEvent): ComponentChild[] {
       return [before, rest, Start && ` (from ${formatStep(Date.parse(Start))})`];
     }
     case 'silence.changed':
-      return [output, Start && ` (from ${formatStep(Date.parse(Start))})`];
+      return [Start ? output.replace(Start, formatStep(Date.parse(Start))) : output];
     case 'maintenance.started':
       return ['Maintenance of ', maintained, ` started: ${output}`];
     case 'maintenance.ended':

@@ -202,6 +202,8 @@ export interface ProblemList {
   }>;
 }
 
+const author = z.string().max(256).optional();
+
 export const problemsRpc = {
   /**
    * Lists the open problems that the token may read. Rejects with PERMISSION_DENIED if the token may not read
@@ -228,6 +230,7 @@ export const problemsRpc = {
       evenIfAlive: z.boolean().optional(),
       /** Revokes the name if it is not enrolled, so that no certificate enrolls it after a restore. */
       evenIfUnknown: z.boolean().optional(),
+      by: author,
     }),
   ).returns<{
     isRetired: boolean;
@@ -243,7 +246,9 @@ export const problemsRpc = {
    * Stops counting the failed and deregistered instances of a service as failed. `rollcall retire` uses this
    * method. `isRetired` is false if the service has no such instances.
    */
-  'service.retire': call(z.object({ name: z.string().max(512) })).returns<{ isRetired: boolean }>(),
+  'service.retire': call(z.object({ name: z.string().max(512), by: author })).returns<{
+    isRetired: boolean;
+  }>(),
   /**
    * Returns the names of the Kubernetes Nodes that this agent should look up, because their hosts are gone.
    * The agent then calls again with those that are `deleted`, and the servers forget their hosts.

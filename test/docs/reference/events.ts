@@ -29,7 +29,7 @@ const kinds: Readonly<Record<EventKind, string>> = {
   'node.missing':
     'A node was shut down and has not rejoined within its `missing_after`. Its state stays `left`.',
   'node.retired':
-    'The servers no longer expect a failed or stopped node to rejoin, for example after `rollcall force-leave`.',
+    'The servers no longer expect a failed or stopped node to rejoin, for example after `rollcall force-leave`, whose author is in `Evidence` as in `maintenance.started`.',
   'node.reaped': 'A node was removed from the catalog.',
   'node.evidence':
     'The probe results that led to the failure of a node, if they reached the leader only after it had written `node.failed`. `Ref` is the offset of that event.',
@@ -40,13 +40,13 @@ const kinds: Readonly<Record<EventKind, string>> = {
   'service.deregistered':
     'A service was removed. Checks that it still had are removed with it, and get no `check.removed`.',
   'service.retired':
-    'The servers have stopped counting the [deregistered instances of a service as failed](problems.md#failed-instances-that-are-deregistered), for example after `rollcall retire`.',
+    'The servers have stopped counting the [deregistered instances of a service as failed](problems.md#failed-instances-that-are-deregistered), for example after `rollcall retire`, whose author is in `Evidence`.',
   'service.changed':
     'A service has fewer healthy instances than its `min_passing` (`To` is `critical`), or has enough again (`To` is `passing`).',
   'maintenance.planned':
     'A person has changed [planned maintenance](../how-to/silence-notifications.md#plan-maintenance). In `Evidence`, `Action` is `added`, `cancelled`, `ended`, or `skipped` if one occurrence was ended early. `By` is the author, `AccessorID` identifies the ACL token, and `ID` the silence. `Start` is set if a start was chosen. `Node` is empty for a pattern.',
   'silence.changed':
-    'A person has changed a [silence](notifications.md#silences-and-maintenance). `Evidence` is as in `maintenance.planned`, with the `Action` `added`, `changed` or `removed`. `Node` is empty for a pattern or a service.',
+    'A person has changed a [silence](notifications.md#silences-and-maintenance). `Evidence` is as in `maintenance.planned`, with the `Action` `added`, `changed` or `removed`. `Node` is set if the silence is for one whole node.',
   'maintenance.started':
     'A node or service is in maintenance. `Check` is empty for planned maintenance of a node, which leaves DNS alone. `Output` is the reason. If a request with an ACL token has started it, `Evidence` has the name of the person in `By`, and the id of the token in `AccessorID`. For a host, its agent reports that token.',
   'maintenance.ended':

@@ -84,6 +84,7 @@ export const agentRoutes = defineRoutes(() => import('./agent-schemas.ts'), {
     access: 'operator:write',
     query: {
       prune: 'Also remove the node from the list of members.',
+      by: 'Name of the author.',
       revoke:
         'Remove an enrolled client agent and revoke its certificate and tokens even if the agent is alive. Also revokes a name that is not enrolled.',
     },
@@ -163,6 +164,7 @@ async function forceLeave(
   const isMember = await membership.forceLeave(name, { prune: request.has('prune') });
   const params = {
     node: name,
+    ...(request.has('by') && { by: request.get('by') }),
     ...(evenIfAlive && { evenIfAlive }),
     ...(request.flag('revoke') && { evenIfUnknown: true }),
   };

@@ -42,11 +42,11 @@ export const problemRoutes = defineRoutes(() => import('./problems-schemas.ts'),
     summary:
       'Stops counting the deregistered instances of a service as failed, as `rollcall retire` does. An instance that was deregistered while it was failing can otherwise keep the service reported as unhealthy, even if you removed the instance on purpose. The status is 404 if the service has no such instance.',
     access: 'operator:write',
-    query: { service: 'Name of the service.' },
+    query: { service: 'Name of the service.', by: 'Name of the author.' },
     handler: async (request, { rpc }) => {
       const name = request.get('service');
       if (name === '') throw new ExpectedError('BAD_REQUEST', 'Missing value for service');
-      if ((await rpc.call('service.retire', { name })).isRetired) return empty();
+      if ((await rpc.call('service.retire', { name, by: request.get('by') })).isRetired) return empty();
       throw new ExpectedError(
         'NOT_FOUND',
         `no failed instance of the service ${JSON.stringify(name)} was deregistered, so there is nothing to retire. To retire a host, run \`rollcall force-leave\``,

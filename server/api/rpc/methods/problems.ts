@@ -71,13 +71,13 @@ export const problemMethods = defineMethods(problemsRpc, {
   'node.retire': {
     access: 'operator:write',
     ...idempotentWrite,
-    handle: async ({ node, evenIfAlive = false, evenIfUnknown }, request) => {
+    handle: async ({ node, evenIfAlive = false, evenIfUnknown, by = '' }, request) => {
       const row = request.consensus.fsm.state.catalog.node(node);
       if (row?.appliedAs !== undefined)
         throw new ExpectedError('BAD_REQUEST', fleetNodeError(row).error.message);
       // The name comes first, so that a host that enrolls between the two commands is revoked too.
       const isNameRevoked = evenIfUnknown && (await revokeUnenrolledName(request, node));
-      const { isRetired, isRevoked } = await proposeAs(request, '', {
+      const { isRetired, isRevoked } = await proposeAs(request, by, {
         kind: 'node.retire',
         v: 1,
         node,
@@ -91,8 +91,8 @@ export const problemMethods = defineMethods(problemsRpc, {
   'service.retire': {
     access: 'operator:write',
     ...idempotentWrite,
-    handle: async ({ name }, request) => {
-      const { isRetired } = await proposeAs(request, '', { kind: 'service.retire', v: 1, name });
+    handle: async ({ name, by = '' }, request) => {
+      const { isRetired } = await proposeAs(request, by, { kind: 'service.retire', v: 1, name });
       return { isRetired };
     },
   },

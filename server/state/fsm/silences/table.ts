@@ -163,15 +163,16 @@ function applySilencePut(
 
 function emitSilenceChange(change: Change, row: SilenceDraft, Action: 'added' | 'changed' | 'removed'): void {
   if (change.state.level < 6) return;
-  const { node, service } = row.match;
-  const length = `${durationText(row.durationMs)}${row.recurring === null ? '' : ', repeated'}`;
+  const [{ node }, what] = [row.match, silenceMatchText(row.match)];
+  const Start = Action === 'removed' ? '' : isoTime(row.startWallMs);
+  const when = `${row.recurring ? ` at "${row.recurring.cron}"` : ''}${Start && ` from ${Start}`}`;
   change.emit({
     Kind: 'silence.changed',
-    // A token that may read the node need not be allowed to read its services.
-    Node: /[*?]/.test(node) || service !== '' ? '' : node,
+    // The other patterns can name services, which a token that may read the node need not be allowed to read.
+    Node: what === `node=${node}` && !/[*?]/.test(node) ? node : '',
     Cause: 'operator',
-    Output: `${change.author?.By || 'The operator'} ${Action} the silence of ${silenceMatchText(row.match)} (${length}): ${row.reason}`,
-    Evidence: { ID: row.id, Action, Start: Action === 'removed' ? '' : isoTime(row.startWallMs) },
+    Output: `${change.author?.By || 'The operator'} ${Action} the silence of ${what} (${durationText(row.durationMs)}${when}): ${row.reason}`,
+    Evidence: { ID: row.id, Action, Start },
   });
 }
 

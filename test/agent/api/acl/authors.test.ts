@@ -4,6 +4,7 @@ import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { allRoutes } from '../../../../agent/api/http/routes.ts';
 import type { HealthEvent } from '../../../../proto/schema/event.ts';
 import { AgentHarness } from '../../agent-harness.ts';
+import { rollcall } from '../../cli/harness.ts';
 
 const root = randomUUID();
 const ann = { SecretID: randomUUID(), AccessorID: randomUUID(), Description: 'Ann' };
@@ -83,13 +84,13 @@ const steps: Array<[route: string, kind: string, rest?: string | (() => Promise<
   ['PUT /v1/agent/force-leave/{node}', 'node.retired', stopSecondHost],
 ];
 
-async function removeFailedInstance(): Promise<string> {
+async function removeFailedInstance(Name = 'old'): Promise<string> {
   const Check = { TTL: '1h', Status: 'critical', start_period: '0s' };
-  await asRoot('PUT', '/v1/agent/service/register', { Name: 'old', Check });
-  await untilListed('/v1/problems', 'service:old');
-  await asRoot('PUT', '/v1/agent/service/deregister/old');
-  await untilListed('/v1/events?after=0&kind=service.deregistered', 'old');
-  return '?service=old';
+  await asRoot('PUT', '/v1/agent/service/register', { Name, Check });
+  await untilListed('/v1/problems', `service:${Name}`);
+  await asRoot('PUT', `/v1/agent/service/deregister/${Name}`);
+  await untilListed('/v1/events?after=0&kind=service.deregistered', Name);
+  return `?service=${Name}`;
 }
 
 async function stopSecondHost(): Promise<string> {
@@ -127,6 +128,17 @@ test('the events of silences and of the link say what has changed', async () => 
     'db-1|Ann changed the silence of node=db-1 (1 s): new disks',
     'db-1|Ann removed the silence of node=db-1 (1 s): new disks',
   ]);
+});
+
+test.each([
+  ['Ann', ann.SecretID],
+  ['ben', root],
+])('a command names the owner of its token, or else the user: %s', async (By, ROLLCALL_HTTP_TOKEN) => {
+  await removeFailedInstance(By);
+  const env = { SUDO_USER: 'ben', ROLLCALL_HTTP_ADDR: harness.url, ROLLCALL_HTTP_TOKEN };
+  expect(await rollcall(['retire', By], env)).toMatchObject({ code: 0 });
+  const last = (await events()).findLast(({ Kind }) => Kind === 'service.retired');
+  expect(last?.Evidence).toEqual({ By, AccessorID: expect.stringMatching(/./) });
 });
 
 test('a silence cannot replace planned maintenance', async () => {

@@ -197,8 +197,7 @@ const stories: Record<string, Story> = {
       run.seconds(60);
     },
     says: 'boss will be told in 4 min',
-    // The leader sees the end of a silence within a second.
-    sent: ['boss after 241 s'],
+    sent: ['boss after 240 s'],
   },
 };
 
