@@ -52,7 +52,8 @@ export const pingServiceAt =
       socket.on('close', () => {
         clearTimeout(timer);
         signal.removeEventListener('abort', stop);
-        resolve({ output, timedOut });
+        // ping writes statistics after the interruption, even if it has had no time to wait for a response.
+        resolve({ output: output.split('\n--- ')[0]!, timedOut });
       });
       socket.write(`${host}\n`);
     });

@@ -23,3 +23,19 @@ test.each([
     expect(await outcome).toEqual({ output: text === started ? '' : text, timedOut });
   },
 );
+
+test('after the timeout, the address is still read, but not the statistics of a ping that began too late', async () => {
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  const socket = new PassThrough({
+    transform: (_request, _encoding, done) => done(),
+    flush: (done) =>
+      done(null, 'PING nas (192.0.2.1)\n\n--- nas ping statistics ---\n1 packets transmitted\n'),
+  });
+  const limits = { timeoutMs: 5_000, outputBytesMax: 1_024, signal: new AbortController().signal };
+  const outcome = pingServiceAt(() => socket)('nas', /time=/, limits);
+  await vi.advanceTimersByTimeAsync(4_990);
+  socket.push(started);
+  await vi.advanceTimersByTimeAsync(1_000);
+  expect(await outcome).toEqual({ output: 'PING nas (192.0.2.1)\n', timedOut: false });
+});
