@@ -14,7 +14,12 @@ import { ownRelease, pathIn, releasesWith } from './releases.ts';
  * Changes since the previous release that break a rule and are still safe, each as the failing test prints
  * it, without the advice in parentheses. Give the reason in a comment. Empty this list after a release.
  */
-const acceptedChanges: readonly string[] = [];
+const acceptedChanges: readonly string[] = [
+  // The author only adds keys to the `Evidence` of events, which may differ between versions.
+  'Raft entry command: + .author?.AccessorID: string',
+  'Raft entry command: + .author?.By: string',
+  'Raft entry command: + .author?: object',
+];
 
 /** Raft commands that the previous release knows, but proposes only below `commandLevels.oldest`. */
 const removedCommands = ['silence.putClosingHours'];

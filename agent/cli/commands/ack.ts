@@ -23,7 +23,7 @@ const incidentForm = /^[0-9a-f]{8}-\d+(-|$)/;
 export function command(io: Io): Command {
   return withAgent(new Command())
     .argument('<problem>', 'SERVICE, NODE, NODE/CHECK, NODE/SERVICE, or the id of a problem')
-    .option('--by <name>', 'your name (default: the description of your token, or your user name)')
+    .option('--by <name>', 'your name (default: that of your personal token, or your user name)')
     .option('--release', 'end the acknowledgement, so that the problem is notified again')
     .action((name: string, options: Options) => acknowledge(name, options, io));
 }

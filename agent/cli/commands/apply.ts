@@ -38,7 +38,7 @@ export function command(io: Io): Command {
     .option('--for-page', 'give targets, cron jobs, receivers and the status page to the web page')
     .option(
       '--by <name>',
-      'the author, for the event (default: the description of your token, or your user name)',
+      'the author, for the event (default: the name of your personal token, or your user name)',
     )
     .action(async (paths: string[], options: Options) => {
       if (paths.indexOf('-') !== paths.lastIndexOf('-'))

@@ -27,7 +27,7 @@ export function command(io: Io): Command {
     .option('--dry-run', 'only show what would be removed')
     .option(
       '--by <name>',
-      'the author, for the event (default: the description of your token, or your user name)',
+      'the author, for the event (default: the name of your personal token, or your user name)',
     )
     .addHelpText(
       'after',

@@ -87,7 +87,8 @@ const steps: Array<[route: string, kind: string, rest?: string | (() => Promise<
 async function removeFailedInstance(Name = 'old'): Promise<string> {
   const Check = { TTL: '1h', Status: 'critical', start_period: '0s' };
   await asRoot('PUT', '/v1/agent/service/register', { Name, Check });
-  await untilListed('/v1/problems', `service:${Name}`);
+  // An instance that fails for less than the 3 seconds before its alert counts as stopped on purpose.
+  await untilListed('/v1/events?after=0&kind=alert.*', `service:${Name}`);
   await asRoot('PUT', `/v1/agent/service/deregister/${Name}`);
   await untilListed('/v1/events?after=0&kind=service.deregistered', Name);
   return `?service=${Name}`;
