@@ -117,9 +117,10 @@ export const tabs: readonly Tab[] = [
         ],
         details: () => {
           // Show the output instead of the evidence if the event has no evidence, or if it reports the return
-          // of a node or what a person has done. The output then says in words what the evidence contains.
+          // of a node or names its author. The output then says in words what the evidence contains.
+          const { By } = Object(Evidence) as { By?: string };
           const showsOutput =
-            Evidence === null || ((To === 'alive' || 'By' in Object(Evidence)) && Output !== '');
+            Evidence === null || (To === 'alive' && Output !== '') || (By && Output.includes(By));
           return `Event ${Offset} at ${Time}\n${showsOutput ? Output : formatEvidence(Evidence)}`;
         },
       })),

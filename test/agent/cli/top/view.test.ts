@@ -7,6 +7,7 @@ import { widthOf } from '../../../../agent/cli/output/width.ts';
 import { ClusterData } from '../../../../agent/cli/top/cluster-data.ts';
 import { TopView } from '../../../../agent/cli/top/view.ts';
 import type { ApiProblem } from '../../../../proto/schema/api/problem.ts';
+import type { HealthEvent } from '../../../../proto/schema/event.ts';
 import type { ListedCheck, ListedNode, ListPage } from '../../../../proto/schema/lists.ts';
 import { countProblems } from '../../../../proto/text/problem-summary.ts';
 import { noProblems, problem } from '../../ui/problem.ts';
@@ -51,6 +52,18 @@ test('the details of a problem say who was notified', () => {
   data.problems.value = problemPage(problem({ Kind: 'node', Status: 'missing', Notified: ['ops'] }));
   expect(press('1')).toMatch(/1 problem;.*> missing +web-1/s);
   expect(press('return')).toContain('Notified ops');
+});
+
+test.for([
+  ['maintenance.started', 'kernel update', '"By":"Ann"'],
+  ['silence.changed', 'Ann added the silence', 'Ann added the silence'],
+])('the details of the event %s name its author', ([Kind, Output, shown]) => {
+  const { data, press } = top();
+  const Evidence = { By: 'Ann', AccessorID: 'a1' };
+  const event = { Offset: 7, Time: '2027-01-04T10:00:00Z', Node: 'web-1', Service: '', Check: '', To: '' };
+  press('4');
+  data.events.value = [{ ...event, Kind, Output, Evidence } as HealthEvent];
+  expect(press('return').split('Event 7')[1]).toContain(shown);
 });
 
 test('a list of problems that cannot be read any more does not look empty', () => {
