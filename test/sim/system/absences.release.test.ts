@@ -194,6 +194,11 @@ test('a clean stop that only servers with full disks have seen is no failure aft
   expect(exitsOfClients()).toEqual(['a1 left', 'a2 left', 'a3 left', 'a4 left']);
 });
 
+const between = (min: number, max: number) => expect.toSatisfy((ms: number) => ms >= min && ms <= max);
+
+/** The servers date a power cut by their last contact with the host, and an idle connection is silent for 10 s. */
+const fromLastContact = (trueMs: number) => between(trueMs, trueMs + 10_500);
+
 /** The evidence of the last return of each host. */
 function returnsOf({ referenceLog }: WholeSystem): Record<string, AbsenceEvidence | null> {
   const returns = referenceLog.events.filter(({ To, From }) => To === 'alive' && From !== '');
@@ -227,7 +232,6 @@ test('each host that returns says why it was gone, unless its disk was full', as
   paused!.resume();
   repair();
   await clock.settleFor(30_000);
-  const between = (min: number, max: number) => expect.toSatisfy((ms: number) => ms >= min && ms <= max);
   expect(returnsOf(system)).toEqual({
     a1: { Absence: 'host_crashed', AbsentMs: between(40_000, 45_500) },
     a2: { Absence: 'host_rebooted', AbsentMs: between(40_000, 40_500) },
@@ -277,7 +281,7 @@ test('after nine idle minutes, a kill and a power cut are dated within seconds, 
   const near = (ms: number) => expect.closeTo(ms + 2_500, -4);
   expect(returnsOf(system)).toEqual({
     a1: { Absence: 'agent_killed', AbsentMs: near(40_000) },
-    a2: { Absence: 'host_crashed', AbsentMs: near(40_000) },
+    a2: { Absence: 'host_crashed', AbsentMs: fromLastContact(40_000) },
   });
   // One host outlasts the quorum by a minute.
   const others = system.hosts.filter((host) => host !== later && host !== system.servers[0]);
@@ -342,7 +346,7 @@ test('a host that boots with its clock a minute ahead gives no length that the s
   // If the agent learns the time of the servers before the leader asks it, the agent gives the true length.
   expect(returnsOf(system).a1).toBeOneOf([
     { Absence: 'host_crashed' },
-    { Absence: 'host_crashed', AbsentMs: expect.closeTo(22_500, -4) },
+    { Absence: 'host_crashed', AbsentMs: fromLastContact(20_000) },
   ]);
 });
 
