@@ -62,7 +62,7 @@ test.for([
   const Evidence = { By: 'Ann', AccessorID: 'a1' };
   const event = { Offset: 7, Time: '2027-01-04T10:00:00Z', Node: 'web-1', Service: '', Check: '', To: '' };
   press('4');
-  data.events.value = [{ ...event, Kind, Output, Evidence } as HealthEvent];
+  data.events.value = [{ ...event, Kind, Output, Evidence } as unknown as HealthEvent];
   expect(press('return').split('Event 7')[1]).toContain(shown);
 });
 
