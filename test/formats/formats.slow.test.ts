@@ -14,15 +14,7 @@ import { ownRelease, pathIn, releasesWith } from './releases.ts';
  * Changes since the previous release that break a rule and are still safe, each as the failing test prints
  * it, without the advice in parentheses. Give the reason in a comment. Empty this list after a release.
  */
-const acceptedChanges: readonly string[] = [
-  // The author only adds keys to the `Evidence` of events, which may differ between versions.
-  'Raft entry command: + .author?.AccessorID: string',
-  'Raft entry command: + .author?.By: string',
-  'Raft entry command: + .author?: object',
-];
-
-/** Raft commands that the previous release knows, but proposes only below `commandLevels.oldest`. */
-const removedCommands = ['silence.putClosingHours'];
+const acceptedChanges: readonly string[] = [];
 
 const releases = releasesWith('formats.txt');
 const descriptionOf = (release: string) =>
@@ -40,9 +32,7 @@ test('the formats are those of the newest description (if not: choose the next v
 test('the previous release can run in one cluster with this one, and read its data until the finalization', () => {
   // The first release has no previous one.
   const previous = releases.findLast((release) => release !== ownRelease) ?? ownRelease;
-  const before = new Map(descriptionOf(previous));
-  for (const kind of removedCommands) before.delete(`Raft command ${kind}`);
-  const found = incompatibilities(before, current, keyLevels);
+  const found = incompatibilities(descriptionOf(previous), current, keyLevels);
   const accepted = acceptedChanges.map((change) => expect.stringContaining(`${change} (`));
   expect(found).toEqual(accepted);
 });
