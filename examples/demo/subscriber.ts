@@ -20,7 +20,8 @@ export class Subscriber {
     after: number,
     onEvent: (event: HealthEvent) => void,
   ): Promise<void> {
-    const client = connect(addresses);
+    // The demo kills agents on purpose, and says so itself.
+    const client = connect(addresses, { onError: () => {} });
     for await (const record of client.events({ after, signal: this.#abort.signal })) {
       if ('Gap' in record) throw new Error(`events are missing: ${record.Gap.Reason}`);
       this.events.push(record);

@@ -200,6 +200,10 @@ const positionMessage = z.strictObject({
   Position: count.describe(
     'The offset that the stream has reached: every event up to it was sent, or did not match the filter. The agent sends this record regularly, so that the client sees that the connection works.',
   ),
+  Takeover: z
+    .literal(true)
+    .exactOptional()
+    .describe('Only with the parameter `open`: the stream has just got the cursor, or has got it again.'),
 });
 const errorMessage = z.strictObject({
   Error: z

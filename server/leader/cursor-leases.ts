@@ -192,10 +192,11 @@ export class CursorLeases {
   /**
    * Returns the stored offset of a cursor. A new cursor is first stored with the offset `start`, before its
    * subscriber reads anything. A cursor counts as new while its subscriber handles the open problems.
+   * With `opens`, the subscriber begins with those problems, and stores the cursor itself.
    */
-  async begin(name: string, start: number): Promise<number> {
+  async begin(name: string, start: number, opens = false): Promise<number> {
     const known = this.#ports.state().cursors.get(name);
-    if (known?.pendingProblems === 0) return known.offset;
+    if (opens || known?.pendingProblems === 0) return known?.offset ?? start;
     await this.#ports.propose({ kind: 'cursor.put', v: 1, name, offset: start });
     return start;
   }
@@ -211,7 +212,7 @@ export class CursorLeases {
     if (offset > last) {
       throw new ExpectedError('OFFSET_FUTURE', `offset ${offset} is after the last event, ${last}`);
     }
-    if (pendingProblems === 0) this.#leases.get(cursor)?.acknowledge(offset);
+    this.#leases.get(cursor)?.acknowledge(offset);
     // Write nothing to Raft if the cursor is already at this offset or beyond. A repeated acknowledgement
     // only shows that the subscriber is alive.
     if (!movesCursor(state().cursors.get(cursor), offset, pendingProblems)) return;

@@ -1,16 +1,22 @@
 /** Sends requests to one of several agents, and switches to the next agent when the current one fails. */
 import { ConnectionError, RequestError, reasonOf } from './errors.ts';
 import { type LineResponse, requestLines } from './line-response.ts';
+import { requireKnownOptions } from './options.ts';
 import type { Query } from './query.ts';
 
 export interface ConnectOptions {
+  /** The secret of a token, which a cluster with access control requires. */
+  readonly token?: string | undefined;
   /** The `fetch` function to use. Default: the global `fetch`. */
   readonly fetch?: typeof fetch;
-  /** Headers of every request, such as a token. */
+  /** Further headers of every request. */
   readonly headers?: Readonly<Record<string, string>>;
   /** Longest time between two attempts while no agent responds, in milliseconds. Default 5,000. */
   readonly retryMsMax?: number;
-  /** Called with the reason when an agent fails or does not respond. The client then tries the next agent. */
+  /**
+   * Called with the reason when an agent fails or does not respond. The client then tries the next agent. By
+   * default, each reason is written once with `console.warn`, and so is the next successful connection.
+   */
   readonly onError?: (message: string) => void;
   /** Called with the URL of the agent when a stream is connected or reconnected. */
   readonly onOpen?: (agent: string) => void;
@@ -21,6 +27,7 @@ export interface ConnectOptions {
  * no leader.
  */
 const putTimeoutMs = 20_000;
+const reportedMax = 100;
 
 /** Thrown when the servers have a new event log, in which the client's offsets mean nothing. */
 export class LogChangedError extends Error {}
@@ -28,23 +35,39 @@ export class LogChangedError extends Error {}
 export class AgentList {
   readonly #urls: readonly string[];
   readonly #options: ConnectOptions;
+  readonly #headers: Readonly<Record<string, string>>;
+  /** What `report` has written since the last successful connection. */
+  readonly #reported = new Set<string>();
   #current = 0;
 
   constructor(agents: readonly string[], options: ConnectOptions) {
-    if (agents.length === 0) throw new TypeError('connect() needs the address of an agent');
+    requireKnownOptions('connect', options, ['token', 'fetch', 'headers', 'retryMsMax', 'onError', 'onOpen']);
+    if (agents.length === 0 || !agents.every(Boolean))
+      throw new TypeError('connect() needs the address of an agent');
     this.#urls = agents.map((agent) =>
       (/^https?:\/\//.test(agent) ? agent : `http://${agent}`).replace(/\/+$/, ''),
     );
     this.#options = options;
+    this.#headers = { ...options.headers, ...(options.token && { 'X-Consul-Token': options.token }) };
   }
 
   get count(): number {
     return this.#urls.length;
   }
 
+  /** Reports an error after which the client keeps trying. */
+  report(message: string): void {
+    if (this.#options.onError) this.#options.onError(message);
+    else if (!this.#reported.has(message)) {
+      if (this.#reported.size >= reportedMax) this.#reported.clear();
+      this.#reported.add(message);
+      console.warn(`rollcall: ${message}; retrying`);
+    }
+  }
+
   /** Reports that the current agent has failed, and selects the next one. */
   useNext(error: unknown): void {
-    this.#options.onError?.(`${this.#urls[this.#current]}: ${reasonOf(error)}`);
+    this.report(`${this.#urls[this.#current]}: ${reasonOf(error)}`);
     this.#current = (this.#current + 1) % this.#urls.length;
   }
 
@@ -59,8 +82,8 @@ export class AgentList {
     for (let attempt = 0; attempt < this.#urls.length && !signal?.aborted; attempt++) {
       try {
         const url = `${this.#urls[this.#current]}${path}?${new URLSearchParams(query as Array<[string, string]>)}`;
-        const { fetch: request = fetch, headers = {} } = this.#options;
-        return await requestLines(url, { fetch: request, headers, signal });
+        const { fetch: request = fetch } = this.#options;
+        return await requestLines(url, { fetch: request, headers: this.#headers, signal });
       } catch (error) {
         lastError = error;
         if (signal?.aborted) break;
@@ -75,22 +98,31 @@ export class AgentList {
 
   /** Reports that a stream of the current agent is connected. */
   onOpen(): void {
-    this.#options.onOpen?.(this.#urls[this.#current]!);
+    const url = this.#urls[this.#current]!;
+    if (this.#reported.size > 0) console.warn(`rollcall: connected to ${url}`);
+    this.#reported.clear();
+    this.#options.onOpen?.(url);
   }
 
   /**
-   * Sends a PUT request to the current agent. Rejects with `RequestError` for an error status, and with
-   * `ConnectionError` if the agent does not respond.
+   * Sends a request to the current agent, and returns the body of the response. Rejects with `RequestError`
+   * for an error status, and with `ConnectionError` if the agent does not respond.
    */
-  async put(path: string, body: unknown): Promise<void> {
-    const { fetch: request = fetch, headers = {} } = this.#options;
+  async send(method: 'GET' | 'PUT', path: string, body?: object): Promise<string> {
+    const { fetch: request = fetch } = this.#options;
     const connection = new AbortController();
     const timer = setTimeout(() => connection.abort(), putTimeoutMs);
     try {
-      const options = { method: 'PUT', headers, body: JSON.stringify(body), signal: connection.signal };
+      const options = {
+        method,
+        headers: this.#headers,
+        body: JSON.stringify(body),
+        signal: connection.signal,
+      };
       const response = await request(`${this.#urls[this.#current]}${path}`, options);
       const text = await response.text();
       if (!response.ok) throw new RequestError(response.status, text || `HTTP status ${response.status}`);
+      return text;
     } catch (error) {
       if (error instanceof RequestError) throw error;
       throw new ConnectionError(reasonOf(error), { cause: error });

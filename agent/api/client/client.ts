@@ -1,13 +1,23 @@
-/** Reads the event log: `events` waits for new events, `read` ends with the newest one. */
-import type { HealthEvent } from '../../../proto/schema/event.ts';
-import type { LocalRecord } from '../../../proto/schema/local-event.ts';
+/** Reads the event log: `alerts` and `events` wait for new events, `read` ends with the newest one. */
 import { AgentList, type ConnectOptions, LogChangedError } from './agent-list.ts';
-import { CursorCommits } from './cursor-commits.ts';
+import { Cursor } from './cursor.ts';
+import type { CursorCommits } from './cursor-commits.ts';
 import { ConnectionError, reasonOf } from './errors.ts';
+import type { Alert, HealthEvent, LocalEvent, ProblemEvent } from './event-types.ts';
 import { follow } from './follow.ts';
+import { type OpenIds, withMissedEvents } from './follow-open.ts';
+import { requireKnownOptions } from './options.ts';
 import { ReadPosition, type StartPosition } from './position.ts';
-import { type EventSelection, type Query, selectionQuery } from './query.ts';
-import { type GapRecord, isRewind, type LogRecord, parseRecord } from './records.ts';
+import { type EventSelection, type Query, selectionOptions, selectionQuery } from './query.ts';
+import { ReceivedProblems } from './received-problems.ts';
+import {
+  type GapRecord,
+  isProblemEvent,
+  isRewind,
+  type LogRecord,
+  type PositionRecord,
+  parseRecord,
+} from './records.ts';
 
 /**
  * Options for following the event log. Without `after` and `cursor`, reading starts with the next new event.
@@ -15,6 +25,15 @@ import { type GapRecord, isRewind, type LogRecord, parseRecord } from './records
 export interface ListenOptions extends StartPosition {
   /** An AbortSignal that stops reading. The `for await` loop then ends without an error. */
   readonly signal?: AbortSignal;
+}
+
+export interface AlertOptions extends Omit<ListenOptions, 'after' | 'log'> {
+  /**
+   * Returns the `Evidence.ID` of each alert that the program holds as open, such as those of its tickets. It
+   * is called at the start, at a takeover of the cursor and after each gap. Each of these alerts gets its end,
+   * and an open alert that the program lacks is yielded.
+   */
+  readonly open?: OpenIds;
 }
 
 export interface ReadOptions extends Omit<ListenOptions, 'cursor' | 'warnAfter'> {
@@ -28,11 +47,16 @@ export interface OpenProblems {
    * The `problem.opened` event of each problem, oldest first, with its current `To`, `Output` and
    * `Suppressed`.
    */
-  readonly events: readonly HealthEvent[];
+  readonly events: readonly ProblemEvent[];
   /** Pass `after` and `log` to `Client.events` to get every later change. */
   readonly after: number;
   readonly log: string;
 }
+
+type LocalRecord = LocalEvent | GapRecord | PositionRecord;
+
+const filterOptions = [...selectionOptions, 'signal'];
+const listenOptions = [...filterOptions, 'after', 'log', 'cursor', 'warnAfter'];
 
 const connectionLost: GapRecord = {
   Gap: { From: 0, To: 0, Reason: 'the connection was lost, events in between are missing' },
@@ -54,10 +78,40 @@ export class Client {
   }
 
   /**
+   * Yields the alerts that are open, and then the beginning, the changes and the end of each alert. A cursor
+   * gets the open alerts only once. Each yielded alert gets its end, also if events are missing. An alert can
+   * be repeated after a crash, and an id can open again after its end.
+   *
+   * Reconnects until the AbortSignal in the options aborts. Throws `RequestError` if the request is invalid,
+   * or if the token is refused or may read nothing, and `TypeError` for an unknown option.
+   */
+  async *alerts(options: AlertOptions = {}): AsyncGenerator<Alert, void, undefined> {
+    requireKnownOptions('alerts', options, [...filterOptions, 'cursor', 'warnAfter', 'open']);
+    const kinds = options.kinds?.length ? [options.kinds].flat() : ['alert.*'];
+    const other = kinds.find((kind) => !kind.startsWith('alert.'));
+    if (other !== undefined)
+      throw new TypeError(`alerts() has no events of the kind ${other}. Use events().`);
+    for await (const record of this.recordsFromOpen({ ...options, kinds }, new ReceivedProblems()))
+      if (isProblemEvent(record)) yield { ...record, Title: record.Title ?? record.Output } as Alert;
+  }
+
+  /** @internal The records behind `alerts` and `rollcall events --open --follow`. */
+  recordsFromOpen(
+    options: AlertOptions,
+    received: ReceivedProblems,
+  ): AsyncGenerator<LogRecord, void, undefined> {
+    const { cursor: _name, warnAfter: _warnAfter, open, ...selection } = options;
+    const cursor = this.#cursorOf(options);
+    const records = this.#records(options, cursor?.commits, cursor ? [['open', '']] : []);
+    return withMissedEvents(records, { client: this, selection, received, cursor, open });
+  }
+
+  /**
    * Yields events in order, and a `Gap` record where events are missing. Reconnects until the AbortSignal in
    * the options aborts. Throws `RequestError` if the request is invalid.
    */
   async *events(options: ListenOptions = {}): AsyncGenerator<HealthEvent | GapRecord, void, undefined> {
+    requireKnownOptions('events', options, listenOptions);
     for await (const record of this.records(options)) if (!('Position' in record)) yield record;
   }
 
@@ -66,9 +120,17 @@ export class Client {
    * read.
    */
   async *records(options: ListenOptions = {}): AsyncGenerator<LogRecord, void, undefined> {
+    requireKnownOptions('records', options, listenOptions);
+    yield* this.#records(options, this.#cursorOf(options)?.commits, []);
+  }
+
+  async *#records(
+    options: ListenOptions,
+    commits: CursorCommits | undefined,
+    further: Query,
+  ): AsyncGenerator<LogRecord, void, undefined> {
     const { signal } = options;
     const position = new ReadPosition(options, this.#log);
-    const commits = this.#makeCommits(options);
     const onOpen = (headers: Headers) => {
       this.#noteLog(position, headers);
       const start = headers.get('x-rollcall-offset');
@@ -78,7 +140,7 @@ export class Client {
     const { retryMsMax } = this.#options;
     try {
       while (!signal?.aborted) {
-        const query = () => position.query();
+        const query = () => [...position.query(), ...further];
         const stream = follow<LogRecord>(this.#agents, '/v1/events/stream', query, {
           signal,
           retryMsMax,
@@ -103,6 +165,7 @@ export class Client {
    * `ConnectionError` if no agent responds.
    */
   async *read(options: ReadOptions = {}): AsyncGenerator<HealthEvent | GapRecord, void, undefined> {
+    requireKnownOptions('read', options, [...filterOptions, 'after', 'log', 'last']);
     const { last, signal } = options;
     const position = new ReadPosition(options, this.#log);
     if (last === undefined) position.offset ??= 0;
@@ -132,6 +195,7 @@ export class Client {
   async openProblems(
     options: EventSelection & { readonly signal?: AbortSignal } = {},
   ): Promise<OpenProblems> {
+    requireKnownOptions('openProblems', options, filterOptions);
     const position = new ReadPosition({}, '');
     const records = await this.#page(
       selectionQuery(options),
@@ -142,7 +206,7 @@ export class Client {
     const last = records.at(-1);
     if (last === undefined || !('Position' in last)) throw new ConnectionError('the response is incomplete');
     return {
-      events: records.filter((record) => 'Offset' in record),
+      events: records.filter(isProblemEvent),
       after: last.Position,
       log: position.log,
     };
@@ -155,6 +219,7 @@ export class Client {
   async *localEvents(
     options: EventSelection & { readonly signal?: AbortSignal } = {},
   ): AsyncGenerator<LocalRecord, void, undefined> {
+    requireKnownOptions('localEvents', options, filterOptions);
     const query = selectionQuery(options);
     let opened = 0;
     const stream = follow<LocalRecord>(this.#agents, '/v1/events/local/stream', () => query, {
@@ -172,13 +237,8 @@ export class Client {
     }
   }
 
-  #makeCommits({ cursor }: StartPosition): CursorCommits | undefined {
-    if (cursor === undefined) return undefined;
-    const path = `/v1/events/cursors/${encodeURIComponent(cursor)}`;
-    return new CursorCommits(
-      (Offset) => this.#agents.put(path, { Offset }),
-      (message) => this.#options.onError?.(message),
-    );
+  #cursorOf({ cursor, warnAfter }: StartPosition): Cursor | undefined {
+    return cursor === undefined ? undefined : new Cursor(this.#agents, cursor, warnAfter);
   }
 
   #noteLog(position: ReadPosition, headers: Headers): void {

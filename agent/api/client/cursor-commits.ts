@@ -89,6 +89,12 @@ export class CursorCommits {
     this.#isBusy = offset > this.#handled;
   }
 
+  /** Keeps the cursor at this offset while the consumer works on events that do not come from the stream. */
+  hold(offset: number): void {
+    this.markHandled(offset);
+    this.#isBusy = true;
+  }
+
   /** Records that the consumer has handled everything up to this offset, and acknowledges it soon. */
   markHandled(offset: number): void {
     this.#isBusy = false;

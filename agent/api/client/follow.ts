@@ -2,7 +2,7 @@
  * Reads an endless stream of records and reconnects when it is lost, to the next agent if there are several.
  */
 import { type AgentList, LogChangedError } from './agent-list.ts';
-import { RequestError } from './errors.ts';
+import { ConnectionError, RequestError } from './errors.ts';
 import type { Query } from './query.ts';
 import { parseRecord } from './records.ts';
 
@@ -58,6 +58,25 @@ export async function* follow<Item extends object>(
     await pause(retryMs * (0.5 + Math.random() / 2), signal);
     retryMs = Math.min(retryMsMax, retryMs * 2);
   }
+}
+
+/** Repeats `step` until an agent and the servers answer. Returns null if `signal` aborts first. */
+export async function retried<Result>(
+  step: () => Promise<Result>,
+  signal: AbortSignal | undefined,
+): Promise<Result | null> {
+  while (!signal?.aborted) {
+    try {
+      const result = await step();
+      // A read that was aborted ends early, and is incomplete.
+      return signal?.aborted ? null : result;
+    } catch (error) {
+      if (!(error instanceof ConnectionError || (error instanceof RequestError && !error.isFinal)))
+        throw error;
+      await pause(1_000, signal);
+    }
+  }
+  return null;
 }
 
 function pause(delayMs: number, signal: AbortSignal | undefined): Promise<void> {

@@ -2,14 +2,13 @@
  * `rollcall/client`: reads the event log from any agent, in Node.js and in browsers.
  *
  *     import { connect } from 'rollcall/client';
- *     const client = connect(['http://10.0.0.1:8500', 'http://10.0.0.2:8500']);
- *     for await (const record of client.events({ cursor: 'pager', kinds: ['problem.*'] })) {
- *       if ('Gap' in record) console.warn('events are missing:', record.Gap.Reason);
- *       else await page(record);
+ *     for await (const alert of connect(agents, { token }).alerts({ cursor: 'tickets' })) {
+ *       if (alert.Kind === 'alert.opened') await open(alert.Evidence.ID, alert.Title);
+ *       else if (alert.Kind === 'alert.resolved') await close(alert.Evidence.ID);
  *     }
  *
- * If an agent fails, the client resumes at the next one, after the last received record. Missing events, such
- * as after a restored snapshot, are one gap record; later events follow.
+ * If an agent fails, the client resumes at the next one, after the last received record. `events` yields all
+ * kinds of events, and one gap record where events are missing, such as after a restored backup.
  *
  * With `cursor` the servers store the acknowledged offset. An event is acknowledged when the loop asks for
  * the next record, so a program that stops or throws gets the same event again: each event is handled **at
@@ -17,11 +16,25 @@
  * the first has stopped or has not sent a request for 10 s.
  */
 
-export type { EventCause, EventKind, HealthEvent, ProblemEvidence } from '../../../proto/schema/event.ts';
-export type { LocalEvent } from '../../../proto/schema/local-event.ts';
 export type { ConnectOptions } from './agent-list.ts';
-export { Client, type ListenOptions, type OpenProblems, type ReadOptions } from './client.ts';
+export {
+  type AlertOptions,
+  Client,
+  type ListenOptions,
+  type OpenProblems,
+  type ReadOptions,
+} from './client.ts';
 export { ConnectionError, RequestError } from './errors.ts';
+export type {
+  AbsenceEvidence,
+  Alert,
+  EventCause,
+  EventKind,
+  FailureEvidence,
+  HealthEvent,
+  LocalEvent,
+  ProblemEvidence,
+} from './event-types.ts';
 export type { EventSelection } from './query.ts';
 export type { Gap, GapRecord, PositionRecord } from './records.ts';
 

@@ -1,6 +1,6 @@
 /** The position of a subscriber in the event log. */
 import { type EventSelection, type Query, selectionQuery } from './query.ts';
-import { type GapRecord, isRewind, type LogRecord, logChangedGap } from './records.ts';
+import { type GapRecord, isRewind, type LogRecord, logChangedGap, offsetOf } from './records.ts';
 
 export interface StartPosition extends EventSelection {
   /** Offset after which reading starts. With 0, it starts at the oldest event. */
@@ -49,7 +49,7 @@ export class ReadPosition {
   /** Moves the position past `record`. Returns false if the record was already delivered. */
   advance(record: LogRecord): boolean {
     const before = isRewind(record) ? -1 : (this.offset ?? 0);
-    const next = 'Position' in record ? record.Position : 'Offset' in record ? record.Offset : record.Gap.To;
+    const next = offsetOf(record);
     this.offset = Math.max(before, next);
     return 'Position' in record || next > before;
   }

@@ -21,6 +21,8 @@ export interface EventSelection {
   readonly filter?: string;
 }
 
+export const selectionOptions = 'kinds nodes sites services checks statuses tags labels filter'.split(' ');
+
 export function selectionQuery(selection: EventSelection): Query {
   const { kinds, nodes, sites, services, checks, statuses, tags, labels, filter } = selection;
   const lists = {
@@ -32,9 +34,9 @@ export function selectionQuery(selection: EventSelection): Query {
     status: statuses,
     tag: tags,
     label: labels,
-    filter: filter === undefined ? [] : [filter],
+    filter,
   };
   return Object.entries(lists).flatMap(([name, values = []]) =>
-    values.map((value) => [name, value] as const),
+    [values].flat().map((value) => [name, value] as const),
   );
 }

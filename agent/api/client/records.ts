@@ -1,15 +1,25 @@
 /** The types of records in an event stream: events, gaps and positions. */
-import type { HealthEvent, StreamMessage } from '../../../proto/schema/event.ts';
+import type { HealthEvent, ProblemEvent } from './event-types.ts';
 
+/** The offsets from `From` to `To` are missing. The stream continues after `To`, even if that is lower. */
+export type Gap = { From: number; To: number; Reason: string };
 /**
  * Stands for events that are no longer stored or were never written. After a gap, read the current state from
  * `/v1/events/snapshot`.
  */
-export type GapRecord = Extract<StreamMessage, { Gap: unknown }>;
-export type Gap = GapRecord['Gap'];
+export type GapRecord = { Gap: Gap };
 /** A record that says that every event up to this offset was either sent or did not match the filter. */
-export type PositionRecord = Extract<StreamMessage, { Position: unknown }>;
+export type PositionRecord = { Position: number; Takeover?: true };
 export type LogRecord = HealthEvent | GapRecord | PositionRecord;
+
+/** Returns the offset after which the stream continues. */
+export function offsetOf(record: LogRecord): number {
+  return 'Position' in record ? record.Position : 'Offset' in record ? record.Offset : record.Gap.To;
+}
+
+export function isProblemEvent(record: LogRecord): record is ProblemEvent {
+  return 'Kind' in record && /^(alert|problem)\./.test(record.Kind);
+}
 
 /** Builds the gap record that tells the consumer about a new event log, whose offsets start at 1 again. */
 export function logChangedGap(log: string): GapRecord {

@@ -8,7 +8,8 @@ import type { LocalRecord } from '../../../proto/schema/local-event.ts';
 import { parseWarnAfter } from '../../../proto/schema/warn-after.ts';
 import { storedCheckId } from '../../../proto/text/plain-words.ts';
 import { quoted } from '../../../proto/text/shell-word.ts';
-import type { Client, GapRecord, PositionRecord } from '../../api/client/index.ts';
+import type { AlertOptions, Client, GapRecord, PositionRecord } from '../../api/client/index.ts';
+import { ReceivedProblems } from '../../api/client/received-problems.ts';
 import { apiOf, collect, durationMs, type SharedOptions, wholeNumber, withAgent } from '../common-options.ts';
 import {
   makeClient,
@@ -21,8 +22,8 @@ import {
   withExitErrors,
 } from '../events/event-client.ts';
 import { EventCommand } from '../events/exec-retry.ts';
-import { followOpenProblems } from '../events/open-problems.ts';
 import { isInPeriod, offsetBefore, type Period, periodWarning, pointInTime } from '../events/period.ts';
+import { keepInFile } from '../events/received-file.ts';
 import type { Api } from '../http-api.ts';
 import {
   anyEquals,
@@ -322,7 +323,7 @@ async function* fromLog(
     ...(after === undefined ? {} : { after, log }),
     signal,
   };
-  if (options.open && follow) yield* followOpenProblems(api, client, start, cursorOptionsOf(options), io);
+  if (options.open && follow) yield* followOpen(api, client, { ...start, ...cursorOptionsOf(options) }, io);
   else if (options.open) yield* (await client.openProblems(start)).events;
   else if (follow) {
     // Make one plain request first, so that the command fails at once if the agent is unreachable. The client
@@ -332,6 +333,20 @@ async function* fromLog(
   } else if (after !== undefined) yield* client.read(start);
   else if (Object.keys(selection).length === 0) yield* client.read({ ...start, last });
   else if (last > 0) yield* await newestMatching(api, { ...options, last }, signal);
+}
+
+/** Yields the open problems and all later events. With a cursor, a file keeps what the command has passed on. */
+async function* followOpen(api: Api, client: Client, options: AlertOptions, io: Io): AsyncGenerator<Shown> {
+  const { cursor, kinds = [] } = options;
+  // This request also lets the command fail at once if the agent is unreachable.
+  const log = await readLogId(api);
+  const received = new ReceivedProblems();
+  const save = cursor === undefined ? null : await keepInFile(received, { cursor, log, kinds }, io);
+  try {
+    yield* client.recordsFromOpen(options, received);
+  } finally {
+    await save?.();
+  }
 }
 
 /** Returns the offset after which to read, or undefined for only the newest or only new events. */

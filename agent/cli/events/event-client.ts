@@ -21,6 +21,8 @@ export function makeClient(api: Api, options: ConnectOptions = {}): Client {
   return connect(api.base, {
     fetch: (url, request) => fetchAnyPort(api, String(url), request),
     headers: api.headers,
+    // A command that does not follow the log exits with the error.
+    onError: () => {},
     ...options,
   });
 }

@@ -51,6 +51,11 @@ export interface EventStreamRequest {
    */
   readonly confirms?: boolean;
   /**
+   * Whether the subscriber begins with the open problems, and so must know when it gets the cursor. Only used
+   * with `cursor`.
+   */
+  readonly opens?: boolean;
+  /**
    * Sets how long an event may wait for `cursor` before the leader warns; null for never. By default, the
    * cursor keeps its setting.
    */
@@ -75,9 +80,9 @@ export async function* followEvents(
   ports: EventFeedPorts,
 ): AsyncGenerator<StreamRecord, void, undefined> {
   const { clock, signal, retryFromStart = false } = ports;
-  const { filter, cursor, warnAfterMs, confirms = false, positions = false } = request;
+  const { filter, cursor, warnAfterMs, confirms = false, opens = false, positions = false } = request;
   const options = {
-    ...(cursor === undefined ? {} : { cursor, confirms }),
+    ...(cursor === undefined ? {} : { cursor, confirms, opens }),
     ...(warnAfterMs === undefined ? {} : { warnAfterMs }),
     ...(positions ? { positions } : {}),
   };
@@ -91,6 +96,8 @@ export async function* followEvents(
     maxMs: cursor === undefined ? retryMsMax : cursorRetryMsMax,
   });
   while (!signal.aborted) {
+    // The first record comes when the leader has given the cursor to this subscriber.
+    let isTakeover = opens && cursor !== undefined;
     try {
       for await (const record of rpc.stream(
         'events.read',
@@ -101,7 +108,8 @@ export async function* followEvents(
         backoff.reset();
         if ('Offset' in record && after !== null && record.Offset <= after) continue;
         after = positionOf(record, after);
-        yield record;
+        yield isTakeover && 'Position' in record ? { ...record, Takeover: true } : record;
+        isTakeover = false;
         if ('Error' in record) return;
       }
     } catch (error) {

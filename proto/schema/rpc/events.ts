@@ -50,6 +50,11 @@ const readParams = z.object({
    */
   confirms: z.boolean().optional(),
   /**
+   * True if the subscriber begins with the open problems. The cursor then stays new until the subscriber has
+   * acknowledged them.
+   */
+  opens: z.boolean().optional(),
+  /**
    * Sets how long an event may wait for the cursor before the leader warns; null for never. By default, the
    * cursor keeps its setting.
    */

@@ -41,6 +41,7 @@ export function parseEventRequest(request: ApiRequest): EventRequest {
     filter,
     cursor: request.has('cursor') ? parseCursorName(request.get('cursor')) : undefined,
     confirms: request.flag('confirms'),
+    opens: request.flag('open'),
     warnAfterMs: warnAfterOf(request),
   };
 }

@@ -200,8 +200,9 @@ async function* readWithCursor(
     const { last } = consensus.events;
     // Create the cursor even if the subscriber sent its own start offset, so that a later subscriber without
     // an offset continues from there.
-    const confirmed = await cursors.begin(cursor, Math.min(last, params.after ?? last));
-    if (params.warnAfterMs !== undefined) await cursors.configure(cursor, params.warnAfterMs);
+    const confirmed = await cursors.begin(cursor, Math.min(last, params.after ?? last), params.opens);
+    if (params.warnAfterMs !== undefined && consensus.fsm.state.cursors.has(cursor))
+      await cursors.configure(cursor, params.warnAfterMs);
     // Acknowledged events are not delivered again, even when a subscriber reconnects with an older offset.
     const after = Math.max(params.after ?? 0, confirmed);
     if (params.confirms) lease.acknowledge(Math.min(after, last));

@@ -90,6 +90,33 @@ test('the client retries while no agent responds, until it is aborted', async ()
   expect(errors).toHaveLength(3);
 });
 
+test('by default, the client says once that an agent does not respond, and when it has connected', async () => {
+  const warn = vi.spyOn(console, 'warn').mockImplementation(() => {});
+  onTestFinished(() => warn.mockRestore());
+  const on = await startApi();
+  on.server.flap('ext', 'critical');
+  let attempts = 0;
+  const failThrice: typeof fetch = (...request) =>
+    ++attempts <= 3 ? Promise.reject(new Error('refused')) : fetch(...request);
+  await take(connect(on.url(''), { fetch: failThrice, retryMsMax: 20 }).events({ after: 0 }), 1);
+  expect(warn.mock.calls.flat()).toEqual([
+    `rollcall: ${on.url('')}: refused; retrying`,
+    `rollcall: connected to ${on.url('')}`,
+  ]);
+});
+
+test('an unknown option throws, and the error names the right one', async () => {
+  const client = connect('127.0.0.1:1');
+  const next = (method: 'alerts' | 'events' | 'read', options: object) => client[method](options).next();
+  await expect(next('events', { kind: 'alert.*' })).rejects.toThrow(
+    'no option "kind". Did you mean "kinds"?',
+  );
+  await expect(next('alerts', { warn_after: '1h' })).rejects.toThrow('Did you mean "warnAfter"?');
+  await expect(next('read', { cursor: 'pager' })).rejects.toThrow('Its options are kinds, nodes,');
+  await expect(next('alerts', { kinds: ['node.*'] })).rejects.toThrow('Use events()');
+  expect(() => connect('127.0.0.1:1', { Token: 'secret' } as object)).toThrow('Did you mean "token"?');
+});
+
 test('a restored snapshot is one gap, followed by later events', async () => {
   const on = await startApi();
   on.server.flap('ext', 'critical', 2);

@@ -233,10 +233,12 @@ test('after a gap, --open prints the open problems that began in the gap', async
   const lines = (...records: object[]) => records.map((record) => `${JSON.stringify(record)}\n`).join('');
   const gap = { Gap: { From: 5, To: 20, Reason: 'trimmed' } };
   const replies: Record<string, Reply> = {
-    '/v1/events/cursors/pager': { body: { Name: 'pager', Offset: 4 } },
+    '/v1/events/cursors/pager': { body: { Name: 'pager', Offset: 4, PendingProblems: 0 } },
     '/v1/events': { body: lines(opened(21), { Position: 21 }) },
     '/v1/events/problems': { body: lines(opened(3), opened(9), opened(21), { Position: 21 }) },
-    '/v1/events/stream': { stream: (response) => response.write(lines(gap, opened(21))) },
+    '/v1/events/stream': {
+      stream: (response) => response.write(lines({ Position: 4, Takeover: true }, gap, opened(21))),
+    },
   };
   const agent = await fakeAgent(({ path }) => replies[path]);
   const terminal = new Terminal();

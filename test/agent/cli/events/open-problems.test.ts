@@ -33,15 +33,20 @@ function subscriber() {
   onTestFinished(() => rmSync(home, { recursive: true }));
   const start = async (cursor: number | null, log: Entry[], open: Entry[] = []) => {
     const end = { Position: lastOffsetOf(log.at(-1)!) };
+    const takeover = { Position: cursor ?? end.Position, Takeover: true };
     const last = { Offset: 999, Kind: 'node.joined' };
     const agent = await fakeAgent(({ path, query, method }) => {
-      const later = log.filter((entry) => lastOffsetOf(entry) > Number(query.get('after') ?? cursor));
+      const later = log.filter(
+        (entry) => lastOffsetOf(entry) > Number(query.get('after') ?? takeover.Position),
+      );
       const replies: Record<string, Reply> = {
         '/v1/events/cursors/pager':
-          cursor === null && method === 'GET' ? { status: 404 } : { body: { Offset: cursor } },
+          cursor === null && method === 'GET'
+            ? { status: 404 }
+            : { body: { Offset: cursor, PendingProblems: 0 } },
         '/v1/events': { body: lines(...later, end) },
         '/v1/events/problems': { body: lines(...open, end) },
-        '/v1/events/stream': { stream: (response) => response.write(lines(...later, last)) },
+        '/v1/events/stream': { stream: (response) => response.write(lines(takeover, ...later, last)) },
       };
       return replies[path];
     });

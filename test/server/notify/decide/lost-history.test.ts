@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { withClosedGaps } from '../../../../agent/cli/events/close-gaps.ts';
-import { ReceivedProblems } from '../../../../agent/cli/events/received-problems.ts';
-import type { HealthEvent } from '../../../../proto/schema/event.ts';
+import type { HealthEvent } from '../../../../agent/api/client/event-types.ts';
+import { withMissedEvents } from '../../../../agent/api/client/follow-open.ts';
+import { ReceivedProblems } from '../../../../agent/api/client/received-problems.ts';
 import { acknowledge } from '../commands.ts';
 import { webhook } from '../receivers.ts';
 import { Scenario } from '../scenario.ts';
@@ -74,7 +74,8 @@ test.each(['alert.', 'problem.'])(
   'a script for %s* gets one end for each beginning, and no beginning of what has ended',
   async (prefix) => {
     const { scenario, set, sync } = restoredCluster();
-    const take = () => scenario.fsm.log.splice(0).filter(({ Kind }) => Kind.startsWith(prefix));
+    const take = () =>
+      scenario.fsm.log.splice(0).filter(({ Kind }) => Kind.startsWith(prefix)) as HealthEvent[];
     async function* records() {
       yield* [...take(), { Gap: gap }];
       sync();
@@ -85,7 +86,11 @@ test.each(['alert.', 'problem.'])(
     // When the gap arrives, the servers have confirmed no problem and have written no event.
     const client = { openProblems: async () => ({ events: [], after: gap.To, log: '' }), async *read() {} };
     const heard: HealthEvent[] = [];
-    for await (const record of withClosedGaps(records(), new ReceivedProblems(), {}, () => client))
+    for await (const record of withMissedEvents(records(), {
+      client,
+      selection: {},
+      received: new ReceivedProblems(),
+    }))
       if ('Kind' in record) heard.push(record);
     const opened = heard.filter(({ Ref }) => Ref === 0);
     expect(

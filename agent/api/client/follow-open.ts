@@ -1,0 +1,146 @@
+/**
+ * Begins a subscription with the open problems or alerts, and makes up for missing events. At the start, at a
+ * takeover of the cursor and after a gap, it passes on the difference between what the subscriber has
+ * received and what the servers list. `Client.alerts` and `rollcall events --open --follow` both use it.
+ */
+import type { Client } from './client.ts';
+import type { Cursor } from './cursor.ts';
+import type { ProblemEvent } from './event-types.ts';
+import { retried } from './follow.ts';
+import type { EventSelection } from './query.ts';
+import { identityOf, type ReceivedProblems } from './received-problems.ts';
+import { isProblemEvent, isRewind, type LogRecord, offsetOf } from './records.ts';
+
+/** Returns the `Evidence.ID` of each alert that a program holds as open. */
+export type OpenIds = () => Iterable<string> | Promise<Iterable<string>>;
+
+interface Subscription {
+  readonly client: Pick<Client, 'openProblems' | 'read'>;
+  readonly selection: EventSelection & { readonly signal?: AbortSignal };
+  readonly received: ReceivedProblems;
+  readonly cursor?: Cursor;
+  readonly open?: OpenIds;
+}
+
+interface Comparison {
+  /** The offset after which the stream continues. */
+  readonly at: number;
+  /** Earlier runs or other subscribers of the cursor have handled the events after this offset, up to `at`. */
+  readonly othersAfter: number;
+  /** Whether to pass on every open problem, also those in `received`, which a deleted cursor may have left. */
+  readonly isFirst: boolean;
+  /** The result of `Subscription.open`. */
+  readonly held: ReadonlySet<string> | undefined;
+}
+
+/** Yields `records` and what the subscriber has missed, and adds all of it to `received`. */
+export async function* withMissedEvents(
+  records: AsyncIterable<LogRecord>,
+  subscription: Subscription,
+): AsyncGenerator<LogRecord, void, undefined> {
+  const { selection, received, cursor, open } = subscription;
+  const retry = <Result>(step: () => Promise<Result>) => retried(step, selection.signal);
+  /** The offset up to which this process has read. Undefined while it waits for the cursor. */
+  let seen: number | undefined;
+  for await (const record of records) {
+    // Restored servers do not know which ends the subscriber has got already.
+    if (isProblemEvent(record) && received.isAfterEnd(record)) continue;
+    yield record;
+    if (isProblemEvent(record)) received.add(record);
+    const at = offsetOf(record);
+    const isStart = 'Position' in record && (cursor ? record.Takeover === true : seen === undefined);
+    if (isStart || 'Gap' in record) {
+      const isNew = isStart && (cursor === undefined || (await retry(() => cursor.takeOver(at))) === true);
+      // The ids are read first, so that none of them is newer than the list of the servers.
+      const held = open && new Set(await open());
+      const othersAfter = isStart && !isNew ? (seen ?? 0) : at;
+      const comparison = { at, othersAfter, isFirst: isNew && seen === undefined, held };
+      const missed = await retry(() => missedEvents(subscription, comparison));
+      if (missed === null) return;
+      if (isNew && missed.length > 0) await retry(async () => cursor?.store(at, missed.length));
+      for (const event of missed) {
+        if (selection.signal?.aborted) return;
+        yield event;
+        received.add(event);
+        if (isNew && cursor) cursor.pendingProblems -= 1;
+      }
+      if (isNew) await retry(async () => cursor?.store(at, 0));
+    }
+    if (isStart || seen !== undefined) seen = at;
+  }
+}
+
+/** Returns the ends, and then the changes and beginnings, that the subscriber lacks at the offset `at`. */
+async function missedEvents(subscription: Subscription, comparison: Comparison): Promise<ProblemEvent[]> {
+  const { client, selection, received } = subscription;
+  const { at, othersAfter, isFirst, held } = comparison;
+  const selected = (await client.openProblems(selection)).events;
+  // A problem that no longer matches the selection, for example because of its severity, has not ended.
+  const listed = [...selected, ...(await client.openProblems({ kinds: ['problem.*', 'alert.*'] })).events];
+  /** The events about earlier problems that the stream will still deliver. */
+  const coming: ProblemEvent[] = [];
+  const after = received.open.size > 0 ? Math.min(at, Math.max(othersAfter, received.offset)) : at;
+  for await (const record of client.read({ ...selection, after })) {
+    // The stream is about to go back with this gap, which causes another comparison.
+    if (after === at && isRewind(record)) return [];
+    if (!isProblemEvent(record)) continue;
+    if (record.Offset <= at) received.add(record);
+    else if ((record.Ref || record.Offset) <= at || held?.has(record.Evidence.ID)) coming.push(record);
+  }
+  const current = selected.filter(({ Offset }) => Offset <= at);
+  for (const event of current) {
+    const isHandled = held ? held.has(event.Evidence.ID) : event.Offset > othersAfter;
+    if (isHandled && !received.knows(event)) received.add(event);
+  }
+
+  // The added events take the offsets before `at`, which after a gap the subscriber has never seen.
+  const known = [...received.open.values()];
+  const taken = new Set([...[...current, ...known].map(({ Offset }) => Offset), ...received.ended.values()]);
+  let Offset = at + 1;
+  const followUp = (before: ProblemEvent, step: string, fields: Partial<ProblemEvent>) => {
+    do Offset -= 1;
+    while (taken.has(Offset));
+    const Kind = before.Kind.replace(/\w+$/, step) as ProblemEvent['Kind'];
+    const link = { From: before.To, Ref: before.Ref || before.Offset };
+    return { ...before, ...fields, ...link, Kind, Offset, Time: new Date().toISOString(), ObservedAt: '' };
+  };
+  const continuing = new Set([...listed, ...coming].map(identityOf));
+  const knownIds = idsOf([...listed, ...coming, ...known].filter(({ Kind }) => Kind.startsWith('alert.')));
+  const ends = [
+    ...known.filter((event) => !continuing.has(identityOf(event))),
+    ...[...(held ?? [])].filter((id) => !knownIds.has(id)).map(alertOfId),
+  ].map((event) =>
+    followUp(event, 'resolved', {
+      To: 'passing',
+      Output: notListed,
+      ...(event.Title && { Title: `No longer listed: ${event.Title}` }),
+    }),
+  );
+  const endedIds = idsOf(ends);
+  const followedUp = new Set(coming.map(identityOf));
+  const others = current.flatMap((event) => {
+    const before = received.open.get(identityOf(event));
+    // A program that goes by ids takes the end of an earlier alert with this id for the end of this alert.
+    if (before === undefined || (isFirst && !held) || endedIds.has(event.Evidence.ID)) return event;
+    const isSame = before.To === event.To && before.Suppressed === event.Suppressed;
+    return isSame || followedUp.has(identityOf(event)) ? [] : followUp(before, 'changed', event);
+  });
+  return [...ends, ...others];
+}
+
+const notListed =
+  'Events are missing, and the servers no longer list this problem. If it still exists, it is opened again.';
+
+function idsOf(events: readonly ProblemEvent[]): Set<string> {
+  return new Set(events.map(({ Evidence }) => Evidence.ID));
+}
+
+/** Stands for an alert of which only the program knows, and only the id. */
+function alertOfId(ID: string): ProblemEvent {
+  return {
+    ...{ Schema: 1, Offset: 0, Time: '', ObservedAt: '', Kind: 'alert.opened', Title: `alert ${ID}` },
+    ...{ Node: '', Service: '', ServiceName: '', Check: '', From: '', To: '', Output: '', Cause: '' },
+    ...{ Ref: 0, Life: 0, Revision: 0, Suppressed: '' },
+    Evidence: { ID, Kind: 'check', Since: '', Tags: [], Labels: {} },
+  };
+}

@@ -1,0 +1,100 @@
+/** `alerts()` with a real server. `test/agent/cli/events/open-problems.test.ts` has more kinds of gaps. */
+import { expect, onTestFinished, test } from 'vitest';
+import { type AlertOptions, connect } from '../../../../agent/api/client/index.ts';
+import { AlertingServer, polling } from './alerting-server.ts';
+
+/** Runs the loop of the README. `told` gets lines such as `opened check-a`. */
+function subscribe(
+  server: AlertingServer,
+  options: AlertOptions,
+  tickets = new Set<string>(),
+  told: string[] = [],
+) {
+  const abort = new AbortController();
+  const client = connect(server.url, { token: server.token, onError: () => {} });
+  const ended = (async () => {
+    for await (const alert of client.alerts({ ...options, signal: abort.signal })) {
+      if (alert.Kind === 'alert.opened') tickets.add(alert.Evidence.ID);
+      else if (alert.Kind === 'alert.resolved') tickets.delete(alert.Evidence.ID);
+      told.push(`${alert.Kind.slice('alert.'.length)} ${alert.Check || alert.Evidence.ID}`);
+    }
+  })();
+  const stop = () => {
+    abort.abort();
+    return ended;
+  };
+  onTestFinished(stop);
+  return { tickets, told, stop };
+}
+
+test('of two subscribers with a new cursor, one gets the open alerts, and the other continues', async () => {
+  const server = await AlertingServer.start();
+  await server.set({ a: 'fail', w: 'warn' });
+  const [tickets, told, calls] = [new Set<string>(), [] as string[], [] as number[]];
+  const subscribers = [0, 1].map((at) => {
+    const open = () => {
+      calls.push(at);
+      return [...tickets];
+    };
+    return subscribe(server, { cursor: 'tickets', open }, tickets, told);
+  });
+  await server.untilAcknowledged('tickets');
+  await server.set({ b: 'fail' });
+  await server.untilAcknowledged('tickets');
+  expect(told).toEqual(['opened check-a', 'opened check-b']);
+  expect(calls).toHaveLength(1);
+
+  // The takeover needs no event to compare the tickets with the servers.
+  tickets.add('forgotten');
+  await subscribers[calls[0]!]!.stop();
+  await expect.poll(() => told.slice(2), polling).toEqual(['resolved forgotten']);
+  await server.set({ a: 'pass' });
+  await expect.poll(() => told.slice(3), polling).toEqual(['resolved check-a']);
+});
+
+test('a new cursor gets the open alerts again until a program has handled them', async () => {
+  const server = await AlertingServer.start();
+  await server.set({ a: 'fail' });
+  const alerts = () => connect(server.url, { token: server.token }).alerts({ cursor: 'tickets' });
+  for (const _attempt of [1, 2]) {
+    for await (const alert of alerts()) {
+      expect(alert).toMatchObject({ Kind: 'alert.opened', Title: expect.stringContaining('check-a') });
+      break;
+    }
+  }
+  const first = subscribe(server, { cursor: 'tickets' });
+  await server.untilAcknowledged('tickets');
+  await first.stop();
+  const second = subscribe(server, { cursor: 'tickets' });
+  await server.set({ a: 'pass' });
+  await expect
+    .poll(() => [first.told, second.told], polling)
+    .toEqual([['opened check-a'], ['resolved check-a']]);
+});
+
+test('after a restored backup, the open tickets are the open alerts, with and without a cursor or a filter', async () => {
+  const server = await AlertingServer.start();
+  await server.set({ a: 'fail' });
+  const restore = await server.backUp();
+  const all = [subscribe(server, {}), subscribe(server, { cursor: 'tickets' })];
+  const onlyB = subscribe(server, { checks: ['check-b'] });
+  await server.set({ b: 'fail', c: 'fail' });
+  await server.untilAcknowledged('tickets');
+  await restore();
+  await expect.poll(() => onlyB.tickets.size, polling).toBe(0);
+  await server.set({ c: 'fail' });
+  const open = await server.openIds();
+  await expect.poll(() => all.map(({ tickets }) => [...tickets].sort()), polling).toEqual([open, open]);
+  expect(onlyB.told).toEqual(['opened check-b', 'resolved check-b']);
+});
+
+test('a token that is refused, or may read nothing, throws', async () => {
+  const server = await AlertingServer.start();
+  const { SecretID } = (await server.request('PUT', '/v1/acl/token', {})).json<{ SecretID: string }>();
+  for (const token of [undefined, 'wrong', SecretID]) {
+    for (const options of [{}, { cursor: 'tickets' }])
+      await expect(connect(server.url, { token }).alerts(options).next()).rejects.toMatchObject({
+        status: 403,
+      });
+  }
+});
