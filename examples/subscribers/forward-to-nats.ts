@@ -19,7 +19,7 @@ if (subject === undefined || agents.length === 0) {
   process.exit(2);
 }
 
-const { NATS_USER: user, NATS_PASSWORD: pass, ROLLCALL_HTTP_TOKEN: token = '' } = process.env;
+const { NATS_USER: user, NATS_PASSWORD: pass, ROLLCALL_HTTP_TOKEN: token } = process.env;
 // NATS may come back without its newest messages, so each connection must begin by reading the position.
 const nats = await connectToNats({ servers, user, pass, reconnect: false });
 void nats.closed().then((cause) => {
@@ -36,7 +36,7 @@ const after = Number(last?.header.get('Rollcall-Offset') ?? 0);
 const log = after === 0 ? undefined : last?.header.get('Rollcall-Log');
 let lastSubjectSequence = last?.seq ?? 0;
 
-const client = connect(agents, { headers: { 'X-Consul-Token': token }, onError: console.error });
+const client = connect(agents, { token });
 for await (const record of client.events({ after, log })) {
   const position = headers();
   position.set('Rollcall-Offset', String('Gap' in record ? record.Gap.To : record.Offset));

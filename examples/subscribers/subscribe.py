@@ -1,11 +1,11 @@
 #!/usr/bin/env python3
-"""Prints every failure and its end, and stores the last offset in a file. It resumes there after a lost connection, at another agent, and
-after a restart. After a crash the last event may be printed again.
-Put your own work where the event is printed. A pipe into another program loses events when that program stops.
+"""Prints the open alerts, and then the beginning and the end of every alert. A file keeps the position and the open alerts, so the
+program resumes after a lost connection, at another agent, and after a restart. After a crash the last alerts may be printed again.
+Put your own work into handle(). A pipe into another program loses alerts when that program stops.
 
     subscribe.py STATE_FILE AGENT_URL...
 
-EVENT_KIND selects other events than problem.*; set it to '' for all. With access control, set ROLLCALL_HTTP_TOKEN.
+With EVENT_KIND='problem.*' it also prints warnings and silenced problems. With access control, set ROLLCALL_HTTP_TOKEN.
 """
 
 import http.client
@@ -19,57 +19,74 @@ import urllib.request
 
 # An idle stream sends its position every 15 s.
 IDLE_TIMEOUT_S = 45
-KIND = os.environ.get("EVENT_KIND", "problem.*")
+KIND = os.environ.get("EVENT_KIND", "alert.*")
 
 
-def reason_of(event):
-    """The sentence about a problem, why a node has failed, such as ["timeout"], or why it was gone, such as ["host_crashed"]."""
-    if "Title" in event:
-        return [event["Title"]]
-    if event["Kind"].startswith("problem."):
-        return [event["Output"]]
-    if event["Kind"] == "node.failed":
-        return [event["Evidence"]["Reason"]]
-    if event["Kind"] in ("node.recovered", "node.joined") and "Absence" in (event["Evidence"] or {}):
-        return [event["Evidence"]["Absence"]]
-    return []
+def handle(kind, problem_id, title):
+    print(kind, problem_id, title, flush=True)
 
 
-def read_position(file):
-    """Without a file, reading starts with the oldest event. The id of the event log belongs to the offset."""
+def read_state(file):
+    """The key "position" has the last offset and the id of its event log. "open" has the title of each open alert by its id."""
     try:
         with open(file, encoding="utf-8") as state:
             return json.load(state)
     except FileNotFoundError:
-        return {"after": 0}
+        return {"position": None, "open": {}}
 
 
-def write_position(file, offset, log):
+def write_state(file, state, position):
     """Replaces the file atomically."""
-    with open(file + ".new", "w", encoding="utf-8") as state:
-        json.dump({"after": offset, "log": log}, state)
+    state["position"] = position
+    with open(file + ".new", "w", encoding="utf-8") as new:
+        json.dump(state, new)
     os.replace(file + ".new", file)
 
 
-def subscribe(agent, file):
-    """Reads events until the connection is lost."""
-    query = urllib.parse.urlencode({**read_position(file), **({"kind": KIND} if KIND else {})})
-    request = urllib.request.Request(f"{agent}/v1/events/stream?{query}")
-    request.add_header("Accept", "application/x-ndjson")
+def get(agent, path, query, accept):
+    request = urllib.request.Request(f"{agent}{path}?{urllib.parse.urlencode({**query, 'kind': KIND})}")
+    request.add_header("Accept", accept)
     request.add_header("X-Consul-Token", os.environ.get("ROLLCALL_HTTP_TOKEN", ""))
-    with urllib.request.urlopen(request, timeout=IDLE_TIMEOUT_S) as response:
-        log = response.headers["X-Rollcall-Log"]
+    return urllib.request.urlopen(request, timeout=IDLE_TIMEOUT_S)
+
+
+def compare_open_alerts(agent, file, state):
+    """At the first start and after missing events: ends what the servers no longer list, and opens what is new."""
+    with get(agent, "/v1/events/problems", {}, "application/json") as response:
+        listed = {event["Evidence"]["ID"]: event.get("Title", event["Output"]) for event in json.load(response)}
+        position = {"after": int(response.headers["X-Rollcall-Offset"]), "log": response.headers["X-Rollcall-Log"]}
+    for problem_id, title in state["open"].items():
+        if problem_id not in listed:
+            handle(KIND.replace("*", "resolved"), problem_id, f"No longer listed: {title}")
+    for problem_id, title in listed.items():
+        if problem_id not in state["open"]:
+            handle(KIND.replace("*", "opened"), problem_id, title)
+    state["open"] = listed
+    write_state(file, state, position)
+
+
+def subscribe(agent, file):
+    """Reads events until the connection is lost, or events are missing."""
+    state = read_state(file)
+    if state["position"] is None:
+        compare_open_alerts(agent, file, state)
+    log = state["position"]["log"]
+    with get(agent, "/v1/events/stream", state["position"], "application/x-ndjson") as response:
         for line in response:
             record = json.loads(line)
             if "Offset" in record:
-                print(record["Offset"], record["Time"], record["Kind"], record["Node"], record["Check"],
-                      f"{record['From']}>{record['To']}", *reason_of(record), flush=True)
-                write_position(file, record["Offset"], log)
+                problem_id, title = record["Evidence"]["ID"], record.get("Title", record["Output"])
+                handle(record["Kind"], problem_id, title)
+                state["open"][problem_id] = title
+                if record["To"] == "passing":
+                    del state["open"][problem_id]
+                write_state(file, state, {"after": record["Offset"], "log": log})
             elif "Gap" in record:
-                print(f"events are missing, read /v1/events/problems: {record['Gap']}", file=sys.stderr)
-                write_position(file, record["Gap"]["To"], log)
+                print(f"events are missing: {record['Gap']['Reason']}", file=sys.stderr)
+                write_state(file, state, None)
+                return
             elif "Position" in record:
-                write_position(file, record["Position"], log)
+                write_state(file, state, {"after": record["Position"], "log": log})
             else:
                 print(f"{agent}: {record['Error']['Message']}", file=sys.stderr)
 
@@ -85,9 +102,9 @@ def main():
             except urllib.error.HTTPError as error:
                 reason = error.read().decode("utf-8", "replace")
                 if error.code == 410:
-                    # The servers have a new event log: start with its oldest event.
-                    print(f"events are missing, read /v1/events/problems: {reason}", file=sys.stderr)
-                    os.remove(file)
+                    # The servers have a new event log.
+                    write_state(file, read_state(file), None)
+                    reason = f"events are missing: {reason}"
                 elif error.code < 500:
                     sys.exit(f"{agent}: {reason}")
                 print(f"{agent}: {reason}", file=sys.stderr)

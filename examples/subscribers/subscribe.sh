@@ -1,13 +1,14 @@
 #!/bin/sh
-# Prints every failure and its end as a line of JSON, and stores the last offset in a file. It resumes there after a lost connection, at another
-# agent, and after a restart. After a crash the last event may be printed again.
+# Prints the open alerts, and then the beginning and the end of every alert, each as a line of JSON. A file keeps the last offset, so the script
+# resumes after a lost connection, at another agent, and after a restart. After a crash the last alerts may be printed again.
+# When events are missing, it prints the open alerts again, but not the missing ends. `rollcall events --open --follow` has those too.
 # Put your own work where the event is printed. A pipe into another program loses events when that program stops.
 #
 #     subscribe.sh STATE_FILE AGENT_URL...
 #
-# EVENT_KIND selects other events than problem.*; set it to '' for all. With access control, set ROLLCALL_HTTP_TOKEN.
+# With EVENT_KIND='problem.*' it also prints warnings and silenced problems. With access control, set ROLLCALL_HTTP_TOKEN.
 [ $# -ge 2 ] || { echo "usage: $0 STATE_FILE AGENT_URL..." >&2; exit 2; }
-kind=${EVENT_KIND-problem.*}
+kind=${EVENT_KIND:-alert.*}
 state=$1
 shift
 
@@ -19,37 +20,38 @@ write_position() {
 
 while :; do
   for agent in "$@"; do
-    after=0
-    log=
+    # The list of the open alerts has the format of the stream, and ends with the position at which the stream continues.
+    after=
     [ ! -f "$state" ] || read -r after log <"$state"
+    if [ -z "$after" ]; then path=problems?; else path="stream?after=$after&log=$log&"; fi
     : >"$state.head"
     # An idle stream sends its position every 15 s, so 45 s without data mean a lost connection.
     # The token is not an argument of curl, because other users can see those.
     printf 'X-Consul-Token: %s\n' "${ROLLCALL_HTTP_TOKEN-}" |
       curl --no-buffer --silent --show-error --fail --speed-limit 1 --speed-time 45 --dump-header "$state.head" \
-        --header @- --header 'Accept: application/x-ndjson' "$agent/v1/events/stream?after=$after${log:+&log=$log}${kind:+&kind=$kind}" |
+        --header @- --header 'Accept: application/x-ndjson' "$agent/v1/events/${path}kind=$kind" |
       while IFS= read -r line; do
         case $line in
           '{"Schema":1,"Offset":'*'}')
             printf '%s\n' "$line" || break
             offset=${line#'{"Schema":1,"Offset":'}
-            write_position "${offset%%,*}"
+            [ -z "$after" ] || write_position "${offset%%,*}"
             ;;
           '{"Position":'*'}')
             offset=${line#'{"Position":'}
             write_position "${offset%\}}"
             ;;
           '{"Gap":'*'}')
-            printf 'events are missing, read /v1/events/problems: %s\n' "$line" >&2
-            offset=${line#*'"To":'}
-            write_position "${offset%%,*}"
+            printf 'events are missing: %s\n' "$line" >&2
+            rm -f "$state"
+            break
             ;;
           *) printf '%s: %s\n' "$agent" "$line" >&2 ;;
         esac
       done
     if grep -q '^HTTP[^ ]* 410' "$state.head"; then
-      # The servers have a new event log: start with its oldest event.
-      echo "events are missing, read /v1/events/problems: the servers have a new log instead of $log" >&2
+      # The servers have a new event log.
+      echo "events are missing: the servers have a new log instead of $log" >&2
       rm -f "$state"
     elif grep -q '^HTTP[^ ]* 403' "$state.head"; then
       echo "$agent: Permission denied: set ROLLCALL_HTTP_TOKEN to a token that may read nodes and services" >&2

@@ -4,11 +4,11 @@
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { expect } from 'vitest';
 import { type Ports, program } from '../e2e/agents.ts';
-import { blocksOf, read, sectionOf } from './documents.ts';
+import { blocksOf, read, root, sectionOf } from './documents.ts';
 
 /** Each repetition starts processes, so a shorter interval would keep a core busy. */
 const patience = { timeout: 90_000, interval: 1_000 };
@@ -43,6 +43,11 @@ export class Walkthrough {
       ...replacements,
     };
     this.save('bin/rollcall', `#!/bin/sh\nexec '${process.execPath}' '${program}' "$@"\n`, 0o755);
+    // The programs in documents import the client from the package.
+    const installed = join(folder, 'node_modules/rollcall');
+    mkdirSync(dirname(installed), { recursive: true });
+    rmSync(installed, { force: true });
+    symlinkSync(root, installed);
   }
 
   /** Returns the absolute path. */
@@ -67,7 +72,7 @@ export class Walkthrough {
     const blocks = blocksOf(this.localized(markdown));
     const runsBefore = this.#runs;
     for (const [index, { language, text }] of blocks.entries()) {
-      const file = /^# (\S+\.(?:yaml|hcl))\n/.exec(text)?.[1];
+      const file = /^(?:#|\/\/) (\S+\.(?:yaml|hcl|mjs))\n/.exec(text)?.[1];
       const next = blocks[index + 1];
       if (file !== undefined) this.save(file, text);
       else if (language === 'sh' && !this.notRun.test(text))

@@ -1,22 +1,19 @@
-/** Runs the example subscribers, each if its interpreter is installed. */
+/** Runs the example subscribers side by side, with a real server. */
 import { type ChildProcess, spawn } from 'node:child_process';
-import { randomUUID } from 'node:crypto';
-import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { describe, expect, onTestFinished, test } from 'vitest';
-import { AgentHarness } from '../agent/agent-harness.ts';
-import { startApi } from '../agent/api/http/harness.ts';
+import { expect, onTestFinished, test } from 'vitest';
+import { AlertingServer, polling } from '../agent/api/client/alerting-server.ts';
 import { describeWithPeers } from '../peers.ts';
 
 const root = fileURLToPath(new URL('../../', import.meta.url));
-const polling = { timeout: 60_000, interval: 50 };
 
-const subscribers: ReadonlyArray<readonly [name: string, needs: readonly string[], command: string[]]> = [
-  ['TypeScript', [], [process.execPath, 'dist/examples/subscribers/subscribe.js']],
-  ['shell with curl', ['sh', 'curl'], ['sh', 'examples/subscribers/subscribe.sh']],
-  ['Python', ['python3'], ['python3', 'examples/subscribers/subscribe.py']],
+const commands = [
+  [process.execPath, 'dist/examples/subscribers/subscribe.js'],
+  ['python3', 'examples/subscribers/subscribe.py'],
+  ['sh', 'examples/subscribers/subscribe.sh'],
 ];
 
 /** A subscriber process that is killed after the test. */
@@ -25,11 +22,11 @@ class Subscriber {
   #out = '';
   error = '';
 
-  constructor([program, ...args]: readonly string[], env: NodeJS.ProcessEnv = { EVENT_KIND: '' }) {
+  constructor([program, ...args]: readonly string[], token: string) {
     // Has its own process group, so that the child processes of the shell are killed too.
     this.#child = spawn(program!, args, {
       cwd: root,
-      env: { ...process.env, ...env },
+      env: { ...process.env, ROLLCALL_HTTP_TOKEN: token },
       detached: true,
       stdio: ['ignore', 'pipe', 'pipe'],
     });
@@ -42,10 +39,10 @@ class Subscriber {
     onTestFinished(() => this.kill());
   }
 
-  /** Offsets in the order in which they were printed. */
-  offsets(): number[] {
+  /** What was printed, such as `opened a` for the check `check-a`. */
+  told(): string[] {
     const lines = this.#out.split('\n').slice(0, -1);
-    return lines.map((line) => Number(/^(?:\{"Schema":1,"Offset":)?(\d+)/.exec(line)?.[1]));
+    return lines.map((line) => `${/alert\.(\w+)/.exec(line)?.[1]} ${/check-(\w)/.exec(line)?.[1]}`);
   }
 
   get exitCode(): number | null {
@@ -64,69 +61,42 @@ function stateFile(): string {
   return join(folder, 'position');
 }
 
-function offsetIn(file: string): number {
-  return existsSync(file) ? Number(/\d+/.exec(readFileSync(file, 'utf8'))?.[0]) : 0;
-}
+describeWithPeers('the example subscribers', ['curl', 'python3'], () => {
+  test('need a token, begin with the open alerts, skip a dead agent, and resume after a restart and a gap', async () => {
+    const server = await AlertingServer.start();
+    const files = commands.map(stateFile);
+    const start = (token = server.token) =>
+      commands.map(
+        (command, at) => new Subscriber([...command, files[at]!, 'http://127.0.0.1:9', server.url], token),
+      );
+    const expectTold = (running: Subscriber[], ...told: string[][]) =>
+      expect.poll(() => running.map((each) => each.told()), polling).toEqual(told);
 
-const upTo = (last: number) => Array.from({ length: last }, (_, index) => index + 1);
-
-describe.each(subscribers)('%s', (_name, needs, command) => {
-  describeWithPeers('as a process', needs, () => {
-    test('resumes at another agent and after a restart', async () => {
-      const first = await startApi();
-      const second = await startApi({ rpc: first.server });
-      const { server } = first;
-      const file = stateFile();
-      const argv = [...command, file, first.url(''), second.url('')];
-      server.flap('ext', 'critical', 10);
-      const before = new Subscriber(argv);
-      await expect.poll(() => before.offsets(), polling).toEqual(upTo(11));
-      await first.http.stop();
-      server.flap('ext', 'passing', 4);
-      await expect.poll(() => before.offsets(), polling).toEqual(upTo(15));
-      await expect.poll(() => offsetIn(file), polling).toBe(15);
-      before.kill();
-      server.flap('ext', 'critical', 3);
-      const after = new Subscriber(argv);
-      await expect.poll(() => after.offsets(), polling).toEqual([16, 17, 18]);
-    });
-
-    test('under default deny, fails without a token and stores no offset, and reads with one', async () => {
-      const token = randomUUID();
-      const agent = new AgentHarness();
-      agent.write(`acl: {enabled: true, default_policy: deny, tokens: {initial_management: ${token}}}`);
-      await agent.start();
-      const status = async () => (await agent.request('GET', `/v1/events?token=${token}`)).status;
-      await expect.poll(status, polling).toBe(200);
-      const file = stateFile();
-      const run = (secret: string) =>
-        new Subscriber(['env', `ROLLCALL_HTTP_TOKEN=${secret}`, ...command, file, agent.url]);
-      const refused = run('');
+    for (const refused of start('')) {
       await expect.poll(() => refused.exitCode, polling).toBe(1);
       await expect.poll(() => refused.error, polling).toContain('Permission denied');
-      expect(existsSync(file)).toBe(false);
-      const allowed = run(token);
-      await expect.poll(() => allowed.offsets()[0], polling).toBe(1);
-    });
+    }
+    expect(files.filter(existsSync)).toEqual([]);
 
-    test('reports a gap, also for a new event log, and continues after it', async () => {
-      const on = await startApi();
-      const file = stateFile();
-      on.server.flap('ext', 'critical', 9);
-      const before = new Subscriber([...command, file, on.url('')]);
-      await expect.poll(() => offsetIn(file), polling).toBe(10);
-      before.kill();
-      on.server.flap('ext', 'passing', 5);
-      on.server.firstKept = 13;
-      const after = new Subscriber([...command, file, on.url('')]);
-      await expect.poll(() => after.offsets(), polling).toEqual([13, 14, 15]);
-      // Standard error may arrive later than standard output.
-      await expect.poll(() => after.error, polling).toMatch(/events are missing/);
-      after.kill();
-      on.server.logId = 'log-2';
-      const restarted = new Subscriber([...command, file, on.url('')]);
-      await expect.poll(() => restarted.offsets(), polling).toEqual([13, 14, 15]);
-      await expect.poll(() => restarted.error, polling).toMatch(/events are missing.*log-1/);
-    });
+    const restore = await server.backUp();
+    await server.set({ a: 'fail', w: 'warn' });
+    const first = start();
+    await expectTold(first, ['opened a'], ['opened a'], ['opened a']);
+    await server.set({ a: 'pass', b: 'fail', c: 'fail' });
+    const all = ['opened a', 'resolved a', 'opened b', 'opened c'];
+    await expectTold(first, all, all, all);
+    await server.untilAcknowledged('tickets');
+    for (const each of first) each.kill();
+
+    await restore();
+    const second = start();
+    // The TypeScript program keeps only the ids of the lost alerts, and the shell script keeps nothing.
+    const [ofNode, ofPython] = [
+      ['resolved undefined', 'resolved undefined'],
+      ['resolved b', 'resolved c'],
+    ];
+    await expectTold(second, ofNode, ofPython, []);
+    await server.set({ a: 'fail' });
+    await expectTold(second, [...ofNode, 'opened a'], [...ofPython, 'opened a'], ['opened a']);
   });
 });

@@ -157,6 +157,9 @@ describeWithPeers('guides to checks', ['curl', 'jq', 'check_disk'], () => {
     'monitor-hosts.md#start-with-the-basic-checks',
   ])('%s works on a server', (name) => server.follow(guide(name)));
 
+  test('an application reports its own health', () =>
+    server.follow(guide('report-health-from-an-application.md')));
+
   test('the nightly job runs once', () => runNightlyJob(server, web));
 
   test('a cron job reports its success and its failure', () => monitorCronJob(server, web));

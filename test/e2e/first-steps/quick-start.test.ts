@@ -22,16 +22,14 @@ async function prepare(replacements: Readonly<Record<string, string | number>>) 
   return user;
 }
 
-/**
- * Accepts messages as Slack does. Also stands in for the website of the README, which has no page `/missing`.
- */
+/** Accepts messages as Slack does. Also stands in for the website of the README. */
 async function startSlack() {
   const messages: string[] = [];
   const server = createServer((request, response) => {
     text(request).then(
       (body) => {
         messages.push(body);
-        response.writeHead(request.url === '/missing' ? 404 : 200).end('ok');
+        response.writeHead(200).end('ok');
       },
       () => response.destroy(),
     );
@@ -43,12 +41,12 @@ async function startSlack() {
 }
 
 describeWithPeers('commands of the documents', ['python3'], () => {
-  test('the README leads to a notification', async () => {
+  test('the README leads to a ticket and a notification', async () => {
     const slack = await startSlack();
     const user = await prepare({ 'https://example.com': slack.url, 'https://hooks.slack.com': slack.url });
     await user.follow('README.md');
     await until('the failure is notified', () =>
-      slack.messages.some((body) => body.includes(' is down: 404')),
+      slack.messages.some((body) => body.includes('jobs are waiting')),
     );
   });
 
