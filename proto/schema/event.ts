@@ -183,7 +183,7 @@ export type HealthEvent = z.infer<typeof healthEvent>;
 /** An event without offset and time, which the event log adds. */
 export type EventDraft = Omit<HealthEvent, 'Schema' | 'Offset' | 'Time'>;
 
-const gapMessage = z.strictObject({
+export const gapMessage = z.strictObject({
   Gap: z
     .strictObject({
       From: count.describe('First offset that is missing.'),
@@ -196,7 +196,7 @@ const gapMessage = z.strictObject({
       'A range of offsets for which the stream cannot deliver events, for example because they were deleted as too old.',
     ),
 });
-const positionMessage = z.strictObject({
+export const positionMessage = z.strictObject({
   Position: count.describe(
     'The offset that the stream has reached: every event up to it was sent, or did not match the filter. The agent sends this record regularly, so that the client sees that the connection works.',
   ),
@@ -205,7 +205,7 @@ const positionMessage = z.strictObject({
     .exactOptional()
     .describe('Only with the parameter `open`: the stream has just got the cursor, or has got it again.'),
 });
-const errorMessage = z.strictObject({
+export const errorMessage = z.strictObject({
   Error: z
     .strictObject({
       Code: z.string().describe('Error code, such as NO_LEADER.'),

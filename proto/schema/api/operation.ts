@@ -28,8 +28,10 @@ export interface Operation<Schemas = Record<string, z.ZodType>> {
   /** Names of parameters that the route accepts, but that the OpenAPI document leaves out. */
   readonly undocumented?: readonly string[];
   readonly body?: SchemaName<Schemas> | ContentType;
-  /** The response with status 200. Missing if that response is empty. */
+  /** The response with status 200. Missing if that response is empty, or a stream of records. */
   readonly answer?: SchemaName<Schemas> | ContentType;
+  /** Instead of `answer`: the schema of each record of a stream of JSON lines or server-sent events. */
+  readonly streamOf?: SchemaName<Schemas>;
 }
 
 /**

@@ -57,7 +57,7 @@ export function httpApiPage(): string {
     'HTTP API',
     `Every agent serves the HTTP API, by default at \`http://127.0.0.1:8500\`. With [access control](access-control.md), send your token in the
 header \`X-Consul-Token\`. [Errors](errors.md) lists the responses to requests that fail.`,
-    `For requests and responses in JSON, this page lists only the outer keys. Each agent serves the complete schemas at \`/v1/openapi.json\`. In a
+    `For requests and responses in JSON, this page lists only the outer keys. Each agent serves the complete schemas at \`/v1/openapi.json\`, from which you can generate a client. In a
 request, you can also spell a key as Consul does, such as \`ServiceID\` for \`service_id\`.`,
     `A flag in a query, such as \`hosts\`, is true without a value or with \`true\` or \`1\`, and false with \`false\` or \`0\`. An unclear value such as \`no\` gives status 400.
 So does a number that is not a whole number in decimal digits, and a flag, number or duration that is given twice with different values. \`enable\` always needs a value.
@@ -154,9 +154,10 @@ function parameterTable(rows: ReadonlyArray<readonly [string, string]>): string 
 }
 
 function bodyLines(title: string, body: Body | undefined): string[] {
-  return Object.entries(body?.content ?? {}).map(
-    ([type, { schema }]) => `${title}: ${code(type === 'application/json' ? outline(schema) : type)}`,
+  const forms = Object.entries(body?.content ?? {}).map(([type, { schema }]) =>
+    code(type === 'application/json' ? outline(schema) : type),
   );
+  return forms.length === 0 ? [] : [`${title}: ${forms.join(' or ')}`];
 }
 
 /** The outer keys of a JSON value, such as `[{ Name, Offset }]`. */

@@ -2,10 +2,16 @@
 import { z } from 'zod';
 import { count, text, texts } from '../../../../proto/schema/api/fields.ts';
 import type { JsonOf } from '../../../../proto/schema/api/operation.ts';
-import { healthEvent } from '../../../../proto/schema/event.ts';
+import { errorMessage, gapMessage, healthEvent, positionMessage } from '../../../../proto/schema/event.ts';
 import { catalogService, check, node } from '../consul/row-schemas.ts';
 
 export const event = healthEvent.meta({ id: 'Event' });
+export const streamMessages = [
+  gapMessage.meta({ id: 'GapRecord' }),
+  positionMessage.meta({ id: 'PositionRecord' }),
+  errorMessage.meta({ id: 'ErrorRecord' }),
+];
+export const streamRecord = z.union([event, ...streamMessages]).meta({ id: 'StreamRecord' });
 
 export const snapshot = z.object({
   Offset: count,

@@ -49,7 +49,7 @@ export const eventRoutes = defineRoutes(() => import('./event-routes-schemas.ts'
         'Sets how long an event may wait for the cursor before the servers warn: a duration, or `never`. A new cursor has `5m`.',
       ...eventFilter,
     },
-    answer: 'application/x-ndjson',
+    streamOf: 'streamRecord',
     handler: streamEvents,
   },
   'GET /v1/events/search': {

@@ -1,5 +1,8 @@
 /** Schemas of the routes in `local-events.ts`. */
 import { z } from 'zod';
 import { localEvent } from '../../../../proto/schema/local-event.ts';
+import { streamMessages } from './event-routes-schemas.ts';
 
-export const localEvents = z.array(localEvent.meta({ id: 'LocalEvent' }));
+const event = localEvent.meta({ id: 'LocalEvent' });
+export const localEvents = z.array(event);
+export const localRecord = z.union([event, ...streamMessages]).meta({ id: 'LocalRecord' });

@@ -34,7 +34,7 @@ export const localEventRoutes = defineRoutes(() => import('./local-events-schema
       'Streams events as this agent receives them by gossip. This works even when no server is available.',
     access: { filtered: ['node:read', 'service:read'] },
     query: eventFilter,
-    answer: 'application/x-ndjson',
+    streamOf: 'localRecord',
     handler: streamLocalEvents,
   },
 });

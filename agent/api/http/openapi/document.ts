@@ -35,19 +35,25 @@ export async function openApiDocument({ strict = false } = {}): Promise<Json> {
   for (const [key, route] of Object.entries(allRoutes)) {
     const [method = '', path = ''] = key.split(' ');
     const schemas = { ...fields, ...(await route.loadSchemas()) };
-    const { body, answer } = route;
+    const { body, answer, streamOf } = route;
+    const answerIo = strict ? 'output' : 'input';
+    const record = streamOf && contentOf(streamOf, schemas, answerIo)['application/json'];
+    // Generators take the first type, which must be the one that a request without `Accept` gets.
+    const content = record
+      ? { 'text/event-stream': record, 'application/x-ndjson': record }
+      : answer && contentOf(answer, schemas, answerIo);
     paths[path] ??= {};
     paths[path][method.toLowerCase()] = {
+      operationId: operationIdOf(method, path),
+      tags: [/^\/v1\/([\w-]+)/.exec(path)?.[1] ?? 'other'],
       summary: route.summary,
       description: accessText(route),
       parameters: parametersOf(path, route, schemas),
       ...(body === undefined ? {} : { requestBody: { content: contentOf(body, schemas, 'input') } }),
       responses: {
         200: {
-          description: 'OK',
-          ...(answer === undefined
-            ? {}
-            : { content: contentOf(answer, schemas, strict ? 'output' : 'input') }),
+          description: record ? 'The schema describes each record of the stream.' : 'OK',
+          ...(content && { content }),
         },
         default: { description: 'The reason as plain text.', content: contentOf('text/plain', {}, 'output') },
       },
@@ -71,9 +77,29 @@ export async function openApiDocument({ strict = false } = {}): Promise<Json> {
   };
 }
 
-/** Rewrites references from `#/$defs/` to `#/components/schemas/`, where OpenAPI keeps shared schemas. */
+/**
+ * Returns the name that generated clients give an operation, such as `getHealthNodeByNode` for
+ * `GET /v1/health/node/{node}`. Programs depend on these names, so neither this rule nor the name of a
+ * parameter in a path may change.
+ */
+function operationIdOf(method: string, path: string): string {
+  const words = path
+    .replace('/v1/', '/')
+    .replaceAll('{', 'by/')
+    .match(/[a-z\d]+/gi) ?? ['root'];
+  return method.toLowerCase() + words.map((word) => word[0]!.toUpperCase() + word.slice(1)).join('');
+}
+
+/**
+ * Rewrites references from `#/$defs/` to `#/components/schemas/`, where OpenAPI keeps shared schemas. The
+ * recursive schema of `z.json()`, which zod calls `__schema0`, becomes the empty schema. That means the same,
+ * and generators write types for it that compile.
+ */
 function hoisted(schema: object): Json & { readonly $defs?: Json } {
-  return JSON.parse(JSON.stringify(schema).replaceAll('"#/$defs/', '"#/components/schemas/'));
+  const text = JSON.stringify(schema, (key, value) =>
+    key === '__schema0' || value === '#/$defs/__schema0' ? undefined : value,
+  );
+  return JSON.parse(text.replaceAll('"#/$defs/', '"#/components/schemas/'));
 }
 
 function parametersOf(path: string, { query = {}, undocumented }: Operation, schemas: Json): readonly Json[] {

@@ -35,6 +35,8 @@ const queries: Readonly<Record<string, string>> = {
 };
 
 interface Operation {
+  readonly operationId: string;
+  readonly tags: readonly string[];
   readonly responses: {
     readonly 200: { readonly content?: Record<string, { readonly schema: object }> };
   };
@@ -108,6 +110,39 @@ test('the JSON of every GET route of a running agent has the documented form, wi
   expect(checked.length).toBeGreaterThan(35);
 });
 
+test('each operation has a tag, and an id of its own that can be the name of a method', async () => {
+  const paths = (await openApiDocument()).paths as Record<string, Record<string, Operation>>;
+  const operations = Object.values(paths).flatMap((methods) => Object.values(methods));
+  // Some languages ignore the case of names.
+  expect(new Set(operations.map(({ operationId }) => operationId.toLowerCase())).size).toBe(
+    operations.length,
+  );
+  for (const { operationId, tags } of operations)
+    expect(`${operationId} ${tags}`).toMatch(/^[a-z]+[A-Z][A-Za-z\d]* [a-z-]+$/);
+  expect(paths).toMatchObject({
+    '/': { get: { operationId: 'getRoot', tags: ['other'] } },
+    '/v1/events/stream': { get: { operationId: 'getEventsStream', tags: ['events'] } },
+    '/v1/cron-jobs': { get: { operationId: 'getCronJobs', tags: ['cron-jobs'] } },
+    '/v1/agent/check/pass/{check_id}': {
+      put: { operationId: 'putAgentCheckPassByCheckId', tags: ['agent'] },
+    },
+  });
+});
+
+test.each([
+  ['/v1/events/stream', 'StreamRecord', 'Event'],
+  ['/v1/events/local/stream', 'LocalRecord', 'LocalEvent'],
+])('%s names the schema of its records', async (path, name, event) => {
+  const reference = (name: string) => ({ $ref: `#/components/schemas/${name}` });
+  const schema = reference(name);
+  const content = { 'application/x-ndjson': { schema }, 'text/event-stream': { schema } };
+  const anyOf = [event, 'GapRecord', 'PositionRecord', 'ErrorRecord'].map(reference);
+  expect(await openApiDocument()).toMatchObject({
+    paths: { [path]: { get: { responses: { 200: { content } } } } },
+    components: { schemas: { [name]: { anyOf } } },
+  });
+});
+
 test('the agent serves the document, and clients may get keys that it does not name', async () => {
   const api = await startApi();
   const document = (await api.request('/v1/openapi.json')).json() as {
@@ -115,6 +150,8 @@ test('the agent serves the document, and clients may get keys that it does not n
     readonly paths: object;
     readonly components: { readonly schemas: { readonly Node: object } };
   };
+  // Generators name their types after the schemas.
+  expect(JSON.stringify(document)).not.toContain('__schema');
   expect(document.openapi).toBe('3.1.0');
   expect(Object.keys(document.paths)).toContain('/v1/health/service/{service}');
   expect(document.components.schemas.Node).not.toHaveProperty('additionalProperties');
