@@ -1,16 +1,27 @@
 /** Reads the checks for `rollcall check test`, from an agent's files or from files for `rollcall apply`. */
 import { accessSync, constants } from 'node:fs';
+import { isInImage } from '../../checks/host/image.ts';
 import { fleetKinds } from '../../proto/schema/constants.ts';
 import { parseFleetDefinition } from '../../proto/schema/definitions/fleet.ts';
 import type { CheckDefinition } from '../../proto/schema/definitions.ts';
-import { fleetRights } from '../../proto/schema/fleet-rights.ts';
+import {
+  defaultFleetPolicy,
+  type FleetPolicy,
+  fleetRights,
+  refusalOf,
+  rightsNeeded,
+} from '../../proto/schema/fleet-rights.ts';
+import { allowsScripts } from '../config/definitions/definitions.ts';
 import { readFleetFiles } from '../config/definitions/fleet-files.ts';
 import { hostRootIn } from '../config/host-root.ts';
-import { loadConfig } from '../config/load.ts';
+import { type LoadResult, loadConfig } from '../config/load.ts';
 import type { Problem } from '../config/problems.ts';
 import { allChecks } from '../config/reload/config-diff.ts';
 import { collectSecrets, referenceMarks } from '../config/sources/env-and-file-refs.ts';
+import { fromPlain, placeOfSource, plainAt, type SourceObject } from '../config/sources/source-tree.ts';
 import { admit, admitTarget } from '../local/fleet/admit.ts';
+import { defaultConfigDir, findEnrolledConfig } from './enrollment/local-tokens.ts';
+import { defaultHttpAddress } from './http-api.ts';
 import type { Io } from './terminal.ts';
 import { hostForFiles } from './validate/as-service.ts';
 import { areForApply } from './validate/file-kind.ts';
@@ -31,6 +42,8 @@ export interface ChecksOfFiles {
   /** The valid checks, also if `problems` has errors. */
   readonly checks: readonly CheckInFile[];
   readonly problems: readonly Problem[];
+  /** Why the agent of this host would refuse checks of a file for `apply`, one sentence for each. */
+  readonly refusals: readonly string[];
   readonly secrets: readonly string[];
   readonly hostRoot: string | null;
 }
@@ -39,17 +52,31 @@ export interface ChecksOfFiles {
 const policy = { enabled: true, allow: fleetRights };
 
 export async function readChecks(path: string, addsHostChecks: boolean, io: Io): Promise<ChecksOfFiles> {
-  if (await areForApply([path], io)) return readApplied(path);
-  const request = { paths: [path], flags: {}, partial: true, addsHostChecks };
+  const folder = findEnrolledConfig(defaultHttpAddress, io) ?? defaultConfigDir;
+  const agent = await loadConfig({ paths: [folder], flags: {}, partial: true });
+  // In the container, a check must see the same host as in the agent, although another file sets `host_root`.
+  const hostRoot = isInImage() ? hostRootIn(agent.tree) : null;
+  if (await areForApply([path], io)) return { ...(await readApplied(path, policyOf(agent))), hostRoot };
+  // Scripts need no warning if another file of this host's agent allows them.
+  const allowed = allowsScripts(agent.tree) ? { enable_local_script_checks: true } : {};
+  const extra = fromPlain(allowed, placeOfSource(folder)) as SourceObject;
+  const request = { paths: [path], flags: {}, partial: true, addsHostChecks, extra };
   const { definitions, problems, tree } = await loadConfig(request, await hostForFiles([path], io));
   const checks = allChecks(definitions).map((check) => {
     const service = definitions.services.find(({ checks }) => checks.includes(check));
     return entryOf(check, '', service ? [service.id, service.name] : []);
   });
-  return { isForApply: false, checks, problems, secrets: collectSecrets(tree), hostRoot: hostRootIn(tree) };
+  const read = { isForApply: false, checks, problems, refusals: [], secrets: collectSecrets(tree) };
+  return { ...read, hostRoot: hostRootIn(tree) ?? hostRoot };
 }
 
-async function readApplied(path: string): Promise<ChecksOfFiles> {
+/** Returns `applied_checks` of an agent. If its files are missing or unreadable, everything is allowed. */
+function policyOf({ tree, files, problems }: LoadResult): FleetPolicy {
+  if (files.length === 0 || problems.some(({ level }) => level === 'error')) return policy;
+  return { ...defaultFleetPolicy, ...(plainAt(tree, ['applied_checks']) as Partial<FleetPolicy>) };
+}
+
+async function readApplied(path: string, ofAgent: FleetPolicy) {
   const { definitions, problems } = await readFleetFiles([path]);
   const checks: CheckInFile[] = [];
   for (const kind of fleetKinds) {
@@ -69,7 +96,12 @@ async function readApplied(path: string): Promise<ChecksOfFiles> {
         checks.push({ id: name, otherNames: [], definition: null, obstacle: 'a cron job reports by itself' });
     }
   }
-  return { isForApply: true, checks, problems, secrets: [], hostRoot: null };
+  const refusals = checks.flatMap(({ id, definition }) => {
+    const rights = definition ? rightsNeeded(definition.spec, '') : [];
+    const reason = rights.length > 0 && refusalOf(ofAgent, rights);
+    return reason ? `the agent of this host would refuse ${id}: ${reason}` : [];
+  });
+  return { isForApply: true, checks, problems, refusals, secrets: [] };
 }
 
 /** `source` is the JSON of an applied check before its references were resolved, or ''. */

@@ -1,20 +1,16 @@
 /** `rollcall check test FILE[#ID]` and `rollcall check run` */
 import { randomUUID } from 'node:crypto';
 import { Command, InvalidArgumentError } from 'commander';
-import { isInImage } from '../../../checks/host/image.ts';
 import { realCheckHost } from '../../../checks/host/real-check-host.ts';
 import { checkTypes } from '../../../checks/types/index.ts';
 import { ExpectedError } from '../../../proto/errors.ts';
 import { hostClock } from '../../../proto/runtime/host-clock.ts';
 import type { CheckDefinition } from '../../../proto/schema/definitions.ts';
 import { suggest } from '../../../proto/text/suggest.ts';
-import { hostRootIn } from '../../config/host-root.ts';
-import { loadConfig } from '../../config/load.ts';
 import { formatProblem } from '../../config/problems.ts';
 import { redactCheckOutput } from '../../local/redact-output.ts';
 import { type CheckInFile, readChecks } from '../checks-of-files.ts';
 import { type SharedOptions, withFormat } from '../common-options.ts';
-import { defaultConfigDir } from '../enrollment/local-tokens.ts';
 import { isAllPassing } from '../output/format-check-result.ts';
 import { Exit, exitFailed, exitUsage, type Io, stripControlChars } from '../terminal.ts';
 import { testAllChecks } from '../test-all-checks.ts';
@@ -28,6 +24,8 @@ interface Options extends SharedOptions {
 /** Maximum size of the output of one check run. It equals an agent's default `check_output_max_size`. */
 const outputBytesMax = 4_096;
 const repeatMax = 10_000;
+const exitCodeNote =
+  "note: a script's exit code 1 is only a warning, and 2 is a failure. With warning_exit_codes: [], 1 is a failure too.\n";
 
 export function command(io: Io): Command {
   const check = new Command().usage('test|run …');
@@ -48,16 +46,17 @@ async function test(target: string, options: Options, io: Io): Promise<void> {
   const [, path = '', id = ''] = /^(.*?)(?:#([^#]*))?$/s.exec(target)!;
   const file = await readChecks(path, id !== '', io);
   const errors = file.problems.filter(({ level }) => level === 'error');
-  // The warnings about files for `apply` name those that were skipped, and a warning can explain an error.
-  for (const problem of file.isForApply || errors.length > 0 ? file.problems : [])
-    await io.printError(`${stripControlChars(formatProblem(problem))}\n`);
+  for (const line of [
+    ...file.problems.map(formatProblem),
+    ...file.refusals.map((text) => `warning: ${text}`),
+  ])
+    await io.printError(`${stripControlChars(line)}\n`);
   if (file.checks.length === 0)
     throw new Exit(exitFailed, errors.length > 0 ? 'no valid check found' : 'no check found');
   // The only check of an agent's file is shown in detail, as with its id.
   const hasOne = !file.isForApply && file.checks.length === 1 && file.checks[0]!.obstacle === null;
   const definition = id !== '' || hasOne || options.repeat > 1 ? findCheck(file.checks, id) : null;
-  const hostRoot = file.hostRoot ?? (await hostRootOfAgent());
-  const ports = { ...realCheckHost(`check-test-${randomUUID()}`, hostRoot), ...withoutAgent };
+  const ports = { ...realCheckHost(`check-test-${randomUUID()}`, file.hostRoot), ...withoutAgent };
   const kinds = redactCheckOutput(checkTypes(ports), () => file.secrets);
   // Nothing but a timer is pending in the pause before a repeat.
   const host = { clock: hostClock({ keepAlive: true }), kinds, outputBytesMax };
@@ -80,14 +79,15 @@ async function test(target: string, options: Options, io: Io): Promise<void> {
     // Stopping the sandbox also kills processes that a script has left behind.
     await ports.sandbox.stop();
   }
+  // Also said of a script that passes, because most programs exit with 1 when they fail.
+  const tested = definition ? [definition] : file.checks.flatMap((check) => check.definition ?? []);
+  if (tested.some(hasDefaultExitCodes)) await io.printError(exitCodeNote);
   if (id === '' && errors.length > 0) throw new Exit(exitFailed, 'only the valid checks were tested');
   if (!hasPassed) throw new Exit(exitFailed);
 }
 
-/** In the container, a check must see the same host as in the agent, although another file sets `host_root`. */
-async function hostRootOfAgent(): Promise<string | null> {
-  if (!isInImage()) return null;
-  return hostRootIn((await loadConfig({ paths: [defaultConfigDir], flags: {}, partial: true })).tree);
+function hasDefaultExitCodes({ spec }: CheckDefinition): boolean {
+  return (spec.type === 'script' || spec.type === 'docker') && spec.warningExitCodes === undefined;
 }
 
 /**

@@ -201,21 +201,23 @@ function reportUnknownServices(
   }
 }
 
+/** Whether an agent with these settings runs the scripts in its files. */
+export function allowsScripts(tree: SourceObject): boolean {
+  return ['enable_script_checks', 'enable_local_script_checks'].some((key) => plainAt(tree, [key]) === true);
+}
+
 function reportForbiddenScripts(
   tree: SourceObject,
   checks: ReadonlyArray<Placed<CheckDefinition>>,
   options: DefinitionOptions,
   problems: Problems,
 ): void {
-  const allowed = ['enable_script_checks', 'enable_local_script_checks'].some(
-    (key) => plainAt(tree, [key]) === true,
-  );
-  if (allowed) return;
+  if (allowsScripts(tree)) return;
   for (const { definition, tree, path } of checks) {
     if (!runsPrograms(definition.spec.type)) continue;
-    const message = 'runs a program, which is off: set enable_local_script_checks: true';
-    if (options.complete) problems.error(tree.at, path, message);
-    else problems.warning(tree.at, path, `${message} where it is used`);
+    const setting = 'enable_local_script_checks: true';
+    if (options.complete) problems.error(tree.at, path, `runs a program, which is off: set ${setting}`);
+    else problems.warning(tree.at, path, `runs a program, which an agent refuses unless it has ${setting}`);
   }
 }
 

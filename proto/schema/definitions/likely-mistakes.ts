@@ -21,6 +21,8 @@ export function likelyMistake(spec: CheckSpec): readonly [key: string, message: 
   if (spec.type === 'tcp' && spec.target.port === mysqlPort && !isLoopback(spec.target.host))
     return ['tcp', mysqlBlocksHost];
   if (spec.type === 'http' && hasUnencodedPassword(spec.url)) return ['http', unencodedPassword];
+  if (spec.type === 'http' && spec.body !== '' && spec.method.toUpperCase() === 'GET')
+    return ['body', 'is sent with the GET request: to search the response, use assert.body'];
   if (spec.type === 'disk' || spec.type === 'memory') {
     const key = spec.criticalPercent <= freePercentMax ? 'critical' : 'warning';
     const percent = spec[`${key}Percent`];

@@ -35,7 +35,7 @@ export const http = checkTypeSchema({
       .record(z.string(), z.union([z.string(), z.array(z.string())], { error: 'must be a list of strings' }))
       .optional()
       .describe('Headers to send; each has a list of values.'),
-    body: z.string().optional().describe('Body of the request.'),
+    body: z.string().optional().describe('Body of the request. To search the response, use `assert.body`.'),
     disable_redirects: z.boolean().optional().describe('Do not follow redirects.'),
     proxy: z
       .string()

@@ -253,7 +253,7 @@ test('validating some files does not report missing settings', async () => {
   expect(await load(part, {}, { partial: true })).toEqual({
     config: null,
     problems: [
-      'a.yaml:1:8: warning: check: runs a program, which is off: set enable_local_script_checks: true where it is used',
+      'a.yaml:1:8: warning: check: runs a program, which an agent refuses unless it has enable_local_script_checks: true',
     ],
   });
 });

@@ -149,6 +149,18 @@ test.each([
 });
 
 test.each([
+  [{ body: 'Welcome' }, 1],
+  [{ body: 'Welcome', method: 'GET' }, 1],
+  [{ body: 'Welcome', method: 'POST' }, 0],
+  [{ assert: { body: 'Welcome' } }, 0],
+])('http: %j has %i warnings that the body is sent', (keys, count) => {
+  const check = { name: 'home', http: 'http://shop.test/', interval: '10s', ...keys };
+  expect(parseCheckDefinition(check)).toMatchObject({
+    warnings: Array(count).fill({ path: ['body'], message: expect.stringContaining('use assert.body') }),
+  });
+});
+
+test.each([
   ['https://ann:p@ss/w0rd#1@shop.test/', 1],
   ['https://ann:123#abc@shop.test/', 1],
   ['https://ann:p%40ss%2Fw0rd%231@shop.test/', 0],

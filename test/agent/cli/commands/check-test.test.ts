@@ -4,6 +4,9 @@ import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
+import { linkLocalTokens } from '../../../../agent/cli/enrollment/local-tokens.ts';
+import { defaultHttpAddress } from '../../../../agent/cli/http-api.ts';
+import { enrollmentFileName } from '../../../../agent/config/enrollment-paths.ts';
 import { rollcall } from '../harness.ts';
 
 let folder = '';
@@ -87,6 +90,49 @@ test('check test rejects an ambiguous, unknown, TTL or invalid check', async () 
   const broken = await rollcall(['check', 'test', file('check: {name: a, tcp: x, interval: 10s}\n')]);
   expect(broken.code).toBe(1);
   expect(broken.error).toContain('error: check.tcp: ');
+});
+
+test.each([
+  [
+    'checks: [{id: a, http: "http://127.0.0.1:1/", body: Hi, interval: 1m}]',
+    /warning: checks\[0].body: is sent/,
+  ],
+  [
+    'fleet_checks: [{id: a, http: "http://127.0.0.1:1/", body: Hi, interval: 1m}]',
+    /warning: .*body: is sent/,
+  ],
+  ['checks: [{id: a, script: "true", interval: 1m}]', /warning: checks\[0].script: is deprecated/],
+])('check test and validate warn of %s', async (text, warning) => {
+  expect((await rollcall(['check', 'test', file(text)])).error).toMatch(warning);
+  expect((await rollcall(['validate', file(text)])).out).toMatch(warning);
+});
+
+test.each([
+  ['checks', 'node_name: web-1', true],
+  ['checks', 'enable_local_script_checks: true', false],
+  ['fleet_checks', 'enable_local_script_checks: true', true],
+  ['fleet_checks', 'applied_checks: {allow: [programs]}', false],
+  ['fleet_checks', 'applied_checks: {allow: [', false],
+])('a script in %s, on a host with "%s": check test warns: %s', async (key, settings, warns) => {
+  const configDir = join(folder, 'etc');
+  mkdirSync(configDir);
+  writeFileSync(join(configDir, enrollmentFileName), settings);
+  const env = { XDG_CONFIG_HOME: folder };
+  await linkLocalTokens(configDir, defaultHttpAddress, { env });
+  const path = file(`${key}: [{id: a, args: ["true"], interval: 1m}]`);
+  const { code, error } = await rollcall(['check', 'test', path], env);
+  expect(/warning: .*refuse/.test(error), error).toBe(warns);
+  expect(code).toBe(0);
+});
+
+test.each([
+  ['args: [sh, -c, exit 1]', true],
+  ['args: ["true"]', true],
+  ['args: [sh, -c, exit 1], warning_exit_codes: []', false],
+  ['tcp: "127.0.0.1:1"', false],
+])('with %s, check test explains exit codes: %s', async (keys, explains) => {
+  const { error } = await rollcall(['check', 'test', file(`checks: [{id: a, ${keys}, interval: 1m}]`)]);
+  expect(error.includes('exit code 1 is only a warning, and 2 is a failure'), error).toBe(explains);
 });
 
 const withoutTimes = (out: string) => out.replaceAll(/ \(\d+ ms\)/g, '');
