@@ -40,7 +40,7 @@ export async function showEvents(fleet: Fleet): Promise<never> {
   console.log(`
 Web page:     ${httpAddress('web-1')}/ui
 Status page:  ${httpAddress('web-1')}/status
-Commands:     npx rollcall members --http-addr ${httpAddress('web-1')}  # or: targets, checks, report
+Commands:     node dist/agent/cli/main.js members --http-addr ${httpAddress('web-1')}  # or: targets, checks, report
 
 Kill any process from another terminal. The demo restarts it after ${restartMs / 1000} s.
 ${kills.join('\n')}

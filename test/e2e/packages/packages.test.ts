@@ -49,21 +49,46 @@ test('SHA256SUMS has the checksum of every package', async () => {
 });
 
 test('the npm package has an SBOM with versions only for the libraries that it contains', async () => {
-  const text = await shell(folder, 'tar -xzOf rollcall-*.tgz package/dist/sbom.cdx.json');
+  const text = await shell(folder, 'tar -xzOf rollcall-[0-9]*.tgz package/dist/sbom.cdx.json');
   const components: Component[] = JSON.parse(text).components;
   const namesOf = (hasVersion: boolean) =>
     components.filter(({ version }) => (version !== undefined) === hasVersion).map(({ name }) => name);
   // esbuild names each bundled CommonJS file in the code.
   const code = await shell(
     folder,
-    "tar -xzOf rollcall-*.tgz --wildcards '*/programs/*js' '*/chunks/*' | grep -aoE '[{]\"node_modules/(@[^/]+/)?[^/\"]+/' | sort -u",
+    "tar -xzOf rollcall-[0-9]*.tgz --wildcards '*/programs/*js' '*/chunks/*' | grep -aoE '[{]\"node_modules/(@[^/]+/)?[^/\"]+/' | sort -u",
   );
   const inCode = code.split('\n').map((line) => line.slice('{"node_modules/'.length, -1));
   expect(inCode).toContain('commander');
   expect(namesOf(true)).toEqual(expect.arrayContaining([...inCode, 'zod', ...librariesOfThePage]));
-  const licenses = await shell(folder, 'tar -xzOf rollcall-*.tgz package/dist/agent/programs/LICENSES.txt');
+  const licenses = await shell(
+    folder,
+    'tar -xzOf rollcall-[0-9]*.tgz package/dist/agent/programs/LICENSES.txt',
+  );
   expect(namesOf(true).filter((name) => !licenses.split('\n').includes(name))).toEqual(librariesOfThePage);
   expect(namesOf(false)).toEqual(Object.keys(manifest.dependencies));
+});
+
+test('the client runs, and compiles under strict, in a project that has nothing else', async () => {
+  const project = await mkdtemp(join(folder, 'project-'));
+  await writeFile(join(project, 'package.json'), '{"type": "module"}');
+  await writeFile(
+    join(project, 'main.ts'),
+    `import { connect } from 'rollcall-client';
+    const client = connect('http://127.0.0.1:1');
+    export async function read() {
+      for await (const record of client.events()) {
+        // @ts-expect-error This line would compile if the types of the records were lost.
+        record.NoSuchKey;
+      }
+    }
+    console.log(typeof client.events);`,
+  );
+  await shell(project, `npm install --offline --no-audit ../rollcall-client-${manifest.version}.tgz`);
+  expect(await shell(project, 'ls node_modules')).toBe('rollcall-client');
+  const TSC = join(repository, 'node_modules/.bin/tsc');
+  await shell(project, '"$TSC" --strict --module nodenext --target es2022 main.ts', { TSC });
+  expect(await shell(project, 'node main.js')).toBe('function');
 });
 
 describe('the tarball', () => {

@@ -47,6 +47,7 @@ step('the command builds all files of a release', async () => {
     'rollcall-V-linux-x64.tar.gz',
     'rollcall-V.tgz',
     'rollcall-chart-V.tgz',
+    'rollcall-client-V.tgz',
     'rollcall_V_amd64.deb',
     'rollcall_V_arm64.deb',
   ]);
