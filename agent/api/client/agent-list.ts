@@ -55,13 +55,13 @@ export class AgentList {
     return this.#urls.length;
   }
 
-  /** Reports an error after which the client keeps trying. */
-  report(message: string): void {
+  /** Reports an error after which the client goes on. */
+  report(message: string, next = '; retrying'): void {
     if (this.#options.onError) this.#options.onError(message);
     else if (!this.#reported.has(message)) {
       if (this.#reported.size >= reportedMax) this.#reported.clear();
       this.#reported.add(message);
-      console.warn(`rollcall: ${message}; retrying`);
+      console.warn(`rollcall: ${message}${next}`);
     }
   }
 

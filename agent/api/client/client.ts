@@ -58,6 +58,8 @@ type LocalRecord = LocalEvent | GapRecord | PositionRecord;
 const filterOptions = [...selectionOptions, 'signal'];
 const listenOptions = [...filterOptions, 'after', 'log', 'cursor', 'warnAfter'];
 
+const lostEnds =
+  'events are missing, so alerts that an earlier process has got may get no end. Pass the option "open" to alerts().';
 const connectionLost: GapRecord = {
   Gap: { From: 0, To: 0, Reason: 'the connection was lost, events in between are missing' },
 };
@@ -91,8 +93,11 @@ export class Client {
     const other = kinds.find((kind) => !kind.startsWith('alert.'));
     if (other !== undefined)
       throw new TypeError(`alerts() has no events of the kind ${other}. Use events().`);
-    for await (const record of this.recordsFromOpen({ ...options, kinds }, new ReceivedProblems()))
+    for await (const record of this.recordsFromOpen({ ...options, kinds }, new ReceivedProblems())) {
       if (isProblemEvent(record)) yield { ...record, Title: record.Title ?? record.Output } as Alert;
+      else if ('Gap' in record && options.cursor !== undefined && options.open === undefined)
+        this.#agents.report(lostEnds, '');
+    }
   }
 
   /** @internal The records behind `alerts` and `rollcall events --open --follow`. */
@@ -102,7 +107,7 @@ export class Client {
   ): AsyncGenerator<LogRecord, void, undefined> {
     const { cursor: _name, warnAfter: _warnAfter, open, ...selection } = options;
     const cursor = this.#cursorOf(options);
-    const records = this.#records(options, cursor?.commits, cursor ? [['open', '']] : []);
+    const records = this.#records(options, cursor?.commits, cursor !== undefined);
     return withMissedEvents(records, { client: this, selection, received, cursor, open });
   }
 
@@ -121,33 +126,47 @@ export class Client {
    */
   async *records(options: ListenOptions = {}): AsyncGenerator<LogRecord, void, undefined> {
     requireKnownOptions('records', options, listenOptions);
-    yield* this.#records(options, this.#cursorOf(options)?.commits, []);
+    yield* this.#records(options, this.#cursorOf(options)?.commits, false);
   }
 
   async *#records(
     options: ListenOptions,
     commits: CursorCommits | undefined,
-    further: Query,
+    opens: boolean,
   ): AsyncGenerator<LogRecord, void, undefined> {
     const { signal } = options;
     const position = new ReadPosition(options, this.#log);
+    // A subscriber that waits for the cursor has no position. With one, the leader would take it for the
+    // subscriber that had the cursor before an election.
+    let isWaiting = opens;
+    const begin = (start: number | undefined) => {
+      position.offset ??= start;
+      commits?.begin(position.offset ?? 0, options.after === undefined);
+    };
     const onOpen = (headers: Headers) => {
       this.#noteLog(position, headers);
       const start = headers.get('x-rollcall-offset');
-      if (start !== null) position.offset ??= Number(start);
-      commits?.begin(position.offset ?? 0, options.after === undefined);
+      if (!isWaiting) begin(start === null ? undefined : Number(start));
     };
+    async function* afterWait(stream: AsyncIterable<LogRecord>) {
+      for await (const record of stream) {
+        if (isWaiting && 'Position' in record && !record.Takeover) continue;
+        if (isWaiting) begin('Position' in record ? record.Position : undefined);
+        isWaiting = false;
+        yield record;
+      }
+    }
     const { retryMsMax } = this.#options;
     try {
       while (!signal?.aborted) {
-        const query = () => [...position.query(), ...further];
+        const query = (): Query => (opens ? [...position.query(), ['open', '']] : position.query());
         const stream = follow<LogRecord>(this.#agents, '/v1/events/stream', query, {
           signal,
           retryMsMax,
           onOpen,
         });
         try {
-          yield* deliver(stream, position, commits);
+          yield* deliver(afterWait(stream), position, commits);
         } catch (error) {
           if (!(error instanceof LogChangedError)) throw error;
           commits?.reset();

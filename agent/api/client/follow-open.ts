@@ -3,7 +3,6 @@
  * takeover of the cursor and after a gap, it passes on the difference between what the subscriber has
  * received and what the servers list. `Client.alerts` and `rollcall events --open --follow` both use it.
  */
-import type { Client } from './client.ts';
 import type { Cursor } from './cursor.ts';
 import type { ProblemEvent } from './event-types.ts';
 import { retried } from './follow.ts';
@@ -15,7 +14,10 @@ import { isProblemEvent, isRewind, type LogRecord, offsetOf } from './records.ts
 export type OpenIds = () => Iterable<string> | Promise<Iterable<string>>;
 
 interface Subscription {
-  readonly client: Pick<Client, 'openProblems' | 'read'>;
+  readonly client: {
+    openProblems(selection: EventSelection): Promise<{ readonly events: readonly ProblemEvent[] }>;
+    read(options: EventSelection & { readonly after: number }): AsyncIterable<LogRecord>;
+  };
   readonly selection: EventSelection & { readonly signal?: AbortSignal };
   readonly received: ReceivedProblems;
   readonly cursor?: Cursor;
@@ -40,7 +42,7 @@ export async function* withMissedEvents(
 ): AsyncGenerator<LogRecord, void, undefined> {
   const { selection, received, cursor, open } = subscription;
   const retry = <Result>(step: () => Promise<Result>) => retried(step, selection.signal);
-  /** The offset up to which this process has read. Undefined while it waits for the cursor. */
+  /** The offset up to which this process has read. Undefined before the first record. */
   let seen: number | undefined;
   for await (const record of records) {
     // Restored servers do not know which ends the subscriber has got already.
@@ -66,7 +68,7 @@ export async function* withMissedEvents(
       }
       if (isNew) await retry(async () => cursor?.store(at, 0));
     }
-    if (isStart || seen !== undefined) seen = at;
+    seen = at;
   }
 }
 

@@ -205,7 +205,8 @@ async function* readWithCursor(
       await cursors.configure(cursor, params.warnAfterMs);
     // Acknowledged events are not delivered again, even when a subscriber reconnects with an older offset.
     const after = Math.max(params.after ?? 0, confirmed);
-    if (params.confirms) lease.acknowledge(Math.min(after, last));
+    // Not `after`: after an election, an agent resumes behind events on which its subscriber is still working.
+    if (params.confirms) lease.acknowledge(Math.min(confirmed, last));
     const { progress } = lease;
     if (confirmed < Math.min(after, last)) {
       const earlier = { ...params, after: confirmed, positions: true };

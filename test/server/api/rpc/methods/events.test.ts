@@ -202,6 +202,27 @@ test('a subscriber that hangs before its first acknowledgement loses the cursor'
   expect(standby.offsets).toEqual(frozen.offsets);
 });
 
+test('a slow subscriber keeps the cursor if its agent has resumed behind its unacknowledged events', async () => {
+  const cluster = new TestCluster('resumed');
+  const leader = await cluster.grow(1);
+  await cluster.settle(1_000);
+  await write(cluster, leader, 3);
+  const cursor = 'pager';
+  const acknowledge = () => void leader.rpc.call('cursor.acknowledge', { name: cursor, offset: 1 });
+  acknowledge();
+  await cluster.settle(2_000);
+  const slow = new Listener(leader, { cursor, confirms: true, after: 3 });
+  await cluster.settle(100);
+  const standby = new Listener(leader, { cursor, confirms: true });
+  await write(cluster, leader, 1);
+  for (let round = 0; round < 10; round++) {
+    acknowledge();
+    await cluster.settle(2_000);
+  }
+  expect(slow.offsets).not.toEqual([]);
+  expect(standby.offsets).toEqual([]);
+});
+
 test('a new cursor begins at the position of its first subscriber', async () => {
   const cluster = new TestCluster('abandoned');
   const leader = await cluster.grow(1);
