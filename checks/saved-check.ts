@@ -22,9 +22,19 @@ export interface SavedCheck extends CheckRecord {
 }
 
 export function recordOf(state: CheckState, nowMs: number): CheckRecord {
-  const { status, result, successes, failures, output, resultWallMs, changedWallMs } = state;
+  const { status, result, successes, failures, output, resultWallMs, changedWallMs, workedWallMs } = state;
   const statusForMs = nowMs - state.changedAtMs;
-  return { status, result, successes, failures, output, resultWallMs, changedWallMs, statusForMs };
+  return {
+    status,
+    result,
+    successes,
+    failures,
+    output,
+    resultWallMs,
+    changedWallMs,
+    workedWallMs,
+    statusForMs,
+  };
 }
 
 /**

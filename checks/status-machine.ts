@@ -58,6 +58,8 @@ export interface CheckState {
    */
   readonly changedAtMs: number;
   readonly changedWallMs: number;
+  /** Only while the check fails: when it has last worked, or was added, on the wall clock. */
+  readonly workedWallMs?: number | undefined;
 }
 
 export function initialState(now: Now, status: CheckStatus = 'pending'): CheckState {
@@ -91,6 +93,7 @@ export function applyResult(
     resultWallMs: now.wallMs,
     changedAtMs: state.changedAtMs,
     changedWallMs: state.changedWallMs,
+    ...(failed && { workedWallMs: state.workedWallMs ?? state.resultWallMs ?? state.changedWallMs }),
   };
   // The first result counts at once, as in Consul.
   const isFirst = state.result === null || state.status === 'pending' || state.status === 'stale';

@@ -23,7 +23,7 @@ export const consulRevision = `rollcall-${programVersion}`;
  */
 export const commandLevels: { readonly oldest: number; readonly supported: number } = {
   oldest: 5,
-  supported: 6,
+  supported: 7,
 };
 
 /**

@@ -245,11 +245,22 @@ export class LocalServices {
     const refusedId = this.#shared.get(id)?.refusedId;
     return {
       ...withLabels(this.#programs.withDependencies(definition)),
+      ...this.#unnoticedTime(id),
       ...(source === 'fleet' && { FleetCheck: true }),
       ...(source !== 'api' && this.#defaults.has(definedId) && { HasDefault: true }),
       ...(refusedId !== undefined && { RefusedFleetCheck: refusedId }),
       ...(registrations.isOfAdministrator(id) && this.hasFleetCheck(id) && { OverridesFleetCheck: true }),
     };
+  }
+
+  /**
+   * Tells the servers how long before its failure a check has last worked, if that is over a minute. A daily
+   * check may have failed together with its parent, and only notice it late. See `same-failure.ts`.
+   */
+  #unnoticedTime(id: string): { Interval?: string } {
+    const { status, changedWallMs = 0, workedWallMs = Infinity } = this.runner.view(id) ?? {};
+    const seconds = Math.round((changedWallMs - workedWallMs) / 1_000);
+    return status === 'critical' && seconds > 60 ? { Interval: `${seconds}s` } : {};
   }
 
   /**
@@ -572,8 +583,10 @@ export class LocalServices {
       this.#putRow(definition);
     }
     // The definition may have been replaced while the change was held back.
-    if (to === 'warning' || to === 'critical')
-      this.#programs.beforeFailure(this.runner.view(definition.id)?.definition ?? definition);
+    const current = this.runner.view(definition.id)?.definition ?? definition;
+    if (to === 'warning' || to === 'critical') this.#programs.beforeFailure(current);
+    const known = this.#ports.state.check(definition.id)?.definition;
+    if (known && known.Interval !== this.#unnoticedTime(definition.id).Interval) this.#putRow(current);
     this.#ports.state.changeStatus(definition.id, to, output, cause, sinceRestartMs);
     const view = this.runner.view(definition.id);
     this.#removals.update(view?.definition ?? definition, view);

@@ -20,11 +20,6 @@ export interface ProgramChecksPorts {
 
 /** The servers accept 64 entries of `depends_on`. */
 const dependenciesMax = 64;
-/**
- * A failure that begins this long after that of the program's check is told by itself. For example, the check of
- * Postfix has been critical for a day because of its certificate, and now the unit crashes.
- */
-const sameFailureMs = 15 * 60_000;
 
 export class ProgramChecks {
   readonly #ports: ProgramChecksPorts;
@@ -75,20 +70,13 @@ export class ProgramChecks {
   /** Returns the check with the dependencies that it has now. They name this node: see `detectionMsOf`. */
   withDependencies(definition: CheckDefinition): CheckDefinition {
     const added = this.#rootsOf(definition)
-      .filter((id) => this.#isInDoubt(id) && !this.#beganLater(definition, id))
+      .filter((id) => this.#isInDoubt(id))
       .map((check): Dependency => ({ node: this.#ports.node, service: '', check }));
     if (added.length === 0) return definition;
     return {
       ...definition,
       dependsOn: [...(definition.dependsOn ?? []), ...added].slice(0, dependenciesMax),
     };
-  }
-
-  #beganLater({ id, spec }: CheckDefinition, rootId: string): boolean {
-    const [own, root] = [this.#ports.runner.view(id), this.#ports.runner.view(rootId)];
-    // Connections wait only once clients come.
-    if (spec.type === 'listeners' || own === undefined || root?.status !== 'critical') return false;
-    return own.changedWallMs - root.changedWallMs > sameFailureMs;
   }
 
   /** A check that cannot run, as without its client, says nothing about the program. */

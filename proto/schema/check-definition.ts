@@ -50,7 +50,8 @@ export const catalogDefinition = z.object({
   AliasService: text,
   SessionName: text,
   OutputMaxSize: z.int().optional(),
-  // Durations, such as `10s`.
+  // Durations, such as `10s`. An agent sets `Interval` while a check is critical that had last worked over a
+  // minute before.
   Interval: text,
   Timeout: text,
   TTL: text,

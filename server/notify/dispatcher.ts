@@ -24,7 +24,6 @@ import type { Receiver } from './notification.ts';
 import type { Now } from './now.ts';
 import { WrittenAlerts } from './records/written-alerts.ts';
 import { notificationOf } from './word/render.ts';
-import { summaryAt } from './word/summary.ts';
 
 export interface DispatcherPorts {
   readonly clock: Clock;
@@ -245,7 +244,7 @@ export class Dispatcher {
 
   async #send(decider: Decider, attempt: Attempt): Promise<void> {
     const { signal } = this.#stopped;
-    const notification = notificationOf(summaryAt(attempt.queued, this.#ports.clock.wallMs()), this.#config, {
+    const notification = notificationOf(attempt.shown, this.#config, {
       logId: this.#ports.events.logId,
       linkKey: this.#ports.state().linkKey,
       catalog: this.#ports.state().catalog,

@@ -322,6 +322,13 @@ export function defaultReceivers(routes: readonly RouteConfig[]): readonly strin
   return routes.find(({ nameable }) => nameable)?.receivers ?? [];
 }
 
+/** Returns the milliseconds between the reminders of a critical problem to a receiver; Infinity for none. */
+export function reminderIntervalMs({ routes }: Pick<NotifyConfig, 'routes'>, receiver: string): number {
+  return (
+    routes.find(({ nameable }) => nameable)?.reminders?.find(([name]) => name === receiver)?.[1] ?? Infinity
+  );
+}
+
 /** Returns the default routes, which notify `defaults` of everything. docs/reference/notifications.md prints them. */
 function defaultRoutesTo(
   receivers: readonly ReceiverConfig[],

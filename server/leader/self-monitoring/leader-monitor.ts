@@ -84,7 +84,7 @@ export function startLeaderMonitor(
       if (kind === 'config' && inherited.delete(output)) leader.logger.warn(output);
     }
     await recordWarnings(leader, [...ofServers, ...ofLimits, ...ofSubscribers, ...ofMembers]);
-    sender.run();
+    sender.run(ofServers);
     const announcements = warningUpdates(leader.state(), leader.clock.wallMs());
     if (announcements.length > 0)
       await leader.propose({ kind: 'notify.save', v: 1, put: [], remove: [], announcements });
@@ -106,11 +106,15 @@ export function startLeaderMonitor(
 
 async function recordWarnings(leader: LeaderContext, found: readonly WarningDraft[]): Promise<void> {
   const { state, propose, logger } = leader;
-  for (const { kind, subject, offset, output } of openWarnings(state())) {
+  for (const { kind, subject, offset, output, receivers } of openWarnings(state())) {
     const current = found.find((each) => each.kind === kind && each.subject === subject);
     const isOtherDifference = kind === 'config' && current?.output !== '' && current?.output !== output;
-    if (current !== undefined && !isOtherDifference) continue;
-    await propose({ kind: 'warning.end', v: 1, offset });
+    if (current === undefined || isOtherDifference) await propose({ kind: 'warning.end', v: 1, offset });
+    // A draft without a text only keeps its warning open, and does not know the receivers.
+    else if (current.output !== '' && state().level >= 7) {
+      for (const name of current.receivers.filter((name) => receivers.every((each) => each.name !== name)))
+        await propose({ kind: 'warning.sent', v: 1, offset, name, sent: 0 });
+    }
   }
   for (const warning of found) {
     if (

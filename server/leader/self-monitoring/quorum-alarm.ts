@@ -15,6 +15,7 @@ import { sleep } from '../../../proto/runtime/tasks/notifier.ts';
 import { RunningClock } from '../../../proto/runtime/tasks/running-time.ts';
 import { every } from '../../../proto/runtime/tasks/tasks.ts';
 import { isReachable } from '../../../proto/schema/member-report.ts';
+import { reminderIntervalMs } from '../../../proto/schema/notify/settings.ts';
 import type { ProgressAnswer } from '../../../proto/schema/rpc/self-monitoring.ts';
 import { type GossipView, memberWithId } from '../../gossip-view.ts';
 import { PartialDeliveries } from '../../notify/deliver/partial-deliveries.ts';
@@ -93,6 +94,8 @@ export class QuorumAlarm {
   readonly #notified = new Set<string>();
   readonly #notifiedByOthers = new Set<string>();
   readonly #sending = new Set<string>();
+  /** By receiver name: how many intervals between reminders the loss had lasted at the last message. */
+  readonly #intervals = new Map<string, number>();
   #loss: Loss | null = null;
   #lastPeriod = '';
   #isExiting = false;
@@ -209,7 +212,8 @@ export class QuorumAlarm {
     // Without a leader nobody else probes the disk, and the alarm must be able to name a slow disk as the
     // cause.
     if (this.#stalledMs >= askAfterMs) void this.#disk.run();
-    const names = notify.config()?.onQuorumLoss ?? [];
+    const config = notify.config();
+    const names = config?.onQuorumLoss ?? [];
     const others = this.#stalledMs >= askAfterMs && names.length > 0 ? this.#votersToAsk() : [];
     const answered = await Promise.all(others.map((other) => this.#ask(other)));
     this.#answers = answered.filter(Boolean).length;
@@ -221,12 +225,19 @@ export class QuorumAlarm {
       // Raft entry again.
       if (this.#options.skipped.failed !== null) return;
       this.#notifiedByOthers.clear();
+      this.#intervals.clear();
       for (const name of this.#partlyNotified) this.#notified.add(name);
       this.#partlyNotified.clear();
       for (const name of this.#notified) void this.#send(name, 'quorum_back');
       if (this.#sending.size === 0) this.#loss = null;
     } else if (this.#stalledMs >= alarmAfterMs + turnMs * earlier.length) {
-      for (const name of names) if (!this.#isNotified(name)) void this.#send(name, 'quorum_lost');
+      for (const name of names) {
+        // The first server that still runs sends the reminders, also if another has sent the alarm.
+        const intervals = Math.floor((this.#stalledMs - alarmAfterMs) / reminderIntervalMs(config!, name));
+        const isReminder = earlier.length === 0 && intervals > (this.#intervals.get(name) ?? 0);
+        if (earlier.length > 0) this.#intervals.set(name, intervals);
+        if (!this.#isNotified(name) || isReminder) void this.#send(name, 'quorum_lost', intervals);
+      }
     }
   }
 
@@ -366,11 +377,15 @@ export class QuorumAlarm {
    * Sends `quorum_lost` or `quorum_back` to one receiver. Never rejects. A receiver that fails does not delay
    * the other receivers.
    */
-  async #send(name: string, kind: Kind): Promise<void> {
+  async #send(name: string, kind: Kind, intervals = 0): Promise<void> {
     const { clock, logger } = this.#options;
     if (this.#sending.has(name)) return;
     this.#sending.add(name);
-    const failure = await this.#attempt(name, kind).catch(messageOf);
+    // The times in a reminder count until now.
+    if (intervals > 0) this.#loss &&= { ...this.#loss, createdWallMs: clock.wallMs() };
+    const failure = await this.#attempt(name, kind, intervals > 0 ? `/reminder-${intervals}` : '').catch(
+      messageOf,
+    );
     if (failure !== null) {
       logger.warn(
         `cannot notify receiver ${name} that the quorum is ${kind === 'quorum_lost' ? 'lost' : 'back'}: ${failure}`,
@@ -381,6 +396,7 @@ export class QuorumAlarm {
     if (failure !== null || this.#loss === null) return;
     const alarm = { incident: this.#loss.incident, receiver: name };
     if (kind === 'quorum_lost') {
+      this.#intervals.set(name, intervals);
       this.#notified.add(name);
       await this.#saved.add(alarm);
     } else {

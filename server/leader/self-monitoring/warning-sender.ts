@@ -5,7 +5,12 @@
 
 import { isExpected, messageOf } from '../../../proto/errors.ts';
 import { sleep } from '../../../proto/runtime/tasks/notifier.ts';
-import type { NotifyConfig, ReceiverConfig } from '../../../proto/schema/notify/settings.ts';
+import { isForPeople } from '../../../proto/schema/notify/receivers.ts';
+import {
+  type NotifyConfig,
+  type ReceiverConfig,
+  reminderIntervalMs,
+} from '../../../proto/schema/notify/settings.ts';
 import type { Delivery } from '../../notify/deliver/delivery.ts';
 import type { Alert, DeliveryResult, Notification, Receiver } from '../../notify/notification.ts';
 import { alertsOfBroken } from '../../notify/records/undelivered.ts';
@@ -13,7 +18,11 @@ import { missedText } from '../../notify/word/missed-text.ts';
 import { notificationOf } from '../../notify/word/render.ts';
 import { namesOf, severityOf } from '../../state/fsm/problems/servers.ts';
 import type { State } from '../../state/fsm/state.ts';
-import { openWarnings, type ServerWarning } from '../../state/fsm/tables/server-warnings.ts';
+import {
+  openWarnings,
+  type ServerWarning,
+  type WarningDraft,
+} from '../../state/fsm/tables/server-warnings.ts';
 import { mayStateDurations } from '../../state/fsm/unconfirmed-stop.ts';
 import type { LeaderContext } from '../context.ts';
 
@@ -26,11 +35,14 @@ const rejectedRetryMs = 60_000;
 const configDelayMs = 300_000;
 const unauthorizedRetryMs = 120_000;
 
-/** What a receiver was told of the outages that wait for a broken receiver. */
-interface Missed {
+/** What a receiver was told of an open warning. */
+interface Told {
+  /** The outages that wait for a broken receiver. */
   readonly alerts: readonly Alert[];
-  /** How often the warning was sent again because these outages had changed. */
+  /** How often the warning was sent again, as a reminder or because these outages had changed. */
   readonly updates: number;
+  /** How many intervals between reminders the warning had lasted at the last message. */
+  readonly intervals: number;
 }
 
 /** Returns how long the sender waits before it sends a warning again that a receiver has not accepted. */
@@ -57,9 +69,10 @@ export class WarningSender {
    */
   readonly #refreshAtMs = new Map<string, number>();
   /**
-   * By `OFFSET RECEIVER` of a warning. This is not stored, so the next leader names open outages once more.
+   * By receiver name. This is not stored, so the next leader names open outages once more, and repeats the
+   * last reminder.
    */
-  readonly #missed = new Map<string, Missed>();
+  readonly #told = new Map<string, Map<number, Told>>();
 
   constructor(leader: LeaderContext, delivery: Delivery, signal: AbortSignal) {
     this.#leader = leader;
@@ -67,8 +80,8 @@ export class WarningSender {
     this.#signal = signal;
   }
 
-  /** Starts sending the warnings that are due, without waiting for the results. */
-  run(): void {
+  /** Starts sending the warnings that are due, without waiting for the results. `found` has their present receivers. */
+  run(found: readonly WarningDraft[]): void {
     const { state, notify, logger } = this.#leader;
     const config = notify.config();
     if (config === null || state().serverWarnings.size === 0) return;
@@ -76,7 +89,7 @@ export class WarningSender {
       const { name } = receiver;
       if (this.#busy.has(name)) continue;
       this.#busy.add(name);
-      this.#sendAll(config, receiver)
+      this.#sendAll(config, receiver, found)
         .catch((error: unknown) => {
           if (!isExpected(error)) logger.error(`cannot send warnings to ${name}: ${messageOf(error)}`);
         })
@@ -84,7 +97,11 @@ export class WarningSender {
     }
   }
 
-  async #sendAll(config: NotifyConfig, settings: ReceiverConfig): Promise<void> {
+  async #sendAll(
+    config: NotifyConfig,
+    settings: ReceiverConfig,
+    found: readonly WarningDraft[],
+  ): Promise<void> {
     const { state, clock, propose } = this.#leader;
     const { name } = settings;
     const receiver = this.#receivers.get(settings) ?? (await this.#delivery.makeReceiver(settings));
@@ -92,25 +109,42 @@ export class WarningSender {
     const isRefreshDue =
       receiver.refreshMs !== undefined && clock.nowMs() >= (this.#refreshAtMs.get(name) ?? 0);
     if (isRefreshDue) this.#refreshAtMs.set(name, clock.nowMs() + receiver.refreshMs!);
+    const told = new Map(
+      [...(this.#told.get(name) ?? [])].filter(([offset]) => state().serverWarnings.has(offset)),
+    );
+    this.#told.set(name, told);
     let pauseMs = 0;
     for (const warning of [...state().serverWarnings.values()]) {
       const sent = warning.receivers.find((each) => each.name === name)?.sent ?? 2;
       const isOpen = warning.endedWallMs === null;
       if (sent === 2 || this.#signal.aborted) continue;
-      const key = `${warning.offset} ${name}`;
-      const known = this.#missed.get(key) ?? { alerts: [], updates: 0 };
+      const known = told.get(warning.offset) ?? { alerts: [], updates: 0, intervals: 0 };
       const { alerts, text, epoch, hasChanged } = this.#missedOutages(warning, known.alerts);
-      if (sent === 1 && isOpen && !isRefreshDue && !hasChanged) continue;
+      const intervals = Math.floor((clock.wallMs() - warning.sinceWallMs) / reminderIntervalMs(config, name));
+      const isReminder =
+        sent === 1 &&
+        intervals > known.intervals &&
+        severityOf(warning) === 'critical' &&
+        found.some(
+          ({ kind, subject, receivers }) =>
+            kind === warning.kind && subject === warning.subject && receivers.includes(name),
+        );
+      if (sent === 1 && isOpen && !isRefreshDue && !hasChanged && !isReminder) continue;
       if (sent === 0 && isTooShort(warning, clock.wallMs())) {
         if (!isOpen) await propose({ kind: 'warning.sent', v: 1, offset: warning.offset, name, sent: 2 });
         continue;
       }
-      const number = isOpen ? 1 : sent + 1;
-      const updates = known.updates + Number(sent === 1 && hasChanged);
+      // People are not told that something is failing which is over by now.
+      const number = isOpen ? 1 : isForPeople(settings) ? 2 : sent + 1;
+      const updates = known.updates + Number(sent === 1 && (hasChanged || (isReminder && isOpen)));
       const shown = { ...warning, output: `${text}${warning.output}` };
-      const notification = this.#notificationOf(shown, name, number === 2, config, { epoch, updates });
+      const kind = number === 2 ? 'resolved' : isReminder && !hasChanged ? 'repeat' : 'firing';
+      const notification = this.#notificationOf(shown, settings, kind, config, {
+        epoch: epoch + intervals,
+        updates,
+      });
       const result = await receiver.send(notification, this.#signal);
-      if (result.kind === 'delivered' && hasChanged) this.#missed.set(key, { alerts, updates });
+      if (result.kind === 'delivered') told.set(warning.offset, { alerts, updates, intervals });
       if (result.kind === 'retry') {
         pauseMs = retryPauseMs(result);
         // After a failure, stop sending to this receiver until the retry. The exception is a mail that was
@@ -147,24 +181,27 @@ export class WarningSender {
 
   #notificationOf(
     warning: ServerWarning,
-    receiver: string,
-    isEnd: boolean,
+    receiver: ReceiverConfig,
+    kind: 'firing' | 'repeat' | 'resolved',
     config: NotifyConfig,
     { epoch, updates }: Record<'epoch' | 'updates', number>,
   ): Notification {
     const { logId } = this.#leader.events;
-    const content = warningContent(this.#leader.state(), warning, isEnd, this.#leader.clock.wallMs());
+    const [isEnd, wallMs] = [kind === 'resolved', this.#leader.clock.wallMs()];
+    const content = warningContent(this.#leader.state(), warning, isEnd, wallMs);
     const alert = { ...content.alerts[0]!, labels: { datacenter: this.#leader.datacenter } };
     const queued = {
       ...content,
       sequence: 0,
+      kind,
       lane: '',
-      receiver,
+      receiver: receiver.name,
       incident: `${logId.slice(0, 8)}-${warning.offset}`,
       number: (isEnd ? 2 : 1) + updates,
       epoch,
       alerts: [alert],
-      createdWallMs: alert.resolvedWallMs ?? warning.sinceWallMs,
+      // A program gets the same text in each attempt.
+      createdWallMs: isForPeople(receiver) ? wallMs : (alert.resolvedWallMs ?? warning.sinceWallMs),
     };
     return notificationOf(queued, config, { logId, linkKey: '', path: '/ui/events' });
   }

@@ -61,7 +61,7 @@ const withoutOutbox: Omit<ReceiverInput, 'name'> = {
   ungrouped: true,
   isForPeople: false,
   waitingMax: never,
-  outbox: { count: 0, isWaiting: () => false },
+  outbox: { count: 0, isUnreachable: false, isCollecting: false, isWaiting: () => false },
 };
 
 export class Decider {

@@ -19,7 +19,7 @@ import type { Recipient } from './routing/routing.ts';
 
 /** Returns the input of a pass that only reads. Any server can run such a pass. */
 export function previewInput(state: Readonly<State>, config: NotifyConfig | null, now: Now): ReconcileInput {
-  const outbox = { count: 0, isWaiting: () => false };
+  const outbox = { count: 0, isUnreachable: false, isCollecting: false, isWaiting: () => false };
   const savedOf = ({ id }: Problem) => state.notify.get(`progress/${id}`) as ProblemRecord | undefined;
   return {
     state,

@@ -98,7 +98,8 @@ export class Deliveries {
    */
   combine(now: Now): void {
     for (const [receiver, outbox] of this.outboxes) {
-      const summary = summarize(outbox.takeBacklog(), outbox.isRateLimited);
+      const waiting = outbox.takeBacklog();
+      const summary = summarize(waiting, outbox.summaryCause);
       if (summary === null) continue;
       const incident = `${this.#options.logId.slice(0, 8)}-summary-${this.#sequence}`;
       const queued = {
@@ -107,9 +108,13 @@ export class Deliveries {
         incident,
         lane: summaryLane,
         number: 1,
-        createdWallMs: earliest(summary.replaced, ({ createdWallMs }) => createdWallMs),
+        createdWallMs: earliest(
+          outbox.summaryCause === 'unreachable' ? waiting : summary.replaced,
+          ({ createdWallMs }) => createdWallMs,
+        ),
       };
       if (queued.total > 0) this.add(queued, now);
+      for (const each of summary.renewed) this.add(each, now);
       outbox.drop(summary.replaced);
       // Remove the notifications in the Raft command that saves their summary. If an earlier command removed
       // them, a change of the leader between the two commands would lose them.
@@ -126,9 +131,7 @@ export class Deliveries {
    * Returns the delivery attempts to make now. The caller must report the result of each attempt to `settle`.
    */
   toSend(now: Now): Attempt[] {
-    const attempts = [...this.outboxes.values()].flatMap((outbox) =>
-      outbox.take(now.clusterMs, this.#savedSequence),
-    );
+    const attempts = [...this.outboxes.values()].flatMap((outbox) => outbox.take(now, this.#savedSequence));
     return attempts.filter((attempt) => {
       const start = this.#failedStartOf(attempt.queued)?.result;
       if (start === undefined) return true;

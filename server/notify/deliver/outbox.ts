@@ -7,18 +7,24 @@
  * in between, the outbox starts probing: it sends only one notification at a time until one succeeds, and
  * then sends the rest. If the receiver reports a rate limit or wrong credentials, the outbox starts probing
  * at once.
+ *
+ * People who could not be reached first get one summary. The cause is often the uplink of the servers, and the
+ * checks then need another run to recover. So the outbox collects what follows about the same checks for 90 s.
  */
 
 import { Backoff } from '../../../proto/runtime/tasks/tasks.ts';
 import { hostOfAlert } from '../alert-list.ts';
-import type { DeliveryResult } from '../notification.ts';
+import type { Alert, DeliveryResult } from '../notification.ts';
+import type { Now } from '../now.ts';
 import type { QueuedNotification } from '../records/records.ts';
 import { combinedLane, isUrgent, summaryLane } from '../records/records.ts';
-import { followsSummary, outdatedIn } from '../word/summary.ts';
+import { followsSummary, outdatedIn, type SummaryCause, sentAt } from '../word/summary.ts';
 import { LaneOrder } from './lane-order.ts';
 
 export interface Attempt {
   readonly queued: QueuedNotification;
+  /** What is sent. For people, it says if it is late. */
+  shown: QueuedNotification;
   /**
    * True if this attempt only repeats the newest notification of an incident, for a receiver that needs
    * periodic repeats (Alertmanager, see `refreshMs`). If such a repeat fails, it is dropped instead of
@@ -34,6 +40,15 @@ interface Waiting extends Attempt {
   /** Cluster time before which this notification must not be retried. */
   notBeforeClusterMs: number;
   isSending: boolean;
+}
+
+/** A receiver has accepted a summary after a time in which it could not be reached. */
+interface Return {
+  readonly sinceWallMs: number;
+  readonly untilWallMs: number;
+  /** Until this time, the notifications about the alerts in `failing` wait. */
+  readonly collectsClusterMs: number;
+  failing: readonly Alert[];
 }
 
 /** Maximum number of concurrent requests to one receiver. */
@@ -67,6 +82,11 @@ const limitedBacklog = 10;
  * behind the mail.
  */
 const partialAttemptsMax = 6;
+
+/** A receiver that accepts nothing for this long gets one summary of the whole queue. */
+const awayMs = 30_000;
+/** A critical network check of a target runs at least once a minute, and then needs time for its result. */
+const collectMs = 90_000;
 
 export type Outcome = 'delivered' | 'failed' | 'retry';
 
@@ -110,6 +130,12 @@ export class Outbox {
   /** Cluster time of the last successful delivery. */
   #succeededClusterMs = Number.NEGATIVE_INFINITY;
 
+  /** Cluster time of the first of the `#failures`, and whether those have lasted for `awayMs`. */
+  #failedClusterMs = 0;
+  #isAway = false;
+  /** Set from the delivery of a late summary until the notifications that follow it are sent. */
+  #returned: Return | null = null;
+
   /**
    * Queued notifications are combined into one summary once `backlog` of them are waiting, or one is
    * outdated. Pass Infinity to never combine them.
@@ -129,8 +155,15 @@ export class Outbox {
     return this.#lastError;
   }
 
-  get isRateLimited(): boolean {
-    return this.#refusal === 'rateLimited';
+  get summaryCause(): SummaryCause {
+    if (this.#isAway) return 'unreachable';
+    if (this.#refusal === 'rateLimited') return 'rateLimited';
+    return this.isCollecting ? 'returned' : 'backlog';
+  }
+
+  /** Whether the notifications about what still failed in the last summary wait for the next runs. */
+  get isCollecting(): boolean {
+    return (this.#returned?.failing.length ?? 0) > 0;
   }
 
   get isUnreachable(): boolean {
@@ -148,11 +181,8 @@ export class Outbox {
 
   get #hasBacklog(): boolean {
     if (this.#isCombined || !Number.isFinite(this.#backlog)) return false;
-    if (
-      this.#unsentSummary !== undefined ||
-      this.#count >= (this.isRateLimited ? limitedBacklog : this.#backlog)
-    )
-      return true;
+    const backlogs = { backlog: this.#backlog, rateLimited: limitedBacklog, unreachable: 2, returned: 2 };
+    if (this.#unsentSummary !== undefined || this.#count >= backlogs[this.summaryCause]) return true;
     this.#isOutdated ??= outdatedIn(this.#inOrder(({ isPartlyAccepted }) => !isPartlyAccepted)).size > 0;
     return this.#isOutdated;
   }
@@ -219,7 +249,7 @@ export class Outbox {
   #add(queued: QueuedNotification, isRefresh: boolean): void {
     const lane = this.#lanes.get(queued.lane) ?? [];
     this.#lanes.set(queued.lane, lane);
-    lane.push({ queued, isRefresh, attempts: 0, notBeforeClusterMs: 0, isSending: false });
+    lane.push({ queued, shown: queued, isRefresh, attempts: 0, notBeforeClusterMs: 0, isSending: false });
     const hosts = queued.alerts.map(hostOfAlert);
     const host = this.#order.hostOf(lane) ?? hosts[0] ?? '';
     // A lane about several hosts is served like a host of its own. So is the combined lane, for which the new
@@ -237,8 +267,11 @@ export class Outbox {
    * left out, because they are not saved in Raft yet. The caller must report the result of each attempt to
    * `settle`.
    */
-  take(nowClusterMs: number, savedSequence: number): Attempt[] {
+  take({ clusterMs: nowClusterMs, wallMs }: Now, savedSequence: number): Attempt[] {
     const taken: Attempt[] = [];
+    if (this.#returned !== null && nowClusterMs >= this.#returned.collectsClusterMs)
+      this.#returned.failing = [];
+    if (this.#count === 0 && !this.isCollecting) this.#returned = null;
     const max = this.#sendingMax;
     if (nowClusterMs < this.#pausedUntilClusterMs || this.#sending >= max) return taken;
     const isReady = ([first]: Waiting[]) =>
@@ -249,6 +282,8 @@ export class Outbox {
     while (this.#sending < max) {
       const first = this.#order.next(isReady)?.[0];
       if (first === undefined) break;
+      if (Number.isFinite(this.#backlog) && !first.isPartlyAccepted)
+        first.shown = sentAt(first.queued, wallMs, this.#returned ?? undefined);
       first.isSending = true;
       this.#sending += 1;
       taken.push(first);
@@ -256,7 +291,7 @@ export class Outbox {
     return taken;
   }
 
-  settle({ queued }: Attempt, result: DeliveryResult, nowClusterMs: number): Outcome {
+  settle({ queued, shown }: Attempt, result: DeliveryResult, nowClusterMs: number): Outcome {
     const lane = this.#lanes.get(queued.lane) ?? [];
     const [first] = lane;
     if (first?.queued !== queued) return 'retry';
@@ -280,6 +315,11 @@ export class Outbox {
       if (!first.isRefresh) return 'retry';
     } else {
       this.#noteAnswer(result.kind === 'rejected' ? result.reason : (result.warning ?? ''), nowClusterMs);
+      const [sinceWallMs, untilWallMs] = [queued.createdWallMs, shown.createdWallMs];
+      if (queued.kind === 'summary' && untilWallMs - sinceWallMs >= awayMs) {
+        const failing = queued.alerts.filter(({ resolvedWallMs }) => resolvedWallMs === null);
+        this.#returned ??= { sinceWallMs, untilWallMs, collectsClusterMs: nowClusterMs + collectMs, failing };
+      }
     }
     this.#remove(lane, queued.lane);
     return result.kind === 'delivered' ? 'delivered' : 'failed';
@@ -289,7 +329,7 @@ export class Outbox {
   dueClusterMs(nowClusterMs: number): number {
     if (this.#count === 0 || this.#sending >= this.#sendingMax) return Number.POSITIVE_INFINITY;
     if (this.#pausedUntilClusterMs > nowClusterMs) return this.#pausedUntilClusterMs;
-    let due = Number.POSITIVE_INFINITY;
+    let due = this.isCollecting ? this.#returned!.collectsClusterMs : Number.POSITIVE_INFINITY;
     for (const [first] of this.#lanes.values()) {
       if (first !== undefined && !first.isSending && !this.#followsSummary(first))
         due = Math.min(due, first.notBeforeClusterMs);
@@ -298,7 +338,8 @@ export class Outbox {
   }
 
   #followsSummary({ queued }: Waiting): boolean {
-    return queued.lane !== summaryLane && followsSummary(queued, this.#unsentSummary);
+    if (followsSummary(queued, this.#returned?.failing)) return true;
+    return queued.lane !== summaryLane && followsSummary(queued, this.#unsentSummary?.alerts);
   }
 
   get #pausedUntilClusterMs(): number {
@@ -311,6 +352,7 @@ export class Outbox {
    */
   #noteAnswer(error: string, nowClusterMs: number): void {
     this.#failures = 0;
+    this.#isAway = false;
     this.#succeededClusterMs = nowClusterMs;
     this.#failedLanes.clear();
     this.#probeAtClusterMs = 0;
@@ -326,6 +368,12 @@ export class Outbox {
     this.#refusal = rateLimited ? 'rateLimited' : null;
     if (unauthorized) this.#refusal = 'unauthorized';
     waiting.attempts += 1;
+    if (this.#failures === 0) this.#failedClusterMs = nowClusterMs;
+    if (!this.#isAway && !rateLimited && nowClusterMs - this.#failedClusterMs >= awayMs) {
+      this.#isAway = true;
+      this.#isCombined = false;
+      this.#returned = null;
+    }
     this.#failures += 1;
     if (this.#failedLanes.size < sendingMax) this.#failedLanes.add(waiting.queued.lane);
     this.#lastError =

@@ -21,9 +21,9 @@ import { downMsOf, hasEnded, isAboutNode } from './message-text.ts';
 
 /**
  * When queued notifications are combined into a summary, up to this many of the newest notifications about
- * critical problems are exempt and are still sent individually.
+ * critical problems are still sent individually. A receiver that is flooded gets fewer.
  */
-const urgentMax = 5;
+const urgentMax = { backlog: 5, rateLimited: 5, unreachable: 20, returned: 20 };
 /**
  * Maximum number of alerts stored in a summary. This is more than a notification displays, because an
  * undelivered summary may be merged into a later one, which needs the alerts to avoid counting a check twice.
@@ -34,6 +34,8 @@ const lateMsMin = 10_000;
 
 export interface Summary {
   readonly replaced: readonly QueuedNotification[];
+  /** New notifications about what still fails of the incidents whose own notifications are outdated. */
+  readonly renewed: readonly QueuedNotification[];
   /**
    * The summary's content, with the latest state of each node and check. Nodes and checks that still fail are
    * listed first, followed by those that were critical and have recovered.
@@ -41,29 +43,31 @@ export interface Summary {
   readonly content: Pick<QueuedNotification, 'kind' | 'severity' | 'alerts' | 'total' | 'context'>;
 }
 
+/** Why a queue is combined. `returned`: the receiver has just got the summary of its unreachable time. */
+export type SummaryCause = keyof typeof urgentMax;
+
 /**
  * Builds a summary of the queued notifications in `waiting`, which must be sorted by sequence number. Returns
  * null if there is nothing to combine.
  */
-export function summarize(waiting: readonly QueuedNotification[], isRateLimited: boolean): Summary | null {
+export function summarize(waiting: readonly QueuedNotification[], cause: SummaryCause): Summary | null {
   const newest = new Map(waiting.map((queued) => [queued.lane, queued]));
-  const outdatedOnes = outdatedIn(waiting);
-  const urgent = waiting.filter(
-    (queued) => isUrgent(queued) && newest.get(queued.lane) === queued && !outdatedOnes.has(queued),
-  );
-  const kept = inFairOrder(urgent.reverse(), ({ alerts }) =>
+  const kept = inFairOrder(stillFailing(waiting, newest).reverse(), ({ alerts }) =>
     [...new Set(alerts.map(hostOfAlert))].join(),
-  ).slice(0, urgentMax);
+  ).slice(0, urgentMax[cause]);
   const replaced = waiting.filter((queued) => !kept.includes(queued));
-  const { states, critical } = latestStates(replaced);
+  // When an uplink returns, its checks have not run again yet. So the first message is about all of them.
+  const keysOf = ({ alerts }: QueuedNotification) => alerts.map(keyOf);
+  const isOfAll = cause === 'unreachable' && waiting.length > 1 && new Set(waiting.flatMap(keysOf)).size > 1;
+  const { states, critical } = latestStates(isOfAll ? waiting : replaced);
   const last = replaced.filter((queued) => newest.get(queued.lane) === queued);
   const unlisted = last.reduce((sum, { total, alerts }) => sum + total - alerts.length, 0);
   // A notification in `kept` has the newest state of its checks. Only their earlier failures stay in the
   // summary, which must then be sent first. Under a rate limit, that would delay the more urgent message.
-  const superseded = kept
-    .flatMap(({ alerts }) => alerts.map(keyOf))
-    .filter((key) => (isRateLimited || states.get(key)?.resolvedWallMs === null) && states.delete(key));
-  if (replaced.length < 2 && superseded.length === 0) return null;
+  const superseded = (isOfAll ? [] : kept.flatMap(keysOf)).filter(
+    (key) => (cause === 'rateLimited' || states.get(key)?.resolvedWallMs === null) && states.delete(key),
+  );
+  if (!isOfAll && replaced.length < 2 && superseded.length === 0) return null;
   const rankOf = (alert: Alert) => {
     if (alert.resolvedWallMs === null) return alert.status === 'warning' ? 1 : 0;
     return critical.has(keyOf(alert)) ? 2 : 3;
@@ -78,12 +82,13 @@ export function summarize(waiting: readonly QueuedNotification[], isRateLimited:
     });
   const severity = (['critical', 'warning'] as const)[Math.min(...alerts.map(rankOf))] ?? 'info';
   // A team that is told of a root only because of its own website must still read that website's name.
-  const affected = replaced.flatMap(({ context = '' }) =>
+  const affected = (isOfAll ? waiting : replaced).flatMap(({ context = '' }) =>
     context.split('\n').filter((line) => line.startsWith(affectsPrefix)),
   );
   const context = [...new Set(affected)].slice(0, namedAlertsMax).join('\n');
   return {
     replaced,
+    renewed: kept.filter((queued) => !waiting.includes(queued)),
     content: {
       kind: 'summary',
       severity,
@@ -92,6 +97,25 @@ export function summarize(waiting: readonly QueuedNotification[], isRateLimited:
       ...(context && { context }),
     },
   };
+}
+
+/**
+ * Returns a true notification for each queued critical incident that is still open. If a part of an incident
+ * has recovered, that is a new notification about the rest.
+ */
+function stillFailing(
+  waiting: readonly QueuedNotification[],
+  newest: ReadonlyMap<string, QueuedNotification>,
+) {
+  const outdated = outdatedIn(waiting);
+  const urgent = new Map(waiting.filter(isUrgent).map((queued) => [queued.incident, queued]));
+  return [...urgent.values()].flatMap((queued): QueuedNotification[] => {
+    const { open, incident, number } = newest.get(queued.lane)!;
+    if (newest.get(queued.lane) === queued) return outdated.has(queued) ? [] : [queued];
+    if (incident !== queued.incident || open?.severity !== 'critical') return [];
+    const { context: _, note: __, ...rest } = queued;
+    return [{ ...rest, ...open, kind: 'firing', number }];
+  });
 }
 
 /** Returns the latest state of each node and check, and the keys of those that were critical. */
@@ -143,11 +167,11 @@ export function outdatedIn(waiting: readonly QueuedNotification[]): Set<QueuedNo
   return outdated;
 }
 
-/** Whether a notification must wait for the summary, which tells of an earlier failure of the same check. */
-export function followsSummary(queued: QueuedNotification, summary: QueuedNotification | undefined): boolean {
-  if (summary === undefined) return false;
+/** Whether a notification is about a check or node of these alerts of a summary, and so must follow it. */
+export function followsSummary(queued: QueuedNotification, alerts: readonly Alert[] = []): boolean {
+  if (alerts.length === 0) return false;
   const keys = new Set(queued.alerts.map(keyOf));
-  return summary.alerts.some((alert) => keys.has(keyOf(alert)));
+  return alerts.some((alert) => keys.has(keyOf(alert)));
 }
 
 /** Gives the end of a failure the output of its start, for a reader who has not seen that start. */
@@ -162,12 +186,19 @@ function withEarlierFailure(alert: Alert, earlier: Alert | undefined): Alert {
   return { ...alert, sinceWallMs: earlier.sinceWallMs, healthyMs };
 }
 
-/** Returns a summary as it is sent at `wallMs` (Unix milliseconds). If it is late, it says by how much. */
-export function summaryAt(summary: QueuedNotification, wallMs: number): QueuedNotification {
-  const lateMs = wallMs - summary.createdWallMs;
-  if (summary.kind !== 'summary' || lateMs < lateMsMin) return summary;
-  const late = `This message is late, because rollcall could not reach ${summary.receiver} for about ${durationText(lateMs)}`;
-  return { ...summary, context: `${late}\n${summary.context ?? ''}`.trim(), createdWallMs: wallMs };
+/**
+ * Returns a notification for people as it is sent at `wallMs`. If it is late, it says for how long the receiver
+ * could not be reached, by default since the notification was created. Times are Unix milliseconds.
+ */
+export function sentAt(
+  queued: QueuedNotification,
+  wallMs: number,
+  { sinceWallMs, untilWallMs } = { sinceWallMs: queued.createdWallMs, untilWallMs: wallMs },
+): QueuedNotification {
+  if (wallMs - queued.createdWallMs < lateMsMin) return queued;
+  if (untilWallMs - queued.createdWallMs < lateMsMin) return { ...queued, createdWallMs: wallMs };
+  const late = `This message is late, because rollcall could not reach ${queued.receiver} for about ${durationText(untilWallMs - sinceWallMs)}`;
+  return { ...queued, context: `${late}\n${queued.context ?? ''}`.trim(), createdWallMs: wallMs };
 }
 
 function keyOf({ node, service, check }: Alert): string {

@@ -135,3 +135,24 @@ test('a program that does not start with its host is one message', async () => {
   const run = await host({ healthyS: 0 });
   expect(titles(await run(150, stopped))).toEqual([`ops: ${down}`]);
 });
+
+test.each([
+  ['1h', '3600s'],
+  ['10s', undefined],
+])(
+  'a check with the interval %s tells the servers how long before its failure it has worked',
+  async (interval, told) => {
+    const { local, clock, kinds, records } = localHost({ node: 'web' });
+    let result = passing('');
+    kinds.load = async () => ({ run: async () => result });
+    local.start({ ...noFiles, checks: [define({ name: 'backup', tcp: 'nas:22', interval })] });
+    const toldAfter = async (next: CheckResult) => {
+      result = next;
+      await clock.settleFor(2.5 * 3_600_000);
+      return records.findLast((record) => record.kind === 'check.put')!.check.definition.Interval;
+    };
+    expect(await toldAfter(passing(''))).toBeUndefined();
+    expect(await toldAfter(critical('refused'))).toBe(told);
+    expect(await toldAfter(passing(''))).toBeUndefined();
+  },
+);

@@ -57,7 +57,8 @@ export function summaryOf(pass: Pass, incident: IncidentHead, told: ToldAlert): 
     needsAttention: isUnattended,
     hasNewAcknowledgement: mayBeAcknowledged && pass.acknowledgedBy(problem) !== null,
     outdatedClusterMs: outdatedClusterMsOf(pass, incident, told),
-    repeatMs: isUnattended ? reminderMsOf(active, problem.severity) : never,
+    // A warning that has become critical waits for its first message, which must not be a reminder.
+    repeatMs: isUnattended && state !== 'worsened' ? reminderMsOf(active, problem.severity) : never,
   };
 }
 

@@ -56,19 +56,25 @@ export function followUp(pass: Pass, receiver: ReceiverInput, indexed: IndexedIn
   // notification is still queued. This keeps the queue of a program short while that is down. The queue for
   // people becomes a summary, which must know of recoveries.
   if (isWaiting && incident.kind === 'combined' && !receiver.isForPeople) return incident;
-  if (summary.recovered === incident.members.length) return resolve(pass, receiver, incident);
+  // A late message to people must not call down what has recovered. So the queue learns of each recovery at
+  // once, also of one that would wait or that the route leaves out.
+  const { outbox } = receiver;
+  const isLate =
+    receiver.isForPeople &&
+    (outbox.isWaiting(summaryLane) || outbox.isCollecting || (isWaiting && outbox.isUnreachable));
+  const hasEnded = isLate ? !incident.members.some(isOpen) : summary.recovered === incident.members.length;
+  if (hasEnded) return resolve(pass, receiver, incident, isLate);
   // The end of a critical problem is told at once, whether the check is passing or a warning afterwards.
   if (incident.kind === 'single' && stateOf(incident.members[0]!) === 'improved')
     return correct(pass, indexed);
   const next = acknowledge(pass, indexed);
   if (next !== null) return next;
-  // A late message to people must not call down what has recovered, so the queue learns of each recovery at
-  // once.
-  const { outbox } = receiver;
-  const isLate =
-    receiver.isForPeople && (outbox.isWaiting(summaryLane) || (isWaiting && outbox.isUnreachable));
   const recovery = isLate ? resolvePartly(pass, indexed, 0) : null;
-  if (recovery !== null || isWaiting) return recovery ?? incident;
+  if (recovery !== null) return recovery;
+  // A message that is still queued takes the place of a reminder.
+  if (isWaiting && isLate && pass.hasReached(incident.notifiedClusterMs + summary.repeatMs))
+    return { ...incident, notifiedClusterMs: pass.now.clusterMs };
+  if (isWaiting) return incident;
   const correctsClusterMs = Math.max(summary.outdatedClusterMs, incident.notifiedClusterMs + correctionMs);
   const changed =
     resolvePartly(pass, indexed) ??
@@ -88,9 +94,13 @@ function withEndedChecks(pass: Pass, { kind }: IncidentHead, told: ToldAlert): T
   return { ...told, alert: { ...alert, output: shortOutput(output.trim(), kind) } };
 }
 
-function resolve(pass: Pass, receiver: ReceiverInput, incident: Incident): Incident | null {
+function tellsEnd(told: ToldAlert, isLate: boolean): boolean {
+  return told.notifiesEnd || (isLate && stateOf(told) === 'recovered');
+}
+
+function resolve(pass: Pass, receiver: ReceiverInput, incident: Incident, isLate: boolean): Incident | null {
   const alerts = incident.members
-    .filter(({ notifiesEnd }) => notifiesEnd)
+    .filter((told) => tellsEnd(told, isLate))
     .map((told) => withEndedChecks(pass, incident, told));
   if (alerts.length === 0) return null;
   const content = contentOf(endKindOf(alerts), alerts);
@@ -118,7 +128,7 @@ function resolvePartly(
   const failing = confirmedAlerts(pass.input.state, incident.members.filter(isOpen));
   const gone = new Set(recovered);
   const next = { ...incident, members: incident.members.filter((told) => !gone.has(told)) };
-  const listed = recovered.filter(({ notifiesEnd }) => notifiesEnd);
+  const listed = recovered.filter((told) => tellsEnd(told, intervalMs === 0));
   if (listed.length === 0) return next;
   const { severity, alerts, total } = contentOf('firing', failing);
   return notify(pass, next, {
@@ -182,6 +192,8 @@ function correct(pass: Pass, { incident, summaries }: IndexedIncident): Incident
 function repeat(pass: Pass, receiver: ReceiverInput, indexed: IndexedIncident): Incident | null {
   const { incident, summary } = indexed;
   if (!pass.hasReached(incident.notifiedClusterMs + summary.repeatMs)) return null;
+  // The correction that is about to follow takes the place of this reminder.
+  if (incident.members.some((told) => stateOf(told) === 'improved')) return null;
   const massFailureOf = massFailuresOf(pass, receiver);
   const main = massFailureOf(indexed);
   if (main !== undefined && main !== indexed) return { ...incident, notifiedClusterMs: pass.now.clusterMs };
@@ -189,7 +201,9 @@ function repeat(pass: Pass, receiver: ReceiverInput, indexed: IndexedIncident): 
     ? [...pass.before.incidents.values()].filter((each) => each !== main && massFailureOf(each) === main)
     : [];
   const alerts = incident.members.map((told) => nextAlert(pass, incident.receiver, told, { kind: 'listed' }));
-  const open = [...others.flatMap((each) => each.incident.members), ...alerts].filter(isOpen);
+  const open = [...others.flatMap((each) => each.incident.members), ...alerts].filter(
+    (told) => told.current === told.severity,
+  );
   // People are not reminded of what is acknowledged or in maintenance. A program may need the complete list.
   const listed = [...new Map(open.map((told) => [told.key, told])).values()].flatMap((told) => {
     if (!needsAttention(pass, told)) return receiver.isForPeople ? [] : told;

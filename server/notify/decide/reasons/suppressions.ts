@@ -44,12 +44,13 @@ export function silenceOrMaintenance(pass: Pass, problem: Problem): Suppression 
 /** A parent is down or in maintenance. The receivers of a critical problem are told of that root instead. */
 export function failedParent(pass: Pass, problem: Problem): Suppression | null {
   if (problem.kind === 'service') return null;
-  const child = { node: problem.node, check: problem.check, lastedMs: lastedMs(problem) };
-  const parent = pass.noteInputs((inputs) => holdingRootOf(pass.input.state, child, pass.now.wallMs, inputs));
+  const parent = pass.noteInputs((inputs) =>
+    holdingRootOf(pass.input.state, problem, pass.now.wallMs, inputs),
+  );
   if (parent === null) return null;
   // The maintenance of a parent holds a problem back only for a limited time, so look again then.
   if (problem.ended === null && problem.paused === '')
-    pass.hasReached(pass.now.clusterMs + parentMaintenanceMsMax - child.lastedMs);
+    pass.hasReached(pass.now.clusterMs + parentMaintenanceMsMax - lastedMs(problem));
   return { kind: 'parent', reason: parent.reason, parent };
 }
 

@@ -15,7 +15,8 @@ export interface ReceiverInput extends ReceiverTraits {
   /** The receiver's queue of undelivered notifications. */
   readonly outbox: {
     readonly count: number;
-    readonly isUnreachable?: boolean;
+    readonly isUnreachable: boolean;
+    readonly isCollecting: boolean;
     isWaiting(lane: string): boolean;
   };
 }

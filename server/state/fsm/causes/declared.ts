@@ -64,10 +64,12 @@ export const declared: ParentKind = {
  * With `interval: 5s` and `timeout: 10s`, a target that hangs needs up to 33 s, because its failed run is
  * repeated.
  */
-function detectionMsOf({ catalog, fleet }: CauseState, parent: Dependency, child: Failure): number {
+function detectionMsOf(state: CauseState, parent: Dependency, child: Failure): number {
+  const { catalog, fleet } = state;
   // An agent adds such an entry, with its own name, and removes it as soon as the program's check passes.
   const own = parent.node === child.node ? catalog.check(child.node, parent.check) : undefined;
-  if (coveredBy(labelsOf(own)).length > 0) return detectionMsMax;
+  if (own !== undefined && coveredBy(labelsOf(own)).length > 0)
+    return isDown(own) && byStart(state, 'oldest')(parent, child) < 0 ? 0 : detectionMsMax;
   const node = parent.node || child.node;
   const times = (parent.service === '' && fleet.targets.get(node)?.detection) || [];
   const deciding = times.filter(({ check }) => {

@@ -30,8 +30,8 @@ export interface Root extends Failure {
 export interface RootOptions extends Omit<Walk, 'state'> {
   /** The failures of a node for which this returns false count as having no parents. */
   isFollowed?(node: string): boolean;
-  /** A failure for which this returns true is no parent. */
-  isIgnored?(failure: Failure): boolean;
+  /** A failure for which this returns true is no parent of `child`. */
+  isIgnored?(failure: Failure, child: Failure): boolean;
   /** Whether a failure is silenced or in maintenance. */
   isPlanned?(failure: Failure): boolean;
 }
@@ -56,7 +56,9 @@ export function rootOf(state: CauseState, failure: Failure, options: RootOptions
         else inputs?.services.add(service);
         parentsByNode.set(child.node, (parentsByNode.get(child.node) ?? 0) + 1);
         const all = kind.failuresOf?.(walk, dependency, child, canBeNotified) ?? [{ node, check: '' }];
-        const roots = all.filter((each) => !isIgnored?.(each)).map((each) => ({ ...each, kind, dependency }));
+        const roots = all
+          .filter((each) => !isIgnored?.(each, child))
+          .map((each) => ({ ...each, kind, dependency }));
         if (roots.length > 0) found.push(roots);
       }
     }

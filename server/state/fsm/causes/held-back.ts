@@ -32,6 +32,7 @@ import { type Root, rootOf, waitOf } from './graph.ts';
 import { serversLink } from './link.ts';
 import { stoppedHostOf } from './member.ts';
 import { beforeParentMs, type Failure } from './parent-kind.ts';
+import { failedWallMsOf, hasOutlived } from './same-failure.ts';
 
 /**
  * The maintenance of a host, and the pause of a target or cron job, hold back a problem of another node only
@@ -55,12 +56,11 @@ export interface HoldingRoot extends Failure {
 }
 
 /**
- * Returns the root of a node or check, or null. The subject need not be failing. If it is, `lastedMs` says for
- * how long. Adds the nodes and services on which the result depends to `inputs`.
+ * Returns the root of the problem of a node or check, or null. Adds the nodes and services on which the result depends to `inputs`.
  */
 export function holdingRootOf(
   state: Readonly<State>,
-  subject: Failure & { readonly lastedMs?: number },
+  subject: Problem,
   nowWallMs: number,
   inputs?: Inputs,
 ): HoldingRoot | null {
@@ -74,13 +74,15 @@ export function holdingRootOf(
     silencedHosts(state).has(failure.node) &&
     failure.maintenance === undefined &&
     isSilencedByHost(state, named(failure), nowWallMs);
+  const isInMaintenance = (failure: Failure) =>
+    failure.maintenance !== undefined || maintenanceOf(state, named(failure)) !== null;
   const isPastMaintenanceLimit = (failure: Failure) =>
-    (subject.lastedMs ?? 0) >= parentMaintenanceMsMax &&
+    lastedMs(subject) >= parentMaintenanceMsMax &&
     failure.node !== subject.node &&
     (state.catalog.node(failure.node)?.external !== true ||
       (hasEndlessMaintenance(state, failure.node) && runningPlan(state, failure.node) === undefined)) &&
     siteMaintenanceReason(state, siteOf(state, failure.node)) === undefined &&
-    (failure.maintenance !== undefined || maintenanceOf(state, named(failure)) !== null);
+    isInMaintenance(failure);
   const isPlanned = (failure: Failure) =>
     failure.maintenance !== undefined ||
     (failure.node !== serversLink && plannedOfFailure(state, named(failure), nowWallMs) !== null);
@@ -89,10 +91,19 @@ export function holdingRootOf(
     const host = stoppedHostOf({ state, inputs }, failure);
     return host?.missingClusterMs != null && maintenanceOf(state, namedOf(host.subject)) === null;
   };
-  const isIgnored = (failure: Failure) =>
-    hasHostSilence(failure) || isPastMaintenanceLimit(failure) || isPingOfReboot(failure);
-  const root = rootOf(state, subject, { inputs, isIgnored, isPlanned });
-  if (root === null) return null;
+  const start: Failure = { node: subject.node, check: subject.check };
+  const isOlder = (failure: Failure, child: Failure) => {
+    const times = child === start ? subject : state.problems.get(child.node)?.get(child.check);
+    return !!times && hasOutlived(state, child, failedWallMsOf(times), failure) && !isInMaintenance(failure);
+  };
+  const isIgnored = (failure: Failure, child: Failure) =>
+    hasHostSilence(failure) ||
+    isPastMaintenanceLimit(failure) ||
+    isPingOfReboot(failure) ||
+    isOlder(failure, child);
+  const root = rootOf(state, start, { inputs, isIgnored, isPlanned });
+  // A parent that has noticed its root late must not lead to a root that the subject has outlived.
+  if (root === null || isOlder(root, start)) return null;
   const words = root.kind.describe?.(state, root);
   const dependency = root.via ?? (words === undefined ? root.dependency : undefined);
   const { node, check } = root;
@@ -148,8 +159,7 @@ export function causingRootOf(
   nowWallMs: number,
 ): HoldingRoot | null {
   if (problem.kind !== 'check' && problem.kind !== 'node') return null;
-  const { node, check } = problem;
-  const root = holdingRootOf(state, { node, check, lastedMs: lastedMs(problem) }, nowWallMs);
+  const root = holdingRootOf(state, problem, nowWallMs);
   return root !== null && isCausedBy(state, problem, root) ? root : null;
 }
 

@@ -18,8 +18,6 @@ import type { Failure, ParentKind, CauseState as State } from './parent-kind.ts'
 
 /** After a node has returned, its pods need time to start, including that of the agent. */
 const podsStartMs = 5 * 60_000;
-/** Twice the time that the check gives a cordoned Node by default. */
-const sameFailureMs = 30 * 60_000;
 
 export const kubernetesNode: ParentKind = {
   parents({ state }, child) {
@@ -32,7 +30,6 @@ export const kubernetesNode: ParentKind = {
     if (child.check === '') return canBeNotified({ node, check }) ? [{ node, check }] : [];
     const failures = nodeFailures(walk, node);
     if (failures[0]?.maintenance) return failures;
-    if (hasOutlivedAgent(walk.state, node)) return [];
     return standsForItems(walk.state, node) ? [{ node, check: '' }] : failures;
   },
   children({ state }, parent) {
@@ -81,18 +78,6 @@ export function hostOfNodeItem(state: State, item: Failure): Dependency | undefi
 /** Whether the host has a problem that is notified in place of the items. */
 function standsForItems(state: State, host: string): boolean {
   return state.problems.get(host)?.get('')?.ended === null && itemInPlaceOf(state, host) === undefined;
-}
-
-/**
- * Whether the Node kept working for long after its host had become a problem. Only the agent was down then,
- * so nobody has been told that the node has failed.
- */
-function hasOutlivedAgent(state: State, host: string): boolean {
-  const own = state.problems.get(host)?.get('');
-  if (own?.ended !== null) return false;
-  return criticalItemsOf(state, host).some(
-    (item) => item.criticalSinceWallMs! - own.sinceWallMs > sameFailureMs,
-  );
 }
 
 /** Returns the problem of the item that is notified in place of a missing host. */

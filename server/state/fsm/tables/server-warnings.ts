@@ -128,6 +128,9 @@ function applySent(
   const row = change.state.serverWarnings.get(offset);
   if (row === undefined) return unchanged;
   const receivers = row.receivers.map((each) => (each.name === name ? { name, sent } : each));
+  // A receiver that was added while the warning is open, as when somebody takes over the duty.
+  if (change.state.level >= 7 && !receivers.some((each) => each.name === name))
+    receivers.push({ name, sent });
   return put(change, { ...row, receivers });
 }
 

@@ -15,7 +15,6 @@ import type { DeliveryResult, Notification, ReceiverTraits } from '../../../../s
 import type { QueuedNotification } from '../../../../server/notify/records/records.ts';
 import { destinationOf } from '../../../../server/notify/records/renamed-receivers.ts';
 import { notificationOf } from '../../../../server/notify/word/render.ts';
-import { summaryAt } from '../../../../server/notify/word/summary.ts';
 import { commandBytesMax } from '../../../../server/raft/consensus/proposal-queue.ts';
 import type { CommandBody } from '../../../../server/state/fsm/command.ts';
 import { dueCommand } from '../../../../server/state/fsm/problems/deadlines.ts';
@@ -75,7 +74,7 @@ export class CoreHarness {
 
   /** With title and text. */
   render(queued: QueuedNotification): Notification {
-    return notificationOf(summaryAt(queued, this.fsm.wallMs), notifyConfigOf(this.#settings), {
+    return notificationOf(queued, notifyConfigOf(this.#settings), {
       logId: 'log-1234',
       linkKey: 'key',
       catalog: this.fsm.fsm.state.catalog,
@@ -124,8 +123,8 @@ export class CoreHarness {
       core.deliveries.saved();
       const attempts = core.deliveries.toSend(this.#now);
       for (const attempt of attempts) {
-        this.sent.push(attempt.queued);
-        core.deliveries.settle(attempt, 'title', this.answer(attempt.queued), this.#now);
+        this.sent.push(attempt.shown);
+        core.deliveries.settle(attempt, 'title', this.answer(attempt.shown), this.#now);
       }
       if (changes === null && attempts.length === 0) return;
     }

@@ -86,7 +86,7 @@ test('the combined notification of a full queue does not wait for that queue', (
   const outbox = new Outbox(() => 0, Infinity);
   for (const queued of [...run.sent, { ...run.sent[0]!, lane: combinedLane }]) outbox.add(queued);
   expect(outbox.count).toBe(31);
-  expect(outbox.take(0, Infinity)[1]!.queued.lane).toBe(combinedLane);
+  expect(outbox.take({ clusterMs: 0, wallMs: 0 }, Infinity)[1]!.queued.lane).toBe(combinedLane);
 });
 
 test('an instance with the id of another service cannot end or replace the alerts about that service', () => {

@@ -8,6 +8,11 @@ function cutOff(count: number): Teams {
   return run;
 }
 
+function untilSent(run: Teams): void {
+  run.sent.length = 0;
+  while (run.sent.length === 0) run.seconds(1);
+}
+
 function deliveredLate(run: Teams): string[] {
   run.unreachable.clear();
   run.seconds(400);
@@ -40,16 +45,92 @@ test('a website that is still down has its own message, after the one about its 
   ]);
 });
 
+test.each([3, 12, 60])(
+  'when the uplink returns before %i checks do, a summary and one more message follow',
+  (count) => {
+    const run = cutOff(count);
+    run.turn(sites(count), 'critical', 1);
+    run.seconds(180);
+    run.unreachable.clear();
+    untilSent(run);
+    expect(run.messages()).toEqual([
+      expect.stringMatching(/ are down.* \(summary.*could not reach ops for about [34] min/s),
+    ]);
+    run.turn(sites(count), 'passing', 60 / count);
+    run.seconds(400);
+    expect(run.firstLines()).toEqual([expect.stringMatching(/ have recovered .*all ended/)]);
+  },
+);
+
+test.each([3, 12])(
+  'of %i websites in a summary, one that still fails after its next run has its own message',
+  (count) => {
+    const run = cutOff(count);
+    run.turn(sites(count), 'critical', 1);
+    run.seconds(180);
+    run.unreachable.clear();
+    untilSent(run);
+    run.messages();
+    run.turn(sites(count - 1), 'passing', 2);
+    run.seconds(400);
+    expect(run.messages().sort()).toEqual([
+      expect.stringMatching(/^ops: site-.* have recovered .*all ended/),
+      expect.stringMatching(new RegExp(`^ops: site-${count - 1} is down.*\\[acknowledge\\]$`, 's')),
+    ]);
+  },
+);
+
+test('a new failure does not wait for the recoveries after a summary', () => {
+  const run = cutOff(3);
+  run.turn(sites(2), 'critical', 100);
+  run.unreachable.clear();
+  untilSent(run);
+  run.messages();
+  run.turn('site-2', 'critical', 15);
+  expect(run.firstLines()).toEqual(['ops: site-2 is down: connection refused']);
+});
+
 test('a late message about a mass failure does not call a recovered website down', () => {
   const run = cutOff(12);
   run.turn(sites(12), 'critical', 1);
   run.seconds(120);
   run.turn(sites(11), 'passing', 1);
-  expect(
-    deliveredLate(run)
-      .join('\n')
-      .match(/site-\d+(?= is down)/g),
-  ).toEqual(['site-11']);
+  const named = deliveredLate(run).map((message) => message.match(/site-\d+(?= is down)/g)?.join());
+  expect(named).toEqual(['site-11', 'site-11']);
+});
+
+test('a route without the ends of problems does not call a recovered website down', () => {
+  const run = new Teams([target('blog')], { routes: [{ receiver: 'ops', resolved: false }] });
+  run.unreachable.add('ops');
+  run.turn('blog', 'critical', 60);
+  run.turn('blog', 'passing', 180);
+  expect(deliveredLate(run)).toEqual([expect.stringMatching(/^ops: blog has recovered after 1 min .*late/s)]);
+});
+
+test('a website that has flapped and is up now is not called down, and its next failure is told', () => {
+  const run = cutOff(1);
+  for (let failure = 0; failure < 4; failure++) {
+    run.turn('site-0', 'critical', 30);
+    run.turn('site-0', 'passing', 70);
+  }
+  run.unreachable.clear();
+  run.seconds(65);
+  expect(run.messages()).toEqual([
+    expect.stringMatching(/^ops: site-0 has recovered.* for about [678] min/s),
+  ]);
+  run.turn('site-0', 'critical', 10);
+  expect(run.firstLines()).toEqual([expect.stringMatching(/^ops: site-0 is down/)]);
+});
+
+test('a late message says so, and gives the date of a time that is not of today', () => {
+  const run = cutOff(1);
+  run.turn('site-0', 'critical', 60);
+  run.hours(48);
+  expect(deliveredLate(run)).toEqual([
+    expect.stringMatching(
+      /^ops: site-0 is down(?=.*could not reach ops for about 2 d)(?=.*Since \d{4}-\d\d-\d\d )/s,
+    ),
+  ]);
 });
 
 test.each([

@@ -235,15 +235,14 @@ test('reminders do not keep a new problem out of its group', () => {
   expect(run.sent.filter(({ kind }) => kind === 'firing')).toMatchObject([{ total: 1 }, { total: 2 }]);
 });
 
-test('after a reminder that showed a warning, the return to critical is notified', () => {
+test('a reminder waits while a critical problem has just become a warning', () => {
   const run = new Scenario({ receiver: 'ops', repeat: '1m', group: 'check', group_wait: '0s' });
   run.disk('critical', 60);
   run.disk('warning', 10);
   run.disk('critical', 10);
   expect(run.sent.map(({ kind, severity }) => `${kind} ${severity}`)).toEqual([
     'firing critical',
-    'repeat warning',
-    'firing critical',
+    'repeat critical',
   ]);
 });
 

@@ -65,3 +65,12 @@ test('a reminder leaves out what is in maintenance', () => {
       ?.sort(),
   ).toEqual(['site-0', 'site-1', 'site-7']);
 });
+
+test('a reminder is not the first message about a warning that has become critical', () => {
+  const run = new Teams();
+  run.disk('warning', 1_000, '86% used');
+  run.hours(48);
+  run.messages();
+  run.disk('critical', 60, '96% used');
+  expect(run.firstLines()).toEqual(['ops: disk on web is critical: 96% used']);
+});

@@ -149,6 +149,8 @@ function randomReceiver(random: SeededRandom, name: string, lanes: Set<string>):
     get count() {
       return lanes.size;
     },
+    isUnreachable: false,
+    isCollecting: false,
     isWaiting: (lane: string) => lanes.has(lane),
   };
   const defaults = { refreshMs: null, refreshResolvedMs: 0, ungrouped: false, isForPeople: false };
