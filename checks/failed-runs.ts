@@ -21,8 +21,11 @@ const causeLengthMax = 200;
 export class FailedRuns {
   /** For each of the last runs, oldest first, whether it failed. */
   readonly #failed: boolean[] = [];
-  /** The failed runs since the last good one. They are forgotten if they make the check critical. */
-  #undecided = 0;
+  /**
+   * Whether runs have failed since the last good one. They count as one, because they are one short outage,
+   * and are forgotten if they make the check critical.
+   */
+  #hasNewFailure = false;
   #isRepeating = false;
   #passedInRow = 0;
   #isWarning = false;
@@ -44,7 +47,7 @@ export class FailedRuns {
     const isFirstAttempt = !this.#isRepeating;
     this.#isRepeating = false;
     if (isCritical) {
-      this.#undecided = 0;
+      this.#hasNewFailure = false;
       return result;
     }
     if (result.status === 'critical') this.#countFailure(result.output);
@@ -58,19 +61,19 @@ export class FailedRuns {
   }
 
   #countFailure(output: string): void {
-    this.#undecided += 1;
+    this.#hasNewFailure = true;
     this.#passedInRow = 0;
     this.#cause = withoutEnd(causeOf(output), causeLengthMax);
   }
 
   #countSuccess(output: string, isFirstAttempt: boolean): void {
-    const hasNewFailures = this.#undecided > 0;
-    this.#failed.push(...Array<boolean>(Math.min(this.#undecided, runsMax)).fill(true), false);
+    if (this.#hasNewFailure) this.#failed.push(true);
+    this.#failed.push(false);
     this.#failed.splice(0, this.#failed.length - runsMax);
-    this.#undecided = 0;
     if (isFirstAttempt) this.#passedInRow += 1;
-    if (hasNewFailures && this.#failedCount() >= failedMin) this.#isWarning = true;
+    if (this.#hasNewFailure && this.#failedCount() >= failedMin) this.#isWarning = true;
     else if (this.#passedInRow >= passedMin) this.#isWarning = false;
+    this.#hasNewFailure = false;
     this.#goodOutput = this.#isWarning ? output : '';
   }
 

@@ -7,7 +7,7 @@ import type { CheckDefinition } from '../proto/schema/definitions.ts';
 import type { ConcurrencyLimiter } from './concurrency-limiter.ts';
 import type { RunReport } from './reports.ts';
 import { runOnce } from './run-once.ts';
-import { type CheckSchedule, firstStartMs, nextStartMs } from './schedule.ts';
+import { type CheckSchedule, firstRunMsDefault, firstStartMs, nextStartMs } from './schedule.ts';
 import type { SharedTimers } from './shared-timers.ts';
 import type { CheckState } from './status-machine.ts';
 import type { CheckResult, CheckTypes } from './types/check-type.ts';
@@ -125,7 +125,7 @@ export class RunLoop {
   /** Counts time that the monotonic clock has left out toward the next run. */
   countSuspend(suspendedMs: number): void {
     if (this.#run !== null) return;
-    const soonMs = this.#now().nowMs + this.#options.schedule.firstRunMs;
+    const soonMs = this.#now().nowMs + firstRunMsDefault + this.#options.schedule.firstDelayMs;
     if (this.#nextStartMs > soonMs) this.#schedule(Math.max(soonMs, this.#nextStartMs - suspendedMs));
   }
 

@@ -80,13 +80,13 @@ export class CheckRunner {
 
   /**
    * Adds a check, or replaces the check with the same id. Does nothing if the definition is unchanged.
-   * `firstRunMs` is the longest delay before the first run.
+   * `firstDelayMs` postpones the first run, but not beyond one interval. Default: 0.
    */
-  put(definition: CheckDefinition, firstRunMs?: number): 'added' | 'replaced' | 'unchanged' {
+  put(definition: CheckDefinition, firstDelayMs?: number): 'added' | 'replaced' | 'unchanged' {
     const { id } = definition;
     const before = this.#checks.get(id);
     if (before?.fingerprint === fingerprintOf(definition)) return 'unchanged';
-    const check = new ScheduledCheck(this.#host, definition, this.#isExternal(definition), firstRunMs);
+    const check = new ScheduledCheck(this.#host, definition, this.#isExternal(definition), firstDelayMs);
     const saved = before?.save() ?? this.#saved.get(id);
     if (saved !== undefined) check.restore(saved, !before, !before && this.#hasRebooted);
     this.#saved.delete(id);

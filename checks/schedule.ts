@@ -14,7 +14,7 @@ import type { CheckState, Now } from './status-machine.ts';
  * offset start together, so that the process wakes up less often.
  */
 const slotMs = 100;
-/** Default for the longest delay before a check's first run. */
+/** The longest delay before a check's first run, without `firstDelayMs`. */
 export const firstRunMsDefault = 2_000;
 /**
  * Number of failures in a row after which the interval of a critical check doubles: after 10 failures, again
@@ -31,10 +31,8 @@ export interface CheckSchedule {
   readonly intervalMs: number;
   /** Shift of this check's start times within the interval: at least 0, and less than `intervalMs`. */
   readonly offsetMs: number;
-  /**
-   * Longest delay before the first run. If the interval is shorter, the first run starts within the interval.
-   */
-  readonly firstRunMs: number;
+  /** Extra delay before the first run, which still starts within one interval. */
+  readonly firstDelayMs: number;
   readonly retryIntervalMs: number;
   readonly recoveryIntervalMs: number;
   readonly recoveryIntervalMaxMs: number;
@@ -48,17 +46,13 @@ export interface CheckSchedule {
   readonly nextCronWallMs: ((afterWallMs: number) => number | null) | null;
 }
 
-export function scheduleOf(
-  node: string,
-  definition: CheckDefinition,
-  firstRunMs = firstRunMsDefault,
-): CheckSchedule {
+export function scheduleOf(node: string, definition: CheckDefinition, firstDelayMs = 0): CheckSchedule {
   const { id, cron, intervalMs, staleAfterIntervals, timeoutMs } = definition;
   const recoveryIntervalMs = definition.recoveryIntervalMs ?? intervalMs;
   return {
     intervalMs,
     offsetMs: offsetOf(node, id, intervalMs),
-    firstRunMs,
+    firstDelayMs,
     retryIntervalMs: definition.retryIntervalMs ?? intervalMs,
     recoveryIntervalMs,
     recoveryIntervalMaxMs: Math.max(recoveryIntervalMs, definition.recoveryIntervalMaxMs ?? 0),
@@ -82,8 +76,9 @@ export function offsetOf(node: string, checkId: string, intervalMs: number): num
 /** Time of the first start on the monotonic clock; Infinity when there is none. */
 export function firstStartMs(schedule: CheckSchedule, now: Now): number {
   if (schedule.nextCronWallMs !== null) return toMonotonic(schedule.nextCronWallMs(now.wallMs), now);
-  const withinMs = Math.min(schedule.intervalMs, schedule.firstRunMs);
-  return now.nowMs + (schedule.offsetMs / schedule.intervalMs) * withinMs;
+  const { intervalMs, offsetMs, firstDelayMs } = schedule;
+  const delayMs = firstDelayMs + (offsetMs / intervalMs) * Math.min(intervalMs, firstRunMsDefault);
+  return now.nowMs + (delayMs % intervalMs);
 }
 
 /**

@@ -16,7 +16,7 @@ import { truncateOutput, truncateTtlOutput } from './output-buffer.ts';
 import type { ChangeCause, CheckView, RunReport, StatusChange } from './reports.ts';
 import { RunLoop, type RunLoopHost } from './run-loop.ts';
 import { fingerprintOf, recordOf, restoreState, type SavedCheck } from './saved-check.ts';
-import { type CheckSchedule, nextStartMs, scheduleOf, staleAtMs } from './schedule.ts';
+import { type CheckSchedule, firstRunMsDefault, nextStartMs, scheduleOf, staleAtMs } from './schedule.ts';
 import {
   acceptsInconclusive,
   applyResult,
@@ -126,18 +126,18 @@ export class ScheduledCheck {
 
   /**
    * `isExternal` means that the check is never run and its status is set with `setStatus`, as for a TTL
-   * check. `firstRunMs` is the longest delay before the first run.
+   * check. `firstDelayMs` postpones the first run.
    */
   constructor(
     host: ScheduledCheckHost,
     definition: CheckDefinition,
     isExternal: boolean,
-    firstRunMs?: number,
+    firstDelayMs?: number,
   ) {
     this.definition = definition;
     this.fingerprint = fingerprintOf(definition);
     this.#host = host;
-    this.#schedule = scheduleOf(host.node, definition, firstRunMs);
+    this.#schedule = scheduleOf(host.node, definition, firstDelayMs);
     this.#state = initialState(this.#now(), definition.initialStatus ?? 'pending');
     this.#reportedStatus = this.#state.status;
     this.#ttl = this.#newTtl();
@@ -441,7 +441,8 @@ export class ScheduledCheck {
     if (this.#loop === null || this.#state.status === 'stale') return Number.POSITIVE_INFINITY;
     // After a restart, a restored result may already be too old. Give the first run time to finish before the
     // check becomes stale.
-    const firstResultMs = this.#startedAtMs + this.#schedule.firstRunMs + this.definition.timeoutMs;
+    const firstResultMs =
+      this.#startedAtMs + firstRunMsDefault + this.#schedule.firstDelayMs + this.definition.timeoutMs;
     return Math.max(firstResultMs, staleAtMs(this.#schedule, this.#state, this.#now()));
   }
 

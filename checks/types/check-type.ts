@@ -37,6 +37,11 @@ export interface CheckResult {
    * status then counts if no other agent can check the target either.
    */
   readonly mayBeTargetFault?: boolean;
+  /**
+   * For a network check that fails: whether the other side has answered, as with status 500, a refused
+   * connection or a bad certificate. The failure of a router does not explain such a result. Default: false.
+   */
+  readonly hasAnswered?: boolean;
   /** The file or socket that the agent may not access, if that is why the run has failed. */
   readonly deniedPath?: string;
   readonly metrics?: readonly Metric[];

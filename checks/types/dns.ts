@@ -13,11 +13,12 @@ export function dnsCheck(resolver: Resolver): CheckType<SpecOf<'dns'>> {
       const title = `DNS ${recordType} ${name}`;
       try {
         const records = await resolver.resolve(name, recordType, { server, timeoutMs, signal });
-        if (records.length === 0) return critical(`${title}: no records`);
+        if (records.length === 0) return critical(`${title}: no records`, { hasAnswered: true });
         const output = truncateOutput(`${title}: ${records.toSorted().join(', ')}`, outputBytesMax);
         const found = new Set(records.map((record) => normalize(recordType, record)));
         const missing = expect.filter((record) => !found.has(normalize(recordType, record)));
-        return missing.length === 0 ? passing(output) : critical(`${output}; missing: ${missing.join(', ')}`);
+        if (missing.length === 0) return passing(output);
+        return critical(`${output}; missing: ${missing.join(', ')}`, { hasAnswered: true });
       } catch (error) {
         return networkFailure(error, (message) => `${title}: ${message}`);
       }

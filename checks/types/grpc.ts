@@ -42,7 +42,7 @@ export function grpcCheck(http2: Http2Client): CheckType<SpecOf<'grpc'>> {
           body: encodeRequest(service),
           bodyBytesMax: responseBytesMax,
         });
-        return resultOf(response, name);
+        return { ...resultOf(response, name), hasAnswered: true };
       } catch (error) {
         if (!(error instanceof NetworkError)) throw error;
         return error.code === 'ETIMEDOUT'

@@ -35,19 +35,26 @@ export const defaultHeaders = [
   ['Accept', 'text/plain, text/*, */*'],
 ] as const;
 
+/** Without this header, a cache such as Squid or Apache keeps answering for a dead application. */
+const targetHeaders = [...defaultHeaders, ['Cache-Control', 'no-cache']] as const;
+
 export type HttpSpec = SpecOf<'http'> & {
   /**
    * Set by the agent if an `http` check of a target warns of expiring certificates without an assertion.
    * `except` has the servers that a `tls` check covers, as in `URL.host`: `shop.example` or `shop.example:8443`.
    */
   readonly watchesCertificates?: { readonly except: readonly string[] };
-  /** Set by the agent for a target, which fails if the part of the body that is read breaks off or hangs. */
+  /**
+   * Set by the agent for a target, whose check sends `Cache-Control: no-cache`, and fails if the part of the
+   * body that is read breaks off or hangs.
+   */
   readonly isOfTarget?: true;
 };
 
 export function httpCheck(http: HttpClient, clock: Pick<Clock, 'nowMs' | 'wallMs'>): CheckType<HttpSpec> {
   /** The checks that have had a response, and so need no advice about their scheme or client certificate. */
   const answered = new WeakSet<HttpSpec>();
+  let bustedRuns = 0;
   return {
     async run(spec, context) {
       const { timeoutMs, outputBytesMax, signal } = context;
@@ -56,8 +63,10 @@ export function httpCheck(http: HttpClient, clock: Pick<Clock, 'nowMs' | 'wallMs
       try {
         const response = await http.request({
           method: spec.method,
-          url: spec.url,
-          headers: withDefaults(spec.headers),
+          url: spec.bustsCache
+            ? withCacheBust(spec.url, `${Math.floor(clock.wallMs())}-${++bustedRuns}`)
+            : spec.url,
+          headers: withDefaults(spec.headers, spec.isOfTarget ? targetHeaders : defaultHeaders),
           body: spec.body,
           timeoutMs,
           // Read one byte more than the limit, to detect a body that is too long to be checked completely.
@@ -131,10 +140,20 @@ function explain(
   return null;
 }
 
-function withDefaults(headers: HttpSpec['headers']): HttpRequest['headers'] {
-  if (headers.length === 0) return defaultHeaders;
+/** Does not use `searchParams`, which would encode the other parameters anew. */
+function withCacheBust(url: string, value: string): string {
+  const parsed = new URL(url);
+  parsed.search += `${parsed.search && '&'}rollcall_cache_bust=${value}`;
+  return parsed.href;
+}
+
+function withDefaults(
+  headers: HttpSpec['headers'],
+  defaults: HttpRequest['headers'],
+): HttpRequest['headers'] {
+  if (headers.length === 0) return defaults;
   const given = new Set(headers.map(([name]) => name.toLowerCase()));
-  return [...headers, ...defaultHeaders.filter(([name]) => !given.has(name.toLowerCase()))];
+  return [...headers, ...defaults.filter(([name]) => !given.has(name.toLowerCase()))];
 }
 
 function resultOf(
@@ -168,6 +187,7 @@ function resultOf(
   return {
     status: isCritical ? 'critical' : failures.length > 0 ? 'warning' : ofStatus,
     output: lines.join('\n'),
+    hasAnswered: true,
     details: { httpStatus: status, latencyMs },
     certificateEndWallMs: response.certificate?.validToWallMs,
   };

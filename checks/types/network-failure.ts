@@ -1,12 +1,21 @@
 import { NetworkError } from '../../proto/runtime/check-host.ts';
+import { isCertificateError } from '../host/network/network-error.ts';
 import { type CheckResult, cannotCheck, critical } from './check-type.ts';
 
 /** Turns a NetworkError into a critical result. Any other error is a bug and is rethrown. */
 export function networkFailure(error: unknown, toOutput = (message: string) => message): CheckResult {
   if (!(error instanceof NetworkError)) throw error;
   const output = toOutput(withAdvice(error));
-  return { ...(error.isLocal ? cannotCheck(output) : critical(output)), details: { error: error.code } };
+  const { code, isLocal } = error;
+  const hasAnswered = answerCodes.has(code) || code.startsWith('ERR_SSL_') || isCertificateError(code);
+  return { ...(isLocal ? cannotCheck(output) : critical(output, { hasAnswered })), details: { error: code } };
 }
+
+/** The errors that the other side causes with a packet of its own. A failed lookup has none of these codes. */
+const answerCodes: ReadonlySet<string> = new Set([
+  ...['ECONNREFUSED', 'ECONNRESET', 'EPIPE', 'EOF', 'EPROTO', 'STARTTLS', 'SNMP', 'NO_VALUE'],
+  ...['MALFORMED_RESPONSE', 'TOO_LARGE', 'TOO_MANY_REDIRECTS', 'NO_LOCATION', 'BAD_LOCATION'],
+]);
 
 const setCaFile = 'set tls_ca_file to the certificate of its CA';
 const setCertFile = 'if the server requires a client certificate, set tls_cert_file';

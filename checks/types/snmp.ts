@@ -44,7 +44,7 @@ export function snmpCheck(dialer: Dialer, clock: Pick<Clock, 'nowMs'>): CheckTyp
         const atMs = clock.nowMs();
         result = resultOf(spec, reading, atMs, samples.get(spec));
         samples.set(spec, { reading, atMs, status: result.status });
-        result = { ...result, output: result.output + otherRowsText(reading) };
+        result = { ...result, output: result.output + otherRowsText(reading), hasAnswered: true };
       } catch (error) {
         const isSilent = wasAsked && error instanceof NetworkError && error.code === 'ETIMEDOUT';
         result = networkFailure(error, (message) => (isSilent ? noResponse(spec) : message));

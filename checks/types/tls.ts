@@ -20,7 +20,8 @@ export function tlsCheck(dialer: Dialer, clock: Pick<Clock, 'wallMs'>): CheckTyp
           signal,
           needsCertificate: true,
         });
-        if (certificate === null) return critical(`${title}: the server presented no certificate`);
+        if (certificate === null)
+          return critical(`${title}: the server presented no certificate`, { hasAnswered: true });
         const { validToWallMs, isAuthority, subject } = certificate;
         const days = daysLeft(certificate, clock.wallMs());
         const { warningDays, criticalDays } = limitsInDays(limits, certificate);
@@ -29,7 +30,7 @@ export function tlsCheck(dialer: Dialer, clock: Pick<Clock, 'wallMs'>): CheckTyp
         const output = `${title}: the certificate of ${owner} ${validityText(days)}, ${days < 0 ? 'on' : 'until'} ${date}`;
         const range = { warning: `${warningDays}:`, critical: `${criticalDays}:`, min: null, max: null };
         const metrics = [{ name: 'days', value: days, unit: 'd', ...range }];
-        if (days <= criticalDays) return critical(output, { metrics });
+        if (days <= criticalDays) return critical(output, { metrics, hasAnswered: true });
         return days <= warningDays ? warning(output, { metrics }) : passing(output, { metrics });
       } catch (error) {
         return networkFailure(error, (message) => `${title}: ${message}`);

@@ -164,6 +164,11 @@ export const checkRow = z.object({
    * describes what it holds for an agent's own checks.
    */
   definition: catalogDefinition,
+  /**
+   * For a critical check of a target: whether the target has answered. Written from command level 7 on, and
+   * missing if an agent before release 1.6 has run the check.
+   */
+  hasAnswered: z.boolean().optional(),
   createIndex: index,
   modifyIndex: index,
 });
@@ -173,6 +178,7 @@ export type CheckRow = z.infer<typeof checkRow>;
 export const ownService = serviceRow.omit({ node: true, createIndex: true, modifyIndex: true });
 export type OwnService = z.infer<typeof ownService>;
 export const ownCheck = checkRow.omit({
+  hasAnswered: true,
   node: true,
   lastChange: true,
   serviceName: true,

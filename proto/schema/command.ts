@@ -85,7 +85,9 @@ export const catalogCommand = z.discriminatedUnion('kind', [
       .pick({ name: true, id: true, address: true, datacenter: true, taggedAddresses: true, meta: true })
       .extend({ skipUpdate: z.boolean() }),
     service: serviceRow.omit({ node: true, createIndex: true, modifyIndex: true }).nullable(),
-    checks: z.array(checkRow.omit({ lastChange: true, createIndex: true, modifyIndex: true })).max(10_000),
+    checks: z
+      .array(checkRow.omit({ hasAnswered: true, lastChange: true, createIndex: true, modifyIndex: true }))
+      .max(10_000),
   }),
   z.object({
     kind: z.literal('catalog.deregister'),

@@ -40,10 +40,14 @@ test('the warning ends after five runs in a row that needed no repeat', async ()
   expect((await play(`.${'x.'.repeat(5)}....x.......`)).changes).toEqual(['11 warning', '22 passing']);
 });
 
-test('with failures_before_critical, the failed runs below that number count', async () => {
-  const { changes, output } = await play('.xx.xx.xx.x', 3);
-  expect(changes).toEqual(['10 warning']);
-  expect(causeOf(output)).toBe('6 of the last 10 runs failed: 502 Bad Gateway');
+test('with failures_before_critical, each series of failed runs below that number counts as one', async () => {
+  const { changes, output } = await play(`.${'xx.'.repeat(5)}`, 3);
+  expect(changes).toEqual(['16 warning']);
+  expect(causeOf(output)).toBe('5 of the last 11 runs failed: 502 Bad Gateway');
+});
+
+test('one outage that failures_before_critical has forgiven is no warning', async () => {
+  expect((await play('....xxxxxxxxx......', 10)).changes).toEqual([]);
 });
 
 test('four failed runs in 20 are no warning, however often that happens', async () => {

@@ -30,8 +30,6 @@ export function httpKeys(monitor: Monitor, note: Note, kuma: Kuma): Keys {
   });
   if (maxredirects !== 0 && maxredirects !== 10)
     note(`rollcall follows up to 10 redirects, not ${maxredirects}. If that matters, check the final URL.`);
-  if (monitor.cache_bust)
-    note('No random parameter is added, so a cache can hide a failure. Check a URL that is not cached.');
   if (monitor.ip_family)
     note(
       `It passes with IPv4 or IPv6, not only with ${monitor.ip_family}. Check a name that has only one of them.`,
@@ -43,6 +41,7 @@ export function httpKeys(monitor: Monitor, note: Note, kuma: Kuma): Keys {
     header: Object.fromEntries(new Map(headers.map((header) => [header[0].toLowerCase(), header])).values()),
     body: hasBody ? bodyOf(monitor) : undefined,
     disable_redirects: maxredirects === 0 || undefined,
+    cache_bust: monitor.cache_bust === 1 || undefined,
     tls_skip_verify: monitor.ignore_tls === 1 || undefined,
     proxy: proxyOf(monitor, kuma),
     assert: {

@@ -6,14 +6,13 @@
 
 import type { RunReport } from '../../../checks/reports.ts';
 import { CheckRunner } from '../../../checks/runner.ts';
-import { firstRunMsDefault } from '../../../checks/schedule.ts';
 import type { OutputLimits } from '../../../checks/scheduled-check.ts';
 import type { CheckTypes } from '../../../checks/types/check-type.ts';
 import { isExpected } from '../../../proto/errors.ts';
 import type { ParamsOf, Rpc } from '../../../proto/rpc/rpc.ts';
 import type { Clock } from '../../../proto/runtime/host.ts';
 import { Notifier, sleep } from '../../../proto/runtime/tasks/notifier.ts';
-import { reportedLengthMax, targetCheckId } from '../../../proto/schema/constants.ts';
+import { reportedLengthMax, startPeriodDefaultMs, targetCheckId } from '../../../proto/schema/constants.ts';
 import type { CheckDefinition } from '../../../proto/schema/definitions.ts';
 import type { TargetResult } from '../../../proto/schema/rpc/fleet.ts';
 import { responseMsOf } from '../result-figures.ts';
@@ -35,10 +34,13 @@ const retryMs = 500;
  */
 const resultsPerCall = 500;
 /**
- * Time per new check over which the first runs are spread. Starting thousands of checks at once would cause
- * timeouts and keep the agent from reporting.
+ * The first runs of new targets are `stepMs` apart, because many websites may share one server that limits the
+ * requests of each client. They come closer if they would take more than `totalMs`, so that a failure is still
+ * confirmed within the default start period. With a shorter period, `shortTotalMs` applies, which is less than
+ * the servers wait for a stale check after its agent has returned. Each check adds at least `checkMsMin`,
+ * because starting thousands at once would cause timeouts and keep the agent from reporting.
  */
-const firstRunMsEach = 10;
+const firstRuns = { stepMs: 1_500, totalMs: 45_000, shortTotalMs: 20_000, checkMsMin: 10 };
 
 export interface TargetCheck {
   readonly target: string;
@@ -133,9 +135,9 @@ export class TargetChecks {
 
   /**
    * Replaces the set of checks that this agent runs against targets (hosts or URLs without an agent). An
-   * unchanged check keeps running and keeps its status.
+   * unchanged check keeps running and keeps its status. The first runs of new targets are at most `stepMs` apart.
    */
-  set(checks: readonly TargetCheck[], limits: OutputLimits): void {
+  set(checks: readonly TargetCheck[], limits: OutputLimits, stepMs = firstRuns.stepMs): void {
     const before = this.#results;
     if (before.size + checks.length === 0) return;
     if (before.size === 0) this.#resultsSinceMs = this.#ports.clock.nowMs();
@@ -147,11 +149,21 @@ export class TargetChecks {
       ({ target, revision, definition }) =>
         before.get(targetCheckId(target, definition.id))?.revision !== revision,
     );
-    const firstRunMs = Math.max(firstRunMsDefault, fresh.length * firstRunMsEach);
+    const names = [...new Set(fresh.map(({ target }) => target))];
+    const isShort = fresh.some(
+      ({ definition }) => (definition.startPeriodMs ?? Infinity) < startPeriodDefaultMs,
+    );
+    const spreadMs = Math.max(
+      Math.min(isShort ? firstRuns.shortTotalMs : firstRuns.totalMs, names.length * stepMs),
+      fresh.length * firstRuns.checkMsMin,
+    );
+    const delaysMs = new Map(names.map((target, at) => [target, (at / names.length) * spreadMs]));
     for (const { target, revision, definition } of checks) {
       const id = targetCheckId(target, definition.id);
       const known =
-        this.runner.put({ ...definition, id }, firstRunMs) === 'unchanged' ? before.get(id) : undefined;
+        this.runner.put({ ...definition, id }, delaysMs.get(target)) === 'unchanged'
+          ? before.get(id)
+          : undefined;
       const { status = 'pending', isConfirmed = false, output = '' } = known ?? {};
       this.#results.set(id, {
         ...known,
@@ -229,7 +241,8 @@ export class TargetChecks {
     }
     const [checks, limits] = this.#assigned!;
     this.set([], limits);
-    this.set(checks, limits);
+    // The servers hold the stale targets back only for a short time after the link has returned.
+    this.set(checks, limits, 0);
     return true;
   }
 
@@ -272,7 +285,9 @@ export class TargetChecks {
       status !== before.status || ownFailure !== null || (status !== 'passing' && view.result !== 'passing');
     const newest = this.#discardsOutput ? '' : (ownFailure ?? view).output;
     const output = isCurrent ? newest.slice(0, reportedLengthMax) : before.output;
-    if (isSame && output === before.output) return;
+    const answer = isCurrent ? view.lastResult : before;
+    const hasAnswered = status === 'critical' ? answer?.hasAnswered === true : undefined;
+    if (isSame && output === before.output && hasAnswered === before.hasAnswered) return;
     const { target, check, revision } = before;
     const isFailingSinceStart =
       status === 'critical' && (before.status === 'pending' || before.isFailingSinceStart);
@@ -283,6 +298,7 @@ export class TargetChecks {
       status,
       isConfirmed,
       output,
+      ...(hasAnswered !== undefined && { hasAnswered }),
       ...(fallbackStatus && { fallbackStatus }),
       ...(isFailingSinceStart && { isFailingSinceStart }),
     });

@@ -222,6 +222,14 @@ const website: Form = {
       ...answer,
       parse: (text) => list(text).map(number),
     },
+    {
+      label: 'Bypass caches',
+      keys: ['checks.0.cache_bust'],
+      hint: 'Adds a changing parameter to the URL, so that nginx, Varnish or a CDN cannot answer with a copy.',
+      isCheckbox: true,
+      ...answer,
+      parse: () => true,
+    },
     { ...json, label: 'JSON path', hint: 'If the answer is JSON: such as status, or checks[0].state.' },
     {
       ...json,

@@ -18,6 +18,7 @@ export const keyLevels: Record<string, number> = {
   'notify.receivers.repeat': 6,
   'check.listening': 6,
   'check.listening_uid': 6,
+  'check.cache_bust': 7,
 };
 
 /** Returns the level that a decoded check, target, cron job or `notify` block needs for its own keys. */

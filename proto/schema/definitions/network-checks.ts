@@ -37,6 +37,7 @@ export const http = checkTypeSchema({
       .describe('Headers to send; each has a list of values.'),
     body: z.string().optional().describe('Body of the request. To search the response, use `assert.body`.'),
     disable_redirects: z.boolean().optional().describe('Do not follow redirects.'),
+    cache_bust: z.boolean().optional().describe('Add a query parameter that changes with each run.'),
     proxy: z
       .string()
       .optional()
@@ -80,6 +81,7 @@ export const http = checkTypeSchema({
       headers,
       body: raw.body ?? '',
       followRedirects: !(raw.disable_redirects ?? false),
+      ...(raw.cache_bust && { bustsCache: true }),
       ...(proxy !== '' && { proxy: proxy === 'none' ? null : proxy }),
       ...(raw.dns_server && { nameServer: endpointField('dns_server', raw.dns_server, refuse, 53) }),
       tls: tlsSettings(raw, refuse),

@@ -63,6 +63,8 @@ const targetResult = z.object({
   isConfirmed: z.boolean(),
   /** Set while the check has been critical since its first result on this agent. */
   isFailingSinceStart: z.boolean().optional(),
+  /** With `critical`: whether the target has answered in the run of `output`. Missing before release 1.6. */
+  hasAnswered: z.boolean().optional(),
   /** Output of the most recent failed run, or of the run that made the check passing. */
   output: z.string().max(reportedLengthMax),
 });

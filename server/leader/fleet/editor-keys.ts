@@ -15,8 +15,8 @@ const keysByClass: Readonly<Record<KeyClass, string>> = {
   neutral: `id name notes labels depends_on interval timeout retry_interval recovery_interval
     recovery_interval_max cron timezone success_before_passing failures_before_warning
     failures_before_critical stale_after start_period warning critical`,
-  public: `method disable_redirects assert tcp tcp_use_tls udp grpc grpc_use_tls h2ping h2ping_use_tls icmp
-    dns dns_type dns_server dns_expect tls starttls tls_server_name tls_skip_verify tls_allow_legacy
+  public: `method disable_redirects cache_bust assert tcp tcp_use_tls udp grpc grpc_use_tls h2ping icmp dns
+    h2ping_use_tls dns_type dns_server dns_expect tls starttls tls_server_name tls_skip_verify tls_allow_legacy
     snmp snmp_user snmp_auth_protocol snmp_priv_protocol snmp_context snmp_oid snmp_row snmp_expect
     snmp_percent_of snmp_rate snmp_decimal_comma snmp_lower_is_worse`,
   secret: 'http header body snmp_community snmp_auth_password snmp_priv_password',

@@ -36,7 +36,7 @@ export class AwaitedAgents {
    * Start and limit of the wait for each agent's result, by node name. An entry is kept even while the check
    * is not assigned to the agent, so that an agent that leaves and returns does not restart the wait.
    */
-  readonly #waits = new Map<string, { readonly sinceMs: number; limitMs?: number }>();
+  readonly #waits = new Map<string, { readonly sinceMs: number; limitMs?: number; failedMs?: number }>();
   readonly #overdue = new Set<string>();
 
   /** `definition` is the check's definition, or undefined if this server cannot parse it. */
@@ -58,11 +58,13 @@ export class AwaitedAgents {
     }
     const wait = this.#waits.get(node) ?? { sinceMs: nowMs };
     this.#waits.set(node, wait);
+    if (current === 'pending' && result?.status === 'critical') wait.failedMs ??= nowMs;
     // Compute the actual time limit only after the minimum wait has passed. Right after an election no check
     // has results yet, and the new leader would otherwise evaluate thousands of cron expressions.
     if (nowMs - wait.sinceMs < restartMs) return;
-    // By now, the agent has repeated the failed first run of a new check.
-    if (current === 'pending' && result?.status === 'critical') this.#overdue.add(node);
+    // By now, the agent has repeated the failed first run of a new check. That run may have had to wait for
+    // those of other targets.
+    if (current === 'pending' && nowMs - (wait.failedMs ?? nowMs) >= restartMs) this.#overdue.add(node);
     wait.limitMs ??= waitLimitMs(this.#definition, this.#clock.wallMs());
     if (nowMs - wait.sinceMs >= wait.limitMs) this.#overdue.add(node);
   }

@@ -150,15 +150,18 @@ export class TargetMonitor {
   async #round(signal: AbortSignal): Promise<void> {
     const { clock, state, propose } = this.#leader;
     await this.#assign(signal);
+    const starts = state().level >= 6 ? this.#staleStarts().slice(0, updatesMax) : [];
+    if (starts.length > 0) await propose({ kind: 'targets.started', v: 1, checks: starts });
     const updates: TargetUpdate[] = [];
     const { fleet } = state();
     const rows = [...fleet.targets.values(), ...fleet.cron_jobs.values()];
     await runSliced(clock, this.#statuses.compare(rows, this.#running.nowMs(), updates));
     for (let at = 0; at < updates.length && !signal.aborted; at += updatesMax) {
       const some = updates.slice(at, at + updatesMax);
-      const checks = state().level >= 6 ? some.flatMap((update) => this.#startOf(update)) : [];
+      const failing = some.filter(({ status }) => status === 'critical' && state().level >= 6);
+      const checks = failing.flatMap(({ target, check, revision }) => this.#startOf(target, check, revision));
       if (checks.length > 0) await propose({ kind: 'targets.started', v: 1, checks });
-      await propose({ kind: 'targets.status', v: 1, updates: some });
+      await propose({ kind: state().level >= 7 ? 'targets.results' : 'targets.status', v: 1, updates: some });
     }
   }
 
@@ -166,13 +169,24 @@ export class TargetMonitor {
    * A check that becomes critical has its start period if all its agents have just started, because the
    * program may run on the same host, and start later than the agent.
    */
-  #startOf(update: TargetUpdate): TargetStart[] {
+  #startOf(target: string, check: string, revision: number): TargetStart[] {
     const { catalog, targetAgents } = this.#leader.state();
-    const { target, check, status } = update;
     const row = catalog.check(target, check);
-    if (status !== 'critical' || row === undefined || row.status === status) return [];
-    const agoMs = Math.round(this.#reports.startedAgoMs(targetAgents.get(target) ?? [], update));
+    if (row === undefined || row.status === 'critical') return [];
+    const agents = targetAgents.get(target) ?? [];
+    const agoMs = Math.round(this.#reports.startedAgoMs(agents, { target, check, revision }));
     return agoMs < startPeriodOf(row) ? [{ target, check, agoMs }] : [];
+  }
+
+  /** A stale check has that period too, because its agents spread the first runs of their targets. */
+  #staleStarts(): TargetStart[] {
+    const { fleet, problems } = this.#leader.state();
+    const starts: TargetStart[] = [];
+    for (const { name, revision } of fleet.targets.values())
+      for (const [check, { status, start, ended }] of problems.get(name) ?? [])
+        if (status === 'stale' && start === null && ended === null)
+          starts.push(...this.#startOf(name, check, revision));
+    return starts;
   }
 
   async #assign(signal: AbortSignal): Promise<void> {

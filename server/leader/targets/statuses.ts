@@ -163,7 +163,9 @@ export class TargetStatuses {
     if (fleet.targets.get(name) !== row) return;
     const update = (check: Check, views: readonly AgentView[] | null) => {
       const evidence = views && { Agents: views.map(viewJson) };
-      updates.push({ target: name, revision, ...check, evidence });
+      const hasAnswered = check.status === 'critical' ? this.#answers(row, check.check)[0] : undefined;
+      const answer = hasAnswered !== undefined && { hasAnswered };
+      updates.push({ target: name, revision, ...check, ...answer, evidence });
     };
     const target = parsedOrNull('targets', row);
     const { disagreement } = builtInChecks;
@@ -196,7 +198,8 @@ export class TargetStatuses {
       } else {
         let output = isChecked && !isWaiting ? this.#newerOutput(row, check) : check.output;
         if (output === check.output) output = this.#withCurrentReason(row, check, nowMs);
-        if (output !== check.output) update({ check: id, status, output }, null);
+        if (output !== check.output || this.#hasOtherAnswer(row, check, nowMs))
+          update({ check: id, status, output }, null);
       }
       if (isChecked || isTie || current === 'stale') continue;
       const uncheckedMs = Math.min(uncheckedMsMax, Math.max(uncheckedMsMin, limitMs));
@@ -303,6 +306,24 @@ export class TargetStatuses {
     }
     if (current !== output) this.#reasonWrittenMs.set(key, nowMs);
     return current;
+  }
+
+  /**
+   * Returns whether the target has answered, for each agent that finds the check critical. The first is the
+   * agent whose output is stored. Returns [] while the upgrade to 1.6 is not finalized.
+   */
+  #answers(row: FleetRow, check: string): Array<boolean | undefined> {
+    const results = this.#leader.state().level >= 7 ? this.#results(row, check) : [];
+    return results.flatMap((result) => (result?.status === 'critical' ? [result.hasAnswered] : []));
+  }
+
+  /** The answer can change without the output, as with `discard_check_output`. It counts as a new reason. */
+  #hasOtherAnswer(row: FleetRow, { id, status, hasAnswered }: CheckRow, nowMs: number): boolean {
+    const key = targetCheckId(row.name, id);
+    const answers = status === 'critical' && !this.#reasonWrittenMs.has(key) ? this.#answers(row, id) : [];
+    if (answers.length === 0 || answers.includes(hasAnswered)) return false;
+    this.#reasonWrittenMs.set(key, nowMs);
+    return true;
   }
 
   /**

@@ -31,6 +31,7 @@ test.each<[string, Edits, object]>([
     { URL: 'a.test', 'Accepted status codes': '200-299, 401' },
     check({ assert: { status: ['200-299', 401] } }),
   ],
+  ['website', { URL: 'a.test', 'Bypass caches': 'true' }, check({ cache_bust: true })],
   ['website', { URL: 'a.test', Labels: 'team=shop, tier: 1' }, { labels: { team: 'shop', tier: '1' } }],
   [
     'website',

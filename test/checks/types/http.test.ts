@@ -91,6 +91,49 @@ test('disable_redirects treats a redirect as the response', async () => {
   expect(await run('/redir', { disable_redirects: true })).toMatchObject({ status: 'critical' });
 });
 
+test.each([
+  [false, {}, undefined],
+  [true, {}, 'no-cache'],
+  [true, { Accept: 'text/html' }, 'no-cache'],
+  [true, { 'cache-control': 'max-age=60' }, 'max-age=60'],
+  [true, { 'Cache-Control': '' }, ''],
+])(
+  'a check (of a target: %s) with the headers %j sends Cache-Control: %s',
+  async (isOfTarget, header, sent) => {
+    const { spec } = define({ http: `http://127.0.0.1:${await target}/seen`, interval: '10s', header });
+    const own = { ...(spec as SpecOf<'http'>), ...(isOfTarget && { isOfTarget }) };
+    const { output } = await checkType.run(own, context());
+    expect(JSON.parse(output.slice(output.indexOf('{')))['cache-control']).toBe(sent);
+  },
+);
+
+test.each([
+  ['/', '/?'],
+  ['/a?b=c%20d&e#top', '/a?b=c%20d&e&'],
+])('cache_bust requests %s with a new parameter in each run, which the output lacks', async (path, start) => {
+  const seen: string[] = [];
+  const port = await httpServer((request, response) => response.end(void seen.push(request.url!)));
+  const once = () => run(`http://127.0.0.1:${port}${path}`, { cache_bust: true });
+  expect((await once()).output).toBe((await once()).output);
+  expect(seen.map((url) => url.split('rollcall_cache_bust=')[0])).toEqual([start, start]);
+  expect(seen[0]).not.toBe(seen[1]);
+});
+
+test('a result says whether the server has answered', async () => {
+  const resets = await httpServer((request) => request.socket.resetAndDestroy());
+  const hangs = await httpServer(() => {});
+  const at = (port: number) => `http://127.0.0.1:${port}/`;
+  for (const url of ['/status/500', '/status/301', at(await closedPort()), at(resets)])
+    expect(await run(url), url).toMatchObject({ status: 'critical', hasAnswered: true });
+  const noNameServer = { dns_server: `127.0.0.1:${await closedPort()}` };
+  const short = { timeoutMs: 100 };
+  for (const result of [
+    await run(at(hangs), {}, short),
+    await run('http://shop.example/', noNameServer, short),
+  ])
+    expect([result.status, result.hasAnswered ?? false]).toEqual(['critical', false]);
+});
+
 test('headers of the definition replace the default headers', async () => {
   const { output } = await run('/seen', { header: { 'user-agent': ['mine'], Host: ['example.test'] } });
   const seen = JSON.parse(output.slice(output.indexOf('{')));

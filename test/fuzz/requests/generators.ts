@@ -46,7 +46,7 @@ export const leaderCommands = [
   ],
   ...['outage.begin', 'outage.end', 'warning.begin', 'warning.end', 'warning.sent', 'session.expire'],
   ...['node.rateWarning', 'problems.expire', 'targets.assign', 'targets.status', 'cron.deadlines'],
-  'targets.started',
+  ...['targets.started', 'targets.results'],
   'cursor.waits',
   'site.closed',
   'maintenance.setPlanned',

@@ -264,7 +264,7 @@ test('nothing is written to Raft while nothing changes, and a new leader moves n
   const system = await started();
   const names = Array.from({ length: 14 }, (_, n) => `printer-${n}`);
   await apply(system, { targets: names.map((name) => targetOf(system, name)) });
-  await system.clock.settleFor(10_000);
+  await system.clock.settleFor(20_000);
   const index = () => system.leader!.api!.raftStatus()!.last_log_index;
   const checkers = () =>
     names.map((name) =>

@@ -85,11 +85,11 @@ export function healthGivenParents(
 }
 
 /**
- * Matches the output of a network check that has reached its target: an HTTP status, a refused connection, a
- * bad certificate, a missing DNS record, or the status of gRPC or SNMP. A name server that refuses is no such
- * answer.
+ * Only for results without `hasAnswered`. Matches the output with which release 1.5 reports that it has reached
+ * a target: an HTTP status, a refused connection, a bad certificate, a missing DNS record, or the status of gRPC
+ * or SNMP. A name server that refuses is no such answer.
  */
-const answer =
+const oldAnswer =
   /^(?!.*\blookup )(?:HTTP [A-Z]+ \S+: \d{3} |SNMP \S+: (?!no response)|DNS .*(?:; missing: |: no records)|gRPC check \S+: [A-Z_]+$|.*(?:: connection refused|(?:the|verify|no) certificate))/m;
 
 /** Returns the parent because of which nobody knows whether the failing target works, or null. */
@@ -100,7 +100,8 @@ function obstacleOf(state: State, failure: Failure, options: RootOptions): Failu
     maintenance !== undefined ||
     maintenanceReason(state, node, catalog.check(node, check)?.serviceId ?? '') !== undefined;
   if (root === null || state.level < 6 || isInMaintenance(root)) return root;
-  const hasAnswered = answer.test(catalog.check(failure.node, failure.check)!.output);
+  const row = catalog.check(failure.node, failure.check)!;
+  const hasAnswered = row.hasAnswered ?? oldAnswer.test(row.output);
   const hasAgent = (name: string) => !catalog.node(name)?.external && !isSite(catalog.node(name));
   const isIgnored = (parent: Failure) => (hasAnswered || hasAgent(parent.node)) && !isInMaintenance(parent);
   return rootOf(state, failure, { ...options, isIgnored });

@@ -57,6 +57,7 @@ export function writeCheck(
     createIndex: before?.createIndex ?? change.index,
     modifyIndex: change.index,
   };
+  if (input.hasAnswered !== undefined) row.hasAnswered = input.hasAnswered;
   if (before !== undefined && isSame(before, row)) return false;
   change.catalog.putCheck(row);
   return true;

@@ -275,8 +275,8 @@ export function putNode(
       removeCheck(change, name, id, byOperator);
   }
   for (const check of checks) {
-    const { status = 'pending', output = '' } = catalog.check(name, check.id) ?? {};
-    const row = checkInput(change, name, withKeys(check, { status, output, serviceId: '' }));
+    const { status = 'pending', output = '', hasAnswered } = catalog.check(name, check.id) ?? {};
+    const row = checkInput(change, name, withKeys(check, { status, output, hasAnswered, serviceId: '' }));
     putCheck(change, row, byOperator, 'newest');
   }
 }
@@ -329,24 +329,34 @@ const targetUpdate = z.object({
   output: shortenedText,
   evidence: eventEvidence,
 });
-export type TargetUpdate = z.infer<typeof targetUpdate>;
+const targetResult = targetUpdate.extend({ hasAnswered: z.boolean().optional() });
+export type TargetUpdate = z.infer<typeof targetResult>;
 
 const targetChecks = [builtInChecks.disagreement, builtInChecks.nameConflict];
 
 export const targetStatusesBody = z.object({ updates: commandList(targetUpdate) });
+/** Replaces `targetStatusesBody` from command level 7 on. */
+export const targetResultsBody = z.object({ updates: commandList(targetResult) });
 
 export function applyTargetStatuses(
   change: FleetChange,
-  { updates }: z.infer<typeof targetStatusesBody>,
+  body: z.infer<typeof targetStatusesBody>,
+): ApplyResult {
+  return applyTargetResults(change, body);
+}
+
+export function applyTargetResults(
+  change: FleetChange,
+  { updates }: z.infer<typeof targetResultsBody>,
 ): ApplyResult {
   const { state, catalog } = change;
-  for (const { target, revision, check, status, output, evidence } of updates) {
+  for (const { target, revision, check, status, output, hasAnswered, evidence } of updates) {
     if ((state.fleet.targets.get(target) ?? state.fleet.cron_jobs.get(target))?.revision !== revision)
       continue;
     const meta: EventMeta = { Cause: status === 'stale' ? 'stale' : 'check', Evidence: evidence };
     const builtIn = targetChecks.find(({ id }) => id === check);
     if (builtIn === undefined)
-      putCheck(change, { ...catalog.check(target, check)!, status, output }, meta, 'newest');
+      putCheck(change, { ...catalog.check(target, check)!, status, output, hasAnswered }, meta, 'newest');
     else if (status === '') removeCheck(change, target, check, meta);
     else putCheck(change, checkInput(change, target, builtInRow(builtIn, status, output)), meta, 'newest');
   }

@@ -16,6 +16,7 @@ import {
   applyMaintenance,
   applySiteClosed,
   applyTargetAgents,
+  applyTargetResults,
   applyTargetStarts,
   applyTargetStatuses,
   definitionsBody,
@@ -23,6 +24,7 @@ import {
   maintenanceBody,
   siteClosedBody,
   targetAgentsBody,
+  targetResultsBody,
   targetStartsBody,
   targetStatusesBody,
 } from './commands.ts';
@@ -144,6 +146,7 @@ export const fleetTable = defineTable({
     'site.closed': { version: 1, schema: siteClosedBody, apply: applySiteClosed },
     'targets.assign': { version: 1, schema: targetAgentsBody, apply: applyTargetAgents },
     'targets.status': { version: 1, schema: targetStatusesBody, apply: applyTargetStatuses },
+    'targets.results': { level: 7, version: 1, schema: targetResultsBody, apply: applyTargetResults },
     'targets.started': { level: 6, version: 1, schema: targetStartsBody, apply: applyTargetStarts },
     'cron.ping': { version: 1, schema: cronPingBody, refusal: cronPingRefusal, apply: applyCronPing },
     'cron.remotePing': {

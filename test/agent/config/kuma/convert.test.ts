@@ -59,6 +59,11 @@ describe('monitors', () => {
     ]);
   });
 
+  test('a monitor keeps its cache buster', () => {
+    const { file } = convert({ monitor: [{ cache_bust: 1 }, { cache_bust: 0 }] });
+    expect([0, 1].map((at) => file.targets[at].checks[0].cache_bust)).toEqual([true, undefined]);
+  });
+
   test('names are unique, and leave the names of hosts free', () => {
     const { file } = convert({
       monitor: [

@@ -11,9 +11,12 @@ import { Teams, target } from '../../notify/teams.ts';
 const down = 'ops: wiki has a problem: connection refused';
 
 /** These agents have checked the passing target `wiki` every 10 s for more than a minute. */
-async function checkedBy(...nodes: string[]) {
-  const wiki = target('wiki', { from: { select: { node: nodes } } });
-  const [run, clock, term] = [new Teams([wiki]), new VirtualClock(), new AbortController()];
+function checkedBy(...nodes: string[]) {
+  return checked([target('wiki', { from: { select: { node: nodes } } })], nodes);
+}
+
+async function checked(targets: Array<ReturnType<typeof target>>, nodes: string[]) {
+  const [run, clock, term] = [new Teams(targets), new VirtualClock(), new AbortController()];
   setMaxListeners(0, term.signal);
   onTestFinished(() => term.abort());
   const { state } = run.fsm.fsm;
@@ -30,13 +33,18 @@ async function checkedBy(...nodes: string[]) {
     wantsAll: !monitor.receive(report),
     index: 1,
   });
-  const program = { isUp: true };
+  const program = { isUp: true, hasAnswered: true };
   const result = async () => ({
     status: program.isUp ? 'passing' : 'critical',
     output: 'connection refused',
+    hasAnswered: program.hasAnswered,
   });
   const checkTypes = { classOf: () => 'network', load: async () => ({ run: result }) } as never;
-  const work = { target: 'wiki', revision: state.fleetRevision, definition: define(wiki.checks[0]!) };
+  const work = targets.map(({ name, checks }) => ({
+    target: name,
+    revision: state.fleetRevision,
+    definition: define(checks[0]!),
+  }));
   const running = new Map<string, AbortController>();
   const stop = (node: string) => running.get(node)?.abort();
   const start = (node: string) => {
@@ -52,7 +60,7 @@ async function checkedBy(...nodes: string[]) {
       onIndex() {},
     };
     const checks = new TargetChecks({ ...ports, rpc: () => ({ call }) as never });
-    checks.set([work], { bytesMax: 4_096, discard: false });
+    checks.set(work, { bytesMax: 4_096, discard: false });
     void checks.report(signal);
   };
   const seconds = async (count: number) => {
@@ -131,4 +139,53 @@ test('a target has no period before the upgrade is finalized', async () => {
   program.isUp = false;
   start('a');
   expect(await seconds(25)).toEqual([down]);
+});
+
+/** Each of 30 targets runs every 5 minutes on the agent `a`. */
+function manyTargets(start_period = '1m') {
+  const many = Array.from({ length: 30 }, (_, at) =>
+    target(`site-${at}`, { from: { select: { node: ['a'] } } }),
+  );
+  const slow = many.map((each) => ({
+    ...each,
+    checks: [{ ...each.checks[0]!, interval: '5m', start_period }],
+  }));
+  return checked(slow, ['a']);
+}
+
+test.each(['1m', '0s'])(
+  'many stale targets with start_period %s are not told during the first runs of their agent',
+  async (period) => {
+    const { run, start, stop, seconds } = await manyTargets(period);
+    stop('a');
+    run.fleet.fail('a');
+    await seconds(200);
+    run.fleet.start('a');
+    start('a');
+    expect((await seconds(120)).filter((line) => !/^ops: a /.test(line))).toEqual([]);
+  },
+);
+
+test.each([
+  [7, [true, false]],
+  [6, [undefined, undefined]],
+])('at command level %i, the catalog says whether the target has answered: %j', async (level, expected) => {
+  const { state, program, seconds } = await checkedBy('a');
+  Object.assign(state, { level });
+  program.isUp = false;
+  const stored = [];
+  for (program.hasAnswered of [true, false]) {
+    await seconds(25);
+    stored.push(state.catalog.checksOf('wiki').find(({ status }) => status === 'critical')!.hasAnswered);
+  }
+  expect(stored).toEqual(expected);
+});
+
+test('many targets that are down after a restart are all told at the end of the start period', async () => {
+  const { program, start, seconds } = await manyTargets();
+  program.isUp = false;
+  start('a');
+  expect(await seconds(55)).toEqual([]);
+  const told = (await seconds(25)).join();
+  expect(told.match(/site-\d+/g)!.length + Number(/and (\d+) more/.exec(told)![1])).toBe(30);
 });

@@ -6,7 +6,7 @@ import { AvailabilityHarness } from './harness.ts';
  * The target `blog` and its parent. `internet` notices a failure within 28 s, and `blog` a recovery within
  * 40 s.
  */
-function started(parent: object = { node: 'internet' }, output = '', level = 6) {
+function started(parent: object = { node: 'internet' }, output = '', level = 6, answer = {}) {
   const harness = new AvailabilityHarness();
   if (level > 5) harness.apply({ kind: 'level.raise', v: 1, level });
   const check = { id: 'port', tcp: 'example.com:443', timeout: '5s' };
@@ -33,9 +33,9 @@ function started(parent: object = { node: 'internet' }, output = '', level = 6) 
       if (status === undefined) harness.pass(Number(step));
       else
         harness.apply({
-          kind: 'targets.status',
+          kind: level < 7 ? 'targets.status' : 'targets.results',
           v: 1,
-          updates: [{ target, revision, check, status, output, evidence: null }],
+          updates: [{ target, revision, check, status, output, ...answer, evidence: null }],
         });
       harness.loadOwnSnapshot();
     }
@@ -97,9 +97,23 @@ test.each([
     'unknown',
   ],
   ['ICMP 192.0.2.1: no response', 'unknown'],
-])('behind a failed router, the output %j counts as %s', (output, health) => {
-  expect(started(undefined, output).play('internet critical, blog critical, 300')).toBe(`${health} 300`);
+])('behind a failed router, the output %j of an agent of 1.5 counts as %s', (output, health) => {
+  for (const level of [6, 7])
+    expect(started(undefined, output, level).play('internet critical, blog critical, 300')).toBe(
+      `${health} 300`,
+    );
 });
+
+test.each([
+  [true, 'any wording', 'critical'],
+  [false, serverError, 'unknown'],
+])(
+  'behind a failed router, hasAnswered: %s with the output %j counts as %s',
+  (hasAnswered, output, health) => {
+    const { play } = started(undefined, output, 7, { hasAnswered });
+    expect(play('internet critical, blog critical, 300')).toBe(`${health} 300`);
+  },
+);
 
 test('an error is unknown time while the parent is in maintenance', () => {
   const { harness, play } = started(undefined, serverError);
