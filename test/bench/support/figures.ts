@@ -1,4 +1,4 @@
-/** Medians, ratios and facts about processes, for the output of benchmarks. */
+/** Medians and facts about processes, for the output of benchmarks. */
 import { readFileSync } from 'node:fs';
 
 /** Length of a clock tick in /proc/PID/stat. It is 1/100 s on every Linux that Node supports. */
@@ -20,18 +20,9 @@ export function spread(values: readonly number[], unit: string, digits = 0): str
   return `${middle} ${unit} (${low} to ${high}, ${values.length} runs)`;
 }
 
-/** Ratio of our value to that of the other program, with its limit. */
-export function ratioLine(what: string, ours: number, peers: number, atMost: number): string {
-  return `${what}: ratio ${(ours / peers).toFixed(2)} (at most ${atMost})`;
-}
-
 /** CPU time of a process and its threads since its start. */
 export function cpuMs(pid: number): number {
   return userAndSystemMs(pid, 11);
-}
-
-export function mainThreadCpuMs(pid: number): number {
-  return userAndSystemMs(`${pid}/task/${pid}`, 11);
 }
 
 /** CPU time of the child processes that have ended. */
@@ -40,7 +31,7 @@ export function childrenCpuMs(pid: number): number {
 }
 
 /** `field` counts from the one after the name of the program in /proc/PID/stat. */
-function userAndSystemMs(pid: number | string, field: number): number {
+function userAndSystemMs(pid: number, field: number): number {
   const stat = readFileSync(`/proc/${pid}/stat`, 'utf8');
   const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
   return (Number(fields[field]) + Number(fields[field + 1])) * tickMs;
