@@ -15,6 +15,7 @@ import type { CatalogChanges } from '../../catalog/catalog.ts';
 import { hasParent } from '../causes/declared.ts';
 import { type RootOptions, rootOf } from '../causes/graph.ts';
 import type { CauseState, Failure } from '../causes/parent-kind.ts';
+import { failedWallMsOf, hasOutlived } from '../causes/same-failure.ts';
 import type { CoreState } from '../core-state.ts';
 import { noChanges } from '../problems/change-feed.ts';
 import { maintenanceReason } from '../silences/maintenance.ts';
@@ -103,7 +104,12 @@ function obstacleOf(state: State, failure: Failure, options: RootOptions): Failu
   const row = catalog.check(failure.node, failure.check)!;
   const hasAnswered = row.hasAnswered ?? oldAnswer.test(row.output);
   const hasAgent = (name: string) => !catalog.node(name)?.external && !isSite(catalog.node(name));
-  const isIgnored = (parent: Failure) => (hasAnswered || hasAgent(parent.node)) && !isInMaintenance(parent);
+  const problem = state.problems.get(failure.node)?.get(failure.check);
+  const isOpen = problem?.ended === null && problem.status === 'critical';
+  const failed = { ...failure, failedWallMs: isOpen ? failedWallMsOf(problem) : state.events.wallMs };
+  const isOld = (parent: Failure) => state.level >= 7 && hasOutlived(state, failed, parent);
+  const isIgnored = (parent: Failure) =>
+    (hasAnswered || hasAgent(parent.node) || isOld(parent)) && !isInMaintenance(parent);
   return rootOf(state, failure, { ...options, isIgnored });
 }
 

@@ -8,8 +8,10 @@ import { type Dependency, labelsOf } from '../../../../proto/schema/check-labels
 import { lastedMs, severitySinceWallMs } from '../../../../proto/schema/problem-json.ts';
 import type { Problem } from '../../../../proto/schema/rpc/problems.ts';
 import { hostSilenceLimits } from '../../../../proto/schema/rpc/silences.ts';
+import { parseStoredCron } from '../../../../proto/text/cron.ts';
 import { inertTitle } from '../../../../proto/text/node-title.ts';
 import { isExpectedToAnswer } from '../../catalog/site-counts.ts';
+import { parsedOrNull } from '../parsed-rows.ts';
 import type { Inputs } from '../problems/change-feed.ts';
 import { problemSubjectOf } from '../problems/subject.ts';
 import {
@@ -94,7 +96,12 @@ export function holdingRootOf(
   const start: Failure = { node: subject.node, check: subject.check };
   const isOlder = (failure: Failure, child: Failure) => {
     const times = child === start ? subject : state.problems.get(child.node)?.get(child.check);
-    return !!times && hasOutlived(state, child, failedWallMsOf(times), failure) && !isInMaintenance(failure);
+    const failed = times && {
+      ...child,
+      failedWallMs: failedWallMsOf(times),
+      nextRun: scheduleOf(state, child),
+    };
+    return !!failed && hasOutlived(state, failed, failure) && !isInMaintenance(failure);
   };
   const isIgnored = (failure: Failure, child: Failure) =>
     hasHostSilence(failure) ||
@@ -115,6 +122,16 @@ export function holdingRootOf(
     dependency,
     ...(root.maintenance !== undefined && { isInMaintenance: true }),
   };
+}
+
+/** Returns the times of a target's check with `cron`. */
+function scheduleOf({ catalog, fleet }: Readonly<State>, { node, check }: Failure) {
+  const target = catalog.check(node, check)?.definition.Scheduled && fleet.targets.get(node);
+  const found =
+    target && parsedOrNull('targets', target)?.checks.find(({ definition }) => definition.id === check);
+  const cron = found && found.definition.cron;
+  const parsed = cron && parseStoredCron(cron.expression, cron.timezone);
+  return parsed && parsed.ok ? parsed.next : undefined;
 }
 
 /**

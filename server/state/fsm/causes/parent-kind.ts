@@ -19,6 +19,13 @@ interface DetectionTime {
   readonly recoveryMs: number;
 }
 
+interface CronRuns {
+  readonly remoteHost?: string | undefined;
+  readonly createdWallMs: number;
+  readonly past: readonly { result: string; atWallMs: number }[];
+  readonly lastEnd: { atWallMs: number } | null;
+}
+
 /** What the rules about causes read of the state. */
 export interface CauseState
   extends MemberState,
@@ -32,10 +39,7 @@ export interface CauseState
   readonly remoteOutage: { readonly isOpen: boolean } | null;
   readonly remoteSilentMs: ReadonlyMap<string, number>;
   readonly maintenanceLimits: Limits['maintenanceLimits'];
-  readonly cronRuns: ReadonlyMap<
-    string,
-    { remoteHost?: string | undefined; past: readonly { result: string }[] }
-  >;
+  readonly cronRuns: ReadonlyMap<string, CronRuns>;
 }
 
 /** Identifies a failed check, or a node if `check` is ''. */

@@ -137,3 +137,12 @@ test("the names in a host's own depends_on are not stored for a target", () => {
   play('blog critical, 60');
   expect(harness.fsm.state.failingDependents.get('blog')?.nodes).toEqual(['blog', 'proxy']);
 });
+
+test.each([
+  [7, 800, 'unknown 300'],
+  [7, 1_100, 'critical 300'],
+  [6, 1_100, 'unknown 300'],
+])('at level %i, a target that fails %i s after its parent is recorded as: %s', (level, seconds, history) => {
+  const { play } = started(undefined, '', level);
+  expect(play(`internet critical, ${seconds}, blog critical, 300`)).toBe(history);
+});
