@@ -322,11 +322,17 @@ export function defaultReceivers(routes: readonly RouteConfig[]): readonly strin
   return routes.find(({ nameable }) => nameable)?.receivers ?? [];
 }
 
-/** Returns the milliseconds between the reminders of a critical problem to a receiver; Infinity for none. */
+/**
+ * Returns the milliseconds between the reminders of a critical problem to a receiver, whatever the problem is
+ * about. That is the `repeat` of its first route that has one, or else its own. Infinity for none.
+ */
 export function reminderIntervalMs({ routes }: Pick<NotifyConfig, 'routes'>, receiver: string): number {
-  return (
-    routes.find(({ nameable }) => nameable)?.reminders?.find(([name]) => name === receiver)?.[1] ?? Infinity
+  const written = writtenRoutes(routes).find(
+    ({ receivers, repeatMs, match }) =>
+      receivers.includes(receiver) && repeatMs !== null && (match.severity?.includes('critical') ?? true),
   );
+  const own = routes.find(({ nameable }) => nameable)?.reminders?.find(([name]) => name === receiver);
+  return written?.repeatMs ?? own?.[1] ?? Infinity;
 }
 
 /** Returns the default routes, which notify `defaults` of everything. docs/reference/notifications.md prints them. */

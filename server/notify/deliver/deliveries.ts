@@ -6,6 +6,7 @@
 import type { ReceiverStatus } from '../../../proto/rpc/rpc.ts';
 import type { State } from '../../state/fsm/state.ts';
 import { incidentKey, recordsOf, type SavedRecords } from '../../state/fsm/tables/notify.ts';
+import { shortOutput } from '../alert-list.ts';
 import type { DeliveryResult, ReceiverTraits } from '../notification.ts';
 import { earliest, type Now, never } from '../now.ts';
 import type {
@@ -73,6 +74,7 @@ export class Deliveries {
       (a, b) => a.sequence - b.sequence,
     );
     for (const queued of notifications) this.#route(queued, now);
+    for (const outbox of this.outboxes.values()) outbox.resume(now.wallMs);
     // Continue from the highest saved sequence number. `position` alone is not enough, because the previous
     // leader may have stopped after saving a notification but before saving `position`.
     const position = records.get('position') as Position | undefined;
@@ -133,6 +135,7 @@ export class Deliveries {
   toSend(now: Now): Attempt[] {
     const attempts = [...this.outboxes.values()].flatMap((outbox) => outbox.take(now, this.#savedSequence));
     return attempts.filter((attempt) => {
+      if (attempt.shown !== attempt.queued) attempt.shown = this.#withPresentCauses(attempt.shown);
       const start = this.#failedStartOf(attempt.queued)?.result;
       if (start === undefined) return true;
       const reason = `not sent, because the first notification failed: ${start.detail}`;
@@ -182,6 +185,19 @@ export class Deliveries {
       const { delivered, failed } = this.#receivers.get(name)!;
       return { name, delivered, failed, waiting, oldestWallMs, reachable: !isUnreachable, lastError };
     });
+  }
+
+  /** A website that had timed out behind a lost uplink may answer with an error by now. */
+  #withPresentCauses(late: QueuedNotification): QueuedNotification {
+    const alerts = late.alerts.map((alert) => {
+      const row =
+        alert.check === '' ? undefined : this.#options.state().problems.get(alert.node)?.get(alert.check);
+      const isSame = row?.ended === null && row.status === alert.status && alert.resolvedWallMs === null;
+      return isSame
+        ? { ...alert, output: shortOutput(row.output, late.total > 1 ? 'combined' : 'single') }
+        : alert;
+    });
+    return { ...late, alerts };
   }
 
   #save(queued: QueuedNotification): void {

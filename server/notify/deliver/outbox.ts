@@ -233,6 +233,11 @@ export class Outbox {
     return times.length === 0 ? null : times.reduce((a, b) => Math.min(a, b));
   }
 
+  /** Call it when the saved queue is loaded. An old queue shows that the receiver could not be reached. */
+  resume(nowWallMs: number): void {
+    this.#isAway = nowWallMs - (this.oldestWallMs ?? nowWallMs) >= awayMs;
+  }
+
   isWaiting(lane: string): boolean {
     return this.#lanes.has(lane);
   }
@@ -317,7 +322,9 @@ export class Outbox {
       this.#noteAnswer(result.kind === 'rejected' ? result.reason : (result.warning ?? ''), nowClusterMs);
       const [sinceWallMs, untilWallMs] = [queued.createdWallMs, shown.createdWallMs];
       if (queued.kind === 'summary' && untilWallMs - sinceWallMs >= awayMs) {
-        const failing = queued.alerts.filter(({ resolvedWallMs }) => resolvedWallMs === null);
+        const failing = queued.alerts.filter(
+          ({ resolvedWallMs, status }) => resolvedWallMs === null && status !== 'warning',
+        );
         this.#returned ??= { sinceWallMs, untilWallMs, collectsClusterMs: nowClusterMs + collectMs, failing };
       }
     }

@@ -15,7 +15,7 @@ import {
 } from '../alert-list.ts';
 import type { Alert } from '../notification.ts';
 import type { QueuedNotification } from '../records/records.ts';
-import { isUrgent } from '../records/records.ts';
+import { combinedLane, isUrgent } from '../records/records.ts';
 import { affectsPrefix } from './context-text.ts';
 import { downMsOf, hasEnded, isAboutNode } from './message-text.ts';
 
@@ -52,7 +52,7 @@ export type SummaryCause = keyof typeof urgentMax;
  */
 export function summarize(waiting: readonly QueuedNotification[], cause: SummaryCause): Summary | null {
   const newest = new Map(waiting.map((queued) => [queued.lane, queued]));
-  const kept = inFairOrder(stillFailing(waiting, newest).reverse(), ({ alerts }) =>
+  const kept = inFairOrder(stillFailing(waiting, newest, cause).reverse(), ({ alerts }) =>
     [...new Set(alerts.map(hostOfAlert))].join(),
   ).slice(0, urgentMax[cause]);
   const replaced = waiting.filter((queued) => !kept.includes(queued));
@@ -100,22 +100,34 @@ export function summarize(waiting: readonly QueuedNotification[], cause: Summary
 }
 
 /**
- * Returns a true notification for each queued critical incident that is still open. If a part of an incident
- * has recovered, that is a new notification about the rest.
+ * Returns a true notification for each queued critical incident that is still open, oldest first. If a part of
+ * an incident has recovered, that is a new notification about the rest.
  */
 function stillFailing(
   waiting: readonly QueuedNotification[],
   newest: ReadonlyMap<string, QueuedNotification>,
-) {
+  cause: SummaryCause,
+): QueuedNotification[] {
   const outdated = outdatedIn(waiting);
   const urgent = new Map(waiting.filter(isUrgent).map((queued) => [queued.incident, queued]));
-  return [...urgent.values()].flatMap((queued): QueuedNotification[] => {
-    const { open, incident, number } = newest.get(queued.lane)!;
-    if (newest.get(queued.lane) === queued) return outdated.has(queued) ? [] : [queued];
-    if (incident !== queued.incident || open?.severity !== 'critical') return [];
-    const { context: _, note: __, ...rest } = queued;
-    return [{ ...rest, ...open, kind: 'firing', number }];
+  const isFlooded = cause === 'backlog' || cause === 'rateLimited';
+  const found = waiting.flatMap((last): QueuedNotification[] => {
+    if (newest.get(last.lane) !== last || outdated.has(last)) return [];
+    // A summary does not say who has acknowledged a problem.
+    if (isUrgent(last) || (last.kind === 'acknowledged' && !isFlooded)) return [last];
+    const { open, incident, number } = last;
+    const { context: _, note: __, ...first } = urgent.get(incident) ?? last;
+    return urgent.has(incident) && open?.severity === 'critical'
+      ? [{ ...first, ...open, kind: 'firing', number }]
+      : [];
   });
+  // The first failures of an outage have their own incidents too.
+  const alone = new Set(
+    found.flatMap(({ lane, alerts }) => (lane === combinedLane ? [] : alerts.map(keyOf))),
+  );
+  return found.filter(
+    ({ lane, alerts }) => lane !== combinedLane || alerts.some((each) => !alone.has(keyOf(each))),
+  );
 }
 
 /** Returns the latest state of each node and check, and the keys of those that were critical. */

@@ -33,7 +33,9 @@ export function hasOutlived(state: CauseState, child: FailedChild, parent: Failu
   // A site that has just returned still waits for its hosts.
   const isReturning = parent.check === '' && state.catalog.node(parent.node)?.state === 'alive';
   if (row?.ended !== null || isReturning) return false;
-  const limitWallMs = failedWallMsOf(row) + sameFailureMs + (isCordoned(row.subject) ? cordonedMs : 0);
+  // Short recoveries do not count, or an agent that keeps crashing would hide its website for ever.
+  const limitWallMs =
+    (row.criticalSinceWallMs ?? row.sinceWallMs) + sameFailureMs + (isCordoned(row.subject) ? cordonedMs : 0);
   const runWallMs = child.nextRun ? (child.nextRun(limitWallMs) ?? Infinity) : -Infinity;
   const workedWallMs = workedWallMsOf(state, child);
   return workedWallMs > Math.max(limitWallMs, runWallMs);

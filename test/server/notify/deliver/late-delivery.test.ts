@@ -1,5 +1,6 @@
 /** What a chat gets when rollcall could not reach it, or could not notify at all. */
 import { expect, test } from 'vitest';
+import { acknowledge } from '../commands.ts';
 import { sites, Teams, target } from '../teams.ts';
 
 function cutOff(count: number): Teams {
@@ -79,6 +80,33 @@ test.each([3, 12])(
     ]);
   },
 );
+
+test.each([0, 5, 11])(
+  'site-%i stays down with another cause, and is told once, also by a new leader',
+  (index) => {
+    const run = cutOff(12);
+    run.turn(sites(12), 'critical', 1);
+    run.seconds(180);
+    run.unreachable.clear();
+    run.restart();
+    run.seconds(1);
+    expect(run.firstLines()).toEqual([expect.stringContaining('(summary')]);
+    run.fleet.setTarget(`site-${index}`, 'critical', 'dial tcp 192.0.2.1:443: connect: no route to host');
+    run.turn(sites(12).toSpliced(index, 1), 'passing', 2);
+    run.seconds(400);
+    expect(run.firstLines().filter((line) => !line.includes('all ended'))).toEqual([
+      `ops: site-${index} is down: no route to host`,
+    ]);
+  },
+);
+
+test('a summary does not swallow an acknowledgement', () => {
+  const run = cutOff(2);
+  run.turn(sites(2), 'critical', 100);
+  run.write(acknowledge({ node: 'site-0', check: 'port' }));
+  run.seconds(100);
+  expect(deliveredLate(run)).toContainEqual(expect.stringMatching(/^ops: site-0 is down.*acknowledged by/));
+});
 
 test('a new failure does not wait for the recoveries after a summary', () => {
   const run = cutOff(3);

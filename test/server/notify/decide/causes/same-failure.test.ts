@@ -43,6 +43,16 @@ test('a website at the address of a host whose agent has died long ago is told, 
   ]);
 });
 
+test('a parent that keeps recovering for a moment hides no later failure', () => {
+  const run = afterRouter(target('blog', {}, onRouter));
+  for (let round = 0; round < 8; round++) {
+    run.turn('router', 'passing', 10);
+    run.turn('router', 'critical', 170);
+  }
+  run.turn('blog', 'critical', 90);
+  expect(run.firstLines()).toContain('ops: blog is down: connection refused');
+});
+
 test('what fails with a website that has outlived its own parent is held back by that website', () => {
   const run = afterRouter(target('db', {}, onRouter), target('blog', {}, { depends_on: [{ node: 'db' }] }));
   run.hours(2);
