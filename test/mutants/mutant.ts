@@ -14,6 +14,8 @@ export interface Mutant {
   readonly notify?: true;
   /** Compares the notifications of random histories with the model. */
   readonly history?: true;
+  /** Judges long histories, or pairs of histories with real agents, by the model in `test/sim/model`. */
+  readonly model?: 'long' | 'pairs';
   /** Simulates keys and locks. This rule alone must find the bug. */
   readonly locks?: string;
   /** Path of the test file that must fail. Nothing is simulated then. */

@@ -5,7 +5,9 @@
 import { randomHistory } from '../sim/histories/random-history.ts';
 import { runHistory } from '../sim/histories/run-history.ts';
 import { runLocksSeed } from '../sim/locks/run-locks.ts';
+import { runLongSeed } from '../sim/long/run-long.ts';
 import { runNotifySeed } from '../sim/notify/run-notify.ts';
+import { runPairSeed } from '../sim/pairs/run-pair.ts';
 import { runServerSeed } from '../sim/servers/run-servers.ts';
 import { isSystemFaultKind } from '../sim/system/faults.ts';
 import { runSystemSeed } from '../sim/system/run-system.ts';
@@ -22,6 +24,8 @@ console.log(JSON.stringify(detected));
 
 function simulate(seed: number) {
   if (process.argv[5] === 'history') return runHistory(randomHistory(seed, 600));
+  if (process.argv[5] === 'long') return runLongSeed(seed, 21);
+  if (process.argv[5] === 'pairs') return runPairSeed(seed);
   if (process.argv[5] === 'notify') return runNotifySeed({ seed, minutes });
   if (process.argv[5] === 'locks') return runLocksSeed({ seed, minutes, onlyRule: process.argv[6]! });
   return faults.length > 0

@@ -5,6 +5,7 @@ import { randomHistory } from './histories/random-history.ts';
 import { runHistory, timelineOf } from './histories/run-history.ts';
 import { repeatLiarRun, runLiarSeed } from './liar/run-liar.ts';
 import { type LocksRunResult, repeatLocksRun, runLocksSeed } from './locks/run-locks.ts';
+import { repeatLongRun, runLongSeed } from './long/run-long.ts';
 import { repeatNotifyRun, runNotifySeed } from './notify/run-notify.ts';
 import { repeatPairRun, runPairSeed } from './pairs/run-pair.ts';
 import { repeatRemoteRun, runRemoteSeed } from './remote/run-remote.ts';
@@ -17,6 +18,8 @@ export interface SeedOptions {
   readonly notify: boolean;
   readonly history: boolean;
   readonly pairs?: boolean;
+  /** Plays a long history of so many days. */
+  readonly days?: number;
   readonly locks?: boolean;
   readonly liar?: boolean;
   /** Simulates remote agents. With `liar`: the liar is a remote agent. */
@@ -47,6 +50,8 @@ export interface SeedResult {
 
 export async function runSeed(seed: string, options: SeedOptions): Promise<SeedResult> {
   if (options.history) return await runRandomHistory(seed, options);
+  if (options.days)
+    return withCounts(seed, await runLongSeed(seed, options.days), repeatLongRun(seed, options.days));
   if (options.pairs) return withCounts(seed, await runPairSeed(seed), repeatPairRun(seed));
   const run = { seed, minutes: options.minutes };
   if (options.notify) return withCounts(seed, await runNotifySeed(run), repeatNotifyRun(run));

@@ -2,10 +2,12 @@
  * `npm run sim`: simulates one or many seeds; see `usage`. Many seeds run in parallel, and those that failed
  * are listed at the end.
  */
+import { randomInt } from 'node:crypto';
 import { once } from 'node:events';
 import { availableParallelism } from 'node:os';
 import { parseArgs } from 'node:util';
-import { isMainThread, parentPort, Worker, workerData } from 'node:worker_threads';
+import { isMainThread, parentPort, Worker } from 'node:worker_threads';
+import { parseDuration } from '../../proto/text/duration.ts';
 import { runSeed, type SeedOptions, type SeedResult } from './run-seed.ts';
 import {
   hostFaultKinds,
@@ -26,6 +28,8 @@ npm run sim -- --locks [OPTIONS]    keys, transactions, sessions and locks
 npm run sim -- --notify [OPTIONS]   notifications of three servers
 npm run sim -- --history [OPTIONS]  who is notified of what, compared with a model
 npm run sim -- --pairs [OPTIONS]    the messages of two histories that differ in one thing; ignores --minutes
+npm run sim -- --days N [OPTIONS]   a history of two teams that lasts N days; --year is --days 365
+npm run sim -- --for DURATION       all of these in turn, with random seeds, as in --for 60m; accepts only --workers
 
 --seed SEED         default: random
 --seeds COUNT       runs COUNT seeds, starting with the number SEED
@@ -39,26 +43,93 @@ npm run sim -- --pairs [OPTIONS]    the messages of two histories that differ in
 --subscribers COUNT only for servers: readers of the event log
 --early-batch N     only for servers: commands that a leader appends without waiting for earlier ones`;
 
+/** What `--for` runs in turn. Each takes up to about half a minute. */
+const allSimulations = [
+  '--days 60',
+  '--system --minutes 3',
+  '--pairs',
+  '--minutes 1',
+  '--history',
+  '--remote --minutes 10',
+  '--liar',
+  '--gossip',
+  '--targets --minutes 3',
+  '--locks --minutes 0.5',
+  '--notify',
+  '--liar --remote',
+];
+
+/** One seed, with the options of its command. */
+interface Run {
+  readonly seed: string;
+  readonly args: string[];
+}
+
 if (isMainThread) await main();
 else {
   // Stack traces take 5 % of the time. A seed that is repeated alone has them.
   Error.stackTraceLimit = 0;
   const port = parentPort!;
-  port.on('message', (seed: string) => {
-    void runSeed(seed, workerData as SeedOptions).then((result) => port.postMessage(result));
+  port.on('message', ({ seed, args }: Run) => {
+    void runSeed(seed, seedOptionsOf(parseOptions(args))).then((result) => port.postMessage(result));
   });
 }
 
 async function main(): Promise<void> {
-  const values = parseOptions();
-  if (values.help) {
-    console.log(usage);
-    return;
+  const args = process.argv.slice(2);
+  const values = parseOptions(args);
+  if (values.help) return console.log(usage);
+  const workers = integer('workers', values.workers, 1);
+  if (values.for !== undefined) {
+    const duration = parseDuration(values.for);
+    if (!duration.ok || duration.ms <= 0)
+      exitWithUsageError(`--for must be a duration such as 60m, not "${values.for}"`);
+    return runInParallel(randomRuns(performance.now() + duration.ms), workers);
   }
+  const options = seedOptionsOf(values);
+  const count = integer('seeds', values.seeds, 1);
+  console.log(`Simulating ${subjectOf(options)}.`);
+  if (count === 1) {
+    const result = await runSeed(values.seed, options);
+    if (result.failures.length > 0)
+      console.log(['What happened, in virtual seconds:', ...result.timeline].join('\n  '));
+    return report(result);
+  }
+  const first = integer('seed', values.seed, 0);
+  await runInParallel(
+    Array.from({ length: count }, (_, n) => ({ seed: String(first + n), args })).values(),
+    workers,
+  );
+}
+
+function* randomRuns(untilMs: number): Generator<Run> {
+  for (let n = 0; performance.now() < untilMs; n++)
+    yield { seed: String(randomInt(1e9)), args: allSimulations[n % allSimulations.length]!.split(' ') };
+}
+
+function subjectOf({
+  days,
+  pairs,
+  notify,
+  history,
+  locks,
+  system,
+  liar,
+  remote,
+  gossip,
+  minutes,
+}: SeedOptions): string {
+  if (days) return `${days} days of two teams`;
+  if (pairs) return 'pairs of histories with whole agents and servers';
+  const servers = notify || history ? 'notifications' : locks ? 'keys and locks' : 'servers';
+  const simulated = system || liar || remote ? 'whole agents and servers' : gossip ? 'gossip' : servers;
+  return `${simulated} for ${minutes} virtual minutes, with random faults`;
+}
+
+function seedOptionsOf(values: ReturnType<typeof parseOptions>): SeedOptions {
   const { gossip, targets, notify, history, locks, liar, remote, 'early-batch': earlyBatch } = values;
   const system = values.system || targets;
-  const count = integer('seeds', values.seeds, 1);
-  const options: SeedOptions = {
+  return {
     gossip,
     notify,
     history,
@@ -66,6 +137,7 @@ async function main(): Promise<void> {
     ...(remote && { remote }),
     ...(locks && { locks }),
     ...(values.pairs && { pairs: true }),
+    ...((values.year || values.days) && { days: positive('days', values.days ?? '365') }),
     ...(targets && { targets }),
     nodes: integer('nodes', values.nodes ?? (gossip ? '50' : '5'), 1),
     minutes: positive('minutes', values.minutes ?? (gossip ? '2' : history ? '10' : '1')),
@@ -84,36 +156,14 @@ async function main(): Promise<void> {
       },
     }),
   };
-  const servers = notify || history ? 'notifications' : locks ? 'keys and locks' : 'servers';
-  const simulated = system || liar || remote ? 'whole agents and servers' : gossip ? 'gossip' : servers;
-  if (values.pairs) console.log('Simulating pairs of histories with whole agents and servers.');
-  else console.log(`Simulating ${simulated} for ${options.minutes} virtual minutes, with random faults.`);
-  if (count === 1) {
-    const result = await runSeed(values.seed, options);
-    if (result.failures.length > 0)
-      console.log(['What happened, in virtual seconds:', ...result.timeline].join('\n  '));
-    report(result);
-    return;
-  }
-  const first = integer('seed', values.seed, 0);
-  const startedMs = performance.now();
-  const failed = await runInParallel(
-    Array.from({ length: count }, (_, n) => String(first + n)),
-    options,
-    integer('workers', values.workers, 1),
-  );
-  const seconds = (performance.now() - startedMs) / 1_000;
-  console.log(
-    `${count - failed.length} of ${count} seeds passed in ${seconds.toFixed(1)} s (${Math.round((3_600 * count) / seconds)} per hour).`,
-  );
-  if (failed.length > 0) console.log(`Failed seeds: ${failed.join(' ')}`);
 }
 
-function parseOptions() {
+function parseOptions(args: string[]) {
   const text = { type: 'string' } as const;
   const flag = { type: 'boolean', default: false } as const;
   try {
     return parseArgs({
+      args,
       options: {
         help: flag,
         gossip: flag,
@@ -122,6 +172,9 @@ function parseOptions() {
         notify: flag,
         history: flag,
         pairs: flag,
+        year: flag,
+        days: text,
+        for: text,
         locks: flag,
         liar: flag,
         remote: flag,
@@ -142,38 +195,37 @@ function parseOptions() {
   }
 }
 
-/** Each worker runs one seed at a time. Resolves with the seeds that failed. */
-async function runInParallel(
-  seeds: readonly string[],
-  options: SeedOptions,
-  workers: number,
-): Promise<string[]> {
-  const waiting = [...seeds];
-  const failed = new Set<string>();
+/** Each worker runs one seed at a time. Ends with a command for each seed that has failed. */
+async function runInParallel(runs: Iterable<Run> & Iterator<Run>, workers: number): Promise<void> {
+  const startedMs = performance.now();
+  const failed: string[] = [];
+  let count = 0;
   const work = async () => {
     let worker: Worker | null = null;
-    for (let seed = waiting.shift(); seed !== undefined; seed = waiting.shift()) {
-      worker ??= new Worker(new URL(import.meta.url), {
-        workerData: options,
-        resourceLimits: { maxYoungGenerationSizeMb: 192 },
-      });
-      worker.postMessage(seed);
+    for (const run of runs) {
+      count += 1;
+      worker ??= new Worker(new URL(import.meta.url), { resourceLimits: { maxYoungGenerationSizeMb: 192 } });
+      worker.postMessage(run);
       try {
         const [result] = (await once(worker, 'message')) as [SeedResult];
         report(result);
-        if (result.failures.length > 0) failed.add(seed);
+        if (result.failures.length > 0) failed.push(result.repeat);
       } catch (error) {
-        // An uncaught error has ended the worker.
-        console.log(`Seed ${seed} failed:`, error);
+        // An uncaught error has ended the worker. Of an option that is given twice, the last one counts.
+        console.log(`Seed ${run.seed} failed:`, error);
         process.exitCode = 1;
-        failed.add(seed);
+        failed.push(`npm run sim -- ${run.args.join(' ')} --seeds 1 --seed ${run.seed}`);
         worker = null;
       }
     }
     await worker?.terminate();
   };
   await Promise.all(Array.from({ length: workers }, work));
-  return seeds.filter((seed) => failed.has(seed));
+  const seconds = (performance.now() - startedMs) / 1_000;
+  console.log(
+    `${count - failed.length} of ${count} seeds passed in ${seconds.toFixed(1)} s (${Math.round((3_600 * count) / seconds)} per hour).`,
+  );
+  if (failed.length > 0) console.log(['Repeat the failures with:', ...failed].join('\n  '));
 }
 
 function report({ seed, failures, summary, repeat }: SeedResult): void {

@@ -8,6 +8,7 @@ import { randomHistory } from './histories/random-history.ts';
 import { runHistory } from './histories/run-history.ts';
 import { repeatLiarRun, runLiarSeed } from './liar/run-liar.ts';
 import { repeatLocksRun, runLocksSeed } from './locks/run-locks.ts';
+import { repeatLongRun, runLongSeed } from './long/run-long.ts';
 import { repeatNotifyRun, runNotifySeed } from './notify/run-notify.ts';
 import { repeatRemoteRun, runRemoteSeed } from './remote/run-remote.ts';
 import { repeatServerRun, runServerSeed, type ServerRunOptions } from './servers/run-servers.ts';
@@ -148,6 +149,16 @@ export const simulations: readonly Simulation[] = [
       const { violations, messages } = await runHistory(randomHistory(seed, 600));
       expectNone(violations, `npm run sim -- --history --seed ${seed}`);
       return messages.map(({ kind }) => kind);
+    },
+  },
+  {
+    name: 'long histories',
+    lastSeed: 3,
+    async run(seed) {
+      const { violations, counts } = await runLongSeed(seed, 10);
+      expectNone(violations, repeatLongRun(seed, 10));
+      expect(counts.messages).toBeGreaterThan(0);
+      return [];
     },
   },
 ];

@@ -12,6 +12,8 @@ export interface Thing {
   /** The host or site on which it runs, through which it reports, or whose address it pings. */
   readonly on?: Thing;
   readonly dependsOn?: Thing;
+  /** A website that depends on a host only because it has the address of that host. */
+  readonly isAtAddress?: boolean;
   /** A website at `localhost`, which only the first server can reach. */
   readonly isLoopback?: boolean;
   /** A second host on which this service runs. */

@@ -3,12 +3,22 @@ import { type CheckHost, checkTypes } from '../../../checks/types/index.ts';
 import type { CallMethod, ParamsOf } from '../../../proto/rpc/rpc.ts';
 import { NetworkError } from '../../../proto/runtime/check-host.ts';
 import type { VirtualProcess } from '../machine/process.ts';
+import {
+  type Action,
+  type Failure,
+  type History,
+  isRefused,
+  nameOf,
+  type Quiet,
+  type Recorded,
+  type Refusal,
+  type Told,
+} from '../model/history.ts';
 import { RemoteCluster } from '../remote/cluster.ts';
 import { apply, callLeader } from '../system/applying.ts';
 import { joinEnrolled } from '../system/enrollment.ts';
 import type { SystemHost } from '../system/host.ts';
 import { isMachine, type Thing } from './fleet.ts';
-import type { Action, Failure, History, Quiet, Recorded, Told } from './history.ts';
 
 // Virtual time does not wait for `import()`.
 await Promise.all((['http', 'icmp'] as const).map((type) => checkTypes({} as CheckHost).load(type)));
@@ -24,6 +34,7 @@ const chats = ['ops', 'shop'].map((name) => ({
 
 export class Play {
   readonly cluster: RemoteCluster;
+  readonly firstRefusedS = new Map<Refusal, number>();
   readonly #history: History;
   readonly #things: readonly Thing[];
   #startMs = Number.POSITIVE_INFINITY;
@@ -49,9 +60,7 @@ export class Play {
     cluster.observer.receiver = (name, clock) => ({
       name,
       send: async (notification, signal) => {
-        const { fromS = 0, toS = 0 } = history.teams?.refusal ?? {};
-        const isRefused = name === 'shop' && fromS <= play.nowS && play.nowS < toS;
-        return isRefused
+        return isRefused(history, name, play.nowS, play.firstRefusedS)
           ? { kind: 'retry', reason: 'HTTP 404' }
           : accepting(name, clock).send(notification, signal);
       },
@@ -71,7 +80,7 @@ export class Play {
     return this.cluster.observer.messages.flatMap(({ atMs, receiver, kind, title, text, alerts }) =>
       alerts.map(({ node, check, service, status }) => {
         const own = this.#things.find((each) => each.node === node && checkIdOf(each) === check);
-        const name = own?.name ?? (node === '' ? `service ${service}` : `${node}/${check}`);
+        const name = nameOf(own, { node, check, service }, title);
         return { atS: (atMs - this.#startMs) / 1_000, receiver, name, kind, status, title, text };
       }),
     );
@@ -302,11 +311,11 @@ function hostNameOf({ kind, name }: Thing): string {
   return kind === 'site' ? `${name}-till` : name;
 }
 
-function checkIdOf(each: Thing): string {
+export function checkIdOf(each: Thing): string {
   return isMachine(each) ? '' : each.kind === 'job' ? 'run' : each.name;
 }
 
-function dependsOn({ dependsOn: parent }: Thing): { depends_on?: object[] } {
+export function dependsOn({ dependsOn: parent }: Thing): { depends_on?: object[] } {
   if (parent === undefined) return {};
   const { kind, name, node } = parent;
   return {

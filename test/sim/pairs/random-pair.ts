@@ -1,7 +1,7 @@
 /** Draws two histories that differ in one thing. */
 import { SeededRandom } from '../machine/random.ts';
+import type { Action, Failure, History, Quiet } from '../model/history.ts';
 import { isMachine, needs, randomFleet, type Thing } from './fleet.ts';
-import type { Action, Failure, History, Quiet } from './history.ts';
 import { randomTeams } from './teams.ts';
 
 /** Consecutive seeds take turns. */

@@ -1,8 +1,9 @@
 import type { Violation } from '../checkers/violations.ts';
-import { describe, type History } from './history.ts';
+import { describe, type History } from '../model/history.ts';
+import { judge } from '../model/judge.ts';
 import { Play } from './play.ts';
 import { randomPair } from './random-pair.ts';
-import { judge, judgeUptime } from './rules.ts';
+import { compareTold } from './rules.ts';
 
 export function repeatPairRun(seed: number | string): string {
   return `npm run sim -- --pairs --seed ${seed}`;
@@ -17,13 +18,15 @@ export async function runPairSeed(seed: number | string) {
     await playing.start();
     await playing.runUntil(history.endS);
     const recorded = await playing.recorded();
-    bugs.push(...judgeUptime(history, recorded));
+    const found = judge(history, { told: playing.told(), recorded, firstRefusedS: playing.firstRefusedS });
+    const name = history === pair.first ? 'first' : 'second';
+    bugs.push(...found.map(({ rule, text }) => ({ rule, text: `${name} history: ${text}` })));
     bugs.push(...playing.cluster.system.violations.list);
     return playing.told();
   };
   const [first, second] = [await play(pair.first), await play(pair.second)];
   return {
-    violations: [...bugs, ...judge(pair, first, second)],
+    violations: [...bugs, ...compareTold(pair, first, second)],
     timeline: [
       'The first history:',
       ...describe(pair.first, first),

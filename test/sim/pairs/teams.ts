@@ -1,7 +1,7 @@
 /** Draws a second team and further groups, which both histories of a pair get alike. */
 import type { SeededRandom } from '../machine/random.ts';
+import type { Action, Failure, History } from '../model/history.ts';
 import { type Thing, thing } from './fleet.ts';
-import type { Action, Failure, History } from './history.ts';
 
 interface Group {
   readonly things: readonly Thing[];
@@ -22,14 +22,14 @@ export function randomTeams(random: SeededRandom, first: History): (history: His
     .filter(
       ({ kind, dependsOn }) => ['website', 'job'].includes(kind) && random.chance(dependsOn ? 0.8 : 0.3),
     );
-  const refusal = random.chance(0.3) ? { fromS: 0, toS: random.int(200, 550) } : null;
-  const endS = Math.max(first.endS, ...[...failures, refusal ?? { toS: 0 }].map(({ toS }) => toS + 150));
+  const refusals = random.chance(0.3) ? [{ receiver: 'shop', fromS: 0, toS: random.int(200, 550) }] : [];
+  const endS = Math.max(first.endS, ...[...failures, ...refusals].map(({ toS }) => toS + 150));
   return (history) => ({
     ...history,
     fleet: { ...history.fleet, groups: [...history.fleet.groups, ...groups.map(({ things }) => things)] },
     failures: [...history.failures, ...failures],
     actions: [...history.actions, ...groups.flatMap(({ actions = [] }) => actions)],
-    teams: { ofShop, refusal },
+    teams: { ofShop, refusals },
     endS,
   });
 }

@@ -1,5 +1,5 @@
 /** What happens to a fleet. All times are seconds since the fleet was healthy and complete. */
-import type { Fleet, Thing } from './fleet.ts';
+import type { Fleet, Thing } from '../pairs/fleet.ts';
 
 export interface Period {
   readonly thing: Thing;
@@ -18,6 +18,7 @@ export interface Failure extends Period {
     | 'does not run'
     | 'gives no answer'
     | 'fails in part'
+    | 'has a warning'
     | 'has no host';
 }
 
@@ -28,6 +29,8 @@ export interface Quiet extends Period {
 
 export type Action = { readonly atS: number } & (
   | { readonly what: 'is acknowledged'; readonly thing: Thing }
+  /** The chat `to` gets the default routes, in place of the chat that had them. At first, that is `ops`. */
+  | { readonly what: 'the duty is handed over'; readonly to: string }
   | {
       readonly what:
         | 'a host joins'
@@ -45,13 +48,34 @@ export interface History {
   readonly quiets: readonly Quiet[];
   readonly actions: readonly Action[];
   readonly endS: number;
+  /** Set if only the listed failures happen. With real agents, a failure also breaks what needs that thing. */
+  readonly isExact?: boolean;
   /** Without this, there is only the webhook `ops`. With it, `ops` and `shop` are chats. */
   readonly teams?: {
     /** The websites and jobs that name `shop` in `receivers`, in place of `ops`. */
     readonly ofShop: readonly Thing[];
-    /** When the chat `shop` refuses all messages. */
-    readonly refusal: Omit<Period, 'thing'> | null;
+    readonly refusals: readonly Refusal[];
   };
+  /** Further receivers, which are programs, and get every critical problem. */
+  readonly programs?: ReadonlyArray<{
+    readonly name: string;
+    readonly delayS: number;
+    readonly repeatS?: number;
+  }>;
+}
+
+/** A chat refuses all messages. */
+export interface Refusal extends Omit<Period, 'thing'> {
+  readonly receiver: string;
+}
+
+/** What could be seen of rollcall from outside. */
+export interface Observed {
+  /** In order. */
+  readonly told: readonly Told[];
+  readonly recorded: readonly Recorded[];
+  /** When the first message of a refusal was refused. */
+  readonly firstRefusedS: ReadonlyMap<Refusal, number>;
 }
 
 /** What rollcall has recorded of a website from this second on; '' is unknown. */
@@ -65,12 +89,24 @@ export interface Recorded {
 export interface Told {
   readonly atS: number;
   readonly receiver: string;
-  /** The name of a thing, `service NAME` for a whole service, or `NODE/CHECK` for a built-in check. */
+  /** The name of a thing, `service NAME` for a whole service, `receiver NAME` for a broken chat, or `NODE/CHECK` for a built-in check. */
   readonly name: string;
   readonly kind: string;
   readonly status: string;
+  /** Set if a message of another kind than `resolved` says that the problem is over for this receiver. */
+  readonly hasEnded?: boolean;
   readonly title: string;
   readonly text: string;
+}
+
+/** The `name` of `Told` for what an alert is about. `own` is the thing with that node and check. */
+export function nameOf(
+  own: Thing | undefined,
+  { node, check, service }: Record<'node' | 'check' | 'service', string>,
+  title: string,
+): string {
+  if (check === '_server_delivery') return `receiver ${/Delivery to (\S+)/.exec(title)?.[1]}`;
+  return own?.name ?? (node === '' ? `service ${service}` : `${node}/${check}`);
 }
 
 export function describe(
@@ -90,7 +126,7 @@ export function describe(
       ({ thing, how, fromS, toS }) =>
         [
           [fromS, `${thing.name} ${how}`],
-          [toS, `${thing.name} is repaired`],
+          [toS, `${thing.name} no longer ${how}`],
         ] as const,
     ),
     ...quiets.flatMap(
@@ -101,11 +137,19 @@ export function describe(
         ] as const,
     ),
     ...(teams?.ofShop ?? []).map(({ name }) => [0, `${name} belongs to shop`] as const),
-    ...(teams?.refusal
-      ? [[teams.refusal.fromS, `shop refuses messages until ${teams.refusal.toS}`] as const]
-      : []),
+    ...(teams?.refusals ?? []).map(
+      ({ receiver, fromS, toS }) => [fromS, `${receiver} refuses messages until ${toS}`] as const,
+    ),
     ...actions.map(
-      (each) => [each.atS, 'thing' in each ? `${each.thing.name} ${each.what}` : each.what] as const,
+      (each) =>
+        [
+          each.atS,
+          'thing' in each
+            ? `${each.thing.name} ${each.what}`
+            : 'to' in each
+              ? `${each.what} to ${each.to}`
+              : each.what,
+        ] as const,
     ),
     ...told.map(
       ({ atS, receiver, name, kind, status, title }) =>
@@ -116,4 +160,18 @@ export function describe(
     .sort(([a], [b]) => a - b)
     .map(([atS, text]) => `${atS.toFixed(1).padStart(7)}  ${text}`);
   return [`${fleet.servers} servers, ${things.join(', ')}`, ...timeline];
+}
+
+/** Whether the chat refuses a message at `nowS`. Notes the first one of each refusal in `firstRefusedS`. */
+export function isRefused(
+  { teams }: History,
+  chat: string,
+  nowS: number,
+  firstRefusedS: Map<Refusal, number>,
+): boolean {
+  const refusal = teams?.refusals.find(
+    ({ receiver, fromS, toS }) => receiver === chat && fromS <= nowS && nowS < toS,
+  );
+  if (refusal !== undefined && !firstRefusedS.has(refusal)) firstRefusedS.set(refusal, nowS);
+  return refusal !== undefined;
 }

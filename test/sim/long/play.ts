@@ -1,0 +1,373 @@
+/**
+ * Plays a history on the real state machine, with the leader's real tasks for problems, notifications and
+ * warnings about the servers. There are no agents and no Raft: a command is applied at once.
+ */
+import type { Timer } from '../../../proto/runtime/host.ts';
+import type { HealthEvent } from '../../../proto/schema/event.ts';
+import { type NotifyConfig, notifyConfigOf } from '../../../proto/schema/notify/settings.ts';
+import { commandLevels } from '../../../proto/version.ts';
+import type { LeaderContext } from '../../../server/leader/context.ts';
+import type { CursorLeases } from '../../../server/leader/cursor-leases.ts';
+import { expireMaintenance } from '../../../server/leader/expire-maintenance.ts';
+import { expireProblems } from '../../../server/leader/expire-problems.ts';
+import { startLeaderMonitor } from '../../../server/leader/self-monitoring/leader-monitor.ts';
+import type { Delivery } from '../../../server/notify/deliver/delivery.ts';
+import { NotifyTask } from '../../../server/notify/leader-task.ts';
+import type { DeliveryResult, Notification } from '../../../server/notify/notification.ts';
+import { readAvailability } from '../../../server/state/fsm/availability/read.ts';
+import type { CommandBody } from '../../../server/state/fsm/command.ts';
+import { stateOf, viewState } from '../../../server/state/fsm/snapshot.ts';
+import { silent } from '../../server/fakes.ts';
+import { FsmHarness, membershipOf } from '../../server/fsm-harness.ts';
+import { acknowledge } from '../../server/notify/commands.ts';
+import { Fleet } from '../../server/notify/fleet.ts';
+import { webhook } from '../../server/notify/receivers.ts';
+import { chat } from '../../server/notify/teams.ts';
+import { VirtualClock, wallStartMs } from '../machine/clock.ts';
+import {
+  type Action,
+  type History,
+  isRefused,
+  nameOf,
+  type Observed,
+  type Quiet,
+  type Refusal,
+  type Told,
+} from '../model/history.ts';
+import { steadyHost, type Thing } from '../pairs/fleet.ts';
+import { checkIdOf, dependsOn } from '../pairs/play.ts';
+
+/** The history begins after the start periods. */
+const startS = 120;
+/** After a step, every timer is on time for this long. */
+const attentiveS = 200;
+/** Then the clock jumps by a twelfth of the time since that step, up to this. */
+const jumpSMax = 1_800;
+/** After a jump, the tasks run for a round of probes and a round of warnings. */
+const roundS = 8;
+
+/** The leader's tasks wake up every second. A jump lets all the timers that it passes run once, at its end. */
+class JumpingClock extends VirtualClock {
+  readonly #pending = new Set<() => void>();
+  #jumpedMs = 0;
+
+  override nowMs(): number {
+    return super.nowMs() + this.#jumpedMs;
+  }
+
+  override wallMs(): number {
+    return wallStartMs + Math.floor(this.nowMs());
+  }
+
+  override after(delayMs: number, run: () => void): Timer {
+    const dueMs = this.nowMs() + delayMs;
+    let timer: Timer | undefined;
+    const schedule = () => {
+      timer?.cancel();
+      timer = super.after(Math.max(0, dueMs - this.nowMs()), () => {
+        this.#pending.delete(schedule);
+        run();
+      });
+    };
+    this.#pending.add(schedule);
+    schedule();
+    return { cancel: () => void (this.#pending.delete(schedule) && timer!.cancel()) };
+  }
+
+  jump(ms: number): void {
+    this.#jumpedMs += ms;
+    for (const schedule of this.#pending) schedule();
+  }
+}
+
+class JumpingTask extends NotifyTask {
+  /** A jump of the clock is no stall. */
+  override get stalledMs(): number {
+    return 0;
+  }
+}
+
+export class LongPlay {
+  /** What was logged as an error. */
+  readonly errors: string[] = [];
+  readonly #history: History;
+  readonly #things: readonly Thing[];
+  readonly #clock = new JumpingClock();
+  readonly #harness = new FsmHarness();
+  readonly #fleet = new Fleet(this.#harness);
+  readonly #told: Told[] = [];
+  readonly #firstRefusedS = new Map<Refusal, number>();
+  #config = configOf('ops');
+  #term = new AbortController();
+  #task!: NotifyTask;
+  #delivery!: Delivery;
+
+  constructor(history: History) {
+    this.#history = history;
+    this.#things = history.fleet.groups.flat();
+  }
+
+  async run(): Promise<Observed> {
+    const { failures, quiets, actions, endS, teams } = this.#history;
+    this.#register();
+    this.#lead();
+    const steps: Array<readonly [number, () => void]> = [
+      ...failures.flatMap(({ thing, fromS, toS }) =>
+        [fromS, toS].map((atS) => [atS, () => this.#report(thing, atS)] as const),
+      ),
+      ...quiets.flatMap((quiet) =>
+        [quiet.fromS, quiet.toS].map((atS) => [atS, () => this.#setQuiet(quiet, atS)] as const),
+      ),
+      ...actions.map((action) => [action.atS, () => this.#act(action)] as const),
+      ...teams!.refusals.flatMap(({ fromS, toS }) => [fromS, toS].map((atS) => [atS, () => {}] as const)),
+      [endS, () => {}],
+    ];
+    for (const [atS, take] of steps.sort(([a], [b]) => a - b)) {
+      await this.#runUntil(atS);
+      this.#setClocks();
+      take();
+    }
+    this.#term.abort();
+    const now = { ...this.#harness, leaderlessSinceWallMs: null };
+    const recorded = this.#things.flatMap(({ kind, name }) => {
+      if (kind !== 'website') return [];
+      const { spans } = readAvailability(
+        this.#state,
+        { kind: 'node', name, sinceWallMs: 0, dayStartsWallMs: [] },
+        now,
+      );
+      return spans.map(({ fromWallMs, status }) => ({
+        name,
+        status,
+        fromS: (fromWallMs - wallStartMs) / 1_000 - startS,
+      }));
+    });
+    return { told: this.#told, recorded, firstRefusedS: this.#firstRefusedS };
+  }
+
+  get #nowS(): number {
+    return this.#clock.nowMs() / 1_000 - startS;
+  }
+
+  get #state() {
+    return this.#harness.fsm.state;
+  }
+
+  async #runUntil(atS: number): Promise<void> {
+    const stepS = this.#nowS;
+    const runFor = (seconds: number) =>
+      this.#clock.settleFor(Math.round(Math.min(seconds, atS - this.#nowS) * 1_000));
+    await runFor(attentiveS);
+    while (this.#nowS < atS) {
+      const refusals = this.#firstRefusedS.size;
+      const jumpS = Math.min((this.#nowS - stepS) / 12, jumpSMax, atS - this.#nowS - roundS);
+      this.#jump(Math.max(0, Math.floor(jumpS)) * 1_000);
+      await runFor(roundS);
+      // The first refused message starts the wait for the warning about that chat.
+      if (this.#firstRefusedS.size > refusals) await runFor(attentiveS);
+    }
+  }
+
+  #jump(ms: number): void {
+    // A warning that is refused would be tried all the time. Without this, the leader would forget that failure.
+    for (const health of this.#delivery.health.values())
+      if (this.#clock.nowMs() - health.lastMs <= roundS * 1_000)
+        Object.assign(health, { lastMs: health.lastMs + ms });
+    this.#clock.jump(ms);
+  }
+
+  #setClocks(): void {
+    this.#harness.clusterMs = Math.floor(this.#clock.nowMs());
+    this.#harness.wallMs = this.#clock.wallMs();
+  }
+
+  #write(body: CommandBody) {
+    this.#setClocks();
+    // Each commit of the harness takes a second.
+    this.#harness.clusterMs -= 1_000;
+    this.#harness.wallMs -= 1_000;
+    return this.#harness.commit(body);
+  }
+
+  #register(): void {
+    this.#write({ kind: 'level.raise', v: 1, level: commandLevels.supported });
+    const ofKind = (kind: Thing['kind']) => this.#things.filter((each) => each.kind === kind);
+    const addressOf = (host: Thing) => `192.0.2.${this.#things.indexOf(host) + 1}`;
+    const receiversOf = (each: Thing) =>
+      this.#history.teams!.ofShop.includes(each) && { receivers: ['shop', '!ops'] };
+    this.#fleet.addHost(steadyHost);
+    for (const host of ofKind('host')) this.#fleet.addHost(host.name, { address: addressOf(host) });
+    this.#fleet.applyFiles({
+      targets: ofKind('website').map((each) => ({
+        name: each.name,
+        checks: [
+          {
+            id: 'port',
+            http: `http://${each.isAtAddress ? addressOf(each.dependsOn!) : 'example.com'}/`,
+            interval: '10s',
+          },
+        ],
+        ...(!each.isAtAddress && dependsOn(each)),
+        ...receiversOf(each),
+      })),
+      cron_jobs: ofKind('job').map((each) => ({ name: each.name, every: '24h', ...receiversOf(each) })),
+    });
+    for (const each of this.#things) if (each.kind !== 'host') this.#report(each, -1);
+    this.#harness.onChange(() => {
+      this.#harness.events.length = 0;
+      for (const event of this.#harness.log.splice(0)) this.#hear(event);
+    });
+  }
+
+  /** Reports the status that the thing has at `atS`, as its agent or gossip would. */
+  #report(thing: Thing, atS: number): void {
+    const { kind, name, node } = thing;
+    const fleet = this.#fleet;
+    const how = this.#history.failures.find(
+      (each) => each.thing === thing && each.fromS <= atS && atS < each.toS,
+    )?.how;
+    const status = how === undefined ? 'passing' : how === 'has a warning' ? 'warning' : 'critical';
+    if (kind === 'website')
+      fleet.setTarget(
+        name,
+        status,
+        status === 'critical' ? 'HTTP GET http://example.com/: 502 Bad Gateway' : '',
+      );
+    else if (kind === 'job') fleet.report(name, how === undefined ? 'passing' : 'critical');
+    else if (kind !== 'host') {
+      if (kind === 'service' && this.#state.catalog.service(node, name) === undefined)
+        fleet.addService(node, name);
+      fleet.setCheck(node, name, status, { ...dependsOn(thing), service: kind === 'service' ? name : '' });
+    } else if (how === 'is shut down') fleet.shutDown(name);
+    else if (how !== undefined) fleet.fail(name);
+    else {
+      fleet.start(name);
+      for (const each of this.#things) if (each.on === thing) this.#report(each, atS);
+    }
+  }
+
+  #setQuiet({ thing: { kind, name, node }, way, fromS, toS, isEndedByHand }: Quiet, atS: number): void {
+    const id = `${name} ${fromS}`;
+    const match = {
+      node,
+      service: kind === 'service' ? name : '',
+      check: kind === 'check' ? name : '',
+      tag: '',
+      labels: {},
+    };
+    const durationMs = (toS - fromS + (isEndedByHand ? 3_600 : 0)) * 1_000;
+    const silence = { id, by: 'ann', reason: 'work', match, startWallMs: null, durationMs, recurring: null };
+    if (atS === toS && !isEndedByHand) return;
+    if (way === 'silence')
+      this.#write(
+        atS === fromS ? { kind: 'silence.put', v: 1, silence } : { kind: 'silence.remove', v: 1, id },
+      );
+    else if (atS === fromS)
+      this.#write({ kind: 'silence.putMaintenance', v: 1, silence, announcement: '', accessorId: '' });
+    else
+      this.#write({ kind: 'silence.endMaintenance', v: 1, id, action: 'ended', by: 'ann', accessorId: '' });
+  }
+
+  #act(action: Action): void {
+    if (action.what === 'is acknowledged') {
+      const { thing } = action;
+      this.#write(
+        acknowledge({ node: thing.node, check: thing.kind === 'website' ? 'port' : checkIdOf(thing) }),
+      );
+    } else if (action.what === 'the duty is handed over') {
+      this.#config = configOf(action.to);
+      void this.#task.reload();
+    } else {
+      this.#term.abort();
+      // The next leader knows only what a snapshot has.
+      this.#harness.fsm.replace(stateOf(structuredClone(viewState(this.#state).records)));
+      this.#harness.beginTerm();
+      this.#lead();
+    }
+  }
+
+  #lead(): void {
+    this.#term = new AbortController();
+    const { signal } = this.#term;
+    const clock = this.#clock;
+    const { onChange } = this.#harness;
+    const leader = {
+      ...{ id: 'id-s1', datacenter: 'dc1', clock, onChange, retention: {}, storeBytesMax: 2 ** 30 },
+      random: { unit: () => 0.5 },
+      logger: { ...silent, error: (text: string) => void this.errors.push(text) },
+      events: { logId: 'log-1', onAppend: onChange },
+      notify: {
+        config: () => this.#config,
+        makeReceiver: async ({ name }: { name: string }) => ({
+          name,
+          send: async (each: Notification) => this.#receive(each),
+        }),
+      },
+      state: () => this.#state,
+      clusterMs: () => Math.floor(clock.nowMs()),
+      propose: async (body: CommandBody) => this.#write(body),
+      raftStatus: () => ({ term: 1, lastIndex: 0, applied: 0, membership: membershipOf(['id-s1']) }),
+      probeSelf: async () => ({
+        problem: '',
+        space: null,
+        usages: null,
+        notify: null,
+        appliedNotify: null,
+        nowMs: clock.nowMs(),
+      }),
+    } as unknown as LeaderContext;
+    this.#task = new JumpingTask(leader, leader.notify);
+    // No subscriber has a cursor.
+    this.#delivery = startLeaderMonitor(leader, this.#task, {} as CursorLeases, signal).delivery;
+    this.#task.start(signal, this.#delivery);
+    void expireMaintenance(leader, signal);
+    void expireProblems(leader, signal);
+  }
+
+  #receive({ receiver, kind, title, text, alerts }: Notification): DeliveryResult {
+    if (isRefused(this.#history, receiver, this.#nowS, this.#firstRefusedS))
+      return { kind: 'retry', reason: 'HTTP 404' };
+    for (const alert of alerts)
+      this.#note(alert, {
+        receiver,
+        kind,
+        status: alert.status,
+        title,
+        text,
+        hasEnded: alert.resolvedWallMs !== null,
+      });
+    return { kind: 'delivered', detail: 'HTTP 200' };
+  }
+
+  /** A subscriber to `alert.*` is judged like a receiver. It gets no events that only add to `Affects`. */
+  #hear({
+    Kind,
+    Node: node,
+    Check: check,
+    Service: service,
+    From,
+    To: status,
+    Output: title,
+  }: HealthEvent): void {
+    if (!Kind.startsWith('alert.') || From === status || check.startsWith('_server')) return;
+    const kind = status === 'passing' ? 'resolved' : 'firing';
+    this.#note({ node, check, service }, { receiver: 'subscriber', kind, status, title, text: '' });
+  }
+
+  #note(alert: Record<'node' | 'check' | 'service', string>, told: Omit<Told, 'name' | 'atS'>): void {
+    const own = this.#things.find(
+      (each) => each.node === alert.node && (each.kind === 'website' || checkIdOf(each) === alert.check),
+    );
+    this.#told.push({ ...told, name: nameOf(own, alert, told.title), atS: this.#nowS });
+  }
+}
+
+function configOf(onDuty: string): NotifyConfig {
+  return notifyConfigOf({
+    receivers: [
+      ...['ops', 'relief', 'shop'].map((name) => chat(name, { default: name === onDuty })),
+      { ...webhook('pager'), default: false },
+    ],
+    routes: [{ receiver: 'pager', match: { severity: 'critical' }, delay: '2m', repeat: '4h' }],
+  });
+}

@@ -1,0 +1,148 @@
+/** Draws a history of two teams, in which everything lasts from seconds to weeks. */
+import { SeededRandom } from '../machine/random.ts';
+import type { Action, Failure, History, Quiet } from '../model/history.ts';
+import { dayS } from '../model/truth.ts';
+import { steadyHost, type Thing, thing } from '../pairs/fleet.ts';
+
+type Span = { fromS: number; toS: number };
+
+export function randomLongHistory(seed: number | string, days: number): History {
+  const random = new SeededRandom(`long ${seed}`);
+  const lastS = days * dayS;
+  const groups = randomGroups(random);
+  const things = groups.flat();
+  /** Seconds are as likely as minutes, hours, days and weeks. */
+  const lengthS = (minS = 2) => Math.round(minS * ((21 * dayS) / minS) ** random.unit());
+  const spans = (pauseDays: number, minS?: number) => {
+    const all: Span[] = [];
+    for (let fromS = 0; ; ) {
+      fromS = (all.at(-1)?.toS ?? 0) + random.int(3_600, 2 * pauseDays * dayS);
+      if (fromS >= lastS) return all;
+      all.push({ fromS, toS: Math.min(fromS + lengthS(minS), lastS) });
+    }
+  };
+
+  const failures: Failure[] = [];
+  const isHostDown = ({ on }: Thing, atS: number) =>
+    failures.some((each) => each.thing === on && each.fromS - 5 <= atS && atS <= each.toS + 120);
+  const add = (failure: Failure) => {
+    const { thing, fromS, toS } = failure;
+    const overlaps = failures.some((each) => each.thing === thing && each.fromS < toS && fromS < each.toS);
+    // A host that is down reports no change.
+    if (fromS < toS && toS <= lastS && !overlaps && !isHostDown(thing, fromS) && !isHostDown(thing, toS))
+      failures.push(failure);
+  };
+  // Parents come first in their groups.
+  for (const thing of things) {
+    for (const parent of failures.filter(
+      (each) => each.thing === thing.dependsOn && each.how !== 'has a warning',
+    )) {
+      // A parent can be down while what depends on it works, as a router that only ignores pings.
+      const lagS = random.pick([random.int(-5, 10), random.int(-5, 10), lengthS(), Infinity]);
+      const fromS = parent.fromS + lagS;
+      if (fromS < parent.toS)
+        add({ thing, how: 'fails', fromS, toS: random.chance(0.6) ? parent.toS : fromS + lengthS() });
+    }
+    for (const span of spans(8)) for (const failure of episode(random, thing, span, lengthS)) add(failure);
+  }
+
+  const quiets = things.flatMap((thing) =>
+    spans(25, 60).map(({ fromS, toS }): Quiet => {
+      const isEndedByHand = random.chance(0.5);
+      const way = thing.kind === 'check' || random.chance(0.5) ? 'silence' : 'planned maintenance';
+      return { thing, way: thing.kind === 'service' ? 'silence' : way, fromS, toS, isEndedByHand };
+    }),
+  );
+  const actions: Action[] = [
+    ...failures.flatMap(({ thing, how, fromS, toS }): Action[] => {
+      const atS = fromS + lengthS(how === 'is shut down' ? 800 : 120);
+      return atS < toS && random.chance(0.6) ? [{ atS, what: 'is acknowledged', thing }] : [];
+    }),
+    ...spans(7, 600).flatMap(({ fromS, toS }): Action[] => [
+      { atS: fromS, what: 'the duty is handed over', to: 'relief' },
+      { atS: toS, what: 'the duty is handed over', to: 'ops' },
+    ]),
+    ...spans(5).map(({ fromS }): Action => ({ atS: fromS, what: 'the leader is killed' })),
+  ].sort((a, b) => a.atS - b.atS);
+  // A chat often breaks in a bad hour.
+  const refusals = ['ops', 'shop', 'relief'].flatMap((receiver) => {
+    let freeS = 0;
+    return spans(10, 30).flatMap((span) => {
+      const fromS = random.chance(0.5)
+        ? (failures.find((each) => each.fromS > span.fromS && each.fromS < span.fromS + 3 * dayS) ?? span)
+            .fromS
+        : span.fromS;
+      if (fromS < freeS) return [];
+      const toS = Math.min(fromS + span.toS - span.fromS, lastS);
+      freeS = toS + 3_600;
+      return { receiver, fromS, toS };
+    });
+  });
+  const ofShop = things.filter(({ kind }) => ['website', 'job'].includes(kind) && random.chance(0.5));
+  return {
+    ...{
+      fleet: { servers: 1, groups },
+      warnings: [],
+      failures,
+      quiets,
+      actions,
+      teams: { ofShop, refusals },
+    },
+    programs: [
+      { name: 'subscriber', delayS: 0 },
+      { name: 'pager', delayS: 120, repeatS: 4 * 3_600 },
+    ],
+    isExact: true,
+    endS: lastS + 3_600,
+  };
+}
+
+function randomGroups(random: SeededRandom): Thing[][] {
+  const dependant = (name: string, dependsOn: Thing) =>
+    random.chance(0.5)
+      ? thing('website', name, { dependsOn })
+      : thing('check', name, { dependsOn, node: steadyHost });
+  const hosts = [1, 2].map((n) => {
+    const on = thing('host', `web-${n}`);
+    const own = [
+      on,
+      thing('check', `disk-${n}`, { on, node: on.name }),
+      thing('service', `api-${n}`, { on, node: on.name }),
+    ];
+    return [
+      ...own,
+      thing('website', `intranet-${n}`, { dependsOn: on, isAtAddress: true }),
+      dependant(`cart-${n}`, random.pick(own)),
+    ];
+  });
+  const router = thing('website', 'router');
+  const blog = thing('website', 'blog', { dependsOn: router });
+  return [
+    ...hosts,
+    [router, blog, dependant('search', blog)],
+    [thing('website', 'wiki')],
+    [thing('job', 'backup')],
+  ];
+}
+
+/** One failure, a warning that becomes critical and perhaps a warning again, or flapping. */
+function episode(random: SeededRandom, thing: Thing, { fromS, toS }: Span, lengthS: () => number): Failure[] {
+  if (thing.kind === 'host')
+    return [{ thing, how: random.chance(0.3) ? 'is shut down' : 'fails', fromS, toS }];
+  const shape =
+    thing.kind === 'job' ? 'fails' : random.pick(['fails', 'fails', 'worsens', 'worsens', 'flaps']);
+  if (shape === 'fails') return [{ thing, how: 'fails', fromS, toS }];
+  const failures: Failure[] = [];
+  const append = (how: Failure['how'], forS: number, pauseS = 0) => {
+    const startS = (failures.at(-1)?.toS ?? fromS) + pauseS;
+    failures.push({ thing, how, fromS: startS, toS: startS + forS });
+  };
+  if (shape === 'worsens') {
+    for (const how of (['has a warning', 'fails', 'has a warning'] as const).slice(0, random.int(1, 4)))
+      append(how, lengthS());
+    return failures;
+  }
+  for (let left = random.int(3, 8); left > 0; left--) append('fails', random.int(5, 50), random.int(5, 150));
+  if (random.chance(0.5)) append('fails', toS - fromS, 20);
+  return failures;
+}

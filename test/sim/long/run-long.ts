@@ -1,0 +1,28 @@
+import { describe } from '../model/history.ts';
+import { judge } from '../model/judge.ts';
+import { LongPlay } from './play.ts';
+import { randomLongHistory } from './random-history.ts';
+
+export function repeatLongRun(seed: number | string, days: number): string {
+  return `npm run sim -- --days ${days} --seed ${seed}`;
+}
+
+/** Plays a random history of so many days, and judges its messages. */
+export async function runLongSeed(seed: number | string, days: number) {
+  const history = randomLongHistory(seed, days);
+  const play = new LongPlay(history);
+  const observed = await play.run();
+  return {
+    violations: [
+      ...play.errors.slice(0, 1).map((text) => ({ rule: 'no errors', text })),
+      ...judge(history, observed),
+    ],
+    timeline: describe(history, observed.told),
+    counts: {
+      failures: history.failures.length,
+      'quiet times': history.quiets.length,
+      'broken chats': observed.firstRefusedS.size,
+      messages: observed.told.length,
+    },
+  };
+}

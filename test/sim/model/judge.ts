@@ -1,0 +1,418 @@
+/**
+ * Judges what receivers were told, for the long histories and the pairs. `docs/internals/simulations.md`
+ * lists the promises and every exemption. Nothing changes between two steps or messages, so the judge looks
+ * only at those moments, and quiet time costs nothing.
+ */
+import type { Violation } from '../checkers/violations.ts';
+import type { Thing } from '../pairs/fleet.ts';
+import type { Failure, History, Observed, Refusal, Told } from './history.ts';
+import { dayS, isCritical, steadyS, Truth, thingOf, toldWithinS } from './truth.ts';
+
+const rules = {
+  told: 'each lasting failure reaches its audience, or its root does',
+  repeated: 'an unattended critical problem is repeated',
+  isTrue: 'each message is true, or says that it is late',
+  ended: 'the end of each failure is told',
+  quiet: 'what is silenced, in maintenance or acknowledged is quiet',
+  uptime: 'the uptime agrees with what happened',
+};
+
+/** The longest pause between two attempts to deliver, and the time after which a receiver counts as broken. */
+const retryS = 95;
+/** A warning is told after 15 minutes, and so is its end. A check may need 20 runs to notice it. */
+const warningS = 1_140;
+/** In quiet times, the clock of a long history jumps by up to half an hour. */
+const reminderSlackS = 2_000;
+/** A flapping check that has failed for a minute is told as failing. */
+const flappingS = 240;
+
+/** Returns the first violation of each rule. */
+export function judge(history: History, observed: Observed): Violation[] {
+  return new Judge(history, observed).run();
+}
+
+class Judge {
+  readonly #history: History;
+  readonly #observed: Observed;
+  readonly #things: readonly Thing[];
+  readonly #violations = new Map<string, string>();
+  /** By receiver and name, the last message that was no acknowledgement. */
+  readonly #last = new Map<string, Map<string, Told>>();
+  /** What is missing at the moment, by its description, with the time by which it must have arrived. */
+  #missing = new Map<string, { rule: string; sinceS: number; dueS: number }>();
+  #stillMissing = new Map<string, { rule: string; sinceS: number; dueS: number }>();
+  /** The acknowledgements that may still count, with the failure during which each was given. */
+  readonly #acknowledged = new Map<Thing, { failure: Failure; atS: number }>();
+  /** What a chat has missed while it refused messages, and must get afterwards. */
+  readonly #missed = new Map<string, { receiver: string; roots: readonly Failure[]; sinceS: number }>();
+  #truth: Truth;
+
+  constructor(history: History, observed: Observed) {
+    this.#history = history;
+    this.#observed = observed;
+    this.#things = history.fleet.groups.flat();
+    this.#truth = new Truth(history, 0);
+  }
+
+  run(): Violation[] {
+    const { failures, quiets, actions, teams, endS } = this.#history;
+    const { told, firstRefusedS } = this.#observed;
+    const changesS = [...failures, ...quiets, ...(teams?.refusals ?? [])].flatMap(({ fromS, toS }) => [
+      fromS,
+      toS,
+    ]);
+    const moments = new Set([
+      // Exemptions also end by themselves, and the uptime is compared once a change has been noticed.
+      ...changesS.flatMap((atS) => [0, toldWithinS, steadyS, 660, warningS].map((laterS) => atS + laterS)),
+      ...[...actions, ...told].map(({ atS }) => atS),
+      ...firstRefusedS.values(),
+      ...Array.from({ length: 200 }, (_, n) => Math.floor((n * endS) / 200)),
+      endS,
+    ]);
+    let next = 0;
+    for (const nowS of [...moments].filter((atS) => atS <= endS).sort((a, b) => a - b)) {
+      this.#truth = new Truth(this.#history, nowS);
+      for (const [text, { rule, sinceS, dueS }] of this.#missing)
+        if (dueS < nowS) this.#violate(rule, `${text}, from ${Math.round(sinceS)} s`);
+      this.#followAcknowledgements();
+      for (; (told[next]?.atS ?? Infinity) <= nowS; next++) this.#receive(told[next]!);
+      this.#stillMissing = new Map();
+      for (const thing of this.#things) {
+        this.#expectMessages(thing);
+        if (thing.kind === 'website') this.#compareUptime(thing);
+      }
+      for (const refusal of teams?.refusals ?? []) this.#expectWarning(refusal);
+      this.#expectEnds();
+      this.#missing = this.#stillMissing;
+    }
+    // A history ends only when everything has been repaired for long enough.
+    for (const [receiver, known] of this.#last)
+      for (const last of known.values())
+        if (saysDown(last))
+          this.#violate(rules.ended, `${receiver} never hears that ${last.name} has recovered`);
+    return [...this.#violations].map(([rule, text]) => ({ rule, text }));
+  }
+
+  #followAcknowledgements(): void {
+    const truth = this.#truth;
+    for (const [thing, { failure }] of this.#acknowledged) {
+      const recent = truth
+        .causesOf(thing, isCritical(failure) ? steadyS : warningS)
+        .filter((each) => each.thing === thing);
+      if (!recent.some((each) => isCritical(each) || !isCritical(failure))) this.#acknowledged.delete(thing);
+    }
+    for (const action of this.#history.actions) {
+      const failure = action.atS === truth.nowS && 'thing' in action && truth.failureOf(action.thing);
+      if (!failure || (!isCritical(failure) && this.#isAcknowledged({ ...failure, how: 'fails' }))) continue;
+      this.#acknowledged.set(failure.thing, { failure, atS: action.atS });
+    }
+  }
+
+  /** The acknowledgement of a warning does not cover a critical failure. */
+  #isAcknowledged(failure: Failure): boolean {
+    const given = this.#acknowledged.get(failure.thing)?.failure;
+    return given !== undefined && (isCritical(given) || !isCritical(failure));
+  }
+
+  #expectMessages(thing: Thing): void {
+    const truth = this.#truth;
+    const failure = truth.failureOf(thing);
+    if (failure === undefined || truth.isExcused(failure) || this.#isAcknowledged(failure)) return;
+    const roots = truth.withRoots(failure);
+    const audience = truth.audienceOf(thing);
+    if (!isCritical(failure)) {
+      for (const name of roots.length === 1 ? audience : [])
+        if (!this.#lastAbout(name, [failure]).some((last) => saysDown(last) || last.status === 'warning'))
+          this.#expect(rules.told, name, `gets no warning about ${thing.name}`, warningS);
+      return;
+    }
+    const repeatS = this.#history.teams && dayS;
+    const programs = this.#history.programs ?? [];
+    for (const { name, delayS, ...route } of [
+      ...audience.map((name) => ({ name, delayS: 0, repeatS })),
+      ...programs,
+    ]) {
+      // An acknowledged root is told only to the teams that would otherwise hear of neither.
+      const isAttended = (root: Failure) =>
+        this.#isAcknowledged(root) &&
+        (!audience.includes(name) || truth.audienceOf(root.thing).includes(name));
+      if (roots.some(isAttended)) continue;
+      const known = this.#lastAbout(name, roots).filter(saysDown);
+      if (known.length === 0) {
+        this.#expect(
+          rules.told,
+          name,
+          `hears neither of ${thing.name} nor of a root`,
+          toldWithinS + delayS * 1.1,
+        );
+        this.#expectElsewhere(name, roots);
+      } else if (roots.length === 1) {
+        const lastS = Math.round(Math.max(...known.map(({ atS }) => atS)));
+        if (known.every(({ kind }) => kind === 'flapping'))
+          this.#expect(
+            rules.told,
+            name,
+            `hears only that ${thing.name} is flapping`,
+            flappingS + delayS * 1.1,
+          );
+        if (route.repeatS !== undefined)
+          this.#expect(
+            rules.repeated,
+            name,
+            `hears nothing of ${thing.name} after ${lastS} s`,
+            route.repeatS + reminderSlackS,
+          );
+      }
+    }
+  }
+
+  /** What a chat refuses, it must get later, and another chat must hear of it meanwhile. */
+  #expectElsewhere(receiver: string, roots: readonly Failure[]): void {
+    const refusal = this.#refusalOf(receiver, 0);
+    if (refusal === undefined) return;
+    const { thing, fromS, toS } = roots[0]!;
+    const { nowS } = this.#truth;
+    const sinceS =
+      this.#missing.get(`${receiver} hears neither of ${thing.name} nor of a root`)?.sinceS ?? nowS;
+    if (nowS - sinceS >= toldWithinS)
+      this.#missed.set(`${thing.name} from ${fromS} to ${toS} s for ${receiver}`, {
+        receiver,
+        roots,
+        sinceS,
+      });
+    const isNamed = ({ atS, name, text }: Told) =>
+      name === `receiver ${receiver}` &&
+      atS <= nowS &&
+      roots.some(
+        (root) =>
+          root.fromS <= atS + steadyS && new RegExp(`^Waiting: .*(${root.thing.name}| more)`, 'm').test(text),
+      );
+    const chats = ['ops', 'shop', this.#truth.onDuty];
+    if (
+      chats.some((chat) => this.#lastAbout(chat, roots).some(saysDown)) ||
+      this.#observed.told.some(isNamed)
+    )
+      return;
+    for (const other of this.#audienceOfWarning(refusal))
+      this.#expect(
+        rules.told,
+        other,
+        `does not hear that ${thing.name} waits for ${receiver}`,
+        toldWithinS + retryS,
+      );
+  }
+
+  /** A chat that refuses messages is a critical problem too, from the first message that it refuses. */
+  #expectWarning(refusal: Refusal): void {
+    const { nowS } = this.#truth;
+    if (nowS < (this.#observed.firstRefusedS.get(refusal) ?? Infinity) || nowS >= refusal.toS) return;
+    const name = `receiver ${refusal.receiver}`;
+    for (const chat of this.#audienceOfWarning(refusal)) {
+      const last = this.#last.get(chat)?.get(name);
+      if (last === undefined || !saysDown(last))
+        this.#expect(rules.told, chat, `does not hear of the broken ${name}`, toldWithinS);
+      else
+        this.#expect(
+          rules.repeated,
+          chat,
+          `hears nothing of the broken ${name} after ${Math.round(last.atS)} s`,
+          dayS + reminderSlackS,
+        );
+    }
+  }
+
+  /** The chat on duty, or the other team if the chat on duty was the broken one all the time. */
+  #audienceOfWarning({ receiver, fromS }: Refusal): string[] {
+    const { onDuty, nowS } = this.#truth;
+    if (onDuty !== receiver) return [onDuty];
+    return this.#history.actions.some((each) => 'to' in each && fromS <= each.atS && each.atS <= nowS)
+      ? []
+      : ['shop'];
+  }
+
+  #expectEnds(): void {
+    for (const [receiver, known] of this.#last) {
+      for (const last of known.values()) {
+        const isDown = saysDown(last);
+        if (!isDown && (last.status !== 'warning' || last.kind === 'resolved' || last.hasEnded)) continue;
+        if (this.#mayBe(last.name, isDown ? 'critical' : 'warning', 0)) continue;
+        // That a critical problem has become a warning is a message about a failure, which can be held back.
+        if (this.#mayBe(last.name, 'warning', 0) && this.#mayBeHeldBack(last.name)) continue;
+        this.#expect(
+          rules.ended,
+          receiver,
+          `still reads "${last.title}"`,
+          isDown && !this.#mayBe(last.name, 'warning', 0) ? steadyS : warningS,
+        );
+      }
+    }
+    for (const [text, { receiver, roots, sinceS }] of this.#missed) {
+      if (this.#lastAbout(receiver, roots).some(({ atS }) => atS >= sinceS)) this.#missed.delete(text);
+      else this.#expect(rules.told, receiver, `never gets the failure of ${text}`, 0);
+    }
+  }
+
+  #mayBeHeldBack(name: string): boolean {
+    const thing = thingOf(this.#things, name);
+    const failure = thing && this.#truth.failureOf(thing);
+    return (
+      failure !== undefined && (this.#truth.isExcused(failure) || this.#truth.withRoots(failure).length > 1)
+    );
+  }
+
+  /** Whether the subject of a message has had this severity, or a worse one, in the last `withinS` seconds. */
+  #mayBe(name: string, severity: 'critical' | 'warning', withinS: number): boolean {
+    const { nowS } = this.#truth;
+    if (name.startsWith('receiver '))
+      return this.#refusalOf(name.slice('receiver '.length), withinS + retryS) !== undefined;
+    const thing = thingOf(this.#things, name);
+    // Only the built-in checks have no thing, and their warnings are not judged.
+    if (thing === undefined) return severity === 'warning';
+    if (severity === 'warning' && nowS >= 0 && this.#history.warnings.includes(thing)) return true;
+    return this.#truth
+      .causesOf(thing, withinS, name.startsWith('service '))
+      .some((each) => severity === 'warning' || isCritical(each));
+  }
+
+  #receive(told: Told): void {
+    const { receiver, name, kind, status, title, text, atS } = told;
+    // A server that is killed may really be down for a moment.
+    if (/^s\d\//.test(name) || kind === 'acknowledged') return;
+    const known = this.#last.get(receiver) ?? this.#last.set(receiver, new Map()).get(receiver)!;
+    const before = known.get(name);
+    // A reminder changes nothing about whether a check is known as flapping.
+    known.set(name, kind === 'repeat' && before?.kind === 'flapping' ? { ...told, kind: 'flapping' } : told);
+    const wrong = (rule: string, why: string) =>
+      this.#violate(rule, `${receiver} gets "${title}" (${kind}), ${why}`);
+    const knewIt = before !== undefined && saysDown(before);
+    if (kind === 'repeat' && saysDown(told) && !knewIt)
+      wrong(rules.isTrue, `but was never told that ${name} is critical`);
+    if (kind === 'flapping' && before === undefined) wrong(rules.told, 'as the first message');
+    if (/\blate\b/.test(text) && this.#refusalOf(receiver, retryS + toldWithinS))
+      return this.#checkDelay(told);
+
+    const thing = thingOf(this.#things, name);
+    const truth = this.#truth;
+    if (!saysDown(told)) {
+      const failure = thing && truth.failureOf(thing);
+      if (
+        failure &&
+        isCritical(failure) &&
+        atS - failure.fromS > toldWithinS &&
+        !truth.isExcused(failure) &&
+        !name.startsWith('service ')
+      )
+        wrong(rules.isTrue, `but ${name} has failed since ${failure.fromS} s`);
+      if (status === 'warning' && !this.#mayBe(name, 'warning', warningS))
+        wrong(rules.isTrue, `but ${name} is healthy`);
+      return;
+    }
+    // While a check is flapping, its short recoveries are not told.
+    if (!this.#mayBe(name, 'critical', kind === 'repeat' ? steadyS : toldWithinS))
+      return wrong(rules.isTrue, `but ${name} is not down`);
+    if (thing === undefined) return;
+    const isSingle = !/ (and|have|are) /.test(title);
+    const acknowledged = this.#acknowledged.get(thing);
+    const isAttended =
+      acknowledged !== undefined &&
+      acknowledged.failure === truth.failureOf(thing) &&
+      acknowledged.atS + toldWithinS < atS;
+    if (
+      kind === 'repeat' &&
+      isSingle &&
+      !name.startsWith('service ') &&
+      !this.#refusalOf(receiver, retryS) &&
+      (isAttended || truth.isQuiet(thing, toldWithinS))
+    )
+      wrong(rules.quiet, isAttended ? 'after an acknowledgement' : 'in a quiet time');
+    if (knewIt) return;
+    const causes = truth.causesOf(thing, steadyS, name.startsWith('service ')).filter(isCritical);
+    const quiets = causes.map((each) => truth.quietAround(each));
+    if (quiets[0] && !quiets.includes(undefined))
+      wrong(rules.quiet, `in spite of the ${quiets[0].way} of ${quiets[0].thing.name}`);
+    const delayS = this.#history.programs?.find((each) => each.name === receiver)?.delayS ?? 0;
+    // A root is also told for the problems that it holds back, which may be older.
+    const isRoot = this.#things.some((each) => (each.on ?? each.dependsOn) === thing);
+    if (
+      !isRoot &&
+      atS <
+        Math.min(...truth.causesOf(thing, warningS, name.startsWith('service ')).map(({ fromS }) => fromS)) +
+          delayS
+    )
+      wrong(rules.quiet, 'before the delay of its route');
+  }
+
+  /** A delay is counted from the first failed attempt. */
+  #checkDelay({ receiver, text, atS }: Told): void {
+    const stated = /could not reach \S+ for about (.*)/.exec(text)?.[1];
+    const firstS = this.#observed.firstRefusedS.get(this.#refusalOf(receiver, retryS + toldWithinS)!);
+    if (stated === undefined || firstS === undefined) return;
+    const unitsS = { s: 1, m: 60, h: 3_600, d: dayS };
+    const parts = [...stated.matchAll(/(\d+) ([smhd])/g)].map(
+      ([, count, unit]) => [Number(count), unitsS[unit as 's']] as const,
+    );
+    const statedS = parts.reduce((sum, [count, unitS]) => sum + count * unitS, 0);
+    if (Math.abs(statedS - (atS - firstS)) > (parts.at(-1)?.[1] ?? 0) + retryS)
+      this.#violate(
+        rules.isTrue,
+        `${receiver} reads of a delay of ${stated}, but has refused messages since ${Math.round(firstS)} s`,
+      );
+  }
+
+  #compareUptime(website: Thing): void {
+    const truth = this.#truth;
+    const { nowS } = truth;
+    if (truth.isNearQuiet(website, toldWithinS)) return;
+    const failure = truth.failureOf(website);
+    const own = failure && isCritical(failure) && failure.fromS + toldWithinS <= nowS ? failure : undefined;
+    const isBehindRouter = own?.how === 'gives no answer' && website.dependsOn?.kind === 'website';
+    const { status = '' } =
+      this.#observed.recorded.findLast(({ name, fromS }) => name === website.name && fromS <= nowS) ?? {};
+    // Many short periods are stored as one.
+    if (status === 'flapping') return;
+    if (
+      own
+        ? status !== (isBehindRouter ? '' : 'critical')
+        : status === 'critical' && !this.#mayBe(website.name, 'critical', toldWithinS)
+    )
+      this.#violate(
+        rules.uptime,
+        `${website.name} ${own?.how ?? 'works'}, but counts as ${status || 'unknown'}`,
+      );
+  }
+
+  /** The last messages to a receiver about the things of these failures. */
+  #lastAbout(receiver: string, failures: readonly Failure[]): Told[] {
+    const known = this.#last.get(receiver);
+    return failures.flatMap(({ thing: { name } }) =>
+      [name, `service ${name}`, `${name}-till/`].flatMap((each) => known?.get(each) ?? []),
+    );
+  }
+
+  /** The refusal of a chat that lasts, or has ended in the last `withinS` seconds. */
+  #refusalOf(chat: string, withinS: number): Refusal | undefined {
+    const { nowS } = this.#truth;
+    return this.#history.teams?.refusals.find(
+      ({ receiver, fromS, toS }) => receiver === chat && fromS <= nowS && nowS < toS + withinS,
+    );
+  }
+
+  /** Notes that a message is missing. That is a violation once it has lasted `withinS` without a break. */
+  #expect(rule: string, receiver: string, what: string, withinS: number): void {
+    const text = `${receiver} ${what}`;
+    const { nowS } = this.#truth;
+    const { sinceS = nowS, dueS = 0 } = this.#missing.get(text) ?? {};
+    const reachableS = (this.#refusalOf(receiver, 0)?.toS ?? -Infinity) + retryS;
+    this.#stillMissing.set(text, { rule, sinceS, dueS: Math.max(dueS, sinceS + withinS, reachableS) });
+  }
+
+  #violate(rule: string, text: string): void {
+    if (!this.#violations.has(rule))
+      this.#violations.set(rule, `at ${Math.round(this.#truth.nowS)} s, ${text}`);
+  }
+}
+
+function saysDown({ kind, status, title }: Told): boolean {
+  if (kind === 'flapping' && status === 'passing') return !title.includes('warning');
+  return !['passing', 'warning', 'alive', ''].includes(status);
+}

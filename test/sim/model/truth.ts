@@ -1,0 +1,138 @@
+/**
+ * Works out from a history alone what fails at a moment, who is responsible, and what may hold a message
+ * back. Like `judge.ts`, it imports nothing of rollcall, so that it cannot share a bug with it.
+ */
+import { isMachine, needs, type Thing } from '../pairs/fleet.ts';
+import type { Failure, History, Period, Quiet } from './history.ts';
+
+export const dayS = 86_400;
+/** The slowest verdict: an interval of 59 s, or a late job, and then the wait of 70 s for a remote parent. */
+export const toldWithinS = 150;
+/** A flapping check is one problem until it has not failed for five minutes. */
+export const steadyS = 420;
+/** A parent explains a failure that begins at most this long after its own. */
+const withParentS = 15 * 60;
+const missingAfterS = 600;
+
+export function thingOf(things: readonly Thing[], name: string): Thing | undefined {
+  return things.find((each) => each.name === name.replace(/^service |-till\/$/, ''));
+}
+
+export function isCritical({ how }: Failure): boolean {
+  return how !== 'has a warning' && how !== 'fails in part';
+}
+
+function isMaintenance({ way }: Quiet): boolean {
+  return way !== 'silence' && way !== 'pause';
+}
+
+export class Truth {
+  readonly nowS: number;
+  /** The chat with the default routes. */
+  readonly onDuty: string;
+  readonly #history: History;
+  /** The failures and quiet times that last, or have ended within the last hour. */
+  readonly #failures: readonly Failure[];
+  readonly #quiets: readonly Quiet[];
+
+  constructor(history: History, nowS: number) {
+    const isRecent = ({ fromS, toS }: Period) => fromS <= nowS && nowS < toS + 3_600;
+    this.nowS = nowS;
+    this.#history = history;
+    this.#failures = history.failures.filter(isRecent);
+    this.#quiets = history.quiets.filter(isRecent);
+    this.onDuty = history.actions.reduce(
+      (chat, each) => ('to' in each && each.atS <= nowS ? each.to : chat),
+      'ops',
+    );
+  }
+
+  /** The receivers that the default routes or `receivers` select. The things of `shop` leave out only `ops`. */
+  audienceOf(thing: Thing): string[] {
+    if (!this.#history.teams?.ofShop.includes(thing)) return [this.onDuty];
+    return this.onDuty === 'ops' ? ['shop'] : ['shop', this.onDuty];
+  }
+
+  failureOf(thing: Thing): Failure | undefined {
+    return this.#failures.find((each) => each.thing === thing && this.nowS < each.toS);
+  }
+
+  /** The failures of the last `withinS` seconds that can make the thing, or the service of that name, fail. */
+  causesOf(thing: Thing, withinS: number, isWholeService = false): Failure[] {
+    // As in Consul, a critical check of a host takes the services of that host down.
+    const isCause = (other: Thing) =>
+      other === thing ||
+      (isWholeService && !thing.alsoOn && other.node === thing.node) ||
+      (!thing.alsoOn && !this.#history.isExact && needs(thing, other)) ||
+      (isWholeService && !thing.alsoOn && other === thing.on);
+    return this.#failures.filter((each) => isCause(each.thing) && this.nowS < each.toS + withinS);
+  }
+
+  /** The failure, and the failures of its parents, near or far, with which it has begun. */
+  withRoots(failure: Failure): Failure[] {
+    const found = new Set([failure]);
+    for (const { thing, fromS } of found) {
+      for (const other of this.#failures) {
+        if (!isCritical(other) || this.nowS >= other.toS || !needs(thing, other.thing)) continue;
+        // A host that is down runs no checks, so it explains whatever happens on it.
+        if (other.thing === thing.on || fromS <= other.fromS + withParentS + toldWithinS) found.add(other);
+      }
+    }
+    return [...found];
+  }
+
+  /** Whether the documents allow that nobody is told of the failure now. */
+  isExcused(failure: Failure): boolean {
+    const { thing, how } = failure;
+    const roots = this.withRoots(failure);
+    const isRebooting = (each: Failure) =>
+      each.how === 'is shut down' && this.nowS < each.fromS + missingAfterS * 1.1;
+    if (how !== 'has no host' && roots.some(isRebooting)) return true;
+    return this.#quiets.some(
+      (quiet) =>
+        this.nowS < quiet.toS &&
+        (isMaintenance(quiet) ? needs(thing, quiet.thing) : roots.some((root) => isOwn(root.thing, quiet))),
+    );
+  }
+
+  /** The quiet time that the whole failure lies in, and because of which nobody may be told of it. */
+  quietAround(failure: Failure): Quiet | undefined {
+    const { thing, fromS, toS } = failure;
+    const covers = (quiet: Quiet) => {
+      if (isOwn(thing, quiet)) return true;
+      // The maintenance of a parent holds a problem back for a day.
+      if (!needs(thing, quiet.thing) || toS - fromS > dayS / 2) return false;
+      const isDownMeanwhile = (other: Failure) =>
+        other.thing === quiet.thing &&
+        isCritical(other) &&
+        other.fromS <= fromS &&
+        fromS < other.fromS + 60 + other.thing.intervalS &&
+        toS <= other.toS;
+      return this.#history.isExact
+        ? isMaintenance(quiet) && quiet.thing === thing.dependsOn
+        : isMaintenance(quiet) || this.#failures.some(isDownMeanwhile);
+    };
+    return this.#quiets.find((quiet) => quiet.fromS <= fromS && toS < quiet.toS && covers(quiet));
+  }
+
+  /** Whether the thing or something that it needs has had a quiet time in the last `withinS` seconds. */
+  isNearQuiet(thing: Thing, withinS: number): boolean {
+    return this.#quiets.some((quiet) => needs(thing, quiet.thing) && this.nowS < quiet.toS + withinS);
+  }
+
+  /** Whether the thing itself has been silenced or in maintenance for `forS` seconds. */
+  isQuiet(thing: Thing, forS: number): boolean {
+    return this.#quiets.some(
+      (quiet) => isOwn(thing, quiet) && quiet.fromS + forS <= this.nowS && this.nowS < quiet.toS,
+    );
+  }
+}
+
+/** The quiet time of a host also covers its checks and services. */
+function isOwn(thing: Thing, quiet: Quiet): boolean {
+  return (
+    quiet.thing === thing ||
+    (isMachine(quiet.thing) &&
+      (quiet.thing.node === thing.node || (quiet.thing.kind === 'site' && quiet.thing === thing.on)))
+  );
+}
