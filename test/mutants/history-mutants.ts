@@ -39,4 +39,4 @@ const bugs: readonly Mutant[] = [
   },
 ];
 
-export const historyMutants = bugs.map((bug): Mutant => ({ ...bug, history: true }));
+export const historyMutants = bugs.map((bug): Mutant => ({ model: 'long', ...bug }));

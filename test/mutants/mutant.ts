@@ -12,8 +12,6 @@ export interface Mutant {
   readonly faults?: readonly SystemFaultKind[];
   /** Simulates notifications. */
   readonly notify?: true;
-  /** Compares the notifications of random histories with the model. */
-  readonly history?: true;
   /** Judges long histories, or pairs of histories with real agents, by the model in `test/sim/model`. */
   readonly model?: 'long' | 'pairs';
   /** Simulates keys and locks. This rule alone must find the bug. */

@@ -2,8 +2,6 @@
  * Runs in a process with a mutant: simulates seeds until a rule is violated, and prints the violation as
  * JSON.
  */
-import { randomHistory } from '../sim/histories/random-history.ts';
-import { runHistory } from '../sim/histories/run-history.ts';
 import { runLocksSeed } from '../sim/locks/run-locks.ts';
 import { runLongSeed } from '../sim/long/run-long.ts';
 import { runNotifySeed } from '../sim/notify/run-notify.ts';
@@ -23,7 +21,6 @@ for (let seed = first; seed < first + count && detected === null; seed++) {
 console.log(JSON.stringify(detected));
 
 function simulate(seed: number) {
-  if (process.argv[5] === 'history') return runHistory(randomHistory(seed, 600));
   if (process.argv[5] === 'long') return runLongSeed(seed, 21);
   if (process.argv[5] === 'pairs') return runPairSeed(seed);
   if (process.argv[5] === 'notify') return runNotifySeed({ seed, minutes });

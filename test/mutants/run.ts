@@ -9,7 +9,6 @@ import { mutants } from './mutants.ts';
 import { violatedRule } from './violated-rule.ts';
 
 const seedsMax = 100;
-const historiesMax = 1_000;
 const minutes = 0.5;
 
 const names = process.argv.slice(2);
@@ -31,7 +30,7 @@ async function find(mutant: Mutant): Promise<string | null> {
   if (mutant.test !== undefined) return failedTest(process.cwd(), mutant, mutant.test);
   const detection = await violatedRule(process.cwd(), mutant, {
     first: 1,
-    count: mutant.history ? historiesMax : seedsMax,
+    count: seedsMax,
     minutes,
   });
   return detection && `${detection.seed} | ${detection.rule}`;

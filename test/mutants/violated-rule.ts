@@ -32,8 +32,8 @@ export async function violatedRule(
 }
 
 /** The last arguments of `run-mutants.ts`. */
-function simulationOf({ history, model, notify, locks, faults = [] }: Mutant): string[] {
+function simulationOf({ model, notify, locks, faults = [] }: Mutant): string[] {
   if (model !== undefined) return [model];
   if (locks !== undefined) return ['locks', locks];
-  return [history ? 'history' : notify ? 'notify' : faults.join()];
+  return [notify ? 'notify' : faults.join()];
 }

@@ -1,8 +1,6 @@
 /** Runs one seed of any of the simulations and describes the result as text, for `run.ts` and its workers. */
 
 import { repeatCommand, runGossipSeed } from './gossip/run-gossip.ts';
-import { randomHistory } from './histories/random-history.ts';
-import { runHistory, timelineOf } from './histories/run-history.ts';
 import { repeatLiarRun, runLiarSeed } from './liar/run-liar.ts';
 import { type LocksRunResult, repeatLocksRun, runLocksSeed } from './locks/run-locks.ts';
 import { repeatLongRun, runLongSeed } from './long/run-long.ts';
@@ -16,7 +14,6 @@ import { runTargetsSeed } from './system/run-targets.ts';
 export interface SeedOptions {
   readonly gossip: boolean;
   readonly notify: boolean;
-  readonly history: boolean;
   readonly pairs?: boolean;
   /** Plays a long history of so many days. */
   readonly days?: number;
@@ -49,7 +46,6 @@ export interface SeedResult {
 }
 
 export async function runSeed(seed: string, options: SeedOptions): Promise<SeedResult> {
-  if (options.history) return await runRandomHistory(seed, options);
   if (options.days)
     return withCounts(seed, await runLongSeed(seed, options.days), repeatLongRun(seed, options.days));
   if (options.pairs) return withCounts(seed, await runPairSeed(seed), repeatPairRun(seed));
@@ -87,18 +83,6 @@ function withCounts(
   };
 }
 
-async function runRandomHistory(seed: string, { minutes }: SeedOptions): Promise<SeedResult> {
-  const history = randomHistory(seed, minutes * 60);
-  const { violations, messages } = await runHistory(history);
-  return {
-    seed,
-    failures: violations.map(({ rule, text }) => `${rule}: ${text}`),
-    timeline: violations.length === 0 ? [] : timelineOf(history, messages),
-    summary: `${history.steps.length} steps, ${messages.length} notifications`,
-    repeat: `npm run sim -- --history --seed ${seed} --minutes ${minutes}`,
-  };
-}
-
 async function runSystem(seed: string, { minutes, agents, system }: SeedOptions): Promise<SeedResult> {
   const options = { seed, minutes, ...system, ...(agents !== undefined && { agents }) };
   const { violations, timeline, counts, traceHash } = await runSystemSeed(options);
@@ -122,7 +106,7 @@ async function runTargets(seed: string, { minutes, agents, system }: SeedOptions
 
 async function runServers(
   seed: string,
-  { gossip: _, notify: __, history: ___, ...rest }: SeedOptions,
+  { gossip: _, notify: __, ...rest }: SeedOptions,
 ): Promise<SeedResult> {
   const options = { seed, ...rest };
   const { violations, timeline, counts, traceHash, configuration } = await runServerSeed(options);

@@ -26,7 +26,6 @@ npm run sim -- --remote [OPTIONS]   remote agents and sites behind NAT
 npm run sim -- --liar [OPTIONS]     an enrolled cluster in which one client host lies; with --remote, a remote host
 npm run sim -- --locks [OPTIONS]    keys, transactions, sessions and locks
 npm run sim -- --notify [OPTIONS]   notifications of three servers
-npm run sim -- --history [OPTIONS]  who is notified of what, compared with a model
 npm run sim -- --pairs [OPTIONS]    the messages of two histories that differ in one thing; ignores --minutes
 npm run sim -- --days N [OPTIONS]   a history of two teams that lasts N days; --year is --days 365
 npm run sim -- --for DURATION       all of these in turn, with random seeds, as in --for 60m; accepts only --workers
@@ -34,7 +33,7 @@ npm run sim -- --for DURATION       all of these in turn, with random seeds, as 
 --seed SEED         default: random
 --seeds COUNT       runs COUNT seeds, starting with the number SEED
 --workers COUNT     seeds at the same time; default: the number of processors
---minutes MINUTES   virtual time with faults; default 1, with --gossip 2, with --history 10
+--minutes MINUTES   virtual time with faults; default 1, with --gossip 2
 --nodes COUNT       servers, default 5; with --gossip members, default 50
 --agents COUNT      agents that are not servers
 --faults KIND,…     only with --system: ${systemFaultKinds.join(', ')};
@@ -49,7 +48,7 @@ const allSimulations = [
   '--system --minutes 3',
   '--pairs',
   '--minutes 1',
-  '--history',
+  '--days 30',
   '--remote --minutes 10',
   '--liar',
   '--gossip',
@@ -111,7 +110,6 @@ function subjectOf({
   days,
   pairs,
   notify,
-  history,
   locks,
   system,
   liar,
@@ -121,18 +119,17 @@ function subjectOf({
 }: SeedOptions): string {
   if (days) return `${days} days of two teams`;
   if (pairs) return 'pairs of histories with whole agents and servers';
-  const servers = notify || history ? 'notifications' : locks ? 'keys and locks' : 'servers';
+  const servers = notify ? 'notifications' : locks ? 'keys and locks' : 'servers';
   const simulated = system || liar || remote ? 'whole agents and servers' : gossip ? 'gossip' : servers;
   return `${simulated} for ${minutes} virtual minutes, with random faults`;
 }
 
 function seedOptionsOf(values: ReturnType<typeof parseOptions>): SeedOptions {
-  const { gossip, targets, notify, history, locks, liar, remote, 'early-batch': earlyBatch } = values;
+  const { gossip, targets, notify, locks, liar, remote, 'early-batch': earlyBatch } = values;
   const system = values.system || targets;
   return {
     gossip,
     notify,
-    history,
     ...(liar && { liar }),
     ...(remote && { remote }),
     ...(locks && { locks }),
@@ -140,7 +137,7 @@ function seedOptionsOf(values: ReturnType<typeof parseOptions>): SeedOptions {
     ...((values.year || values.days) && { days: positive('days', values.days ?? '365') }),
     ...(targets && { targets }),
     nodes: integer('nodes', values.nodes ?? (gossip ? '50' : '5'), 1),
-    minutes: positive('minutes', values.minutes ?? (gossip ? '2' : history ? '10' : '1')),
+    minutes: positive('minutes', values.minutes ?? (gossip ? '2' : '1')),
     ...(values.agents !== undefined && { agents: integer('agents', values.agents, 1) }),
     ...(values.transitions !== undefined && {
       transitionsPerSecond: positive('transitions', values.transitions),
@@ -170,7 +167,6 @@ function parseOptions(args: string[]) {
         system: flag,
         targets: flag,
         notify: flag,
-        history: flag,
         pairs: flag,
         year: flag,
         days: text,

@@ -4,8 +4,6 @@
  */
 import { expect } from 'vitest';
 import { repeatCommand, runGossipSeed } from './gossip/run-gossip.ts';
-import { randomHistory } from './histories/random-history.ts';
-import { runHistory } from './histories/run-history.ts';
 import { repeatLiarRun, runLiarSeed } from './liar/run-liar.ts';
 import { repeatLocksRun, runLocksSeed } from './locks/run-locks.ts';
 import { repeatLongRun, runLongSeed } from './long/run-long.ts';
@@ -141,22 +139,13 @@ export const simulations: readonly Simulation[] = [
     },
   },
   {
-    name: 'random histories of failures',
-    isQuick: true,
-    lastSeed: 20,
-    cases: ['firing', 'repeat', 'acknowledged', 'flapping', 'steady', 'partly_resolved', 'resolved'],
-    async run(seed) {
-      const { violations, messages } = await runHistory(randomHistory(seed, 600));
-      expectNone(violations, `npm run sim -- --history --seed ${seed}`);
-      return messages.map(({ kind }) => kind);
-    },
-  },
-  {
     name: 'long histories',
-    lastSeed: 3,
+    isQuick: true,
+    lastSeed: 4,
     async run(seed) {
-      const { violations, counts } = await runLongSeed(seed, 10);
-      expectNone(violations, repeatLongRun(seed, 10));
+      const days = seed === 1 ? 4 : 10;
+      const { violations, counts } = await runLongSeed(seed, days);
+      expectNone(violations, repeatLongRun(seed, days));
       expect(counts.messages).toBeGreaterThan(0);
       return [];
     },

@@ -63,22 +63,3 @@ export interface History {
    */
   readonly clockSteps?: ReadonlyArray<{ readonly atS: number; readonly days: number }>;
 }
-
-/** A notification that a receiver has accepted. */
-export interface Message {
-  readonly atS: number;
-  readonly to: string;
-  readonly incident: string;
-  readonly kind: string;
-  readonly severity: string;
-  readonly alerts: ReadonlyArray<{
-    readonly subject: string;
-    readonly status: string;
-    readonly hasEnded: boolean;
-  }>;
-}
-
-/** The same for all deployments of a check: `web-1/api`. A node is `web-1/`, and a whole service `/api`. */
-export function subjectOf(node: string, id: string): string {
-  return `${node}/${id.split('#')[0]}`;
-}

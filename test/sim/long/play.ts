@@ -2,9 +2,13 @@
  * Plays a history on the real state machine, with the leader's real tasks for problems, notifications and
  * warnings about the servers. There are no agents and no Raft: a command is applied at once.
  */
+
+import { encode } from '../../../proto/encoding/codec.ts';
+import { setMaxListeners } from 'node:events';
 import type { Timer } from '../../../proto/runtime/host.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
 import { type NotifyConfig, notifyConfigOf } from '../../../proto/schema/notify/settings.ts';
+import type { Problem } from '../../../proto/schema/rpc/problems.ts';
 import { commandLevels } from '../../../proto/version.ts';
 import type { LeaderContext } from '../../../server/leader/context.ts';
 import type { CursorLeases } from '../../../server/leader/cursor-leases.ts';
@@ -15,7 +19,12 @@ import type { Delivery } from '../../../server/notify/deliver/delivery.ts';
 import { NotifyTask } from '../../../server/notify/leader-task.ts';
 import type { DeliveryResult, Notification } from '../../../server/notify/notification.ts';
 import { readAvailability } from '../../../server/state/fsm/availability/read.ts';
+import { holdingRootOf, plannedOfFailure } from '../../../server/state/fsm/causes/held-back.ts';
 import type { CommandBody } from '../../../server/state/fsm/command.ts';
+import type { StateRecord } from '../../../server/state/fsm/core-state.ts';
+import { Fsm } from '../../../server/state/fsm/fsm.ts';
+import { isRestored } from '../../../server/state/fsm/restore-snapshot.ts';
+import { namedOf } from '../../../server/state/fsm/silences/planned-suppression.ts';
 import { stateOf, viewState } from '../../../server/state/fsm/snapshot.ts';
 import { silent } from '../../server/fakes.ts';
 import { FsmHarness, membershipOf } from '../../server/fsm-harness.ts';
@@ -23,9 +32,12 @@ import { acknowledge } from '../../server/notify/commands.ts';
 import { Fleet } from '../../server/notify/fleet.ts';
 import { webhook } from '../../server/notify/receivers.ts';
 import { chat } from '../../server/notify/teams.ts';
+import { ProblemSubscriber } from '../checkers/problem-events.ts';
+import { Violations } from '../checkers/violations.ts';
 import { VirtualClock, wallStartMs } from '../machine/clock.ts';
 import {
   type Action,
+  type Failure,
   type History,
   isRefused,
   nameOf,
@@ -34,29 +46,34 @@ import {
   type Refusal,
   type Told,
 } from '../model/history.ts';
+import { dayS } from '../model/truth.ts';
 import { steadyHost, type Thing } from '../pairs/fleet.ts';
 import { checkIdOf, dependsOn } from '../pairs/play.ts';
 
-/** The history begins after the start periods. */
-const startS = 120;
+/** The history begins a week after its fleet was registered, so that the start periods are over. */
+const startS = 7 * dayS;
 /** After a step, every timer is on time for this long. */
 const attentiveS = 200;
 /** Then the clock jumps by a twelfth of the time since that step, up to this. */
 const jumpSMax = 1_800;
 /** After a jump, the tasks run for a round of probes and a round of warnings. */
-const roundS = 8;
+const roundS = 3;
+
+type Step = readonly [atS: number, take: () => void];
 
 /** The leader's tasks wake up every second. A jump lets all the timers that it passes run once, at its end. */
 class JumpingClock extends VirtualClock {
   readonly #pending = new Set<() => void>();
   #jumpedMs = 0;
+  /** How far the wall clock has been set ahead. */
+  steppedMs = 0;
 
   override nowMs(): number {
     return super.nowMs() + this.#jumpedMs;
   }
 
   override wallMs(): number {
-    return wallStartMs + Math.floor(this.nowMs());
+    return wallStartMs + this.steppedMs + Math.floor(this.nowMs());
   }
 
   override after(delayMs: number, run: () => void): Timer {
@@ -88,8 +105,9 @@ class JumpingTask extends NotifyTask {
 }
 
 export class LongPlay {
-  /** What was logged as an error. */
-  readonly errors: string[] = [];
+  readonly violations = new Violations();
+  /** Subscribers to `problem.*`. The second one starts from the open problems at each election. */
+  #subscribers = [new ProblemSubscriber()];
   readonly #history: History;
   readonly #things: readonly Thing[];
   readonly #clock = new JumpingClock();
@@ -110,8 +128,11 @@ export class LongPlay {
   async run(): Promise<Observed> {
     const { failures, quiets, actions, endS, teams } = this.#history;
     this.#register();
+    this.#clock.jump(startS * 1_000);
     this.#lead();
-    const steps: Array<readonly [number, () => void]> = [
+    this.#keepComparing();
+    let backup: readonly StateRecord[] = [];
+    const steps: Step[] = [
       ...failures.flatMap(({ thing, fromS, toS }) =>
         [fromS, toS].map((atS) => [atS, () => this.#report(thing, atS)] as const),
       ),
@@ -120,6 +141,23 @@ export class LongPlay {
       ),
       ...actions.map((action) => [action.atS, () => this.#act(action)] as const),
       ...teams!.refusals.flatMap(({ fromS, toS }) => [fromS, toS].map((atS) => [atS, () => {}] as const)),
+      ...failures.flatMap((failure) => this.#laterSteps(failure)),
+      ...actions.flatMap((each) =>
+        each.what === 'is deployed'
+          ? [[each.atS + 50, () => this.#report(each.thing, each.atS)] as const]
+          : [],
+      ),
+      // The weekends begin on time.
+      ...Array.from(
+        { length: (endS / dayS + 5) / 7 },
+        (_, week) => [(7 * week + 2) * dayS, () => {}] as const,
+      ),
+      [
+        endS / 2,
+        () => {
+          backup = structuredClone(viewState(this.#state).records);
+        },
+      ],
       [endS, () => {}],
     ];
     for (const [atS, take] of steps.sort(([a], [b]) => a - b)) {
@@ -127,8 +165,10 @@ export class LongPlay {
       this.#setClocks();
       take();
     }
-    this.#term.abort();
     const now = { ...this.#harness, leaderlessSinceWallMs: null };
+    // The uptime shows a week that the clocks have skipped as unknown.
+    const withoutSkipped = (shownS: number) =>
+      actions.reduce((s, { what, atS }) => (what === 'all clocks are set a week ahead' && s > atS ? Math.max(atS, s - 7 * dayS) : s), shownS);
     const recorded = this.#things.flatMap(({ kind, name }) => {
       if (kind !== 'website') return [];
       const { spans } = readAvailability(
@@ -139,10 +179,83 @@ export class LongPlay {
       return spans.map(({ fromWallMs, status }) => ({
         name,
         status,
-        fromS: (fromWallMs - wallStartMs) / 1_000 - startS,
+        fromS: withoutSkipped((fromWallMs - wallStartMs) / 1_000 - startS),
       }));
     });
-    return { told: this.#told, recorded, firstRefusedS: this.#firstRefusedS };
+    const told = [...this.#told];
+    await this.#restore(backup);
+    return { told, recorded, firstRefusedS: this.#firstRefusedS };
+  }
+
+  /** The runs of a crash loop, and the services that need some time after a reboot. */
+  #laterSteps({ thing, how, loop, fromS, toS }: Failure): Step[] {
+    const steps: Step[] = [];
+    for (const each of how === 'is shut down' ? this.#things : []) {
+      if (each.on !== thing || each.kind !== 'service') continue;
+      steps.push([toS, () => this.#fleet.setCheck(each.node, each.name, 'critical', { service: each.name })]);
+      steps.push([toS + 3, () => this.#report(each, toS + 3)]);
+    }
+    for (let atS = fromS; loop !== undefined && atS < toS; atS += loop.runS + loop.pauseS) {
+      if (atS > fromS) steps.push([atS, () => this.#report(thing, fromS)]);
+      steps.push([atS + loop.runS, () => this.#deregister(thing)]);
+    }
+    if (loop !== undefined && loop.runS < 60) steps.unshift([fromS - 0.5, () => this.#deregister(thing)]);
+    return steps;
+  }
+
+  #deregister({ node, name }: Thing): void {
+    this.#fleet.record(node, { kind: 'service.remove', service: name });
+  }
+
+  /** Restores a backup here, and then in a new cluster. Only the subscribers are judged. */
+  async #restore(backup: readonly StateRecord[]): Promise<void> {
+    const records = encode(backup.filter(isRestored));
+    for (const id of ['same cluster', 'new cluster']) {
+      if (id === 'new cluster') {
+        this.#term.abort();
+        this.#harness.fsm.replace(new Fsm({ logId: 'log-2', membership: membershipOf(['id-s1']) }).state);
+        this.#write({ kind: 'level.raise', v: 1, level: commandLevels.supported });
+        this.#subscribers = [new ProblemSubscriber()];
+        this.#lead();
+      }
+      this.#write({ kind: 'restore.begin', v: 1, id });
+      this.#write({ kind: 'restore.piece', v: 1, id, number: 1, records });
+      this.#write({ kind: 'restore.finish', v: 1, id, pieces: 1 });
+      // No agent confirms the problems of the new cluster, so they are opened after 90 s.
+      await this.#clock.settleFor(100_000);
+      this.#disagree(this.#difference());
+    }
+    this.#term.abort();
+  }
+
+  /** The leader needs some seconds to notice a change, so only a difference that stays is an error. */
+  #keepComparing(before = '', times = 0): void {
+    if (this.#nowS >= this.#history.endS) return;
+    const difference = this.#difference();
+    // A problem with a parent is opened only after the wait for a verdict about that parent.
+    const mayWait = this.#things.some(({ name, dependsOn }) => dependsOn && difference.includes(name));
+    if (difference === before && times >= (mayWait ? 25 : 1)) this.#disagree(difference);
+    this.#clock.after(3_001, () => this.#keepComparing(difference, difference === before ? times + 1 : 1));
+  }
+
+  /** Compares the subscribers with the problems that the servers count. */
+  #difference(): string {
+    const [state, wallMs] = [this.#state, this.#clock.wallMs()];
+    // A paused problem keeps its last suppression, and that of a whole service follows from its causes.
+    const isSuppressed = (problem: Problem) =>
+      problem.kind === 'service' || problem.paused === 'deregistered'
+        ? null
+        : (plannedOfFailure(state, namedOf(problem), wallMs) ??
+            holdingRootOf(state, problem, wallMs)) !== null;
+    return (
+      this.#subscribers
+        .map((each) => each.difference(state, this.#clock.nowMs(), isSuppressed))
+        .find(Boolean) ?? ''
+    );
+  }
+
+  #disagree(text: string): void {
+    if (text !== '') this.violations.add('subscribers agree', `at ${Math.round(this.#nowS)} s, ${text}`);
   }
 
   get #nowS(): number {
@@ -171,7 +284,7 @@ export class LongPlay {
   #jump(ms: number): void {
     // A warning that is refused would be tried all the time. Without this, the leader would forget that failure.
     for (const health of this.#delivery.health.values())
-      if (this.#clock.nowMs() - health.lastMs <= roundS * 1_000)
+      if (this.#clock.nowMs() - health.lastMs <= 10_000)
         Object.assign(health, { lastMs: health.lastMs + ms });
     this.#clock.jump(ms);
   }
@@ -192,18 +305,18 @@ export class LongPlay {
   #register(): void {
     this.#write({ kind: 'level.raise', v: 1, level: commandLevels.supported });
     const ofKind = (kind: Thing['kind']) => this.#things.filter((each) => each.kind === kind);
-    const addressOf = (host: Thing) => `192.0.2.${this.#things.indexOf(host) + 1}`;
+    const ipOf = (host: Thing) => `192.0.2.${this.#things.indexOf(host) + 1}`;
     const receiversOf = (each: Thing) =>
       this.#history.teams!.ofShop.includes(each) && { receivers: ['shop', '!ops'] };
     this.#fleet.addHost(steadyHost);
-    for (const host of ofKind('host')) this.#fleet.addHost(host.name, { address: addressOf(host) });
+    for (const host of ofKind('host')) this.#fleet.addHost(host.name, { address: ipOf(host) });
     this.#fleet.applyFiles({
       targets: ofKind('website').map((each) => ({
         name: each.name,
         checks: [
           {
             id: 'port',
-            http: `http://${each.isAtAddress ? addressOf(each.dependsOn!) : 'example.com'}/`,
+            http: `http://${each.isAtAddress ? ipOf(each.dependsOn!) : 'example.com'}/`,
             interval: '10s',
           },
         ],
@@ -215,7 +328,10 @@ export class LongPlay {
     for (const each of this.#things) if (each.kind !== 'host') this.#report(each, -1);
     this.#harness.onChange(() => {
       this.#harness.events.length = 0;
-      for (const event of this.#harness.log.splice(0)) this.#hear(event);
+      for (const event of this.#harness.log.splice(0)) {
+        for (const subscriber of this.#subscribers) this.#disagree(subscriber.apply(event));
+        this.#hear(event);
+      }
     });
   }
 
@@ -274,6 +390,15 @@ export class LongPlay {
       this.#write(
         acknowledge({ node: thing.node, check: thing.kind === 'website' ? 'port' : checkIdOf(thing) }),
       );
+    } else if (action.what === 'is deployed') {
+      const { node, name } = action.thing;
+      this.#deregister(action.thing);
+      this.#fleet.addService(node, name);
+      this.#fleet.setCheck(node, name, 'critical', { service: name });
+    } else if (action.what === 'all clocks are set a week ahead') {
+      const stepMs = 7 * dayS * 1_000;
+      this.#clock.steppedMs += stepMs;
+      this.#write({ kind: 'clock.step', v: 1, stepMs });
     } else if (action.what === 'the duty is handed over') {
       this.#config = configOf(action.to);
       void this.#task.reload();
@@ -281,6 +406,7 @@ export class LongPlay {
       this.#term.abort();
       // The next leader knows only what a snapshot has.
       this.#harness.fsm.replace(stateOf(structuredClone(viewState(this.#state).records)));
+      this.#subscribers[1] = new ProblemSubscriber([...this.#state.announced.values()]);
       this.#harness.beginTerm();
       this.#lead();
     }
@@ -289,12 +415,13 @@ export class LongPlay {
   #lead(): void {
     this.#term = new AbortController();
     const { signal } = this.#term;
+    setMaxListeners(0, signal);
     const clock = this.#clock;
     const { onChange } = this.#harness;
     const leader = {
       ...{ id: 'id-s1', datacenter: 'dc1', clock, onChange, retention: {}, storeBytesMax: 2 ** 30 },
       random: { unit: () => 0.5 },
-      logger: { ...silent, error: (text: string) => void this.errors.push(text) },
+      logger: { ...silent, error: (text: string) => this.violations.add('no errors', text) },
       events: { logId: 'log-1', onAppend: onChange },
       notify: {
         config: () => this.#config,
@@ -324,7 +451,8 @@ export class LongPlay {
     void expireProblems(leader, signal);
   }
 
-  #receive({ receiver, kind, title, text, alerts }: Notification): DeliveryResult {
+  #receive({ receiver: name, kind, title, text, alerts }: Notification): DeliveryResult {
+    const receiver = addressOf(name);
     if (isRefused(this.#history, receiver, this.#nowS, this.#firstRefusedS))
       return { kind: 'retry', reason: 'HTTP 404' };
     for (const alert of alerts)
@@ -346,11 +474,12 @@ export class LongPlay {
     Check: check,
     Service: service,
     From,
-    To: status,
+    To: to,
     Output: title,
   }: HealthEvent): void {
-    if (!Kind.startsWith('alert.') || From === status || check.startsWith('_server')) return;
-    const kind = status === 'passing' ? 'resolved' : 'firing';
+    if (!Kind.startsWith('alert.') || From === to || check.startsWith('_server')) return;
+    const kind = to === 'passing' ? 'resolved' : 'firing';
+    const status = title.includes(' was removed') ? '' : to;
     this.#note({ node, check, service }, { receiver: 'subscriber', kind, status, title, text: '' });
   }
 
@@ -362,12 +491,29 @@ export class LongPlay {
   }
 }
 
+/** Each hand-over also renames `pager`, which must change nothing for that receiver. */
 function configOf(onDuty: string): NotifyConfig {
+  const pager = `pager-${onDuty}`;
+  const match = { severity: 'critical' } as const;
+  const programs = [pager, 'boss', 'digest', 'weekend', 'siren'];
   return notifyConfigOf({
     receivers: [
       ...['ops', 'relief', 'shop'].map((name) => chat(name, { default: name === onDuty })),
-      { ...webhook('pager'), default: false },
+      ...programs.map((name) => ({
+        ...webhook(name),
+        url: `https://example.com/${addressOf(name)}`,
+        default: false,
+      })),
     ],
-    routes: [{ receiver: 'pager', match: { severity: 'critical' }, delay: '2m', repeat: '4h' }],
+    routes: [
+      { receiver: pager, match, delay: '2m', repeat: '4h', escalate_after: '5m', escalate_to: 'boss' },
+      { receiver: 'digest', match, group: 'datacenter', group_wait: '5s', group_interval: '1m' },
+      { receiver: 'weekend', match, weekdays: ['sat', 'sun'] },
+      { receiver: 'siren', match: { ...match, node: 'wiki' }, repeat: '3m' },
+    ],
   });
+}
+
+function addressOf(receiver: string): string {
+  return receiver.split('-')[0]!;
 }

@@ -2,7 +2,7 @@
 import { SeededRandom } from '../machine/random.ts';
 import type { Action, Failure, History, Quiet } from '../model/history.ts';
 import { dayS } from '../model/truth.ts';
-import { steadyHost, type Thing, thing } from '../pairs/fleet.ts';
+import { needs, steadyHost, type Thing, thing } from '../pairs/fleet.ts';
 
 type Span = { fromS: number; toS: number };
 
@@ -26,8 +26,11 @@ export function randomLongHistory(seed: number | string, days: number): History 
   const isHostDown = ({ on }: Thing, atS: number) =>
     failures.some((each) => each.thing === on && each.fromS - 5 <= atS && atS <= each.toS + 120);
   const add = (failure: Failure) => {
-    const { thing, fromS, toS } = failure;
-    const overlaps = failures.some((each) => each.thing === thing && each.fromS < toS && fromS < each.toS);
+    const { thing, loop, fromS, toS } = failure;
+    const overlaps = failures.some(
+      (each) =>
+        (each.thing === thing || (loop && each.thing === thing.on)) && each.fromS < toS && fromS < each.toS,
+    );
     // A host that is down reports no change.
     if (fromS < toS && toS <= lastS && !overlaps && !isHostDown(thing, fromS) && !isHostDown(thing, toS))
       failures.push(failure);
@@ -54,10 +57,18 @@ export function randomLongHistory(seed: number | string, days: number): History 
     }),
   );
   const actions: Action[] = [
-    ...failures.flatMap(({ thing, how, fromS, toS }): Action[] => {
+    ...failures.flatMap(({ thing, how, loop, fromS, toS }): Action[] => {
       const atS = fromS + lengthS(how === 'is shut down' ? 800 : 120);
-      return atS < toS && random.chance(0.6) ? [{ atS, what: 'is acknowledged', thing }] : [];
+      return atS < toS && !loop && random.chance(0.6) ? [{ atS, what: 'is acknowledged', thing }] : [];
     }),
+    ...things.flatMap((thing) =>
+      (thing.kind === 'service' ? spans(2) : []).flatMap(({ fromS: atS }): Action[] =>
+        failures.some((each) => needs(thing, each.thing) && each.fromS < atS + 600 && atS < each.toS + 600)
+          ? []
+          : [{ atS, what: 'is deployed', thing }],
+      ),
+    ),
+    ...spans(20).map(({ fromS }): Action => ({ atS: fromS, what: 'all clocks are set a week ahead' })),
     ...spans(7, 600).flatMap(({ fromS, toS }): Action[] => [
       { atS: fromS, what: 'the duty is handed over', to: 'relief' },
       { atS: toS, what: 'the duty is handed over', to: 'ops' },
@@ -88,9 +99,14 @@ export function randomLongHistory(seed: number | string, days: number): History 
       actions,
       teams: { ofShop, refusals },
     },
+    // `play.ts` has their routes.
     programs: [
       { name: 'subscriber', delayS: 0 },
       { name: 'pager', delayS: 120, repeatS: 4 * 3_600 },
+      { name: 'boss', delayS: 420 },
+      { name: 'digest', delayS: 0, groupS: 65 },
+      { name: 'weekend', delayS: 0, isForWeekends: true },
+      { name: 'siren', delayS: 0, repeatS: 180, node: 'wiki' },
     ],
     isExact: true,
     endS: lastS + 3_600,
@@ -131,6 +147,23 @@ function episode(random: SeededRandom, thing: Thing, { fromS, toS }: Span, lengt
     return [{ thing, how: random.chance(0.3) ? 'is shut down' : 'fails', fromS, toS }];
   const shape =
     thing.kind === 'job' ? 'fails' : random.pick(['fails', 'fails', 'worsens', 'worsens', 'flaps']);
+  if (shape === 'fails' && thing.kind === 'service' && random.chance(0.7)) {
+    // A crash loop, one with long pauses, and a failing instance that is removed for good.
+    const [runS, pauseS] = random.pick([
+      [15, 2],
+      [15, 320],
+      [200, toS - fromS],
+    ] as const);
+    return [
+      {
+        thing,
+        how: 'fails',
+        loop: { runS, pauseS },
+        fromS,
+        toS: fromS + (runS + pauseS) * random.int(1, runS > 60 ? 2 : 15),
+      },
+    ];
+  }
   if (shape === 'fails') return [{ thing, how: 'fails', fromS, toS }];
   const failures: Failure[] = [];
   const append = (how: Failure['how'], forS: number, pauseS = 0) => {
@@ -142,7 +175,9 @@ function episode(random: SeededRandom, thing: Thing, { fromS, toS }: Span, lengt
       append(how, lengthS());
     return failures;
   }
-  for (let left = random.int(3, 8); left > 0; left--) append('fails', random.int(5, 50), random.int(5, 150));
+  const pauseSMax = random.pick([4, 150]);
+  for (let left = random.int(3, 20); left > 0; left--)
+    append('fails', random.int(5, 50), random.int(2, pauseSMax));
   if (random.chance(0.5)) append('fails', toS - fromS, 20);
   return failures;
 }

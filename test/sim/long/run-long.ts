@@ -13,10 +13,7 @@ export async function runLongSeed(seed: number | string, days: number) {
   const play = new LongPlay(history);
   const observed = await play.run();
   return {
-    violations: [
-      ...play.errors.slice(0, 1).map((text) => ({ rule: 'no errors', text })),
-      ...judge(history, observed),
-    ],
+    violations: [...play.violations.list.slice(0, 1), ...judge(history, observed)],
     timeline: describe(history, observed.told),
     counts: {
       failures: history.failures.length,

@@ -20,6 +20,8 @@ export interface Failure extends Period {
     | 'fails in part'
     | 'has a warning'
     | 'has no host';
+  /** A scheduler deregisters the failing instance of a service after `runS`, and tries again after `pauseS`. */
+  readonly loop?: { readonly runS: number; readonly pauseS: number };
 }
 
 export interface Quiet extends Period {
@@ -27,13 +29,17 @@ export interface Quiet extends Period {
   readonly isEndedByHand: boolean;
 }
 
-export type Action = { readonly atS: number } & (
-  | { readonly what: 'is acknowledged'; readonly thing: Thing }
+export type Action = {
+  readonly atS: number;
+} & /** A deployment replaces the instance of a service, and the new one fails for less than its start period. */
+(
+  | { readonly what: 'is acknowledged' | 'is deployed'; readonly thing: Thing }
   /** The chat `to` gets the default routes, in place of the chat that had them. At first, that is `ops`. */
   | { readonly what: 'the duty is handed over'; readonly to: string }
   | {
       readonly what:
         | 'a host joins'
+        | 'all clocks are set a week ahead'
         | 'the leader hands over'
         | 'the leader restarts'
         | 'the leader is killed';
@@ -56,12 +62,21 @@ export interface History {
     readonly ofShop: readonly Thing[];
     readonly refusals: readonly Refusal[];
   };
-  /** Further receivers, which are programs, and get every critical problem. */
-  readonly programs?: ReadonlyArray<{
-    readonly name: string;
-    readonly delayS: number;
-    readonly repeatS?: number;
-  }>;
+  /** Further receivers, which get critical problems by written routes. */
+  readonly programs?: readonly Program[];
+}
+
+export interface Program {
+  readonly name: string;
+  /** The `delay` of its route, or with an escalation the sum of both waits. */
+  readonly delayS: number;
+  readonly repeatS?: number;
+  /** How long its group may hold a message back. */
+  readonly groupS?: number;
+  /** The only node that its route selects. */
+  readonly node?: string;
+  /** Its route applies only on Saturdays and Sundays. Each history begins on a Thursday at 00:00. */
+  readonly isForWeekends?: boolean;
 }
 
 /** A chat refuses all messages. */
@@ -123,9 +138,12 @@ export function describe(
   const lines: Array<readonly [number, string]> = [
     ...warnings.map(({ name }) => [0, `${name} has a warning whenever it does not fail`] as const),
     ...failures.flatMap(
-      ({ thing, how, fromS, toS }) =>
+      ({ thing, how, loop, fromS, toS }) =>
         [
-          [fromS, `${thing.name} ${how}`],
+          [
+            fromS,
+            `${thing.name} ${how}${loop ? `, and is removed after ${loop.runS} s for ${loop.pauseS} s` : ''}`,
+          ],
           [toS, `${thing.name} no longer ${how}`],
         ] as const,
     ),

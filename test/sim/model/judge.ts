@@ -4,8 +4,8 @@
  * only at those moments, and quiet time costs nothing.
  */
 import type { Violation } from '../checkers/violations.ts';
-import type { Thing } from '../pairs/fleet.ts';
-import type { Failure, History, Observed, Refusal, Told } from './history.ts';
+import { needs, type Thing } from '../pairs/fleet.ts';
+import type { Failure, History, Observed, Program, Refusal, Told } from './history.ts';
 import { dayS, isCritical, steadyS, Truth, thingOf, toldWithinS } from './truth.ts';
 
 const rules = {
@@ -25,6 +25,9 @@ const warningS = 1_140;
 const reminderSlackS = 2_000;
 /** A flapping check that has failed for a minute is told as failing. */
 const flappingS = 240;
+
+/** A break of this length between two failures restarts no wait. */
+const shortBreakS = 5;
 
 /** Returns the first violation of each rule. */
 export function judge(history: History, observed: Observed): Violation[] {
@@ -63,9 +66,12 @@ class Judge {
     ]);
     const moments = new Set([
       // Exemptions also end by themselves, and the uptime is compared once a change has been noticed.
-      ...changesS.flatMap((atS) => [0, toldWithinS, steadyS, 660, warningS].map((laterS) => atS + laterS)),
+      ...changesS.flatMap((atS) =>
+        [0, shortBreakS, toldWithinS, steadyS, 660, warningS].map((laterS) => atS + laterS),
+      ),
       ...[...actions, ...told].map(({ atS }) => atS),
       ...firstRefusedS.values(),
+      ...Array.from({ length: endS / dayS }, (_, day) => (day + 1) * dayS),
       ...Array.from({ length: 200 }, (_, n) => Math.floor((n * endS) / 200)),
       endS,
     ]);
@@ -102,7 +108,8 @@ class Judge {
       if (!recent.some((each) => isCritical(each) || !isCritical(failure))) this.#acknowledged.delete(thing);
     }
     for (const action of this.#history.actions) {
-      const failure = action.atS === truth.nowS && 'thing' in action && truth.failureOf(action.thing);
+      const failure =
+        action.atS === truth.nowS && action.what === 'is acknowledged' && truth.failureOf(action.thing);
       if (!failure || (!isCritical(failure) && this.#isAcknowledged({ ...failure, how: 'fails' }))) continue;
       this.#acknowledged.set(failure.thing, { failure, atS: action.atS });
     }
@@ -116,7 +123,7 @@ class Judge {
 
   #expectMessages(thing: Thing): void {
     const truth = this.#truth;
-    const failure = truth.failureOf(thing);
+    const failure = truth.failureOf(thing, shortBreakS);
     if (failure === undefined || truth.isExcused(failure) || this.#isAcknowledged(failure)) return;
     const roots = truth.withRoots(failure);
     const audience = truth.audienceOf(thing);
@@ -126,12 +133,12 @@ class Judge {
           this.#expect(rules.told, name, `gets no warning about ${thing.name}`, warningS);
       return;
     }
-    const repeatS = this.#history.teams && dayS;
-    const programs = this.#history.programs ?? [];
-    for (const { name, delayS, ...route } of [
-      ...audience.map((name) => ({ name, delayS: 0, repeatS })),
-      ...programs,
-    ]) {
+    const chats = audience.map(
+      (name): Program => ({ name, delayS: 0, ...(this.#history.teams && { repeatS: dayS }) }),
+    );
+    const programs = this.#history.programs?.filter((each) => truth.selects(each, thing)) ?? [];
+    for (const { name, delayS, repeatS, groupS = 0 } of [...chats, ...programs]) {
+      const waitS = delayS * 1.1 + groupS;
       // An acknowledged root is told only to the teams that would otherwise hear of neither.
       const isAttended = (root: Failure) =>
         this.#isAcknowledged(root) &&
@@ -143,25 +150,22 @@ class Judge {
           rules.told,
           name,
           `hears neither of ${thing.name} nor of a root`,
-          toldWithinS + delayS * 1.1,
+          truth.toldWithinS(failure) + waitS,
         );
         this.#expectElsewhere(name, roots);
       } else if (roots.length === 1) {
         const lastS = Math.round(Math.max(...known.map(({ atS }) => atS)));
         if (known.every(({ kind }) => kind === 'flapping'))
-          this.#expect(
-            rules.told,
-            name,
-            `hears only that ${thing.name} is flapping`,
-            flappingS + delayS * 1.1,
-          );
-        if (route.repeatS !== undefined)
-          this.#expect(
-            rules.repeated,
-            name,
-            `hears nothing of ${thing.name} after ${lastS} s`,
-            route.repeatS + reminderSlackS,
-          );
+          this.#expect(rules.told, name, `hears only that ${thing.name} is flapping, which fails from ${failure.fromS} s`, flappingS + waitS);
+        if (repeatS === undefined) continue;
+        // The clock jumps by a twelfth of the time since the last step.
+        const slackS = Math.min(reminderSlackS, 30 + (truth.nowS - failure.fromS + repeatS) / 10);
+        this.#expect(
+          rules.repeated,
+          name,
+          `hears nothing of ${thing.name} after ${lastS} s`,
+          repeatS + slackS,
+        );
       }
     }
   }
@@ -235,6 +239,7 @@ class Judge {
       for (const last of known.values()) {
         const isDown = saysDown(last);
         if (!isDown && (last.status !== 'warning' || last.kind === 'resolved' || last.hasEnded)) continue;
+        const groupS = this.#history.programs?.find(({ name }) => name === receiver)?.groupS ?? 0;
         if (this.#mayBe(last.name, isDown ? 'critical' : 'warning', 0)) continue;
         // That a critical problem has become a warning is a message about a failure, which can be held back.
         if (this.#mayBe(last.name, 'warning', 0) && this.#mayBeHeldBack(last.name)) continue;
@@ -242,7 +247,7 @@ class Judge {
           rules.ended,
           receiver,
           `still reads "${last.title}"`,
-          isDown && !this.#mayBe(last.name, 'warning', 0) ? steadyS : warningS,
+          (isDown && !this.#mayBe(last.name, 'warning', 0) ? this.#endWithinS(last) : warningS) + 5 * groupS,
         );
       }
     }
@@ -250,6 +255,14 @@ class Judge {
       if (this.#lastAbout(receiver, roots).some(({ atS }) => atS >= sinceS)) this.#missed.delete(text);
       else this.#expect(rules.told, receiver, `never gets the failure of ${text}`, 0);
     }
+  }
+
+  /** Only the end of a check that has failed several times may wait, until that check is steady. */
+  #endWithinS({ name }: Told): number {
+    const thing = thingOf(this.#things, name);
+    const isOnce =
+      thing !== undefined && this.#history.isExact && this.#truth.causesOf(thing, 3_600, true).length === 1;
+    return isOnce ? 75 : steadyS;
   }
 
   #mayBeHeldBack(name: string): boolean {
@@ -275,88 +288,101 @@ class Judge {
   }
 
   #receive(told: Told): void {
-    const { receiver, name, kind, status, title, text, atS } = told;
+    const { receiver, name, kind, title } = told;
     // A server that is killed may really be down for a moment.
     if (/^s\d\//.test(name) || kind === 'acknowledged') return;
     const known = this.#last.get(receiver) ?? this.#last.set(receiver, new Map()).get(receiver)!;
     const before = known.get(name);
     // A reminder changes nothing about whether a check is known as flapping.
     known.set(name, kind === 'repeat' && before?.kind === 'flapping' ? { ...told, kind: 'flapping' } : told);
-    const wrong = (rule: string, why: string) =>
-      this.#violate(rule, `${receiver} gets "${title}" (${kind}), ${why}`);
-    const knewIt = before !== undefined && saysDown(before);
-    if (kind === 'repeat' && saysDown(told) && !knewIt)
-      wrong(rules.isTrue, `but was never told that ${name} is critical`);
-    if (kind === 'flapping' && before === undefined) wrong(rules.told, 'as the first message');
-    if (/\blate\b/.test(text) && this.#refusalOf(receiver, retryS + toldWithinS))
-      return this.#checkDelay(told);
-
+    const check = (rule: string, why: string | null) => {
+      if (why !== null) this.#violate(rule, `${receiver} gets "${title}" (${kind}), ${why}`);
+    };
+    const isNews = saysDown(told) && (before === undefined || !saysDown(before));
+    if (kind === 'repeat' && isNews) check(rules.isTrue, `but was never told that ${name} is critical`);
+    if (kind === 'flapping' && before === undefined) check(rules.told, 'as the first message');
+    const refusal = this.#refusalOf(receiver, retryS + toldWithinS);
+    check(
+      rules.isTrue,
+      refusal && /\blate\b/.test(told.text) ? this.#wrongDelay(told, refusal) : this.#untruth(told),
+    );
     const thing = thingOf(this.#things, name);
-    const truth = this.#truth;
-    if (!saysDown(told)) {
-      const failure = thing && truth.failureOf(thing);
-      if (
-        failure &&
-        isCritical(failure) &&
-        atS - failure.fromS > toldWithinS &&
-        !truth.isExcused(failure) &&
-        !name.startsWith('service ')
-      )
-        wrong(rules.isTrue, `but ${name} has failed since ${failure.fromS} s`);
-      if (status === 'warning' && !this.#mayBe(name, 'warning', warningS))
-        wrong(rules.isTrue, `but ${name} is healthy`);
-      return;
-    }
+    if (thing === undefined || !saysDown(told)) return;
+    if (isNews) check(rules.quiet, this.#whyNeedless(told, thing, refusal !== undefined));
+    else if (kind === 'repeat' && refusal === undefined) check(rules.quiet, this.#whyNoReminder(told, thing));
+  }
+
+  #untruth(told: Told): string | null {
+    const { name, kind, status, atS } = told;
     // While a check is flapping, its short recoveries are not told.
-    if (!this.#mayBe(name, 'critical', kind === 'repeat' ? steadyS : toldWithinS))
-      return wrong(rules.isTrue, `but ${name} is not down`);
-    if (thing === undefined) return;
-    const isSingle = !/ (and|have|are) /.test(title);
-    const acknowledged = this.#acknowledged.get(thing);
-    const isAttended =
-      acknowledged !== undefined &&
-      acknowledged.failure === truth.failureOf(thing) &&
-      acknowledged.atS + toldWithinS < atS;
+    if (saysDown(told))
+      return this.#mayBe(name, 'critical', kind === 'repeat' ? steadyS : toldWithinS)
+        ? null
+        : `but ${name} is not down`;
+    if (status === 'warning' && !this.#mayBe(name, 'warning', warningS)) return `but ${name} is healthy`;
+    const thing = thingOf(this.#things, name);
+    const failure = thing && this.#truth.failureOf(thing);
     if (
-      kind === 'repeat' &&
-      isSingle &&
-      !name.startsWith('service ') &&
-      !this.#refusalOf(receiver, retryS) &&
-      (isAttended || truth.isQuiet(thing, toldWithinS))
+      !failure ||
+      !isCritical(failure) ||
+      atS - failure.fromS <= toldWithinS ||
+      this.#truth.isExcused(failure)
     )
-      wrong(rules.quiet, isAttended ? 'after an acknowledgement' : 'in a quiet time');
-    if (knewIt) return;
-    const causes = truth.causesOf(thing, steadyS, name.startsWith('service ')).filter(isCritical);
-    const quiets = causes.map((each) => truth.quietAround(each));
+      return null;
+    // A service is not down while it has no instance in service, and an instance may really have been removed.
+    const mayEnd = name.startsWith('service ')
+      ? failure.loop === undefined
+      : status === '' || status === 'critical';
+    return mayEnd ? null : `but ${name} has failed since ${failure.fromS} s`;
+  }
+
+  #whyNeedless({ receiver, name, atS }: Told, thing: Thing, isLate: boolean): string | null {
+    const truth = this.#truth;
+    const causesOf = (withinS: number) => truth.causesOf(thing, withinS, name.startsWith('service '));
+    const quiets = causesOf(steadyS)
+      .filter(isCritical)
+      .map((each) => truth.quietAround(each));
     if (quiets[0] && !quiets.includes(undefined))
-      wrong(rules.quiet, `in spite of the ${quiets[0].way} of ${quiets[0].thing.name}`);
-    const delayS = this.#history.programs?.find((each) => each.name === receiver)?.delayS ?? 0;
-    // A root is also told for the problems that it holds back, which may be older.
-    const isRoot = this.#things.some((each) => (each.on ?? each.dependsOn) === thing);
-    if (
-      !isRoot &&
-      atS <
-        Math.min(...truth.causesOf(thing, warningS, name.startsWith('service ')).map(({ fromS }) => fromS)) +
-          delayS
-    )
-      wrong(rules.quiet, 'before the delay of its route');
+      return `in spite of the ${quiets[0].way} of ${quiets[0].thing.name}`;
+    // A root is also told to the receivers of the problems that it holds back, which may be older.
+    const selected = this.#things.filter((each) => needs(each, thing));
+    const program = this.#history.programs?.find((each) => each.name === receiver);
+    if (program === undefined) {
+      const hadDuty = this.#history.actions.some(
+        (each) => 'to' in each && Math.abs(each.atS - atS) < toldWithinS,
+      );
+      const isAudience = selected.some((each) => truth.audienceOf(each).includes(receiver));
+      return isAudience || isLate || hadDuty ? null : 'without a route';
+    }
+    if (!selected.some((each) => truth.selects(program, each) || truth.selects(program, each, toldWithinS)))
+      return 'without a route';
+    const earliestS = Math.min(...causesOf(warningS).map(({ fromS }) => fromS)) + program.delayS;
+    return selected.length === 1 && atS < earliestS ? 'before the delay of its route' : null;
+  }
+
+  #whyNoReminder({ name, title, atS }: Told, thing: Thing): string | null {
+    // The reminder of a group may be meant for another problem in it.
+    if (/ (and|have|are) /.test(title) || name.startsWith('service ')) return null;
+    const given = this.#acknowledged.get(thing);
+    if (given && given.failure === this.#truth.failureOf(thing) && given.atS + 15 < atS)
+      return 'after an acknowledgement';
+    return this.#truth.isQuiet(thing, 15) ? 'in a quiet time' : null;
   }
 
   /** A delay is counted from the first failed attempt. */
-  #checkDelay({ receiver, text, atS }: Told): void {
+  #wrongDelay({ text, atS }: Told, refusal: Refusal): string | null {
     const stated = /could not reach \S+ for about (.*)/.exec(text)?.[1];
-    const firstS = this.#observed.firstRefusedS.get(this.#refusalOf(receiver, retryS + toldWithinS)!);
-    if (stated === undefined || firstS === undefined) return;
+    const firstS = this.#observed.firstRefusedS.get(refusal);
+    if (stated === undefined || firstS === undefined) return null;
     const unitsS = { s: 1, m: 60, h: 3_600, d: dayS };
     const parts = [...stated.matchAll(/(\d+) ([smhd])/g)].map(
       ([, count, unit]) => [Number(count), unitsS[unit as 's']] as const,
     );
     const statedS = parts.reduce((sum, [count, unitS]) => sum + count * unitS, 0);
-    if (Math.abs(statedS - (atS - firstS)) > (parts.at(-1)?.[1] ?? 0) + retryS)
-      this.#violate(
-        rules.isTrue,
-        `${receiver} reads of a delay of ${stated}, but has refused messages since ${Math.round(firstS)} s`,
-      );
+    const isRight = Math.abs(statedS - (atS - firstS)) <= (parts.at(-1)?.[1] ?? 0) + retryS;
+    return isRight
+      ? null
+      : `with a delay of ${stated}, but has refused messages since ${Math.round(firstS)} s`;
   }
 
   #compareUptime(website: Thing): void {
@@ -413,6 +439,7 @@ class Judge {
 }
 
 function saysDown({ kind, status, title }: Told): boolean {
+  if (kind === 'resolved') return false;
   if (kind === 'flapping' && status === 'passing') return !title.includes('warning');
   return !['passing', 'warning', 'alive', ''].includes(status);
 }

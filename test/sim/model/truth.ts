@@ -3,7 +3,7 @@
  * back. Like `judge.ts`, it imports nothing of rollcall, so that it cannot share a bug with it.
  */
 import { isMachine, needs, type Thing } from '../pairs/fleet.ts';
-import type { Failure, History, Period, Quiet } from './history.ts';
+import type { Failure, History, Period, Program, Quiet } from './history.ts';
 
 export const dayS = 86_400;
 /** The slowest verdict: an interval of 59 s, or a late job, and then the wait of 70 s for a remote parent. */
@@ -53,8 +53,31 @@ export class Truth {
     return this.onDuty === 'ops' ? ['shop'] : ['shop', this.onDuty];
   }
 
-  failureOf(thing: Thing): Failure | undefined {
-    return this.#failures.find((each) => each.thing === thing && this.nowS < each.toS);
+  /** The present failure, or else one that has ended in the last `withinS` seconds. */
+  failureOf(thing: Thing, withinS = 0): Failure | undefined {
+    const own = this.#failures.filter((each) => each.thing === thing);
+    return own.find(({ toS }) => this.nowS < toS) ?? own.find(({ toS }) => this.nowS < toS + withinS);
+  }
+
+  /** Whether the route of a program selects the thing, now or `agoS` seconds ago. */
+  selects({ node, isForWeekends }: Program, thing: Thing, agoS = 0): boolean {
+    const weekday = Math.floor((this.nowS - agoS) / dayS) % 7;
+    return (node ?? thing.node) === thing.node && (!isForWeekends || weekday === 2 || weekday === 3);
+  }
+
+  /**
+   * How long the first message may take after the `delay`. Without agents, only a verdict about a parent, a
+   * start period or a mass failure takes more than seconds.
+   */
+  toldWithinS({ thing, loop }: Failure): number {
+    const isSimple =
+      this.#history.isExact &&
+      !thing.dependsOn &&
+      !loop &&
+      this.causesOf(thing.on ?? thing, 660).every((each) => each.thing === thing);
+    return isSimple && !this.isNearQuiet(thing, toldWithinS) && this.failureOf(thing)?.how !== 'is shut down'
+      ? 20
+      : toldWithinS;
   }
 
   /** The failures of the last `withinS` seconds that can make the thing, or the service of that name, fail. */
@@ -83,7 +106,10 @@ export class Truth {
 
   /** Whether the documents allow that nobody is told of the failure now. */
   isExcused(failure: Failure): boolean {
-    const { thing, how } = failure;
+    const { thing, how, loop, fromS } = failure;
+    // Runs with long pauses are a crash loop from the end of the fourth one.
+    if (loop && loop.runS < 60 && loop.pauseS > 300 && this.nowS < fromS + 3 * loop.pauseS + 4 * loop.runS)
+      return true;
     const roots = this.withRoots(failure);
     const isRebooting = (each: Failure) =>
       each.how === 'is shut down' && this.nowS < each.fromS + missingAfterS * 1.1;
