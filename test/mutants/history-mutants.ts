@@ -37,6 +37,62 @@ const bugs: readonly Mutant[] = [
     from: "{ kind: 'start_period', reason: 'it or its agent has just started or reconnected' }",
     to: 'null',
   },
+  {
+    name: 'old-root-hides-failure',
+    bug: 'a failed parent holds back what fails hours after it',
+    file: 'server/state/fsm/causes/same-failure.ts',
+    from: 'const sameFailureMs = 15 * 60_000;',
+    to: 'const sameFailureMs = Infinity;',
+  },
+  {
+    name: 'reminder-comes-first',
+    bug: 'an old warning that becomes critical is first told as "still critical"',
+    file: 'server/notify/decide/incidents/follow-up-times.ts',
+    from: "isUnattended && state !== 'worsened'",
+    to: 'isUnattended',
+  },
+  {
+    name: 'broken-chat-told-once',
+    bug: 'the warning about a broken receiver is not repeated',
+    file: 'server/leader/self-monitoring/warning-sender.ts',
+    from: 'intervals > known.intervals',
+    to: 'false',
+  },
+  {
+    name: 'hand-over-omits-warning',
+    bug: 'a new default receiver does not hear of a broken one',
+    file: 'server/leader/self-monitoring/leader-monitor.ts',
+    from: 'state().level >= 7',
+    to: 'false',
+  },
+  {
+    name: 'late-message-looks-new',
+    bug: 'a chat that works again is told of a failure that is over',
+    file: 'server/leader/self-monitoring/warning-sender.ts',
+    from: 'isForPeople(settings) ? 2 : sent + 1',
+    to: 'sent + 1',
+  },
+  {
+    name: 'delay-understated',
+    bug: 'a late message counts its delay from a later message',
+    file: 'server/notify/deliver/deliveries.ts',
+    from: 'createdWallMs: earliest(',
+    to: 'createdWallMs: now.wallMs - 60_000 || earliest(',
+  },
+  {
+    name: 'acknowledged-root-hides-team',
+    bug: 'a team hears neither of its outage nor of the acknowledged root',
+    file: 'server/notify/decide/reasons/waits.ts',
+    from: '  if (recipient.isInherited && recipient.escalatesAfterMs === 0) return null;\n',
+    to: '',
+  },
+  {
+    name: 'waiting-outages-unnamed',
+    bug: 'the warning about a broken receiver does not name the outages that wait for it',
+    file: 'server/leader/self-monitoring/warning-sender.ts',
+    from: 'missedText(state.catalog, [...new Set([...added, ...alerts])], ended)',
+    to: "''",
+  },
 ];
 
 export const historyMutants = bugs.map((bug): Mutant => ({ model: 'long', ...bug }));

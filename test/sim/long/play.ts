@@ -3,8 +3,8 @@
  * warnings about the servers. There are no agents and no Raft: a command is applied at once.
  */
 
-import { encode } from '../../../proto/encoding/codec.ts';
 import { setMaxListeners } from 'node:events';
+import { encode } from '../../../proto/encoding/codec.ts';
 import type { Timer } from '../../../proto/runtime/host.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
 import { type NotifyConfig, notifyConfigOf } from '../../../proto/schema/notify/settings.ts';
@@ -39,11 +39,10 @@ import {
   type Action,
   type Failure,
   type History,
-  isRefused,
   nameOf,
   type Observed,
   type Quiet,
-  type Refusal,
+  Refusals,
   type Told,
 } from '../model/history.ts';
 import { dayS } from '../model/truth.ts';
@@ -114,7 +113,7 @@ export class LongPlay {
   readonly #harness = new FsmHarness();
   readonly #fleet = new Fleet(this.#harness);
   readonly #told: Told[] = [];
-  readonly #firstRefusedS = new Map<Refusal, number>();
+  readonly #refusals: Refusals;
   #config = configOf('ops');
   #term = new AbortController();
   #task!: NotifyTask;
@@ -122,6 +121,7 @@ export class LongPlay {
 
   constructor(history: History) {
     this.#history = history;
+    this.#refusals = new Refusals(history);
     this.#things = history.fleet.groups.flat();
   }
 
@@ -168,7 +168,11 @@ export class LongPlay {
     const now = { ...this.#harness, leaderlessSinceWallMs: null };
     // The uptime shows a week that the clocks have skipped as unknown.
     const withoutSkipped = (shownS: number) =>
-      actions.reduce((s, { what, atS }) => (what === 'all clocks are set a week ahead' && s > atS ? Math.max(atS, s - 7 * dayS) : s), shownS);
+      actions.reduce(
+        (s, { what, atS }) =>
+          what === 'all clocks are set a week ahead' && s > atS ? Math.max(atS, s - 7 * dayS) : s,
+        shownS,
+      );
     const recorded = this.#things.flatMap(({ kind, name }) => {
       if (kind !== 'website') return [];
       const { spans } = readAvailability(
@@ -184,23 +188,26 @@ export class LongPlay {
     });
     const told = [...this.#told];
     await this.#restore(backup);
-    return { told, recorded, firstRefusedS: this.#firstRefusedS };
+    return { told, recorded, ...this.#refusals };
   }
 
   /** The runs of a crash loop, and the services that need some time after a reboot. */
   #laterSteps({ thing, how, loop, fromS, toS }: Failure): Step[] {
     const steps: Step[] = [];
-    for (const each of how === 'is shut down' ? this.#things : []) {
-      if (each.on !== thing || each.kind !== 'service') continue;
-      steps.push([toS, () => this.#fleet.setCheck(each.node, each.name, 'critical', { service: each.name })]);
-      steps.push([toS + 3, () => this.#report(each, toS + 3)]);
-    }
+    for (const each of how === 'is shut down' ? this.#things : [])
+      if (each.on === thing && each.kind === 'service')
+        steps.push([toS + 10, () => this.#report(each, toS + 10)]);
     for (let atS = fromS; loop !== undefined && atS < toS; atS += loop.runS + loop.pauseS) {
       if (atS > fromS) steps.push([atS, () => this.#report(thing, fromS)]);
       steps.push([atS + loop.runS, () => this.#deregister(thing)]);
     }
     if (loop !== undefined && loop.runS < 60) steps.unshift([fromS - 0.5, () => this.#deregister(thing)]);
     return steps;
+  }
+
+  #startInstance({ node, name }: Thing): void {
+    this.#fleet.addService(node, name);
+    this.#fleet.setCheck(node, name, 'critical', { service: name });
   }
 
   #deregister({ node, name }: Thing): void {
@@ -245,8 +252,8 @@ export class LongPlay {
     const isSuppressed = (problem: Problem) =>
       problem.kind === 'service' || problem.paused === 'deregistered'
         ? null
-        : (plannedOfFailure(state, namedOf(problem), wallMs) ??
-            holdingRootOf(state, problem, wallMs)) !== null;
+        : (plannedOfFailure(state, namedOf(problem), wallMs) ?? holdingRootOf(state, problem, wallMs)) !==
+          null;
     return (
       this.#subscribers
         .map((each) => each.difference(state, this.#clock.nowMs(), isSuppressed))
@@ -272,12 +279,12 @@ export class LongPlay {
       this.#clock.settleFor(Math.round(Math.min(seconds, atS - this.#nowS) * 1_000));
     await runFor(attentiveS);
     while (this.#nowS < atS) {
-      const refusals = this.#firstRefusedS.size;
+      const refusals = this.#refusals.firstRefusedS.size;
       const jumpS = Math.min((this.#nowS - stepS) / 12, jumpSMax, atS - this.#nowS - roundS);
       this.#jump(Math.max(0, Math.floor(jumpS)) * 1_000);
       await runFor(roundS);
       // The first refused message starts the wait for the warning about that chat.
-      if (this.#firstRefusedS.size > refusals) await runFor(attentiveS);
+      if (this.#refusals.firstRefusedS.size > refusals) await runFor(attentiveS);
     }
   }
 
@@ -358,7 +365,12 @@ export class LongPlay {
     else if (how !== undefined) fleet.fail(name);
     else {
       fleet.start(name);
-      for (const each of this.#things) if (each.on === thing) this.#report(each, atS);
+      const hasBooted = this.#history.failures.some(
+        (each) => each.thing === thing && each.toS === atS && each.how === 'is shut down',
+      );
+      for (const each of this.#things.filter(({ on }) => on === thing))
+        if (hasBooted && each.kind === 'service') this.#startInstance(each);
+        else this.#report(each, atS);
     }
   }
 
@@ -391,10 +403,8 @@ export class LongPlay {
         acknowledge({ node: thing.node, check: thing.kind === 'website' ? 'port' : checkIdOf(thing) }),
       );
     } else if (action.what === 'is deployed') {
-      const { node, name } = action.thing;
       this.#deregister(action.thing);
-      this.#fleet.addService(node, name);
-      this.#fleet.setCheck(node, name, 'critical', { service: name });
+      this.#startInstance(action.thing);
     } else if (action.what === 'all clocks are set a week ahead') {
       const stepMs = 7 * dayS * 1_000;
       this.#clock.steppedMs += stepMs;
@@ -453,9 +463,9 @@ export class LongPlay {
 
   #receive({ receiver: name, kind, title, text, alerts }: Notification): DeliveryResult {
     const receiver = addressOf(name);
-    if (isRefused(this.#history, receiver, this.#nowS, this.#firstRefusedS))
-      return { kind: 'retry', reason: 'HTTP 404' };
-    for (const alert of alerts)
+    if (this.#refusals.refuses(receiver, this.#nowS, alerts)) return { kind: 'retry', reason: 'HTTP 404' };
+    // The warnings about the servers know their receivers only by name, so a renamed one misses their end.
+    for (const alert of alerts.filter(({ check }) => name === receiver || !check.startsWith('_server')))
       this.#note(alert, {
         receiver,
         kind,

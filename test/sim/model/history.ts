@@ -31,8 +31,7 @@ export interface Quiet extends Period {
 
 export type Action = {
   readonly atS: number;
-} & /** A deployment replaces the instance of a service, and the new one fails for less than its start period. */
-(
+} /** A deployment replaces the instance of a service, and the new one fails for less than its start period. */ & (
   | { readonly what: 'is acknowledged' | 'is deployed'; readonly thing: Thing }
   /** The chat `to` gets the default routes, in place of the chat that had them. At first, that is `ops`. */
   | { readonly what: 'the duty is handed over'; readonly to: string }
@@ -91,6 +90,8 @@ export interface Observed {
   readonly recorded: readonly Recorded[];
   /** When the first message of a refusal was refused. */
   readonly firstRefusedS: ReadonlyMap<Refusal, number>;
+  /** The same without the warnings about the servers, which are not queued. */
+  readonly firstQueuedS: ReadonlyMap<Refusal, number>;
 }
 
 /** What rollcall has recorded of a website from this second on; '' is unknown. */
@@ -180,16 +181,24 @@ export function describe(
   return [`${fleet.servers} servers, ${things.join(', ')}`, ...timeline];
 }
 
-/** Whether the chat refuses a message at `nowS`. Notes the first one of each refusal in `firstRefusedS`. */
-export function isRefused(
-  { teams }: History,
-  chat: string,
-  nowS: number,
-  firstRefusedS: Map<Refusal, number>,
-): boolean {
-  const refusal = teams?.refusals.find(
-    ({ receiver, fromS, toS }) => receiver === chat && fromS <= nowS && nowS < toS,
-  );
-  if (refusal !== undefined && !firstRefusedS.has(refusal)) firstRefusedS.set(refusal, nowS);
-  return refusal !== undefined;
+/** Decides whether a chat refuses a message, and notes the first refused ones for `Observed`. */
+export class Refusals {
+  readonly firstRefusedS = new Map<Refusal, number>();
+  readonly firstQueuedS = new Map<Refusal, number>();
+  readonly #all: readonly Refusal[];
+
+  constructor({ teams }: History) {
+    this.#all = teams?.refusals ?? [];
+  }
+
+  refuses(chat: string, nowS: number, alerts: ReadonlyArray<{ readonly check: string }>): boolean {
+    const refusal = this.#all.find(
+      ({ receiver, fromS, toS }) => receiver === chat && fromS <= nowS && nowS < toS,
+    );
+    if (refusal === undefined) return false;
+    if (!this.firstRefusedS.has(refusal)) this.firstRefusedS.set(refusal, nowS);
+    if (!this.firstQueuedS.has(refusal) && !alerts[0]?.check.startsWith('_server'))
+      this.firstQueuedS.set(refusal, nowS);
+    return true;
+  }
 }

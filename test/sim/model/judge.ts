@@ -138,7 +138,9 @@ class Judge {
     );
     const programs = this.#history.programs?.filter((each) => truth.selects(each, thing)) ?? [];
     for (const { name, delayS, repeatS, groupS = 0 } of [...chats, ...programs]) {
-      const waitS = delayS * 1.1 + groupS;
+      // The pauses of a crash loop do not count, and an escalation waits anew whenever the root changes.
+      const waitS = delayS * (failure.loop ? 2 : 1.1) + groupS;
+      const root = delayS > 0 && roots.length > 1 ? `, such as the one from ${roots.at(-1)!.fromS} s` : '';
       // An acknowledged root is told only to the teams that would otherwise hear of neither.
       const isAttended = (root: Failure) =>
         this.#isAcknowledged(root) &&
@@ -149,14 +151,19 @@ class Judge {
         this.#expect(
           rules.told,
           name,
-          `hears neither of ${thing.name} nor of a root`,
+          `hears neither of ${thing.name} nor of a root${root}`,
           truth.toldWithinS(failure) + waitS,
         );
-        this.#expectElsewhere(name, roots);
+        if (truth.nowS < failure.toS) this.#expectElsewhere(name, roots);
       } else if (roots.length === 1) {
         const lastS = Math.round(Math.max(...known.map(({ atS }) => atS)));
         if (known.every(({ kind }) => kind === 'flapping'))
-          this.#expect(rules.told, name, `hears only that ${thing.name} is flapping, which fails from ${failure.fromS} s`, flappingS + waitS);
+          this.#expect(
+            rules.told,
+            name,
+            `hears only that ${thing.name} is flapping, which fails from ${failure.fromS} s`,
+            flappingS + waitS,
+          );
         if (repeatS === undefined) continue;
         // The clock jumps by a twelfth of the time since the last step.
         const slackS = Math.min(reminderSlackS, 30 + (truth.nowS - failure.fromS + repeatS) / 10);
@@ -372,8 +379,12 @@ class Judge {
   /** A delay is counted from the first failed attempt. */
   #wrongDelay({ text, atS }: Told, refusal: Refusal): string | null {
     const stated = /could not reach \S+ for about (.*)/.exec(text)?.[1];
-    const firstS = this.#observed.firstRefusedS.get(refusal);
-    if (stated === undefined || firstS === undefined) return null;
+    const firstS = this.#observed.firstQueuedS.get(refusal);
+    const hasClockStep = this.#history.actions.some(
+      (each) =>
+        each.what === 'all clocks are set a week ahead' && refusal.fromS <= each.atS && each.atS <= atS,
+    );
+    if (stated === undefined || firstS === undefined || hasClockStep) return null;
     const unitsS = { s: 1, m: 60, h: 3_600, d: dayS };
     const parts = [...stated.matchAll(/(\d+) ([smhd])/g)].map(
       ([, count, unit]) => [Number(count), unitsS[unit as 's']] as const,

@@ -7,11 +7,10 @@ import {
   type Action,
   type Failure,
   type History,
-  isRefused,
   nameOf,
   type Quiet,
   type Recorded,
-  type Refusal,
+  Refusals,
   type Told,
 } from '../model/history.ts';
 import { RemoteCluster } from '../remote/cluster.ts';
@@ -34,7 +33,7 @@ const chats = ['ops', 'shop'].map((name) => ({
 
 export class Play {
   readonly cluster: RemoteCluster;
-  readonly firstRefusedS = new Map<Refusal, number>();
+  readonly refusals: Refusals;
   readonly #history: History;
   readonly #things: readonly Thing[];
   #startMs = Number.POSITIVE_INFINITY;
@@ -42,6 +41,7 @@ export class Play {
   private constructor(cluster: RemoteCluster, history: History) {
     this.cluster = cluster;
     this.#history = history;
+    this.refusals = new Refusals(history);
     this.#things = history.fleet.groups.flat();
   }
 
@@ -60,7 +60,7 @@ export class Play {
     cluster.observer.receiver = (name, clock) => ({
       name,
       send: async (notification, signal) => {
-        return isRefused(history, name, play.nowS, play.firstRefusedS)
+        return play.refusals.refuses(name, play.nowS, notification.alerts)
           ? { kind: 'retry', reason: 'HTTP 404' }
           : accepting(name, clock).send(notification, signal);
       },

@@ -18,7 +18,7 @@ export async function runPairSeed(seed: number | string) {
     await playing.start();
     await playing.runUntil(history.endS);
     const recorded = await playing.recorded();
-    const found = judge(history, { told: playing.told(), recorded, firstRefusedS: playing.firstRefusedS });
+    const found = judge(history, { told: playing.told(), recorded, ...playing.refusals });
     const name = history === pair.first ? 'first' : 'second';
     bugs.push(...found.map(({ rule, text }) => ({ rule, text: `${name} history: ${text}` })));
     bugs.push(...playing.cluster.system.violations.list);
