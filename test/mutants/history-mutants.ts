@@ -93,6 +93,21 @@ const bugs: readonly Mutant[] = [
     from: 'missedText(state.catalog, [...new Set([...added, ...alerts])], ended)',
     to: "''",
   },
+  {
+    name: 'no-daily-reminder',
+    bug: 'the default routes tell of a lasting failure only once',
+    file: 'proto/schema/notify/settings.ts',
+    from: "receivers, '24h')",
+    to: "receivers, 'never')",
+  },
+  {
+    name: 'stopped-service-untold',
+    bug: 'a service whose hosts were all shut down is not told',
+    model: 'pairs',
+    file: 'server/state/fsm/problems/missing-instances.ts',
+    from: 'hosts.size > 1 || hadSeveral ? found : []',
+    to: '[]',
+  },
 ];
 
 export const historyMutants = bugs.map((bug): Mutant => ({ model: 'long', ...bug }));

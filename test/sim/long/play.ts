@@ -114,13 +114,14 @@ export class LongPlay {
   readonly #fleet = new Fleet(this.#harness);
   readonly #told: Told[] = [];
   readonly #refusals: Refusals;
-  #config = configOf('ops');
+  #config: NotifyConfig;
   #term = new AbortController();
   #task!: NotifyTask;
   #delivery!: Delivery;
 
   constructor(history: History) {
     this.#history = history;
+    this.#config = configOf(history, 'ops');
     this.#refusals = new Refusals(history);
     this.#things = history.fleet.groups.flat();
   }
@@ -248,9 +249,12 @@ export class LongPlay {
   /** Compares the subscribers with the problems that the servers count. */
   #difference(): string {
     const [state, wallMs] = [this.#state, this.#clock.wallMs()];
+    // The list has no durations, so it lacks the limit of 24 hours for the maintenance of a parent.
+    const isOldBehindMaintenance = (problem: Problem) =>
+      wallMs - problem.sinceWallMs > (dayS - 60) * 1_000 && holdingRootOf(state, problem, wallMs)?.isSilenced;
     // A paused problem keeps its last suppression, and that of a whole service follows from its causes.
     const isSuppressed = (problem: Problem) =>
-      problem.kind === 'service' || problem.paused === 'deregistered'
+      problem.kind === 'service' || problem.paused === 'deregistered' || isOldBehindMaintenance(problem)
         ? null
         : (plannedOfFailure(state, namedOf(problem), wallMs) ?? holdingRootOf(state, problem, wallMs)) !==
           null;
@@ -410,7 +414,7 @@ export class LongPlay {
       this.#clock.steppedMs += stepMs;
       this.#write({ kind: 'clock.step', v: 1, stepMs });
     } else if (action.what === 'the duty is handed over') {
-      this.#config = configOf(action.to);
+      this.#config = configOf(this.#history, action.to);
       void this.#task.reload();
     } else {
       this.#term.abort();
@@ -502,13 +506,15 @@ export class LongPlay {
 }
 
 /** Each hand-over also renames `pager`, which must change nothing for that receiver. */
-function configOf(onDuty: string): NotifyConfig {
+function configOf(history: History, onDuty: string): NotifyConfig {
+  const chats = ['ops', 'relief', 'shop'].map((name) => chat(name, { default: name === onDuty }));
+  if (history.programs!.length === 1) return notifyConfigOf({ receivers: chats });
   const pager = `pager-${onDuty}`;
   const match = { severity: 'critical' } as const;
   const programs = [pager, 'boss', 'digest', 'weekend', 'siren'];
   return notifyConfigOf({
     receivers: [
-      ...['ops', 'relief', 'shop'].map((name) => chat(name, { default: name === onDuty })),
+      ...chats,
       ...programs.map((name) => ({
         ...webhook(name),
         url: `https://example.com/${addressOf(name)}`,

@@ -99,7 +99,7 @@ export function randomLongHistory(seed: number | string, days: number): History 
       actions,
       teams: { ofShop, refusals },
     },
-    // `play.ts` has their routes.
+    // Half of the histories have no written routes. `play.ts` has those of the others.
     programs: [
       { name: 'subscriber', delayS: 0 },
       { name: 'pager', delayS: 120, repeatS: 4 * 3_600 },
@@ -107,7 +107,7 @@ export function randomLongHistory(seed: number | string, days: number): History 
       { name: 'digest', delayS: 0, groupS: 65 },
       { name: 'weekend', delayS: 0, isForWeekends: true },
       { name: 'siren', delayS: 0, repeatS: 180, node: 'wiki' },
-    ],
+    ].slice(0, random.chance(0.5) ? 1 : undefined),
     isExact: true,
     endS: lastS + 3_600,
   };

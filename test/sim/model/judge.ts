@@ -198,9 +198,9 @@ class Judge {
         (root) =>
           root.fromS <= atS + steadyS && new RegExp(`^Waiting: .*(${root.thing.name}| more)`, 'm').test(text),
       );
-    const chats = ['ops', 'shop', this.#truth.onDuty];
+    const others = [...this.#last.keys()].filter((name) => name !== 'subscriber');
     if (
-      chats.some((chat) => this.#lastAbout(chat, roots).some(saysDown)) ||
+      others.some((name) => this.#lastAbout(name, roots).some(saysDown)) ||
       this.#observed.told.some(isNamed)
     )
       return;
@@ -265,11 +265,12 @@ class Judge {
   }
 
   /** Only the end of a check that has failed several times may wait, until that check is steady. */
-  #endWithinS({ name }: Told): number {
+  #endWithinS({ name, kind }: Told): number {
     const thing = thingOf(this.#things, name);
     const isOnce =
       thing !== undefined && this.#history.isExact && this.#truth.causesOf(thing, 3_600, true).length === 1;
-    return isOnce ? 75 : steadyS;
+    // After a summary, the recoveries that follow are collected.
+    return isOnce && kind !== 'summary' ? 75 : steadyS;
   }
 
   #mayBeHeldBack(name: string): boolean {
