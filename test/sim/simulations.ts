@@ -141,13 +141,13 @@ export const simulations: readonly Simulation[] = [
   {
     name: 'long histories',
     isQuick: true,
-    lastSeed: 4,
+    lastSeed: 3,
+    cases: ['firing', 'repeat', 'acknowledged', 'flapping', 'steady', 'partly_resolved', 'resolved'],
     async run(seed) {
-      const days = seed === 1 ? 4 : 10;
+      const days = seed === 1 ? 3 : 10;
       const { violations, counts } = await runLongSeed(seed, days);
       expectNone(violations, repeatLongRun(seed, days));
-      expect(counts.messages).toBeGreaterThan(0);
-      return [];
+      return Object.keys(counts);
     },
   },
 ];

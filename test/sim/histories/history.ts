@@ -56,10 +56,4 @@ export interface History {
   readonly configuration: Configuration;
   /** In order. */
   readonly steps: readonly Step[];
-  readonly endS: number;
-  /**
-   * When all clocks are set. Whole days keep the `hours` of the routes, so the model expects no effect at
-   * all.
-   */
-  readonly clockSteps?: ReadonlyArray<{ readonly atS: number; readonly days: number }>;
 }

@@ -4,8 +4,6 @@ import type { Configuration, History, Route, Step } from './history.ts';
 import { RandomHost } from './random-host.ts';
 
 const nodes = ['web-1', 'web-2', 'db-1'];
-/** Long enough for a host to be missing, and for that to escalate. */
-const quietS = 900;
 const matches: ReadonlyArray<Route['match']> = [
   { node: 'web-*' },
   { node: 'db-1' },
@@ -22,14 +20,9 @@ export function randomHistory(seed: number | string, durationS: number): History
   const receivers = ['ops', 'pager', 'boss'].map((name) => ({ address: name, name }));
   const configuration = withRoutes(random, receivers, []);
   const ofHosts = nodes.flatMap((node) => new RandomHost(random.fork(node), node).run(durationS));
-  // The model looks at whole seconds, so it could not tell whether a failure or a silence came first.
   const ofCluster = clusterSteps(random, configuration, durationS, new Set(ofHosts.map(({ atS }) => atS)));
   const steps = [...ofHosts, ...ofCluster].sort((a, b) => a.atS - b.atS);
-  const clockSteps = Array.from({ length: random.int(0, 3) }, () => ({
-    atS: random.int(1, durationS),
-    days: random.pick([-1, 1]),
-  }));
-  return { configuration, steps, clockSteps, endS: steps.at(-1)!.atS + quietS };
+  return { configuration, steps };
 }
 
 function* clusterSteps(

@@ -1,3 +1,4 @@
+import { groupBy } from '../../../proto/runtime/group-by.ts';
 import { describe } from '../model/history.ts';
 import { judge } from '../model/judge.ts';
 import { LongPlay } from './play.ts';
@@ -19,7 +20,9 @@ export async function runLongSeed(seed: number | string, days: number) {
       failures: history.failures.length,
       'quiet times': history.quiets.length,
       'broken chats': observed.firstRefusedS.size,
-      messages: observed.told.length,
+      ...Object.fromEntries(
+        [...groupBy(observed.told, ({ kind }) => kind)].map(([kind, all]) => [kind, all.length]),
+      ),
     },
   };
 }

@@ -140,7 +140,10 @@ class Judge {
     for (const { name, delayS, repeatS, groupS = 0 } of [...chats, ...programs]) {
       // The pauses of a crash loop do not count, and an escalation waits anew whenever the root changes.
       const waitS = delayS * (failure.loop ? 2 : 1.1) + groupS;
-      const root = delayS > 0 && roots.length > 1 ? `, such as the one from ${roots.at(-1)!.fromS} s` : '';
+      const root =
+        delayS > 0 && roots.length > 1
+          ? ` (${roots.map((each) => `${each.thing.name} from ${each.fromS} s`).join(', ')})`
+          : '';
       // An acknowledged root is told only to the teams that would otherwise hear of neither.
       const isAttended = (root: Failure) =>
         this.#isAcknowledged(root) &&
