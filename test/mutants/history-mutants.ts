@@ -27,8 +27,8 @@ const bugs: readonly Mutant[] = [
     name: 'flapping-stops-repeats',
     bug: 'a flapping check gets no reminders',
     file: 'server/notify/decide/incidents/follow-up-times.ts',
-    from: 'repeatMs: isUnattended ?',
-    to: "repeatMs: isUnattended && told.flapping === 'no' ?",
+    from: 'repeatMs: isUnattended &&',
+    to: "repeatMs: told.flapping === 'no' && isUnattended &&",
   },
   {
     name: 'no-start-period',
@@ -82,6 +82,7 @@ const bugs: readonly Mutant[] = [
   {
     name: 'acknowledged-root-hides-team',
     bug: 'a team hears neither of its outage nor of the acknowledged root',
+    model: 'pairs',
     file: 'server/notify/decide/reasons/waits.ts',
     from: '  if (recipient.isInherited && recipient.escalatesAfterMs === 0) return null;\n',
     to: '',
