@@ -50,6 +50,11 @@ const bugs: readonly Mutant[] = [
     file: 'server/notify/decide/incidents/follow-up-times.ts',
     from: "isUnattended && state !== 'worsened'",
     to: 'isUnattended',
+    also: {
+      file: 'server/notify/decide/incidents/follow-up.ts',
+      from: '(told) => told.current === told.severity',
+      to: 'isOpen',
+    },
   },
   {
     name: 'broken-chat-told-once',

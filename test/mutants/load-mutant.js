@@ -10,6 +10,8 @@ import { withoutTypes } from '../strip-types.js';
 if (isMainThread) register(import.meta.url);
 
 export function load(url, context, nextLoad) {
+  if (url === process.env.ROLLCALL_MUTANT_ALSO_URL)
+    return withoutTypes(new URL(url), process.env.ROLLCALL_MUTANT_ALSO_SOURCE);
   if (url !== process.env.ROLLCALL_MUTANT_URL) return nextLoad(url, context);
   return withoutTypes(new URL(url), process.env.ROLLCALL_MUTANT_SOURCE);
 }

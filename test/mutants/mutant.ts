@@ -21,4 +21,6 @@ export interface Mutant {
   readonly file: string;
   readonly from: string;
   readonly to: string;
+  /** A replacement in a second file, if the program prevents the bug in two places. */
+  readonly also?: Pick<Mutant, 'file' | 'from' | 'to'>;
 }

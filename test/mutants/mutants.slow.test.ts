@@ -8,6 +8,7 @@ const root = process.cwd();
 
 test('every mutant matches its source file once and has a unique name', async () => {
   for (const mutant of mutants) expect(await mutated(root, mutant)).not.toContain(mutant.from);
+  for (const mutant of mutants) await mutated(root, { ...mutant, ...mutant.also });
   expect(new Set(mutants.map(({ name }) => name)).size).toBe(mutants.length);
 });
 

@@ -18,5 +18,9 @@ export async function mutantVariables(root: string, mutant: Mutant): Promise<Rec
   return {
     ROLLCALL_MUTANT_URL: pathToFileURL(join(root, mutant.file)).href,
     ROLLCALL_MUTANT_SOURCE: await mutated(root, mutant),
+    ...(mutant.also && {
+      ROLLCALL_MUTANT_ALSO_URL: pathToFileURL(join(root, mutant.also.file)).href,
+      ROLLCALL_MUTANT_ALSO_SOURCE: await mutated(root, { ...mutant, ...mutant.also }),
+    }),
   };
 }
