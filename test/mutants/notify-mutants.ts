@@ -41,7 +41,7 @@ const bugs: readonly Mutant[] = [
     name: 'dependency-ignored',
     bug: 'problems are notified while their parent is down',
     file: 'server/state/fsm/causes/held-back.ts',
-    from: 'rootOf(state, subject, { inputs, isIgnored, isPlanned })',
+    from: 'rootOf(state, start, { inputs, isIgnored, isPlanned })',
     to: 'null',
   },
   {
