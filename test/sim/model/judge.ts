@@ -220,6 +220,13 @@ class Judge {
   #expectWarning(refusal: Refusal): void {
     const { nowS } = this.#truth;
     if (nowS < (this.#observed.firstRefusedS.get(refusal) ?? Infinity) || nowS >= refusal.toS) return;
+    // A hand-over can end the attempts to send a warning, and the leader then forgets that they failed.
+    const isIdle = nowS < (this.#observed.firstQueuedS.get(refusal) ?? Infinity);
+    if (
+      isIdle &&
+      this.#history.actions.some((each) => 'to' in each && refusal.fromS <= each.atS && each.atS <= nowS)
+    )
+      return;
     const name = `receiver ${refusal.receiver}`;
     for (const chat of this.#audienceOfWarning(refusal)) {
       const last = this.#last.get(chat)?.get(name);
@@ -453,8 +460,8 @@ class Judge {
   }
 }
 
-function saysDown({ kind, status, title }: Told): boolean {
+function saysDown({ kind, status, title, hasEnded }: Told): boolean {
   if (kind === 'resolved') return false;
   if (kind === 'flapping' && status === 'passing') return !title.includes('warning');
-  return !['passing', 'warning', 'alive', ''].includes(status);
+  return !hasEnded && !['passing', 'warning', 'alive', ''].includes(status);
 }
