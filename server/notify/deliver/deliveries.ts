@@ -6,6 +6,7 @@
 import type { ReceiverStatus } from '../../../proto/rpc/rpc.ts';
 import type { State } from '../../state/fsm/state.ts';
 import { incidentKey, recordsOf, type SavedRecords } from '../../state/fsm/tables/notify.ts';
+import { findOpenWarning } from '../../state/fsm/tables/server-warnings.ts';
 import { shortOutput } from '../alert-list.ts';
 import type { DeliveryResult, ReceiverTraits } from '../notification.ts';
 import { earliest, type Now, never } from '../now.ts';
@@ -133,7 +134,11 @@ export class Deliveries {
    * Returns the delivery attempts to make now. The caller must report the result of each attempt to `settle`.
    */
   toSend(now: Now): Attempt[] {
-    const attempts = [...this.outboxes.values()].flatMap((outbox) => outbox.take(now, this.#savedSequence));
+    const attempts = [...this.outboxes].flatMap(([subject, outbox]) => {
+      const warning =
+        outbox.count > 0 ? findOpenWarning(this.#options.state(), { kind: 'delivery', subject }) : undefined;
+      return outbox.take(now, this.#savedSequence, warning?.sinceWallMs);
+    });
     return attempts.filter((attempt) => {
       if (attempt.shown !== attempt.queued) attempt.shown = this.#withPresentCauses(attempt.shown);
       const start = this.#failedStartOf(attempt.queued)?.result;

@@ -40,6 +40,8 @@ interface Waiting extends Attempt {
   /** Cluster time before which this notification must not be retried. */
   notBeforeClusterMs: number;
   isSending: boolean;
+  /** Since when the receiver could not be reached, at the last attempt. */
+  sinceWallMs: number;
 }
 
 /** A receiver has accepted a summary after a time in which it could not be reached. */
@@ -254,7 +256,15 @@ export class Outbox {
   #add(queued: QueuedNotification, isRefresh: boolean): void {
     const lane = this.#lanes.get(queued.lane) ?? [];
     this.#lanes.set(queued.lane, lane);
-    lane.push({ queued, shown: queued, isRefresh, attempts: 0, notBeforeClusterMs: 0, isSending: false });
+    lane.push({
+      queued,
+      shown: queued,
+      isRefresh,
+      attempts: 0,
+      notBeforeClusterMs: 0,
+      isSending: false,
+      sinceWallMs: 0,
+    });
     const hosts = queued.alerts.map(hostOfAlert);
     const host = this.#order.hostOf(lane) ?? hosts[0] ?? '';
     // A lane about several hosts is served like a host of its own. So is the combined lane, for which the new
@@ -270,9 +280,9 @@ export class Outbox {
   /**
    * Returns the notifications to send now. Notifications with a sequence number above `savedSequence` are
    * left out, because they are not saved in Raft yet. The caller must report the result of each attempt to
-   * `settle`.
+   * `settle`. `brokenWallMs` is the start of the warning about this receiver, which may be older than the queue.
    */
-  take({ clusterMs: nowClusterMs, wallMs }: Now, savedSequence: number): Attempt[] {
+  take({ clusterMs: nowClusterMs, wallMs }: Now, savedSequence: number, brokenWallMs = Infinity): Attempt[] {
     const taken: Attempt[] = [];
     if (this.#returned !== null && nowClusterMs >= this.#returned.collectsClusterMs)
       this.#returned.failing = [];
@@ -287,8 +297,9 @@ export class Outbox {
     while (this.#sending < max) {
       const first = this.#order.next(isReady)?.[0];
       if (first === undefined) break;
+      first.sinceWallMs = Math.min(first.queued.createdWallMs, brokenWallMs);
       if (Number.isFinite(this.#backlog) && !first.isPartlyAccepted)
-        first.shown = sentAt(first.queued, wallMs, this.#returned ?? undefined);
+        first.shown = sentAt(first.queued, wallMs, this.#returned ?? { ...first, untilWallMs: wallMs });
       first.isSending = true;
       this.#sending += 1;
       taken.push(first);
@@ -320,8 +331,8 @@ export class Outbox {
       if (!first.isRefresh) return 'retry';
     } else {
       this.#noteAnswer(result.kind === 'rejected' ? result.reason : (result.warning ?? ''), nowClusterMs);
-      const [sinceWallMs, untilWallMs] = [queued.createdWallMs, shown.createdWallMs];
-      if (queued.kind === 'summary' && untilWallMs - sinceWallMs >= awayMs) {
+      const [sinceWallMs, untilWallMs] = [first.sinceWallMs, shown.createdWallMs];
+      if (queued.kind === 'summary' && untilWallMs - queued.createdWallMs >= awayMs) {
         const failing = queued.alerts.filter(
           ({ resolvedWallMs, status }) => resolvedWallMs === null && status !== 'warning',
         );

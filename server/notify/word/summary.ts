@@ -200,12 +200,12 @@ function withEarlierFailure(alert: Alert, earlier: Alert | undefined): Alert {
 
 /**
  * Returns a notification for people as it is sent at `wallMs`. If it is late, it says for how long the receiver
- * could not be reached, by default since the notification was created. Times are Unix milliseconds.
+ * could not be reached. Times are Unix milliseconds.
  */
 export function sentAt(
   queued: QueuedNotification,
   wallMs: number,
-  { sinceWallMs, untilWallMs } = { sinceWallMs: queued.createdWallMs, untilWallMs: wallMs },
+  { sinceWallMs, untilWallMs }: { readonly sinceWallMs: number; readonly untilWallMs: number },
 ): QueuedNotification {
   if (wallMs - queued.createdWallMs < lateMsMin) return queued;
   if (untilWallMs - queued.createdWallMs < lateMsMin) return { ...queued, createdWallMs: wallMs };
