@@ -40,6 +40,9 @@ export interface ReplicaServer {
   localRpc(): Rpc;
 }
 
+/** A cluster with a quorum has elected a leader after this time. */
+const leaderlessMs = 5_000;
+
 export class Replica {
   readonly #ports: ServerPorts;
   readonly #server: ReplicaServer;
@@ -48,6 +51,8 @@ export class Replica {
   #isOpening = false;
   /** The commit index that this server had stored before its start. */
   #storedCommit = 0;
+  /** The last index of its log at that time. The stored commit index is usually a few entries behind. */
+  #storedLast = 0;
   consensus: Consensus | null = null;
   leaderTasks: LeaderTasks | null = null;
   #stopTasks = async (): Promise<void> => {};
@@ -88,6 +93,18 @@ export class Replica {
   get isLoading(): boolean {
     const isReplaying = this.consensus !== null && this.consensus.fsm.state.index < this.#storedCommit;
     return this.#isOpening || (isReplaying && !this.leaderTasks?.wasAskedForContacts);
+  }
+
+  /**
+   * Whether the state may be older than what this server has answered before its restart. Only a leader can
+   * confirm the last entries of the log, so a server that finds none answers without them.
+   */
+  get isReplaying(): boolean {
+    if (this.consensus === null || this.consensus.fsm.state.index >= this.#storedLast) return false;
+    const { fsm, raftNode } = this.consensus;
+    const mayBeConfirmed =
+      raftNode.lastContactMs < leaderlessMs && fsm.state.index < raftNode.status().lastIndex;
+    return fsm.state.index < this.#storedCommit || mayBeConfirmed;
   }
 
   /** Calls `listener` once, as soon as this server belongs to a cluster. */
@@ -152,7 +169,7 @@ export class Replica {
       config.consensus,
     );
     this.#isOpening = false;
-    this.#storedCommit = consensus.raftNode.status().commit;
+    ({ commit: this.#storedCommit, lastIndex: this.#storedLast } = consensus.raftNode.status());
     await this.#server.notifyRules.open(identity.clusterId, () => consensus.fsm.state);
     const guard = this.#makeGuard(consensus, rpc, isNew ? 0 : (config.singleVoterWaitMs ?? 0));
     this.guard = guard;

@@ -143,6 +143,7 @@ export class Server {
       consensus,
       receive: (messages) => replica.receive(messages),
       leaderTasks: () => replica.leaderTasks,
+      isReplaying: () => replica.isReplaying,
       isBehind: () => this.#readiness.isBehind,
       monitor: () => replica.monitor,
       notify: this.notifyRules,

@@ -138,6 +138,7 @@ export class LocalRuntime {
       maintenance: store.value<SavedMaintenance>('maintenance'),
       onDropped: (id, reason) =>
         logger.warn(`removed check ${id}, which an API client had registered: ${reason}`),
+      onMaintenanceOff: (service) => this.works.endTimeOf(service),
       onOverride: (id) =>
         logger.warn(`the fleet check ${id} does not run on this host, because a local check has the same id`),
       isOutage: ports.isOutage ?? (async () => false),

@@ -51,6 +51,8 @@ export interface LocalServicesPorts extends MaintenancePorts, Pick<ShutdownFailu
    * again after each start of the agent.
    */
   onOverride(id: string): void;
+  /** Called when somebody turns off the maintenance of a service, or with '' that of the host. */
+  onMaintenanceOff?(serviceId: string): void;
   /**
    * Whether many hosts have failed or no server responds. During such an outage, no service is removed
    * automatically.
@@ -453,6 +455,7 @@ export class LocalServices {
     accessorId?: string,
   ): void {
     this.maintenance.set(serviceId, enable, reason, durationMs, accessorId);
+    if (!enable) this.#ports.onMaintenanceOff?.(serviceId ?? '');
   }
 
   async saved(): Promise<void> {

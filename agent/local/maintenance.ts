@@ -13,13 +13,14 @@ import type { Clock, StoredValue, Timer } from '../../proto/runtime/host.ts';
 import { builtInChecks, builtInRow, isMaintenanceId } from '../../proto/schema/built-in-checks.ts';
 import type { OwnCheck } from '../../proto/schema/catalog.ts';
 import { clockSetMs } from '../../proto/schema/constants.ts';
+import { commandLabels } from '../../proto/schema/consul-status.ts';
 import type { LocalState } from './local-state.ts';
 
 type TimeLimit = NonNullable<OwnCheck['definition']['TimeLimit']>;
 
 /** Each active maintenance, keyed by service id. The key '' stands for the node. */
 export type SavedMaintenance = Readonly<
-  Record<string, { readonly reason: string; readonly limit?: TimeLimit }>
+  Record<string, { readonly reason: string; readonly limit?: TimeLimit; readonly isForCommand?: boolean }>
 >;
 
 export interface MaintenancePorts {
@@ -64,6 +65,7 @@ export class Maintenance {
     reason: string,
     durationMs?: number,
     accessorId?: string,
+    isForCommand = false,
   ): void {
     const { clock, state } = this.#ports;
     const service = serviceId ?? '';
@@ -73,7 +75,7 @@ export class Maintenance {
       const UntilMs = Math.round(clock.wallMs() + durationMs);
       this.#put(
         service,
-        { reason, limit: { ID: UntilMs, DurationMs: durationMs, UntilMs } },
+        { reason, limit: { ID: UntilMs, DurationMs: durationMs, UntilMs }, isForCommand },
         clock.nowMs() + durationMs,
         accessorId,
       );
@@ -108,16 +110,16 @@ export class Maintenance {
    */
   save(): void {
     const rows = this.#ports.state.ownChecks().filter(({ id }) => isMaintenanceId(id));
-    const entries = rows.map(({ serviceId, notes: reason, definition: { TimeLimit: limit } }) => [
+    const entries = rows.map(({ serviceId, notes: reason, definition: { TimeLimit: limit, Labels } }) => [
       serviceId,
-      { reason, ...(limit && { limit }) },
+      { reason, ...(limit && { limit }), ...(Labels && { isForCommand: true }) },
     ]);
     this.#ports.maintenance.write(Object.fromEntries(entries));
   }
 
   #put(
     serviceId: string,
-    { reason, limit }: SavedMaintenance[string],
+    { reason, limit, isForCommand }: SavedMaintenance[string],
     endMs: number | null,
     accessorId?: string,
   ): void {
@@ -125,7 +127,9 @@ export class Maintenance {
     if (serviceId !== '' && state.service(serviceId) === undefined) return;
     const row = builtInRow(builtInOf(serviceId), 'critical', '');
     const id = row.id + serviceId;
-    const timed = limit && { definition: { TimeLimit: limit } };
+    const timed = limit && {
+      definition: { TimeLimit: limit, ...(isForCommand && { Labels: commandLabels }) },
+    };
     state.putCheck({ ...row, id, notes: reason || row.notes, serviceId, ...timed }, accessorId);
     if (limit !== undefined) this.#endsMs.set(id, endMs);
     this.#schedule();
@@ -161,7 +165,7 @@ export class Maintenance {
     const UntilMs = Math.round(wallMs + endMs - nowMs);
     if (endMs <= nowMs) state.removeCheck(id);
     else if (Math.abs(UntilMs - limit.UntilMs) <= toleranceMs) return false;
-    else state.putCheck({ ...row, definition: { TimeLimit: { ...limit, UntilMs } } });
+    else state.putCheck({ ...row, definition: { ...row.definition, TimeLimit: { ...limit, UntilMs } } });
     return true;
   }
 

@@ -11,11 +11,13 @@
 
 import type { CheckView, RunReport } from '../../checks/reports.ts';
 import type { CheckRunner } from '../../checks/runner.ts';
+import { scheduleOf } from '../../checks/schedule.ts';
 import { ExpectedError, isExpected } from '../../proto/errors.ts';
 import type { Rpc } from '../../proto/rpc/rpc.ts';
 import type { Clock, StoredValue } from '../../proto/runtime/host.ts';
 import { sleep } from '../../proto/runtime/tasks/notifier.ts';
 import { nodeMaintenance, serviceMaintenancePrefix, type workPhases } from '../../proto/schema/constants.ts';
+import { discoveryStatus } from '../../proto/schema/consul-status.ts';
 import { joinNames } from '../../proto/text/join-names.ts';
 import type { Journal } from '../link/journal/journal.ts';
 import type { LocalState } from './local-state.ts';
@@ -46,7 +48,9 @@ export interface SavedWork extends WorkRequest {
   /** Set when the maintenance begins. */
   start?: {
     readonly bootId: string | null;
-    readonly untilWallMs: number;
+    untilWallMs: number;
+    /** The names of the services in `services`. A deployment may register them again with other ids. */
+    readonly serviceNames?: readonly string[];
     readonly criticalChecks: readonly string[];
     /** For each service whose maintenance this work has started, the `ID` of the time limit. */
     readonly limits: ReadonlyArray<readonly [service: string, id: number]>;
@@ -60,6 +64,8 @@ interface Progress {
   /** The revision of the journal that has the newest change of the maintenance. */
   revision: number;
   healthySinceMs: number;
+  /** When the checks began, on the wall clock. */
+  checkingWallMs?: number;
   failedRun?: { readonly id: string; readonly atMs: number };
   /** When the newest run of each check has ended, by check id. Infinity while the check runs. */
   readonly ranMs: Map<string, number>;
@@ -139,12 +145,26 @@ export class Works {
     return { ...work, isStored: isStored && !(work.phase === 'ended' && work.mayHaveTurn) };
   }
 
+  /** Returns what the work with this id is about, and who has begun it. */
+  find(id: number): WorkRequest | undefined {
+    return this.#all.get(id)?.work;
+  }
+
+  /** Somebody has turned the maintenance of this service off, which also ends the turn of its work. */
+  endTimeOf(service: string): void {
+    const all = [...this.#all.values()].filter(
+      ({ work }) => this.#isActive(work) && work.services.includes(service),
+    );
+    for (const { work } of all) if (work.start) work.start.untilWallMs = 0;
+    if (all.length > 0) this.#save();
+  }
+
   /** A failed run restarts the minute, even if the next run passes before the next step. */
   receive({ definition: { id }, result }: RunReport): void {
     if (result.status !== 'critical') return;
     for (const progress of this.#all.values()) {
       const view = progress.work.phase === 'checking' && this.#ports.runner.view(id);
-      if (!view || !isNewFailure(progress.work, view)) continue;
+      if (!view || !isNewFailure(progress.work, view) || !keepsOutOfDns(view)) continue;
       progress.healthySinceMs = Infinity;
       progress.failedRun = { id, atMs: this.#ports.clock.nowMs() };
     }
@@ -250,8 +270,16 @@ export class Works {
     if (off.length < work.services.length)
       work.remarks.push('maintenance mode was on already, and stays as it is');
     for (const service of off)
-      this.#ports.maintenance.set(service, true, work.reason, work.durationMs, work.accessorId);
+      this.#ports.maintenance.set(
+        service,
+        true,
+        work.reason,
+        work.durationMs,
+        work.accessorId,
+        service === '',
+      );
     work.start = {
+      serviceNames: work.services.flatMap((id) => state.service(id)?.name ?? []),
       bootId,
       untilWallMs: clock.wallMs() + work.durationMs,
       criticalChecks: state.ownChecks().flatMap(({ id, status }) => (status === 'critical' ? id : [])),
@@ -292,8 +320,14 @@ export class Works {
       ({ work: each }) =>
         ['ready', 'running'].includes(each.phase) && !this.#isOver(each) && overlaps(work, each),
     );
+    const lost = (work.start!.serviceNames ?? []).filter(
+      (name) => !this.#ports.state.ownServices().some((service) => service.name === name),
+    );
+    // A check that only notifies must not keep the host out of DNS. It makes the command fail after the minute.
     progress.healthySinceMs =
-      failing.length > 0 || other ? Infinity : Math.min(progress.healthySinceMs, nowMs);
+      failing.some(keepsOutOfDns) || lost.length > 0 || other
+        ? Infinity
+        : Math.min(progress.healthySinceMs, nowMs);
     // All checks run once more at the end of the minute. With `interval: 5m`, a program that crashes soon after
     // its start would otherwise pass.
     const minuteEndMs = progress.healthySinceMs + healthyMs;
@@ -310,10 +344,50 @@ export class Works {
       failing.length === 0 ? '' : `${namesOf(failing)} ${failing.length > 1 ? 'are' : 'is'} failing`;
     if (failedRun && nowMs < failedRun.atMs + healthyMs)
       failure ||= `${failedRun.id} has failed within the last minute`;
+    if (lost.length > 0) failure ||= `the service ${joinNames(lost)} is not registered`;
+    const { awaited, unproven } = this.#withoutNewResult(progress, views);
+    if (awaited.length > 0)
+      failure ||= `${namesOf(awaited)} ${awaited.length > 1 ? 'have' : 'has'} not passed since the command`;
     const hasResults = ids.every((id) => ranMs.get(id) !== Infinity);
-    if (hasResults && (isOver || nowMs >= minuteEndMs)) this.#end(progress, failure);
-    else if (other !== undefined) work.detail = `other work is in progress: ${other.work.reason}`;
+    if (hasResults && (isOver || (nowMs >= minuteEndMs && awaited.length === 0))) {
+      if (unproven.length > 0)
+        work.remarks.push(`no result of ${namesOf(unproven)} is due within --for, so none was awaited`);
+      this.#end(progress, failure || this.#downService(views));
+    } else if (other !== undefined) work.detail = `other work is in progress: ${other.work.reason}`;
     else work.detail = failure || 'the checks must pass for a minute';
+  }
+
+  /**
+   * Returns the `ttl` and `cron` checks that have had no result since the command, which the agent cannot run
+   * itself. Those that keep a service out of DNS are `awaited`, if their next result is due within the time limit.
+   */
+  #withoutNewResult(progress: Progress, views: readonly CheckView[]) {
+    const { clock, node } = this.#ports;
+    const sinceWallMs = (progress.checkingWallMs ??= clock.wallMs());
+    const { untilWallMs, criticalChecks } = progress.work.start!;
+    const all = views.filter(
+      ({ definition: { id, cron, spec, itemOf }, resultWallMs }) =>
+        (cron !== null || spec.type === 'ttl') &&
+        !itemOf &&
+        (resultWallMs ?? 0) < sinceWallMs &&
+        !criticalChecks.includes(id),
+    );
+    const dueWallMs = ({ definition, resultWallMs }: CheckView) =>
+      definition.spec.type === 'ttl'
+        ? (resultWallMs ?? sinceWallMs) + definition.spec.ttlMs
+        : (scheduleOf(node, definition).nextCronWallMs!(sinceWallMs) ?? Infinity);
+    const awaited = all.filter((view) => keepsOutOfDns(view) && dueWallMs(view) < untilWallMs);
+    return { awaited, unproven: all.filter((view) => keepsOutOfDns(view) && !awaited.includes(view)) };
+  }
+
+  /** Says why a service is down whose check was failing before the command too, or returns ''. */
+  #downService(views: readonly CheckView[]): string {
+    const { state } = this.#ports;
+    const down = views.filter(({ definition: { id } }) => {
+      const row = state.check(id);
+      return row && discoveryStatus(row, 'critical') === 'critical' && state.ownServices().length > 0;
+    });
+    return down.length === 0 ? '' : `${namesOf(down)} ${down.length > 1 ? 'are' : 'is'} still not passing`;
   }
 
   async #run(id: string, ranMs: Progress['ranMs']): Promise<void> {
@@ -344,6 +418,10 @@ function overlaps(a: SavedWork, b: SavedWork): boolean {
 /** An alias check is left out, because it follows the maintenance itself, or the checks of another host. */
 function concerns({ services }: SavedWork, { definition: { serviceId, spec } }: CheckView): boolean {
   return spec.type !== 'alias' && (services[0] === '' || serviceId === '' || services.includes(serviceId));
+}
+
+function keepsOutOfDns({ definition }: CheckView): boolean {
+  return definition.affectsDiscovery !== false;
 }
 
 function isNewFailure(work: SavedWork, view: CheckView): boolean {

@@ -15,7 +15,7 @@ import {
   shapeNode,
   shapeServiceHealth,
 } from '../schema/consul-shapes.ts';
-import { discoveryStatus } from '../schema/consul-status.ts';
+import { discoveryStatus, isForCommand } from '../schema/consul-status.ts';
 import {
   catalogServiceFields,
   checkFields,
@@ -138,14 +138,19 @@ function instanceTest(query: CatalogQuery, select: CatalogSelection): (instance:
   const tags = select.tags?.map((tag) => tag.toLowerCase()) ?? [];
   const serialize = (row: CheckRow) => shapeCheck(row, select.pending);
   return (instance) => {
-    const { node, service, checks } = instance;
+    const { node, service } = instance;
+    const checks = select.ignoresCommands
+      ? instance.checks.filter((row) => !isForCommand(row))
+      : instance.checks;
     if (!hasMeta(node, select)) return false;
     if (!tags.every((wanted) => service.tags.some((tag) => tag.toLowerCase() === wanted))) return false;
     if (select.passing && checks.some((row) => discoveryStatus(row, select.pending) !== 'passing'))
       return false;
     if (filter === null) return true;
     return filter.matches(
-      query.of === 'service' ? shapeServiceHealth(instance, serialize) : shapeCatalogService(service, node),
+      query.of === 'service'
+        ? shapeServiceHealth({ ...instance, checks }, serialize)
+        : shapeCatalogService(service, node),
     );
   };
 }

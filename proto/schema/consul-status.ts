@@ -5,6 +5,7 @@
 import { builtInChecks } from './built-in-checks.ts';
 import type { CheckRow } from './catalog.ts';
 import { affectsDiscovery } from './check-labels.ts';
+import { nodeMaintenance } from './constants.ts';
 
 /** The status that Consul's clients see for a check that has no result yet (the setting `pending_status`). */
 export type PendingStatus = 'passing' | 'warning' | 'critical';
@@ -26,6 +27,25 @@ export function consulStatus({ id, status, definition }: Check, pending: Pending
  */
 export function discoveryStatus(check: Check, pending: PendingStatus): string {
   return affectsDiscovery(check) ? consulStatus(check, pending) : 'passing';
+}
+
+/** The labels of the maintenance check that `rollcall maint -- COMMAND` gives a host. */
+export const commandLabels = { source: 'command' };
+
+/** Whether this is the maintenance of a whole host for a command. */
+export function isForCommand({ id, definition }: Check): boolean {
+  return id === nodeMaintenance && definition?.Labels?.source === commandLabels.source;
+}
+
+/**
+ * Leaves out the instances whose host is in maintenance for a command, unless no other is left. That
+ * maintenance moves clients to other instances, and must not take the last working one away.
+ */
+export function preferred<Instance>(
+  all: readonly Instance[],
+  isInCommand: (instance: Instance) => boolean,
+): readonly Instance[] {
+  return all.every(isInCommand) ? all : all.filter((instance) => !isInCommand(instance));
 }
 
 /**

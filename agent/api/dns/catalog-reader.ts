@@ -2,7 +2,7 @@
 import { isExpected } from '../../../proto/errors.ts';
 import type { CatalogRows } from '../../../proto/rpc/rpc.ts';
 import { groupBy } from '../../../proto/runtime/group-by.ts';
-import { discoveryStatus, type PendingStatus } from '../../../proto/schema/consul-status.ts';
+import { discoveryStatus, isForCommand, type PendingStatus } from '../../../proto/schema/consul-status.ts';
 import { QueryRate } from './query-rate.ts';
 import { itemsMax, type Lease, type Read, ResultCache, type ResultCacheOptions } from './result-cache.ts';
 
@@ -24,6 +24,8 @@ export interface Instance {
   readonly tags: readonly string[];
   readonly weight: number;
   readonly passing: boolean;
+  /** Whether its host is in maintenance for a command. */
+  readonly isInCommand: boolean;
 }
 
 export interface CatalogReaderOptions extends ResultCacheOptions {
@@ -120,8 +122,9 @@ function instancesOf({ nodes, services, checks }: CatalogRows, pending: PendingS
   const checksByNode = groupBy(checks, ({ node }) => node);
   return services.flatMap((service) => {
     const node = nodeByName.get(service.node);
-    const statuses = (checksByNode.get(service.node) ?? [])
-      .filter(({ serviceId }) => serviceId === '' || serviceId === service.id)
+    const ofNode = checksByNode.get(service.node) ?? [];
+    const statuses = ofNode
+      .filter((check) => (check.serviceId === '' || check.serviceId === service.id) && !isForCommand(check))
       .map((check) => discoveryStatus(check, pending));
     if (node === undefined || statuses.includes('critical')) return [];
     const passing = statuses.every((status) => status === 'passing');
@@ -134,6 +137,7 @@ function instancesOf({ nodes, services, checks }: CatalogRows, pending: PendingS
       tags: service.tags.map((tag) => tag.toLowerCase()),
       weight: passing ? service.weights.passing : service.weights.warning,
       passing,
+      isInCommand: ofNode.some(isForCommand),
     };
   });
 }

@@ -6,6 +6,7 @@ import { ExpectedError, isExpected } from '../../../proto/errors.ts';
 import type { Rpc } from '../../../proto/rpc/rpc.ts';
 import type { Clock, Random } from '../../../proto/runtime/host.ts';
 import { startRead } from '../../../proto/runtime/slices/scheduler.ts';
+import { preferred } from '../../../proto/schema/consul-status.ts';
 import type { AgentConfig } from '../../config/agent-config.ts';
 import type { Membership } from '../../gossip/core/membership.ts';
 import { knownServers } from '../../link/servers/known-servers.ts';
@@ -357,7 +358,7 @@ export class Responder {
     const wanted = stableOrder(read, nodeName).filter(
       ({ passing, tags }) => (passing || !dns.onlyPassing) && (tag === '' || tags.includes(tag)),
     );
-    return read.current ? wanted : this.#withoutFailedNodes(wanted);
+    return preferred(read.current ? wanted : this.#withoutFailedNodes(wanted), (each) => each.isInCommand);
   }
 
   /**

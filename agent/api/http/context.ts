@@ -82,7 +82,7 @@ export interface HttpContext {
    */
   readonly rpc: Rpc;
   readonly local: LocalServices;
-  readonly works: Pick<Works, 'report'>;
+  readonly works: Pick<Works, 'report' | 'find'>;
   readonly cronReports: Pick<CronReports, 'submit'>;
   readonly savedFeeds: Pick<StoredValue<SavedFeeds>, 'read' | 'write'>;
   /** Returns the state of this agent's connections to the servers. Null on a server. */

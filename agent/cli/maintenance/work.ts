@@ -1,11 +1,9 @@
 /** `rollcall maint -- COMMAND`: runs the command, and reports to the agent, which decides (`agent/local/work.ts`). */
 import { randomInt } from 'node:crypto';
+import { basename } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { messageOf } from '../../../proto/errors.ts';
 import { durationText, formatDuration } from '../../../proto/text/duration.ts';
-import { redactor } from '../../../proto/text/redact.ts';
-import { credentialsInArgs } from '../../../proto/text/secrets.ts';
-import { withoutEnd } from '../../../proto/text/shorten.ts';
 import type { WorkStatus } from '../../api/http/ui/node-actions-schemas.ts';
 import { type Api, HttpError, type Query } from '../http-api.ts';
 import { statusOfSignal } from '../parent-shell.ts';
@@ -42,8 +40,8 @@ export async function runWork(
 ) {
   const reports = new Reports(api, io, {
     for: formatDuration(options.for),
-    // Other people read the reason, on the web page and in notifications.
-    reason: options.reason ?? withoutEnd(redactor(credentialsInArgs(argv))(argv.join(' ')), 200),
+    // Other people read the reason, on the web page and in notifications, and arguments may be passwords.
+    reason: options.reason ?? basename(argv[0]!),
     service: services,
     turn: String(options.wait !== undefined),
     'one-per': options.onePer,
@@ -73,7 +71,7 @@ async function begin(reports: Reports, { wait, for: limitMs }: WorkOptions): Pro
   );
   if (Phase === 'waiting')
     throw new Exit(exitWaitOver, `no turn within ${durationText(wait ?? restartMs, 'exact')}: ${Detail}`);
-  for (const remark of Remarks) await reports.say(remark);
+  await reports.sayRemarks(Remarks);
   // Without `--wait`, the command also runs while the servers are down, because it may be their repair.
   const storeMsMax = wait === undefined ? storeMs : limitMs;
   const { Stored } = await reports.repeat('waiting', (status, ms) => status.Stored || ms > storeMsMax);
@@ -88,11 +86,12 @@ async function begin(reports: Reports, { wait, for: limitMs }: WorkOptions): Pro
 
 /** Returns why the host is not healthy, or ''. */
 async function awaitHealth(reports: Reports, { for: limitMs }: WorkOptions): Promise<string> {
-  const { Phase, Detail } = await reports.repeat(
+  const { Phase, Detail, Remarks } = await reports.repeat(
     'finished',
     (status, ms) => status.Phase === 'ended' || ms > limitMs + restartMs,
   );
   if (Phase !== 'ended') throw new Exit(exitFailed, Detail);
+  await reports.sayRemarks(Remarks);
   // The next host of a playbook may leave DNS as soon as this command has returned.
   await reports.repeat('finished', ({ Stored }, ms) => Stored || ms > storeMs);
   return Detail && `the maintenance has ended, and the host has not become healthy: ${Detail}`;
@@ -108,6 +107,7 @@ class Reports {
   readonly #query: Query;
   readonly #path = `/v1/agent/work/${randomInt(2 ** 47)}`;
   #lastLine = '';
+  #saidRemarks = 0;
 
   constructor(api: Api, io: Io, query: Query) {
     this.#api = api.inBackground();
@@ -145,6 +145,11 @@ class Reports {
       : status >= 500 && this.#query.turn === 'true';
     if (!(error instanceof Exit) || !mayPass) throw error;
     return { Phase: 'waiting', Detail: error.message, Remarks: [], Stored: false };
+  }
+
+  /** Prints those of the agent's remarks that are new. */
+  async sayRemarks(remarks: readonly string[]): Promise<void> {
+    while (this.#saidRemarks < remarks.length) await this.say(remarks[this.#saidRemarks++]!);
   }
 
   /** Writes to standard error, so that the output is only the command's. A line is not repeated. */

@@ -24,6 +24,8 @@ const catalogSelection = z.object({
     .optional(),
   /** Selects only the instances whose checks are all passing. */
   passing: z.boolean().optional(),
+  /** With `passing`: the maintenance for a command does not count. The agent chooses among the instances. */
+  ignoresCommands: z.boolean().optional(),
   /** The status that pending checks count as: the `pending_status` setting of the requesting agent. */
   pending: z.enum(['passing', 'warning', 'critical']),
 });

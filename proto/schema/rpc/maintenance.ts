@@ -27,6 +27,8 @@ export interface Announcement {
 export const turnGroup = z.object({
   service: z.string().optional(),
   meta: z.tuple([z.string(), z.string()]).readonly().optional(),
+  /** With `meta`: the site of a remote host, which chooses its own metadata. From command level 7 on. */
+  site: z.string().optional(),
 });
 export type TurnGroup = z.infer<typeof turnGroup>;
 

@@ -38,7 +38,8 @@ export function byReadMode<Params extends ReadOptions>(): Omit<CallDefinition<Pa
   return {
     access: 'filtered',
     runsOn: ({ mode, maxStaleMs }, request) => {
-      if (mode !== 'stale') return 'leader';
+      // While the log is applied again, DNS would go through the past.
+      if (mode !== 'stale' || request.context.isReplaying()) return 'leader';
       return maxStaleMs === null || request.consensus.raftNode.lastContactMs <= maxStaleMs ? 'any' : 'leader';
     },
     idempotency: 'read',
@@ -115,6 +116,7 @@ export function indexesMethod<Query, Rows>(
     runsOn: 'any',
     async *handle({ query: given, after }, request, signal) {
       const { context, caller } = request;
+      if (context.isReplaying()) throw new ExpectedError('NO_LEADER');
       const read = readOf(context);
       const { indexNotifier, raftNode } = request.consensus;
       // End the stream when this server has been without a leader for a while. It receives no changes then,

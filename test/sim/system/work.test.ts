@@ -74,7 +74,7 @@ test('a host that stays broken is told after the time limit, and blocks the next
   expect((await ask(10)).phase).toBe('ready');
 });
 
-test('earlier maintenance and earlier failures stay as they were', async () => {
+test('earlier maintenance stays, and an earlier failure prolongs nothing but is no success', async () => {
   const { host, devices, caller, seconds, maintenanceOf } = await webHosts(1, 1);
   devices.set('web-a1', false);
   host.api!.local.setMaintenance(null, true, 'new disk');
@@ -88,7 +88,7 @@ test('earlier maintenance and earlier failures stay as they were', async () => {
   expect(await maintenanceOf(host)).toEqual(['new disk', 'deploy']);
   ofHost.report('finished');
   await seconds(65);
-  expect(ofHost.report('finished')).toMatchObject({ phase: 'ended', detail: '' });
+  expect(ofHost.report('finished')).toMatchObject({ phase: 'ended', detail: 'port is still not passing' });
   expect(await maintenanceOf(host)).toEqual(['new disk']);
 });
 
@@ -117,4 +117,67 @@ test('a check that fails now and then, but never becomes critical, is not health
     phase: 'ended',
     detail: 'port has failed within the last minute',
   });
+});
+
+test('a check that does not affect discovery makes the command fail, but keeps no host out of DNS', async () => {
+  const { host, devices, caller, seconds, maintenanceOf, messages } = await webHosts(1, 1, {
+    affects_discovery: false,
+  });
+  const work = caller(host);
+  work.start();
+  devices.set('web-a1', false);
+  work.report('finished');
+  await seconds(65);
+  expect(work.report('finished')).toMatchObject({ phase: 'ended', detail: 'port is failing' });
+  await seconds(10);
+  expect([await maintenanceOf(host), messages.length]).toEqual([[], 1]);
+});
+
+test('a ttl check must report after the command, unless no report is due within the time limit', async () => {
+  const ttlChecks = [
+    { id: 'app', ttl: '4m', status: 'passing' },
+    { id: 'nightly', ttl: '26h', status: 'passing' },
+  ];
+  const { host, caller, seconds } = await webHosts(1, 1, {}, ttlChecks);
+  const work = caller(host);
+  work.start();
+  work.report('finished');
+  await seconds(100);
+  expect(work.report('finished')).toMatchObject({
+    phase: 'checking',
+    detail: 'app has not passed since the command',
+  });
+  host.api!.local.updateTtl('app', 'passing', '');
+  await seconds(2);
+  expect(work.report('finished')).toMatchObject({
+    phase: 'ended',
+    detail: '',
+    remarks: [expect.stringContaining('no result of nightly is due')],
+  });
+});
+
+test('a cron check must pass after the command', async () => {
+  const check = { id: 'report', tcp: 'web-a1:80', cron: '*/3 * * * *' };
+  const { system, host, caller, seconds } = await webHosts(1, 1, {}, [check]);
+  await seconds(185 - ((system.clock.wallMs() / 1_000) % 180));
+  const work = caller(host);
+  work.start();
+  work.report('finished');
+  await seconds(100);
+  expect(work.report('finished').detail).toBe('report has not passed since the command');
+  await seconds(90);
+  expect(work.report('finished')).toMatchObject({ phase: 'ended', detail: '' });
+});
+
+test('a turn lasts at most a day, and ends when the maintenance of its service is turned off', async () => {
+  const { system, host, caller, seconds } = await webHosts(1, 1);
+  const turns = async () => (await callLeader(system, 'maintenance.turns', {})).rows;
+  const work = caller(host, { services: ['shop'], durationMs: 300 * 86_400_000, turn: { onePer: '' } });
+  work.report('waiting');
+  await seconds(2);
+  work.report('running');
+  expect((await turns())[0]!.untilWallMs! - system.clock.wallMs()).toBeLessThan(86_500_000);
+  host.api!.local.setMaintenance('shop', false, '');
+  await seconds(3);
+  expect(await turns()).toEqual([]);
 });

@@ -7,7 +7,7 @@ import type { SystemHost } from './host.ts';
 import { checkOf } from './planned-work.ts';
 
 /** Each of the hosts `a1`, `a2` … has the service `shop`, whose check connects to the device `web-a1` … */
-export async function webHosts(servers: number, agents: number, checkKeys = {}) {
+export async function webHosts(servers: number, agents: number, checkKeys = {}, more: object[] = []) {
   const system = await WholeSystem.create({ seed: 'work', servers, agents });
   const { clock, devices } = system;
   const messages: string[] = [];
@@ -27,7 +27,11 @@ export async function webHosts(servers: number, agents: number, checkKeys = {}) 
   const fileOf = ({ name, isServer }: SystemHost) =>
     isServer
       ? { notify: { receivers: [{ type: 'webhook', name: 'ops', url: 'https://example.com' }] } }
-      : { services: [{ name: 'shop', checks: [checkOf(`web-${name}`, { id: 'port', ...checkKeys })] }] };
+      : {
+          services: [
+            { name: 'shop', checks: [checkOf(`web-${name}`, { id: 'port', ...checkKeys }), ...more] },
+          ],
+        };
   await startEnrolled(system, { isEncrypted: false, fileOf });
   await clock.settleFor(10_000);
 

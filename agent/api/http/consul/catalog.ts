@@ -155,7 +155,7 @@ export function selectionOf(
   if (uses('filter') && request.get('filter') !== '') select.filter = request.get('filter');
   if (uses('tag')) select.tags = request.all('tag');
   if (uses('passing') && (request.boolean('passing', () => 'Invalid value for ?passing') ?? true))
-    select.passing = true;
+    select.passing = select.ignoresCommands = true;
   if (uses('node-meta')) {
     select.nodeMeta = request.all('node-meta').map((pair) => {
       const [key = ''] = pair.split(':', 1);

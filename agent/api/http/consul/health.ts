@@ -5,8 +5,12 @@ import type { CatalogQuery } from '../../../../proto/rpc/rpc.ts';
 import { filterSliced, mapSliced } from '../../../../proto/runtime/slices/lists.ts';
 import { runSliced } from '../../../../proto/runtime/slices/scheduler.ts';
 import type { CheckRow } from '../../../../proto/schema/catalog.ts';
-import { joinInstances, shapeServiceHealth } from '../../../../proto/schema/consul-shapes.ts';
-import { consulStatus } from '../../../../proto/schema/consul-status.ts';
+import {
+  type InstanceRows,
+  joinInstances,
+  shapeServiceHealth,
+} from '../../../../proto/schema/consul-shapes.ts';
+import { consulStatus, isForCommand, preferred } from '../../../../proto/schema/consul-status.ts';
 import { blocking, catalogRead, filter, tag } from '../openapi/parameters.ts';
 import type { ApiRequest } from '../request.ts';
 import type { ApiResponse } from '../response.ts';
@@ -87,6 +91,15 @@ async function checks(
   });
 }
 
+/** Clients such as Traefik would drop an instance whose checks include the maintenance. */
+function withoutCommands(instances: InstanceRows[]): InstanceRows[] {
+  return preferred(instances, ({ checks }) => checks.some(isForCommand)).map((instance) =>
+    instance.checks.some(isForCommand)
+      ? { ...instance, checks: instance.checks.filter((row) => !isForCommand(row)) }
+      : instance,
+  );
+}
+
 /** The instances of a service, each with its own checks and those of its node. */
 async function service(
   request: ApiRequest,
@@ -98,9 +111,20 @@ async function service(
   const selection = selectionOf(request, context, isLive ? params : [...params, 'filter']);
   return context.catalog.respond(request, { of: 'service', name, ...selection }, async (rows) => {
     const serialize = await checkSerializer(request, rows.checks, context);
+    const all = joinInstances(rows);
     const shaped = await runSliced(
       context.clock,
-      mapSliced(joinInstances(rows), (instance) => shapeServiceHealth(instance, serialize)),
+      mapSliced(
+        selection.select?.passing
+          ? withoutCommands(
+              await runSliced(
+                context.clock,
+                mapSliced(all, (each) => each),
+              ),
+            )
+          : all,
+        (instance) => shapeServiceHealth(instance, serialize),
+      ),
     );
     const selected = isLive ? await applyFilter(request, context.clock, shaped, healthServiceFields) : shaped;
     return sortByDistance(request, context, selected, ({ Node }) => Node.Node);

@@ -142,9 +142,14 @@ async function reportWork(request: ApiRequest, context: RouteContext): Promise<A
   const { local, facts } = context;
   const { access, query, param } = request;
   const named = [...new Set(query.getAll('service'))];
+  // The rights must cover the stored work, whatever the request names. Its service may be gone by now.
+  const stored = context.works.find(Number(param));
   if (!isOnCallFor(access, facts.node) && !access.allows('node:write', facts.node)) {
-    if (named.length === 0) access.require('node:write', facts.node);
-    for (const id of named) requireServiceWrite(request, context, id);
+    const isKnown = (id: string) => local.services().some((service) => service.id === id);
+    const isOfOther = stored !== undefined && stored.accessorId !== access.accessorId;
+    if (named.length === 0 || (isOfOther && !stored.services.every(isKnown)))
+      access.require('node:write', facts.node);
+    for (const id of stored?.services ?? named) requireServiceWrite(request, context, id);
   }
   const command = commandStates.find((each) => each === request.get('command'));
   const durationMs = parseTimeLimit(request, true);

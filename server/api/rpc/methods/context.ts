@@ -34,6 +34,8 @@ export interface MethodContext {
   readonly leader: ForwardToLeader;
   /** See `Readiness.isBehind`. */
   isBehind(): boolean;
+  /** See `Replica.isReplaying`. */
+  isReplaying(): boolean;
   readonly keyWrites: KeyWrites;
   /** Groups the agents' writes of their services and checks. */
   readonly journalWrites: CallGroups;

@@ -13,6 +13,9 @@ import { proposeUnlessRefused } from './propose-unless-refused.ts';
 /** Hosts ask again after 2 s. Above 200 waiting hosts, they ask less often, so 100 requests arrive a second. */
 const retry = { minMs: 2_000, perHostMs: 10 };
 
+/** A host that is gone with its turn must not block the others for long. */
+const turnMsMax = 24 * 3_600_000;
+
 export async function beginTurn(
   params: ParamsOf<'maintenance.beginTurn'>,
   request: MethodRequest,
@@ -27,7 +30,12 @@ export async function beginTurn(
   // Waiting writes nothing.
   let blocker = blockerOf(state(), params, clock.wallMs()) ?? unhealthyVoter(node, request);
   if (blocker === undefined) {
-    await write(request, { kind: 'maintenance.beginTurn', v: 1, ...params });
+    await write(request, {
+      kind: 'maintenance.beginTurn',
+      v: 1,
+      ...params,
+      durationMs: Math.min(params.durationMs, turnMsMax),
+    });
     if (turnOf(state(), node)?.id === id) {
       waitingHosts.delete(node);
       return { waitsFor: '', retryMs: 0, isAlone: isAlone(state(), params, clock.wallMs()) };

@@ -102,8 +102,10 @@ export function isAlone(stored: State, request: TurnRequest, nowWallMs: number):
 
 /** The servers are the hosts of the service `consul`. */
 function groupsOf(state: Hosts, { node, onePer }: TurnRequest): TurnGroup[] {
-  const value = state.catalog.node(node)?.meta?.[onePer];
-  const ofMeta = typeof value === 'string' ? [{ meta: [onePer, value] as const }] : [];
+  const { meta, remote } = state.catalog.node(node) ?? {};
+  const value = meta?.[onePer];
+  const inSite = remote && state.level >= 7 && { site: remote.site };
+  const ofMeta = typeof value === 'string' ? [{ meta: [onePer, value] as const, ...inSite }] : [];
   return [...[...new Set(servicesOf(state, node))].map((service) => ({ service })), ...ofMeta];
 }
 
@@ -123,9 +125,10 @@ function hostsAt(state: State, nowWallMs: number): Hosts {
   return { ...state, returning };
 }
 
-function isIn(state: Hosts, node: string, { service, meta }: TurnGroup): boolean {
+function isIn(state: Hosts, node: string, { service, meta, site }: TurnGroup): boolean {
   if (meta === undefined) return servicesOf(state, node).includes(service!);
   const [row, absent] = [state.catalog.node(node), state.absentNodes.get(node)];
+  if (state.level >= 7 && (site === '' || row?.remote?.site !== site)) return false;
   const isGone = row?.external || (row?.state === 'left' && absent === undefined);
   return !isGone && (row ?? absent?.subject)?.meta?.[meta[0]] === meta[1];
 }

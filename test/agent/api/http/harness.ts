@@ -152,6 +152,7 @@ export async function startApi(
     rpc: server,
     local,
     works: {
+      find: () => undefined,
       report() {
         throw new ExpectedError('NOT_FOUND');
       },

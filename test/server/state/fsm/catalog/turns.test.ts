@@ -182,3 +182,16 @@ test('the only server has its turn alone', () => {
   run.endTurn('w1');
   expect([run.ask('s1'), run.ask('w1')]).toEqual(['admitted', 's1 has its turn']);
 });
+
+test('the metadata of a remote host counts only within its site', () => {
+  const run = new Hosts();
+  const meta = { role: 'db' };
+  for (const [node, site] of [['db1'], ['r1', 'lisbon'], ['r2', 'lisbon'], ['r3', 'porto']])
+    run.add(node!, node!, { meta, ...(site && { site }) });
+  expect(['r1', 'r2', 'r3', 'db1'].map((node) => run.ask(node, 'role'))).toEqual([
+    'admitted',
+    'r1 has its turn',
+    'admitted',
+    'admitted',
+  ]);
+});
