@@ -363,7 +363,8 @@ export class Works {
    */
   #withoutNewResult(progress: Progress, views: readonly CheckView[]) {
     const { clock, node } = this.#ports;
-    const sinceWallMs = (progress.checkingWallMs ??= clock.wallMs());
+    progress.checkingWallMs ??= clock.wallMs();
+    const sinceWallMs = progress.checkingWallMs;
     const { untilWallMs, criticalChecks } = progress.work.start!;
     const all = views.filter(
       ({ definition: { id, cron, spec, itemOf }, resultWallMs }) =>

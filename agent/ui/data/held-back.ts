@@ -1,4 +1,4 @@
-/** Knows which nodes fail only because of maintenance elsewhere, so that their rows are not red. */
+/** Knows which cron jobs fail only because of maintenance elsewhere, so that their rows are not red. */
 import { signal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
 import { useProblems } from './lists.ts';

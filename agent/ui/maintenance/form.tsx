@@ -27,7 +27,7 @@ const pause = {
     'No messages, and the uptime does not fall. If it is on the status page, it shows as “Not monitored”.',
 };
 const usualEffect =
-  'No messages, and the uptime does not fall. If it is on the status page, it shows as “Maintenance”. A failing website that has it under “Depends on” shows as “Unknown”.';
+  'No messages, and the uptime does not fall. If it is on the status page, it shows as “Maintenance”. So does a website that depends on it and fails meanwhile.';
 /** Maintenance without an end is maintenance mode, which differs between the kinds of nodes. */
 const endless = {
   target: pause,

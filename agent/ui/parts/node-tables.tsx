@@ -38,8 +38,8 @@ export function NodeTable({
     job: jobColumns,
     site: history,
   };
-  // A host can have further problems, such as one of a service that is not in maintenance.
-  const held = kind === 'target' || kind === 'job' ? heldBackNodes.value : [];
+  // The status of a target already says this, and a host can have further problems.
+  const held = kind === 'job' ? heldBackNodes.value : [];
   const Name = (node: ListedNode) => (
     <RowName
       status={held.includes(node.Name) ? 'maintenance' : node.Status}

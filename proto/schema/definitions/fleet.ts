@@ -20,7 +20,7 @@ import { type Decoded, decode } from './decode.ts';
 import { dependenciesOf, dependsOnKey, labelsKey, labelsOf } from './dependencies.ts';
 import { duration, type Refuse, textOrList } from './fields.ts';
 import { levelOfKeys } from './key-levels.ts';
-import { endpointOf } from './own-address.ts';
+import { endpointOf, ownAddressIn } from './own-address.ts';
 import { type ParsedDefinition, type Path, problem } from './problem.ts';
 
 export type FleetKind = (typeof fleetKinds)[number];
@@ -189,6 +189,8 @@ export interface Target extends FleetNode, Distributed {
    * advertises this address, the target depends on that member.
    */
   readonly hostAddress?: string;
+  /** Set if the target has no `depends_on`, and all its checks reach the host that runs them, as `localhost` does. */
+  readonly isLocal?: true;
   readonly checks: readonly FleetCheckDefinition[];
 }
 
@@ -344,6 +346,7 @@ function buildTarget(raw: Raw<'targets'>, parsing: Parsing): Target {
   const hasParent = [raw, raw.meta, ...given].some((each) => each?.depends_on !== undefined);
   return {
     ...(hostAddress && otherHosts.length === 0 && !hasParent && { hostAddress }),
+    ...(!hasParent && checks.every(({ definition }) => ownAddressIn(definition.spec)) && { isLocal: true }),
     ...nodeOf({ ...raw, meta }, parsing),
     address,
     agents: from.agents ?? agentsDefault,

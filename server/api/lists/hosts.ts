@@ -19,6 +19,7 @@ import type { RemoteHost } from '../../../proto/schema/lists.ts';
 import { nodeKindOf } from '../../../proto/schema/node-kind.ts';
 import { isoTime } from '../../../proto/text/iso-time.ts';
 import { sortedBy, sortKeyOf } from '../../../proto/text/node-title.ts';
+import { isBehindMaintenance } from '../../state/fsm/availability/record.ts';
 import { maintenanceEndWallMs } from '../../state/fsm/catalog/maintenance-limits.ts';
 import type { SourceRow } from '../../state/fsm/parsed-rows.ts';
 import type { AbsentNode } from '../../state/fsm/problems/state.ts';
@@ -37,6 +38,7 @@ export interface Host {
   readonly remote?: RemoteHost | undefined;
   /** The stored definition of a target. */
   readonly target?: SourceRow | undefined;
+  /** Also set for a target that fails during the maintenance of its parent. */
   readonly isInPlannedMaintenance?: boolean;
   readonly maintenanceLimits?: ReturnType<State['maintenanceLimits']['get']>;
 }
@@ -92,7 +94,8 @@ export function hostsOf(
     const [services, checks] = [catalog.servicesOf(name), catalog.checksOf(name)];
     const absent = row === undefined || row.state === 'left' ? state.absentNodes.get(name) : undefined;
     const maintenanceLimits = state.maintenanceLimits.get(name);
-    const isInPlannedMaintenance = plannedReason(state, name) !== undefined;
+    const isInPlannedMaintenance =
+      plannedReason(state, name) !== undefined || isBehindMaintenance(state, name);
     if (absent !== undefined) {
       const absence = { ...absenceOf(state, absent), maintenance: absent.maintenance[nodeMaintenance] };
       const nodeState = absence.status === 'failed' ? 'failed' : 'left';

@@ -1,7 +1,8 @@
 /**
  * Keeps the failure of a parent (`depends_on`) out of the uptime of a target. While the agents cannot reach a
  * website because their own uplink has failed, nobody knows whether the website works, so that time counts as
- * unknown. A website that answers with an error, or whose own host has failed, is down.
+ * unknown. A website that answers with an error, or whose own host has failed, is down. The maintenance of a
+ * parent counts as the target's own while it holds back the message about the target.
  *
  * The checks of the target and of its parent run at different times. The target may therefore become critical
  * shortly before the parent, and stay critical for a short time after it. Both times are first recorded as
@@ -13,17 +14,19 @@ import { isSite } from '../../../../proto/schema/catalog.ts';
 import { affectsDiscovery } from '../../../../proto/schema/check-labels.ts';
 import type { CatalogChanges } from '../../catalog/catalog.ts';
 import { hasParent } from '../causes/declared.ts';
-import { type RootOptions, rootOf } from '../causes/graph.ts';
+import { type Root, type RootOptions, rootOf } from '../causes/graph.ts';
+import { membersOf } from '../causes/member.ts';
 import type { CauseState, Failure } from '../causes/parent-kind.ts';
 import { failedWallMsOf, hasOutlived } from '../causes/same-failure.ts';
 import type { CoreState } from '../core-state.ts';
 import { noChanges } from '../problems/change-feed.ts';
 import { maintenanceReason } from '../silences/maintenance.ts';
+import type { SubscriberUpdatesState } from '../tables/subscriber-updates.ts';
 import type { Health } from './health.ts';
 import type { AvailabilityState, FailingDependent } from './state.ts';
 
 /** What these rules read of the definitions that `rollcall apply` has stored. */
-export type AppliedTargets = Omit<CauseState, keyof CoreState>;
+export type AppliedTargets = Omit<CauseState, keyof CoreState> & SubscriberUpdatesState;
 
 type State = CoreState & AvailabilityState & AppliedTargets;
 
@@ -34,7 +37,7 @@ const defaultDetection = { failureMs: 60_000, recoveryMs: 60_000 };
 
 export interface TargetHealth {
   readonly health: Health;
-  /** Whether the down time that ends now was caused by the parent too, and must become unknown time. */
+  /** Whether the down time that ends now was caused by the parent too, and must be corrected. */
   readonly correctsDownTime: boolean;
   /** The target's new entry in `failingDependents`; null if the target needs none. */
   readonly dependent: FailingDependent | null;
@@ -57,7 +60,9 @@ export function healthGivenParents(
     .map(({ id }) => ({ node, check: id }));
   if (failures.length === 0)
     return { health, correctsDownTime: recorded === 'down' && isRecovering, dependent: null };
-  if (!failures.every((failure) => hasParent(catalog, failure)))
+  const isWithoutMembers = state.level < 7;
+  const hasHost = (failure: Failure) => !isWithoutMembers && membersOf({ state }, failure).length > 0;
+  if (!failures.every((failure) => hasParent(catalog, failure) || hasHost(failure)))
     return { health, correctsDownTime: false, dependent: null };
 
   const inputs = noChanges();
@@ -65,17 +70,24 @@ export function healthGivenParents(
   // A host writes its own `depends_on`, and must not decide how much each server searches and stores for each
   // target.
   const isTarget = (name: string) => catalog.node(name)?.appliedAs === 'targets';
-  const options = { inputs, isFollowed: isTarget, isForUptime: true };
+  const options = { inputs, isFollowed: isTarget, isWithoutMembers };
   const causes = failures
     .flatMap((failure) => obstacleOf(state, failure, options) ?? [])
     .filter((cause) => cause.node !== node);
-  const isParentDown = causes.length === failures.length;
   const shortestMs = (checks: readonly Failure[], key: keyof typeof defaultDetection) =>
     Math.min(...checks.map((check) => detectionOf(state, check)[key]));
   // Without `before`, a check that has no parent was critical until now, so the down time was real.
   const hasFailedFirst = before !== undefined && downMs <= shortestMs(causes, 'failureMs');
+  let isParentDown = causes.length === failures.length;
+  let ofParent: Health = 'unknown';
+  if (state.level >= 7 && isParentDown && causes.every((cause) => isInMaintenance(state, cause))) {
+    // Maintenance is known at once. Only a target between the two can notice it later than this one.
+    const isNew = recorded !== 'down' || isRecovering || (hasFailedFirst && causes.every(({ via }) => via));
+    isParentDown = isNew && !failures.some((failure) => isTold(state, failure));
+    if (before === undefined || recorded !== 'unknown') ofParent = 'maintenance';
+  }
   return {
-    health: isParentDown ? 'unknown' : 'down',
+    health: isParentDown ? ofParent : 'down',
     correctsDownTime: recorded === 'down' && isParentDown && (isRecovering || hasFailedFirst),
     dependent: {
       nodes: [...inputs.nodes],
@@ -94,13 +106,10 @@ const oldAnswer =
   /^(?!.*\blookup )(?:HTTP [A-Z]+ \S+: \d{3} |SNMP \S+: (?!no response)|DNS .*(?:; missing: |: no records)|gRPC check \S+: [A-Z_]+$|.*(?:: connection refused|(?:the|verify|no) certificate))/m;
 
 /** Returns the parent because of which nobody knows whether the failing target works, or null. */
-function obstacleOf(state: State, failure: Failure, options: RootOptions): Failure | null {
+function obstacleOf(state: State, failure: Failure, options: RootOptions): Root | null {
   const { catalog } = state;
   const root = rootOf(state, failure, options);
-  const isInMaintenance = ({ node, check, maintenance }: Failure) =>
-    maintenance !== undefined ||
-    maintenanceReason(state, node, catalog.check(node, check)?.serviceId ?? '') !== undefined;
-  if (root === null || state.level < 6 || isInMaintenance(root)) return root;
+  if (root === null || state.level < 6 || isInMaintenance(state, root)) return root;
   const row = catalog.check(failure.node, failure.check)!;
   const hasAnswered = row.hasAnswered ?? oldAnswer.test(row.output);
   const hasAgent = (name: string) => !catalog.node(name)?.external && !isSite(catalog.node(name));
@@ -109,8 +118,19 @@ function obstacleOf(state: State, failure: Failure, options: RootOptions): Failu
   const failed = { ...failure, failedWallMs: isOpen ? failedWallMsOf(problem) : state.events.wallMs };
   const isOld = (parent: Failure) => state.level >= 7 && hasOutlived(state, failed, parent);
   const isIgnored = (parent: Failure) =>
-    (hasAnswered || hasAgent(parent.node) || isOld(parent)) && !isInMaintenance(parent);
+    (hasAnswered || hasAgent(parent.node) || isOld(parent)) && !isInMaintenance(state, parent);
   return rootOf(state, failure, { ...options, isIgnored });
+}
+
+function isInMaintenance(state: State, { node, check, maintenance }: Failure): boolean {
+  const service = state.catalog.check(node, check)?.serviceId ?? '';
+  return maintenance !== undefined || maintenanceReason(state, node, service) !== undefined;
+}
+
+/** Whether the leader has found nothing that holds this failure back, as after 24 hours of maintenance. */
+function isTold({ problems, announced }: State, { node, check }: Failure): boolean {
+  const known = announced.get(`problem ${problems.get(node)?.get(check)?.id}`);
+  return known?.To === 'critical' && !known.Suppressed;
 }
 
 /** Returns the failing targets whose parents may have failed or recovered with these changes. */

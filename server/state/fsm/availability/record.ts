@@ -87,6 +87,10 @@ function recordNodes(
     if (event.ObservedAt !== '') newest.set(Node, event);
   }
   const dependents = affectedDependents(change.state, { nodes: [...nodes, ...outsideCatalog], services });
+  // These events say whether the maintenance of a parent still holds the message back.
+  for (const { Kind, Node } of change.state.level < 7 ? [] : change.events)
+    if (Kind.startsWith('problem.') && isBehindMaintenance(change.state, Node))
+      recordNode(change, Node, change.wallMs);
   for (const node of new Set([...nodes, ...dependents])) {
     const event = newest.get(node);
     recordNode(change, node, event === undefined ? change.wallMs : Date.parse(event.ObservedAt));
@@ -208,12 +212,18 @@ function recordParents(change: RecordChange, node: string, ofChecks: Health): He
   else state.failingDependents.set(node, dependent);
   if (correctsDownTime) {
     const known = state.countedNodes.get(node)!;
-    state.countedNodes.set(node, {
-      ...known,
-      parts: known.parts.with(0, correctLast(change, node, known.parts[0]!, 'unknown')),
-    });
+    const part = known.parts[0]!;
+    const isPlanned = state.level >= 7 && [health, part.changes.at(-2)?.[1]].includes('maintenance');
+    const corrected = correctLast(change, node, part, isPlanned ? 'maintenance' : 'unknown');
+    state.countedNodes.set(node, { ...known, parts: known.parts.with(0, corrected) });
   }
   return health;
+}
+
+/** Whether a target fails, and counts as in maintenance because its parent is. */
+export function isBehindMaintenance(state: Readonly<AvailabilityState>, node: string): boolean {
+  const part = state.failingDependents.has(node) ? state.countedNodes.get(node)?.parts[0] : undefined;
+  return part !== undefined && healthOf(part) === 'maintenance';
 }
 
 /**

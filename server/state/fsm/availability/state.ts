@@ -43,7 +43,7 @@ export const countedNode = z
   .readonly();
 export type CountedNode = z.infer<typeof countedNode>;
 
-/** A target whose critical checks all have `depends_on`. See `failed-parents.ts`. */
+/** A target whose critical checks all have a parent. See `failed-parents.ts`. */
 export const failingDependent = z
   .object({
     /** The nodes and services whose state decides whether a parent of the target is down. */

@@ -1,13 +1,13 @@
 /**
- * The parent of a target whose checks all use the IP address of a gossip member: that member. It holds back
- * only messages, because a host chooses its own address, and must not change the uptime of a target.
+ * The host of a target without `depends_on`: the gossip member whose IP address all its checks use, or the only
+ * host that checks it at `localhost`.
  */
 import { groupBy } from '../../../../proto/runtime/group-by.ts';
 import { isReservedCheckId } from '../../../../proto/schema/built-in-checks.ts';
 import { nodeDependenciesKey } from '../../catalog/dependents.ts';
 import { parsedOrNull } from '../parsed-rows.ts';
 import { nodeFailures } from './declared.ts';
-import { checksOf } from './link.ts';
+import { checksOf, targetsOf } from './link.ts';
 import {
   beforeParentMs,
   type CauseState,
@@ -19,7 +19,7 @@ import {
 } from './parent-kind.ts';
 
 export const member: ParentKind = {
-  parents: (walk, child) => (walk.isForUptime ? [] : membersOf(walk, child).map(onNode)),
+  parents: (walk, child) => (walk.isWithoutMembers ? [] : membersOf(walk, child).map(onNode)),
   failuresOf(walk, { node }, child) {
     const found = nodeFailures(walk, node);
     return found.length === 0 && stoppedHostOf(walk, child) ? [{ node, check: '' }] : found;
@@ -27,9 +27,12 @@ export const member: ParentKind = {
   children({ state }, { node, check }) {
     const row = state.catalog.node(node);
     if (check !== '' || row?.external !== false) return [];
-    return targetsAt(state, row.address).flatMap((target) => checksOf(state, target));
+    const local = targetsOf(state, [node]).filter((target) => localHostOf(state, target));
+    return [...targetsAt(state, row.address), ...local].flatMap((target) => checksOf(state, target));
   },
-  verdictMs: (state, child) => (membersOf({ state }, child).length > 0 ? beforeParentMs : 0),
+  // A host that reports a failure at its own `localhost` is running, so there is no verdict to wait for.
+  verdictMs: (state, child) =>
+    !localHostOf(state, child.node) && membersOf({ state }, child).length > 0 ? beforeParentMs : 0,
 };
 
 /**
@@ -43,14 +46,15 @@ export function stoppedHostOf(walk: Walk, ping: Failure) {
   return membersOf(walk, ping).map((name) => absentNodes.get(name))[0];
 }
 
-/** Returns the member on which a check of a target depends, or [] if none or several have its address. */
-function membersOf(walk: Walk, { node, check }: Failure): string[] {
-  const address = isReservedCheckId(check) ? undefined : hostAddressOf(walk.state, node);
-  if (address === undefined) return [];
-  walk.inputs?.nodeSettings.add(address);
-  const members = [...walk.state.catalog.lookups.nodeAddress.nodes(address).keys()]
-    .map((name) => readNode(walk, name)!)
-    .filter(({ external, remote }) => !external && remote === undefined);
+/** Returns the host on which a check of a target depends, or [] if none or several have its address. */
+export function membersOf(walk: Walk, { node, check }: Failure): string[] {
+  if (isReservedCheckId(check)) return [];
+  const [local, address] = [localHostOf(walk.state, node), targetOf(walk.state, node)?.hostAddress];
+  if (address !== undefined) walk.inputs?.nodeSettings.add(address);
+  const names = local ? [local] : address ? walk.state.catalog.lookups.nodeAddress.nodes(address).keys() : [];
+  const members = [...names]
+    .flatMap((name) => readNode(walk, name) ?? [])
+    .filter(({ external, remote }) => !external && (local || remote === undefined));
   // A host that has left may have passed its address on to its successor.
   const present = members.length > 1 ? members.filter(({ state }) => state !== 'left') : members;
   if (present.length !== 1) return [];
@@ -59,14 +63,20 @@ function membersOf(walk: Walk, { node, check }: Failure): string[] {
   return meta?.[nodeDependenciesKey]?.split(',').some((each) => each.trim() === node) ? [] : [name];
 }
 
-/** Matches a part of each IPv4 and IPv6 address. */
-const addressPattern = /\d\.\d+\.\d+\.\d|::|(:[\da-f]+){7}/i;
+/** Returns the only agent of a target whose checks all use `localhost`. */
+function localHostOf(state: CauseState, target: string): string | undefined {
+  const agents = state.targetAgents.get(target);
+  return agents?.length === 1 && targetOf(state, target)?.isLocal ? agents[0] : undefined;
+}
 
-function hostAddressOf({ fleet }: CauseState, target: string): string | undefined {
-  const row = fleet.targets.get(target);
+/** Matches a part of each IPv4 and IPv6 address, and of each name of the own host. */
+const addressPattern = /\d\.\d+\.\d+\.\d|::|(:[\da-f]+){7}|localhost|loopback/i;
+
+/** Returns the definition of a target that may be at the address of a host. */
+function targetOf({ fleet }: CauseState, name: string) {
+  const row = fleet.targets.get(name);
   // Parsing takes long for thousands of websites, and most have no IP address.
-  const mayHaveOne = row && addressPattern.test(row.source);
-  return mayHaveOne ? parsedOrNull('targets', row)?.hostAddress : undefined;
+  return row && addressPattern.test(row.source) ? parsedOrNull('targets', row) : null;
 }
 
 const caches = new WeakMap<object, { revision: number; targets: Map<string | undefined, string[]> }>();
@@ -74,7 +84,7 @@ const caches = new WeakMap<object, { revision: number; targets: Map<string | und
 function targetsAt(state: CauseState, address: string): readonly string[] {
   const { fleet, fleetRevision: revision } = state;
   if (caches.get(fleet)?.revision !== revision) {
-    const targets = groupBy([...fleet.targets.keys()].sort(), (name) => hostAddressOf(state, name));
+    const targets = groupBy([...fleet.targets.keys()].sort(), (name) => targetOf(state, name)?.hostAddress);
     caches.set(fleet, { revision, targets });
   }
   return caches.get(fleet)!.targets.get(address) ?? [];

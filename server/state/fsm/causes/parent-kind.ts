@@ -58,8 +58,8 @@ export interface Walk {
   readonly state: CauseState;
   /** Collects the nodes and services on which the result depends. */
   readonly inputs?: Inputs | undefined;
-  /** Set by the state machine, which leaves out the parents that hold back only messages. */
-  readonly isForUptime?: boolean;
+  /** Set by the state machine below command level 7, where the parents of `member.ts` hold back only messages. */
+  readonly isWithoutMembers?: boolean;
 }
 
 export interface ParentKind {

@@ -1,7 +1,9 @@
 /** A target at the address of a gossip member depends on that member. */
-import { expect, test } from 'vitest';
-import { AvailabilityHarness } from '../../../state/fsm/availability/harness.ts';
-import { Fleet, type HostOptions } from '../../fleet.ts';
+import { describe, expect, test } from 'vitest';
+import { fullAccess } from '../../../../../proto/acl/access.ts';
+import { hostsOf, nodeStatus } from '../../../../../server/api/lists/hosts.ts';
+import { statusNow } from '../../../../../server/state/fsm/availability/track.ts';
+import type { HostOptions } from '../../fleet.ts';
 import { Scenario } from '../../scenario.ts';
 
 const address = '192.0.2.7';
@@ -94,26 +96,88 @@ test.each(['fail', 'shutDown'] as const)('nothing is sent if the member is in ma
   expect(titles(run)).toEqual([]);
 });
 
-test('the maintenance of a member holds the target at its address back for 24 hours, which count as down', () => {
-  const run = started();
+/** The status of the target in its row, and the health that its history has from each change on. */
+function shown(run: Scenario): string {
+  const { state } = run.fsm.fsm;
+  const [host] = hostsOf(state, { node: 'ping', service: '', kind: '' }, fullAccess);
+  const { recent } = state.tracks.node.present.get('ping')!;
+  const history = recent.map((row) => statusNow({ past: null, recent: [row], missed: null }));
+  const changes = history.filter((each, at) => each !== history[at - 1]);
+  return `${nodeStatus(host!)}: ${changes.slice(changes.indexOf('up') + 1).join(', ')}`;
+}
+
+const atLocalhost = targetOf([{ http: 'http://localhost:3000/' }]);
+
+function withAgents(target: ReturnType<typeof targetOf>, agents = ['db']) {
+  const run = started(target);
+  run.fleet.addHost('other');
+  run.write({ kind: 'targets.assign', v: 1, moves: [['ping', agents]] });
+  return run;
+}
+
+describe.each([
+  ['at its address', targetOf(website)],
+  ['at its localhost', atLocalhost],
+  ['with depends_on', targetOf([{ http: 'http://blog/' }], { depends_on: [{ node: 'db' }] })],
+])('during the maintenance of a host, a target %s', (_, target) => {
+  const set = (run: Scenario, status: 'critical' | 'passing', seconds: number) => {
+    run.fleet.setTarget('ping', status);
+    run.seconds(seconds);
+  };
+
+  test('counts as in maintenance until it has noticed the recovery', () => {
+    const run = withAgents(target);
+    run.fleet.setMaintenance('db', true);
+    set(run, 'critical', 300);
+    expect(shown(run)).toBe('maintenance: maintenance');
+    run.fleet.setMaintenance('db', false);
+    run.seconds(20);
+    set(run, 'passing', 300);
+    expect([shown(run), titles(run)]).toEqual(['passing: maintenance, up', []]);
+  });
+
+  test('is down once it is told, after 24 hours', () => {
+    const run = withAgents(target);
+    run.fleet.setMaintenance('db', true);
+    set(run, 'critical', 86_300);
+    expect([shown(run), titles(run)]).toEqual(['maintenance: maintenance', []]);
+    run.seconds(200);
+    expect([shown(run), titles(run).length]).toEqual(['critical: maintenance, down', 1]);
+  });
+
+  test('is down if it goes on failing afterwards', () => {
+    const run = withAgents(target);
+    run.fleet.setMaintenance('db', true);
+    set(run, 'critical', 300);
+    run.fleet.setMaintenance('db', false);
+    run.seconds(300);
+    expect(titles(run)).toHaveLength(1);
+    set(run, 'passing', 10);
+    expect(shown(run)).toBe('passing: maintenance, down, up');
+  });
+
+  test.each([2, 3_600])('stays down if it has failed %i s before', (seconds) => {
+    const run = withAgents(target);
+    set(run, 'critical', seconds);
+    run.fleet.setMaintenance('db', true);
+    run.seconds(5);
+    run.fleet.setMaintenance('other', true);
+    run.check('disk', { status: 'warning' }, 'db');
+    run.seconds(300);
+    expect(shown(run)).toBe('critical: down');
+  });
+});
+
+test.each([
+  [atLocalhost, ['db', 'other']],
+  [targetOf([{ http: 'http://localhost/' }, { http: 'http://blog/' }]), ['db']],
+  [{ ...atLocalhost, depends_on: [] }, ['db']],
+])('the maintenance of one agent does not hold back %j with the agents %j', (target, agents) => {
+  const run = withAgents(target, agents);
   run.fleet.setMaintenance('db', true);
   run.fleet.setTarget('ping', 'critical');
-  run.seconds(86_300);
-  expect(titles(run)).toEqual([]);
-  run.seconds(200);
-  expect(titles(run)).toEqual([down]);
-
-  // The uptime of `blog`, which is behind the target, must not read the member either.
-  const harness = new AvailabilityHarness();
-  const fleet = new Fleet(harness);
-  harness.define({ targets: [targetOf()] });
-  fleet.addHost('db', { address });
-  fleet.addTarget('blog', [], { depends_on: [{ node: 'ping' }] });
-  fleet.setMaintenance('db', true);
-  for (const name of ['ping', 'blog']) fleet.setTarget(name, 'critical');
-  harness.pass(60);
-  expect(harness.spans('ping', 'node').at(-1)).toBe('critical 60');
-  expect(harness.fsm.state.failingDependents.get('blog')!.nodes).not.toContain('db');
+  run.seconds(100);
+  expect([shown(run), titles(run).length]).toEqual(['critical: down', 1]);
 });
 
 function shutDown(run: Scenario, seconds: number, targets = ['ping']): string[] {

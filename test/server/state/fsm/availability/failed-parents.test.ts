@@ -115,7 +115,7 @@ test.each([
   },
 );
 
-test('an error is unknown time while the parent is in maintenance', () => {
+test('below level 7, an error is unknown time while the parent is in maintenance', () => {
   const { harness, play } = started(undefined, serverError);
   harness.apply({ kind: 'fleet.maintenance', v: 1, node: 'internet', enable: true, reason: 'new firmware' });
   expect(play('internet critical, blog critical, 300')).toBe('unknown 300');
