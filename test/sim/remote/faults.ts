@@ -2,7 +2,7 @@
 import type { SeededRandom } from '../machine/random.ts';
 import type { SystemHost } from '../system/host.ts';
 import type { RemoteCluster } from './cluster.ts';
-import type { HttpProxy } from './http-proxy.ts';
+import { HttpProxy } from './http-proxy.ts';
 import type { SimProxy } from './proxy.ts';
 import { badAttempts, flood } from './strangers.ts';
 
@@ -155,7 +155,11 @@ export class RemoteFaults {
       if (how === 'hangs') proxy.host.pause();
       else if (how === 'is killed') proxy.host.kill();
       else proxy.host.crash('all');
-      return () => (how === 'hangs' ? proxy.host.resume() : proxy.start());
+      return () => {
+        if (how !== 'hangs') return proxy.start();
+        proxy.host.resume();
+        if (proxy instanceof HttpProxy) proxy.onLateDelivery();
+      };
     });
   }
 

@@ -104,13 +104,13 @@ export class RemoteTruth {
   }
 
   /**
-   * TCP retransmits the data of a closed tunnel, so the servers can hear a host although its proxy refuses it
-   * by now.
+   * TCP retransmits the data of a closed tunnel, and a proxy that has hung forwards what it has received
+   * meanwhile. So the servers can hear a host that is cut off or dead by now.
    */
   #noteContact(proxy: HttpProxy): void {
     const { httpProxies, system } = this.#cluster;
-    for (const { host, name, silent } of this.hosts)
-      if (runs(host) && httpProxies.get(name) === proxy) silent.set(false, system.clock.nowMs());
+    for (const { name, silent } of this.hosts)
+      if (httpProxies.get(name) === proxy) silent.set(false, system.clock.nowMs());
   }
 }
 
