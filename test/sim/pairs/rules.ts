@@ -36,7 +36,8 @@ function outagesOf(told: readonly Told[]): Outage[] {
     } else if (open) open.kinds.push(kind);
     else outages.push({ receiver, name, fromS: atS, toS: null, kinds: [kind] });
   }
-  return outages;
+  // A failure can be over before it is told. A chat then gets only its end, unless a warning remains.
+  return outages.filter(({ fromS, toS }) => toS === null || toS - fromS >= 1);
 }
 
 function compare(
