@@ -41,8 +41,10 @@ import {
   type History,
   nameOf,
   type Observed,
+  type Program,
   type Quiet,
   Refusals,
+  replacedAfterS,
   type Told,
 } from '../model/history.ts';
 import { dayS } from '../model/truth.ts';
@@ -52,7 +54,7 @@ import { checkIdOf, dependsOn } from '../pairs/play.ts';
 /** The history begins a week after its fleet was registered, so that the start periods are over. */
 const startS = 7 * dayS;
 /** After a step, every timer is on time for this long. */
-const attentiveS = 200;
+const attentiveS = 80;
 /** Then the clock jumps by a twelfth of the time since that step, up to this. */
 const jumpSMax = 1_800;
 /** After a jump, the tasks run for a round of probes and a round of warnings. */
@@ -143,11 +145,7 @@ export class LongPlay {
       ...actions.map((action) => [action.atS, () => this.#act(action)] as const),
       ...teams!.refusals.flatMap(({ fromS, toS }) => [fromS, toS].map((atS) => [atS, () => {}] as const)),
       ...failures.flatMap((failure) => this.#laterSteps(failure)),
-      ...actions.flatMap((each) =>
-        each.what === 'is deployed'
-          ? [[each.atS + 50, () => this.#report(each.thing, each.atS)] as const]
-          : [],
-      ),
+      ...actions.flatMap((action) => this.#deploymentSteps(action)),
       // The weekends begin on time.
       ...Array.from(
         { length: (endS / dayS + 5) / 7 },
@@ -192,8 +190,9 @@ export class LongPlay {
     return { told, recorded, ...this.#refusals };
   }
 
-  /** The runs of a crash loop, and the services that need some time after a reboot. */
-  #laterSteps({ thing, how, loop, fromS, toS }: Failure): Step[] {
+  /** The replacement of a retired host, the runs of a crash loop, and the services that need some time after a reboot. */
+  #laterSteps({ thing, how, loop, isRetired, fromS, toS }: Failure): Step[] {
+    if (isRetired) return [[toS + replacedAfterS, () => this.#report(thing, toS + replacedAfterS)]];
     const steps: Step[] = [];
     for (const each of how === 'is shut down' ? this.#things : [])
       if (each.on === thing && each.kind === 'service')
@@ -204,6 +203,27 @@ export class LongPlay {
     }
     if (loop !== undefined && loop.runS < 60) steps.unshift([fromS - 0.5, () => this.#deregister(thing)]);
     return steps;
+  }
+
+  /** A canary runs beside the old instance, and serves while that instance is replaced. */
+  #deploymentSteps(action: Action): Step[] {
+    if (action.what !== 'is deployed' && action.what !== 'is deployed with a canary') return [];
+    const { thing, atS } = action;
+    const replace: Step[] = [
+      [atS, () => this.#deregister(thing)],
+      [atS, () => this.#startInstance(thing)],
+      [atS + 50, () => this.#report(thing, atS)],
+    ];
+    if (action.what === 'is deployed') return replace;
+    const { node } = thing;
+    const name = `${thing.name}-canary`;
+    return [
+      [atS - 25, () => this.#fleet.addService(node, name, { name: thing.name })],
+      [atS - 25, () => this.#fleet.setCheck(node, name, 'critical', { service: name })],
+      [atS - 5, () => this.#fleet.setCheck(node, name, 'passing', { service: name })],
+      ...replace,
+      [atS + 55, () => this.#deregister({ ...thing, name })],
+    ];
   }
 
   #startInstance({ node, name }: Thing): void {
@@ -288,7 +308,7 @@ export class LongPlay {
       this.#jump(Math.max(0, Math.floor(jumpS)) * 1_000);
       await runFor(roundS);
       // The first refused message starts the wait for the warning about that chat.
-      if (this.#refusals.firstRefusedS.size > refusals) await runFor(attentiveS);
+      if (this.#refusals.firstRefusedS.size > refusals) await runFor(2 * attentiveS);
     }
   }
 
@@ -354,7 +374,12 @@ export class LongPlay {
       (each) => each.thing === thing && each.fromS <= atS && atS < each.toS,
     )?.how;
     const status = how === undefined ? 'passing' : how === 'has a warning' ? 'warning' : 'critical';
-    if (kind === 'website')
+    const isRetired = this.#history.failures.some(
+      (each) => each.isRetired && each.thing.name === node && each.toS === atS,
+    );
+    if (isRetired) {
+      if (kind === 'host') this.#write({ kind: 'node.retire', v: 1, node, isLeaving: false });
+    } else if (kind === 'website')
       fleet.setTarget(
         name,
         status,
@@ -406,9 +431,6 @@ export class LongPlay {
       this.#write(
         acknowledge({ node: thing.node, check: thing.kind === 'website' ? 'port' : checkIdOf(thing) }),
       );
-    } else if (action.what === 'is deployed') {
-      this.#deregister(action.thing);
-      this.#startInstance(action.thing);
     } else if (action.what === 'all clocks are set a week ahead') {
       const stepMs = 7 * dayS * 1_000;
       this.#clock.steppedMs += stepMs;
@@ -416,7 +438,7 @@ export class LongPlay {
     } else if (action.what === 'the duty is handed over') {
       this.#config = configOf(this.#history, action.to);
       void this.#task.reload();
-    } else {
+    } else if (action.what === 'the leader is killed') {
       this.#term.abort();
       // The next leader knows only what a snapshot has.
       this.#harness.fsm.replace(stateOf(structuredClone(viewState(this.#state).records)));
@@ -508,25 +530,32 @@ export class LongPlay {
 /** Each hand-over also renames `pager`, which must change nothing for that receiver. */
 function configOf(history: History, onDuty: string): NotifyConfig {
   const chats = ['ops', 'relief', 'shop'].map((name) => chat(name, { default: name === onDuty }));
-  if (history.programs!.length === 1) return notifyConfigOf({ receivers: chats });
-  const pager = `pager-${onDuty}`;
-  const match = { severity: 'critical' } as const;
-  const programs = [pager, 'boss', 'digest', 'weekend', 'siren'];
+  const programs = history.programs!.filter(({ name }) => name !== 'subscriber');
+  if (programs.length === 0) return notifyConfigOf({ receivers: chats });
+  const receiverOf = (name: string) => (name === 'pager' ? `pager-${onDuty}` : name);
+  const routeOf = ({ name, delayS, repeatS, groupS, node, isForWeekends, hearsEveryChange }: Program) => {
+    const next = programs.find(({ escalatedFrom }) => escalatedFrom === name);
+    return {
+      receiver: receiverOf(name),
+      match: { severity: 'critical' as const, ...(node && { node }) },
+      delay: `${delayS}s`,
+      flapping: !hearsEveryChange,
+      ...(repeatS && { repeat: `${repeatS}s` }),
+      ...(groupS && { group: 'datacenter', group_wait: '5s', group_interval: `${groupS - 5}s` }),
+      ...(isForWeekends && { weekdays: ['sat' as const, 'sun' as const] }),
+      ...(next && { escalate_after: `${next.delayS - delayS}s`, escalate_to: next.name }),
+    };
+  };
   return notifyConfigOf({
     receivers: [
       ...chats,
-      ...programs.map((name) => ({
-        ...webhook(name),
-        url: `https://example.com/${addressOf(name)}`,
+      ...programs.map(({ name }) => ({
+        ...webhook(receiverOf(name)),
+        url: `https://example.com/${name}`,
         default: false,
       })),
     ],
-    routes: [
-      { receiver: pager, match, delay: '2m', repeat: '4h', escalate_after: '5m', escalate_to: 'boss' },
-      { receiver: 'digest', match, group: 'datacenter', group_wait: '5s', group_interval: '1m' },
-      { receiver: 'weekend', match, weekdays: ['sat', 'sun'] },
-      { receiver: 'siren', match: { ...match, node: 'wiki' }, repeat: '3m' },
-    ],
+    routes: programs.filter(({ escalatedFrom }) => !escalatedFrom).map(routeOf),
   });
 }
 

@@ -1,6 +1,13 @@
 /** Draws a history of two teams, in which everything lasts from seconds to weeks. */
 import { SeededRandom } from '../machine/random.ts';
-import type { Action, Failure, History, Quiet } from '../model/history.ts';
+import {
+  type Action,
+  type Failure,
+  type History,
+  type Program,
+  type Quiet,
+  replacedAfterS,
+} from '../model/history.ts';
 import { dayS } from '../model/truth.ts';
 import { needs, steadyHost, type Thing, thing } from '../pairs/fleet.ts';
 
@@ -24,16 +31,25 @@ export function randomLongHistory(seed: number | string, days: number): History 
 
   const failures: Failure[] = [];
   const isHostDown = ({ on }: Thing, atS: number) =>
-    failures.some((each) => each.thing === on && each.fromS - 5 <= atS && atS <= each.toS + 120);
+    failures.some(
+      (each) =>
+        each.thing === on &&
+        each.fromS - 5 <= atS &&
+        atS <= each.toS + 120 + (each.isRetired ? replacedAfterS : 0),
+    );
   const add = (failure: Failure) => {
     const { thing, loop, fromS, toS } = failure;
     const overlaps = failures.some(
       (each) =>
         (each.thing === thing || (loop && each.thing === thing.on)) && each.fromS < toS && fromS < each.toS,
     );
-    // A host that is down reports no change.
-    if (fromS < toS && toS <= lastS && !overlaps && !isHostDown(thing, fromS) && !isHostDown(thing, toS))
-      failures.push(failure);
+    if (fromS >= toS || toS > lastS || overlaps || isHostDown(thing, fromS)) return;
+    // All problems of a host end when it is retired. Otherwise, a host that is down reports no change.
+    const retired = failures.find(
+      (each) => each.isRetired && each.thing === thing.on && fromS < each.toS && each.fromS < toS,
+    );
+    if (retired) failures.push({ ...failure, toS: retired.toS });
+    else if (!isHostDown(thing, toS)) failures.push(failure);
   };
   // Parents come first in their groups.
   for (const thing of things) {
@@ -62,10 +78,10 @@ export function randomLongHistory(seed: number | string, days: number): History 
       return atS < toS && !loop && random.chance(0.6) ? [{ atS, what: 'is acknowledged', thing }] : [];
     }),
     ...things.flatMap((thing) =>
-      (thing.kind === 'service' ? spans(2) : []).flatMap(({ fromS: atS }): Action[] =>
+      (thing.kind === 'service' ? spans(4) : []).flatMap(({ fromS: atS }): Action[] =>
         failures.some((each) => needs(thing, each.thing) && each.fromS < atS + 600 && atS < each.toS + 600)
           ? []
-          : [{ atS, what: 'is deployed', thing }],
+          : [{ atS, what: atS % 2 ? 'is deployed' : 'is deployed with a canary', thing }],
       ),
     ),
     ...spans(20).map(({ fromS }): Action => ({ atS: fromS, what: 'all clocks are set a week ahead' })),
@@ -99,18 +115,31 @@ export function randomLongHistory(seed: number | string, days: number): History 
       actions,
       teams: { ofShop, refusals },
     },
-    // Half of the histories have no written routes. `play.ts` has those of the others.
-    programs: [
-      { name: 'subscriber', delayS: 0 },
-      { name: 'pager', delayS: 120, repeatS: 4 * 3_600 },
-      { name: 'boss', delayS: 420 },
-      { name: 'digest', delayS: 0, groupS: 65 },
-      { name: 'weekend', delayS: 0, isForWeekends: true },
-      { name: 'siren', delayS: 0, repeatS: 180, node: 'wiki' },
-    ].slice(0, random.chance(0.5) ? 1 : undefined),
+    // Half of the histories have no written routes.
+    programs: [{ name: 'subscriber', delayS: 0 }, ...(random.chance(0.5) ? [] : randomPrograms(random))],
     isExact: true,
     endS: lastS + 3_600,
   };
+}
+
+function randomPrograms(random: SeededRandom): Program[] {
+  const delayS = random.pick([30, 120]);
+  const drawn = ['digest', 'weekend', 'siren', 'tickets'].map((name): Program => {
+    const node = (name === 'siren' || random.chance(0.3)) && random.pick(['wiki', 'blog', 'backup']);
+    return {
+      name,
+      delayS: random.pick([0, 0, 10, 120]),
+      hearsEveryChange: name === 'tickets' || random.chance(0.2),
+      isForWeekends: name === 'weekend',
+      ...(node && { node, repeatS: random.pick([180, 3_600]) }),
+      ...((name === 'digest' || random.chance(0.1)) && { groupS: random.pick([10, 65]) }),
+    };
+  });
+  return [
+    { name: 'pager', delayS, repeatS: 4 * 3_600 },
+    { name: 'boss', delayS: delayS + random.pick([60, 300]), escalatedFrom: 'pager' },
+    ...drawn,
+  ];
 }
 
 function randomGroups(random: SeededRandom): Thing[][] {
@@ -144,7 +173,9 @@ function randomGroups(random: SeededRandom): Thing[][] {
 /** One failure, a warning that becomes critical and perhaps a warning again, or flapping. */
 function episode(random: SeededRandom, thing: Thing, { fromS, toS }: Span, lengthS: () => number): Failure[] {
   if (thing.kind === 'host')
-    return [{ thing, how: random.chance(0.3) ? 'is shut down' : 'fails', fromS, toS }];
+    return [
+      { thing, how: random.chance(0.3) ? 'is shut down' : 'fails', fromS, toS, isRetired: toS % 4 === 0 },
+    ];
   const shape =
     thing.kind === 'job' ? 'fails' : random.pick(['fails', 'fails', 'worsens', 'worsens', 'flaps']);
   if (shape === 'fails' && thing.kind === 'service' && random.chance(0.7)) {

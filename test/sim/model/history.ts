@@ -22,7 +22,11 @@ export interface Failure extends Period {
     | 'has no host';
   /** A scheduler deregisters the failing instance of a service after `runS`, and tries again after `pauseS`. */
   readonly loop?: { readonly runS: number; readonly pauseS: number };
+  /** The failure of a host ends with `force-leave`. A new host of that name joins `replacedAfterS` later. */
+  readonly isRetired?: boolean;
 }
+
+export const replacedAfterS = 500;
 
 export interface Quiet extends Period {
   readonly way: 'silence' | 'planned maintenance' | 'maintenance mode' | 'pause' | 'closing hours';
@@ -32,7 +36,7 @@ export interface Quiet extends Period {
 export type Action = {
   readonly atS: number;
 } /** A deployment replaces the instance of a service, and the new one fails for less than its start period. */ & (
-  | { readonly what: 'is acknowledged' | 'is deployed'; readonly thing: Thing }
+  | { readonly what: 'is acknowledged' | 'is deployed' | 'is deployed with a canary'; readonly thing: Thing }
   /** The chat `to` gets the default routes, in place of the chat that had them. At first, that is `ops`. */
   | { readonly what: 'the duty is handed over'; readonly to: string }
   | {
@@ -69,6 +73,10 @@ export interface Program {
   readonly name: string;
   /** The `delay` of its route, or with an escalation the sum of both waits. */
   readonly delayS: number;
+  /** It has no route of its own: the route of that program escalates to it. */
+  readonly escalatedFrom?: string;
+  /** Its route has `flapping: false`. */
+  readonly hearsEveryChange?: boolean;
   readonly repeatS?: number;
   /** How long its group may hold a message back. */
   readonly groupS?: number;
@@ -139,13 +147,13 @@ export function describe(
   const lines: Array<readonly [number, string]> = [
     ...warnings.map(({ name }) => [0, `${name} has a warning whenever it does not fail`] as const),
     ...failures.flatMap(
-      ({ thing, how, loop, fromS, toS }) =>
+      ({ thing, how, loop, isRetired, fromS, toS }) =>
         [
           [
             fromS,
             `${thing.name} ${how}${loop ? `, and is removed after ${loop.runS} s for ${loop.pauseS} s` : ''}`,
           ],
-          [toS, `${thing.name} no longer ${how}`],
+          [toS, `${thing.name} ${isRetired ? 'is retired' : `no longer ${how}`}`],
         ] as const,
     ),
     ...quiets.flatMap(

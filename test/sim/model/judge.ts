@@ -256,7 +256,7 @@ class Judge {
       for (const last of known.values()) {
         const isDown = saysDown(last);
         if (!isDown && (last.status !== 'warning' || last.kind === 'resolved' || last.hasEnded)) continue;
-        const groupS = this.#history.programs?.find(({ name }) => name === receiver)?.groupS ?? 0;
+        const groupS = this.#programOf(receiver)?.groupS ?? 0;
         if (this.#mayBe(last.name, isDown ? 'critical' : 'warning', 0)) continue;
         // That a critical problem has become a warning is a message about a failure, which can be held back.
         if (this.#mayBe(last.name, 'warning', 0) && this.#mayBeHeldBack(last.name)) continue;
@@ -319,6 +319,8 @@ class Judge {
     const isNews = saysDown(told) && (before === undefined || !saysDown(before));
     if (kind === 'repeat' && isNews) check(rules.isTrue, `but was never told that ${name} is critical`);
     if (kind === 'flapping' && before === undefined) check(rules.told, 'as the first message');
+    if (kind === 'flapping' && this.#programOf(receiver)?.hearsEveryChange)
+      check(rules.told, 'instead of each change');
     const refusal = this.#refusalOf(receiver, retryS + toldWithinS);
     check(
       rules.isTrue,
@@ -364,7 +366,7 @@ class Judge {
       return `in spite of the ${quiets[0].way} of ${quiets[0].thing.name}`;
     // A root is also told to the receivers of the problems that it holds back, which may be older.
     const selected = this.#things.filter((each) => needs(each, thing));
-    const program = this.#history.programs?.find((each) => each.name === receiver);
+    const program = this.#programOf(receiver);
     if (program === undefined) {
       const hadDuty = this.#history.actions.some(
         (each) => 'to' in each && Math.abs(each.atS - atS) < toldWithinS,
@@ -427,6 +429,10 @@ class Judge {
         rules.uptime,
         `${website.name} ${own?.how ?? 'works'}, but counts as ${status || 'unknown'}`,
       );
+  }
+
+  #programOf(receiver: string): Program | undefined {
+    return this.#history.programs?.find(({ name }) => name === receiver);
   }
 
   /** The last messages to a receiver about the things of these failures. */

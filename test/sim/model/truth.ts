@@ -94,9 +94,12 @@ export class Truth {
   /** The failure, and the failures of its parents, near or far, with which it has begun. */
   withRoots(failure: Failure): Failure[] {
     const found = new Set([failure]);
-    for (const { thing, fromS } of found) {
+    for (const { thing, loop, fromS } of found) {
       for (const other of this.#failures) {
-        if (!isCritical(other) || this.nowS >= other.toS || !needs(thing, other.thing)) continue;
+        if (!isCritical(other) || this.nowS >= other.toS) continue;
+        // A crash loop with long pauses is told as a service that is down, which a check of its host explains.
+        if (loop && loop.runS < 60 && loop.pauseS > 300 && other.thing.node === thing.node) found.add(other);
+        if (!needs(thing, other.thing)) continue;
         // A host that is down runs no checks, so it explains whatever happens on it.
         if (other.thing === thing.on || fromS <= other.fromS + withParentS + toldWithinS) found.add(other);
       }
