@@ -307,6 +307,10 @@ class Judge {
 
   #receive(told: Told): void {
     const { receiver, name, kind, title } = told;
+    // A chat that works again gets a failure and its acknowledgement as one message.
+    for (const [text, missed] of kind === 'acknowledged' ? this.#missed : [])
+      if (missed.receiver === receiver && missed.roots.some(({ thing }) => thing.name === name))
+        this.#missed.delete(text);
     // A server that is killed may really be down for a moment.
     if (/^s\d\//.test(name) || kind === 'acknowledged') return;
     const known = this.#last.get(receiver) ?? this.#last.set(receiver, new Map()).get(receiver)!;
