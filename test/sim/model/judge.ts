@@ -5,7 +5,7 @@
  */
 import type { Violation } from '../checkers/violations.ts';
 import { needs, type Thing } from '../pairs/fleet.ts';
-import type { Failure, History, Observed, Program, Refusal, Told } from './history.ts';
+import type { Action, Failure, History, Observed, Program, Refusal, Told } from './history.ts';
 import { dayS, isCritical, steadyS, Truth, thingOf, toldWithinS } from './truth.ts';
 
 const rules = {
@@ -397,11 +397,14 @@ class Judge {
   #wrongDelay({ text, atS }: Told, refusal: Refusal): string | null {
     const stated = /could not reach \S+ for about (.*)/.exec(text)?.[1];
     const firstS = this.#observed.firstQueuedS.get(refusal);
-    const hasClockStep = this.#history.actions.some(
-      (each) =>
-        each.what === 'all clocks are set a week ahead' && refusal.fromS <= each.atS && each.atS <= atS,
-    );
-    if (stated === undefined || firstS === undefined || hasClockStep) return null;
+    const has = (what: Action['what']) =>
+      this.#history.actions.some(
+        (each) => each.what === what && refusal.fromS <= each.atS && each.atS <= atS,
+      );
+    // A new leader counts from the oldest queued message, and an acknowledgement can have replaced the first one.
+    const isInexact =
+      has('all clocks are set a week ahead') || (has('the leader is killed') && has('is acknowledged'));
+    if (stated === undefined || firstS === undefined || isInexact) return null;
     const unitsS = { s: 1, m: 60, h: 3_600, d: dayS };
     const parts = [...stated.matchAll(/(\d+) ([smhd])/g)].map(
       ([, count, unit]) => [Number(count), unitsS[unit as 's']] as const,
