@@ -3,7 +3,7 @@
 import type { Problem } from '../../../../proto/schema/rpc/problems.ts';
 import type { Inputs } from '../../../state/fsm/problems/change-feed.ts';
 import { isOftenOff } from '../../../state/fsm/problems/missing-instances.ts';
-import { runningPlan } from '../../../state/fsm/silences/maintenance.ts';
+import { maintenanceReason, runningPlan } from '../../../state/fsm/silences/maintenance.ts';
 import { isSilencedByHost, namedOf, plannedOf } from '../../../state/fsm/silences/planned-suppression.ts';
 import { siteOf } from '../../../state/fsm/site-members.ts';
 import type { State } from '../../../state/fsm/state.ts';
@@ -21,10 +21,12 @@ export function silenceOfService(
   inputs?: Inputs,
 ): Suppression | null {
   const silence = plannedOf(state, namedOf(problem), nowWallMs);
-  if (silence === null)
-    return problem.causes.length === 0 && problem.ended === null
+  if (silence === null) {
+    const hasNoCause = problem.causes.length === 0 || state.removedInstances.has(problem.serviceName);
+    return hasNoCause && problem.ended === null
       ? (silenceOfSites(state, problem, nowWallMs, inputs) ?? planOfHosts(state, problem, inputs))
       : null;
+  }
   // A silence that needs no tag or label covers all instances, so thousands of them need not be read.
   const byName = { ...namedOf(problem), tags: [], labels: {}, datacenter: '' };
   if (plannedOf(state, byName, nowWallMs) !== null) return silence;
@@ -36,8 +38,8 @@ export function silenceOfService(
 
 /**
  * A service has no causes while its instances are shut down or wait for their first results, as when a shop
- * closes or opens. It is then silenced if the sites of all these instances are, or the hosts that were shut
- * down.
+ * closes or opens. The cause of a removed instance has ended. The service is then silenced if all these instances
+ * are, or their hosts or sites.
  */
 function silenceOfSites(
   state: Readonly<State>,
@@ -45,7 +47,8 @@ function silenceOfSites(
   nowWallMs: number,
   inputs?: Inputs,
 ): Suppression | null {
-  if (state.catalog.lookups.nodeSite.counts().length + state.absentNodes.size === 0) return null;
+  const { catalog, absentNodes, removedInstances } = state;
+  if (catalog.lookups.nodeSite.counts().length + absentNodes.size + removedInstances.size === 0) return null;
   inputs?.services.add(problem.serviceName);
   let found: Suppression | null = null;
   const { serviceName } = problem;
@@ -54,10 +57,16 @@ function silenceOfSites(
       .filter(({ subject }) => subject.serviceName === serviceName)
       .map(({ id, subject }) => ({ ...subject, node, service: id })),
   );
-  const removed = state.removedInstances.get(serviceName)?.hosts ?? [];
+  const removed = removedInstances.get(serviceName)?.hosts ?? [];
+  // A host is drained for its maintenance, which is no reason for the service to stay without an instance.
+  const silencedAs = (node: string) => (maintenanceReason(state, node, '') === undefined ? node : '');
   const lacking = [
     ...registeredSubjects(state, problem, ['down']),
-    ...removed.map(({ subject, node }) => ({ ...subject, nodes: problem.nodes, site: siteOf(state, node) })),
+    ...removed.map(({ subject, node }) => ({
+      ...subject,
+      node: silencedAs(node),
+      site: siteOf(state, node),
+    })),
     ...stopped.map((each) => ({ ...each, site: siteOf(state, each.node) })),
   ];
   for (const instance of lacking) {

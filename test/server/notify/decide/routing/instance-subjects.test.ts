@@ -97,6 +97,23 @@ test('the tag of one instance does not put its service under a silence', () => {
   expect(run.titles()).toEqual(down);
 });
 
+test.each([
+  ['web', []],
+  ['app', down],
+])('a crash loop on web, whose instances are removed, during a silence for %s: %j', (node, told) => {
+  const run = new Scenario({ receiver: 'ops', match: { kind } });
+  run.instance('a', 'passing');
+  run.seconds(100);
+  run.write(silence('s', { node, service: 'shop' }));
+  for (let count = 0; count < 8; count++) {
+    run.instance('a', 'critical');
+    run.seconds(15);
+    run.record({ kind: 'service.remove', service: 'a' });
+    run.seconds(320);
+  }
+  expect(run.titles().slice(-1)).toEqual(told);
+});
+
 test('after a change of one instance, the others are not described again', () => {
   const run = failBoth({ receiver: 'ops', match: { kind } });
   const { state } = run.fsm.fsm;

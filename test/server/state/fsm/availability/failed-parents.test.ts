@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { rootOf } from '../../../../../server/state/fsm/causes/graph.ts';
+import { Fleet } from '../../../notify/fleet.ts';
 import { AvailabilityHarness } from './harness.ts';
 
 /**
@@ -119,6 +120,21 @@ test('below level 7, an error is unknown time while the parent is in maintenance
   const { harness, play } = started(undefined, serverError);
   harness.apply({ kind: 'fleet.maintenance', v: 1, node: 'internet', enable: true, reason: 'new firmware' });
   expect(play('internet critical, blog critical, 300')).toBe('unknown 300');
+});
+
+test.each([
+  [6, 'critical 60'],
+  [7, 'maintenance 60'],
+])('at level %i, a target at the address of a host in maintenance is %s', (level, span) => {
+  const { harness, play } = started(undefined, '', level);
+  const fleet = new Fleet(harness);
+  harness.define({
+    targets: [{ name: 'ping', checks: [{ id: 'port', icmp: '192.0.2.7', interval: '1m' }] }],
+  });
+  fleet.addHost('db', { address: '192.0.2.7' });
+  fleet.setMaintenance('db', true);
+  play('ping critical, 60');
+  expect(harness.spans('ping', 'node').at(-1)).toBe(span);
 });
 
 test('a stale parent is the cause of a stale target, but not of a critical target', () => {
