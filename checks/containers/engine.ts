@@ -260,7 +260,7 @@ export class Engine {
   async events(id: string, sinceWallMs: number): Promise<ContainerEvent[]> {
     const seconds = (wallMs: number) => (Math.max(1_000, wallMs) / 1_000).toFixed(3);
     // Podman's filter calls the event `died`, but its response calls it `die`, as Docker does.
-    const event = ['start', 'die', 'died', 'stop', 'kill', 'unpause', 'cleanup'];
+    const event = ['start', 'die', 'died', 'stop', 'kill', 'unpause', 'cleanup', 'oom'];
     const nowWallMs = this.#clock.wallMs();
     const query = new URLSearchParams({
       filters: JSON.stringify({ type: ['container'], container: [id], event }),

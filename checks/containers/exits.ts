@@ -215,7 +215,7 @@ export async function exitsOf(
   engine: Engine,
   container: Container,
   sinceWallMs: number,
-): Promise<Array<ContainerEvent & { readonly isClean: boolean }>> {
+): Promise<Array<ContainerEvent & { readonly isClean: boolean; readonly isOutOfMemory: boolean }>> {
   const events = await engine.events(container.Id, sinceWallMs);
   // `--health-on-failure restart` stops the container in the normal way, so the exit code is often 0.
   const wasUnhealthy =
@@ -226,6 +226,9 @@ export async function exitsOf(
     if (event.action !== 'die') return [];
     const before = runs[index - 1];
     const isShort = before?.action === 'start' && event.atWallMs - before.atWallMs < successfulRunMsMin;
-    return [{ ...event, isClean: event.exitCode === 0 && !isShort && !wasUnhealthy }];
+    const isOutOfMemory = events.some(
+      ({ action, atWallMs }) => action === 'oom' && Math.abs(event.atWallMs - atWallMs) < stopEventsDelayMs,
+    );
+    return [{ ...event, isClean: event.exitCode === 0 && !isShort && !wasUnhealthy, isOutOfMemory }];
   });
 }

@@ -30,6 +30,13 @@ export function membershipOf({ name, labels }: Pick<ListedContainer, 'name' | 'l
   return { item: `${project}-${service}`, replica: finalName, name: finalName, kind: 'container' };
 }
 
+/** Returns the items that Compose starts before the container with these labels. */
+export function dependenciesOf(labels: ListedContainer['labels']): string[] {
+  // The label looks like `db:service_healthy:false,migrate:service_completed_successfully:false`.
+  const entries = labels['com.docker.compose.depends_on']?.split(',').filter(Boolean) ?? [];
+  return entries.map((entry) => `${labels['com.docker.compose.project']}-${entry.split(':')[0]}`);
+}
+
 /**
  * Returns the container that counts among those of one replica: one that runs, one that is about to, or the
  * newest.

@@ -4,7 +4,13 @@
  */
 import type { Clock } from '../../proto/runtime/host.ts';
 import type { Observation } from '../items/verdict.ts';
-import { loopWindowMs, RestartHistory, restartsInLoopMin } from '../types/restart-history.ts';
+import {
+  burstMsMax,
+  lifetimeInLoopMsMax,
+  loopWindowMs,
+  RestartHistory,
+  restartsInLoopMin,
+} from '../types/restart-history.ts';
 import { type RestartCause, SlowRestarts } from '../types/slow-restarts.ts';
 import type { Container, ContainerState, Engine } from './engine.ts';
 import {
@@ -34,6 +40,7 @@ import {
   restartPolicyOf,
   waitsForDependency,
 } from './purpose.ts';
+import { dependenciesOf } from './services.ts';
 
 /** How long a new container or a missing replica may take to start. */
 export const startMsMax = 60_000;
@@ -53,7 +60,11 @@ export class TrackedContainer {
   #slow: SlowRestarts | undefined;
   /** Says how often the container was restarted lately, if that is a warning. */
   #slowLoop: string | null = null;
+  /** Describes the exit before the newest restart, or is ''. The engine's state no longer shows that exit. */
+  #lastExit = '';
   #restarts: number | undefined;
+  /** When the current series of automatic restarts began. Infinity if there is none. */
+  #restartsSinceWallMs = Infinity;
   #deadSinceMs: number | undefined;
   /**
    * The newest health probe, and its end on the monotonic clock, so that a step of the wall clock does not
@@ -68,13 +79,14 @@ export class TrackedContainer {
 
   /**
    * Returns null for a container that the check ignores. The output is the rest of a sentence that begins
-   * with "Container NAME", such as "is paused". Rejects if a request to the engine fails.
+   * with "Container NAME", such as "is paused". `hasProblem` says whether the container, or the one that it
+   * replaces, has failed without a success since. Rejects if a request to the engine fails.
    */
-  async observe(container: Container, run: ContainerRun): Promise<Observation | null> {
+  async observe(container: Container, run: ContainerRun, hasProblem: boolean): Promise<Observation | null> {
     const { Status, StartedAt, Error: error } = container.State;
     switch (Status) {
       case 'running':
-        return this.#observeRunning(run, container);
+        return this.#observeRunning(run, container, hasProblem);
       case 'restarting':
         return this.#observeRestarting(run, container);
       case 'paused':
@@ -105,7 +117,7 @@ export class TrackedContainer {
     }
   }
 
-  async #observeRunning(run: ContainerRun, container: Container): Promise<Observation> {
+  async #observeRunning(run: ContainerRun, container: Container, hasProblem: boolean): Promise<Observation> {
     const { engine, memory } = run;
     const { State, RestartCount } = container;
     const loop = await this.#findLoop(run, container);
@@ -120,14 +132,29 @@ export class TrackedContainer {
     if (health === 'unhealthy') return undecided('is running, and waits for its next health check');
     if (health !== 'healthy' && mayFailAgain(container, memory, this.#clock.wallMs()))
       return undecided('is running again');
+    if (health !== 'healthy' && hasProblem && this.#isUnproven(container, memory))
+      return undecided(`has been running for less than ${lifetimeInLoopMsMax / 1_000} seconds`);
     // A restart of the agent forgets the container's restarts, and must not end the problem of a crash loop.
     const mayBeLoop =
       this.#hasRestartedLately(container) && this.#clock.nowMs() - this.#firstSeenMs < loopWindowMs;
     const text = health === 'healthy' ? 'is running and healthy' : 'is running';
     const output = RestartCount > 0 ? `${text}, restarts: ${RestartCount}` : text;
     if (this.#slowLoop !== null && !mayBeLoop)
-      return { state: 'broken', severity: 'warning', output: `${text}, but was ${this.#slowLoop}` };
+      return {
+        state: 'broken',
+        severity: 'warning',
+        output: `${text}, but was ${this.#slowLoop}${this.#lastExit}`,
+      };
     return { state: mayBeLoop ? 'undecided' : 'working', output };
+  }
+
+  /**
+   * Whether a replacement, or a container that the engine had to restart, has run too briefly to end a
+   * problem. An attempted fix often crashes in the same way.
+   */
+  #isUnproven(container: Container, memory: ContainerRun['memory']): boolean {
+    const isYoung = this.#clock.wallMs() - Date.parse(container.State.StartedAt) < lifetimeInLoopMsMax;
+    return isYoung && (container.RestartCount > 0 || !hasKnownExit(container, memory));
   }
 
   /**
@@ -158,7 +185,7 @@ export class TrackedContainer {
     // Report a failure only after several restarts, because a single crash with a quick restart is no
     // problem.
     const hasFailed = container.State.ExitCode !== 0 && container.RestartCount >= restartsInLoopMin;
-    return hasFailed ? broken(text) : undecided(text);
+    return hasFailed && this.#outlastsBurst(container.State) ? broken(text) : undecided(text);
   }
 
   /**
@@ -173,8 +200,12 @@ export class TrackedContainer {
     const exits = needsEvents
       ? await exitsOf(engine, container, Date.parse(State.StartedAt) - loopWindowMs)
       : [];
+    const wasReset = RestartCount < (this.#restarts ?? 0);
     this.#restarts = RestartCount;
     const last = exits.at(-1);
+    if (last?.exitCode)
+      this.#lastExit = `. It last ${describeExit({ ExitCode: last.exitCode, OOMKilled: last.isOutOfMemory })}`;
+    else if (needsEvents) this.#lastExit = '';
     // For a check that names a container, this warning would take a running service out of `?passing`.
     if (!isNamed) {
       this.#slow ??= new SlowRestarts(container.Id);
@@ -189,8 +220,19 @@ export class TrackedContainer {
       .slice(-RestartCount)
       .filter(({ isClean, atWallMs }) => !isClean && atWallMs >= sinceWallMs);
     const isCounted = this.#history.isLoopAfter(RestartCount, this.#clock.nowMs(), last);
-    if (!isCounted && failures.length < restartsInLoopMin) return null;
+    const newestWallMs = Math.max(Date.parse(State.StartedAt), Date.parse(State.FinishedAt));
+    this.#restartsSinceWallMs =
+      RestartCount === 0 || wasReset || newestWallMs < sinceWallMs || this.#history.exitsCleanly
+        ? Infinity
+        : Math.min(this.#restartsSinceWallMs, failures[0]?.atWallMs ?? newestWallMs);
+    if ((!isCounted && failures.length < restartsInLoopMin) || !this.#outlastsBurst(State)) return null;
     return `keeps restarting, restarts: ${RestartCount}${last ? `, last exit code: ${last.exitCode}` : ''}`;
+  }
+
+  /** Whether the restarts have gone on for too long to be one failure. Call `#findLoop` first. */
+  #outlastsBurst({ Status, StartedAt }: ContainerState): boolean {
+    const untilWallMs = Status === 'running' ? Date.parse(StartedAt) : this.#clock.wallMs();
+    return untilWallMs - this.#restartsSinceWallMs > burstMsMax;
   }
 
   #hasRestartedLately({ RestartCount, State }: Container): boolean {
@@ -203,7 +245,8 @@ export class TrackedContainer {
   #observeNew(container: Container, run: ContainerRun): Observation {
     const { State, Created } = container;
     if (State.Error) return failure(`could not be started: ${State.Error}`, Created, container, run);
-    const output = 'was created, but has not been started';
+    const needed = dependenciesOf(container.Config?.Labels ?? {}).join(', ');
+    const output = `was created, but has not been started${needed && `. It depends on ${needed}`}`;
     if (this.#clock.wallMs() - Date.parse(Created) < startMsMax) return undecided(output);
     return down(output, container, run.isNamed || waitsForDependency(container));
   }
@@ -301,7 +344,7 @@ function undecided(output: string): Observation {
   return { state: 'undecided', output };
 }
 
-function describeExit({ ExitCode, OOMKilled }: ContainerState): string {
+function describeExit({ ExitCode, OOMKilled }: Pick<ContainerState, 'ExitCode' | 'OOMKilled'>): string {
   if (OOMKilled && ExitCode === 0) return 'exited with code 0, after one of its processes ran out of memory';
   if (OOMKilled) return `ran out of memory, and exited with code ${ExitCode}`;
   // Mention lack of memory for the exit code 137, because Podman 4.3.1 does not always set `OOMKilled`.

@@ -9,7 +9,7 @@ import { selectorOf } from '../types/items.ts';
 import type { Engine, ListedContainer } from './engine.ts';
 import { EventRecorder, forgetEventsExcept } from './event-recorder.ts';
 import { forgetExitsExcept } from './exits.ts';
-import { currentOf, type Membership, membershipOf } from './services.ts';
+import { currentOf, dependenciesOf, type Membership, membershipOf } from './services.ts';
 import { type Task, TrackedSwarm } from './swarm.ts';
 import { type ContainerRun, TrackedContainer } from './tracked-container.ts';
 
@@ -49,14 +49,12 @@ export class TrackedEngine {
   /** Updates `records`. Rejects if the containers cannot be listed. */
   async judge(run: ContainerRun, records: ItemRecords): Promise<Findings> {
     const members = await this.#select(run.engine, run.memory);
-    const readings = await this.#read(members, run);
+    const readings = await this.#read(members, run, records);
     const errors = readings.flatMap(({ details, observation }) => (details ? [] : [observation.output]));
     const findings: Findings = { items: [], errors: errors.sort(), notes: [] };
     const others = readings.filter(({ kind }) => kind !== 'swarm');
-    for (const replicas of groupBy(others, ({ replica }) => replica).values()) {
-      const { item, replica, observation } = currentOf(replicas);
-      findings.items.push({ ...records.judge(replica, observation), name: item });
-    }
+    const current = Array.from(groupBy(others, ({ replica }) => replica).values(), currentOf);
+    findings.items.push(...judgeReplicas(current, records));
     const tasks = readings.filter(({ kind }) => kind === 'swarm');
     const needsSwarm = !run.isNamed || others.length === 0;
     const services = needsSwarm ? await this.#judgeSwarm(run, tasks, records, findings) : [];
@@ -82,7 +80,7 @@ export class TrackedEngine {
   }
 
   /** Leaves out the containers that are removed meanwhile, and temporary containers that have ended. */
-  async #read(members: readonly Member[], run: ContainerRun): Promise<Reading[]> {
+  async #read(members: readonly Member[], run: ContainerRun, records: ItemRecords): Promise<Reading[]> {
     const { engine } = run;
     const tracked = new Map(
       members.map(({ id }) => [id, this.#containers.get(id) ?? new TrackedContainer(this.#clock)]),
@@ -94,7 +92,8 @@ export class TrackedEngine {
       for (const member of waiting) {
         try {
           const container = await engine.inspect(member.id);
-          const seen = container && (await tracked.get(member.id)!.observe(container, run));
+          const hasProblem = records.get(member.replica)?.was === 'broken';
+          const seen = container && (await tracked.get(member.id)!.observe(container, run, hasProblem));
           if (!container || !seen) continue;
           const output = `Container ${member.name} ${seen.output}`;
           readings.push({ ...member, details: container.State, observation: { ...seen, output } });
@@ -146,6 +145,39 @@ export class TrackedEngine {
     }
     return keys;
   }
+}
+
+/**
+ * Returns the result of each replica. A container that Compose has not started because its dependency has
+ * failed is named in the output of that dependency, and has no problem of its own.
+ */
+function judgeReplicas(replicas: readonly Reading[], records: ItemRecords): ItemResult[] {
+  const judge = ({ item, replica, observation }: Reading) => ({
+    ...records.judge(replica, observation),
+    name: item,
+  });
+  const failedBefore = replicas.filter(({ replica }) => records.get(replica)?.was === 'broken');
+  const waiting = replicas.filter(({ details }) => details?.Status === 'created' && !details.Error);
+  const results = replicas.filter((each) => !waiting.includes(each)).map(judge);
+  for (const each of waiting) {
+    // The loop also visits the entries that it adds, and so follows a chain of waiting containers.
+    const needed = new Set(dependenciesOf(each.labels));
+    for (const name of needed)
+      for (const next of waiting.flatMap(({ item, labels }) => (item === name ? dependenciesOf(labels) : [])))
+        needed.add(next);
+    const cause = results.find(({ name, status }) => status === 'critical' && needed.has(name));
+    const was = records.get(each.replica)?.was;
+    // The message about an older failure has not said that this container is down.
+    const isNews = was === 'working' && failedBefore.some(({ item }) => item === cause?.name);
+    if (cause === undefined || was === 'broken' || isNews) results.push(judge(each));
+    else {
+      const output = `${cause.output}. ${each.name} waits for it, and is not running`;
+      results[results.indexOf(cause)] = { ...cause, output };
+      records.forget(each.replica);
+      results.push(judge({ ...each, observation: { ...each.observation, state: 'undecided' } }));
+    }
+  }
+  return results;
 }
 
 /** Combines the results of the replicas of one service. */

@@ -48,7 +48,7 @@ function oomKillItem(count: number, memory: CheckMemory, wallMs: number): ItemRe
     ? {
         name,
         ...warning(
-          'The kernel has killed a process for lack of memory. `journalctl --dmesg --grep Killed` names it',
+          'The kernel has killed a process for lack of memory, on the host or at the limit of a unit or container. `journalctl --dmesg --grep Killed` names it',
         ),
       }
     : { name, ...passing('The kernel has killed no process for lack of memory in the last hour') };

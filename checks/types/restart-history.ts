@@ -5,6 +5,10 @@
 
 export const restartsInLoopMin = 3;
 export const loopWindowMs = 300_000;
+/** The longest time for which each process of a crash loop lives. */
+export const lifetimeInLoopMsMax = loopWindowMs / restartsInLoopMin;
+/** Restarts within this time are one failure, as when a program exits until its database is back. */
+export const burstMsMax = 60_000;
 const samplesMax = 300;
 
 /**

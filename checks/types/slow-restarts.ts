@@ -3,6 +3,7 @@
  * such as one that runs out of memory every three minutes or every three hours.
  */
 import type { CheckMemory } from '../../proto/runtime/check-host.ts';
+import { burstMsMax } from './restart-history.ts';
 
 const hourMs = 3_600_000;
 /**
@@ -42,7 +43,8 @@ export class SlowRestarts {
   /**
    * Records the restart counter, and returns a text such as
    * `restarted 3 times after a failure within 24 hours`, or null. `bootMs` is the start of the host on the
-   * monotonic clock. A reboot, or a restart by hand, which resets the counter, ends the warning.
+   * monotonic clock. A reboot, or a restart by hand, which resets the counter, ends the warning. The
+   * restarts between two calls, or within a minute, count as one.
    */
   warningAfter(
     memory: CheckMemory,
@@ -62,8 +64,9 @@ export class SlowRestarts {
       atMs <= nowMs && nowMs - atMs < limits.failure.windowMs;
     const isReset = saved !== undefined && (saved.bootMs !== bootMs || added < 0);
     const restarts = isReset ? [] : (saved?.restarts.filter(isRecent) ?? []);
-    if (!isReset && cause !== 'clean exit' && nowMs - bootMs >= afterBootMs)
-      for (let left = Math.min(added, restartsMax); left > 0; left--) restarts.push([nowMs, cause]);
+    const isNewFailure = added > 0 && restarts.every(([atMs]) => nowMs - atMs > burstMsMax);
+    if (isNewFailure && !isReset && cause !== 'clean exit' && nowMs - bootMs >= afterBootMs)
+      restarts.push([nowMs, cause]);
     if (added !== 0 || restarts.length !== saved?.restarts.length) {
       // This also forgets the units and containers that were removed.
       const next = { ...all, [this.#name]: { bootMs, counter, restarts: restarts.slice(-restartsMax) } };

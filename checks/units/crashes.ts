@@ -2,7 +2,12 @@
  * Follows a service from one run of a check to the next, to notice crashes after which systemd starts it
  * again.
  */
-import { loopWindowMs, RestartHistory, restartsInLoopMin } from '../types/restart-history.ts';
+import {
+  lifetimeInLoopMsMax,
+  loopWindowMs,
+  RestartHistory,
+  restartsInLoopMin,
+} from '../types/restart-history.ts';
 import { SlowRestarts } from '../types/slow-restarts.ts';
 import { lastExitOf, restartsOf, type Unit, waitsForRestart } from '../types/systemctl.ts';
 import { lifetimeMsOf } from './exits.ts';
@@ -14,8 +19,6 @@ import type { HostState } from './observation.ts';
  */
 const recoveryMsMax = 60_000;
 const restartsOnlyAfterFailures = ['on-failure', 'on-abnormal', 'on-abort', 'on-watchdog'];
-/** The longest time for which each process of a crash loop lives. */
-export const lifetimeInLoopMsMax = loopWindowMs / restartsInLoopMin;
 
 /**
  * `possible-loop` means that the service had restarts before the check first saw it, which may have been

@@ -1,7 +1,8 @@
 /** Derives the state of one systemd unit from its properties, and holds the rules that depend on time. */
 import { durationText } from '../../proto/text/duration.ts';
+import { lifetimeInLoopMsMax } from '../types/restart-history.ts';
 import { describe, type Unit, waitsForRestart } from '../types/systemctl.ts';
-import { Crashes, lifetimeInLoopMsMax } from './crashes.ts';
+import { Crashes } from './crashes.ts';
 import { failedWhileStopped, lostDependencyOf } from './exits.ts';
 import { observeInactive } from './inactive-unit.ts';
 import type { HostState, UnitHistory, UnitObservation } from './observation.ts';

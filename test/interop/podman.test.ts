@@ -148,7 +148,7 @@ describeWithPeers('container checks with Podman', ['podman', 'runc', 'busybox'],
       });
     });
 
-    test('the first run sees that a running container keeps restarting, and a stop does not end the problem', async () => {
+    test('a container that stays up after a burst of restarts passes', async () => {
       // The container crashes three times and then stays up.
       await start(
         'loop',
@@ -156,15 +156,10 @@ describeWithPeers('container checks with Podman', ['podman', 'runc', 'busybox'],
         '--restart=always',
       );
       await expect.poll(() => podman('logs', 'loop'), { interval: 500 }).toBe('up');
-      const run = check({ container: 'loop' });
-      expect(await run()).toMatchObject({
-        status: 'critical',
-        output: 'Container loop keeps restarting, restarts: 3, last exit code: 2',
+      expect(await check({ container: 'loop' })()).toMatchObject({
+        status: 'passing',
+        output: 'Container loop is running, restarts: 3',
       });
-      await podman('stop', '--time=0', 'loop');
-      await expect
-        .poll(run)
-        .toMatchObject({ status: 'critical', output: expect.stringContaining('stopped on purpose') });
     });
   });
 });

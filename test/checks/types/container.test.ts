@@ -104,10 +104,14 @@ class Host implements HttpClient, Clock {
     if (pathname === '/info') return [{ Swarm: { ControlAvailable: this.services !== null } }];
     if (pathname === '/services') return [this.services];
     if (pathname === '/events') {
-      const { events = [] } = this.containers[JSON.parse(searchParams.get('filters')!).container[0]]!;
+      const filters = JSON.parse(searchParams.get('filters')!);
+      const { events = [] } = this.containers[filters.container[0]]!;
       const since = Number(searchParams.get('since')) - epochWallMs / 1_000;
       return events
-        .filter(([seconds]) => seconds >= since && seconds <= this.seconds)
+        .filter(
+          ([seconds, action]) =>
+            filters.event.includes(action) && seconds >= since && seconds <= this.seconds,
+        )
         .map(([seconds, Action, exitCode]) => ({
           Action,
           timeNano: Date.parse(timeAt(seconds)) * 1e6,
@@ -138,6 +142,7 @@ class Host implements HttpClient, Clock {
     return [
       {
         Id,
+        Created: timeAt(0),
         State,
         Config: { HealthcheckOnFailureAction: onUnhealthy, Labels: labels },
         RestartCount: restarts,
@@ -392,10 +397,10 @@ describe('restarts', () => {
     const host = hostWith({ restarts: 40, state: { StartedAt: timeAt(190) } });
     const run = host.check();
     expect(await run()).toMatchObject({ status: 'passing', isInconclusive: true });
-    host.seconds = 230;
-    host.containers.web = { restarts: 43, state: { StartedAt: timeAt(225) } };
+    host.seconds = 260;
+    host.containers.web = { restarts: 43, state: { StartedAt: timeAt(255) } };
     expect((await run()).output).toBe('Container web keeps restarting, restarts: 43');
-    host.seconds = 540;
+    host.seconds = 570;
     expect(await run()).toMatchObject({ status: 'passing', isInconclusive: false });
   });
 
@@ -415,6 +420,158 @@ describe('restarts', () => {
     host.containers.web = { restarts: 3, events, state: { StartedAt: timeAt(320) } };
     expect((await run()).status).toBe(status);
   });
+});
+
+describe('a deployment', () => {
+  /**
+   * Returns a container at second `now` that Docker restarts with its growing delay. `lifetime` gives the
+   * seconds for which a process lives that starts at a given second.
+   */
+  function restarted(now: number, from: number, lifetime: (start: number) => number): Scene {
+    const events: Event[] = [];
+    let finished = {};
+    for (let start = from, delay = 0.05, restarts = 0; ; restarts++) {
+      const end = start + lifetime(start);
+      const scene = { policy: 'unless-stopped', events, restarts };
+      const StartedAt = timeAt(start);
+      events.push([start, 'start']);
+      if (end > now) return { ...scene, state: { StartedAt, ...finished } };
+      events.push([end, 'die', 1]);
+      finished = { FinishedAt: timeAt(end) };
+      delay = end - start >= 10 ? 0.1 : Math.min(2 * delay, 60);
+      start = end + delay;
+      const state = { Status: 'restarting', ExitCode: 1, StartedAt, ...finished };
+      if (start > now) return { ...scene, restarts: restarts + 1, state };
+    }
+  }
+
+  /** Runs a pattern from second 1,000 to 2,500, and returns each change of the status with its second. */
+  async function changesOf(sceneAt: (now: number) => Scene, interval = 30) {
+    const host = new Host();
+    const run = host.check('*');
+    const changes: Array<[string, number]> = [];
+    for (host.seconds = 1_000; host.seconds <= 2_500; host.seconds += interval) {
+      host.containers.web = sceneAt(host.seconds);
+      const { status } = (await run()).items![0]!;
+      if (status !== (changes.at(-1)?.[0] ?? 'passing')) changes.push([status, host.seconds]);
+    }
+    return changes;
+  }
+
+  describe.each([true, false])('with events: %s', (hasEvents) => {
+    const scene = (now: number, lifetime: (start: number) => number): Scene => ({
+      ...restarted(now, 900, lifetime),
+      ...(!hasEvents && { events: [] }),
+    });
+
+    test.each([
+      [8, 30],
+      [8, 2],
+      [40, 10],
+    ])(
+      'a worker that exits for %i s without its database passes, at an interval of %i s',
+      async (away, interval) => {
+        const lifetime = (start: number) => (start === 900 ? 125 : start < 1_025 + away ? 0.5 : Infinity);
+        expect(await changesOf((now) => scene(now, lifetime), interval)).toEqual([]);
+      },
+    );
+
+    test.each([
+      [0.5, 1_090],
+      [40, 1_120],
+    ])('a container that crashes after %d s from second 1,025 on is one problem', async (seconds, toldAt) => {
+      const changes = await changesOf((now) => scene(now, (start) => (start === 900 ? 125 : seconds)));
+      expect(changes).toEqual([['critical', toldAt]]);
+    });
+  });
+
+  test('a container that crashes every five minutes is a warning at the third crash', async () => {
+    expect(await changesOf((now) => restarted(now, 900, () => 300))).toEqual([['warning', 1_810]]);
+  });
+
+  test.each<[string, number, Scene['state'], number[]]>([
+    ['crashes too', 40, {}, []],
+    ['stays up', Infinity, {}, [1_420]],
+    ['is healthy', Infinity, { Health: { Status: 'healthy', Log: [] } }, [1_300]],
+  ])(
+    'a crash loop is replaced at second 1,295 by a container that %s',
+    async (_title, seconds, state, recoveries) => {
+      const changes = await changesOf((now) => {
+        if (now < 1_295) return restarted(now, 800, () => 40);
+        const scene = restarted(now, 1_295, () => seconds);
+        return { ...scene, state: { ...scene.state, ...state } };
+      });
+      expect(changes).toEqual([['critical', 1_000], ...recoveries.map((second) => ['passing', second])]);
+    },
+  );
+
+  const compose = (service: string, needs = '') => ({
+    'com.docker.compose.project': 'shop',
+    'com.docker.compose.service': service,
+    'com.docker.compose.container-number': '1',
+    'com.docker.compose.depends_on': needs,
+  });
+  const web = {
+    labels: compose('web', 'db:service_started:false,migrate:service_completed_successfully:false'),
+  };
+  const proxy = { labels: compose('proxy', 'web:service_started:false'), policy: 'always' };
+  const state = { Status: 'created', StartedAt: '0001-01-01T00:00:00Z' };
+  const waiting = { web: { ...web, state }, proxy: { ...proxy, state } };
+  const migration = (code: number) => exited(code, [[100, 'die', code]], { labels: compose('migrate') });
+
+  /** Returns a function that sets the containers, and returns the outputs of the failing items. */
+  async function runningShop() {
+    const host = Object.assign(new Host(), { seconds: 50 });
+    const run = host.check('*');
+    const failuresWith = async (containers: Host['containers']) => {
+      host.containers = containers;
+      const { items } = await run();
+      host.seconds += 100;
+      return items!.filter(({ status }) => status !== 'passing').map(({ output }) => output);
+    };
+    await failuresWith({ web, proxy });
+    return failuresWith;
+  }
+
+  test('a failed migration is one problem, which names the containers that wait for it', async () => {
+    const failuresWith = await runningShop();
+    for (const _run of [1, 2])
+      expect(await failuresWith({ ...waiting, migrate: migration(1) })).toEqual([
+        'Container migrate exited with code 1. proxy waits for it, and is not running. web waits for it, and is not running',
+      ]);
+    expect(await failuresWith({ ...waiting, migrate: migration(0) })).toEqual([
+      'Container proxy was created, but has not been started. It depends on shop-web',
+      'Container web was created, but has not been started. It depends on shop-db, shop-migrate',
+    ]);
+  });
+
+  test('an older failure does not hide that a container is down now', async () => {
+    const failuresWith = await runningShop();
+    await failuresWith({ web, migrate: migration(1) });
+    expect(await failuresWith({ web: waiting.web, migrate: migration(1) })).toEqual([
+      'Container migrate exited with code 1',
+      expect.stringContaining('Container web was created'),
+    ]);
+  });
+});
+
+test('the warning about slow restarts says that the container has run out of memory', async () => {
+  const host = new Host();
+  const run = host.check('*');
+  for (const restarts of [0, 1, 2, 3]) {
+    const at = 1_000 + 165 * restarts;
+    const events: Event[] = [
+      [at, 'oom'],
+      [at + 0.1, 'die', 137],
+    ];
+    host.containers.web = { restarts, events, state: { StartedAt: timeAt(at + 1) } };
+    host.seconds = at + 20;
+    await run();
+  }
+  host.seconds += 3_600;
+  expect((await run()).items![0]!.output).toBe(
+    'Container web is running, but was restarted 3 times after a failure within 24 hours. It last ran out of memory, and exited with code 137',
+  );
 });
 
 describe('an engine that fails', () => {
