@@ -67,7 +67,11 @@ test('a check that the command breaks is exit code 1, and a wait for a turn that
   expect(stderr).toContain('the host has not become healthy: backup is failing');
 });
 
-test('with --reboot, the command returns at once, and the maintenance stays', async () => {
-  const { status, stdout } = await start('$maint --for 1h --reboot --reason kernel -- true && $maint').ended;
-  expect([status, stdout]).toEqual([0, expect.stringContaining('kernel')]);
-});
+test.each(['--reboot', '--reboot-if /'])(
+  'with %s, the command returns at once, and the maintenance stays',
+  async (option) => {
+    const { status, stdout } = await start(`$maint --for 1h ${option} --reason kernel -- true && $maint`)
+      .ended;
+    expect([status, stdout]).toEqual([0, expect.stringContaining('kernel')]);
+  },
+);

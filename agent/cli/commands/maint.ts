@@ -53,6 +53,7 @@ export function command(io: Io): Command {
     .option('--service <id>', 'id or name of a service; without it the whole node')
     .addOption(new Option('--reason <text>', 'reason, shown to other operators').conflicts('disable'))
     .option('--reboot', 'the command reboots the host, so wait for its new start')
+    .option('--reboot-if <file>', 'like --reboot, if this file exists after the command')
     .option('--wait <time>', 'first wait this long for a turn among the hosts of each service', durationMs)
     .option('--one-per <key>', 'also take turns with the hosts that have the same value in node_meta')
     .addHelpText('after', help)
@@ -66,8 +67,8 @@ export function command(io: Io): Command {
         );
       }
       if (argv.length > 0) return run(argv, options, io);
-      if (options.reboot || (options.wait ?? options.onePer) !== undefined)
-        throw new Exit(exitUsage, '--reboot, --wait and --one-per need a command, after --');
+      if (options.reboot || (options.rebootIf ?? options.wait ?? options.onePer) !== undefined)
+        throw new Exit(exitUsage, '--reboot, --reboot-if, --wait and --one-per need a command, after --');
       if (options.for !== undefined && !options.enable)
         throw new Exit(exitUsage, '--for needs --enable, or a command after --');
       if (options.site !== undefined) await readSiteNodes(apiOf(options, io), options.site);

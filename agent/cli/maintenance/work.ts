@@ -1,5 +1,6 @@
 /** `rollcall maint -- COMMAND`: runs the command, and reports to the agent, which decides (`agent/local/work.ts`). */
 import { randomInt } from 'node:crypto';
+import { existsSync } from 'node:fs';
 import { basename } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { messageOf } from '../../../proto/errors.ts';
@@ -17,6 +18,7 @@ export interface WorkOptions {
   readonly wait?: number;
   readonly onePer?: string;
   readonly reboot?: boolean;
+  readonly rebootIf?: string;
   readonly reason?: string;
 }
 
@@ -51,7 +53,7 @@ export async function runWork(
     throw error instanceof Exit ? new Exit(error.code, `${error.message}\n${notStartedText}`) : error;
   });
   const status = await runCommand(argv, io.env);
-  if (status === 0 && options.reboot)
+  if (status === 0 && (options.reboot || existsSync(options.rebootIf ?? '')))
     return reports.say('maintenance mode ends by itself when the host has rebooted and is healthy');
   if (status !== 0) await reports.say(`the command has failed with exit code ${status}`);
   // Ctrl-C was meant for the command, and a script may go on without its terminal.

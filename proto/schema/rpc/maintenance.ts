@@ -23,11 +23,11 @@ export interface Announcement {
   readonly names: readonly string[];
 }
 
-/** The hosts that have this service, or this key and value in `node_meta`. */
+/** The hosts that have this service (with '', none), or this key and value in `node_meta`. */
 export const turnGroup = z.object({
   service: z.string().optional(),
   meta: z.tuple([z.string(), z.string()]).readonly().optional(),
-  /** With `meta`: the site of a remote host, which chooses its own metadata. From command level 7 on. */
+  /** With `meta` or no service: the site of a remote host, which chooses its own metadata. From command level 7 on. */
   site: z.string().optional(),
 });
 export type TurnGroup = z.infer<typeof turnGroup>;

@@ -26,6 +26,7 @@ const unit = 'apt-daily-upgrade';
 const allTurns = { timeout: 540_000, interval: 2_000 };
 /** The host that the broken package has reached. */
 let broken: Host;
+let publishedSeconds = Math.floor(Date.now() / 1_000);
 
 const onEach = (script: string) => Promise.all(webs.map((web) => web.run(script)));
 const versions = () => onEach('dpkg-query --show shop | cut --fields=2');
@@ -66,11 +67,12 @@ step('three hosts serve the shop, and have the files of the guide', async () => 
       '/etc/rollcall.d/shop.yaml',
       documentedBlock('README.md', 'Set up a secure cluster', 'yaml'),
     );
-    await follow(web, guide, 'With unattended-upgrades');
   }
   await publish(1);
-  await onEach('apt-get install --yes shop');
-  await Promise.all(webs.map((web) => enroll(web, `${tokens.client} --allow programs`)));
+  await publishTool(1);
+  await onEach('apt-get install --yes shop tool; echo changed >/etc/tool.conf');
+  await Promise.all(webs.map((web) => enroll(web, tokens.client)));
+  await Promise.all(webs.map((web) => follow(web, guide, 'With unattended-upgrades')));
   await waitUntilHealthy([server], webs);
 
   await server.write('/root/customer.mjs', customer);
@@ -87,6 +89,8 @@ step('a day without updates takes no turn', async () => {
 
 step('all upgrade in the same second, and one reboots: no request fails, and nobody is told', async () => {
   const rebooting = webs[1]!;
+  // The changed configuration file leaves this package out.
+  await publishTool(2);
   await publish(2, { postinst: `[ $(hostname) != ${rebooting.name} ] || touch /run/reboot-required` });
   await Promise.all([...webs.map((web) => follow(web, guide, 'Try it')), rebooting.awaitReboot()]);
   await expect
@@ -94,30 +98,36 @@ step('all upgrade in the same second, and one reboots: no request fails, and nob
     .toEqual(webs.map(() => 'inactive'));
   await waitUntilHealthy([server], webs);
   expect(await versions()).toEqual(['2', '2', '2']);
-  expect(await maintained()).toEqual(['web-1', 'web-2', 'web-2', 'web-3']);
+  expect(await maintained()).toEqual(['web-1', 'web-2', 'web-3']);
   expect(await requests()).toEqual(['2 answered', '3 answered']);
   expect(webhook.heard).toEqual([]);
+  expect(await onEach('dpkg-query --show tool | cut --fields=2')).toEqual(['1', '1', '1']);
+  await onEach('apt-mark hold tool');
 });
 
-step('a broken package reaches one host, and is the only thing that is told', async () => {
-  await onEach("sed --in-place 's/--for 30m --wait 2h/--for 1m --wait 2m/' /usr/local/lib/patch-host.sh");
-  await publish(3, { port: 8081, postinst: 'touch /run/reboot-required' });
-  // This fails if a unit fails.
-  await onEach(`systemctl start ${unit}`);
-  const installed = await versions();
-  expect(installed.toSorted()).toEqual(['2', '2', '3']);
-  broken = webs[installed.indexOf('3')]!;
-  for (const web of webs.filter((each) => each !== broken))
-    expect(await web.journal(`--unit=${unit}`)).toMatch(new RegExp(`no turn within .*${broken.name}`));
+step('a package that breaks at the reboot reaches one host, and is the only thing that is told', async () => {
+  await onEach("sed --in-place 's/--for 30m --wait 2h/--for 100s --wait 2m/' /usr/local/lib/patch-host.sh");
+  await publish(3, {
+    postinst: 'sed -i s/8080/8081/ /lib/systemd/system/shop.service; touch /run/reboot-required',
+  });
+  broken = webs[2]!;
+  const others = webs.slice(0, 2);
+  const rebooted = broken.awaitReboot();
+  await follow(broken, guide, 'Try it');
+  await expect.poll(maintained).toHaveLength(4);
+  await Promise.all([rebooted, ...others.map((web) => web.run(`systemctl start ${unit}`))]);
+  expect(await versions()).toEqual(['2', '2', '3']);
   await expect.poll(() => webhook.heard).toEqual([`firing ${broken.name} service:shop`]);
-  expect(webhook.texts[0]).toContain('Still failing after maintenance: unattended-upgrade');
+  expect(webhook.texts[0]).toContain('Still failing after maintenance: patching');
   expect(await requests()).toEqual(['2 answered', '3 answered']);
 });
 
-step('the broken host does not reboot, not even on the next day', async () => {
-  const before = await maintained();
-  await broken.run(`systemctl start ${unit}; rm /run/reboot-required`);
-  expect(await maintained()).toEqual(before);
+step('after three days, a host warns and names the host that blocks it', async () => {
+  expect(await checkAfter(webs[0]!, 71)).toContain('passing');
+  expect(await checkAfter(webs[0]!, 73)).toMatch(
+    /warning.*three days.*no turn within .*web-3 has a critical/s,
+  );
+  await checkAfter(webs[0]!, 0);
 });
 
 step('the playbook installs the repaired package, and reboots a host', async () => {
@@ -145,45 +155,83 @@ step('the playbook installs the repaired package, and reboots a host', async () 
   await expect.poll(() => webhook.heard.slice(1)).toEqual([`resolved ${broken.name} service:shop`]);
 });
 
-step('the check of updates warns of what has waited for three days, also after a reboot', async () => {
+step('a failed upgrade is told, and blocks through a silence and a reboot until it is repaired', async () => {
+  const [failed, waiting] = webs as [Host, Host];
+  await waiting.run("sed --in-place 's/--wait 2m/--wait 10s/' /usr/local/lib/patch-host.sh");
+  const waitsFor = () => waiting.run(`systemctl start ${unit}; cat /var/lib/patch-host/cause`);
+  await publish(5, { postinst: 'touch /run/reboot-required; exit 1' });
+  await failed.run(`systemctl start ${unit}; test -e /run/reboot-required`);
+  expect(await waitsFor()).toContain('web-1 has a critical check');
+  await expect.poll(() => webhook.heard.slice(2), allTurns).toEqual(['firing web-1 patching']);
+
+  await server.run('rollcall silence add --node web-1 --for 1h --reason known');
+  await failed.reboot();
+  expect(await waitsFor()).toMatch(/no turn within .*web-1/);
+  expect(await versions()).toEqual(['5', '4', '4']);
+
+  await publish(6);
+  await failed.run(`systemctl start ${unit}`);
+  expect(await checkAfter(failed, 0)).toContain('passing');
+  await waiting.run(`systemctl start ${unit}`);
+  expect(await versions()).toEqual(['6', '6', '4']);
+});
+
+step('the warning names an interrupted dpkg, and a failed command', async () => {
   const web = webs[0]!;
+  await web.run(`touch /var/lib/dpkg/updates/0000; systemctl start ${unit}`);
+  expect(await checkAfter(web, 73)).toMatch(/warning.*dpkg was interrupted/s);
+  await web.run(`dpkg --configure -a; systemctl start ${unit}`);
+  expect(await web.run('rollcall check run patching')).toContain('passing');
+  await web.run(`echo 'deb http://10.20.0.11:1 ./' >/etc/apt/sources.list; systemctl start ${unit}`);
+  expect(await checkAfter(web, 73)).toMatch(/warning.*apt-get has failed/s);
+});
+
+step('the check of updates warns of what has waited for three days, also after a reboot', async () => {
+  const web = webs[1]!;
+  await web.run('rollcall enroll --allow programs; systemctl restart rollcall');
   const recipe = ['docs/how-to/monitor-hosts.md', 'Check for updates and pending reboots'] as const;
   await server.write('/home/admin/debian-updates.yaml', documentedBlock(...recipe, 'yaml apply'));
   await follow(server, ...recipe);
   await expect.poll(() => checksOf(server, web.name)).toHaveProperty('updates');
   const check = async () => (await web.attempt('rollcall check run updates')).output;
-  const checkAfter = async (hours: number) => {
+  const checkAged = async (hours: number) => {
     await check();
     await web.run(`find /var/lib/rollcall/updates -type f -exec touch -r {} -d '-${hours} hours' {} ';'`);
     return check();
   };
 
   // Each run finds an update, but never the same one for three days.
-  await publish(5);
-  expect(await checkAfter(48)).toContain('passing');
+  await publish(7);
+  expect(await checkAged(48)).toContain('passing');
   await web.run('rollcall maint --enable; apt-get upgrade --yes');
-  await publish(6);
-  expect(await checkAfter(48)).toContain('passing');
+  await publish(8);
+  expect(await checkAged(48)).toContain('passing');
 
   // A still newer version does not begin the three days anew.
-  await publish(7);
+  await publish(9);
   await web.reboot();
   await web.run('touch /run/reboot-required');
-  expect(await checkAfter(23)).toContain('passing');
-  expect(await checkAfter(2)).toMatch(/warning.*three days or more: shop\[5\]\n/s);
+  expect(await checkAged(23)).toContain('passing');
+  expect(await checkAged(2)).toMatch(/warning.*three days or more: shop\[7\]\n/s);
   await web.run('apt-get upgrade --yes');
   expect(await check()).toContain('passing');
-  expect(await checkAfter(48)).toMatch(/warning.*three days or more: reboot\n/s);
+  expect(await checkAged(48)).toMatch(/warning.*three days or more: reboot\n/s);
 
   await web.run('rm /run/reboot-required; echo nonsense >/etc/apt/sources.list');
-  expect(await checkAfter(73)).toMatch(/warning.*apt-get-fails/s);
+  expect(await checkAged(73)).toMatch(/warning.*apt-get-fails/s);
 });
+
+/** Resolves with the result of the guide's check, if the host was last patched that many hours ago. */
+async function checkAfter(web: Host, hours: number): Promise<string> {
+  await web.run(`touch --date='-${hours} hours' /var/lib/patch-host/patched`);
+  return (await web.attempt('rollcall check run patching')).output;
+}
 
 /**
  * Publishes a version of `shop`, and refreshes the hosts' package lists. As with a database, its service is
  * stopped for some seconds during an upgrade.
  */
-async function publish(version: number, { port = 8080, postinst = '' } = {}): Promise<void> {
+async function publish(version: number, { postinst = '' } = {}): Promise<void> {
   const files = {
     'DEBIAN/control': `Package: shop\nVersion: ${version}\nArchitecture: all\nMaintainer: -\nDescription: -`,
     'DEBIAN/prerm': '#!/bin/sh\nsystemctl stop shop',
@@ -193,15 +241,30 @@ async function publish(version: number, { port = 8080, postinst = '' } = {}): Pr
       systemctl enable --now shop
       ${postinst}`,
     'lib/systemd/system/shop.service': `[Service]
-      ExecStart=python3 -m http.server --directory /srv ${port}
+      ExecStart=python3 -m http.server --directory /srv 8080
       StandardError=null
       [Install]
       WantedBy=multi-user.target`,
   };
+  await publishFiles('shop', files);
+}
+
+/** Publishes a package whose configuration file differs in each version. */
+function publishTool(version: number): Promise<void> {
+  return publishFiles('tool', {
+    'DEBIAN/control': `Package: tool\nVersion: ${version}\nArchitecture: all\nMaintainer: -\nDescription: -`,
+    'DEBIAN/conffiles': '/etc/tool.conf',
+    'etc/tool.conf': `version ${version}`,
+  });
+}
+
+async function publishFiles(name: string, files: Record<string, string>): Promise<void> {
   for (const [path, text] of Object.entries(files))
-    await server.write(`/root/shop/${path}`, `${text}\n`, path.includes('/p') ? '755' : '644');
-  await server.run('dpkg-deb --build shop /srv/apt');
+    await server.write(`/root/${name}/${path}`, `${text}\n`, path.includes('/p') ? '755' : '644');
+  await server.run(`dpkg-deb --build ${name} /srv/apt`);
   await run(['sh', '-c', `cd ${server.disk}/srv/apt && apt-ftparchive packages . >Packages`]);
+  // apt would miss a second change within one second.
+  await server.run(`touch --date=@${++publishedSeconds} /srv/apt/Packages`);
   await onEach('apt-get update');
 }
 

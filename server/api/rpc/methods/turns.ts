@@ -103,5 +103,6 @@ function blockerText(
 function groupText({ group }: Blocker): string {
   if (group === undefined) return '';
   if (group.meta !== undefined) return ` (same ${group.meta[0]})`;
+  if (group.service === '') return ' (no service)';
   return group.service === consulServiceName ? ' (a server)' : ` (service ${group.service})`;
 }

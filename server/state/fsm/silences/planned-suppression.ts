@@ -6,10 +6,12 @@ import { labelsOf } from '../../../../proto/schema/check-labels.ts';
 import type { HealthEvent } from '../../../../proto/schema/event.ts';
 import type { ProblemSubject } from '../../../../proto/schema/rpc/problems.ts';
 import type { Silence } from '../../../../proto/schema/rpc/silences.ts';
-import { siteOf } from '../site-members.ts';
+import { type MemberState, siteOf } from '../site-members.ts';
 import type { State } from '../state.ts';
 import { maintenanceReason, siteMaintenanceReason } from './maintenance.ts';
 import { activeUntil, covers, type Subject } from './match.ts';
+
+export type SilencedState = MemberState & { readonly silences: ReadonlyMap<string, Silence> };
 
 export interface PlannedSuppression {
   readonly kind: 'silence' | 'maintenance';
@@ -82,8 +84,8 @@ export function maintenanceOf(
  * Returns the active silence that matches the alert; if there are several, the one that ends last. `endOf`
  * returns the end of an active silence in Unix milliseconds, and null for an inactive one.
  */
-function silenceOf(
-  state: Readonly<State>,
+export function silenceOf(
+  state: SilencedState,
   alert: Named,
   endOf: (silence: Silence) => number | null,
 ): PlannedSuppression | null {
@@ -126,7 +128,7 @@ export function markOf(
   return found && `${found.kind}: ${found.reason}`;
 }
 
-export function silenceSubjectOf(state: Readonly<State>, alert: Named): Subject {
+export function silenceSubjectOf(state: MemberState, alert: Named): Subject {
   const { catalog } = state;
   const service = alert.service === '' ? undefined : catalog.service(alert.node, alert.service);
   return {

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { blockerOf, isAlone, turnOf } from '../../../../../server/state/fsm/catalog/turns.ts';
+import { silence } from '../../../notify/commands.ts';
 import type { HostOptions } from '../../../notify/fleet.ts';
 import { Scenario } from '../../../notify/scenario.ts';
 
@@ -84,6 +85,77 @@ test.each<[string, (run: Hosts) => void, string]>([
   const run = new Hosts();
   happen(run);
   expect(run.ask('w1')).toBe(answer);
+});
+
+const onlyNotifies = { affects_discovery: false };
+const failedUpgrade = { ...onlyNotifies, labels: { blocks_turns: 'always' } };
+
+test.each([
+  ['only notifies', onlyNotifies, 'admitted'],
+  ['affects discovery', {}, 'w2 has a critical check'],
+  ['reports a failed upgrade', failedUpgrade, 'w2 has a critical check'],
+])('a host asks while another one has a silenced check that %s', (_, keys, answer) => {
+  const run = new Hosts();
+  run.fleet.setCheck('w2', 'job', 'critical', keys);
+  run.write(silence('old', { node: 'w2' }));
+  expect(run.ask('w1')).toBe(answer);
+});
+
+test('a failure that only notifies does not block a host that has it too', () => {
+  const run = new Hosts();
+  for (const node of ['w1', 'w2']) {
+    run.fleet.setCheck(node, 'backup', 'critical', onlyNotifies);
+    run.seconds(1);
+  }
+  expect([run.ask('w3'), run.ask('w1')]).toEqual(['w1 has a critical check', 'admitted']);
+});
+
+test('the check for a failed upgrade blocks until it has a result', () => {
+  const run = new Hosts();
+  run.fleet.setCheck('w2', 'patching', 'pending', failedUpgrade);
+  expect(run.ask('w1')).toBe('w2 has a check without a result');
+});
+
+test.each([
+  ['different failures', ['backup', onlyNotifies], ['report', onlyNotifies], 'w2'],
+  ['a failed upgrade and a newer failure', ['patching', failedUpgrade], ['report', onlyNotifies], 'w1'],
+  ['failed upgrades', ['patching', failedUpgrade], ['patching', failedUpgrade], 'w2'],
+  ['the same broken service', ['log', { service: 'logs' }], ['log', { service: 'logs' }], 'w2'],
+  ['a broken service and a newer failure', ['log', { service: 'logs' }], ['report', onlyNotifies], 'w1'],
+] as const)('of two hosts with %s, one goes first', (_, older, newer, first) => {
+  const run = new Hosts();
+  for (const [node, [id, keys]] of [
+    ['w1', older],
+    ['w2', newer],
+  ] as const) {
+    run.fleet.addService(node, 'logs');
+    run.fleet.setCheck(node, id, 'critical', keys);
+    run.seconds(1);
+  }
+  const second = first === 'w1' ? 'w2' : 'w1';
+  expect([run.ask(second), run.ask(first)]).toEqual([`${first} has a critical check`, 'admitted']);
+});
+
+test('hosts without a service take turns among themselves, also around a reboot', () => {
+  const run = new Hosts();
+  run.fleet.shutDown('web');
+  run.write({ kind: 'node.retire', v: 1, node: 'web', isLeaving: false });
+  for (const node of ['n1', 'n2']) run.fleet.addHost(node);
+  run.fleet.addHost('r1', { site: 'lyon' });
+  expect(['n1', 'n2', 'w1', 'r1'].map((node) => run.ask(node))).toEqual([
+    'admitted',
+    'n1 has its turn',
+    'admitted',
+    'admitted',
+  ]);
+  run.endTurn('n1');
+  run.fleet.shutDown('n1');
+  expect(run.ask('n2')).toBe('n1 is down');
+  run.fleet.setCheck('n2', 'patching', 'passing', failedUpgrade);
+  run.fleet.start('n1');
+  expect(run.ask('n2')).toBe('n1 has a check without a result');
+  run.fleet.setCheck('n1', 'patching', 'passing', failedUpgrade);
+  expect(run.ask('n2')).toBe('admitted');
 });
 
 test('a host that does not return blocks the others after its turn has run out, until it is retired', () => {
