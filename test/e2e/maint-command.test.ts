@@ -34,7 +34,7 @@ test('the command runs in maintenance mode, and keeps its input, output and exit
   const command = `sh -c 'cat; $maint; exit 3' --token hunter2-hunter2`;
   const { status, stdout, stderr } = await start(`echo input | $maint --for 9s -- ${command}`).ended;
   expect(status).toBe(3);
-  expect(stdout).toMatch(/^input\n.*\n.* sh -c cat; \$maint; exit 3 --token (?!hunter2)/);
+  expect(stdout).toMatch(/^input\n.*\n.* sh\s*$/);
   expect(stderr).toContain('rollcall: the command has failed with exit code 3');
   expect((await start('$maint').ended).stdout).toMatch(/^Maintenance mode is off/);
 });
