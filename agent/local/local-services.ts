@@ -588,9 +588,10 @@ export class LocalServices {
     // The definition may have been replaced while the change was held back.
     const current = this.runner.view(definition.id)?.definition ?? definition;
     if (to === 'warning' || to === 'critical') this.#programs.beforeFailure(current);
+    this.#ports.state.changeStatus(definition.id, to, output, cause, sinceRestartMs);
+    // Only after the change: a row with the old status `passing` would end a start period on the servers.
     const known = this.#ports.state.check(definition.id)?.definition;
     if (known && known.Interval !== this.#unnoticedTime(definition.id).Interval) this.#putRow(current);
-    this.#ports.state.changeStatus(definition.id, to, output, cause, sinceRestartMs);
     const view = this.runner.view(definition.id);
     this.#removals.update(view?.definition ?? definition, view);
   }
