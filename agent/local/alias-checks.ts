@@ -8,7 +8,7 @@ import type { CheckResult } from '../../checks/types/check-type.ts';
 import { ExpectedError } from '../../proto/errors.ts';
 import type { Rpc } from '../../proto/rpc/rpc.ts';
 import type { OwnCheck } from '../../proto/schema/catalog.ts';
-import { discoveryStatus } from '../../proto/schema/consul-status.ts';
+import { discoveryStatus, isForCommand } from '../../proto/schema/consul-status.ts';
 import type { SpecOf } from '../../proto/schema/definitions.ts';
 
 type Spec = Pick<SpecOf<'alias'>, 'service'>;
@@ -69,7 +69,8 @@ export class LocalAliases {
   receive(id: string, after: OwnCheck | undefined): void {
     const before = this.#checks.get(id);
     if (before !== undefined) this.#remove(before);
-    if (after !== undefined) this.#add(after);
+    // The maintenance for a command covers the alias's own service too, and may leave that service in DNS.
+    if (after !== undefined && !isForCommand(after)) this.#add(after);
     for (const check of [before, after]) {
       if (check !== undefined && check.serviceId !== '') this.#due.add(check.serviceId);
     }

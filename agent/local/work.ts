@@ -16,6 +16,7 @@ import { ExpectedError, isExpected } from '../../proto/errors.ts';
 import type { Rpc } from '../../proto/rpc/rpc.ts';
 import type { Clock, StoredValue } from '../../proto/runtime/host.ts';
 import { sleep } from '../../proto/runtime/tasks/notifier.ts';
+import type { OwnService } from '../../proto/schema/catalog.ts';
 import { nodeMaintenance, serviceMaintenancePrefix, type workPhases } from '../../proto/schema/constants.ts';
 import { discoveryStatus } from '../../proto/schema/consul-status.ts';
 import { joinNames } from '../../proto/text/join-names.ts';
@@ -278,8 +279,18 @@ export class Works {
         work.accessorId,
         service === '',
       );
+    // Nomad may move its services to another host for good.
+    const isCovered = ({ id }: OwnService) =>
+      work.services.includes(id) || (work.services[0] === '' && !id.startsWith('_nomad-'));
     work.start = {
-      serviceNames: work.services.flatMap((id) => state.service(id)?.name ?? []),
+      serviceNames: [
+        ...new Set(
+          state
+            .ownServices()
+            .filter(isCovered)
+            .map(({ name }) => name),
+        ),
+      ],
       bootId,
       untilWallMs: clock.wallMs() + work.durationMs,
       criticalChecks: state.ownChecks().flatMap(({ id, status }) => (status === 'critical' ? id : [])),
@@ -330,7 +341,9 @@ export class Works {
         : Math.min(progress.healthySinceMs, nowMs);
     // All checks run once more at the end of the minute. With `interval: 5m`, a program that crashes soon after
     // its start would otherwise pass.
-    const minuteEndMs = progress.healthySinceMs + healthyMs;
+    // A check that cannot judge yet, as during the first crashes of a container, gets another minute.
+    const isInDoubt = views.some((view) => view.lastResult?.isInconclusive && keepsOutOfDns(view));
+    const minuteEndMs = progress.healthySinceMs + healthyMs * (isInDoubt ? 2 : 1);
     const retried = new Set(failing.map(({ definition }) => definition.itemOf ?? definition.id));
     const ids = views.filter(hasInterval).map(({ definition }) => definition.id);
     for (const id of ids) {

@@ -150,11 +150,15 @@ export class TrackedContainer {
 
   /**
    * Whether a replacement, or a container that the engine had to restart, has run too briefly to end a
-   * problem. An attempted fix often crashes in the same way.
+   * problem. An attempted fix often crashes in the same way. A clean exit is a success.
    */
   #isUnproven(container: Container, memory: ContainerRun['memory']): boolean {
     const isYoung = this.#clock.wallMs() - Date.parse(container.State.StartedAt) < lifetimeInLoopMsMax;
-    return isYoung && (container.RestartCount > 0 || !hasKnownExit(container, memory));
+    return (
+      isYoung &&
+      !this.#history.exitsCleanly &&
+      (container.RestartCount > 0 || !hasKnownExit(container, memory))
+    );
   }
 
   /**

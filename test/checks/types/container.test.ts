@@ -505,6 +505,19 @@ describe('a deployment', () => {
     },
   );
 
+  test('a crash loop ends when its replacement is a worker that exits with 0 every 30 seconds', async () => {
+    const changes = await changesOf((now) => {
+      if (now < 1_295) return restarted(now, 800, () => 40);
+      const scene = restarted(now, 1_295, () => 30);
+      const events = scene.events!.map(([at, action]): Event => [at, action, 0]);
+      return { ...scene, events, state: { ...scene.state, ExitCode: 0 } };
+    });
+    expect(changes).toEqual([
+      ['critical', 1_000],
+      ['passing', 1_330],
+    ]);
+  });
+
   const compose = (service: string, needs = '') => ({
     'com.docker.compose.project': 'shop',
     'com.docker.compose.service': service,

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { parseServiceDefinition } from '../../../proto/schema/definitions/service.ts';
 import { callLeader } from './applying.ts';
 import { webHosts } from './work.ts';
 
@@ -180,4 +181,21 @@ test('a turn lasts at most a day, and ends when the maintenance of its service i
   host.api!.local.setMaintenance('shop', false, '');
   await seconds(3);
   expect(await turns()).toEqual([]);
+});
+
+test.each([
+  ['api', { phase: 'checking', detail: 'the service api is not registered' }],
+  ['_nomad-task-api', { phase: 'ended', detail: '' }],
+])('a command for the whole host, after which %s has not registered again', async (id, expected) => {
+  const { host, caller, seconds } = await webHosts(1, 1);
+  const { local } = host.api!;
+  const parsed = parseServiceDefinition({ id, name: 'api' });
+  if (!parsed.ok) throw new Error(JSON.stringify(parsed.errors));
+  local.registerService(parsed.definition, { replaceChecks: false });
+  const work = caller(host);
+  work.start();
+  local.deregisterService(id);
+  work.report('finished');
+  await seconds(100);
+  expect(work.report('finished')).toMatchObject(expected);
 });

@@ -174,7 +174,7 @@ export const fleetMethods = defineMethods(fleetRpc, {
     ...localRead,
     handle: ({ logoId }, { consensus, context }) => {
       // Visitors would find no page, and subscribers would be told of old notices.
-      if (context.isBehind()) throw new ExpectedError('NO_LEADER');
+      if (context.isBehind() || context.isReplaying()) throw new ExpectedError('NO_LEADER');
       const { state } = consensus.fsm;
       return {
         ...servedPage(state, logoId),

@@ -23,7 +23,7 @@ import { listLocks } from '../../lists/lock-list.ts';
 import { type NodeLookup, problemPage } from '../../lists/problem-list.ts';
 import { type AskServers, type Contacts, withContacts } from '../../lists/remote-contacts.ts';
 import { listServices } from '../../lists/service-list.ts';
-import { defineMethods, leaderRead, localRead, type MethodRequest } from '../method.ts';
+import { defineMethods, leaderRead, type MethodRequest } from '../method.ts';
 import { askAgent } from './agents.ts';
 import type { MethodContext } from './context.ts';
 import { readProblems, requireProblemRead } from './problems.ts';
@@ -31,9 +31,15 @@ import { readProblems, requireProblemRead } from './problems.ts';
 const allHosts = { node: '', service: '', kind: '' } as const;
 const contactsTimeoutMs = 500;
 
+/** Any server answers, unless it is applying its log again, and would show the past. */
+const listRead = {
+  ...leaderRead,
+  runsOn: (_query: unknown, { context }: MethodRequest) => (context.isReplaying() ? 'leader' : 'any'),
+} as const;
+
 export const listMethods = defineMethods(listRpc, {
   'GET /v1/lists/checks': {
-    ...localRead,
+    ...listRead,
     handle: async (query, request) => {
       const page = await catalogList(listChecks).handle(query, request);
       let { Rows } = page;
@@ -44,7 +50,7 @@ export const listMethods = defineMethods(listRpc, {
   },
   'GET /v1/lists/instances': catalogList(listInstances),
   'GET /v1/lists/nodes': {
-    ...localRead,
+    ...listRead,
     handle: async (query, request) => {
       const page = await catalogList(listNodes).handle(query, request);
       const Rows = query.withFigures ? await withNodeFigures(page.Rows, figurePorts(request)) : page.Rows;
@@ -56,12 +62,12 @@ export const listMethods = defineMethods(listRpc, {
   },
   'GET /v1/lists/names': catalogList(listNames),
   'GET /v1/lists/locks': {
-    ...localRead,
+    ...listRead,
     handle: (query, { consensus, caller, context }) =>
       runSliced(context.clock, listLocks(consensus.fsm.state, caller.access(), query), 'reads'),
   },
   'GET /v1/lists/services': {
-    ...localRead,
+    ...listRead,
     handle: async (query, request) => {
       const hosts = hostsOf(request.consensus.fsm.state, query, request.caller.access());
       // A service's problems and counts cover all its nodes, so they are left out when the list is limited to
@@ -79,7 +85,7 @@ export const listMethods = defineMethods(listRpc, {
     },
   },
   'GET /v1/lists/map': {
-    ...localRead,
+    ...listRead,
     handle: async ({ group }, request) => {
       const hosts = hostsOf(request.consensus.fsm.state, allHosts, request.caller.access());
       const { problems } = await readProblems(request, ({ node }) => node !== '');
@@ -122,7 +128,7 @@ function catalogList<Query extends object, Answer>(
   list: (hosts: Iterable<Host>, query: Query) => Work<Answer>,
 ) {
   return {
-    ...localRead,
+    ...listRead,
     handle: (query: Query, { consensus, caller, context }: MethodRequest) => {
       const hosts = hostsOf(consensus.fsm.state, { ...allHosts, ...query }, caller.access());
       return runSliced(context.clock, list(hosts, query), 'reads');

@@ -9,7 +9,7 @@ const polling = { timeout: 30_000 };
 async function start() {
   const agent = new AgentHarness();
   agent.write(`acl: {enabled: true, default_policy: deny, tokens: {initial_management: ${root}, dns: ${root}}}
-services: [{name: db, address: 192.0.2.1, tags: [primary], check: {id: db, ttl: 1h, status: passing}}]`);
+services: [{name: db, address: 192.0.2.1, tags: [primary], checks: [{id: db, ttl: 1h, status: passing}, {id: alias, alias_service: disk}]}, {name: disk}]`);
   await agent.start();
   const put = (path: string, body?: object, token = root) =>
     agent.request('PUT', path, body, { 'X-Consul-Token': token });
