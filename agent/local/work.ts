@@ -342,8 +342,8 @@ export class Works {
     // All checks run once more at the end of the minute. With `interval: 5m`, a program that crashes soon after
     // its start would otherwise pass.
     // A check that cannot judge yet, as during the first crashes of a container, gets another minute.
-    const isInDoubt = views.some((view) => view.lastResult?.isInconclusive && keepsOutOfDns(view));
-    const minuteEndMs = progress.healthySinceMs + healthyMs * (isInDoubt ? 2 : 1);
+    const inDoubt = views.filter((view) => view.lastResult?.isInconclusive && keepsOutOfDns(view));
+    const minuteEndMs = progress.healthySinceMs + healthyMs * (inDoubt.length > 0 ? 2 : 1);
     const retried = new Set(failing.map(({ definition }) => definition.itemOf ?? definition.id));
     const ids = views.filter(hasInterval).map(({ definition }) => definition.id);
     for (const id of ids) {
@@ -365,6 +365,7 @@ export class Works {
     if (hasResults && (isOver || (nowMs >= minuteEndMs && awaited.length === 0))) {
       if (unproven.length > 0)
         work.remarks.push(`no result of ${namesOf(unproven)} is due within --for, so none was awaited`);
+      if (inDoubt.length > 0) work.remarks.push(`the result of ${namesOf(inDoubt)} is not certain yet`);
       this.#end(progress, failure || this.#downService(views));
     } else if (other !== undefined) work.detail = `other work is in progress: ${other.work.reason}`;
     else work.detail = failure || 'the checks must pass for a minute';

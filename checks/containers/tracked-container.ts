@@ -132,7 +132,8 @@ export class TrackedContainer {
     if (health === 'unhealthy') return undecided('is running, and waits for its next health check');
     if (health !== 'healthy' && mayFailAgain(container, memory, this.#clock.wallMs()))
       return undecided('is running again');
-    if (health !== 'healthy' && hasProblem && this.#isUnproven(container, memory))
+    const isUnproven = health !== 'healthy' && this.#isUnproven(container, memory);
+    if (hasProblem && isUnproven)
       return undecided(`has been running for less than ${lifetimeInLoopMsMax / 1_000} seconds`);
     // A restart of the agent forgets the container's restarts, and must not end the problem of a crash loop.
     const mayBeLoop =
@@ -145,7 +146,7 @@ export class TrackedContainer {
         severity: 'warning',
         output: `${text}, but was ${this.#slowLoop}${this.#lastExit}`,
       };
-    return { state: mayBeLoop ? 'undecided' : 'working', output };
+    return { state: mayBeLoop || (isUnproven && RestartCount > 0) ? 'undecided' : 'working', output };
   }
 
   /**

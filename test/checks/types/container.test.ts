@@ -505,6 +505,17 @@ describe('a deployment', () => {
     },
   );
 
+  test('a container that has crashed proves nothing for 100 seconds, so that a command in maintenance waits', async () => {
+    const host = new Host();
+    const run = host.check('web');
+    const doubts = [];
+    for (host.seconds of [920, 960, 1_040]) {
+      host.containers.web = restarted(host.seconds, 900, (start) => (start === 900 ? 30 : Infinity));
+      doubts.push((await run()).isInconclusive === true);
+    }
+    expect(doubts).toEqual([false, true, false]);
+  });
+
   test('a crash loop ends when its replacement is a worker that exits with 0 every 30 seconds', async () => {
     const changes = await changesOf((now) => {
       if (now < 1_295) return restarted(now, 800, () => 40);
