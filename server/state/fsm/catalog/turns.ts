@@ -32,7 +32,7 @@ type State = CoreState &
   MemberState &
   NodeExitsState &
   MaintenanceLimitsState &
-  SilencedState &
+  Pick<SilencedState, 'silences'> &
   Pick<ProblemsState, 'absentNodes' | 'problems'>;
 /** `returning` has the services of each host that is back, but has not registered them yet. */
 type Hosts = State & {

@@ -31,7 +31,7 @@ export function plannedReason(state: MaintenanceState, node: string): string | u
   return runningPlan(state, node)?.reason ?? siteMaintenanceReason(state, siteOf(state, node));
 }
 
-interface MaintenanceState extends MemberState, Limits {
+export interface MaintenanceState extends MemberState, Limits {
   readonly absentNodes: ReadonlyMap<string, AbsentNode>;
 }
 

@@ -7,11 +7,10 @@ import type { HealthEvent } from '../../../../proto/schema/event.ts';
 import type { ProblemSubject } from '../../../../proto/schema/rpc/problems.ts';
 import type { Silence } from '../../../../proto/schema/rpc/silences.ts';
 import { type MemberState, siteOf } from '../site-members.ts';
-import type { State } from '../state.ts';
-import { maintenanceReason, siteMaintenanceReason } from './maintenance.ts';
+import { type MaintenanceState, maintenanceReason, siteMaintenanceReason } from './maintenance.ts';
 import { activeUntil, covers, type Subject } from './match.ts';
 
-export type SilencedState = MemberState & { readonly silences: ReadonlyMap<string, Silence> };
+export type SilencedState = MaintenanceState & { readonly silences: ReadonlyMap<string, Silence> };
 
 export interface PlannedSuppression {
   readonly kind: 'silence' | 'maintenance';
@@ -39,11 +38,7 @@ export function namedOf(subject: ProblemSubject): Named {
  * Returns the maintenance or silence that applies at `nowWallMs` (Unix milliseconds), or null. The state
  * machine must not call this, because it uses time zone data, which may differ between servers.
  */
-export function plannedOf(
-  state: Readonly<State>,
-  alert: Named,
-  nowWallMs: number,
-): PlannedSuppression | null {
+export function plannedOf(state: SilencedState, alert: Named, nowWallMs: number): PlannedSuppression | null {
   return maintenanceOf(state, alert) ?? silenceOf(state, alert, (silence) => activeUntil(silence, nowWallMs));
 }
 
@@ -51,7 +46,7 @@ export function plannedOf(
  * Whether only a silence that the host has added itself applies at `nowWallMs`. Like `plannedOf`, not for the
  * state machine.
  */
-export function isSilencedByHost(state: Readonly<State>, alert: Named, nowWallMs: number): boolean {
+export function isSilencedByHost(state: SilencedState, alert: Named, nowWallMs: number): boolean {
   const has = (isOfHost: boolean) =>
     silenceOf(state, alert, (silence) =>
       (silence.host !== undefined) === isOfHost ? activeUntil(silence, nowWallMs) : null,
@@ -59,13 +54,13 @@ export function isSilencedByHost(state: Readonly<State>, alert: Named, nowWallMs
   return has(true) && !has(false) && maintenanceOf(state, alert) === null;
 }
 
-const hostsBySilences = new WeakMap<State['silences'], ReadonlySet<string>>();
+const hostsBySilences = new WeakMap<SilencedState['silences'], ReadonlySet<string>>();
 
 /**
  * Returns the hosts with a silence of their own, active or not. It is cached, because it is needed for each
  * instance of a failed parent.
  */
-export function silencedHosts({ silences }: Readonly<State>): ReadonlySet<string> {
+export function silencedHosts({ silences }: SilencedState): ReadonlySet<string> {
   if (!hostsBySilences.has(silences))
     hostsBySilences.set(silences, new Set([...silences.values()].flatMap(({ host }) => host ?? [])));
   return hostsBySilences.get(silences)!;
@@ -73,7 +68,7 @@ export function silencedHosts({ silences }: Readonly<State>): ReadonlySet<string
 
 /** Returns the maintenance mode that applies to the node or service, or null. */
 export function maintenanceOf(
-  state: Readonly<State>,
+  state: SilencedState,
   { node, service, site = '' }: Named,
 ): PlannedSuppression | null {
   const reason = maintenanceReason(state, node, service) ?? siteMaintenanceReason(state, site);
@@ -111,7 +106,7 @@ export function silenceOf(
  * `recurring`.
  */
 export function markOf(
-  state: Readonly<State>,
+  state: SilencedState,
   event: HealthEvent,
   nowWallMs: number,
   recurring: readonly string[],
