@@ -264,6 +264,7 @@ describeWithPeers('snmp checks against snmpd', ['snmpd'], () => {
     expect(await type.run(spec, context())).toEqual({
       status: 'passing',
       output: expect.stringContaining('does not know the level'),
+      hasAnswered: true,
     });
   });
 

@@ -1,6 +1,6 @@
 /**
  * An operator follows the upgrade guide while the cluster is under load: from the previous release to this
- * version, back, up again, and the finalization, which `repeat` of a receiver needs. The operator then follows
+ * version, back, up again, and the finalization, which `cache_bust` needs. The operator then follows
  * the guide to hosts behind NAT. A client agent and a remote agent stay on the previous release. At the end
  * all servers are lost, and the remote agents return to a restored server.
  */
@@ -249,8 +249,9 @@ function finalize(): Promise<Outcome> {
 
 /** Uses a feature that needs the command level of this version. */
 async function applyNewKey(): Promise<Outcome> {
-  const receiver = '{name: ops, type: webhook, url: (hidden), default: true, repeat: 24h}';
-  await server1.write('/root/default.yaml', `notify: {receivers: [${receiver}]}\n`);
+  const check =
+    '{id: home, select: {node: none}, http: "http://example.com/", interval: 1m, cache_bust: true}';
+  await server1.write('/root/default.yaml', `fleet_checks: [${check}]\n`);
   return server1.attempt('rollcall apply /root/default.yaml');
 }
 

@@ -157,6 +157,8 @@ async function apply(
     throw new ExpectedError('BAD_REQUEST', text);
   }
   await requireLevel(rpc, levelOfKeys('notify', body.notify), 'a key of notify');
+  const checks = [body.fleet_checks, ...(body.targets ?? []).map((target) => Object(target).checks)];
+  await requireLevel(rpc, levelOfKeys('check', checks.flat()), 'a key of a check');
   // The status page is pruned together with the targets that it shows.
   const page = body.status_page ?? (prune && !hasNoList ? {} : undefined);
   const params = {
