@@ -36,7 +36,7 @@ export function recordOf(pass: Pass, problem: Problem): ProblemRecord | null {
   const isReleasedNow =
     earlier !== null ? before?.releasedClusterMs == null : before?.isAcknowledged && !isAcknowledged;
   let releasedClusterMs: number | null = null;
-  if (!isHeld && isReleasedNow && same === before)
+  if (!isHeld && isReleasedNow && (earlier !== 'parent' || same === before))
     releasedClusterMs = earlier === 'parent' ? afterRecoveryClusterMs(pass, problem) : pass.now.clusterMs;
   // The time to recover gets shorter if a Kubernetes workload turns out to have a fault of its own.
   else if (!isHeld && same?.releasedClusterMs != null)
