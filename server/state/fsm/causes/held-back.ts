@@ -126,12 +126,11 @@ export function holdingRootOf(
 
 /** Returns the times of a target's check with `cron`. */
 function scheduleOf({ catalog, fleet }: Readonly<State>, { node, check }: Failure) {
-  const target = catalog.check(node, check)?.definition.Scheduled && fleet.targets.get(node);
-  const found =
-    target && parsedOrNull('targets', target)?.checks.find(({ definition }) => definition.id === check);
-  const cron = found && found.definition.cron;
-  const parsed = cron && parseStoredCron(cron.expression, cron.timezone);
-  return parsed && parsed.ok ? parsed.next : undefined;
+  const target = catalog.check(node, check)?.definition.Scheduled ? fleet.targets.get(node) : undefined;
+  const checks = target && parsedOrNull('targets', target)?.checks;
+  const cron = checks?.find(({ definition }) => definition.id === check)?.definition.cron;
+  const parsed = cron ? parseStoredCron(cron.expression, cron.timezone) : undefined;
+  return parsed?.ok ? parsed.next : undefined;
 }
 
 /**
