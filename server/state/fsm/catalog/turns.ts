@@ -103,8 +103,9 @@ export function blockerOf(
     for (const other of hostsIn(state, group)) {
       const reason = other === node ? undefined : troubleOf(state, other, node, endOf);
       // A host that serves nobody cannot make things worse, and its work may be the repair. But a server
-      // still votes, so it waits for a server that is down.
-      if (reason && (!isOut || (reason === 'is down' && group.service === consulServiceName)))
+      // still votes, so it waits for a server that is down. And no host may get an update that has failed.
+      const isServerDown = reason === 'is down' && group.service === consulServiceName;
+      if (reason && (!isOut || isServerDown || hasOnlyFailedUpgrade(state, other, node)))
         return { node: other, group, reason };
     }
   return undefined;
@@ -200,9 +201,16 @@ function blocksAlways(check: CheckRow): boolean {
   return labelsOf(check).blocks_turns === 'always';
 }
 
+/** Whether an upgrade has failed on `node`, and none on `other`. */
+function hasOnlyFailedUpgrade(state: State, node: string, other: string): boolean {
+  const hasFailed = (host: string) =>
+    state.catalog.checksOf(host).some((check) => check.status === 'critical' && blocksAlways(check));
+  return state.level >= 7 && hasFailed(node) && !hasFailed(other);
+}
+
 /**
  * Returns the checks of `node` for which `waiter` must wait. Of two hosts that would wait for each other, the
- * one with the newer failure goes first: its work may be the repair, and a bad update stays where it is.
+ * one with a failed upgrade, or else with the newer failure, goes first: its work may be the repair, and a bad update stays where it is.
  */
 function blockingChecks(state: State, node: string, waiter: string, endOf: EndOf): CheckRow[] {
   const against = (host: string, other: string) =>
@@ -214,13 +222,15 @@ function blockingChecks(state: State, node: string, waiter: string, endOf: EndOf
     });
   const theirs = against(node, waiter);
   const own = theirs.length === 0 ? [] : against(waiter, node);
-  if (own.length === 0 || standsIn(state, waiter, node)) return theirs;
+  // A host in maintenance, or without results, waits for nobody.
+  const hasFailed = theirs.every(({ id, status }) => status === 'critical' && !isMaintenanceId(id));
+  if (own.length === 0 || !hasFailed || hasOnlyFailedUpgrade(state, node, waiter)) return theirs;
+  if (hasOnlyFailedUpgrade(state, waiter, node)) return [];
+  if (standsIn(state, waiter, node)) return theirs;
   if (standsIn(state, node, waiter)) return [];
   const sinceWallMs = (check: CheckRow) =>
     state.problems.get(check.node)?.get(check.id)?.criticalSinceWallMs ?? (Date.parse(check.lastChange) || 0);
-  const lead =
-    Number(own.some(blocksAlways)) - Number(theirs.some(blocksAlways)) ||
-    Math.max(...own.map(sinceWallMs)) - Math.max(...theirs.map(sinceWallMs));
+  const lead = Math.max(...own.map(sinceWallMs)) - Math.max(...theirs.map(sinceWallMs));
   return lead > 0 || (lead === 0 && waiter < node) ? [] : theirs;
 }
 

@@ -110,6 +110,13 @@ test('a failure that only notifies does not block a host that has it too', () =>
   expect([run.ask('w3'), run.ask('w1')]).toEqual(['w1 has a critical check', 'admitted']);
 });
 
+test('a host with a failed upgrade still waits for one in maintenance', () => {
+  const run = new Hosts();
+  run.fleet.setCheck('w1', 'patching', 'critical', failedUpgrade);
+  run.fleet.setMaintenance('w2', true);
+  expect(run.ask('w1')).toBe('w2 is in maintenance');
+});
+
 test('the check for a failed upgrade blocks until it has a result', () => {
   const run = new Hosts();
   run.fleet.setCheck('w2', 'patching', 'pending', failedUpgrade);
@@ -119,6 +126,8 @@ test('the check for a failed upgrade blocks until it has a result', () => {
 test.each([
   ['different failures', ['backup', onlyNotifies], ['report', onlyNotifies], 'w2'],
   ['a failed upgrade and a newer failure', ['patching', failedUpgrade], ['report', onlyNotifies], 'w1'],
+  ['a failed upgrade and a broken service', ['patching', failedUpgrade], ['log', { service: 'logs' }], 'w1'],
+  ['a failed upgrade and a host out of DNS', ['patching', failedUpgrade], ['disk', {}], 'w1'],
   ['failed upgrades', ['patching', failedUpgrade], ['patching', failedUpgrade], 'w2'],
   ['the same broken service', ['log', { service: 'logs' }], ['log', { service: 'logs' }], 'w2'],
   ['a broken service and a newer failure', ['log', { service: 'logs' }], ['report', onlyNotifies], 'w1'],
