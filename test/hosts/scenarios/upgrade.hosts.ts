@@ -198,7 +198,7 @@ step(
         .toMatchObject({ serfHealth: 'passing', new: 'passing' });
     }
     expect(await Promise.all([till1, till2].map(agentPid))).toEqual(pids);
-    expect(await newServer.run('rollcall export')).toContain('default: true');
+    expect(await newServer.run('rollcall export')).toContain('cache_bust: true');
     expect(await get(newServer, '/v1/catalog/nodes?node-meta=site:lisbon')).toMatchObject([
       { Node: 'lisbon' },
       { Node: 'till-1' },
