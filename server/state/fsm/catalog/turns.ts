@@ -223,8 +223,8 @@ function blockingChecks(state: State, node: string, waiter: string, endOf: EndOf
   const theirs = against(node, waiter);
   const own = theirs.length === 0 ? [] : against(waiter, node);
   // A host in maintenance, or without results, waits for nobody.
-  const hasFailed = theirs.every(({ id, status }) => status === 'critical' && !isMaintenanceId(id));
-  if (own.length === 0 || !hasFailed || hasOnlyFailedUpgrade(state, node, waiter)) return theirs;
+  const mayBeWaiting = theirs.every(({ id, status }) => status === 'critical' && !isMaintenanceId(id));
+  if (own.length === 0 || !mayBeWaiting || hasOnlyFailedUpgrade(state, node, waiter)) return theirs;
   if (hasOnlyFailedUpgrade(state, waiter, node)) return [];
   if (standsIn(state, waiter, node)) return theirs;
   if (standsIn(state, node, waiter)) return [];
