@@ -20,8 +20,8 @@ import { allChecks } from '../config/reload/config-diff.ts';
 import { collectSecrets, referenceMarks } from '../config/sources/env-and-file-refs.ts';
 import { fromPlain, placeOfSource, plainAt, type SourceObject } from '../config/sources/source-tree.ts';
 import { admit, admitTarget } from '../local/fleet/admit.ts';
-import { defaultConfigDir, findEnrolledConfig } from './enrollment/local-tokens.ts';
-import { defaultHttpAddress } from './http-api.ts';
+import { findEnrolledConfig } from './enrollment/local-tokens.ts';
+import { defaultConfigDir, defaultHttpAddress } from './enrollment/own-address.ts';
 import type { Io } from './terminal.ts';
 import { hostForFiles } from './validate/as-service.ts';
 import { areForApply } from './validate/file-kind.ts';
@@ -52,7 +52,7 @@ export interface ChecksOfFiles {
 const policy = { enabled: true, allow: fleetRights };
 
 export async function readChecks(path: string, addsHostChecks: boolean, io: Io): Promise<ChecksOfFiles> {
-  const folder = findEnrolledConfig(defaultHttpAddress, io) ?? defaultConfigDir;
+  const folder = findEnrolledConfig(io.ownAddress ?? defaultHttpAddress, io) ?? defaultConfigDir;
   const agent = await loadConfig({ paths: [folder], flags: {}, partial: true });
   // In the container, a check must see the same host as in the agent, although another file sets `host_root`.
   const hostRoot = isInImage() ? hostRootIn(agent.tree) : null;

@@ -6,7 +6,8 @@ import { type Command, InvalidArgumentError, Option } from 'commander';
 import { messageOf } from '../../proto/errors.ts';
 import { parseDuration } from '../../proto/text/duration.ts';
 import { findLocalToken, type LocalToken } from './enrollment/local-tokens.ts';
-import { Api, baseUrl, defaultHttpAddress } from './http-api.ts';
+import { defaultHttpAddress } from './enrollment/own-address.ts';
+import { Api, baseUrl } from './http-api.ts';
 import { Exit, exitUsage, type Io } from './terminal.ts';
 
 export type Format = 'table' | 'json';
@@ -54,7 +55,7 @@ export function withConnection(command: Command): Command {
     .optionsGroup(connectionGroup)
     .option(
       '--http-addr <address>',
-      `address of the agent's HTTP API (default: ROLLCALL_HTTP_ADDR or ${defaultHttpAddress})`,
+      "address of the agent's HTTP API (default: ROLLCALL_HTTP_ADDR, or this host's agent)",
     )
     .addOption(
       new Option('--token <secret>', 'ACL token (default: ROLLCALL_HTTP_TOKEN)').conflicts('tokenFile'),
@@ -70,9 +71,13 @@ export function withConnection(command: Command): Command {
     .optionsGroup('Options:');
 }
 
-/** Returns the environment variable `ROLLCALL_NAME`, or else `CONSUL_NAME`, or '' if neither is set. */
-export function variable({ env }: Io, name: string): string {
-  return env[`ROLLCALL_${name}`] || env[`CONSUL_${name}`] || '';
+/**
+ * Returns the environment variable `ROLLCALL_NAME`, or else `CONSUL_NAME`, or '' if neither is set. On an
+ * enrolled host, Consul's variables may point to a Consul beside rollcall, so only their token counts.
+ */
+export function variable({ env, ownAddress }: Io, name: string): string {
+  const readsConsul = ownAddress === undefined || name.startsWith('HTTP_TOKEN');
+  return env[`ROLLCALL_${name}`] || (readsConsul && env[`CONSUL_${name}`]) || '';
 }
 
 /**
@@ -81,7 +86,8 @@ export function variable({ env }: Io, name: string): string {
  * `localToken` selects which of those files.
  */
 export function apiOf(options: AgentOptions, io: Io, localToken: LocalToken = 'admin'): Api {
-  const address = options.httpAddr ?? (variable(io, 'HTTP_ADDR') || defaultHttpAddress);
+  const named = options.httpAddr ?? (variable(io, 'HTTP_ADDR') || undefined);
+  const address = named ?? io.ownAddress ?? defaultHttpAddress;
   const usesTls = !['', ...falseWords].includes(variable(io, 'HTTP_SSL').toLowerCase());
   const url = usesTls ? address.replace(/^(http:\/\/)?(?!https:)/i, 'https://') : address;
   const token = tokenOf(options, io);
@@ -89,6 +95,8 @@ export function apiOf(options: AgentOptions, io: Io, localToken: LocalToken = 'a
     tls: tlsOf(options, io, url, 'an --http-addr'),
     signal: io.signal,
     progress: io.progress,
+    // Consul may have the port while the agent is stopped.
+    ownAgent: named === undefined && io.ownAddress !== undefined ? 'any' : undefined,
     ...(token === '' ? findLocalToken(localToken, baseUrl(url), io) : { token }),
   });
 }

@@ -21,7 +21,6 @@ import { type ConnectionProblem, defaultTls, tlsConnectOptions, tlsProblem } fro
 import { withoutProgress } from './output/progress.ts';
 import { Exit, exitFailed, exitUsage, type Io, stripControlChars } from './terminal.ts';
 
-export const defaultHttpAddress = 'http://127.0.0.1:8500';
 const defaultPort = 8500;
 const defaultTlsPort = 8501;
 /**
@@ -57,9 +56,9 @@ export interface ApiOptions {
   readonly token?: string;
   /**
    * If set, a request is sent only after the program at the address has proved that it is this host's agent.
-   * By default requests go to whatever listens at the address.
+   * With `any`, it only has to say that it is rollcall. By default requests go to whatever listens at the address.
    */
-  readonly ownAgent?: OwnAgent | undefined;
+  readonly ownAgent?: OwnAgent | 'any' | undefined;
   readonly tls?: TlsSettings;
   /** An AbortSignal that cancels all requests. */
   readonly signal?: AbortSignal;
@@ -82,7 +81,7 @@ export class Api {
   readonly #tls: TlsSettings;
   readonly #signal: AbortSignal | undefined;
   readonly #progress: Io['progress'];
-  readonly #ownAgent: OwnAgent | undefined;
+  readonly #ownAgent: ApiOptions['ownAgent'];
   #connections: Promise<Connections> | undefined;
   #wasFiltered = false;
 

@@ -78,6 +78,10 @@ const commands: Readonly<Record<string, readonly [summary: string, load: () => P
     'Show the effective configuration, or convert files to YAML.',
     () => import('./commands/config.ts'),
   ],
+  consul: [
+    'Copy from a Consul that runs beside rollcall, and compare.',
+    () => import('./commands/consul.ts'),
+  ],
   schema: ['Print the JSON Schema of files and events.', () => import('./commands/schema.ts')],
   completion: [
     'Print the completion script for bash, zsh or fish.',

@@ -6,6 +6,8 @@ import { ProgressLine, type ProgressText, withoutProgress } from './output/progr
 
 export interface Io {
   readonly env: Readonly<Record<string, string | undefined>>;
+  /** The URL of this host's agent; undefined unless the host is enrolled. */
+  readonly ownAddress?: string | undefined;
   /** The current size and color support of standard output. */
   readonly display: Display;
   /** Whether standard output is a pipe to another program. */
@@ -73,7 +75,7 @@ export const exitUsage = 2;
 /** A process that ends because of a signal exits with this value plus the signal's number, as in shells. */
 const exitBySignal = 128;
 
-export function processIo(): Io {
+export function processIo(ownAddress?: string): Io {
   // Without a handler, a closed pipe would end the process with a stack trace.
   process.stdout.on('error', () => {});
   process.stderr.on('error', () => {});
@@ -88,6 +90,7 @@ export function processIo(): Io {
   return {
     progress: hasProgress ? (text, work) => line.during(text, work) : withoutProgress,
     env: process.env,
+    ownAddress,
     isPiped: fstatSync(process.stdout.fd).isFIFO(),
     get display() {
       return displayOf(process.stdout);
@@ -131,6 +134,7 @@ function write(stream: NodeJS.WriteStream, text: string | Buffer): Promise<void>
 export function withPrintableOutput(io: Io): Io {
   return {
     env: io.env,
+    ownAddress: io.ownAddress,
     isPiped: io.isPiped,
     get display() {
       return io.display;

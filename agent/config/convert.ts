@@ -17,7 +17,7 @@ import { Unconvertible } from './kuma/values.ts';
 import { readTree } from './load.ts';
 import { type Problem, Problems } from './problems.ts';
 import { type ConfigFile, readConfigFiles } from './sources/files.ts';
-import { placeOfSource, toPlain } from './sources/source-tree.ts';
+import { placeOfSource, type SourceObject, toPlain } from './sources/source-tree.ts';
 import { toYaml } from './yaml-text.ts';
 
 export interface ConvertedFile {
@@ -94,6 +94,11 @@ function nameConflict(previous: ConfigFile, name: string): string | null {
 function convert(file: ConfigFile, problems: Problems): string | undefined {
   const tree = readTree(file, problems);
   if (tree === undefined || /\.ya?ml$/.test(file.path)) return tree && file.text;
+  return yamlOf(tree);
+}
+
+/** Formats a result of `readTree` as YAML. */
+export function yamlOf(tree: SourceObject): string {
   const plain = toPlain(tree) as Record<string, unknown>;
   if ('checks' in plain) plain.checks = inYamlForm(checkInput.array(), plain.checks);
   if ('services' in plain) plain.services = inYamlForm(serviceInput.array(), plain.services);

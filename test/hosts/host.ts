@@ -25,6 +25,8 @@ export interface HostOptions {
   readonly hasUpdates?: boolean;
   /** Whether Caddy is installed. Default: false. */
   readonly hasCaddy?: boolean;
+  /** Whether dnsmasq is installed. Default: false. */
+  readonly hasDnsmasq?: boolean;
 }
 
 export interface RunOptions {
@@ -51,10 +53,7 @@ export class Host {
   readonly #id: string;
   #interfaces: Interfaces;
   readonly #bridges: Record<string, string>;
-  readonly #hasEngines: boolean;
-  readonly #hasServers: boolean;
-  readonly #hasUpdates: boolean;
-  readonly #hasCaddy: boolean;
+  readonly #options: HostOptions;
   #container: Container | null = null;
   #hasDisk = false;
 
@@ -65,10 +64,7 @@ export class Host {
     this.#router = router;
     this.#interfaces = options.interfaces;
     this.#bridges = { ...options.bridges };
-    this.#hasEngines = options.hasEngines ?? false;
-    this.#hasServers = options.hasServers ?? false;
-    this.#hasUpdates = options.hasUpdates ?? false;
-    this.#hasCaddy = options.hasCaddy ?? false;
+    this.#options = options;
   }
 
   get interfaces(): Interfaces {
@@ -203,16 +199,15 @@ export class Host {
     await mkdir(folder, { recursive: true });
     await run(['mount', '--types=tmpfs', '--options=size=4g', 'tmpfs', folder]);
     for (const name of ['changes', 'work', 'root']) await mkdir(`${folder}/${name}`);
-    const engines = this.#hasEngines ? `${process.env.ROLLCALL_HOSTS_ENGINES}:` : '';
-    const servers = this.#hasServers ? `${process.env.ROLLCALL_HOSTS_SERVERS}:` : '';
-    const updates = this.#hasUpdates ? `${process.env.ROLLCALL_HOSTS_UPDATES}:` : '';
-    const caddy = this.#hasCaddy ? `${process.env.ROLLCALL_HOSTS_CADDY}:` : '';
-    const layers = `lowerdir=${engines}${servers}${updates}${caddy}${process.env.ROLLCALL_HOSTS_SYSTEM},upperdir=${folder}/changes,workdir=${folder}/work`;
+    const lower = (['Engines', 'Servers', 'Updates', 'Caddy', 'Dnsmasq'] as const)
+      .filter((name) => this.#options[`has${name}`])
+      .map((name) => `${process.env[`ROLLCALL_HOSTS_${name.toUpperCase()}`]}:`);
+    const layers = `lowerdir=${lower.join('')}${process.env.ROLLCALL_HOSTS_SYSTEM},upperdir=${folder}/changes,workdir=${folder}/work`;
     await run(['mount', '--types=overlay', `--options=${layers}`, 'overlay', this.disk]);
     this.#hasDisk = true;
     await writeFile(`${this.disk}/etc/hostname`, `${this.name}\n`);
     await writeFile(`${this.disk}/etc/machine-id`, `${randomBytes(16).toString('hex')}\n`);
-    if (this.#hasEngines) {
+    if (this.#options.hasEngines) {
       for (const [path, content] of Object.entries(engineFiles)) await writeFile(this.disk + path, content);
       await run(['systemctl', `--root=${this.disk}`, 'disable', ...disabledEngineUnits]);
     }
@@ -248,7 +243,9 @@ export class Host {
       '--resolv-conf=off',
       '--timezone=off',
       '--console=pipe',
-      ...(this.#hasEngines ? ['--capability=CAP_NET_ADMIN', '--system-call-filter=@keyring bpf'] : []),
+      ...(this.#options.hasEngines
+        ? ['--capability=CAP_NET_ADMIN', '--system-call-filter=@keyring bpf']
+        : []),
     ];
     const child = spawn('sh', ['-c', `echo $$ >${group}/cgroup.procs && exec "$@" 2>&1`, 'sh', ...nspawn], {
       env: { ...process.env, SYSTEMD_NSPAWN_UNIFIED_HIERARCHY: '1' },

@@ -64,7 +64,7 @@ async function ownNodeName(io: Io): Promise<string> {
 }
 
 /** Prints the configuration's errors and warnings, and throws `Exit` if there is an error. */
-async function reportProblems(problems: readonly Problem[], io: Io): Promise<void> {
+export async function reportProblems(problems: readonly Problem[], io: Io): Promise<void> {
   for (const problem of problems) await io.printError(`${stripControlChars(formatProblem(problem))}\n`);
   if (problems.some((problem) => problem.level === 'error')) throw new Exit(exitFailed);
 }

@@ -11,7 +11,7 @@ import { ProposalFile } from '../discover/proposals.ts';
 import { proposeChecks } from '../discover/propose.ts';
 import { withSites } from '../discover/read-sites.ts';
 import { findServers } from '../discover/servers.ts';
-import { defaultConfigDir } from '../enrollment/local-tokens.ts';
+import { defaultConfigDir } from '../enrollment/own-address.ts';
 import { Exit, exitFailed, type Io } from '../terminal.ts';
 import { becomeServiceUser, serviceWith } from '../validate/as-service.ts';
 

@@ -24,7 +24,6 @@ import {
   addressAdvice,
   discoverAdvice,
   type HostOptions,
-  httpUrlOf,
   startAdvice,
   tokenAdvice,
   withHostOptions,
@@ -35,6 +34,7 @@ import {
   profileOf,
   withProfileOptions,
 } from '../enrollment/host-profile.ts';
+import { httpUrlOf } from '../enrollment/own-address.ts';
 import { Exit, exitFailed, exitUsage, type Io } from '../terminal.ts';
 import { hostForFiles } from '../validate/as-service.ts';
 
@@ -230,7 +230,7 @@ async function printResult(
     ];
     return io.print(paragraphs.join('\n'));
   }
-  const url = httpUrlOf(config);
+  const url = httpUrlOf(config.clientHosts, config.ports.http);
   const paragraphs = [
     files.hasChanged
       ? `${config.nodeName} is the first server of the cluster. Its configuration is ${files.configDir}/enrollment.yaml.\n`

@@ -27,7 +27,7 @@ import {
   userName,
   withAgent,
 } from '../common-options.ts';
-import { defaultConfigDir } from '../enrollment/local-tokens.ts';
+import { defaultConfigDir } from '../enrollment/own-address.ts';
 import { parseJson } from '../http-api.ts';
 import { Exit, exitFailed, exitUsage, type Io, stripControlChars } from '../terminal.ts';
 import { hostForFiles } from '../validate/as-service.ts';

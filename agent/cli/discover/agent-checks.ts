@@ -7,7 +7,7 @@ import { formatProblem } from '../../config/problems.ts';
 import { allChecks } from '../../config/reload/config-diff.ts';
 import { plainAt, valueAt } from '../../config/sources/source-tree.ts';
 import type { ApiRegistrations } from '../../local/registrations.ts';
-import { defaultConfigDir } from '../enrollment/local-tokens.ts';
+import { defaultConfigDir } from '../enrollment/own-address.ts';
 import type { Io } from '../terminal.ts';
 import { asAgentUser, hostForFiles, type Service } from '../validate/as-service.ts';
 

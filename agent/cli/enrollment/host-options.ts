@@ -5,18 +5,17 @@ import { Command } from 'commander';
 import { isInImage } from '../../../checks/host/image.ts';
 import { isInSystemContainer } from '../../../checks/host/system-container.ts';
 import type { Role } from '../../../proto/enrollment/join-token.ts';
-import { formatAddress, isUnspecified } from '../../../proto/text/address.ts';
 import { quoted } from '../../../proto/text/shell-word.ts';
 import { describeChoice } from '../../config/address/choose-address.ts';
 import type { AgentConfig } from '../../config/agent-config.ts';
 import type { AgentFlags } from '../../config/sources/flags.ts';
 import { lockOwner } from '../../run/host/folder-lock.ts';
 import { withAgentFlags } from '../commands/agent.ts';
-import { defaultHttpAddress } from '../http-api.ts';
 import type { Io } from '../terminal.ts';
 import { nestingAdvice } from '../validate/refused-start.ts';
 import type { HostFiles } from './host-files.ts';
-import { defaultConfigDir, linkLocalTokens } from './local-tokens.ts';
+import { linkLocalTokens } from './local-tokens.ts';
+import { defaultConfigDir, defaultHttpAddress, findOwnAddress, httpUrlOf } from './own-address.ts';
 
 const hostFlags = [
   'node',
@@ -53,14 +52,6 @@ export function withHostOptions(command: Command, ...more: Array<keyof AgentFlag
 /** Returns only the flags of the agent from the options of a command. */
 export function hostFlagsOf(options: HostOptions): AgentFlags {
   return Object.fromEntries(hostFlags.flatMap((name) => (name in options ? [[name, options[name]]] : [])));
-}
-
-/** The URL of the HTTP API for commands on this host; null if it is off or has no fixed port. */
-export function httpUrlOf({ clientHosts, ports }: AgentConfig): string | null {
-  const host = clientHosts.some((each) => each === '127.0.0.1' || isUnspecified(each))
-    ? '127.0.0.1'
-    : clientHosts[0]!;
-  return ports.http > 0 ? `http://${formatAddress({ host, port: ports.http })}` : null;
 }
 
 /** Returns a text that says which address the other hosts will use, why, and how to choose another one. */
@@ -115,16 +106,18 @@ export async function tokenAdvice(
   role: Role,
   io: Io,
 ): Promise<string> {
-  const url = httpUrlOf(config);
+  const url = httpUrlOf(config.clientHosts, config.ports.http);
   const path = files.adminTokenPath(role);
   const what =
     role === 'server'
       ? 'The operator token, which has all rights,'
       : "The token of this host's administrator";
   if (url === null) return `${what} is in ${path}.\n`;
-  const isFound = await linkLocalTokens(files.configDir, url, io);
+  // This command may have just enrolled the host.
+  const ownAddress = (await findOwnAddress()) ?? defaultHttpAddress;
+  const isFound = await linkLocalTokens(files.configDir, url, { env: io.env, ownAddress });
   const variables = [
-    ...(url === defaultHttpAddress ? [] : [`ROLLCALL_HTTP_ADDR=${quoted(new URL(url).host)}`]),
+    ...(url === ownAddress ? [] : [`ROLLCALL_HTTP_ADDR=${quoted(new URL(url).host)}`]),
     ...(isFound ? [] : [`ROLLCALL_HTTP_TOKEN_FILE=${quoted(path)}`]),
   ];
   const user = process.geteuid?.() === 0 ? 'root' : 'this user';

@@ -4,7 +4,7 @@
  * made for. Another program could listen at that address and steal the token, so `own-agent.ts` first
  * verifies that the listener is that agent.
  */
-import { existsSync, readFileSync, realpathSync } from 'node:fs';
+import { existsSync, realpathSync } from 'node:fs';
 import { mkdir, rm, symlink } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import {
@@ -13,11 +13,11 @@ import {
   enrollmentFileName,
   recoveryTokenName,
 } from '../../config/enrollment-paths.ts';
-import { defaultHttpAddress } from '../http-api.ts';
 import { Exit, exitFailed, type Io } from '../terminal.ts';
+import { defaultConfigDir, defaultHttpAddress, readIfAllowed } from './own-address.ts';
 import type { OwnAgent } from './own-agent.ts';
 
-export const defaultConfigDir = '/etc/rollcall.d';
+type Caller = Pick<Io, 'env' | 'ownAddress'>;
 
 /**
  * The kinds of token files that enrollment leaves on a host. The `recovery` token can manage only this host's
@@ -34,17 +34,17 @@ export type LocalToken = 'admin' | 'recovery';
 export function findLocalToken(
   kind: LocalToken,
   base: string,
-  { env }: Pick<Io, 'env'>,
+  io: Caller,
 ): { readonly token: string; readonly ownAgent: OwnAgent } | undefined {
   const names = kind === 'recovery' ? [recoveryTokenName] : Object.values(adminTokenNames);
-  for (const folder of configDirsOf(base, env).filter((each) => existsSync(each))) {
+  for (const folder of configDirsOf(base, io).filter((each) => existsSync(each))) {
     const configDir = realpathSync(folder);
     const paths = names.map((name) => join(configDir, name));
     if (kind === 'admin') paths.push(adminTokenPath(configDir, dirname(configDir), 'server'));
     for (const path of paths) {
-      const token = readToken(path);
+      const token = readIfAllowed(path);
       if (token === '') continue;
-      const recoveryToken = readToken(join(folder, recoveryTokenName));
+      const recoveryToken = readIfAllowed(join(folder, recoveryTokenName));
       if (recoveryToken !== '')
         return {
           token,
@@ -57,26 +57,17 @@ export function findLocalToken(
   return undefined;
 }
 
-/** Returns the token in a file, or '' if the file cannot be read. */
-function readToken(path: string): string {
-  try {
-    return readFileSync(path, 'utf8').trim();
-  } catch {
-    return '';
-  }
-}
-
 /**
  * The configuration directory of the enrolled agent of this host that has the URL `base`; undefined if there
  * is none.
  */
-export function findEnrolledConfig(base: string, { env }: Pick<Io, 'env'>): string | undefined {
-  const folder = configDirsOf(base, env).find((each) => existsSync(join(each, enrollmentFileName)));
+export function findEnrolledConfig(base: string, io: Caller): string | undefined {
+  const folder = configDirsOf(base, io).find((each) => existsSync(join(each, enrollmentFileName)));
   return folder && realpathSync(folder);
 }
 
-function configDirsOf(base: string, env: Io['env']): string[] {
-  const isDefault = addressOf(base) === addressOf(defaultHttpAddress);
+function configDirsOf(base: string, { env, ownAddress = defaultHttpAddress }: Caller): string[] {
+  const isDefault = addressOf(base) === addressOf(ownAddress);
   return [linkPath(base, env), isDefault ? defaultConfigDir : null].filter((folder) => folder !== null);
 }
 
@@ -88,10 +79,10 @@ function configDirsOf(base: string, env: Io['env']): string[] {
 export async function linkLocalTokens(
   configDir: string,
   base: string,
-  { env }: Pick<Io, 'env'>,
+  { env, ownAddress = defaultHttpAddress }: Caller,
 ): Promise<boolean> {
   const link = linkPath(base, env);
-  const isDefault = configDir === defaultConfigDir && base === defaultHttpAddress;
+  const isDefault = configDir === defaultConfigDir && base === ownAddress;
   if (link === null) return isDefault;
   try {
     await rm(link, { force: true });

@@ -27,12 +27,16 @@ export class NoProofError extends Error {
   override readonly name = 'NoProof';
   readonly advice: string;
 
-  constructor({ configDir }: OwnAgent) {
+  constructor(agent: OwnAgent | 'any') {
     super(
-      `the listener did not prove that it is the agent of this host, so the token in ${configDir} was not sent`,
+      agent === 'any'
+        ? 'another program answers there, such as Consul'
+        : `the listener did not prove that it is the agent of this host, so the token in ${agent.configDir} was not sent`,
     );
     this.advice =
-      'find out which program has the port (`ss -ltnp`). If it is the agent, restart it: its acl.tokens.agent_recovery must be the same as recovery.token there. For another agent, set --token-file or --token, which may be "anonymous"';
+      agent === 'any'
+        ? 'start the agent. If it has another port, let all users read the file that sets ports.http'
+        : 'find out which program has the port (`ss -ltnp`). If it is the agent, restart it: its acl.tokens.agent_recovery must be the same as recovery.token there. For another agent, set --token-file or --token, which may be "anonymous"';
   }
 }
 
@@ -46,28 +50,31 @@ export function ownAgentHost(host: string): string {
 
 /**
  * Asks for the agent's proof on a new connection. `signal` and `timeoutMs` end the wait. Rejects with
- * `NoProofError` if the proof is wrong or missing.
+ * `NoProofError` if the proof is wrong or missing. For `any`, every answer of an agent to the challenge is enough.
  */
 export async function requireProof(
   socket: Socket,
-  agent: OwnAgent,
+  agent: OwnAgent | 'any',
   signal: AbortSignal | undefined,
   timeoutMs: number,
 ): Promise<void> {
   signal?.throwIfAborted();
   const challenge = randomBytes(16).toString('hex');
-  const expected = proofFor(agent.recoveryToken, challenge, socket, 'command');
+  const expected =
+    agent === 'any'
+      ? 'x-rollcall-'
+      : `${proofHeader}: ${proofFor(agent.recoveryToken, challenge, socket, 'command')}`;
   // The response to this request has no body, so the connection is free for the next request after its
   // headers.
   socket.write(`OPTIONS / HTTP/1.1\r\nHost: localhost\r\n${challengeHeader}: ${challenge}\r\n\r\n`);
   const lines = (await readHeaders(socket, signal, timeoutMs)).toLowerCase().split('\r\n');
-  if (lines.includes(`${proofHeader}: ${expected}`)) return;
+  if (lines.some((line) => line.startsWith(expected))) return;
   // Even the real agent sends no proof with status 429 (too many connections), because it sends that response
   // before it reads the request.
   if (lines[0]!.startsWith('http/1.1 429 '))
     throw connectionError('TOO_MANY_CONNECTIONS', 'too many connections');
   // Any program could send this header. That does no harm, because the token is not sent either way.
-  if (lines.includes(`${enrolledHeader}: false`)) {
+  if (agent !== 'any' && lines.includes(`${enrolledHeader}: false`)) {
     const [restart, other] =
       agent.link === null
         ? ['`sudo systemctl restart rollcall`', 'add --token anonymous']

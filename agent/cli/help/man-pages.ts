@@ -13,7 +13,7 @@ const exitCodes: readonly Item[] = [
   ['2', 'Wrong usage, such as an unknown option.'],
 ];
 const variables: readonly Item[] = [
-  ['ROLLCALL_HTTP_ADDR', 'Address of the agent. CONSUL_HTTP_ADDR also works.'],
+  ['ROLLCALL_HTTP_ADDR', 'Address of the agent. CONSUL_HTTP_ADDR also works, except on an enrolled host.'],
   ['ROLLCALL_HTTP_TOKEN', 'ACL token. CONSUL_HTTP_TOKEN also works.'],
   ['ROLLCALL_JOIN_TOKEN', 'Token for rollcall enroll; ROLLCALL_JOIN_TOKEN_FILE names a file with it.'],
   ['NO_COLOR', 'Turns colors off.'],

@@ -10,7 +10,10 @@ const advice: ReadonlyArray<readonly [RegExp, string]> = [
     /anonymous token is used/,
     'On an enrolled host, run the command as the user who enrolled it, usually with sudo.\nOtherwise set a token with --token, --token-file or ROLLCALL_HTTP_TOKEN.',
   ],
-  [/^The token is unknown/, 'Use the secret of the token (SecretID), and not its ID.'],
+  [
+    /^The token is unknown/,
+    'Use the secret of the token (SecretID), and not its ID. A token in CONSUL_HTTP_TOKEN is used too.',
+  ],
   [/^it is the last voter/, 'The only server cannot leave. To stop it, run `sudo systemctl stop rollcall`.'],
   [
     /^Invalid Node: name a Node/,

@@ -26,9 +26,9 @@ import { enrollHost } from '../commands/enroll.ts';
 import { createCluster } from '../commands/init.ts';
 import { NotYet } from '../enrollment/attempt.ts';
 import { HostFiles } from '../enrollment/host-files.ts';
-import { httpUrlOf } from '../enrollment/host-options.ts';
 import { profileOf } from '../enrollment/host-profile.ts';
-import { defaultConfigDir, linkLocalTokens } from '../enrollment/local-tokens.ts';
+import { linkLocalTokens } from '../enrollment/local-tokens.ts';
+import { defaultConfigDir, httpUrlOf } from '../enrollment/own-address.ts';
 import { Exit, exitFailed, type Io } from '../terminal.ts';
 import type { Setup } from './in-child.ts';
 
@@ -139,7 +139,7 @@ async function warnOfOtherCluster(tokenFile: string, files: HostFiles, logger: L
 
 /** Tells commands and people where the token is. A new container has neither the old log nor the old link. */
 async function announceToken(config: AgentConfig, files: HostFiles, logger: Logger, io: Io): Promise<void> {
-  const url = httpUrlOf(config);
+  const url = httpUrlOf(config.clientHosts, config.ports.http);
   if (url !== null) await linkLocalTokens(files.configDir, url, io);
   if (!config.server) return;
   const path = files.adminTokenPath('server');

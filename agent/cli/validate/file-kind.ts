@@ -10,7 +10,7 @@ import { keysAt } from '../../config/schema.ts';
 import { type ConfigFile, readConfigFiles } from '../../config/sources/files.ts';
 import { parseConfigText } from '../../config/sources/parse.ts';
 import { scalarsIn, toPlain, valueAt } from '../../config/sources/source-tree.ts';
-import { defaultConfigDir } from '../enrollment/local-tokens.ts';
+import { defaultConfigDir } from '../enrollment/own-address.ts';
 import type { Io } from '../terminal.ts';
 import { serviceWith } from './as-service.ts';
 

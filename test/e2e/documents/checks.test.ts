@@ -172,11 +172,10 @@ describeWithPeers('guides to checks', ['curl', 'jq', 'check_disk'], () => {
 
   test.each([
     'show-uptime-and-metrics.md#collect-metrics-with-prometheus',
-    'moving-from-consul-or-serf.md#moving-from-consul',
     'moving-from-gatus.md',
     'moving-from-nagios.md',
     'moving-from-healthchecks.md',
-    'moving-from-consul-or-serf.md#moving-from-serf',
+    'moving-from-serf.md',
   ])('%s works on a server', (name) => server.follow(guide(name)));
 
   test.skipIf(DatabaseSync === undefined)('a database of Uptime Kuma is converted and applied', () =>

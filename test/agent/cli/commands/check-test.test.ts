@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { linkLocalTokens } from '../../../../agent/cli/enrollment/local-tokens.ts';
-import { defaultHttpAddress } from '../../../../agent/cli/http-api.ts';
+import { defaultHttpAddress } from '../../../../agent/cli/enrollment/own-address.ts';
 import { enrollmentFileName } from '../../../../agent/config/enrollment-paths.ts';
 import { rollcall } from '../harness.ts';
 

@@ -12,6 +12,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { answerChallenge } from '../../../../agent/api/http/access/agent-proof.ts';
 import { apiOf } from '../../../../agent/cli/common-options.ts';
 import { linkLocalTokens } from '../../../../agent/cli/enrollment/local-tokens.ts';
+import { findOwnAddress } from '../../../../agent/cli/enrollment/own-address.ts';
 import { run } from '../../../../agent/cli/program.ts';
 import type { AgentConfig } from '../../../../agent/config/agent-config.ts';
 import { startApi } from '../../api/http/harness.ts';
@@ -184,4 +185,38 @@ test('`checks --local` uses the recovery token if no server can verify the other
     out: expect.stringContaining('is full'),
     error: expect.stringContaining('the checks of services are left out'),
   });
+});
+
+test.each([
+  [{}, 'http://127.0.0.1:8500'],
+  [{ 'ports.yaml': 'ports: {http: 18500}', 'ports.yaml~': 'ports: {http: 1}' }, 'http://127.0.0.1:18500'],
+  [{ 'a.hcl': 'ports { http = 1 }', 'b.json': '{"ports": {"http": 2}}' }, 'http://127.0.0.1:2'],
+  [{ 'a.yaml': 'client_addr: 10.0.0.1\naddresses: {dns: 10.0.0.2}' }, 'http://10.0.0.1:8500'],
+  [{ 'a.yaml': 'client_addr: 10.0.0.1 127.0.0.1' }, 'http://127.0.0.1:8500'],
+])('with the files %j, the agent of an enrolled host is at %s', async (files, address) => {
+  const folder = join((await userOf(1)).HOME, 'etc');
+  for (const [name, text] of Object.entries(files)) writeFileSync(join(folder, name), text);
+  expect(await findOwnAddress(folder)).toBeUndefined();
+  writeFileSync(join(folder, 'enrollment.yaml'), 'node_name: web-1');
+  expect(await findOwnAddress(folder)).toBe(address);
+});
+
+test("on an enrolled host, commands ignore Consul's address, and send nothing to a Consul at their own", async () => {
+  const consul = await listen(answerWith('200 OK'));
+  const { http } = await startApi({ config: enrolled() });
+  const membersAt = (port: number) => {
+    const io = Object.assign(new Terminal(), { ownAddress: `http://127.0.0.1:${port}` });
+    const address = `127.0.0.1:${consul.port}`;
+    Object.assign(io.env, {
+      CONSUL_HTTP_ADDR: address,
+      CONSUL_HTTP_SSL: 'true',
+      CONSUL_HTTP_TOKEN: 'secret',
+    });
+    return run(['members'], io);
+  };
+  expect(await membersAt(http.address.port)).toBe(0);
+  expect(consul.received).toBe('');
+  expect(await membersAt(consul.port)).toBe(1);
+  expect(consul.received).toMatch(/^OPTIONS /);
+  expect(consul.received).not.toMatch(/secret|\/v1\//);
 });
