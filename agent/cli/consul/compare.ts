@@ -1,3 +1,4 @@
+import { text } from 'node:stream/consumers';
 import {
   isMaintenanceId,
   isReservedCheckId,
@@ -44,7 +45,18 @@ export async function compare({ consul, rollcall }: Clusters, io: Io): Promise<v
 }
 
 async function readCatalog(api: Api): Promise<Facts> {
-  const facts: Facts = new Map();
+  // Readers without a token depend on the anonymous token and on the agent's default token.
+  const request = {
+    method: 'GET',
+    headers: {},
+    signal: undefined,
+    headersTimeoutMs: 30_000,
+    bodyTimeoutMs: 30_000,
+  };
+  const shown = await text((await api.send(`${api.base}/v1/catalog/services`, request)).body);
+  const facts: Facts = new Map([
+    ['requests without a token', { see: /^\{\s*"/.test(shown) ? 'services' : 'nothing' }],
+  ]);
   for (const name of Object.keys(await api.json('/v1/catalog/services'))) {
     if (isReservedServiceId(name)) continue;
     for (const { Node, Service, Checks } of await api.json(`/v1/health/service/${pathSegment(name)}`)) {

@@ -1,113 +1,123 @@
 import { Authorizer } from '../../../proto/acl/authorizer.ts';
 import { messageOf } from '../../../proto/errors.ts';
-import type { PolicyRule } from '../../../proto/schema/acl.ts';
 import { parseRules } from '../../api/acl/parse-rules.ts';
-import type { Role, Token } from '../../api/http/consul/acl-schemas.ts';
+import type { Policy, Role, Token } from '../../api/http/consul/acl-schemas.ts';
 import { Problems } from '../../config/problems.ts';
 import { parseConfigText } from '../../config/sources/parse.ts';
-import { toPlain, without } from '../../config/sources/source-tree.ts';
+import { toPlain } from '../../config/sources/source-tree.ts';
+import type { Api } from '../http-api.ts';
 import { Exit, exitFailed, type Io } from '../terminal.ts';
 import { type Clusters, managementPolicy } from './clusters.ts';
 
-/** The resources that have an effect in both programs. */
-const sharedResource = /^(acl|keyring|operator|(agent|event|key|node|service|session)(_prefix)?)$/;
-
+/** The resources that have an effect in both programs. Consul ignores their case, so `Key` must not be dropped. */
+const sharedResource = /^(acl|keyring|operator|(agent|event|key|node|service|session)(_prefix)?)$/i;
 /** rollcall has policies of these names, and Consul's `builtin/…` is no valid name. */
-const copiedName = (name: string) =>
-  /^(on-call|enrolled-hosts|viewer|editor|operator|builtin\/.*)$/.test(name)
-    ? `consul-${name.replace('/', '-')}`
-    : name;
+const takenName = /^(on-call|enrolled-hosts|viewer|editor|operator|builtin\/.*)$/;
+const gainText = 'could store checks for all hosts and change who is notified. To allow that: --include';
+
+const copiedName = (name: string) => (takenName.test(name) ? `consul-${name.replace('/', '-')}` : name);
 
 /**
  * Creates or updates Consul's policies, roles and tokens in rollcall, and prints what differs there. Deletes
- * nothing. `included` are the accessor ids of tokens to copy although they gain rights. Rejects with `Exit` at
- * the end if a copy has failed.
+ * nothing. `included` are the accessor ids of tokens to copy although they gain rights. Rejects with `Exit`
+ * at the end if a copy has failed, and at the start if a token that was copied before would gain rights.
  */
 export async function copyAcl({ consul, rollcall }: Clusters, included: readonly string[], io: Io) {
+  const { policies, roles, tokens, gains } = await readAcl(consul);
+  const isHeldBack = (token: Token) => gains(token) && !included.includes(token.AccessorID);
+  const titleOf = ({ AccessorID, Description }: Token) => `Token ${AccessorID} (${Description})`;
+  const known = new Map((await rollcall.json('/v1/acl/tokens')).map((token) => [token.AccessorID, token]));
+  // Such a token would get the rights through its updated policy.
+  for (const token of tokens.filter((each) => known.has(each.AccessorID) && isHeldBack(each)))
+    throw new Exit(exitFailed, `Nothing was copied. ${titleOf(token)} ${gainText} ${token.AccessorID}`);
+
   const counts = { policy: 0, role: 0, token: 0, failed: 0 };
+  const say = (line: string) => io.print(`${line}\n`);
   const put = (kind: 'policy' | 'role' | 'token', title: string, id: string | undefined, body: object) =>
     rollcall.put(`/v1/acl/${kind}${id ? `/${id}` : ''}`, {}, JSON.stringify(body)).then(
       () => counts[kind]++,
-      (error) => {
-        counts.failed++;
-        return io.print(`${title} could not be copied: ${messageOf(error)}\n`);
-      },
+      (error) => say(`${title} could not be copied: ${messageOf(error)}`).then(() => counts.failed++),
     );
-  const rightsOf = ({ Policies, ServiceIdentities, NodeIdentities, Description }: Role | Token) => {
-    const links = Policies?.map(({ Name }) => ({ Name: copiedName(Name) }));
+  const rightsOf = ({ Policies = [], ServiceIdentities, NodeIdentities, Description }: Role | Token) => {
+    const links = Policies.map(({ Name }) => ({ Name: copiedName(Name) }));
     return { Policies: links, ServiceIdentities, NodeIdentities, Description };
   };
-  /** The parsed rules, by the id that a policy or role has in Consul. */
-  const rules = new Map<string, PolicyRule[]>();
-  const rulesOf = (links: Token['Policies'] = []) => links.flatMap(({ ID }) => rules.get(ID) ?? []);
-
-  const policies = await rollcall.json('/v1/acl/policies');
-  for (const { ID } of await consul.json('/v1/acl/policies')) {
-    const { Name: given, Description, Datacenters, Rules: text } = await consul.json(`/v1/acl/policy/${ID}`);
-    const [Name, { Rules, leftOut }] = [copiedName(given), sharedRules(text)];
-    rules.set(
-      ID,
-      await Promise.resolve(Rules)
-        .then(parseRules)
-        .catch(() => []),
-    );
+  const [ownPolicies, ownRoles] = [
+    await rollcall.json('/v1/acl/policies'),
+    await rollcall.json('/v1/acl/roles'),
+  ];
+  for (const { Name: given, Description, Datacenters, Rules, leftOut } of policies) {
+    const Name = copiedName(given);
     if (Name === managementPolicy) continue;
-    if (Name !== given) await io.print(`Policy ${given} is called ${Name} in rollcall.\n`);
-    for (const rule of leftOut) await io.print(`Policy ${given}: rollcall cannot express ${rule}\n`);
-    const id = policies.find((policy) => policy.Name === Name)?.ID;
+    if (Name !== given) await say(`Policy ${given} is called ${Name} in rollcall.`);
+    for (const rule of leftOut) await say(`Policy ${given}: rollcall cannot express ${rule}`);
+    const id = ownPolicies.find((own) => own.Name === Name)?.ID;
     await put('policy', `Policy ${given}`, id, { Name, Description, Datacenters, Rules });
   }
-  const roles = await rollcall.json('/v1/acl/roles');
-  for (const role of await consul.json('/v1/acl/roles')) {
-    rules.set(role.ID, rulesOf(role.Policies));
-    const id = roles.find(({ Name }) => Name === role.Name)?.ID;
+  for (const role of roles) {
+    const id = ownRoles.find(({ Name }) => Name === role.Name)?.ID;
     await put('role', `Role ${role.Name}`, id, { Name: role.Name, ...rightsOf(role) });
   }
-  const known = new Set((await rollcall.json('/v1/acl/tokens')).map(({ AccessorID }) => AccessorID));
-  for (const { AccessorID: id, AuthMethod } of await consul.json('/v1/acl/tokens')) {
-    if (AuthMethod) continue;
-    const token: Token & { Rules?: string } = await consul.json(`/v1/acl/token/${id}`);
-    const title = `Token ${id} (${token.Description})`;
-    const rights = new Authorizer([...rulesOf(token.Policies), ...rulesOf(token.Roles)], 'deny');
-    const gain = (['operator:write', 'acl:write'] as const).find((right) => rights.allows(right, ''));
-    if (token.Rules)
-      await io.print(`${title} is not copied: it has rules in the syntax before Consul 1.4.\n`);
-    else if (gain && !included.includes(id))
-      await io.print(
-        `${title} is not ${known.has(id) ? 'updated' : 'copied'}: with ${gain}, it could store checks for all hosts and change who is notified. To allow that: --include ${id}\n`,
-      );
+  for (const token of tokens) {
+    const { AccessorID, SecretID, Local, ExpirationTime } = token;
+    if (token.Rules) await say(`${titleOf(token)} is not copied: its rules are from before Consul 1.4.`);
+    else if (isHeldBack(token)) await say(`${titleOf(token)} is not copied: it ${gainText} ${AccessorID}`);
     else {
-      const { SecretID, Local, ExpirationTime } = token;
       const Roles = token.Roles?.map(({ Name }) => ({ Name }));
-      const body = { AccessorID: id, SecretID, Local, ExpirationTime, Roles, ...rightsOf(token) };
-      await put('token', title, known.has(id) ? id : undefined, body);
+      const body = { AccessorID, SecretID, Local, ExpirationTime, Roles, ...rightsOf(token) };
+      // Keep what `rollcall acl token update --allow` has added.
+      body.Policies.push(
+        ...(known.get(AccessorID)?.Policies ?? []).filter(({ Name }) => /^allow-.*-[\da-f]{8}$/.test(Name)),
+      );
+      await put('token', titleOf(token), known.get(AccessorID)?.AccessorID, body);
     }
   }
   for (const { Name } of await consul.json('/v1/acl/auth-methods'))
-    await io.print(`Auth method ${Name} is not copied, nor are the tokens of its logins.\n`);
-  if ((await consul.json('/v1/agent/self')).DebugConfig.ACLDefaultPolicy === 'allow')
-    await io.print(
-      'Consul allows what no rule denies. That is not copied: add the rules that each token needs.\n',
-    );
-  await io.print(`Copied policies: ${counts.policy}, roles: ${counts.role}, tokens: ${counts.token}\n`);
+    await say(`Auth method ${Name} is not copied, nor are the tokens of its logins.`);
+  const { ACLDefaultPolicy, ACLEnableKeyListPolicy } = (await consul.json('/v1/agent/self')).DebugConfig;
+  if (ACLDefaultPolicy === 'allow')
+    await say('rollcall denies what no rule allows, so tokens may need more rules.');
+  if (ACLEnableKeyListPolicy)
+    await say('rollcall cannot express enable_key_list_policy: who reads keys can list them.');
+  await say(`Copied policies: ${counts.policy}, roles: ${counts.role}, tokens: ${counts.token}`);
   if (counts.failed > 0) throw new Exit(exitFailed, `copies that have failed: ${counts.failed}`);
 }
 
-/** Removes the rules that have no effect in rollcall. Without such rules, the text keeps its comments. */
-function sharedRules(text: string): { Rules: string; leftOut: string[] } {
-  const tree = parseConfigText('rules.hcl', text, new Problems());
-  if (tree === undefined) return { Rules: text, leftOut: [] };
-  const foreign = [...tree.entries].filter(([key]) => !sharedResource.test(key));
-  const leftOut = foreign.map(([key, { value }]) => `${key} ${JSON.stringify(toPlain(value))}`);
-  const intentions = /^[^#\n]*\bintentions\b/m.test(text) ? ['the intentions of its services'] : [];
-  const rest = toPlain(
-    without(
-      tree,
-      foreign.map(([key]) => [key]),
-    ),
-  );
-  return {
-    Rules: foreign.length > 0 ? JSON.stringify(rest, null, 2) : text,
-    leftOut: [...leftOut, ...intentions],
+/** Consul's lists lack the rules and the secrets, so each policy and token needs its own request. */
+async function readAcl(consul: Api) {
+  const policies: ReturnType<typeof withSharedRules>[] = [];
+  for (const { ID } of await consul.json('/v1/acl/policies'))
+    policies.push(withSharedRules(await consul.json(`/v1/acl/policy/${ID}`)));
+  const tokens: Array<Token & { Rules?: string }> = [];
+  for (const { AccessorID, AuthMethod } of await consul.json('/v1/acl/tokens'))
+    if (!AuthMethod) tokens.push(await consul.json(`/v1/acl/token/${AccessorID}`));
+  const roles = await consul.json('/v1/acl/roles');
+  /** A token with `acl:write` can give itself `operator:write`. */
+  const gains = ({ Policies = [], Roles = [] }: Token) => {
+    const ofRoles = roles.flatMap((role) => (Roles.some(({ ID }) => ID === role.ID) && role.Policies) || []);
+    const rules = [...Policies, ...ofRoles].flatMap(
+      ({ ID }) => policies.find((each) => each.ID === ID)?.rules ?? [],
+    );
+    const rights = new Authorizer(rules, 'deny');
+    return rights.allows('operator:write', '') || rights.allows('acl:write', '');
   };
+  return { policies, roles, tokens, gains };
+}
+
+/** Removes the rules that have no effect in rollcall. Without such rules, the text keeps its comments. */
+function withSharedRules(policy: Policy) {
+  const tree = parseConfigText('rules.hcl', policy.Rules, new Problems());
+  const all = Object.entries((tree && toPlain(tree)) ?? {});
+  const shared = Object.fromEntries(all.filter(([key]) => sharedResource.test(key)));
+  const leftOut = all
+    .filter(([key]) => !(key in shared))
+    .map(([key, rule]) => `${key} ${JSON.stringify(rule)}`);
+  const Rules = leftOut.length > 0 ? JSON.stringify(shared, null, 2) : policy.Rules;
+  if (JSON.stringify(shared).includes('"intentions":')) leftOut.push('the intentions of its services');
+  try {
+    return { ...policy, Rules, leftOut, rules: parseRules(Rules) };
+  } catch {
+    // The agent will refuse this policy with the same error, and then the tokens that name it.
+    return { ...policy, Rules, leftOut, rules: [] };
+  }
 }

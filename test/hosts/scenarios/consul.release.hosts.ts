@@ -46,7 +46,7 @@ enable_local_script_checks = true
 acl {
   enabled = true
   default_policy = "deny"
-  tokens { master = "${secrets.management}", agent = "${secrets.management}" }
+  tokens { master = "${secrets.management}", agent = "${secrets.management}"${host === hosts[2] ? `, default = "${secrets.traefik}"` : ''} }
 }
 watches = [{ type = "key", key = "shop/color", token = "${secrets.management}", args = ["sh", "-c", "id -un >>/tmp/watchers"] }]
 service {
@@ -149,6 +149,7 @@ step('rollcall runs beside Consul with the same definitions, and without its wat
   const { exitCode, stdout } = await compare();
   expect(exitCode).toBe(1);
   expect(stdout).toContain('key shop/color: only in Consul');
+  expect(stdout).toContain('requests without a token: see services in Consul, but nothing in rollcall');
 });
 
 step(
@@ -159,14 +160,17 @@ step(
     expect(stdout).not.toContain('11111111-');
     expect(stdout).toMatch(/Policy jobs: rollcall cannot express query_prefix/);
     expect(stdout).toMatch(/Policy viewer: rollcall cannot express the intentions/);
-    expect(stdout.match(/is not copied: with operator:write/g)).toHaveLength(2);
+    expect(stdout.match(/is not copied: it could store checks/g)).toHaveLength(2);
     const works = async (secret: string) =>
       (await server.attempt(`rollcall members --token ${secret}`)).exitCode === 0;
     expect(await Promise.all(Object.values(secrets).map(works))).toEqual([false, true, true, false]);
     expect(await guideStep('2. Copy the tokens', `--include ${autopilotId}`)).toMatchObject({ exitCode: 0 });
     await expect.poll(() => works(secrets.autopilot)).toBe(true);
+    expect((await guideStep('2. Copy the tokens')).output).toContain('Nothing was copied');
     await server.run('rollcall acl token create --viewer');
     await server.run(documentedCommand(guide, '2. Copy the tokens', /--id anonymous/));
+    await guideStep('2. Copy the tokens', `--include ${autopilotId}`);
+    expect(await server.run('rollcall acl token read --id anonymous')).toMatch(/consul-viewer.*allow-node/s);
   },
 );
 
