@@ -18,7 +18,7 @@ export const programFiles = {
   /** The folder with the web page (`ui/`) and the OpenAPI document. */
   servedFolder: built,
   /** The program of the child process that reads the configuration. */
-  configLoader: join(built, 'programs/config-loader.js'),
+  configLoader: join(built, 'programs/config-loader.cjs'),
   /** The program of the child process for `rollcall agent --init` and `--enroll-token-file`. */
   selfSetup: join(built, 'programs/self-setup.js'),
   /** The default checks of a host. */

@@ -8,6 +8,7 @@ import { programVersion } from '../../proto/version.ts';
 import { type LoadRequest, loadConfig } from './load.ts';
 import type { ChildResult } from './load-in-child.ts';
 
-const request = deserialize(await buffer(process.stdin)) as LoadRequest;
-const { config, problems } = await loadConfig(request);
-process.stdout.write(serialize({ version: programVersion, config, problems } satisfies ChildResult));
+void buffer(process.stdin).then(async (input) => {
+  const { config, problems } = await loadConfig(deserialize(input) as LoadRequest);
+  process.stdout.write(serialize({ version: programVersion, config, problems } satisfies ChildResult));
+});

@@ -3,7 +3,7 @@
  * malloc would not return to the system after loading. A worker thread instead of a process would leave about
  * 4 MiB more.
  */
-import { execFile } from 'node:child_process';
+import { type ChildProcess, execFile } from 'node:child_process';
 import { deserialize, serialize } from 'node:v8';
 import { ExpectedError } from '../../proto/errors.ts';
 import { loadSafely } from '../../proto/runtime/open-files.ts';
@@ -55,17 +55,36 @@ function checked({ version, ...loaded }: ChildResult): LoadedConfig {
 }
 
 /**
- * Runs the child process and returns its result, or undefined if it failed for any reason. The caller then
- * loads the configuration itself, and so gets the right result or the right error.
+ * Starts the child process for the next `loadConfigInChild`, so that it loads its code while this process
+ * loads its own. Returns a function that ends the child if it is still unused.
  */
-function ask(program: string, request: LoadRequest): Promise<ChildResult | undefined> {
-  return new Promise((resolve) => {
+export function startLoaderEarly(): () => void {
+  if (!runsFromSources) early = startLoader(programFiles.configLoader);
+  return () => early?.child.kill();
+}
+
+let early: ReturnType<typeof startLoader> | undefined;
+
+/**
+ * `result` is undefined if the child process has failed for any reason. The caller then loads the
+ * configuration itself, and so gets the right result or the right error.
+ */
+function startLoader(program: string) {
+  let child!: ChildProcess;
+  const result = new Promise<ChildResult | undefined>((resolve) => {
     const options = { encoding: 'buffer', maxBuffer: answerBytesMax } as const;
-    const started = execFile(process.execPath, [...childFlags, program], options, (error, stdout) => {
+    child = execFile(process.execPath, [...childFlags, program], options, (error, stdout) => {
       resolve(error === null ? (deserialize(stdout) as ChildResult) : undefined);
     });
     // The child may exit before it has read everything (EPIPE); the result above reports the failure.
-    started.stdin?.on('error', () => {});
-    started.stdin?.end(serialize(request));
+    child.stdin?.on('error', () => {});
   });
+  return { child, result };
+}
+
+function ask(program: string, request: LoadRequest): Promise<ChildResult | undefined> {
+  const { child, result } = early ?? startLoader(program);
+  early = undefined;
+  child.stdin?.end(serialize(request));
+  return result;
 }

@@ -3,7 +3,7 @@
  * Schema for editors. Definitions of checks and services have their own schema in
  * `proto/schema/definitions.ts`.
  */
-import { z } from 'zod';
+import * as z from 'zod';
 import { allKeys } from './settings/index.ts';
 
 /**

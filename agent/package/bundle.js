@@ -1,10 +1,12 @@
 /**
  * The step of `npm run build` and `npm pack` after the compiler: writes the program to `dist/agent` as a
  * bundle, because Node.js takes about a millisecond to load a module. Code behind `import()` goes into
- * chunks, so a command or an agent loads only what it uses. The gossip thread and the child process that
+ * chunks, so a command or an agent loads only what it uses. The agent has its own chunks, which the many commands would
+ * otherwise split into small ones. The gossip thread and the child process that
  * reads the configuration have one file each, which `agent/program-files.ts` names.
  */
 import { chmod, readdir, readFile, rm, writeFile } from 'node:fs/promises';
+import { join, relative } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { build } from 'esbuild';
 
@@ -49,23 +51,61 @@ const options = {
   metafile: true,
 };
 
+const inChunks = { ...options, splitting: true, chunkNames: 'chunks/[name]-[hash]' };
+
+/** Leaves the files out of a bundle that are imported with a matching path. */
+const withoutImports = (pattern) => ({
+  name: 'without-imports',
+  setup: (build) =>
+    build.onResolve({ filter: /^\.\// }, ({ path }) =>
+      pattern.test(path) ? { path: path.replace(/ts$/, 'js'), external: true } : undefined,
+    ),
+});
+
+/**
+ * esbuild makes a chunk for each set of `import()` targets that share some code, which gave an agent 200 files.
+ * It does not know that an agent has loaded these modules, in this order, before any other target. So each
+ * target is made to import those before it.
+ */
+const loadOrder = ['cli/agent-main', 'cli/program', 'cli/commands/agent', 'run/daemon/run-agent'];
+const fewChunks = {
+  name: 'few-chunks',
+  setup(build) {
+    build.onResolve({ filter: /^\..*\.ts$/ }, ({ kind, path, resolveDir }) => {
+      if (kind === 'dynamic-import')
+        return { path: relative('agent', join(resolveDir, path)), namespace: 'lazy' };
+    });
+    build.onLoad({ filter: /./, namespace: 'lazy' }, ({ path }) => {
+      const imports = loadOrder.map((name) => `import './${name}.ts';`).join('');
+      const before = imports.split(`import './${path}';`)[0];
+      return { contents: `${before}export * from './${path}';`, resolveDir: 'agent' };
+    });
+  },
+};
+
 for (const folder of ['chunks', 'programs'])
   await rm(`dist/agent/${folder}`, { recursive: true, force: true });
 const bundles = await Promise.all([
   build({
-    ...options,
+    ...inChunks,
     entryPoints: {
       'cli/main': 'agent/cli/main.ts',
       'programs/self-setup': 'agent/cli/self-setup/child-main.ts',
     },
-    splitting: true,
-    chunkNames: 'chunks/[name]-[hash]',
+    plugins: [withoutImports(/^\.\/agent-main\.ts$/)],
   }),
-  build({ ...options, entryPoints: { 'programs/config-loader': 'agent/config/child-main.ts' } }),
-  // As CommonJS, the thread does not need the memory for a loader of ES modules.
+  build({
+    ...inChunks,
+    entryPoints: { 'cli/agent-main': 'agent/cli/agent-main.ts' },
+    plugins: [withoutImports(/^\.\/commands\/(?!agent\.ts)/), fewChunks],
+  }),
+  // As CommonJS, these programs need neither the time nor the memory for a loader of ES modules.
   build({
     ...options,
-    entryPoints: { 'programs/gossip-worker': 'agent/gossip/runtime/gossip-worker.ts' },
+    entryPoints: {
+      'programs/config-loader': 'agent/config/child-main.ts',
+      'programs/gossip-worker': 'agent/gossip/runtime/gossip-worker.ts',
+    },
     format: 'cjs',
     outExtension: { '.js': '.cjs' },
     banner: { js: "'use strict';" },

@@ -3,7 +3,7 @@
  * are stored as hashes only.
  */
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { resources } from '../acl/permission.ts';
 import { boundedMap } from './bounded.ts';
 

@@ -1,7 +1,7 @@
 /**
  * Schemas of values with a size limit, from which the rows of the catalog and the Raft commands are built.
  */
-import { z } from 'zod';
+import * as z from 'zod';
 import {
   checkIdLengthMax,
   cutToLength,

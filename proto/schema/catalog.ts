@@ -1,6 +1,6 @@
 /** Rows of the catalog. The HTTP API converts them to Consul's format. */
 
-import { z } from 'zod';
+import * as z from 'zod';
 import {
   boundedCheckId,
   boundedMap,

@@ -5,7 +5,7 @@
  * newer agent may send them, and its checks must still be recorded.
  */
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { boundedMap } from './bounded.ts';
 import { maintenanceMsMax } from './limits.ts';
 

@@ -3,7 +3,7 @@
  * `server/state/fsm/tables/`.
  */
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { authMethodInput, bindingRuleInput, policyInput, roleInput, tokenInput } from './acl.ts';
 import { boundedCheckId, boundedName, unixMs } from './bounded.ts';
 import { checkRow, nodeRow, serviceRow } from './catalog.ts';

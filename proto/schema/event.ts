@@ -2,7 +2,7 @@
  * Schema of an event. The TypeScript types, the validation and the published JSON Schema are derived from it.
  * All keys but `Suppressed` and `Title` are always present; those that do not apply are `""`, `0` or `null`.
  */
-import { z } from 'zod';
+import * as z from 'zod';
 import { type AbsenceEvidence, absenceReasons } from './absence.ts';
 import { eventCauses, eventKinds } from './constants.ts';
 import { failureEvidence } from './failure.ts';

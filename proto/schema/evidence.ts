@@ -3,7 +3,7 @@
  * limited, because every server stores, compares and prints it.
  */
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { isRecord } from '../encoding/type-guards.ts';
 import { customLimits } from './bounded.ts';
 

@@ -3,7 +3,7 @@
  * the failure: an agent, the servers, or the failed agent itself. Client agents import only the types of this
  * file, because they must not load zod.
  */
-import { z } from 'zod';
+import * as z from 'zod';
 
 const probe = z.object({
   At: z.string().describe('Time of the direct ping.'),

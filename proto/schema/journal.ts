@@ -4,7 +4,7 @@
  * they apply it exactly once.
  */
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { boundedCheckId, boundedName, boundedTexts, shortenedText } from './bounded.ts';
 import { agentSettings, ownCheck, ownService } from './catalog.ts';
 import { evidence } from './evidence.ts';

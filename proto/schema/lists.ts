@@ -2,7 +2,7 @@
  * The types of the rows that `/v1/lists/…` returns. The servers build these rows, and the web page shows
  * them.
  */
-import { z } from 'zod';
+import * as z from 'zod';
 import { job } from './api/fleet.ts';
 import { nodeKinds } from './node-kind.ts';
 

@@ -2,7 +2,7 @@
  * A change that an agent learned by gossip, without a server. It has the fields of an event, but no offset.
  * Gossip is unreliable, so such an event may arrive late, be incomplete, or never arrive.
  */
-import { z } from 'zod';
+import * as z from 'zod';
 import { healthEvent, type StreamMessage } from './event.ts';
 
 export const localEvent = healthEvent.omit({ Offset: true }).extend({

@@ -1,5 +1,5 @@
 /** The rules for the name and the metadata of a node, as in Consul. */
-import { z } from 'zod';
+import * as z from 'zod';
 
 export const nodeNamePattern = /^[A-Za-z0-9._-]{1,128}$/;
 export const nodeNameRule = 'must have 1 to 128 of A-Z a-z 0-9 . _ -';

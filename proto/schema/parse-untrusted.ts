@@ -1,5 +1,5 @@
 /** Validates a value that a caller has sent. */
-import { z } from 'zod';
+import * as z from 'zod';
 
 /** Maximum number of errors that are reported. Wording an error costs far more than finding it. */
 export const issuesMax = 100;
@@ -22,7 +22,7 @@ export function parseUntrusted<Schema extends z.ZodType>(
     if (parsed.issues.length === 0) return { success: true, data: parsed.value };
     const issues = parsed.issues
       .slice(0, issuesMax)
-      .map((issue) => z.core.util.finalizeIssue(issue, context, z.config()));
+      .map((issue) => z.util.finalizeIssue(issue, context, z.config()));
     return { success: false, error: new z.ZodRealError(issues) as z.ZodError<z.output<Schema>> };
   } catch {
     const error = new z.ZodError([{ code: 'custom', path: [], message: 'has a value of the wrong type' }]);

@@ -1,5 +1,5 @@
 /** The uptime report in the HTTP API. */
-import { z } from 'zod';
+import * as z from 'zod';
 import { reportKinds } from './node-kind.ts';
 
 const time = z.string().describe('RFC 3339.');

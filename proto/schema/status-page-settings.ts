@@ -1,5 +1,5 @@
 /** The block `status_page`, in the file of an agent and in a file for `rollcall apply`. */
-import { z } from 'zod';
+import * as z from 'zod';
 import { logoRule, readLogo } from '../text/logo.ts';
 import { Calendar, hasZone } from '../text/period.ts';
 import { noticeKinds } from './constants.ts';

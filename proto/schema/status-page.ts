@@ -2,7 +2,7 @@
  * Responses of the HTTP API for the public status page. They contain no checks, addresses or outputs, and
  * only the published names.
  */
-import { z } from 'zod';
+import * as z from 'zod';
 import { noticeKinds } from './constants.ts';
 import { figures } from './report.ts';
 

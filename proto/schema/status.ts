@@ -1,5 +1,5 @@
 /** Schemas of check status and node state. */
-import { z } from 'zod';
+import * as z from 'zod';
 import { checkStatuses } from './constants.ts';
 
 export const checkStatus = z.enum(checkStatuses);

@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import { messageOf } from '../../proto/errors.ts';
 import type { Clock, Disk } from '../../proto/runtime/host.ts';
 import type { Logger } from '../../proto/runtime/logger.ts';

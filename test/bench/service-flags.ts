@@ -37,12 +37,10 @@ export function launcherFlagsOf(isServer: boolean, checkout = ownCheckout): stri
 
 /** Like `launcherFlagsOf`, but without the flags that an older Node.js than that of the packages lacks. */
 export function nodeFlagsOf(isServer: boolean, checkout = ownCheckout): string[] {
-  const isKnown = (flag: string) =>
-    Number.parseInt(process.versions.node, 10) >= 24 ||
-    !/^--(external-memory|memory-saver|flush-code|bytecode-old-time|invocation|maglev-filter|no-maglev-osr)/.test(
-      flag,
-    );
-  return launcherFlagsOf(isServer, checkout).filter(isKnown);
+  const flags = launcherFlagsOf(isServer, checkout);
+  if (Number.parseInt(process.versions.node, 10) >= 24) return flags;
+  // With --no-memory-reducer, the agent would set the flags of Node.js 24 by itself.
+  return flags.filter((flag) => /^--(v8-pool|max-semi)/.test(flag));
 }
 
 /** The variables of the service that change the memory of an agent. */

@@ -94,7 +94,7 @@ test('a client agent does not load the large libraries that only other commands 
         ),
       ),
     ].sort();
-  expect(await bundledIn(new URL('../../dist/agent/programs/config-loader.js', import.meta.url))).toEqual([
+  expect(await bundledIn(new URL('../../dist/agent/programs/config-loader.cjs', import.meta.url))).toEqual([
     '$ZodType',
     'YAMLParseError',
   ]);

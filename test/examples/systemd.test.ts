@@ -5,7 +5,6 @@ import { promisify } from 'node:util';
 import { Command } from 'commander';
 import { expect, onTestFinished, test } from 'vitest';
 import { requestOf, withAgentFlags } from '../../agent/cli/commands/agent.ts';
-import { modeFlags } from '../../agent/run/daemon/v8-mode.ts';
 import {
   launcherFlagsOf,
   mallocEnvOfService,
@@ -39,6 +38,6 @@ test('the launcher script starts an agent with the flags that save memory', asyn
   writeFileSync(`${cwd}/node`, '#!/bin/sh\necho "$MALLOC_MMAP_THRESHOLD_" "$@"', { mode: 0o755 });
   const { stdout } = await promisify(execFile)('./rollcall', ['agent', '--server'], { cwd });
   expect(stdout).toContain([mallocEnvOfService().MALLOC_MMAP_THRESHOLD_, ...launcherFlagsOf(true)].join(' '));
-  expect(stdout).toContain(` ${modeFlags.small} --disable-sigusr1 `);
+  expect(stdout).toContain(' --disable-sigusr1 ');
   expect(stdout).toContain('main.js agent --server\n');
 });

@@ -3,7 +3,7 @@
  */
 import { readFile } from 'node:fs/promises';
 import { Command } from 'commander';
-import { z } from 'zod';
+import * as z from 'zod';
 import { messageOf } from '../../../proto/errors.ts';
 import { RealDisk } from '../../../proto/runtime/disk/disk.ts';
 import { MemoryDisk } from '../../../proto/runtime/disk/memory-disk.ts';

@@ -1,7 +1,7 @@
 /** `rollcall schema`: JSON Schema (2020-12) of configuration files and events, for editors and tools. */
 
 import { Argument, Command } from 'commander';
-import { z } from 'zod';
+import * as z from 'zod';
 import { fleetInputs } from '../../../proto/schema/definitions/fleet.ts';
 import { checkInput, serviceInput } from '../../../proto/schema/definitions.ts';
 import { healthEvent, streamRecord } from '../../../proto/schema/event.ts';

@@ -2,7 +2,7 @@
  * Translates one Gatus endpoint to a rollcall target (a node without an agent, which other agents check). An
  * external endpoint of Gatus, to which a program reports its own result, becomes a cron job.
  */
-import { z } from 'zod';
+import * as z from 'zod';
 import { isRecord } from '../../../proto/encoding/type-guards.ts';
 import { type FleetKind, parseFleetDefinition } from '../../../proto/schema/definitions/fleet.ts';
 import { parseDuration } from '../../../proto/text/duration.ts';

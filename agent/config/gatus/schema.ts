@@ -1,5 +1,5 @@
 /** The keys of Gatus 5 that the conversion reads. */
-import { z } from 'zod';
+import * as z from 'zod';
 
 /**
  * Gatus accepts any scalar where it needs a string. For flags, it also accepts the YAML 1.1 booleans such as

@@ -2,7 +2,7 @@
  * The tables and columns of Uptime Kuma 2.5 that the conversion uses. NULL, and a column that an older version
  * lacks, become '' or 0.
  */
-import { z } from 'zod';
+import * as z from 'zod';
 
 const text = z.union([z.string(), z.number().transform(String)]).catch('');
 const number = z.coerce.number().catch(0);

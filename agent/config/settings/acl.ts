@@ -1,6 +1,6 @@
 /** Access control (`acl`), with Consul's keys. */
 
-import { z } from 'zod';
+import * as z from 'zod';
 import type { Problems } from '../problems.ts';
 import { block, combined, value } from '../setting.ts';
 import { placeOfKey, plainAt, type SourceObject, valueAt } from '../sources/source-tree.ts';

@@ -1,6 +1,6 @@
 /** Settings that apply to all checks. */
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { defaultFleetPolicy, fleetRights } from '../../../proto/schema/fleet-rights.ts';
 import { hostRootIn } from '../host-root.ts';
 import { block, combined, setting, value } from '../setting.ts';

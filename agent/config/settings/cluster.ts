@@ -1,6 +1,6 @@
 /** The role of this agent, its data directory, and how it joins a cluster. */
 import { resolve as resolvePath } from 'node:path';
-import { z } from 'zod';
+import * as z from 'zod';
 import { assert } from '../../../proto/assert.ts';
 import { messageOf } from '../../../proto/errors.ts';
 import { parseAddress } from '../../../proto/text/address.ts';

@@ -1,5 +1,5 @@
 /** Keys for checks and services. `../definitions/` expands and validates their content. */
-import { z } from 'zod';
+import * as z from 'zod';
 import { combined, value } from '../setting.ts';
 
 /** Keys that can have a default for all checks. */

@@ -1,6 +1,6 @@
 /** Domains and answers of the DNS server. */
 import { isIP } from 'node:net';
-import { z } from 'zod';
+import * as z from 'zod';
 import { messageOf } from '../../../proto/errors.ts';
 import { parseAddress } from '../../../proto/text/address.ts';
 import { block, combined, setting, value } from '../setting.ts';

@@ -1,6 +1,6 @@
 /** The `enrollment` block, which `rollcall init` and `rollcall enroll` write. */
 import { resolve as resolvePath } from 'node:path';
-import { z } from 'zod';
+import * as z from 'zod';
 import { parseDuration } from '../../../proto/text/duration.ts';
 import type { Problems } from '../problems.ts';
 import { block, combined, value } from '../setting.ts';

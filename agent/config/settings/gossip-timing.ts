@@ -2,7 +2,7 @@
  * Consul's `gossip_lan` block. Each key overrides one timing value of the preset that `gossip_profile`
  * selects.
  */
-import { z } from 'zod';
+import * as z from 'zod';
 import { formatDuration } from '../../../proto/text/duration.ts';
 import { type GossipConfig, type GossipProfileName, gossipProfiles } from '../../gossip/core/config.ts';
 import type { Problems } from '../problems.ts';

@@ -1,5 +1,5 @@
 /** Membership and failure detection. */
-import { z } from 'zod';
+import * as z from 'zod';
 import { labelBytesMax } from '../../../proto/gossip/label.ts';
 import { setting } from '../setting.ts';
 import { gossipTimingSetting } from './gossip-timing.ts';

@@ -1,7 +1,7 @@
 /** `http_config` and `limits`: headers and restrictions of the HTTP API. */
 
 import { isIP } from 'node:net';
-import { z } from 'zod';
+import * as z from 'zod';
 import { storeBytesDefault } from '../../../proto/schema/kv.ts';
 import { nodeLimitsDefault } from '../../../proto/schema/node-limits.ts';
 import { block, setting } from '../setting.ts';

@@ -1,5 +1,5 @@
 /** The log of the agent, and automatic reloads. */
-import { z } from 'zod';
+import * as z from 'zod';
 import { setting } from '../setting.ts';
 import { text } from './value-types.ts';
 

@@ -1,6 +1,6 @@
 /** The keys of a remote agent, which only connects out and does not gossip. */
 import querystring from 'node:querystring';
-import { z } from 'zod';
+import * as z from 'zod';
 import { parseProxy, proxyProblem, remoteUrlProblem } from '../../../proto/remote/url.ts';
 import { remoteFailedAfterMs } from '../../../proto/schema/constants.ts';
 import { parseDuration } from '../../../proto/text/duration.ts';

@@ -1,5 +1,4 @@
 /** Converts Consul's names of TLS versions and cipher suites to those of Node.js. */
-import { getCiphers } from 'node:tls';
 
 export type TlsVersion = 'TLSv1.2' | 'TLSv1.3';
 
@@ -36,7 +35,7 @@ export interface CipherList {
  *  `TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256` becomes `ECDHE-RSA-AES128-GCM-SHA256`.
  */
 export function cipherList(text: string): CipherList {
-  const available = new Set(getCiphers());
+  const available = new Set(process.getBuiltinModule('node:tls').getCiphers());
   const names = text.split(',').map((name) => name.trim());
   const chosen: string[] = [];
   for (const name of names) {

@@ -4,7 +4,7 @@
  */
 
 import { resolve as resolvePath } from 'node:path';
-import { z } from 'zod';
+import * as z from 'zod';
 import type { Problems } from '../problems.ts';
 import { combined, setting } from '../setting.ts';
 import {

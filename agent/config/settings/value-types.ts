@@ -1,5 +1,5 @@
 /** Schemas and conversions that several files in `settings/` share. */
-import { z } from 'zod';
+import * as z from 'zod';
 import { assert } from '../../../proto/assert.ts';
 import { durationRule, parseDuration } from '../../../proto/text/duration.ts';
 

@@ -3,7 +3,7 @@
  * that rollcall does not have are ignored with a warning.
  */
 
-import { z } from 'zod';
+import * as z from 'zod';
 import type { Permission } from '../../../proto/acl/permission.ts';
 import { isOneOf } from '../../../proto/encoding/type-guards.ts';
 import { fitsUrl, urlRule, withoutLeadingSlash } from '../../../proto/schema/kv.ts';

@@ -3,17 +3,17 @@
  * thread keeps up to date. The other calls send a message to the gossip thread and wait for its response.
  */
 
-import { Worker } from 'node:worker_threads';
 import { ExpectedError } from '../../../proto/errors.ts';
 import type { Coordinate } from '../../../proto/gossip/serf/coordinate.ts';
 import type { Endpoint } from '../../../proto/runtime/host.ts';
 import { hostClock } from '../../../proto/runtime/host-clock.ts';
 import { lazyImport } from '../../../proto/runtime/lazy-import.ts';
-import { programFiles, runsFromSources } from '../../program-files.ts';
+import { runsFromSources } from '../../program-files.ts';
 import type { Member, Membership, MembershipChange, UserEvent } from '../core/membership.ts';
 import { acknowledgingListener } from './flow-control.ts';
 import type { GossipHostPorts } from './gossip-host.ts';
 import { startHeartbeat } from './main-thread-watchdog.ts';
+import { takeThread } from './new-thread.ts';
 import {
   deserializeError,
   type FromThread,
@@ -92,12 +92,8 @@ interface Thread {
 
 function startWorker(settings: GossipSettings): Thread {
   const heartbeats = new Int32Array(new SharedArrayBuffer(4));
-  const worker = new Worker(programFiles.gossipWorker, {
-    workerData: { settings, heartbeats },
-    // Limit V8's young generation to save memory. By default it grows to 48 MiB, but gossip creates little
-    // garbage.
-    resourceLimits: { maxYoungGenerationSizeMb: 3 },
-  });
+  const worker = takeThread();
+  worker.postMessage({ settings, heartbeats });
   // Crash the agent: an error that no guard has caught has ended the gossip thread, and the agent cannot run
   // without gossip.
   worker.on('error', (error) => {

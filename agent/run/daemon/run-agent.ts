@@ -13,6 +13,7 @@ import type { LoadedConfig } from '../../config/load-in-child.ts';
 import { formatProblem } from '../../config/problems.ts';
 import { applyReloadable } from '../../config/reload/config-diff.ts';
 import { signatureOf } from '../../config/sources/files.ts';
+import { startThreadEarly } from '../../gossip/runtime/new-thread.ts';
 import type { OwnCertificate } from '../../link/enrollment/renewal.ts';
 import { type AgentLogger, makeLogger } from '../../logger.ts';
 import { isUserError, oneLine } from '../../startup-errors.ts';
@@ -54,8 +55,9 @@ export async function runAgent(
   reload: () => Promise<LoadedConfig>,
   enrollAgain?: () => Promise<unknown>,
 ): Promise<{ reason: string; exitCode: number }> {
+  if (config.remote === null) startThreadEarly();
   const logger = makeLogger(config);
-  adaptV8ToWork(logger);
+  adaptV8ToWork(logger, config.server);
   const manager = serviceManager(logger);
   const uncaught = handleUncaughtErrors(logger);
   const tls = new TlsReloader();

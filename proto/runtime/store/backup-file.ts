@@ -13,7 +13,7 @@ import { isAbsolute, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import { gunzip, gzip } from 'node:zlib';
 import { packTar, unpackTar } from 'modern-tar';
-import { z } from 'zod';
+import * as z from 'zod';
 import { isRecord } from '../../encoding/type-guards.ts';
 import { ExpectedError, messageOf } from '../../errors.ts';
 import { tryParseJson } from '../../text/try-parse-json.ts';

@@ -25,7 +25,8 @@ export interface LoopOptions {
    * Skips the runs that would find nothing to do, so that an idle process sleeps. After each run, `forMs` says
    * how long there is no work unless `onChange` reports a change: 0, the time until a deadline, or Infinity.
    * After a change, the loop keeps its old schedule. With an interval of 1 s, a change 7.3 s after the last run
-   * is handled at 8 s, as it would be without this option. Default: no run is skipped.
+   * is handled at 8 s, as it would be without this option. No run is skipped for more than a
+   * minute. Default: no run is skipped.
    */
   readonly idle?: { forMs(): number; readonly onChange: Subscribe };
 }
@@ -52,8 +53,11 @@ export function alignedMs(clock: Pick<Clock, 'nowMs'>, delayMs: number): number 
   return (Math.floor((nowMs + 1) / stepMs) + Math.floor(delayMs / 500)) * stepMs - nowMs;
 }
 
+/** If a change is not reported, the task that waits for it is late by this much, instead of asleep for ever. */
+const idleMsMax = 59_500;
+
 async function waitForNextRun({ clock, signal, intervalMs, wakeEarly, idle }: LoopOptions): Promise<void> {
-  const idleMs = alignedMs(clock, idle?.forMs() ?? 0);
+  const idleMs = alignedMs(clock, Math.min(idle?.forMs() ?? 0, idleMsMax));
   if (idleMs <= intervalMs) return sleep(clock, alignedMs(clock, intervalMs), signal, wakeEarly);
   const startMs = clock.nowMs();
   await sleep(clock, idleMs, signal, idle?.onChange);

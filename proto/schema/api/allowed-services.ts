@@ -1,5 +1,5 @@
 /** Schemas of the routes that show and change which services each enrolled host may register. */
-import { z } from 'zod';
+import * as z from 'zod';
 import { servicePattern, servicePatternLengthMax, servicePatternRule } from '../../text/service-pattern.ts';
 import { text } from './fields.ts';
 import { type JsonOf, validated } from './operation.ts';

@@ -1,5 +1,5 @@
 /** Schemas of the routes with which editors post notices for customers on the status page. */
-import { z } from 'zod';
+import * as z from 'zod';
 import { customerNoticeLimits, noticeKinds } from '../constants.ts';
 import { count, text } from './fields.ts';
 import type { JsonOf } from './operation.ts';

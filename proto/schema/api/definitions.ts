@@ -1,5 +1,5 @@
 /** Schemas of the routes with which the web page reads and changes one target, cron job or receiver. */
-import { z } from 'zod';
+import * as z from 'zod';
 import { count, text } from './fields.ts';
 import type { JsonOf } from './operation.ts';
 

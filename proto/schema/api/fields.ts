@@ -1,5 +1,5 @@
 /** Schemas of values that many requests and responses have. Every route can refer to them by name. */
-import { z } from 'zod';
+import * as z from 'zod';
 
 export const text = z.string();
 export const optionalText = text.default('');

@@ -1,5 +1,5 @@
 /** Schemas of the routes that list targets and cron jobs. */
-import { z } from 'zod';
+import * as z from 'zod';
 import { text } from './fields.ts';
 import { type JsonOf, textParameter } from './operation.ts';
 

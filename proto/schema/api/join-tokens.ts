@@ -1,6 +1,6 @@
 /** Schemas of the routes that list and revoke join tokens, and that list revoked hosts. */
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { roles } from '../../enrollment/join-token.ts';
 import { listedPatterns } from './allowed-services.ts';
 import { count, text } from './fields.ts';

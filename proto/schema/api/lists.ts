@@ -2,7 +2,7 @@
  * Schemas of the routes that return one page of a list, with counts for the whole list. Only rows that the
  * token may read count.
  */
-import { z } from 'zod';
+import * as z from 'zod';
 import { listedNamesMax } from '../limits.ts';
 import {
   listedCheck,

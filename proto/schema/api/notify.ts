@@ -1,5 +1,5 @@
 /** Schemas of the routes that show and retry the deliveries of notifications. */
-import { z } from 'zod';
+import * as z from 'zod';
 import { count, text } from './fields.ts';
 import { type JsonOf, textParameter } from './operation.ts';
 

@@ -2,7 +2,7 @@
  * The parts of the declaration of an HTTP route, which the router, the OpenAPI document and the response
  * types are derived from.
  */
-import { z } from 'zod';
+import * as z from 'zod';
 import type { Permission } from '../../acl/permission.ts';
 import { ExpectedError } from '../../errors.ts';
 import type { QueryParameters } from '../../text/query-parameters.ts';

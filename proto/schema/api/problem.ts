@@ -1,5 +1,5 @@
 /** A problem as the HTTP API shows it. */
-import { z } from 'zod';
+import * as z from 'zod';
 import { count, text, texts } from './fields.ts';
 import type { JsonOf } from './operation.ts';
 

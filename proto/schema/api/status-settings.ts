@@ -1,5 +1,5 @@
 /** Schemas of the routes with which the web page edits the status page. */
-import { z } from 'zod';
+import * as z from 'zod';
 import { editablePageKeys } from '../constants.ts';
 import { appliedPageSchema } from '../status-page-settings.ts';
 import { count, text } from './fields.ts';

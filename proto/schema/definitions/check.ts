@@ -1,6 +1,6 @@
 /** Check definitions: Consul's fields and our own, with defaults. */
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { parseCron } from '../../text/cron.ts';
 import { boundedCheckId, boundedName } from '../bounded.ts';
 import { isReservedCheckId, reservedIdText } from '../built-in-checks.ts';

@@ -1,6 +1,6 @@
 /** `labels` and `depends_on` of checks and services, for notifications. */
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { aliveCheck } from '../../text/plain-words.ts';
 import { boundedCheckId, boundedName } from '../bounded.ts';
 import type { Dependency } from '../check-labels.ts';

@@ -2,7 +2,7 @@
  * The schema of a duration. This file must not import Node.js modules, because the web page uses the types of
  * schemas that contain durations.
  */
-import { z } from 'zod';
+import * as z from 'zod';
 import { durationFromNanoseconds, durationRule, parseDuration } from '../../text/duration.ts';
 
 /** Duration in Go's syntax, converted to milliseconds. A number is in nanoseconds, as in Consul's JSON. */

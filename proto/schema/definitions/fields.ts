@@ -1,5 +1,5 @@
 /** Fields of many definitions: durations, sizes, thresholds, addresses, TLS. */
-import { z } from 'zod';
+import * as z from 'zod';
 import { messageOf } from '../../errors.ts';
 import type { Endpoint } from '../../runtime/host.ts';
 import { parseAddress } from '../../text/address.ts';

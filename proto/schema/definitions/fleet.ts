@@ -3,7 +3,7 @@
  * targets, which are hosts or URLs without an agent that other agents check; and cron jobs.
  */
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { isHost } from '../../text/address.ts';
 import { parseCron } from '../../text/cron.ts';
 import { hasLiteralSecret } from '../../text/literal-secrets.ts';

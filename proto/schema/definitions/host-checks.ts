@@ -2,7 +2,7 @@
  * Check types that read facts about the host (such as disk, memory and load), and the types TTL and alias,
  * which test nothing themselves.
  */
-import { z } from 'zod';
+import * as z from 'zod';
 import { checkTypeSchema, networkTimeoutMs } from './check-type.ts';
 import {
   duration,

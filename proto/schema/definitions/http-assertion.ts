@@ -1,5 +1,5 @@
 /** Requirements for an HTTP response beyond Consul's rule for the status code. */
-import { z } from 'zod';
+import * as z from 'zod';
 import { formatDuration } from '../../text/duration.ts';
 import { duration, orderedLimits, type Refuse, textOrList } from './fields.ts';
 

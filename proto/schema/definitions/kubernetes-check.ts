@@ -1,5 +1,5 @@
 /** The keys of the check type `kubernetes`. */
-import { z } from 'zod';
+import * as z from 'zod';
 import { checkTypeSchema } from './check-type.ts';
 import { duration } from './duration.ts';
 import { excludeKey, type ItemPattern } from './pattern.ts';

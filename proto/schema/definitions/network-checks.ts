@@ -1,5 +1,5 @@
 /** Check types that connect to a service over the network. */
-import { z } from 'zod';
+import * as z from 'zod';
 import { isHost } from '../../text/address.ts';
 import { checkTypeSchema, networkTimeoutMs } from './check-type.ts';
 import {

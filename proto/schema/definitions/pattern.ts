@@ -2,7 +2,7 @@
  * The settings of a check with a pattern, such as `disk: "*"`. Such a check finds its items (mounts, units or
  * containers) in each run, instead of checking one item by name.
  */
-import { z } from 'zod';
+import * as z from 'zod';
 import type { Refuse } from './fields.ts';
 
 /** Selects items by name. `*` stands for any characters, including `/`, and case matters. */

@@ -2,7 +2,7 @@
  * Check types that run a program on this host or in a container, or that ask the service manager or the
  * container engine.
  */
-import { z } from 'zod';
+import * as z from 'zod';
 import type { SpawnLimits } from '../../runtime/host.ts';
 import { checkTypeSchema, networkTimeoutMs, scriptTimeoutMs } from './check-type.ts';
 import { duration, size } from './fields.ts';

@@ -1,5 +1,5 @@
 /** The `ports` key of a service: named ports, as in Consul 1.22. The catalog stores only the default port. */
-import { z } from 'zod';
+import * as z from 'zod';
 import type { Refuse } from './fields.ts';
 
 export const port = z.int().min(0).max(65_535);

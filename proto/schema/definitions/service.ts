@@ -1,6 +1,6 @@
 /** Service definitions with Consul's fields. */
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { isUnspecified } from '../../text/address.ts';
 import { boundedMap, boundedName, boundedTags } from '../bounded.ts';
 import { isReservedServiceId, reservedIdText } from '../built-in-checks.ts';

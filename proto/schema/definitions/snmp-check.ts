@@ -1,5 +1,5 @@
 /** The check type `snmp`: reads one value of a device, with SNMP v2c or v3. */
-import { z } from 'zod';
+import * as z from 'zod';
 import { checkTypeSchema, networkTimeoutMs } from './check-type.ts';
 import { endpointField, orderedLimits, type Refuse, thresholdKeys } from './fields.ts';
 

@@ -2,7 +2,7 @@
  * Receivers of notifications (`notify.receivers` in configuration files), one schema per type. The files in
  * `server/notify/deliver/receivers/` send to them. Parsing changes no value: durations stay text.
  */
-import { z } from 'zod';
+import * as z from 'zod';
 import { parseAddress } from '../../text/address.ts';
 import { parseDuration } from '../../text/duration.ts';
 import { tlsKeys } from '../definitions/fields.ts';

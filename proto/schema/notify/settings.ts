@@ -2,7 +2,7 @@
  * The `notify` block in the configuration of servers: routes, templates and outage detection. The schemas of
  * the receivers are in `receivers.ts`.
  */
-import { z } from 'zod';
+import * as z from 'zod';
 import { durationRule, formatDuration, parseDuration } from '../../text/duration.ts';
 import { builtInChecks } from '../built-in-checks.ts';
 import { withheldLabels } from '../refused-check.ts';

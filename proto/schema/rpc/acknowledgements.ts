@@ -1,5 +1,5 @@
 /** The RPC methods for acknowledging and releasing a problem. */
-import { z } from 'zod';
+import * as z from 'zod';
 
 import { call } from './wire.ts';
 

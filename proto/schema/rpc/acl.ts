@@ -1,5 +1,5 @@
 /** Tokens, policies, roles and logins. */
-import { z } from 'zod';
+import * as z from 'zod';
 import type { DefaultPolicy } from '../../acl/authorizer.ts';
 import {
   type AclAuthMethod,

@@ -2,7 +2,7 @@
  * The schema and the maximum size of each answer that an agent gives to a server. A server can call only the
  * methods in this list on an agent; see `server/api/rpc/agent-connection.ts`.
  */
-import { z } from 'zod';
+import * as z from 'zod';
 import { isRecord } from '../../encoding/type-guards.ts';
 import type { RpcCalls, ValueSeries } from '../../rpc/rpc.ts';
 import { boundedCheckId, boundedName, shortenedTo, unixMs } from '../bounded.ts';

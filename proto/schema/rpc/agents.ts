@@ -1,5 +1,5 @@
 /** Requests that a server passes on to the agent of a node. */
-import { z } from 'zod';
+import * as z from 'zod';
 import type { FleetCheckDefinition } from '../definitions/fleet.ts';
 import { maintenanceMsMax } from '../limits.ts';
 import type { RunReport } from './liveness.ts';

@@ -1,7 +1,7 @@
 /**
  * The recorded availability of services and nodes. Times are Unix milliseconds, and lengths are milliseconds.
  */
-import { z } from 'zod';
+import * as z from 'zod';
 import { availabilityDays } from '../constants.ts';
 import { type ReportKind, reportKinds } from '../node-kind.ts';
 import { responseTimesRpc } from './response-times.ts';

@@ -2,7 +2,7 @@
  * RPC methods for catalog queries, and for catalog writes other than an agent's sync of its own services and
  * checks.
  */
-import { z } from 'zod';
+import * as z from 'zod';
 import type { CheckRow, NodeRow, ServiceRow } from '../catalog.ts';
 import { catalogCommand } from '../command.ts';
 import { type ReadAnswer, readWire } from './read.ts';

@@ -1,6 +1,6 @@
 /** Status of a server, and what servers ask of each other. */
 
-import { z } from 'zod';
+import * as z from 'zod';
 import type { PackedMessage } from '../../raft/encoding.ts';
 import type { HistorySummary, SnapshotMeta } from '../../raft/raft.ts';
 import type { Endpoint } from '../../runtime/host.ts';

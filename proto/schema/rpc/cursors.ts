@@ -2,7 +2,7 @@
  * RPC methods for cursors. A cursor is the offset up to which a subscriber has acknowledged the event log,
  * stored by the servers under a name.
  */
-import { z } from 'zod';
+import * as z from 'zod';
 import { cursorName } from '../command.ts';
 import { call, type Nothing, noParams } from './wire.ts';
 

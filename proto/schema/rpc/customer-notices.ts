@@ -2,7 +2,7 @@
  * RPC methods for the notices that editors post on the status page. The writes reject with
  * INDEX_CHANGED if the notice is no longer the one in `seen`.
  */
-import { z } from 'zod';
+import * as z from 'zod';
 import { type ApiCustomerNotices, noticeInput } from '../api/customer-notices.ts';
 import { call, type Nothing, noParams } from './wire.ts';
 

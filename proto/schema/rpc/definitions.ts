@@ -3,7 +3,7 @@
  * INDEX_CHANGED if the definition belongs to a file, or is no longer the one in `seen`.
  */
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { type ApiDefinitionSummary, editableNodeKind } from '../api/definitions.ts';
 import type { SampleResult } from '../api/notify.ts';
 import { appliedNotifyMax } from '../notify/applied.ts';

@@ -3,7 +3,7 @@
  * secrets.
  */
 
-import { z } from 'zod';
+import * as z from 'zod';
 import type { Refusal, RejoinRefusal, RejoinRequest } from '../../enrollment/exchange.ts';
 import { roles } from '../../enrollment/join-token.ts';
 import { enrollmentRoutes } from '../../rpc/forwarded-routes.ts';

@@ -2,7 +2,7 @@
  * RPC methods for subscribing to the event log, searching it, and reading the status history of a node or
  * check.
  */
-import { z } from 'zod';
+import * as z from 'zod';
 import { cursorName } from '../command.ts';
 import type { HealthEvent, StreamRecord } from '../event.ts';
 import { call, type Nothing, stream } from './wire.ts';

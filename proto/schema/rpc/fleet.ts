@@ -3,7 +3,7 @@
  * without an agent, which other agents check), and for the reports of cron jobs.
  */
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { fleetRoutes } from '../../rpc/forwarded-routes.ts';
 import { type appliedKinds, checkStatuses, fleetKinds, reportedLengthMax } from '../constants.ts';
 import type { FleetCheckDefinition, FleetKind } from '../definitions/fleet.ts';

@@ -1,5 +1,5 @@
 /** Derives the RPC methods of the routes in `proto/rpc/forwarded-routes.ts`. */
-import { z } from 'zod';
+import * as z from 'zod';
 import type { ForwardedOperation } from '../../rpc/forwarded-routes.ts';
 import { QueryParameters } from '../../text/query-parameters.ts';
 import * as schemas from '../api/index.ts';

@@ -4,7 +4,7 @@
  */
 
 import { isIP } from 'node:net';
-import { z } from 'zod';
+import * as z from 'zod';
 import { ownCheck, ownService } from '../catalog.ts';
 import {
   agentIdentity,

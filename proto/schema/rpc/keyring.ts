@@ -3,7 +3,7 @@
  * such a cluster, keys are sent only over TLS and never by gossip.
  */
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { isKey } from '../../gossip/encryption.ts';
 import { gossipKeysMax, type KeyReport, keyringOperations } from '../../gossip/keyring-operations.ts';
 import { call } from './wire.ts';

@@ -1,5 +1,5 @@
 /** The key/value store. Every write is a transaction. */
-import { z } from 'zod';
+import * as z from 'zod';
 import { kvBytesMax, operationsMax } from '../kv.ts';
 import { type ReadMetadata, readOptions, readWire } from './read.ts';
 import { call } from './wire.ts';

@@ -2,7 +2,7 @@
  * RPC methods with which agents report the failures of other nodes that they see in gossip, and with which
  * the leader verifies these reports.
  */
-import { z } from 'zod';
+import * as z from 'zod';
 import { absenceReasons } from '../absence.ts';
 import { evidence } from '../evidence.ts';
 import type { PingResult } from '../member-report.ts';

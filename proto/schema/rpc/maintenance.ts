@@ -1,5 +1,5 @@
 /** What the servers know about maintenance mode. `agent.maintenance` starts and ends it. */
-import { z } from 'zod';
+import * as z from 'zod';
 import { boundedName } from '../bounded.ts';
 import { maintenanceDuration } from './agents.ts';
 import { subjectKind } from './availability.ts';

@@ -1,5 +1,5 @@
 /** Finds running agents with the same node id. */
-import { z } from 'zod';
+import * as z from 'zod';
 
 import { call } from './wire.ts';
 

@@ -1,6 +1,6 @@
 /** Notifications: what was delivered, what waits, and what failed. */
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { notifyRoutes } from '../../rpc/forwarded-routes.ts';
 import type { SampleResult } from '../api/notify.ts';
 import { appliedNotifyMax } from '../notify/applied.ts';

@@ -1,5 +1,5 @@
 /** Operator commands for servers. */
-import { z } from 'zod';
+import * as z from 'zod';
 import { type AutopilotConfig, autopilotConfig } from '../command.ts';
 import { call, type Nothing, noParams } from './wire.ts';
 

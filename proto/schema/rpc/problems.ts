@@ -2,7 +2,7 @@
  * Types and RPC methods for the list of problems, that is, of failed checks, nodes and services. The web
  * page, the command line, metrics and notifications all use this list.
  */
-import { z } from 'zod';
+import * as z from 'zod';
 import type { HealthEvent } from '../event.ts';
 import { eventFilter } from './events.ts';
 import { call, type Nothing } from './wire.ts';

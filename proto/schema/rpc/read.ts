@@ -2,7 +2,7 @@
  * Declares the three RPC methods of each table that supports blocking queries: `TABLE.query`, `TABLE.indexes`
  * and `TABLE.versions`.
  */
-import { z } from 'zod';
+import * as z from 'zod';
 import { call, stream } from './wire.ts';
 
 const readMode = z.enum(['default', 'consistent', 'stale']);

@@ -1,5 +1,5 @@
 /** The method with which a remote agent keeps its connection alive. */
-import { z } from 'zod';
+import * as z from 'zod';
 import { call, message } from './wire.ts';
 
 export const remoteRpc = {

@@ -1,5 +1,5 @@
 /** The response times of targets, on their way from the leader's memory into the replicated state. */
-import { z } from 'zod';
+import * as z from 'zod';
 import { boundedName, unixMs } from '../bounded.ts';
 import { call, type Nothing } from './wire.ts';
 

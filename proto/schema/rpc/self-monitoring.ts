@@ -2,7 +2,7 @@
  * Methods with which servers monitor each other, to find out whether the cluster can still record changes and
  * deliver notifications.
  */
-import { z } from 'zod';
+import * as z from 'zod';
 import type { DiskSpace } from '../../runtime/host.ts';
 import type { NotifyFindings } from './notify.ts';
 import { call, noParams } from './wire.ts';

@@ -2,7 +2,7 @@
  * RPC methods for sessions, which hold locks on keys. A session ends when its node or one of its checks
  * fails, or when its TTL expires.
  */
-import { z } from 'zod';
+import * as z from 'zod';
 import { readWire } from './read.ts';
 import { call, type Nothing } from './wire.ts';
 

@@ -1,6 +1,6 @@
 /** Silences suppress notifications for some time. The events are still written to the event log. */
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { boundedMap } from '../bounded.ts';
 import { announcementLengthMax } from '../constants.ts';
 import { unixMsMax } from '../limits.ts';

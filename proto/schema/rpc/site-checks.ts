@@ -1,5 +1,5 @@
 /** The method with which the agents of a site share a check that has `once_per_site`. */
-import { z } from 'zod';
+import * as z from 'zod';
 import { boundedCheckId, boundedName } from '../bounded.ts';
 import { type OwnCheck, ownCheck } from '../catalog.ts';
 import { siteCheckLimits } from '../limits.ts';

@@ -1,5 +1,5 @@
 /** Snapshots for operators. */
-import { z } from 'zod';
+import * as z from 'zod';
 import type { SnapshotMeta } from '../../raft/raft.ts';
 import { restoreId, someBytes } from '../command.ts';
 import type { ReadMetadata } from './read.ts';

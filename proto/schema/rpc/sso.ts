@@ -1,5 +1,5 @@
 /** Single sign-on with OpenID Connect. */
-import { z } from 'zod';
+import * as z from 'zod';
 import { oidcSettings, ssoInput, tokenInput } from '../acl.ts';
 import type { LinkedToken } from './acl.ts';
 import { call, noParams } from './wire.ts';

@@ -1,5 +1,5 @@
 /** RPC methods with which the web page edits the status page. */
-import { z } from 'zod';
+import * as z from 'zod';
 import { call, type Nothing, noParams } from './wire.ts';
 
 export const statusSettingsRpc = {

@@ -1,7 +1,7 @@
 /**
  * Declares RPC methods. Parameters have a schema, because servers validate them; results have only a type.
  */
-import { z } from 'zod';
+import * as z from 'zod';
 
 export interface WireMethod<Kind = 'calls' | 'messages' | 'streams', Params = unknown, Result = unknown> {
   readonly kind: Kind;

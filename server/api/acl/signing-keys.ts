@@ -1,7 +1,7 @@
 /** The public keys of an auth method: those in its configuration, or those from its `JWKSURL`. */
 import { createPublicKey } from 'node:crypto';
 import type { JWK } from 'jose';
-import { z } from 'zod';
+import * as z from 'zod';
 import { ExpectedError, messageOf } from '../../../proto/errors.ts';
 import type { Clock } from '../../../proto/runtime/host.ts';
 import type { Logger } from '../../../proto/runtime/logger.ts';

@@ -3,7 +3,7 @@
  * barrier, handle.
  */
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { ExpectedError, isExpected } from '../../../proto/errors.ts';
 import { inputLimits } from '../../../proto/rpc/input-limits.ts';
 import type { CallMethod, RpcHandlers, RpcMethod, RpcPeer, StreamMethod } from '../../../proto/rpc/rpc.ts';

@@ -3,7 +3,7 @@
  * generous, because only the leader writes this state and its writes must never be refused.
  */
 
-import { z } from 'zod';
+import * as z from 'zod';
 import type { ShapeOf } from '../../../proto/schema/bounded.ts';
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
 import {

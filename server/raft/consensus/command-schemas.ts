@@ -1,7 +1,7 @@
 /**
  * Validates each Raft command before the leader proposes it. See `CommandDefinition.schema` for the rules.
  */
-import { z } from 'zod';
+import * as z from 'zod';
 import { ExpectedError } from '../../../proto/errors.ts';
 import { aclCommand, catalogCommand } from '../../../proto/schema/command.ts';
 import { notifyRecord, recordKey, subscriberUpdate } from '../../notify/records/record-schemas.ts';

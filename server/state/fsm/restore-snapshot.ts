@@ -3,7 +3,7 @@
  * the snapshot's chunks from the Raft log.
  */
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { decode } from '../../../proto/encoding/codec.ts';
 import { ExpectedError } from '../../../proto/errors.ts';
 import { parseUntrusted } from '../../../proto/schema/parse-untrusted.ts';

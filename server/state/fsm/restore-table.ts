@@ -7,7 +7,7 @@
  * snapshot. There is one restore at a time: a new `begin` replaces an unfinished one, and an idle one is
  * deleted.
  */
-import { z } from 'zod';
+import * as z from 'zod';
 import { assert } from '../../../proto/assert.ts';
 import { decode } from '../../../proto/encoding/codec.ts';
 import type { KeyRow } from '../../../proto/rpc/rpc.ts';

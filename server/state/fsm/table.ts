@@ -1,6 +1,6 @@
 /** What defines a table of the replicated state. The list of tables is in `tables/index.ts`. */
 
-import { z } from 'zod';
+import * as z from 'zod';
 import type { AclCommand, CatalogCommand } from '../../../proto/schema/command.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
 import { boundedJson } from '../../../proto/schema/evidence.ts';

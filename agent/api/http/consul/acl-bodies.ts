@@ -3,7 +3,7 @@
  * the agent does not load zod earlier than needed.
  */
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { anonymousId, anonymousSecret } from '../../../../proto/acl/access.ts';
 import { hashSecret } from '../../../../proto/acl/secret.ts';
 import { ExpectedError, messageOf } from '../../../../proto/errors.ts';

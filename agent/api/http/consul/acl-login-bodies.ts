@@ -3,7 +3,7 @@
  * arrives, so that the agent does not load zod earlier than needed.
  */
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { ExpectedError } from '../../../../proto/errors.ts';
 import type { ParamsOf } from '../../../../proto/rpc/rpc.ts';
 import type { Random } from '../../../../proto/runtime/host.ts';

@@ -1,5 +1,5 @@
 /** Schemas of the routes in `acl-login.ts`. */
-import { z } from 'zod';
+import * as z from 'zod';
 import { bindTypes, jwtConfig } from '../../../../proto/schema/acl.ts';
 import { count, text } from '../../../../proto/schema/api/fields.ts';
 import type { JsonOf } from '../../../../proto/schema/api/operation.ts';

@@ -1,5 +1,5 @@
 /** Schemas of the routes in `agent-checks.ts`. */
-import { z } from 'zod';
+import * as z from 'zod';
 import { anything, count, text } from '../../../../proto/schema/api/fields.ts';
 import type { JsonOf } from '../../../../proto/schema/api/operation.ts';
 import { localCheck } from './row-schemas.ts';

@@ -1,5 +1,5 @@
 /** Schemas of the routes in `agent.ts`. */
-import { z } from 'zod';
+import * as z from 'zod';
 import { anything, count, text, texts } from '../../../../proto/schema/api/fields.ts';
 import type { JsonOf } from '../../../../proto/schema/api/operation.ts';
 import { coordinate, member } from './row-schemas.ts';

@@ -1,5 +1,5 @@
 /** Schemas of the routes in `agent-services.ts`. */
-import { z } from 'zod';
+import * as z from 'zod';
 import { text } from '../../../../proto/schema/api/fields.ts';
 import type { JsonOf } from '../../../../proto/schema/api/operation.ts';
 import { localService } from './row-schemas.ts';

@@ -1,6 +1,6 @@
 /** Schemas of the routes in `catalog-register.ts`. Converts their bodies to commands for the Raft log. */
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { ExpectedError } from '../../../../proto/errors.ts';
 import { type CatalogDefinition, catalogDefinition } from '../../../../proto/schema/check-definition.ts';
 import type { CatalogCommand } from '../../../../proto/schema/command.ts';

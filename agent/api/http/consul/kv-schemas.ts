@@ -1,6 +1,6 @@
 /** Schemas of the routes in `kv.ts`. */
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { ExpectedError } from '../../../../proto/errors.ts';
 import type { KeyOperation } from '../../../../proto/rpc/rpc.ts';
 import { count, text } from '../../../../proto/schema/api/fields.ts';

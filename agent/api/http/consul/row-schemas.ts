@@ -1,5 +1,5 @@
 /** Schemas of the nodes, services, checks and members that several route files return. */
-import { z } from 'zod';
+import * as z from 'zod';
 import { count, text, texts } from '../../../../proto/schema/api/fields.ts';
 import type { JsonOf } from '../../../../proto/schema/api/operation.ts';
 

@@ -1,5 +1,5 @@
 /** Schemas of the routes in `serf-query.ts`. */
-import { z } from 'zod';
+import * as z from 'zod';
 import { text } from '../../../../proto/schema/api/fields.ts';
 import type { JsonOf } from '../../../../proto/schema/api/operation.ts';
 

@@ -1,5 +1,5 @@
 /** Schemas of the routes in `session.ts`. */
-import { z } from 'zod';
+import * as z from 'zod';
 import { ExpectedError } from '../../../../proto/errors.ts';
 import type { SessionDraft } from '../../../../proto/rpc/rpc.ts';
 import { count, text } from '../../../../proto/schema/api/fields.ts';

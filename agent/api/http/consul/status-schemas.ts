@@ -1,5 +1,5 @@
 /** Schemas of the routes in `status.ts`. */
-import { z } from 'zod';
+import * as z from 'zod';
 import { count } from '../../../../proto/schema/api/fields.ts';
 
 export const upgradeStatus = z.object({ Finalized: z.boolean(), FinalizesInMs: count.exactOptional() });

@@ -1,6 +1,6 @@
 /** Schemas of the routes in `join-tokens.ts`. */
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { roles } from '../../../../proto/enrollment/join-token.ts';
 import { servicePatterns } from '../../../../proto/schema/api/allowed-services.ts';
 import { text } from '../../../../proto/schema/api/fields.ts';

@@ -1,5 +1,5 @@
 /** Schemas of the routes in `event-routes.ts`. */
-import { z } from 'zod';
+import * as z from 'zod';
 import { count, text, texts } from '../../../../proto/schema/api/fields.ts';
 import type { JsonOf } from '../../../../proto/schema/api/operation.ts';
 import { errorMessage, gapMessage, healthEvent, positionMessage } from '../../../../proto/schema/event.ts';

@@ -1,5 +1,5 @@
 /** Schemas of the routes in `local-events.ts`. */
-import { z } from 'zod';
+import * as z from 'zod';
 import { localEvent } from '../../../../proto/schema/local-event.ts';
 import { streamMessages } from './event-routes-schemas.ts';
 

@@ -1,6 +1,6 @@
 /** Schemas of the routes in `apply.ts`. */
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { ExpectedError } from '../../../../proto/errors.ts';
 import { count, text } from '../../../../proto/schema/api/fields.ts';
 import type { JsonOf } from '../../../../proto/schema/api/operation.ts';

@@ -2,7 +2,7 @@
  * Builds the OpenAPI 3.1 document of the HTTP API. It runs during the build and not in an agent, because it
  * takes 0.3 s, and zod and the schemas need 12 MiB of memory.
  */
-import { z } from 'zod';
+import * as z from 'zod';
 import * as fields from '../../../../proto/schema/api/fields.ts';
 import type { Operation, Parameter } from '../../../../proto/schema/api/operation.ts';
 import { programVersion } from '../../../../proto/version.ts';

@@ -3,7 +3,7 @@
  * and auth methods have their own files. The error messages match Consul's.
  */
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { anonymousId } from '../../../../proto/acl/access.ts';
 import {
   type AclToken,

@@ -4,7 +4,7 @@
  * computed in any time zone. When there are too many periods, the UTC days with the most periods keep only
  * their totals.
  */
-import { z } from 'zod';
+import * as z from 'zod';
 import { decode, encode } from '../../../../proto/encoding/codec.ts';
 import { someBytes } from '../../../../proto/schema/command.ts';
 import { joined, measure, noTotals, type Period, statuses, sum, type Totals } from './periods.ts';

@@ -2,7 +2,7 @@
  * The table of the response times of targets, by the hour and by the day. Like its uptime record, the times of
  * a target outlast its removal, and continue if a target with the same name and check id is added.
  */
-import { z } from 'zod';
+import * as z from 'zod';
 import { someBytes } from '../../../../proto/schema/command.ts';
 import { fleetDefinitionsMax } from '../../../../proto/schema/rpc/fleet.ts';
 import { recentAgentsMax, type TimesBatch, timesBatch } from '../../../../proto/schema/rpc/response-times.ts';

@@ -2,7 +2,7 @@
  * The data that the servers replicate for the uptime history of services and nodes. Rows are replaced, never
  * changed in place.
  */
-import { z } from 'zod';
+import * as z from 'zod';
 import type { SubjectKind } from '../../../../proto/schema/rpc/availability.ts';
 import { excessKeys } from '../fair-order.ts';
 import { healths } from './health.ts';

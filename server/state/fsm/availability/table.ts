@@ -3,7 +3,7 @@
  * `server/state/fsm/availability/`. Changes do not raise the table's index, because no blocking query waits
  * for it.
  */
-import { z } from 'zod';
+import * as z from 'zod';
 import { subjectKind } from '../../../../proto/schema/rpc/availability.ts';
 import type { Change } from '../change.ts';
 import { unchanged } from '../outcome.ts';

@@ -3,7 +3,7 @@
  * but never goes back, so a wrong wall clock cannot change a recorded period. Jumps of the wall clock are
  * detected by comparing it with the cluster time, and affect only how recorded times are displayed.
  */
-import { z } from 'zod';
+import * as z from 'zod';
 import { availabilityDays } from '../../../../proto/schema/constants.ts';
 
 export const dayMs = 86_400_000;

@@ -8,7 +8,7 @@
  * late and in any order. A late report moves one instance from one count to another, starting at the time
  * when the change happened. All times are recorded times (`time.ts`).
  */
-import { z } from 'zod';
+import * as z from 'zod';
 import { nodeRow } from '../../../../proto/schema/catalog.ts';
 import { type Health, healths } from './health.ts';
 import { packedPast, withPeriods } from './past.ts';

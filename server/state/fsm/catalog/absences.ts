@@ -3,7 +3,7 @@
  * it, as in a power cut.
  */
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { boundedName, unixMs } from '../../../../proto/schema/bounded.ts';
 import type { Change } from '../change.ts';
 import { type ApplyResult, unchanged } from '../outcome.ts';

@@ -4,7 +4,7 @@
  * which shows operators that a change had been missed.
  */
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { boundedName } from '../../../../proto/schema/bounded.ts';
 import {
   builtInChecks,

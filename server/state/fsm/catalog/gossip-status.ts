@@ -3,7 +3,7 @@
  * that names a `life` has no effect if the node has returned since the leader proposed the command.
  */
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { boundedName, unixMs } from '../../../../proto/schema/bounded.ts';
 import type { NodeRow } from '../../../../proto/schema/catalog.ts';
 import type { WireBody } from '../../../../proto/schema/command.ts';

@@ -7,7 +7,7 @@
  * missing revision is not applied, and the agent then sends the missing records first.
  */
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { insideRegistrations } from '../../../../proto/schema/batch-ends.ts';
 import { boundedName } from '../../../../proto/schema/bounded.ts';
 import {

@@ -3,7 +3,7 @@
  * servers measure the time too, because the host may never return, or may boot with a wrong clock. A limit is
  * kept after its end, so that an agent that returns late cannot start the same maintenance again.
  */
-import { z } from 'zod';
+import * as z from 'zod';
 import { boundedName, shortenedText } from '../../../../proto/schema/bounded.ts';
 import { isMaintenanceId } from '../../../../proto/schema/built-in-checks.ts';
 import type { OwnCheck } from '../../../../proto/schema/catalog.ts';

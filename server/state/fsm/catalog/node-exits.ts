@@ -3,7 +3,7 @@
  * failure in later events, and to tell whether an absence that an agent reports afterwards is already in the
  * log.
  */
-import { z } from 'zod';
+import * as z from 'zod';
 import { boundedName } from '../../../../proto/schema/bounded.ts';
 import type { NodeRow } from '../../../../proto/schema/catalog.ts';
 import type { Change } from '../change.ts';

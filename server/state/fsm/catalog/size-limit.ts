@@ -4,7 +4,7 @@
  * failure of a check that is already in the catalog.
  */
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { boundedName, shortenedText } from '../../../../proto/schema/bounded.ts';
 import {
   agentPrefix,

@@ -3,7 +3,7 @@
  * Its commands are implemented in the other files of this folder.
  */
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { isReservedServiceId } from '../../../../proto/schema/built-in-checks.ts';
 import { checkRow, isSite, type NodeRow, nodeRow, serviceRow } from '../../../../proto/schema/catalog.ts';
 import { Catalog, isFleetNodeIn } from '../../catalog/catalog.ts';

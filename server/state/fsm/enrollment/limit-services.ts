@@ -1,7 +1,7 @@
 /**
  * Changes which services an enrolled host may register, and removes the instances that are no longer allowed.
  */
-import { z } from 'zod';
+import * as z from 'zod';
 import { servicePatterns } from '../../../../proto/schema/api/allowed-services.ts';
 import { boundedName } from '../../../../proto/schema/bounded.ts';
 import { mayRegister, mayRegisterCheck } from '../catalog/allowed-services.ts';

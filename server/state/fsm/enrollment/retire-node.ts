@@ -1,6 +1,6 @@
 /** Retires a node: the node leaves the catalog, is no longer expected back, and loses its credentials. */
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { boundedName } from '../../../../proto/schema/bounded.ts';
 import { deleteIn } from '../../catalog/by-node.ts';
 import { applyNodeLeft } from '../catalog/gossip-status.ts';

@@ -3,7 +3,7 @@
  * key is not stored here, so it is never part of a snapshot.
  */
 
-import { z } from 'zod';
+import * as z from 'zod';
 import type { Refusal } from '../../../../proto/enrollment/exchange.ts';
 import { joinTokenId, roleText } from '../../../../proto/enrollment/join-token.ts';
 import { servicePatterns } from '../../../../proto/schema/api/allowed-services.ts';

@@ -4,7 +4,7 @@
  * these commands change those nodes.
  */
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { withKeys } from '../../../../proto/runtime/with-keys.ts';
 import {
   boundedCheckId,

@@ -1,6 +1,6 @@
 /** The commands that record the reports of cron jobs, and that mark a job as late. */
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { boundedName, shortenedText } from '../../../../proto/schema/bounded.ts';
 import { type EventMeta, putCheck } from '../catalog/checks.ts';
 import type { Change, StepOf } from '../change.ts';

@@ -1,6 +1,6 @@
 /** The commands with which the web page changes one target, cron job or receiver. */
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { boundedName, shortenedText } from '../../../../proto/schema/bounded.ts';
 import type { MaintenanceLimitsState } from '../catalog/maintenance-limits.ts';
 import type { Change } from '../change.ts';

@@ -4,7 +4,7 @@
  * maps consistent.
  */
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { boundedCheckId } from '../../../../proto/schema/bounded.ts';
 import type { FleetKind } from '../../../../proto/schema/definitions/fleet.ts';
 import { fleetSource } from '../../../../proto/schema/rpc/fleet.ts';

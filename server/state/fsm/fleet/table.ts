@@ -2,7 +2,7 @@
  * What `rollcall apply` has stored, the agents that check each target, and the last report of each cron job.
  */
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { fleetKinds } from '../../../../proto/schema/constants.ts';
 import { findAppliedError } from '../../../../proto/schema/notify/applied.ts';
 import { appliedPageSchema } from '../../../../proto/schema/status-page-settings.ts';

@@ -2,7 +2,7 @@
  * The state machine's table for sessions, lock delays, and the agent restarts that sessions are waiting for.
  * The rules are in `server/state/fsm/kv/sessions.ts`.
  */
-import { z } from 'zod';
+import * as z from 'zod';
 import { sessionRow } from '../../../../proto/schema/rpc/sessions.ts';
 import { defineTable } from '../table.ts';
 import {

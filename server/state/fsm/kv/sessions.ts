@@ -7,7 +7,7 @@
  *     its agent is shut down                               ends unless the agent is back within `restartMs`, and the checks within as much again
  */
 
-import { z } from 'zod';
+import * as z from 'zod';
 import type { SessionDraft, SessionRow } from '../../../../proto/rpc/rpc.ts';
 import { boundedName } from '../../../../proto/schema/bounded.ts';
 import { serfHealth } from '../../../../proto/schema/constants.ts';

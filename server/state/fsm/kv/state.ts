@@ -1,5 +1,5 @@
 /** The tables `keys` and `sessions`, which depend on each other. */
-import { z } from 'zod';
+import * as z from 'zod';
 import type { SessionRow } from '../../../../proto/rpc/rpc.ts';
 import type { StateHead } from '../core-state.ts';
 import { count } from '../table.ts';

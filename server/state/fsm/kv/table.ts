@@ -1,5 +1,5 @@
 /** The key/value store. Its rules are in `server/state/fsm/kv/`. */
-import { z } from 'zod';
+import * as z from 'zod';
 import { keyRow } from '../../../../proto/schema/rpc/kv.ts';
 import { count, defineTable } from '../table.ts';
 import { KeyStore } from './key-store.ts';

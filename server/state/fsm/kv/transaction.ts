@@ -3,7 +3,7 @@
  * sees the effects of the earlier ones.
  */
 
-import { z } from 'zod';
+import * as z from 'zod';
 import type { KeyOperation, KeyRow, OperationError, TransactionResult } from '../../../../proto/rpc/rpc.ts';
 import { keyOperation } from '../../../../proto/schema/rpc/kv.ts';
 import type { Change } from '../change.ts';

@@ -2,7 +2,7 @@
  * Stores who has acknowledged which problem. rollcall sends no reminders or escalations for an acknowledged
  * problem, until somebody releases it.
  */
-import { z } from 'zod';
+import * as z from 'zod';
 import { boundedCheckId, boundedName, shortenedText } from '../../../../proto/schema/bounded.ts';
 import { joinNames } from '../../../../proto/text/join-names.ts';
 import type { Change } from '../change.ts';

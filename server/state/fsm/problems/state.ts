@@ -3,7 +3,7 @@
  * service is failing. The catalog only has the current status; a problem adds since when, for how long and
  * why, which is what notifications need.
  */
-import { z } from 'zod';
+import * as z from 'zod';
 import { type ByNode, deleteIn, setIn } from '../../catalog/by-node.ts';
 import type { CatalogChanges } from '../../catalog/catalog.ts';
 import type { Change } from '../change.ts';

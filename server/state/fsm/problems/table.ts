@@ -5,7 +5,7 @@
  * fails and since when. The leader decides who is told, in `server/notify/`.
  */
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { boundedName } from '../../../../proto/schema/bounded.ts';
 import { setIn } from '../../catalog/by-node.ts';
 import type { Change } from '../change.ts';

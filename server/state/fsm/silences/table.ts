@@ -3,7 +3,7 @@
  * a new silence needs the room.
  */
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { boundedName } from '../../../../proto/schema/bounded.ts';
 import {
   announcementText,

@@ -1,5 +1,5 @@
 /** Stores the checks with `once_per_site`, and their items, on the node of the site. */
-import { z } from 'zod';
+import * as z from 'zod';
 import { boundedCheckId, boundedName } from '../../../../proto/schema/bounded.ts';
 import { isReservedCheckId } from '../../../../proto/schema/built-in-checks.ts';
 import { isSite, ownCheck } from '../../../../proto/schema/catalog.ts';

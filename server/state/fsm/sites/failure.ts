@@ -3,7 +3,7 @@
  * such a host is a problem of its own after all. `server/leader/liveness/remote/links.ts` decides when.
  */
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { boundedName } from '../../../../proto/schema/bounded.ts';
 import { isRemoteHost, isSite, type NodeRow, type RemoteRow } from '../../../../proto/schema/catalog.ts';
 import type { EventDraft } from '../../../../proto/schema/event.ts';

@@ -3,7 +3,7 @@
  * they were gone and have sent their journals. So one notification can tell what happened.
  */
 
-import { z } from 'zod';
+import * as z from 'zod';
 import type { AbsenceEvidence, AbsenceReason } from '../../../../proto/schema/absence.ts';
 import { boundedName } from '../../../../proto/schema/bounded.ts';
 import { isRemoteHost, isSite, type RemoteRow } from '../../../../proto/schema/catalog.ts';

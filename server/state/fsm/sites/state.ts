@@ -3,7 +3,7 @@
  * share one link to the servers; see `docs/reference/remote-agents.md`.
  */
 
-import { z } from 'zod';
+import * as z from 'zod';
 import type { Catalog } from '../../catalog/catalog.ts';
 import { isSameData } from '../plain-data.ts';
 import { hostsOfSite } from '../site-members.ts';

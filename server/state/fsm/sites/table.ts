@@ -1,5 +1,5 @@
 /** Connects sites to the state machine. */
-import { z } from 'zod';
+import * as z from 'zod';
 import { isSite } from '../../../../proto/schema/catalog.ts';
 import { membersOf } from '../site-members.ts';
 import { defineTable, sortedEntries } from '../table.ts';

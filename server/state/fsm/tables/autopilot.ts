@@ -1,5 +1,5 @@
 /** The settings of autopilot that an operator has stored. */
-import { z } from 'zod';
+import * as z from 'zod';
 import { autopilotConfig } from '../../../../proto/schema/command.ts';
 import type { Change } from '../change.ts';
 import { type ApplyResult, reject } from '../outcome.ts';

@@ -5,7 +5,7 @@
  * at 14:00 expires at 15:00 after the clock was set an hour ahead. `server/raft/consensus/wall-clock.ts`
  * makes sure that no server uses the new time before this command.
  */
-import { z } from 'zod';
+import * as z from 'zod';
 import type { CheckRow } from '../../../../proto/schema/catalog.ts';
 import { unixMsMax } from '../../../../proto/schema/limits.ts';
 import { bootStop } from '../../../../proto/schema/rpc/silences.ts';

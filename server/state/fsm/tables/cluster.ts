@@ -2,7 +2,7 @@
  * The state machine's table for elections and banned servers. It also raises the command level, a version
  * number that determines which Raft commands the servers may use.
  */
-import { z } from 'zod';
+import * as z from 'zod';
 import type { ServerId } from '../../../../proto/raft/raft.ts';
 import { boundedName, unixMs } from '../../../../proto/schema/bounded.ts';
 import type { Change } from '../change.ts';

@@ -1,6 +1,6 @@
 /** The offsets that subscribers have acknowledged, and since when events have waited for each subscriber. */
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { cursorName } from '../../../../proto/schema/command.ts';
 import type { Change } from '../change.ts';
 import { type ApplyResult, reject, unchanged } from '../outcome.ts';

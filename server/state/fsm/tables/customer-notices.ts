@@ -1,5 +1,5 @@
 /** The notices that editors post for customers on the status page. */
-import { z } from 'zod';
+import * as z from 'zod';
 import { boundedName, unixMs } from '../../../../proto/schema/bounded.ts';
 import { customerNoticeLimits, noticeKinds } from '../../../../proto/schema/constants.ts';
 import type { Change } from '../change.ts';

@@ -3,7 +3,7 @@
  * `StateHead`, because every table can emit events.
  */
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { shortenedText } from '../../../../proto/schema/bounded.ts';
 import type { Change } from '../change.ts';
 import { nextOffsetAfterGap } from '../offset-gaps.ts';

@@ -4,7 +4,7 @@
  * delete the same results at the same Raft entry.
  */
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { errorCodes } from '../../../../proto/errors.ts';
 import type { IdempotencyKey } from '../../../../proto/rpc/rpc.ts';
 import type { CommandResult } from '../outcome.ts';

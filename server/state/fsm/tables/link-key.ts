@@ -1,5 +1,5 @@
 /** The key that signs the links in notifications, and the indexes that the leader sends to agents. */
-import { z } from 'zod';
+import * as z from 'zod';
 import { boundedName } from '../../../../proto/schema/bounded.ts';
 import type { Change } from '../change.ts';
 import { type ApplyResult, unchanged } from '../outcome.ts';

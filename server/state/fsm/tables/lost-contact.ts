@@ -3,7 +3,7 @@
  * from time to time, so that the next leader goes on counting. Otherwise frequent elections or restarts would
  * hide a dead host. Hosts that answer have no entry.
  */
-import { z } from 'zod';
+import * as z from 'zod';
 import { boundedName } from '../../../../proto/schema/bounded.ts';
 import type { Change } from '../change.ts';
 import type { ApplyResult } from '../outcome.ts';

@@ -2,7 +2,7 @@
  * The address and the time zone for messages that an operator has set on the web page. They are not in the
  * applied `notify` block, which would switch off the rules in the servers' files, and which `--prune` empties.
  */
-import { z } from 'zod';
+import * as z from 'zod';
 import type { Change } from '../change.ts';
 import type { ApplyResult } from '../outcome.ts';
 import { defineTable } from '../table.ts';

@@ -4,7 +4,7 @@
  * are taken from it.
  */
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { boundedMap, customLimits, shortenedTo } from '../../../../proto/schema/bounded.ts';
 import { healthEvent } from '../../../../proto/schema/event.ts';
 import type { Change, StepOf } from '../change.ts';

@@ -2,7 +2,7 @@
  * The state machine's table for outages, in which a large share of the nodes in a datacenter or with a
  * service tag fails at once. `server/notify/decide/incidents/outage-guard.ts` detects them.
  */
-import { z } from 'zod';
+import * as z from 'zod';
 import { boundedName, shortenedText } from '../../../../proto/schema/bounded.ts';
 import type { Change } from '../change.ts';
 import { moveTimes } from '../move-times.ts';

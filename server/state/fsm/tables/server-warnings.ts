@@ -2,7 +2,7 @@
  * Warnings about the servers themselves, such as a full disk. They are not checks, so they never affect
  * service discovery. They are not restored from an operator's snapshot.
  */
-import { z } from 'zod';
+import * as z from 'zod';
 import { boundedName, shortenedText } from '../../../../proto/schema/bounded.ts';
 import type { Change } from '../change.ts';
 import { moveTimes } from '../move-times.ts';

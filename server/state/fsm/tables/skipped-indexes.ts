@@ -7,7 +7,7 @@
  * offset whenever a server that has just restarted took part in its election. No entry of this cluster has
  * one of the skipped indexes. Whoever has seen such an index has therefore seen entries that were lost.
  */
-import { z } from 'zod';
+import * as z from 'zod';
 import type { Change } from '../change.ts';
 import type { StateHead } from '../core-state.ts';
 import { afterLostHistory } from '../offset-gaps.ts';

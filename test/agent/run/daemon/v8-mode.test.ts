@@ -16,12 +16,11 @@ function changes(phases: Array<[number, number]>, heapMiB = 30): string[] {
     });
 }
 
-test('a start and little work leave an agent small', () => {
+test('little work and a short peak leave an agent small', () => {
   expect(
     changes([
-      [2, 50],
       [3_600, 1],
-      [2, 50],
+      [1, 15],
     ]),
   ).toEqual([]);
 });
@@ -32,7 +31,7 @@ test('a busy agent is fast within seconds, and small again ten minutes after any
       [3_600, 10],
       [3_600, 0],
     ]),
-  ).toEqual(['fast at 32', 'small at 4200']);
+  ).toEqual(['fast at 2', 'small at 4200']);
 });
 
 test('an idle server with a large heap is fast', () => {
@@ -44,15 +43,22 @@ test('with the flags of the launcher, real allocations change the mode, and V8 a
   const source = new URL('../../../../agent/run/daemon/v8-mode.ts', import.meta.url);
   const program = `import { setImmediate } from 'node:timers/promises';
     import { adaptV8ToWork } from '${source}';
-    adaptV8ToWork({ debug: console.log });
-    for (const mebibytes of [100, 1000]) {
-      for (let done = 0; done < mebibytes; done++) {
-        for (let count = 0; count < 128; count++) globalThis.garbage = new Array(1024).fill(done);
-        await setImmediate();
-      }
-      console.log(mebibytes);
-    }`;
+    const lines = [];
+    // The idle time passes at once.
+    let skippedMs = 0;
+    const now = performance.now.bind(performance);
+    performance.now = () => now() + skippedMs;
+    adaptV8ToWork({ debug: (line) => lines.push(line) }, true, 1);
+    for (; lines.length < 2; skippedMs += 100) await setImmediate();
+    while (lines.length < 3) {
+      for (let count = 0; count < 128; count++) globalThis.garbage = new Array(1024).fill(count);
+      await setImmediate();
+    }
+    console.log(lines.join());`;
   const args = [...launcherFlagsOf(true), '--no-warnings', '--input-type=module', '--eval', program];
   const output = await promisify(execFile)(process.execPath, args);
-  expect(output).toEqual({ stdout: '100\nV8 now saves CPU time\n1000\n', stderr: '' });
+  expect(output).toEqual({
+    stdout: 'V8 now saves CPU time,V8 now saves memory,V8 now saves CPU time\n',
+    stderr: '',
+  });
 });

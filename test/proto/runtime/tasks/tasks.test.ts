@@ -35,21 +35,20 @@ test('an attempt is repeated after an expected error, and not after it is done',
   expect(codes).toEqual(['NOT_LEADER']);
 });
 
-test('an idle task sleeps until a change or its deadline, and handles a change within its interval', async () => {
+test('an idle task sleeps until a change, its deadline or for a minute, and handles a change within its interval', async () => {
   const clock = new VirtualClock();
   const changes = new Notifier(clock);
   const runsMs: number[] = [];
-  const idleMs = [Infinity, 0, 30_000, Infinity];
+  const idleMs = [Infinity, 0, 30_000, Infinity, Infinity];
   const idle = { forMs: () => idleMs.shift()!, onChange: changes.subscribe };
   const stop = startTask((signal) =>
     every({ clock, signal, intervalMs: 1_000, idle }, () => void runsMs.push(clock.nowMs())),
   );
   await clock.settleFor(7_300);
-  expect(clock.pendingTimers).toBe(0);
   changes.notify();
   await clock.settleFor(100_000);
   await stop();
-  expect([runsMs, changes.hasWaiters]).toEqual([[1_000, 8_000, 8_517, 38_577], false]);
+  expect([runsMs, changes.hasWaiters]).toEqual([[1_000, 8_000, 8_517, 38_577, 98_196], false]);
 });
 
 test('tasks that have begun at different times wake up together', async () => {
