@@ -60,7 +60,7 @@ function checked({ version, ...loaded }: ChildResult): LoadedConfig {
  */
 export function startLoaderEarly(): () => void {
   if (!runsFromSources) early = startLoader(programFiles.configLoader);
-  return () => early?.child.kill();
+  return () => early?.child?.kill();
 }
 
 let early: ReturnType<typeof startLoader> | undefined;
@@ -70,7 +70,7 @@ let early: ReturnType<typeof startLoader> | undefined;
  * configuration itself, and so gets the right result or the right error.
  */
 function startLoader(program: string) {
-  let child!: ChildProcess;
+  let child = undefined as ChildProcess | undefined;
   const result = new Promise<ChildResult | undefined>((resolve) => {
     const options = { encoding: 'buffer', maxBuffer: answerBytesMax } as const;
     child = execFile(process.execPath, [...childFlags, program], options, (error, stdout) => {
@@ -79,12 +79,13 @@ function startLoader(program: string) {
     // The child may exit before it has read everything (EPIPE); the result above reports the failure.
     child.stdin?.on('error', () => {});
   });
-  return { child, result };
+  // Without memory for a new process, `execFile` throws.
+  return { child, result: result.catch(() => undefined) };
 }
 
 function ask(program: string, request: LoadRequest): Promise<ChildResult | undefined> {
   const { child, result } = early ?? startLoader(program);
   early = undefined;
-  child.stdin?.end(serialize(request));
+  child?.stdin?.end(serialize(request));
   return result;
 }

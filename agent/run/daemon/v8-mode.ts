@@ -31,6 +31,8 @@ const mebibyte = 1024 * 1024;
 const quietMiBPerSecond = 2;
 /** A leader allocates this much for a few hundred registrations. */
 const burstMiB = 16;
+/** Keeps the mode `fast` for a minute, because the way back costs a pause. */
+const stayMiB = 120;
 /** In an idle agent, this much takes ten minutes to fall to 0. */
 const excessMiBMax = 1_200;
 /** `--memory-saver-mode` compacts the heap often. With a larger heap, those pauses could cause an election. */
@@ -49,17 +51,19 @@ export function nextWorkload(
 ): Workload {
   const sumMiB = before.excessMiB + allocatedMiB - quietMiBPerSecond * seconds;
   const excessMiB = Math.min(excessMiBMax, Math.max(heapMiB > largeHeapMiB ? burstMiB : 0, sumMiB));
-  if (excessMiB === 0) return { mode: 'small', excessMiB };
-  return { mode: excessMiB >= burstMiB ? 'fast' : before.mode, excessMiB };
+  if (before.mode === 'fast') return { mode: excessMiB === 0 ? 'small' : 'fast', excessMiB };
+  return excessMiB < burstMiB
+    ? { mode: 'small', excessMiB }
+    : { mode: 'fast', excessMiB: excessMiB + stayMiB };
 }
 
 /**
  * Changes the flags with the work of the main thread. Does nothing unless the launcher has started this
- * process, because other versions of Node.js have other flags. It begins after `startMs`: with any of these
+ * process, which its flag `--disable-sigusr1` shows, because other versions of Node.js have other flags. It begins after `startMs`: with any of these
  * flags, Node.js would compile its own modules anew while the agent starts.
  */
 export function adaptV8ToWork(logger: Pick<Logger, 'debug'>, isServer: boolean, startMs = lookMs): void {
-  if (!process.execArgv.includes('--no-memory-reducer')) return;
+  if (!process.execArgv.includes('--disable-sigusr1')) return;
   let workload: Workload = { mode: 'fast', excessMiB: burstMiB };
   let [flags, lastMs] = ['', performance.now()];
   const look = (collections: number) => {
@@ -79,7 +83,7 @@ export function adaptV8ToWork(logger: Pick<Logger, 'debug'>, isServer: boolean, 
     if (before === '')
       new PerformanceObserver((list) => look(list.getEntries().length)).observe({ type: 'gc' });
     // Otherwise the garbage of a burst would stay until the heap has doubled.
-    if (workload.mode === 'small') runInNewContext('gc()');
+    if (workload.mode === 'small') runInNewContext("gc({ type: 'major', flavor: 'last-resort' })");
   };
   const timer = setTimeout(look, startMs, 0).unref();
 }

@@ -54,7 +54,7 @@ export function alignedMs(clock: Pick<Clock, 'nowMs'>, delayMs: number): number 
 }
 
 /** If a change is not reported, the task that waits for it is late by this much, instead of asleep for ever. */
-const idleMsMax = 59_500;
+export const idleMsMax = 59_500;
 
 async function waitForNextRun({ clock, signal, intervalMs, wakeEarly, idle }: LoopOptions): Promise<void> {
   const idleMs = alignedMs(clock, Math.min(idle?.forMs() ?? 0, idleMsMax));

@@ -12,7 +12,7 @@ import { forEachSliced } from '../../../proto/runtime/slices/lists.ts';
 import { runSliced, type Work } from '../../../proto/runtime/slices/scheduler.ts';
 import { Notifier, sleep } from '../../../proto/runtime/tasks/notifier.ts';
 import { RunningClock } from '../../../proto/runtime/tasks/running-time.ts';
-import { alignedMs } from '../../../proto/runtime/tasks/tasks.ts';
+import { alignedMs, idleMsMax } from '../../../proto/runtime/tasks/tasks.ts';
 import type { ApiTarget } from '../../../proto/schema/api/fleet.ts';
 import type { CheckRow } from '../../../proto/schema/catalog.ts';
 import { startPeriodOf } from '../../../proto/schema/check-labels.ts';
@@ -141,7 +141,7 @@ export class TargetMonitor {
       }
       const endMs = clock.nowMs();
       const restMs = isIdle() ? roundMs : Math.min(roundMs, Math.max(gatherMs, 3 * (endMs - startMs)));
-      if (isIdle()) await sleep(clock, Infinity, signal, onChange);
+      if (isIdle()) await sleep(clock, idleMsMax, signal, onChange);
       else if (!this.#hasNews) await this.#changes.wait(alignedMs(clock, roundMs), signal);
       if (clock.nowMs() < endMs + restMs) await sleep(clock, endMs + restMs - clock.nowMs(), signal);
     }

@@ -70,9 +70,9 @@ interface Checker {
 }
 
 async function startRollcall(name: string, urls: readonly string[], port: number): Promise<Checker> {
-  const profiler = `$role_flags --import ${fileOf('../changes/profiler.js')}`;
+  const profiler = `--import ${fileOf('../changes/profiler.js')}`;
   const { launcher, defaultChecks } = install(name, previous, (script) =>
-    values.profile === undefined ? script : script.replace(/\$role_flags( --disable-sigusr1)?/, profiler),
+    values.profile === undefined ? script : script.replace(/\$common_flags/, `$& ${profiler}`),
   );
   const { program, checksIn, apply } = await startSingleServer(launcher, port, ['--config', defaultChecks]);
   const check = { id: 'website', interval: `${values.interval}s`, assert: { body: 'in stock' } };
