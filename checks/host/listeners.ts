@@ -55,8 +55,9 @@ function unixListeners(folder: string): Listener[] {
   const waiting = new Map<string, number>();
   for (const [, path] of text.matchAll(unixWaiting)) waiting.set(path!, (waiting.get(path!) ?? 0) + 1);
   return Array.from(text.matchAll(unixListener), ([, inode, path]) => ({
-    // The kernel prints the zero bytes that fill up an abstract name as `@`.
-    name: path!.replace(/(?<=[^@])@+$/, ''),
+    // The kernel prints the zero bytes that fill up an abstract name as `@`. A relative name such as `5432`
+    // must not look like a port.
+    name: path!.replace(/(?<=[^@])@+$/, '').replace(/^\d+$/, './$&'),
     inode: inode!,
     waiting: waiting.get(path!) ?? 0,
   }));

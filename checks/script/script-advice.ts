@@ -33,8 +33,10 @@ export async function scriptAdvice(
   if (startError === 'ENOENT' && !(await exists(cwd, facts))) return `the folder ${cwd} (cwd) does not exist`;
   const name = posix.basename(argv[0]!);
   const script = interpreters.test(name) && !argv[1]?.startsWith('-') ? argv[1] : undefined;
-  if (script !== undefined && !(await exists(posix.resolve(cwd, script), facts))) {
-    return `there is no ${script} in ${cwd}: use the absolute path, or set cwd`;
+  const isUnknownCommand = shells.test(name) && argv[1] === '-c' && exitCode === notFound;
+  const file = isUnknownCommand ? /^[\w.-]+\/[\w./-]+(?=\s|$)/.exec(argv[2] ?? '')?.[0] : script;
+  if (file !== undefined && !(await exists(posix.resolve(cwd, file), facts))) {
+    return `there is no ${file} in ${cwd}: use the absolute path, or set cwd`;
   }
   const isNotRun = startError !== undefined || notRun.includes(exitCode!);
   if (!isNotRun && !(shells.test(name) && exitCode === shellError)) return '';

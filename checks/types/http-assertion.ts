@@ -3,6 +3,7 @@
 import { isRecord, ownValue } from '../../proto/encoding/type-guards.ts';
 import type { CertificateFacts, HttpResponse } from '../../proto/runtime/check-host.ts';
 import type { HttpAssertion, JsonExpectation } from '../../proto/schema/definitions.ts';
+import { decodeEntities } from '../../proto/text/body-excerpt.ts';
 import { matchesStars } from '../../proto/text/glob.ts';
 import { tryParseJson } from '../../proto/text/try-parse-json.ts';
 import { daysLeft, defaultWarningDays, validityText } from './certificate-expiry.ts';
@@ -86,13 +87,20 @@ function headerFailures({ headers }: HttpAssertion, response: HttpResponse): Fai
 function bodyFailures({ bodyContains, bodyLacks }: HttpAssertion, response: HttpResponse): Failure[] {
   if (bodyContains.length + bodyLacks.length === 0) return [];
   const body = bodyText(response);
-  const compact = compactJson(body);
-  const contains = (text: string) => body.includes(text) || compact?.includes(text);
+  // People copy the text from a browser, which shows `&amp;` as `&`.
+  const forms = [body, compactJson(body) ?? decodeEntities(body)];
+  const contains = (text: string) => forms.some((form) => form.includes(text));
+  const caseHint = (text: string) =>
+    forms.some((form) => form.toLowerCase().includes(text.toLowerCase()))
+      ? ' (upper and lower case differ)'
+      : '';
   const isTooLong = response.body.length > bodyAssertedBytesMax;
   const missing = bodyContains.filter((text) => !contains(text));
   const unwanted = bodyLacks.filter(contains);
   return [
-    ...missing.map((text) => failure(`body lacks "${text}"${isTooLong ? `; ${tooLong}` : ''}`)),
+    ...missing.map((text) =>
+      failure(`body lacks "${text}"${caseHint(text)}${isTooLong ? `; ${tooLong}` : ''}`),
+    ),
     ...unwanted.map((text) => failure(`body contains "${text}"`)),
     // Warn, because the unwanted text may be in the part of the body that was not read.
     ...(isTooLong && bodyLacks.length > 0 ? [{ status: 'warning', text: tooLong } as const] : []),

@@ -95,7 +95,9 @@ export const statusPageSchema = z
       .describe('Address of your home page, to which the status page links.'),
     logo: z
       .string()
-      .refine((url) => readLogo(url) !== null, { error: `${logoRule}, written as data:image/png;base64,…` })
+      .refine((url) => readLogo(url) !== null, {
+        error: `${logoRule}, written as data:image/png;base64,… or uploaded on the web page`,
+      })
       .describe('A PNG, JPEG or WebP image of at most 32 KiB, as `data:image/png;base64,…`.'),
     timezone: z
       .string()

@@ -37,14 +37,14 @@ export function bodyExcerpt(body: string, known: readonly string[] = []): string
   const parts = beginningOf(body, readLengthMax)
     .replace(invisible, ' ')
     .split(tag)
-    .map((part) =>
-      part
-        .replace(/&(#?\w{1,8});/g, decodeEntity)
-        .replace(/\s+/g, ' ')
-        .trim(),
-    )
+    .map((part) => decodeEntities(part).replace(/\s+/g, ' ').trim())
     .filter((part) => part !== '' && !known.includes(part) && !signature.test(part));
   return withoutEnd([...new Set(parts)].join(' '), excerptLengthMax);
+}
+
+/** Replaces numeric and common named entities, such as `&#39;` and `&amp;`, with their characters. */
+export function decodeEntities(html: string): string {
+  return html.replace(/&(#?\w{1,8});/g, decodeEntity);
 }
 
 function decodeEntity(entity: string, name: string): string {

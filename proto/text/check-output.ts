@@ -3,6 +3,7 @@
  * because programs read it. Only wording depends on this file, and an output of unknown form stays as it is.
  */
 import { bodyExcerpt } from './body-excerpt.ts';
+import { durationText, parseDuration } from './duration.ts';
 import { endOf } from './shorten.ts';
 
 export interface ReadableOutput {
@@ -37,6 +38,8 @@ const tieAdvice =
 const rightAnswer =
   /^(?:the response took |response after |the certificate .*is valid for |\d+ of the last \d+ runs failed)/;
 const logLengthMax = 200;
+/** The output of a check with a pattern that matches nothing, such as the bonds of most hosts. */
+export const nothingFound = /^Watching 0 (\w+)$/;
 
 /**
  * Returns the short cause, such as `502 Bad Gateway`. The output has no response time, so pass `responseMs`
@@ -214,10 +217,15 @@ function readOther(output: string): ReadableOutput {
   const cause = first
     .replace(/^TTL expired$/, 'No report arrived in time (TTL expired)')
     .replace(/Instances of \S+ in service discovery: (\d+) of (\d+)/, 'Healthy instances: $1 of $2')
+    .replace(nothingFound, 'No $1 found')
+    .replace(/(?<=^Timed out \()[\w.]+(?=\) running check)/, (timeout) => {
+      const parsed = parseDuration(timeout);
+      return parsed.ok ? durationText(parsed.ms, 'exact') : timeout;
+    })
     // The performance data of a Nagios plugin.
     .replace(/(?<=\S) ?\| ?(?:'[^'|]+'|[^\s=|]+)=-?[\d.].*/, '');
   const details = isFailedRun(cause) ? endOfLog(lines) : lines;
-  if (cause.startsWith('Nothing listens at port ')) return { cause, details, meansDown: true };
+  if (cause.startsWith('Nothing listens at ')) return { cause, details, meansDown: true };
   if (page === null) return { cause, details };
   return {
     cause: cause || 'The check printed a web page',

@@ -49,6 +49,8 @@ export interface Title {
 const causeLengthMax = 80;
 /** The check of a program also fails because of a certificate, or because its client is missing. */
 const notDown = /^(?:TLS |(?:fork\/)?exec\b)/;
+/** What precedes the unit in the name of a check that a pattern has found: `systemd units: caddy.service`. */
+const beforeUnit = /^.*: (?=\S+\.(?:service|socket|timer|mount|automount|swap|path|target|scope)$)/;
 
 /** `status` is the status of an open problem, or the status with which a problem has ended. */
 export function titleOf(names: ProblemNames & NodeFacts, status: string, output: string): Title {
@@ -61,7 +63,11 @@ export function titleOf(names: ProblemNames & NodeFacts, status: string, output:
   if (names.isTie) return { ...whole, ...tieTitle(status, output) };
   const { cause, meansDown } = readOutput(output);
   // Advice, which follows in parentheses or after `no response`, is left to the text.
-  const short = withoutEnd(cause.replace(/ \([^()]{25,}\)$|(?<=^no response): .*/, ''), causeLengthMax);
+  const unit = readUnit(cause);
+  const short = withoutEnd(
+    unit?.cause ?? cause.replace(/ \([^()]{25,}\)$|(?<=^no response): .*/, ''),
+    causeLengthMax,
+  );
   const withCause = {
     ...whole,
     ...(isCritical && { phrase: meansDown ? 'is down' : 'has a problem' }),
@@ -84,8 +90,14 @@ export function titleOf(names: ProblemNames & NodeFacts, status: string, output:
       if (names.serviceName === '') {
         // A disk or a user's script may be critical while everything runs.
         const isDown = meansDown || (coveredBy(names.labels).length > 0 && !notDown.test(output));
-        const phrase = isCritical && isDown ? 'is down' : whole.phrase;
-        return { ...withCause, phrase, part: named, subject: `${named} on ${owner}` };
+        const failure = isDown ? 'is down' : unit?.hasFailed && 'has failed';
+        const part = named.replace(beforeUnit, '');
+        return {
+          ...withCause,
+          phrase: (isCritical && failure) || whole.phrase,
+          part,
+          subject: `${part} on ${owner}`,
+        };
       }
       if (causeLength(output) > 0) return { ...withCause, part: named, subject: `${named} on ${owner}` };
       // One failing check takes the service down, but its recovery says nothing about the other checks.
@@ -113,6 +125,15 @@ function tieTitle(status: string, output: string): Partial<Title> {
   const rest =
     better.length > 0 ? `but ${joinNames(better)} ${contrast}` : `with no result from ${joinNames(silent)}`;
   return { phrase, around: [`${joinNames(worse)} ${fault} `, `, ${rest}`] };
+}
+
+/** Finds the cause among the states that the check of a systemd unit reports. Returns null for other outputs. */
+function readUnit(line: string): { cause: string; hasFailed: boolean } | null {
+  const [, states, note] = /^Unit \S+: (\w+ \(.*?)(?:; (.*?))?(?:\. |$)/.exec(line) ?? [];
+  if (states === undefined) return null;
+  const [, result, exit] = /, result: ([\w-]+)(?: \((.*)\))?/.exec(states) ?? [];
+  const reason = note?.replace(/^it was restarted (\d+ times) after a failure within/, 'crashed $1 in');
+  return { cause: reason ?? exit ?? result ?? states, hasFailed: states.startsWith('failed ') };
 }
 
 function serviceFailure(output: string): string {

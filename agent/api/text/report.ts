@@ -83,11 +83,20 @@ export function reportCsv({ Rows }: Report, isDaily = false): string {
   const cellsOf = (figures: Figures) => Object.values(csvColumns).map((cell) => cell(figures) ?? '');
   const lines = Rows.flatMap((row) => {
     const subject = [row.Kind, csvText(row.Name), row.Removed];
+    // The title is last, because programs may read the other columns by position.
+    const title = csvText(row.Title ?? '');
     return isDaily
-      ? (row.Days ?? []).map((day) => [...subject, day.Date, ...cellsOf(day)])
-      : [[...subject, ...cellsOf(row)]];
+      ? (row.Days ?? []).map((day) => [...subject, day.Date, ...cellsOf(day), title])
+      : [[...subject, ...cellsOf(row), title]];
   });
-  const header = ['kind', 'name', 'removed', ...(isDaily ? ['date'] : []), ...Object.keys(csvColumns)];
+  const header = [
+    'kind',
+    'name',
+    'removed',
+    ...(isDaily ? ['date'] : []),
+    ...Object.keys(csvColumns),
+    'title',
+  ];
   return [header, ...lines].map((cells) => `${cells.join(',')}\n`).join('');
 }
 

@@ -5,7 +5,7 @@ import { isMaintenanceId } from '../../../proto/schema/built-in-checks.ts';
 import { serfHealth } from '../../../proto/schema/constants.ts';
 import { localTimezone } from '../../../proto/text/period.ts';
 import { storedCheckId } from '../../../proto/text/plain-words.ts';
-import type { ApiHistory } from '../../api/http/events/history-schemas.ts';
+import type { ApiHistory, ApiSpan } from '../../api/http/events/history-schemas.ts';
 import { apiOf, printJson, type SharedOptions, wholeNumber, withAgent } from '../common-options.ts';
 import { type Api, HttpError, type Query } from '../http-api.ts';
 import {
@@ -54,7 +54,7 @@ async function showAll(name: string, options: Options, io: Io): Promise<void> {
   const { subjects, count, isNode } = await find(api, name);
   const wanted = subjects.slice(0, subjectsMax);
   const shown: ApiHistory[] = [];
-  const service = isNode ? [] : await serviceHistory(api, name, options);
+  const service = isNode ? [] : await uptimeHistory(api, 'service', name, options);
   await io.progress(
     () => `Reading history ${shown.length + 1} of ${wanted.length}`,
     async () => {
@@ -74,13 +74,22 @@ async function showAll(name: string, options: Options, io: Io): Promise<void> {
     await printJson(io, all);
     return io.printError(rest);
   }
-  await show(all, options, io);
+  // The history of a node itself only says whether it was alive.
+  const [uptime] =
+    isNode && subjects[0]?.node === name ? await uptimeHistory(api, 'node', name, options) : [];
+  await show(all, uptime?.Spans.filter(({ Status }) => Status === 'maintenance') ?? [], options, io);
   await io.print(rest);
 }
 
 /** Prints the first history with a timeline and the others as a table. */
-async function show([first, ...others]: readonly ShownHistory[], { last }: Options, io: Io): Promise<void> {
-  await io.print(formatHistory(first!, last, io.display));
+async function show(
+  [first, ...others]: readonly ShownHistory[],
+  maintenance: readonly ApiSpan[],
+  { last }: Options,
+  io: Io,
+): Promise<void> {
+  const Spans = [...first!.Spans, ...maintenance].sort((a, b) => Date.parse(a.From) - Date.parse(b.From));
+  await io.print(formatHistory({ ...first!, Spans }, last, io.display));
   if (others.length === 0) return;
   const header = ['Node', 'Check', 'Status', 'Since', 'Changes', 'Up'];
   await io.print('\n');
@@ -91,9 +100,14 @@ async function show([first, ...others]: readonly ShownHistory[], { last }: Optio
   );
 }
 
-/** Returns the uptime history of the service with this name, or an empty list if the servers have none. */
-async function serviceHistory(api: Api, name: string, { since }: Options): Promise<ShownHistory[]> {
-  const path = `/v1/events/history/service/${encodeURIComponent(name)}` as const;
+/** Returns the uptime history of the service or node with this name, or an empty list if the servers have none. */
+async function uptimeHistory(
+  api: Api,
+  kind: 'service' | 'node',
+  name: string,
+  { since }: Options,
+): Promise<ShownHistory[]> {
+  const path = `/v1/events/history/${kind}/${encodeURIComponent(name)}` as const;
   const found = await api.json(path, { since, timezone: localTimezone() }).catch((error) => {
     // Ignore 403 and 404: the name may belong to a check and not to a service, and the token may lack
     // `service:read` for that name.

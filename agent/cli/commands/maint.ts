@@ -60,7 +60,9 @@ export function command(io: Io): Command {
     .action(async (argv: string[], options: Options, { parent }: Command) => {
       // Otherwise `rollcall maint off` would run a program.
       if (argv.length > 0 && !(parent as Command & { rawArgs: string[] }).rawArgs.includes('--')) {
-        const advice = options.for === undefined ? answerTo(['maint', ...argv]) : '';
+        const flags = `--node ${argv[0]} --for ${formatDuration(options.for ?? 0).replace(/(?<=[hm])(?:0m)?0s$/, '')}`;
+        const forNode = `Use: rollcall maint --enable ${flags}\nTo plan it: rollcall silence add --maintenance ${flags} --start TIME --reason TEXT`;
+        const advice = options.for === undefined ? answerTo(['maint', ...argv]) : options.enable && forNode;
         throw new Exit(
           exitUsage,
           `unexpected argument "${argv[0]}"\n${advice || 'Write -- before a command.'}`,

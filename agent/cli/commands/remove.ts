@@ -10,6 +10,8 @@ import { Exit, exitFailed, type Io, stripControlChars } from '../terminal.ts';
 
 const kinds = {
   target: 'targets',
+  website: 'targets',
+  device: 'targets',
   check: 'fleet_checks',
   'cron-job': 'cron_jobs',
   receiver: 'receivers',

@@ -84,7 +84,7 @@ function tables({ Rows, Timezone }: Report, isDaily: boolean, { display }: Io): 
   const cellsOf = (figures: Figures) => Object.values(figureColumns).map((cell) => cell(figures));
   const parts = reportKinds.flatMap((kind) => {
     const rows = Rows.filter(({ Kind }) => Kind === kind).flatMap((row) => {
-      const name = row.Removed ? `${row.Name} (removed)` : row.Name;
+      const name = `${row.Name}${row.Title ? ` (${row.Title})` : ''}${row.Removed ? ' (removed)' : ''}`;
       if (!isDaily) return [[name, ...cellsOf(row)]];
       return [...row.Days!.map((day) => [name, day.Date, ...cellsOf(day)]), [name, 'total', ...cellsOf(row)]];
     });

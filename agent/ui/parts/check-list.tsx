@@ -2,7 +2,7 @@
 import type { ComponentChildren } from 'preact';
 import type { ListedCheck } from '../../../proto/schema/lists.ts';
 import { networkTypes } from '../../../proto/schema/network-checks.ts';
-import { causeOf, outputText, readOutput } from '../../../proto/text/check-output.ts';
+import { causeOf, nothingFound, outputText, readOutput } from '../../../proto/text/check-output.ts';
 import { useCheckFigures, useCheckHistories } from '../data/lists.ts';
 import { RecentBar } from '../history/recent-bar.tsx';
 import { checkHref } from '../route.ts';
@@ -21,7 +21,8 @@ export function CheckList({ checks, agentsOf }: Props) {
   const isAway = checks[0]!.NodeState !== 'alive';
   // The problem card of a website with one check already has the details of its failure.
   const shortened = (text: string) => (agentsOf && checks.length === 1 ? text.split('\n')[0]! : text);
-  const rows = useCheckHistories(useCheckFigures(checks));
+  const rank = ({ Figures, Output }: ListedCheck) => Number(nothingFound.test(Figures?.Output ?? Output));
+  const rows = useCheckHistories(useCheckFigures(checks)).toSorted((a, b) => rank(a) - rank(b));
   return (
     <ul class="check-rows">
       {rows.map((check) => (

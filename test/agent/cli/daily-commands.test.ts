@@ -107,7 +107,7 @@ notify:
   expect((await run('force-leave blog')).error).toContain('`rollcall remove target blog`');
   expect((await run('remove cron-job backup claenup')).error).toContain('did you mean "cleanup"?');
   expect((await run('remove target backup')).error).toContain('it is a cron job');
-  expect((await run('remove target blog --dry-run')).out).toBe('Would remove target blog.\n');
+  expect((await run('remove website blog --dry-run')).out).toBe('Would remove target blog.\n');
   expect(await run('export')).toEqual(before);
 
   for (const what of ['target blog', 'check busy', 'cron-job backup']) await run(`remove ${what} --by ada`);

@@ -127,7 +127,7 @@ test('an old failure of the check of a program does not hide the crash of its un
   const nginx = critical('TLS 127.0.0.1:443: the certificate has expired');
   expect(titles(await run(1_000, { nginx }))).toEqual([expect.stringContaining('web is critical: the cert')]);
   expect(titles(await run(50, { nginx, units: stopped.units }))).toEqual([
-    'ops: units: nginx.service on web is critical: failed',
+    'ops: nginx.service on web is critical: failed',
   ]);
 });
 

@@ -90,3 +90,11 @@ test.for([
   });
   expect(seen).toEqual(row.seen);
 });
+
+test('a Unix socket whose name is a number is no port', () => {
+  const folder = mkdtempSync(`${tmpdir()}/rollcall-listeners-`);
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  writeFileSync(`${folder}/tcp`, '');
+  writeFileSync(`${folder}/unix`, '0000000000000000: 00000002 00000000 00010000 0001 01 42 5432\n');
+  expect(listenersReader(folder)()).toEqual([{ name: './5432', inode: '42', waiting: 0 }]);
+});

@@ -48,6 +48,7 @@ test('a relative path says which folder it is relative to', async () => {
   expect(await outputOf(['/bin/sh', './ok.sh'])).toContain(
     'there is no ./ok.sh in /: use the absolute path, or set cwd',
   );
+  expect(await outputOf(['/bin/sh', '-c', './ok.sh -w 5'])).toContain('there is no ./ok.sh in /: use the');
   expect(await outputOf(['./ok.sh'], { cwd: folder })).toBe('');
 });
 

@@ -184,3 +184,12 @@ test('JSON in another charset and headers in UTF-8 are compared as text', () => 
   const assert = { json: { state: 'grün' }, header: { 'X-Site': 'Köln' } };
   expect(failures(assert, { headers, body: latin1('{"state":"grün"}') })).toEqual([]);
 });
+
+test('a text matches as the browser shows it, and a failure mentions upper and lower case', () => {
+  const page = { body: Buffer.from('<h1>Welcome to Fish &amp; Chips</h1>') };
+  expect(failures({ body: ['Fish & Chips', 'Fish &amp; Chips'] }, page)).toEqual([]);
+  expect(failures({ body_not: 'Fish & Chips' }, page)).toEqual(['critical: body contains "Fish & Chips"']);
+  expect(failures({ body: 'welcome' }, page)).toEqual([
+    'critical: body lacks "welcome" (upper and lower case differ)',
+  ]);
+});

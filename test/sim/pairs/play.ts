@@ -258,7 +258,7 @@ export class Play {
       if (isEndedByHand) this.#at(toS, () => this.#call('agent.maintenance', { ...mode, enable: false }));
       return;
     }
-    const id = `${name} ${fromS}`;
+    const id = `${name}-${fromS}`.replace(/\W/g, '-');
     const match = {
       node,
       service: kind === 'service' ? name : '',

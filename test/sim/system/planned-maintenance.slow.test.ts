@@ -45,7 +45,7 @@ test('maintenance can begin while the host is down, and ending it early keeps th
   const recurring = { cron: '*/2 * * * *', timezone: 'UTC', endWallMs: null };
   const { silence } = await plan('a?', { recurring });
   await clock.settleFor(silence.nextWallMs! - clock.wallMs() + 20_000);
-  await callLeader(system, 'silence.remove', { id: 'a?', keepsLater: true, by: 'Ada' });
+  await callLeader(system, 'silence.remove', { id: 'a_', keepsLater: true, by: 'Ada' });
   await clock.settleFor(90_000);
   expect(await recorded()).toMatchObject({
     a1: { maintenance: 2 },

@@ -9,7 +9,7 @@ export async function startedForPlans(files: Record<string, object> = {}) {
   const sinceWallMs = clock.wallMs();
   const plan = (node: string, more: Partial<SilenceDraft> = {}, announcement = '') =>
     callLeader(system, 'silence.put', {
-      ...silenceOf(node, { node }, { durationMs: minuteMs, ...more }),
+      ...silenceOf(node.replace(/\W/g, '_'), { node }, { durationMs: minuteMs, ...more }),
       isMaintenance: true,
       announcement,
     });

@@ -118,6 +118,7 @@ test('the servers limit the silences of a host', async () => {
   expect(await asRoot('silence.put', { ...silenceOf('x'), isMaintenance: true })).toContain(
     'not use --maintenance',
   );
+  expect(await put('x\ny')).toContain('only letters, digits');
   expect(await put('x', {}, { startWallMs: 1 })).toContain('--start');
   expect(
     await put('x', {}, { recurring: { cron: '0 0 * * *', timezone: 'UTC', endWallMs: null } }),

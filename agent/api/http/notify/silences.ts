@@ -9,6 +9,7 @@ import { lazyImport } from '../../../../proto/runtime/lazy-import.ts';
 import type { SilenceDraft, SilenceStatus } from '../../../../proto/schema/rpc/silences.ts';
 import { formatDuration } from '../../../../proto/text/duration.ts';
 import { isoTime } from '../../../../proto/text/iso-time.ts';
+import { requireSilenceId } from '../../../../proto/text/silence-id.ts';
 import { makeUuid } from '../../../../proto/text/uuid.ts';
 import { authorOf } from '../access/user-name.ts';
 import { parseBody } from '../body.ts';
@@ -60,8 +61,7 @@ export const silenceRoutes = defineRoutes(schemas, {
     handler: (request, context) => {
       requireSilencing(request.access);
       const id = request.required('Missing silence id');
-      // The id appears in commands that people are told to run.
-      if (!/^\w[\w-]*$/.test(id)) throw invalid('id: it may have only letters, digits, _ and -');
+      requireSilenceId(id);
       return add(request, context, id);
     },
   },

@@ -11,6 +11,7 @@ import { serfHealth } from '../../../../proto/schema/constants.ts';
 import type { Silence, SilenceDraft } from '../../../../proto/schema/rpc/silences.ts';
 import { hostSilenceLimits, silenceRpc } from '../../../../proto/schema/rpc/silences.ts';
 import { parseCron } from '../../../../proto/text/cron.ts';
+import { requireSilenceId } from '../../../../proto/text/silence-id.ts';
 import { costOf } from '../../../leader/rate-limits.ts';
 import type { CommandBody } from '../../../state/fsm/command.ts';
 import { activeUntil, matchesSubject, statusOf } from '../../../state/fsm/silences/match.ts';
@@ -34,6 +35,7 @@ export const silenceMethods = defineMethods(silenceRpc, {
     ...idempotentWrite,
     readBarrier: 'default',
     handle: async ({ silence, isMaintenance, announcement = '' }, request) => {
+      requireSilenceId(silence.id);
       const { clock } = request.context;
       const { fsm } = request.consensus;
       const { recurring } = silence;

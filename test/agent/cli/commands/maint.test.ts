@@ -38,6 +38,8 @@ test.each([
   ['off', 'Use: rollcall maint --disable'],
   ['--for 5m apt-get upgrade', 'Write -- before a command'],
   ['--for 5m apt-get -y upgrade', 'Write -- before apt-get'],
+  ['--enable --for 1h printer', 'maint --enable --node printer --for 1h\n'],
+  ['--enable --for 90m printer', 'silence add --maintenance --node printer --for 1h30m '],
   ['-- reboot', 'a command needs a time limit'],
   ['--for 5m --node w2 -- reboot', 'a command runs on this host'],
   ['--enable --wait 1h', 'need a command'],

@@ -53,7 +53,7 @@ test('the report, the history and the status page have the same down time', asyn
 test('CSV quotes names, and a name cannot be a formula', async () => {
   const { out } = await run(['report', '--kind', 'service', '--format', 'csv']);
   expect(out).toMatch(
-    /^kind,name,removed,uptime_percent,.*\nservice,"'=payroll,1",false,0,0,0,[\d.]+,0,0,1,,,true,false\n$/,
+    /^kind,name,removed,uptime_percent,.*,title\nservice,"'=payroll,1",false,0,0,0,[\d.]+,0,0,1,,,true,false,\n$/,
   );
 });
 
@@ -83,4 +83,28 @@ test.each([
   [['blogg'], 1, 'nothing is recorded in this period for a service or node named "blogg"'],
 ])('report %j fails', async (words, code, message) => {
   expect(await run(['report', ...words])).toMatchObject({ code, error: expect.stringContaining(message) });
+});
+
+test('the table and the CSV have the title', async () => {
+  const body = {
+    targets: [
+      { name: 'shop', title: 'Online shop', checks: [{ id: 'port', tcp: '127.0.0.1:1', interval: '1s' }] },
+    ],
+  };
+  expect((await put('/v1/apply', body)).status).toBe(200);
+  await until('the target is recorded', async () => (await run(['report', 'shop'])).code === 0);
+  expect((await run(['report', 'shop'])).out).toMatch(/^shop \(Online shop\) /m);
+  expect((await run(['report', 'shop', '--format', 'csv'])).out).toMatch(/\ntarget,shop,.*,Online shop\n$/);
+});
+
+test('history of a host lists its maintenance', async () => {
+  const { Agent } = (await harness.request('GET', `/v1/status/cluster?token=${secret}`)).json<{
+    Agent: string;
+  }>();
+  const isListed = async () => /^\S+ +maintenance /m.test((await run(['history', Agent])).out);
+  expect(await isListed()).toBe(false);
+  await run(['maint', '--enable']);
+  await until('the maintenance is listed', isListed);
+  await run(['maint', '--disable']);
+  expect(await isListed()).toBe(true);
 });

@@ -228,15 +228,46 @@ test("the end of a website's warning does not read like the end of an outage", (
 
 const ofHost = (changes: Partial<Alert>) => message({ node: 'web-1', ...changes }, { appliedAs: '' });
 const labels = { covers: '3306' };
+const unit = (state: string) => ({
+  name: 'systemd units: api.service',
+  output: `Unit api.service: ${state}`,
+});
 
 test.each([
   [{ name: 'disk', output: '96% used' }, 'disk on web-1 is critical: 96% used'],
   [{ name: 'disk', output: '86% used', status: 'warning' }, 'disk on web-1 has a warning: 86% used'],
-  [{ name: 'app', output: 'Nothing listens at port 81' }, 'app on web-1 is down: Nothing listens at port 81'],
+  [
+    { name: 'app', output: 'Nothing listens at TCP port 81' },
+    'app on web-1 is down: Nothing listens at TCP port 81',
+  ],
+  [
+    { name: 'app', output: 'Timed out (1m0s) running check' },
+    'app on web-1 is critical: Timed out (1 min) running check',
+  ],
+  [
+    unit('failed (failed), result: exit-code (exit code 217), restarts: 5. To end this problem, run it'),
+    'api.service on web-1 has failed: exit code 217',
+  ],
+  [unit('failed (failed), result: oom-kill'), 'api.service on web-1 has failed: oom-kill'],
+  [
+    unit('inactive (dead). No success since this failure: a; b'),
+    'api.service on web-1 is critical: inactive (dead)',
+  ],
+  [
+    {
+      ...unit('active (running), restarts: 3; it was restarted 3 times after a failure within 24 hours'),
+      status: 'warning',
+    },
+    'api.service on web-1 has a warning: crashed 3 times in 24 hours',
+  ],
   [{ name: 'MySQL', output: 'no greeting', labels }, 'MySQL on web-1 is down: no greeting'],
   [{ name: 'MySQL', output: 'exec: not found', labels }, 'MySQL on web-1 is critical: exec: not found'],
 ])('the title of the check of a host has its name, the host and the cause: %j', (changes, title) => {
   expect(ofHost(changes).title).toBe(title);
+});
+
+test('a pattern that matches nothing says so', () => {
+  expect(ofHost({ output: 'Watching 0 bonds' }).title).toMatch(/: No bonds found$/);
 });
 
 test('a site that is asked on its host is shown by its name', () => {
