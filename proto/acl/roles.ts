@@ -6,12 +6,12 @@ import { viewedResources } from './refusal-advice.ts';
 const written = {
   viewer: [],
   editor: ['oncall', 'editor'],
-  operator: ['oncall', 'operator', 'node'],
+  // With `node:write`, an operator could register any check on any host, whatever that host allows.
+  operator: ['oncall', 'operator'],
 } as const;
 export type GeneratedRole = keyof typeof written;
 
-export function rolePolicy(role: GeneratedRole) {
-  const writes: readonly Resource[] = written[role];
+export function rolePolicy(role: GeneratedRole, writes: readonly Resource[] = written[role]) {
   const rules = [
     ...viewedResources.filter((each) => !writes.includes(each)).map((each) => rule(each, 'read', '', true)),
     ...writes.map((each) => rule(each, 'write', '', true)),

@@ -24,6 +24,7 @@ export function problemJson(problem: ListedProblem, causes: readonly string[]): 
     ...(severityWallMs > problem.sinceWallMs && { CriticalSince: isoTime(severityWallMs) }),
     ...(problem.healthyMs ? { HealthySeconds: Math.round(problem.healthyMs / 1_000) } : {}),
     ...(problem.title !== undefined && { Title: problem.title }),
+    ...(problem.isFlapping && { Flapping: true }),
     Output: problem.output,
     ...(problem.notes !== undefined && { Notes: problem.notes }),
     Causes: causes,

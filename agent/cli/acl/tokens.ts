@@ -43,7 +43,7 @@ export function addTokenCommands(tokens: Command, io: Io): void {
       .option('--editor', 'like --on-call, and may also edit websites, devices and cron jobs')
       .option(
         '--operator',
-        'like --editor, and may also change receivers, the status page, nodes and servers',
+        'like --editor, and may also change receivers and the status page, run checks, and remove hosts and servers',
       )
       .option('--subscriber <cursor>', 'may read nodes, services and their events, and move this cursor')
       .option('--cron-job <name>', 'may report the runs of this cron job; may be repeated', collect)

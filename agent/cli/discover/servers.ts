@@ -153,7 +153,10 @@ async function mainProcessOf(pid: number, socketLink: string): Promise<Server> {
   const commandLine = (await textOf(`/proc/${pid}/cmdline`)).replaceAll('\0', ' ').trim();
   // A session of sshd listens on the ports that its user forwards, which lead to other programs.
   const isSame = ofParent === executable && executable !== '' && field('Name') !== 'sshd';
-  const isWorker = isSame && (!interpreters.test(executable) || (await holds(parent, socketLink)));
+  // Any user can run the program of a service below that service, for example cron in a cron job.
+  const isSameUser = /\nUid:\s*(\d+)/.exec(await textOf(`/proc/${parent}/status`))?.[1] === field('Uid');
+  const isWorker =
+    isSame && ((isSameUser && !interpreters.test(executable)) || (await holds(parent, socketLink)));
   if (parent > 1 && (isWorker || /\/(dovecot|postfix\/(sbin\/)?master)$/.test(ofParent)))
     return mainProcessOf(parent, socketLink);
   return {

@@ -12,10 +12,9 @@ const retryMs = 3_000;
 
 /** Null before the first response. */
 export const rights = signal<Rights | null>(null);
-/** Whether the page offers to send notifications again, and shows the URLs of cron jobs. */
+/** Whether the page offers to run checks and to send notifications again, and shows the URLs of cron jobs. */
 export const mayOperate = computed(() => !isReadOnly.value && rights.value?.OperatorWrite === true);
-/** Whether the page also offers to run checks. */
-export const mayChangeNodes = computed(() => mayOperate.value && rights.value?.NodeWrite === true);
+const mayChangeNodes = computed(() => mayOperate.value && rights.value?.NodeWrite === true);
 const isOnCall = computed(() => !isReadOnly.value && rights.value?.OnCallWrite === true);
 /** Whether the page offers to acknowledge and to silence. */
 export const maySilence = computed(() => isOnCall.value || mayOperate.value);

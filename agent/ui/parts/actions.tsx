@@ -6,7 +6,7 @@ import { causeOf } from '../../../proto/text/check-output.ts';
 import type { AddedSilence } from '../../api/http/notify/silences-schemas.ts';
 import type { NodeCheckRun } from '../../api/http/ui/node-actions-schemas.ts';
 import { type Params, request, userKey, withParams } from '../data/api.ts';
-import { mayChangeNodes, mayMaintain, maySilence, userName } from '../data/rights.ts';
+import { mayMaintain, mayOperate, maySilence, userName } from '../data/rights.ts';
 import { reloadSilences } from '../data/silences.ts';
 import { FormButtons } from '../edit/buttons.tsx';
 import { FieldInput } from '../edit/field.tsx';
@@ -105,7 +105,7 @@ export function Actions({
   return (
     <div class="actions" ref={row}>
       {children}
-      {mayChangeNodes.value && canRun && (
+      {mayOperate.value && canRun && (
         <button type="button" onClick={run}>
           Run now
         </button>

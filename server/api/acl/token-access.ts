@@ -9,6 +9,7 @@ import type { ResolvedToken } from '../../../proto/rpc/rpc.ts';
 import type { Clock } from '../../../proto/runtime/host.ts';
 import type { AclToken, PolicyRule } from '../../../proto/schema/acl.ts';
 import type { AclState } from '../../state/fsm/acl/state.ts';
+import { effectivePolicy } from './effective-policy.ts';
 
 /**
  * Maximum number of compiled rule sets in the cache. The least recently used are evicted, and compiled again
@@ -68,7 +69,7 @@ export class TokenAccess {
     const isRemote = token.enrolled?.isRemote === true;
     return {
       accessorId: token.accessorId,
-      rules: [...policies.flatMap(({ parsedRules }) => parsedRules), ...identities],
+      rules: [...policies.flatMap((each) => effectivePolicy(each).parsedRules), ...identities],
       rightsKey: JSON.stringify(isRemote ? ['remote', ...key] : key),
       defaultPolicy: isRemote ? 'deny' : this.#ports.defaultPolicy,
       expiresInMs: token.expiresWallMs === null ? null : token.expiresWallMs - clock.wallMs(),

@@ -91,6 +91,7 @@ export function* notificationsOf(
 function isExpected(pass: Pass, problem: Problem): boolean {
   const suppressedBy = recordOf(pass, problem)?.suppressedBy;
   if (isPlanned(suppressedBy) || isCausedBySilencedRoot(pass, problem)) return true;
+  if (problem.isFlapping) return false;
   return !pass.input.state.announced.has(`problem ${problem.id}`) && !counts(pass, problem);
 }
 

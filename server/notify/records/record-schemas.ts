@@ -93,7 +93,7 @@ const problem = z.object({
   isMarked: flag,
   causes: list(text),
   ended: z.object({ atWallMs: number, status: text, output: text }).nullable(),
-} satisfies ShapeOf<Omit<Problem, 'site'>>);
+} satisfies ShapeOf<Omit<Problem, 'site' | 'isFlapping'>>);
 
 const due = z.object({
   receiver: text,

@@ -54,7 +54,7 @@ const kinds: Readonly<Record<EventKind, string>> = {
   'outage.started': 'Many nodes or checks have failed within a short time; see `notify.outage`.',
   'outage.ended': 'The failure of many nodes or checks that `outage.started` reported has ended.',
   'incident.acknowledged':
-    'A person has acknowledged a problem. In `Evidence`, `Incident` identifies the problem, `By` is the name that the person gave, and `AccessorID` identifies the ACL token. It is empty for the link in a notification.',
+    'A person has acknowledged a problem. In `Evidence`, `Incident` identifies the problem, `By` names the person, and `AccessorID` identifies the ACL token. It is empty for the link in a notification.',
   'incident.released':
     'A person has released an acknowledged problem. `Evidence` is as in `incident.acknowledged`.',
   'definitions.applied':

@@ -1,3 +1,4 @@
+import { isOnlyEditor } from '../../../../proto/acl/editor.ts';
 import type { ApiRequest } from '../request.ts';
 import type { RouteContext } from '../route.ts';
 import { secretOf } from './authorize.ts';
@@ -13,8 +14,8 @@ export async function userNameOf(request: ApiRequest, { acl, rpc }: RouteContext
 }
 
 /**
- * Returns the name to record for an action: the name that the request has `given`, or else that of its token. A
- * person who has signed in cannot give another name.
+ * Returns the name to record for an action: the name that the request has `given`, or else that of its token. Only
+ * an operator who has not signed in can replace the name of the token.
  */
 export async function authorOf(
   request: ApiRequest,
@@ -24,5 +25,6 @@ export async function authorOf(
   const secret = secretOf(request);
   if (acl === null || !secret) return given;
   const { userName = '', isSignedIn } = await rpc.call('acl.self', { secret });
-  return isSignedIn ? userName : given || userName;
+  if (isSignedIn) return userName;
+  return isOnlyEditor(request.access) ? userName || given : given || userName;
 }

@@ -59,8 +59,8 @@ export const agentCheckRoutes = defineRoutes(schemas, {
   },
   'PUT /v1/agent/check/run/{check_id}': {
     summary: 'Runs a check of this host at once, and returns the result.',
-    access: { inHandler: ['node:write', 'service:write', 'check:write'] },
-    rights: `${updateRights} With \`node:write\` for this node, it may run every check.`,
+    access: { inHandler: ['node:write', 'service:write', 'check:write', 'operator:write'] },
+    rights: `${updateRights} With \`operator:write\`, or \`node:write\` for this node, it may run every check.`,
     answer: 'checkRun',
     handler: persisted(run),
   },
@@ -149,7 +149,8 @@ function deregister(request: ApiRequest, context: RouteContext): ApiResponse {
 /** Runs the check now. Consul has no such endpoint. */
 async function run(request: ApiRequest, context: RouteContext): Promise<ApiResponse<ApiCheckRun>> {
   const id = request.required('CheckID missing', 500);
-  if (!request.access.allows('node:write', context.facts.node)) requireCheckUpdate(request, context, id);
+  if (!request.access.allows('operator:write') && !request.access.allows('node:write', context.facts.node))
+    requireCheckUpdate(request, context, id);
   const result = await context.local.runCheck(id);
   if (result === 'unknown') throw unknownCheck(id);
   if (result === 'not run') {

@@ -70,7 +70,6 @@ const timeoutMs = 65_000;
 /** Runs the check `?check=ID` on the node, and returns its result. */
 async function run(request: ApiRequest, context: RouteContext): Promise<ApiResponse<NodeCheckRun>> {
   const node = request.required('Missing node name');
-  request.access.require('node:write', node);
   const check = request.get('check');
   if (check === '')
     throw new ExpectedError('BAD_REQUEST', 'Missing check: it is the id of a check of the node');

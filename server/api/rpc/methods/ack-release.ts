@@ -9,15 +9,16 @@ import { storedCheckId } from '../../../../proto/text/plain-words.ts';
 import { type AckTarget, incidentAlerts, releasedMax } from '../../../state/fsm/problems/acknowledgements.ts';
 import type { State } from '../../../state/fsm/state.ts';
 import type { MethodRequest } from '../method.ts';
+import { authorOf } from './definitions.ts';
 import { readProblems } from './problems.ts';
 
 /** Throws NOT_FOUND if the target has no open problem. */
 export async function release(
-  { by, ...target }: ParamsOf<'notify.release'>,
+  { by: given, ...target }: ParamsOf<'notify.release'>,
   request: MethodRequest,
 ): Promise<{ released: number }> {
   const { fsm, raftNode } = request.consensus;
-  const { problems } = await readProblems(request, ({ kind }) => kind !== 'server', fullAccess);
+  const { problems } = await readProblems(request, ({ kind }) => kind !== 'server', fullAccess, true);
   request.authorize();
   const named = namedProblems(fsm.state, problems, target);
   if (named.length === 0) {
@@ -25,7 +26,7 @@ export async function release(
     throw new ExpectedError('NOT_FOUND', `There is nothing to release: no open problem is named ${name}`);
   }
   const all = keysToRelease(named, problems);
-  const token = request.caller.access().accessorId;
+  const { by, token } = authorOf(request, given);
   for (let at = 0; at < all.length; at += releasedMax)
     await raftNode.propose({
       kind: 'notify.release',

@@ -18,6 +18,8 @@ import type { State } from '../../../state/fsm/state.ts';
 import { defineMethods, idempotentWrite, leaderRead } from '../method.ts';
 import { acknowledgedByLink, readLink, requireSignature } from './ack-link.ts';
 import { release } from './ack-release.ts';
+import { authorOf } from './definitions.ts';
+import { withFlapping } from './flapping.ts';
 
 export const acknowledgementMethods = defineMethods(acknowledgementRpc, {
   'notify.acknowledge': {
@@ -28,14 +30,18 @@ export const acknowledgementMethods = defineMethods(acknowledgementRpc, {
     },
     ...idempotentWrite,
     readBarrier: 'default',
-    handle: async ({ signature, ...params }, { consensus, caller }) => {
-      const token = signature === null ? caller.access().accessorId : '';
-      const body = { ...params, ...(token !== '' && { token }) };
+    handle: async ({ signature, ...params }, request) => {
+      const { consensus, caller } = request;
+      const { by, token } = signature === null ? authorOf(request, params.by) : { ...params, token: '' };
+      const body = { ...params, by, ...(token !== '' && { token }) };
       const { raftNode, fsm } = consensus;
       if (storedCheckId(body.check) === serfHealth) body.check = '';
       if (signature !== null) requireSignature(fsm.state, body.incident, signature);
-      const open = findOpenProblems(fsm.state, raftNode, ({ id, subject }) =>
+      const failing = findOpenProblems(fsm.state, raftNode, ({ id, subject }) =>
         body.incident === '' ? subject.node === body.node : id === body.incident,
+      );
+      const open = withFlapping(request, failing).filter(
+        (each) => !each.isFlapping || body.incident !== '' || each.node === body.node,
       );
       // A node that was defined with `rollcall apply` (a cron job, or a host or URL that other agents check)
       // has no agent that could fail, only checks. Acknowledging such a node therefore acknowledges all its

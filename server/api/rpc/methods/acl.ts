@@ -2,6 +2,7 @@
 
 import { hashSecret } from '../../../../proto/acl/secret.ts';
 import { ExpectedError, isExpected } from '../../../../proto/errors.ts';
+import type { ParamsOf } from '../../../../proto/rpc/rpc.ts';
 import type { AclAuthMethod, AclPolicy } from '../../../../proto/schema/acl.ts';
 import { aclRpc, type LinkedToken } from '../../../../proto/schema/rpc/acl.ts';
 import { makeSecret } from '../../../../proto/text/own-secrets.ts';
@@ -11,10 +12,12 @@ import type { AclState } from '../../../state/fsm/acl/state.ts';
 import { isPersonal, isSignedIn, userNameOf } from '../../../state/fsm/acl/user-name.ts';
 import { bind, checkBindingRule } from '../../acl/binding-rules.ts';
 import { denied } from '../../acl/denied.ts';
+import { effectivePolicy } from '../../acl/effective-policy.ts';
 import type { TokenAccess } from '../../acl/token-access.ts';
 import { secretOn } from '../caller.ts';
 import { defineMethods, leaderRead } from '../method.ts';
 import type { MethodContext } from './context.ts';
+import { callerText } from './definitions.ts';
 import { proposeUnlessRefused } from './propose-unless-refused.ts';
 
 /** Settings for a write that first reads the leader's state. */
@@ -138,14 +141,18 @@ export const aclMethods = defineMethods(aclRpc, {
     access: 'acl:write',
     runsOn: 'leader',
     idempotency: 'notIdempotent',
-    handle: async ({ command }, { context, consensus }) => {
+    handle: async ({ command }, request) => {
+      const { context, consensus } = request;
       tokensOf(context);
       if (command.kind === 'acl.authMethod.put') await context.jwts.checkConfig(command.method.config);
       if (command.kind === 'acl.bindingRule.put') {
         await consensus.raftNode.readBarrier('default');
         checkBindingRule(consensus.fsm.state.acl, command.rule);
       }
+      // Both names are read first, because the command may delete the caller's own token.
+      const [caller, change] = [callerText(request, ''), tokenChangeText(consensus.fsm.state.acl, command)];
       await consensus.raftNode.propose(command);
+      if (change !== '') context.logger.info(`${caller} has ${change}`);
       return {};
     },
   },
@@ -164,6 +171,17 @@ export const aclMethods = defineMethods(aclRpc, {
     },
   },
 });
+
+/** Says for the log what a command does to a token, or returns '' if the command is about something else. */
+function tokenChangeText({ tokens, policies }: AclState, command: ParamsOf<'acl.write'>['command']): string {
+  const named = (id: string, of = tokens.get(id)?.description) =>
+    `the token ${id} (${JSON.stringify(of ?? '')})`;
+  if (command.kind === 'acl.token.delete') return `deleted ${named(command.accessorId)}`;
+  if (command.kind !== 'acl.token.put') return '';
+  const { accessorId, description, policies: links } = command.token;
+  const names = JSON.stringify(links.map(({ id, name }) => policies.get(id)?.name ?? name));
+  return `${command.create ? 'created' : 'changed'} ${named(accessorId, description)} with the policies ${names}`;
+}
 
 export function tokensOf({ tokens }: MethodContext): TokenAccess {
   if (tokens !== null) return tokens;
@@ -197,6 +215,7 @@ function withoutSecret(method: AclAuthMethod): AclAuthMethod {
   return method.oidc ? { ...method, oidc: { ...method.oidc, clientSecret: '' } } : method;
 }
 
-function withoutParsed({ parsedRules: _, ...policy }: AclPolicy): Omit<AclPolicy, 'parsedRules'> {
+function withoutParsed(stored: AclPolicy): Omit<AclPolicy, 'parsedRules'> {
+  const { parsedRules: _, ...policy } = effectivePolicy(stored);
   return policy;
 }

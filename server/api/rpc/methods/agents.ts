@@ -101,7 +101,7 @@ export const agentMethods = defineMethods(agentRpc, {
     handle: (params, request) => passOn('agent.recheck', params, request),
   },
   'agent.run': {
-    access: requireOperator,
+    access: 'operator:write',
     runsOn: 'any',
     idempotency: 'notIdempotent',
     handle: (params, request) => passOn('agent.run', params, request),
@@ -279,12 +279,6 @@ function isFleetNode(
   { consensus }: MethodRequest,
 ): boolean {
   return service === '' && consensus.fsm.state.catalog.node(node)?.appliedAs !== undefined;
-}
-
-/** Requires `operator:write` and `node:write`, as the HTTP API does. An agent's own token is not enough. */
-function requireOperator({ node }: { node: string }, { caller }: MethodRequest): void {
-  caller.access().require('operator:write');
-  caller.access().require('node:write', node);
 }
 
 function noConnection(node: string): ExpectedError {

@@ -106,7 +106,7 @@ export const listMethods = defineMethods(listRpc, {
           .map(({ name }) => name)
           .filter((name) => access.allows('service:read', name)),
       });
-      const list = await readProblems(request, (problem) => isAbout(problem, query));
+      const list = await readProblems(request, (problem) => isAbout(problem, query), access, true);
       const page = await runSliced(request.context.clock, problemPage(list, nodeOf, query), 'reads');
       const rows = mapSliced(page.entries, ({ problem, nodeKind, group, related, relatedCount }) => ({
         Problem: problemJson(problem, problem.causes),

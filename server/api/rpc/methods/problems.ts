@@ -36,6 +36,7 @@ import { requireNode } from '../caller.ts';
 import { defineMethods, idempotentWrite, leaderRead, type MethodRequest } from '../method.ts';
 import { leaderTasksOf } from './context.ts';
 import { proposeAs } from './definitions.ts';
+import { withFlapping } from './flapping.ts';
 import { proposeForNode } from './limited-write.ts';
 
 export const problemMethods = defineMethods(problemsRpc, {
@@ -155,13 +156,15 @@ export function requireProblemRead(access: Access): void {
 
 /**
  * Returns the open problems that the caller may read, with counts of nodes and services. `isWanted` filters
- * the problems, but not the counts.
+ * the problems, but not the counts. For `keepsFlapping`, see `withFlapping`.
  */
 export async function readProblems(
-  { caller, consensus, context }: MethodRequest,
+  request: MethodRequest,
   isWanted: (problem: Problem) => boolean,
-  access = caller.access(),
+  access = request.caller.access(),
+  keepsFlapping = false,
 ): Promise<ProblemList & LogPosition> {
+  const { consensus, context } = request;
   const { state } = consensus.fsm;
   if (!access.hasCredentials)
     return {
@@ -198,7 +201,7 @@ export async function readProblems(
     services: serviceCounts(state).filter(({ name }) => access.readsWhole('service', name)),
   };
   function* steps(): Work<ListedProblem[]> {
-    const all = yield* listing;
+    const all = keepsFlapping ? withFlapping(request, yield* listing) : yield* listing;
     const open = yield* filterSliced(all, (problem) => problem.ended === null && isWanted(problem));
     if (open.length === 0) return [];
     const notifications = yield* notificationsOf(state, all, context.notify.config(), now, access.readsAll);

@@ -47,7 +47,11 @@ export const silenceMethods = defineMethods(silenceRpc, {
       }
       const command = isMaintenance
         ? maintenanceCommand(silence, announcement, request)
-        : ({ kind: 'silence.put', v: 1, silence } as const);
+        : ({
+            kind: 'silence.put',
+            v: 1,
+            silence: { ...silence, by: authorOf(request, silence.by).by },
+          } as const);
       await write(request, silence.by, silence.match.node, command);
       log(request, silence.by, 'has set', silence);
       const stored = fsm.state.silences.get(silence.id);

@@ -67,9 +67,14 @@ export function fire(pass: Pass, receiver: ReceiverInput, group: AlertGroup): In
       ? contentOf('firing', failing)
       : failingContent(pass, incident, failing);
   const isFlapping = content.kind === 'firing' && failing.every(({ flapping }) => flapping === 'yes');
-  const kind = isFlapping && pending.every(isNew) ? 'flapping' : content.kind;
-  return [notify(pass, incident, { ...content, kind })];
+  if (!isFlapping || !pending.every(isNew)) return [notify(pass, incident, content)];
+  const context = [flappingText, content.context ?? []].flat().join('\n');
+  const text = receiver.name !== eventLogReceiver && { context };
+  return [notify(pass, incident, { ...content, kind: 'flapping', ...text })];
 }
+
+const flappingText =
+  'Further short failures and recoveries are not notified until it has been steady for 5 minutes';
 
 /**
  * Whether the group would open an incident only about critical failures that have ended, as during a reboot.

@@ -28,13 +28,26 @@ const revisionOf = async (name: string) =>
 const untilListed = (path: string, text: string) =>
   vi.waitFor(async () => expect((await asRoot('GET', path)).text).toContain(text), patience);
 
+/** The policy as 1.5.0 has stored it. Ann has only this, so the steps also show what an Operator may do. */
+const operatorOf15 = {
+  Name: 'operator',
+  Description: 'Created for --operator',
+  Rules: `service_prefix "" { policy = "read" }
+agent_prefix "" { policy = "read" }
+cursor_prefix "" { policy = "read" }
+oncall = "write"
+operator = "write"
+node_prefix "" { policy = "write" }`,
+};
+
 beforeAll(async () => {
   harness.write(`acl: {enabled: true, default_policy: deny, tokens: {initial_management: ${root}}}
 services: [{name: shop}]
-checks: [{id: disk, ttl: 1h, status: critical, start_period: 0s}]`);
+checks: [{id: disk, ttl: 1h, status: critical, start_period: 0s}, {id: port, tcp: '127.0.0.1:9', interval: 1h}]`);
   await harness.start();
   await untilListed('/v1/problems', 'disk');
-  await asRoot('PUT', '/v1/acl/token', { ...ann, Policies: [{ Name: 'global-management' }] });
+  await asRoot('PUT', '/v1/acl/policy', operatorOf15);
+  await asRoot('PUT', '/v1/acl/token', { ...ann, Policies: [{ Name: 'operator' }] });
 });
 
 const receiver = (name: string) => ({ name, type: 'webhook', url: `http://127.0.0.1:9/${name}` });
@@ -149,6 +162,50 @@ test('a silence cannot replace planned maintenance', async () => {
   expect((await send('GET', '/v1/silences')).json()).toContainEqual(
     expect.objectContaining({ ID: 'plan', Node: 'db-1', Maintenance: true }),
   );
+});
+
+test('an Operator runs checks, but registers none, also with the policy of 1.5', async () => {
+  const env = { ROLLCALL_HTTP_ADDR: harness.url, ROLLCALL_HTTP_TOKEN: root };
+  const created = await rollcall(['acl', 'token', 'create', '--operator', '--format', 'json'], env);
+  expect(created).toMatchObject({ code: 0 });
+  const check = { Name: 'metadata', HTTP: 'http://127.0.0.1:9/', Interval: '1h' };
+  expect((await attempt('PUT', '/v1/agent/check/register', check)).status).toBe(403);
+  expect((await attempt('PUT', '/v1/catalog/register', { Node: 'x', Address: 'x' })).status).toBe(403);
+  await send('PUT', '/v1/health/run/web-1?check=port');
+  await send('PUT', '/v1/agent/check/run/port');
+
+  // An administrator can still grant the right on purpose.
+  const { ID } = (await asRoot('GET', '/v1/acl/policy/name/operator')).json<{ ID: string }>();
+  await asRoot('PUT', `/v1/acl/policy/${ID}`, { ...operatorOf15, Description: 'Ours' });
+  await expect
+    .poll(async () => (await attempt('PUT', '/v1/agent/check/register', check)).status, patience)
+    .toBe(200);
+});
+
+test('only an operator can give another name, and changes of tokens are logged', async () => {
+  const otto = { SecretID: randomUUID(), AccessorID: randomUUID(), Description: 'Otto' };
+  await asRoot('PUT', '/v1/acl/token', { ...otto, Policies: [{ Name: 'on-call' }] });
+  const disk = { Node: 'web-1', Check: 'disk' };
+  for (const [By, token] of [
+    ['Otto', otto.SecretID],
+    ['Ada', ann.SecretID],
+  ])
+    for (const [path, body] of [
+      ['notify/ack', disk],
+      ['notify/release', disk],
+      ['silences', silence],
+    ] as const) {
+      const before = (await events()).length;
+      expect((await send('PUT', `/v1/${path}`, { ...body, By: 'Ada' }, token)).json()).toMatchObject({ By });
+      expect((await events()).slice(before)).toContainEqual(
+        expect.objectContaining({ Evidence: expect.objectContaining({ By }) }),
+      );
+    }
+  await asRoot('DELETE', `/v1/acl/token/${otto.AccessorID}`);
+  const log = harness.lines.join('\n');
+  expect(log).toContain(`has created the token ${otto.AccessorID} ("Otto") with the policies ["on-call"]`);
+  expect(log).toContain(`has deleted the token ${otto.AccessorID} ("Otto")`);
+  expect(log).not.toContain(otto.SecretID);
 });
 
 /** The routes that write, but leave the rules of notifications as they are. */

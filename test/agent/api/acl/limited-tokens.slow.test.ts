@@ -128,7 +128,7 @@ test('the gossip view has only members that the token may read', async () => {
   expect((await get('/v1/status/gossip', root)).json<{ Members: unknown[] }>().Members).toHaveLength(1);
 });
 
-test.each(['maintenance/web-1?enable=false', 'run/web-1?check=service:payroll'])(
+test.each(['maintenance/web-1?enable=false'])(
   '/v1/health/%s needs node:write also on the agent of that node',
   async (path) => {
     const { secret } = await createToken('operator = "write"');

@@ -1,7 +1,8 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync } from 'node:fs';
+import { copyFileSync, existsSync, rmSync } from 'node:fs';
 import { type AddressInfo, createServer } from 'node:net';
+import { tmpdir } from 'node:os';
 import { expect, onTestFinished, test } from 'vitest';
 import { addressesOf, findServers } from '../../../../agent/cli/discover/servers.ts';
 
@@ -30,3 +31,23 @@ test.skipIf(!existsSync('/proc/net/tcp'))('the name of a process cannot change i
   const servers = await findServers('');
   expect(servers.filter(({ name }) => name === 'a').map(({ uid }) => uid)).toEqual([process.getuid!()]);
 });
+
+const isRootOnLinux = existsSync('/proc/net/tcp') && process.getuid?.() === 0;
+
+test.skipIf(!isRootOnLinux)(
+  "a user's process that runs its parent's program is no worker of it",
+  async () => {
+    // Under another name, Node.js does not count as an interpreter.
+    const daemon = `${tmpdir()}/daemon-${process.pid}`;
+    copyFileSync(process.execPath, daemon);
+    onTestFinished(() => rmSync(daemon));
+    const job = `process.stdin.on('end', () => process.exit()).resume();
+    const server = net.createServer().listen(0, '127.0.0.1', () => console.log('%d', server.address().port));`;
+    const program = `child_process.spawn(process.execPath, ['--eval', process.argv[1]], { uid: 65534, cwd: '/', stdio: 'inherit' })`;
+    const parent = spawn(daemon, ['--eval', program, job]);
+    onTestFinished(() => void parent.stdin.end());
+    const port = Number(await once(parent.stdout, 'data'));
+    const server = (await findServers('')).find((each) => each.listeners.some((its) => its.port === port));
+    expect(server).toMatchObject({ executable: daemon, uid: 65_534 });
+  },
+);

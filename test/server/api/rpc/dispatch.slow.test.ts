@@ -91,7 +91,7 @@ const table: { [M in RpcMethod]: [allowed: Who[], params: ParamsOf<M>] } = {
   'agent.maintenance': [managers, { node, service: '', enable: true, reason: '' }],
   'agent.output': [ownNode, { node, checks: ['serfHealth'] }],
   'agent.ping': [servers, { node }],
-  'agent.run': [managers, { node, check: 'x' }],
+  'agent.run': [operators, { node, check: 'x' }],
   'agent.move': [servers, {}],
   'agent.test': [servers, { node, checks: '[]' }],
   'agent.token': [servers, {}],

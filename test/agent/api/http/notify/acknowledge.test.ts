@@ -63,3 +63,32 @@ notify:
     .poll(show, { timeout: 60_000 })
     .toMatch(/Nothing to acknowledge.*Disk on web-1 has recovered/s);
 });
+
+test('a flapping check keeps its card while it passes, and can be acknowledged and released there', async () => {
+  const harness = new AgentHarness();
+  harness.write(`check: {id: disk, ttl: 1h, status: passing, start_period: 0s, affects_discovery: false}
+notify: {receivers: [{name: ops, type: exec, args: ["true"]}]}`);
+  await harness.start();
+  const get = async (path: string) => (await harness.request('GET', path)).text;
+  const patience = { timeout: 60_000, interval: 20 };
+  const card = async () =>
+    JSON.parse(await get('/v1/lists/problems?expected=false&grouped=true')).Rows[0]?.Problem;
+  await expect.poll(() => get('/v1/health/node/web-1'), patience).toContain('disk');
+  for (const failure of [1, 2, 3]) {
+    await expect.poll(card, patience).toBeUndefined();
+    await harness.request('PUT', '/v1/agent/check/fail/disk');
+    await expect.poll(card, patience).toMatchObject({ Notified: ['ops'] });
+    await harness.request('PUT', '/v1/agent/check/pass/disk');
+    await expect.poll(() => get('/v1/problems'), patience).not.toContain('disk');
+    if (failure < 3)
+      await expect
+        .poll(async () => (await get('/v1/notify/status')).split('"resolved"').length, patience)
+        .toBe(failure + 1);
+  }
+  expect(await card()).toMatchObject({ CheckID: 'disk', Flapping: true, Notified: ['ops'], Withheld: null });
+  const target = { Node: 'web-1', Check: 'disk', By: 'ann' };
+  await harness.request('PUT', '/v1/notify/ack', target);
+  expect(await card()).toMatchObject({ AcknowledgedBy: 'ann' });
+  await harness.request('PUT', '/v1/notify/release', target);
+  expect(await card()).toMatchObject({ AcknowledgedBy: '' });
+});

@@ -47,6 +47,7 @@ test('a lasting failure after flapping is notified as critical, and its recovery
   run.titles();
   run.disk('critical', 600);
   run.disk('passing');
+  expect(run.sent[0]!.context).toMatch(/^Further short failures and recoveries are not notified until/);
   expect(run.titles()).toEqual([
     'ops disk on web is critical (flapping)',
     critical,
