@@ -3,7 +3,7 @@
  * web page and `rollcall problems` share these titles.
  */
 import { coveredBy } from '../schema/check-labels.ts';
-import { isAboutProblem } from '../schema/constants.ts';
+import { deliveryCheckId, isAboutProblem } from '../schema/constants.ts';
 import type { HealthEvent } from '../schema/event.ts';
 import type { NodeKind } from '../schema/node-kind.ts';
 import { causeLength, causeOf, outputText, readOutput, readTie } from './check-output.ts';
@@ -38,7 +38,7 @@ export interface Title {
   readonly part: string;
   /** The owner with the part: `disk on web-1` or `webshop (checkout)`. */
   readonly subject: string;
-  /** The state, which begins with `is`, `has` or `was`. */
+  /** The state, which usually begins with `is`, `has` or `was`. */
   readonly phrase: string;
   /** The short cause, or '' if the title has none. */
   readonly cause: string;
@@ -59,6 +59,10 @@ export function titleOf(names: ProblemNames & NodeFacts, status: string, output:
   const isCritical = status === 'critical';
   if (names.node === '' && names.checkName === '') {
     return isCritical ? { ...whole, phrase: serviceFailure(output) } : whole;
+  }
+  if (isCritical && names.check === deliveryCheckId) {
+    const receiver = names.checkName.replace('Delivery to ', '');
+    return { ...whole, owner: receiver, subject: receiver, phrase: 'gets no messages' };
   }
   if (names.isTie) return { ...whole, ...tieTitle(status, output) };
   const { cause, meansDown } = readOutput(output);

@@ -76,16 +76,16 @@ for row in sqlite3.connect(sys.argv[1]).execute('select title from rss_item orde
 
   test('a subscriber hears that work is planned, begins and is completed', async () => {
     await plan('a', { Start: inSeconds(3_600), For: '1h' });
-    await expectNew('Planned: Maintenance: Shop');
+    await expectNew('Planned: Maintenance of Shop');
     await plan('a', { For: '1h' });
-    await expectNew('Ongoing: Maintenance: Shop');
+    await expectNew('Ongoing: Maintenance of Shop');
     await send('DELETE', 'silences/a');
-    await expectNew('Completed: Maintenance: Shop');
+    await expectNew('Completed: Maintenance of Shop');
   });
 
   test('a restart repeats nothing, and work that is cancelled after the restart is told', async () => {
     await plan('b', { Start: inSeconds(3_600), For: '1h' });
-    await expectNew('Planned: Maintenance: Shop');
+    await expectNew('Planned: Maintenance of Shop');
     const feed = () => fetch(server.read('urls')).then((response) => response.text());
     const before = await feed();
     await server.agent!.stop();
@@ -95,7 +95,7 @@ for row in sqlite3.connect(sys.argv[1]).execute('select title from rss_item orde
       before.match(/<entry>.*/s)![0],
     );
     await expect.poll(() => server.runInProcess('silence', 'remove', 'b'), patiently).toMatch(/^0 /);
-    await expectNew('Cancelled: Maintenance: Shop');
+    await expectNew('Cancelled: Maintenance of Shop');
   });
 
   test('weekly work that has ended by itself is completed, beside the next time', async () => {
@@ -104,7 +104,7 @@ for row in sqlite3.connect(sys.argv[1]).execute('select title from rss_item orde
     await plan('c', { Cron, Start: inSeconds(-120), For: `${now.getUTCSeconds() + 10}s` });
     await expect.poll(articles, patiently).toSatisfy((all: string[]) => {
       const added = all.slice(told).filter((title) => !title.startsWith('Ongoing'));
-      return added.sort().join() === 'Completed: Maintenance: Shop,Planned: Maintenance: Shop';
+      return added.sort().join() === 'Completed: Maintenance of Shop,Planned: Maintenance of Shop';
     });
   });
 });

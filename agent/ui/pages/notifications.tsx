@@ -43,8 +43,9 @@ export function Notifications() {
 /**
  * Shows banners on the overview if something is still to set up, a receiver cannot be reached, or no route matches
  * `unrouted` open problems. Without a leader or the right to ask, the page says nothing about the receivers.
+ * A receiver whose failure is among the check names in `cards` needs no banner.
  */
-export function NotificationBanners({ unrouted }: { unrouted: number }) {
+export function NotificationBanners({ unrouted, cards }: { unrouted: number; cards: string[] | undefined }) {
   // The first receiver changes the count, so reading again ends the banner about receivers at the same time.
   const [status] = usePolled<NotifyStatus>('/v1/notify/status', overviewEveryMs, unrouted);
   if (status === undefined) return null;
@@ -52,14 +53,16 @@ export function NotificationBanners({ unrouted }: { unrouted: number }) {
   return (
     <>
       {typeof status === 'object' && <StillToSetUp status={status} />}
-      {Receivers.filter(({ Reachable }) => !Reachable).map(({ Name, LastError }) => (
-        <p key={Name} class="banner warn">
-          <strong>
-            <a href={href('notifications')}>{Name}</a> receives no notifications:
-          </strong>{' '}
-          {LastError}
-        </p>
-      ))}
+      {Receivers.filter(({ Name, Reachable }) => !Reachable && !cards?.includes(`Delivery to ${Name}`)).map(
+        ({ Name, LastError }) => (
+          <p key={Name} class="banner warn">
+            <strong>
+              <a href={href('notifications')}>{Name}</a> gets no messages:
+            </strong>{' '}
+            {LastError}
+          </p>
+        ),
+      )}
       {HeartbeatError && (
         <p class="banner warn">
           <a href={href('notifications')}>Heartbeat</a>: {HeartbeatError}

@@ -51,7 +51,10 @@ export function Overview() {
       </h1>
       <FleetCounts map={map} />
       {map !== undefined && <MapSummary map={map} />}
-      <NotificationBanners unrouted={isStale.value ? 0 : (counts?.Unrouted ?? 0)} />
+      <NotificationBanners
+        unrouted={isStale.value ? 0 : (counts?.Unrouted ?? 0)}
+        cards={problems?.Rows.map(({ Problem }) => Problem.CheckName)}
+      />
       {mayEdit.value && <NoticeLinks hasProblems={Boolean(counts?.Open)} />}
       <div class="failures">
         {problems === undefined && isStale.value && <LastFailures />}

@@ -3,6 +3,7 @@
 import { useState } from 'preact/hooks';
 import type { ApiProblemPage } from '../../../proto/schema/api/lists.ts';
 import type { ApiProblem } from '../../../proto/schema/api/problem.ts';
+import { deliveryCheckId } from '../../../proto/schema/constants.ts';
 import { ownerOf, partOf } from '../../../proto/text/problem-sentence.ts';
 import { countText, kindCount, outputBelowTitle, outputOf } from '../../api/text/problems.ts';
 import { kindTitles } from '../../api/text/report.ts';
@@ -49,7 +50,7 @@ export function ProblemEntries({ page, selection }: { page: ApiProblemPage | und
 }
 
 function hrefOf({ Kind, Node, ServiceName, CheckID }: ApiProblem): string {
-  if (Kind === 'server') return href('cluster');
+  if (Kind === 'server') return href(CheckID === deliveryCheckId ? 'notifications' : 'cluster');
   if (Kind === 'service') return serviceHref(ServiceName);
   return Kind === 'node' ? nodeHref(Node) : checkHref(Node, CheckID);
 }

@@ -247,12 +247,11 @@ function eventOf(
     ],
     Removed: [...removed, ...ofBlocks.filter(({ after }) => after === null)],
   });
+  const wordsOf = ({ kind, name }: { kind: keyof typeof fleetKindNames; name: string }) =>
+    kind === 'notify' && name === 'heartbeat' ? 'the heartbeat' : `${fleetKindNames[kind]} ${name}`;
   const what = actions
     .filter(([, names]) => names.length > 0)
-    .map(
-      ([action, names]) =>
-        `${action.toLowerCase()} ${joinNames(names.map(({ kind, name }) => `${fleetKindNames[kind]} ${name}`))}`,
-    );
+    .map(([action, names]) => `${action.toLowerCase()} ${joinNames(names.map(wordsOf))}`);
   const lists = actions.map(([action, names]) => [
     action,
     { Count: names.length, Names: names.slice(0, namesMax).map(({ kind, name }) => `${kind}/${name}`) },

@@ -203,7 +203,8 @@ export class WarningSender {
       // A program gets the same text in each attempt.
       createdWallMs: isForPeople(receiver) ? wallMs : (alert.resolvedWallMs ?? warning.sinceWallMs),
     };
-    return notificationOf(queued, config, { logId, linkKey: '', path: '/ui/events' });
+    const path = warning.kind === 'delivery' ? '/ui/notifications' : '/ui/events';
+    return notificationOf(queued, config, { logId, linkKey: '', path });
   }
 }
 

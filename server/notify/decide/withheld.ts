@@ -120,6 +120,10 @@ function withheldOf(
   namesParents: boolean,
 ): ProblemNotifications['withheld'] {
   const suppression = pass.suppression(problem);
+  if (suppression?.returnedParent !== undefined) {
+    const name = (namesParents && suppression.returnedParent.replace(/^node /, '')) || 'what it depends on';
+    return { reason: 'parent', text: `waiting for it to recover, because ${name} is back` };
+  }
   if (suppression?.kind === 'parent') {
     // The notification is held back because a parent (the node, or something that the check depends on) is
     // down. Name the parent only if `namesParents` is set, because the API client's ACL token may not permit
@@ -150,9 +154,12 @@ function withheldOf(
   const shown = all.some(({ reason }) => reason === 'delay')
     ? all.filter(({ reason }) => reason === 'delay')
     : all;
+  const names = (waits: typeof all) => waits.map(({ receiver }) => receiver).join(', ');
   const texts = [...groupBy(shown, ({ why }) => why('', '')).values()].map((same) => {
-    const who = same.map(({ receiver, when }, at) => `${receiver}${at === 0 ? ' will be told' : ''} ${when}`);
-    return same[0]!.why(who.join(', '), same.map(({ receiver }) => receiver).join(', '));
+    const who = [...groupBy(same, ({ when }) => when)].map(
+      ([when, waits], at) => `${names(waits)}${at === 0 ? ' will be told' : ''} ${when}`,
+    );
+    return same[0]!.why(who.join(', '), names(same));
   });
   return { reason: shown[0]!.reason, text: texts.join('; ') };
 }
@@ -168,5 +175,5 @@ function waitOfReceiver(pass: Pass, problem: Problem, recipient: Recipient | und
   if (untilClusterMs > pass.now.clusterMs)
     return { reason, why, receiver, when: `in ${durationText(leftMs)}` };
   // The alert is due. Only the leader knows for which other alerts it waits.
-  return { reason, why: (who: string) => who, receiver, when: 'with the next message of its group' };
+  return { reason, why: (who: string) => who, receiver, when: 'shortly' };
 }

@@ -9,6 +9,7 @@ import type { Problem, ProblemSubject } from '../../../proto/schema/rpc/problems
 import { causeLength } from '../../../proto/text/check-output.ts';
 import { durationText } from '../../../proto/text/duration.ts';
 import { joinNames } from '../../../proto/text/join-names.ts';
+import { jobFailure } from '../../../proto/text/problem-title.ts';
 import { withoutMiddle } from '../../../proto/text/shorten.ts';
 import { shutdownText } from '../../../proto/text/shutdown-text.ts';
 import type { Catalog } from '../../state/catalog/catalog.ts';
@@ -40,7 +41,7 @@ interface Causes {
   readonly meta: readonly string[];
 }
 
-/** A notification mentions the age of the check output if the output is at least this old. */
+/** A reminder mentions the age of the check output if the output is at least this old. */
 const oldOutputMs = 30_000;
 /**
  * A notification names the metadata that the failing nodes have in common only if at least this many nodes
@@ -162,7 +163,12 @@ const pausedLines = {
  * Returns the additional context lines for a notification about a single problem. `wallMs` is in Unix
  * milliseconds.
  */
-export function problemLines(state: Readonly<State>, problem: Problem, wallMs: number): string[] {
+export function problemLines(
+  state: Readonly<State>,
+  problem: Problem,
+  wallMs: number,
+  isReminder: boolean,
+): string[] {
   const { catalog, problems } = state;
   const lines = stoppedParents(state, problem).map(
     ([name, isUnconfirmed]) => `Depends on ${name}, which ${shutdownText(isUnconfirmed)}`,
@@ -186,14 +192,17 @@ export function problemLines(state: Readonly<State>, problem: Problem, wallMs: n
     if (names.length > 0) lines.push(`Services that fail because of it: ${joinNames(names)}`);
   }
   // The output may be old, because an agent sends a new one only every 15 minutes. Without an agent, as for a
-  // cron job, the output can have any age. The leader keeps the output of a target current.
+  // cron job, the output can have any age. The leader keeps the output of a target current. Only a reminder
+  // says so, because the output of a first message is not older than the failure. A late job has no result.
   const hasAgent = catalog.node(problem.node)?.settings?.level !== undefined;
   const { nodeKind, isTie, isMainCheck } = nodeFactsOf(catalog, problem);
   const row = problem.paused === '' ? catalog.check(problem.node, problem.check) : undefined;
   const ageMs = wallMs - Math.max(lastChangeWallMs(state, row) || 0, problem.sinceWallMs);
   if (
+    isReminder &&
     problem.kind === 'check' &&
     (nodeKind !== 'target' || isTie) &&
+    !(nodeKind === 'job' && jobFailure(problem.output).phrase.startsWith('has not ')) &&
     problem.output !== '' &&
     ageMs >= oldOutputMs &&
     (ageMs < outputAgeMsMax || !hasAgent) &&

@@ -206,9 +206,9 @@ function afterText(shown: readonly ShownAlert[], total: number): string {
 /**
  * Formats the time span of the alerts: `Since 03:12 UTC (12 min)` or `From 03:12 to 03:24 UTC (12 min)`. If
  * the alerts were healthy for a part of that span, the text says so. Returns '' if there are no alerts, or if
- * the clock may be wrong.
+ * the clock may be wrong. A duration that `title` states is left out.
  */
-export function timeOf({ alerts, kind, timezone }: Content, atWallMs: number): string {
+export function timeOf({ alerts, kind, timezone }: Content, atWallMs: number, title = ''): string {
   if (alerts.length === 0 || kind === 'quorum_back' || kind === 'test' || isDurationUncertain(alerts))
     return '';
   const { startWallMs, endWallMs } = spanOf(alerts);
@@ -224,11 +224,12 @@ export function timeOf({ alerts, kind, timezone }: Content, atWallMs: number): s
   if (endWallMs === null) return isShort ? `Since ${start}` : `Since ${start} (${duration})`;
   if (isLengthUnknown(alerts)) return `Until ${start}; the start is not known`;
   const end = localTime(endWallMs, { atWallMs, timezone });
-  if (isShort) return `Began at ${start} and lasted ${duration}`;
-  if (end === start) return `Began at ${start} (${duration})`;
+  const stated = isShort ? ` and lasted ${duration}` : ` (${duration})`;
+  const length = title.includes(` after ${duration}`) ? '' : stated;
+  if (isShort || end === start) return `Began at ${start}${length}`;
   // The start needs its own zone only if the clocks were changed in between.
   const zone = end.slice(end.lastIndexOf(' '));
-  return `From ${start.endsWith(zone) ? start.slice(0, -zone.length) : start} to ${end} (${duration})`;
+  return `From ${start.endsWith(zone) ? start.slice(0, -zone.length) : start} to ${end}${length}`;
 }
 
 /**

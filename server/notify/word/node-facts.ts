@@ -3,6 +3,7 @@
 import { builtInChecks } from '../../../proto/schema/built-in-checks.ts';
 import type { CheckRow } from '../../../proto/schema/catalog.ts';
 import { affectsDiscovery } from '../../../proto/schema/check-labels.ts';
+import { deliveryCheckId } from '../../../proto/schema/constants.ts';
 import { nodeKindOf } from '../../../proto/schema/node-kind.ts';
 import type { Problem, ProblemNotifications } from '../../../proto/schema/rpc/problems.ts';
 import { type NodeFacts, titleOf, titleText } from '../../../proto/text/problem-title.ts';
@@ -62,6 +63,6 @@ export function listedTitle(
     ...(facts.nodeTitle !== undefined && { nodeTitle: facts.nodeTitle }),
     ...(notes && { notes }),
   };
-  if (problem.kind === 'server') return ofNode;
+  if (problem.kind === 'server' && problem.check !== deliveryCheckId) return ofNode;
   return { ...ofNode, title: titleText(titleOf({ ...problem, ...facts }, problem.status, problem.output)) };
 }

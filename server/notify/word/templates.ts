@@ -25,9 +25,10 @@ export function renderText(content: Content, templates: Templates, atWallMs: num
   const value = (name: NotificationPlaceholder) => render(`\${${name}}`, content, atWallMs);
   // A locked phone shows only the first lines, so the cause comes first, unless the title has it.
   const [cause, ...details] = value('output').split('\n');
-  const [time, context, list] = [value('time'), value('context'), value('members')];
+  const title = renderTitle(content, templates, atWallMs);
+  const [time, context, list] = [timeOf(content, atWallMs, title), value('context'), value('members')];
   const isContextFirst = cause === '' && content.kind !== 'partly_resolved';
-  const isInTitle = renderTitle(content, templates, atWallMs).includes(`: ${cause}`);
+  const isInTitle = title.includes(`: ${cause}`);
   const parts = isContextFirst
     ? [context, list, time]
     : [isInTitle ? '' : cause, list, time, context, details.join('\n')];

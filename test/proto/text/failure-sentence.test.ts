@@ -15,6 +15,15 @@ test.each<[Partial<FailureEvidence>, string]>([
 });
 
 test.each([
+  [2, 7, ''],
+  [3, 7, '; no other agent confirmed it'],
+  [2, 6, '; no other agent confirmed it'],
+])('an unconfirmed failure among %i members at the command level %i', (Members, level, end) => {
+  const evidence = declaredBy('web-3', { Gossip: { Members } as FailureEvidence['Gossip'] });
+  expect(failureSentence(evidence, level)).toBe(`web-3 got no answer from 10.0.0.1:8301${end}.`);
+});
+
+test.each([
   ['web-3 got no answer from 10.0.0.1:8301; no other agent confirmed it.', 'db-1 does not answer.'],
   ['Before: s1, s2 got no answer from 10.0.0.1:8301.', 'Before: db-1 did not answer.'],
   ['The agent has exited with an error: full', 'The agent has exited with an error: full'],

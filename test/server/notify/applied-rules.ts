@@ -4,11 +4,11 @@ import { notifySettings } from '../../sim/system/receivers.ts';
 
 export const steady = notifySettings.receivers![0]!;
 export const noRules = { receivers: [], routes: [], heartbeat: undefined };
-export const apply = (system: WholeSystem, notify: unknown) =>
+export const apply = (system: WholeSystem, notify: unknown, prune = false) =>
   callLeader(system, 'fleet.put', {
     definitions: [],
     notify: JSON.stringify(notify),
-    prune: false,
+    prune,
     dryRun: false,
     by: '',
   });

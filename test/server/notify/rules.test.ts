@@ -53,6 +53,18 @@ test('messages use the link and the time zone of the web page, unless a file has
   ]);
 });
 
+test('a message that waited for a removed receiver says why it was not delivered', async () => {
+  const { system, wait, setShop } = await startSystem(1, noRules);
+  await apply(system, { receivers: notifySettings.receivers });
+  system.receivers.block(system.servers, ['unsteady']);
+  setShop(false);
+  await wait(70);
+  await apply(system, { receivers: [steady] }, true);
+  await wait(20);
+  const failed = await callLeader(system, 'GET /v1/notify/failed', { param: '', query: '' });
+  expect(failed).toMatchObject([{ Receiver: 'unsteady', Detail: 'the receiver was removed' }]);
+});
+
 test('only a receiver that names a file can take too long to read', async () => {
   const clock = new VirtualClock();
   const admit = (resolved: unknown) =>

@@ -7,6 +7,7 @@
 import { requireSilencing, silencePermissions } from '../../../../proto/acl/on-call.ts';
 import { ExpectedError, isExpected } from '../../../../proto/errors.ts';
 import { lazyImport } from '../../../../proto/runtime/lazy-import.ts';
+import { unnamedRecipient } from '../../../../proto/schema/constants.ts';
 import { authorOf } from '../access/user-name.ts';
 import { parseBody } from '../body.ts';
 import type { ApiRequest } from '../request.ts';
@@ -101,7 +102,7 @@ async function parseTarget(request: ApiRequest, context: RouteContext) {
  */
 async function acknowledgeByLink(request: ApiRequest, context: RouteContext): Promise<ApiResponse> {
   const form = new URLSearchParams(request.body.toString('utf8'));
-  const by = (form.get('by') ?? request.get('by')).trim().slice(0, 256) || 'a recipient of the link';
+  const by = (form.get('by') ?? request.get('by')).trim().slice(0, 256) || unnamedRecipient;
   try {
     await context.rpc.call('notify.acknowledge', { ...linkOf(request), node: '', check: '', by });
     return await showPage(request, context);

@@ -36,7 +36,7 @@ export async function announcedIncidents(page: StatusPageConfig, { rpc }: RouteC
   const incidents = answer?.announcements.map((each) => ({
     ID: announcementIdPrefix + each.id,
     Kind: 'maintenance' as const,
-    Title: `Maintenance: ${joinNames(each.names)}`,
+    Title: `Maintenance of ${joinNames(each.names)}`,
     Text: each.text,
     Start: isoTime(each.fromWallMs),
     End: isoTime(each.untilWallMs),

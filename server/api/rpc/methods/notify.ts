@@ -31,6 +31,7 @@ import {
 } from '../../../leader/fleet/who-is-told.ts';
 import { explain, knownSubject, withOnlyCheck } from '../../../notify/decide/explain.ts';
 import { recipientsOf } from '../../../notify/decide/routing/routing.ts';
+import { unknownReceiver } from '../../../notify/deliver/deliveries.ts';
 import { relay } from '../../../notify/deliver/relay.ts';
 import { receiverHint, sendSample } from '../../../notify/deliver/sample.ts';
 import type { Receiver } from '../../../notify/notification.ts';
@@ -40,6 +41,7 @@ import { editableRow } from '../../../state/fsm/fleet/edit-commands.ts';
 import { countEvents } from '../../../state/fsm/offset-gaps.ts';
 import { parsedOrNull } from '../../../state/fsm/parsed-rows.ts';
 import { problemSubjectOf } from '../../../state/fsm/problems/subject.ts';
+import type { State } from '../../../state/fsm/state.ts';
 import { recordsOf } from '../../../state/fsm/tables/notify.ts';
 import { openWarnings } from '../../../state/fsm/tables/server-warnings.ts';
 import { defineMethods, idempotentWrite, localRead } from '../method.ts';
@@ -125,7 +127,7 @@ export const notifyMethods = defineMethods(notifyRpc, {
             Type: receivers.find(({ name }) => name === each.name)?.type ?? '',
             Unrouted: !routed.has(each.name),
           })) ?? [],
-        Recent: recent.map(resultJson),
+        Recent: recent.map((each) => resultJson(each, consensus.fsm.state)),
       };
     },
   },
@@ -191,7 +193,9 @@ export const notifyMethods = defineMethods(notifyRpc, {
       const failed = recordsOf<FailedNotification>(consensus.fsm.state.notify, 'failed').map(
         ({ result }) => result,
       );
-      return failed.sort((a, b) => a.sequence - b.sequence).map(resultJson);
+      return failed
+        .sort((a, b) => a.sequence - b.sequence)
+        .map((each) => resultJson(each, consensus.fsm.state));
     },
   },
   'PUT /v1/notify/retry': {
@@ -232,7 +236,12 @@ function receiverJson(receiver: ReceiverStatus): ApiReceiver {
   };
 }
 
-function resultJson(result: NotificationResult): ApiNotification {
+function resultJson(
+  result: NotificationResult,
+  { appliedNotify, servers }: Readonly<State>,
+): ApiNotification {
+  // If each server has its own rules, the receiver may only be missing in the files of this leader.
+  const wasRemoved = result.detail === unknownReceiver && (appliedNotify !== '' || servers.size <= 1);
   return {
     Time: isoTime(result.atWallMs),
     Receiver: result.receiver,
@@ -241,6 +250,6 @@ function resultJson(result: NotificationResult): ApiNotification {
     Kind: result.kind,
     Title: result.title,
     Result: result.result,
-    Detail: result.detail,
+    Detail: wasRemoved ? 'the receiver was removed' : result.detail,
   };
 }

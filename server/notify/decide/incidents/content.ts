@@ -138,8 +138,13 @@ function withCurrentWarning(pass: Pass, told: ToldAlert, kind: Incident['kind'])
 }
 
 /** Builds the content of a `firing` or `outage` notification, including what is known about the cause. */
-export function failingContent(pass: Pass, incident: Incident, failing: readonly ToldAlert[]): Content {
-  return contentWithCauses(pass, incident, confirmedAlerts(pass.input.state, failing));
+export function failingContent(
+  pass: Pass,
+  incident: Incident,
+  failing: readonly ToldAlert[],
+  isReminder = false,
+): Content {
+  return contentWithCauses(pass, incident, confirmedAlerts(pass.input.state, failing), isReminder);
 }
 
 /** Like `failingContent`, but also lists the alerts that no agent has confirmed since a restore. */
@@ -147,6 +152,7 @@ export function contentWithCauses(
   pass: Pass,
   { scope, receiver, kind }: Incident,
   all: readonly ToldAlert[],
+  isReminder = false,
 ): Content {
   const { state } = pass.input;
   const { wallMs } = pass.now;
@@ -208,7 +214,7 @@ export function contentWithCauses(
       alerts.map(({ alert }) => alert),
       held.length > 0,
     ),
-    ...(only ? problemLines(state, only, wallMs) : []),
+    ...(only ? problemLines(state, only, wallMs, isReminder) : []),
     ...noteLines(
       state.catalog,
       alerts.slice(0, alertsMax).flatMap(({ problem, alert }) => (isOwn(pass.problem(problem)) ? alert : [])),

@@ -215,7 +215,7 @@ function repeat(pass: Pass, receiver: ReceiverInput, indexed: IndexedIncident): 
   return notify(
     pass,
     { ...incident, members: alerts },
-    { ...failingContent(pass, incident, listed), kind: 'repeat' },
+    { ...failingContent(pass, incident, listed, true), kind: 'repeat' },
   );
 }
 

@@ -19,6 +19,8 @@ export interface Suppression {
   readonly parent?: HoldingRoot;
   /** Set if the suppression has ended, and lasts only until the check has a new result. */
   readonly isRechecking?: true;
+  /** Set while the problem gets time to recover: the name of the parent that is back, or '' if it is unknown. */
+  readonly returnedParent?: string;
 }
 
 /** May this receiver be told that the problem has this severity? */

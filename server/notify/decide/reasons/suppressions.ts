@@ -77,7 +77,7 @@ export function startPeriod({ before, input }: Pass, problem: Problem): Suppress
  */
 export function recheck(pass: Pass, problem: Problem): Suppression | null {
   const { state, isRechecked } = pass.input;
-  const { suppressedBy, releasedClusterMs = null } = pass.before.progress.get(problem.id) ?? {};
+  const { suppressedBy, releasedClusterMs = null, parent = '' } = pass.before.progress.get(problem.id) ?? {};
   const kind = suppressedBy === undefined ? firstKindOf(problem) : suppressedBy;
   if (kind === null || kind === 'unconfirmed') return null;
   // A stale check can become critical while it has time to recover, and then needs a new result too.
@@ -96,7 +96,7 @@ export function recheck(pass: Pass, problem: Problem): Suppression | null {
   const reason = isRecovering
     ? 'it gets time to recover after its parent'
     : 'rollcall waits for a new result';
-  return { kind, reason, isRechecking: true };
+  return { kind, reason, isRechecking: true, ...(isRecovering && { returnedParent: parent }) };
 }
 
 /** Returns what suppressed a problem that has no record, because it began after the last pass. */

@@ -82,7 +82,7 @@ export function applyNodeFailed(
   change.catalog.putNode({ ...row, state: 'failed', modifyIndex: change.index });
   updateSerfHealth(change, row.name, 'critical', failedOutput);
   const { observedWallMs, contactWallMs } = body;
-  const fields = failureFields(body.evidence, row.remote !== undefined);
+  const fields = failureFields(change.state, body.evidence, row.remote !== undefined);
   const offset = change.emit({
     Kind: 'node.failed',
     ...(observedWallMs !== undefined && { ObservedAt: new Date(observedWallMs).toISOString() }),

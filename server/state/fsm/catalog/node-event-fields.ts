@@ -11,11 +11,12 @@ import { failureSentence, noEvidence } from '../../../../proto/text/failure-sent
  * always written.
  */
 export function failureFields(
+  { level }: { readonly level: number },
   evidence: unknown,
   isRemote = false,
 ): { Output: string; Evidence: FailureEvidence } {
   const Evidence = (isRemote ? failureEvidence : gossipEvidence).safeParse(evidence).data ?? noEvidence;
-  return { Output: failureSentence(Evidence), Evidence };
+  return { Output: failureSentence(Evidence, level), Evidence };
 }
 
 /**

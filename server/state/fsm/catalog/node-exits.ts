@@ -149,7 +149,7 @@ function applyNodeEvidence(
   change.emit({
     Kind: 'node.evidence',
     Node: body.node,
-    ...failureFields(body.evidence),
+    ...failureFields(change.state, body.evidence),
     Ref: exit.offset,
     Life: body.life,
   });

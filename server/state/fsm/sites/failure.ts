@@ -55,7 +55,7 @@ function failSite(change: SiteChange, site: NodeRow, link: LinkFailedBody['link'
   // A failed site changes only if the servers are reachable again, and the site is not.
   if (site.state === 'failed' && (link === 'servers' || site.failedWith === undefined)) return;
   const hosts = hostsOfSite(catalog, name).filter(isExpectedToAnswer);
-  const { ReachedInSite: _, ...ofHost } = failureFields(evidence, true).Evidence;
+  const { ReachedInSite: _, ...ofHost } = failureFields(change.state, evidence, true).Evidence;
   const Evidence = { ...ofHost, Address: name };
   const fields = { Node: name, Output: siteFailureText(name, hosts, link), Evidence, Life: life };
   if (site.state === 'failed') {
@@ -148,5 +148,11 @@ export function applyFailedAlone(
 /** Replaces the explanation of a host that has failed before. */
 function emitEvidence(change: Change<NodeExitsState>, { name, life }: RemoteRow, evidence: unknown): void {
   const Ref = change.state.nodeExits.get(name)?.offset ?? 0;
-  change.emit({ Kind: 'node.evidence', Node: name, ...failureFields(evidence, true), Ref, Life: life });
+  change.emit({
+    Kind: 'node.evidence',
+    Node: name,
+    ...failureFields(change.state, evidence, true),
+    Ref,
+    Life: life,
+  });
 }

@@ -34,8 +34,13 @@ export const messageSettingsTable = defineTable({
 });
 
 function apply(change: Change<MessageSettingsState>, { pageUrl, timezone }: MessageSettings): ApplyResult {
+  const { level, messageSettings: before } = change.state;
   change.state.messageSettings = { pageUrl, timezone };
-  const Output = `${change.author?.By || 'The operator'} set the link in messages to ${pageUrl || 'the default'}, and their time zone to ${timezone || 'the default'}`;
-  if (change.state.level >= 6) change.emit({ Kind: 'definitions.applied', Cause: 'operator', Output });
+  const set = (what: string, value: string, old = '') =>
+    level >= 7 && value === old ? '' : `${what} to ${value || 'the default'}`;
+  const link = set('the link in messages', pageUrl, before?.pageUrl);
+  const zone = set(link ? 'their time zone' : 'the time zone of messages', timezone, before?.timezone);
+  const Output = `${change.author?.By || 'The operator'} set ${[link, zone].filter(Boolean).join(', and ')}`;
+  if (level >= 6 && (link || zone)) change.emit({ Kind: 'definitions.applied', Cause: 'operator', Output });
   return {};
 }

@@ -135,8 +135,9 @@ test.each(steps)('%s writes %s', async (...[route, Kind, rest = '', body]) => {
 
 test('the events of silences and of the link say what has changed', async () => {
   const texts = (await events()).map(({ Node, Output }) => `${Node}|${Output}`);
+  expect(texts).toContain('|Ann added the heartbeat on the web page');
   expect(texts.filter((text) => /silence|link/.test(text))).toEqual([
-    '|Ann set the link in messages to https://rollcall.example.com, and their time zone to the default',
+    '|Ann set the link in messages to https://rollcall.example.com',
     'db-1|Ann added the silence of node=db-1 (1 h): new disks',
     'db-1|Ann added the silence of node=db-1 (1 h): new disks',
     'db-1|Ann changed the silence of node=db-1 (1 s): new disks',

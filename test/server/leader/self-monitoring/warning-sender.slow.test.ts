@@ -24,7 +24,7 @@ test('a broken receiver is repeated, also to a new default receiver, and all who
   setShop(false);
   await wait(500);
   expect([kinds('steady'), kinds('colleague')]).toEqual([['firing', 'repeat'], []]);
-  expect(told('steady')[1]!.title).toContain('Delivery to unsteady is still critical');
+  expect(told('steady')[1]!.title).toBe('unsteady still gets no messages');
 
   leader.configure = (config) => ({ ...config, notify: notifyConfigOf(settingsOf('colleague')) });
   await leader.reload();

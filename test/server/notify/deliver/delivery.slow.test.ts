@@ -6,6 +6,7 @@ test('when no server reaches a receiver, the others are told once, also across a
   const repair = system.receivers.block(system.servers, ['unsteady']);
   setShop(false);
   await wait(120);
+  expect(received()[1]!.title).toBe('unsteady gets no messages');
   expect(received()[1]!.text).toContain('cannot be delivered to the receiver unsteady');
   system.transferLeadership(followers[0]!);
   expect(await hasHeartbeat()).toBe(true);

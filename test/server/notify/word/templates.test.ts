@@ -111,7 +111,7 @@ test('a short problem has no needless times', () => {
   const recent = { sinceWallMs: atWallMs - 13_000 };
   expect(text(contentOf([alertOn('web-1', { ...recent, output: '' })]))).toBe('Since 03:23 UTC');
   const ended = alertOn('web-1', { ...recent, resolvedWallMs: atWallMs, output: '' });
-  expect(text(contentOf([ended], { kind: 'resolved' }))).toBe('Began at 03:23 UTC and lasted 13 s');
+  expect(text(contentOf([ended], { kind: 'resolved' }))).toBe('Began at 03:23 UTC');
 });
 
 test('a problem that began on another day has its date', () => {

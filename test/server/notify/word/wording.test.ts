@@ -118,7 +118,7 @@ test('a recovery shows no body, and both zones if the clocks were changed', () =
   const ended = { status: 'passing', output: response('200 OK'), resolvedWallMs: sinceWallMs + 1_200_000 };
   expect(message(ended, { kind: 'resolved', timezone: 'Europe/Berlin' })).toMatchObject({
     title: 'shop has recovered after 20 min',
-    text: '200 OK\nFrom 02:50 CEST to 02:10 CET (20 min)',
+    text: '200 OK\nFrom 02:50 CEST to 02:10 CET',
   });
 });
 

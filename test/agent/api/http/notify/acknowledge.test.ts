@@ -57,7 +57,7 @@ notify:
   expect(await show()).not.toContain('<form');
   await harness.request('PUT', '/v1/notify/release', { Node: 'web-1', Check: 'disk', By: 'ann' });
   expect(await show()).toContain('<form');
-  expect(await press('bob')).toContain('Acknowledged by bob');
+  expect(await press('')).toContain('Acknowledged by somebody through ops');
   await harness.request('PUT', '/v1/agent/check/pass/disk');
   await expect
     .poll(show, { timeout: 60_000 })

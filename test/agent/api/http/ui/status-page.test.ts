@@ -261,7 +261,7 @@ test('planned maintenance of a host is announced without its reason, and leaves 
   const published = () => expect.poll(read, { timeout: 20_000 });
   await published().toMatchObject({
     Groups: [{ Services: [{ Status: 'maintenance' }] }],
-    Incidents: [{ ID: expect.stringContaining(ID), Title: 'Maintenance: Wages', Text: 'Back soon' }],
+    Incidents: [{ ID: expect.stringContaining(ID), Title: 'Maintenance of Wages', Text: 'Back soon' }],
   });
   expect(JSON.stringify(await pageOn(readOnlyPort))).not.toMatch(new RegExp(`leak|"ann"|${Node}`));
   expect(await get('health/service/payroll')).toBe(health);

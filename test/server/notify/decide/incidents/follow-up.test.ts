@@ -173,6 +173,12 @@ test("the error at the end of a job's log reaches the message about that job, an
   );
 });
 
+test('a first message does not call its output old, however late it is sent', () => {
+  const run = new Scenario({ receiver: 'ops', delay: '2m' });
+  run.disk('critical', 130, '91 % used');
+  expect(run.render(run.sent[0]!).text).toMatch(/^Since .* \(2 min\)$/);
+});
+
 test('a reminder says how old its output may be, and marks a cut', () => {
   const run = new Scenario({ receiver: 'ops', repeat: '1m' });
   run.disk('critical', 70, `91 % used ${'x'.repeat(3_000)}`);

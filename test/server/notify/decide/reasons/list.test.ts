@@ -235,7 +235,15 @@ test('a check that will run again after its parent has recovered first gets its 
   run.restart();
   failBoth(run);
   run.disk('passing', 5);
-  expect(run.listed('cart').withheld?.text).toBe('held back while it gets time to recover after its parent');
+  expect(run.listed('cart').withheld?.text).toBe(
+    'waiting for it to recover, because check disk on web is back',
+  );
   run.seconds(30);
   expect(run.listed('cart').withheld?.text).toBe('held back while rollcall waits for a new result');
+});
+
+test('receivers that will be told at the same time are named together', () => {
+  const run = new Scenario({ receiver: 'ops', delay: '1m' }, { receiver: 'boss', delay: '1m' });
+  run.disk('critical', 20);
+  expect(run.listed('disk').withheld?.text).toBe('ops, boss will be told in 40 s');
 });

@@ -111,7 +111,7 @@ test('each message counts from the time when the problem got its severity', () =
   s.disk('passing', 60 * minutes);
   expect(told()).toEqual([
     'disk on web is critical. Since 03:15 UTC',
-    'disk on web has recovered after 30 s. Began at 03:15 UTC and lasted 30 s',
+    'disk on web has recovered after 30 s. Began at 03:15 UTC',
   ]);
   s.disk('warning', 60 * minutes);
   s.disk('critical', 10 * minutes);
@@ -123,6 +123,6 @@ test('each message counts from the time when the problem got its severity', () =
     'disk on web is critical. Since 05:15 UTC',
     'disk on web has a warning. Since 05:25 UTC',
     'disk on web is critical. Since 06:25 UTC',
-    'disk on web has recovered after 5 min. From 06:25 to 06:30 UTC (5 min)',
+    'disk on web has recovered after 5 min. From 06:25 to 06:30 UTC',
   ]);
 });

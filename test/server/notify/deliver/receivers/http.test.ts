@@ -176,7 +176,7 @@ test('a receiver that does not answer, or that is gone, can be tried again', asy
   closeServers();
   expect(await send({ type: 'webhook', url: `http://127.0.0.1:${silent}/` })).toMatchObject({
     kind: 'retry',
-    reason: expect.stringContaining('connection refused'),
+    reason: expect.stringMatching(/^127\.0\.0\.1:\d+: connection refused$/),
   });
 });
 
