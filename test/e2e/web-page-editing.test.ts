@@ -70,7 +70,8 @@ describeWithNamespace('editing on the web page', ['chromium'], () => {
     await photograph(page, 'edit-mistake');
     await field('Check every').fill('1 minute');
     await press('Test');
-    await see('401 Unauthorized');
+    await see(`401 Unauthorized GET http://${address}`);
+    await see('under “More settings”, in “Login”');
     await press('More settings');
     await field('User').fill('ada');
     await field('Password').fill('w0rd#1');
@@ -105,7 +106,7 @@ describeWithNamespace('editing on the web page', ['chromium'], () => {
     await press('Save');
     await seeMistake('User');
     await field('URL').fill(`http://${address}`);
-    await field('Notes').fill('Call the agency');
+    await field('Notes').fill('Call the agency: https://agency.example/help');
     const other = await logIn('--editor', 'Ben');
     await other.goto(page.url());
     await field('Check every', other).fill('5m');
@@ -117,6 +118,7 @@ describeWithNamespace('editing on the web page', ['chromium'], () => {
     await photograph(page, 'edit-conflict');
     await press('Save');
     await see('Saved by Ada');
+    await page.getByRole('link', { name: 'https://agency.example/help' }).first().waitFor();
     const { out } = await asAdmin('export');
     for (const kept of ['interval: 5m', 'Call the agency', login]) expect(out).toContain(kept);
 
@@ -186,6 +188,9 @@ describeWithNamespace('editing on the web page', ['chromium'], () => {
     await press('Remove …');
     await page.getByRole('button', { name: 'Remove Backup' }).click();
     await see('There are none yet.');
+    await open('/events');
+    await see('Ada removed Backup.');
+    await photograph(page, 'removed');
 
     for (const name of ['cron-job', 'cron-job-2']) {
       await open('/add/cron-job');
@@ -279,7 +284,7 @@ describeWithNamespace('editing on the web page', ['chromium'], () => {
     await seeMistake('Link home');
     await photograph(page, 'status-settings');
     expect(await findBarriers(page, 'dark', 'light')).toEqual([]);
-    await field('Link home').fill('https://bikes.example');
+    await field('Link home').fill('bikes.example');
     await page.keyboard.press('Enter');
     await see('Bike shop');
     await see('Days are in the time zone Europe/Berlin');
@@ -363,6 +368,22 @@ status_page: {groups: [{name: Web, services: [{node: api, name: Orders}]}]}`,
     await see('Nothing is planned.');
   });
 
+  test('Save asks about a name that is not found', async () => {
+    await open('/add/website');
+    // A label has at most 63 characters, so this needs no name server.
+    await field('URL').fill(`${'a'.repeat(64)}.example`);
+    await press('Save');
+    await see(/Not saved yet.*The name a+\.example was not found/);
+  });
+
+  test('the pages of one host say how to add another, and do not warn', async () => {
+    await open('/hosts');
+    await see('sudo rollcall join-token create');
+    await photograph(page, 'one-host');
+    await open('/cluster');
+    await see('It is the only server');
+  });
+
   test('a device on loopback is refused at its field', async () => {
     await open('/websites');
     await press('Add a device');
@@ -406,6 +427,7 @@ status_page: {groups: [{name: Web, services: [{node: api, name: Orders}]}]}`,
     await photograph(page, 'receiver-test');
     await press('Save');
     await see('Saved by Olga');
+    await see('Gets everything');
 
     await page.getByRole('link', { name: 'Edit webhook' }).click();
     await field('URL').fill('https://elsewhere.example');
@@ -430,7 +452,7 @@ status_page: {groups: [{name: Web, services: [{node: api, name: Orders}]}]}`,
     await see('a failure of the host server-1 reaches nobody');
     await photograph(page, 'receiver-question');
     await press('Save anyway');
-    await see('This receiver is not told');
+    await see('Off: it is told of no failure');
     await open('');
     await see('Nobody is notified if a host fails: server-1');
     await photograph(page, 'hosts-reach-nobody');
@@ -458,6 +480,8 @@ status_page: {groups: [{name: Web, services: [{node: api, name: Orders}]}]}`,
     await open('/notifications');
     expect(await asAdmin('apply', '--prune', file)).toMatchObject({ code: 0 });
     await see('Defined in a file');
+    await see('Gets what its routes match');
+    await see('Gets 1 cron job');
     await button('Remove webhook …');
     await see('a failure of "日本" (cron-job) reaches nobody');
     await photograph(page, 'receiver-list');
@@ -577,6 +601,7 @@ status_page: {groups: [{name: Web, services: [{node: api, name: Orders}]}]}`,
       ACLWrite: false,
     });
     await button('Remove Flo …').click();
+    await see('Receivers that Flo has added still get messages');
     await photograph(page, 'people');
     expect(await findBarriers(page, 'light')).toEqual([]);
     await button('Remove Flo').click();

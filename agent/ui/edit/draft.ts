@@ -13,6 +13,7 @@ import {
   type Field,
   type Form,
   forms,
+  groupField,
   itemsOf,
   otherTarget,
 } from './forms.ts';
@@ -76,6 +77,14 @@ export function withEdits({ fields, kind }: Form, base: Definition, edits: Edits
     kind === 'targets' ? nameFor(textOf(fields[0]!, definition)) : definition.title ? 'cron-job' : '';
   const name = nameForTitle(String(definition.title ?? '')) || fallback;
   return { name, ...definition };
+}
+
+/** Spells a typed group like one that is in use. The spelling of the group of `base` can still be corrected. */
+export function withKnownGroup(edits: Edits, base: Definition, groups: readonly string[]): Edits {
+  const typed = edits[groupField.label]?.trim() ?? '';
+  const known = groups.find((name) => name.toLowerCase() === typed.toLowerCase());
+  const isKept = !known || groups.includes(typed) || known === textOf(groupField, base);
+  return isKept ? edits : { ...edits, [groupField.label]: known };
 }
 
 /** Returns `api-prod` for `API (prod)`, and '' for a title that is mostly in another script. */

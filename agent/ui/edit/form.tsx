@@ -2,7 +2,7 @@
 import type { ComponentChildren } from 'preact';
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import type { ApiDefinition } from '../../../proto/schema/api/definitions.ts';
-import { causeOf } from '../../../proto/text/check-output.ts';
+import { causeOf, outputText } from '../../../proto/text/check-output.ts';
 import type { ApiTargetTest } from '../../api/http/fleet/apply-schemas.ts';
 import { ApiError, type Params, request } from '../data/api.ts';
 import { Output } from '../parts/output.tsx';
@@ -11,7 +11,15 @@ import { usePublishing } from '../publishing/fields.tsx';
 import { navigate, nodeHref } from '../route.ts';
 import { FormButtons } from './buttons.tsx';
 import { CopyBox } from './copy.tsx';
-import { type Edits, fieldAt, formMistakes, keysWithoutField, textOf, withEdits } from './draft.ts';
+import {
+  type Edits,
+  fieldAt,
+  formMistakes,
+  keysWithoutField,
+  textOf,
+  withEdits,
+  withKnownGroup,
+} from './draft.ts';
 import { FieldInput, useMistakeFocus } from './field.tsx';
 import {
   type Definition,
@@ -39,6 +47,8 @@ import { Sections, useGroupNames } from './sections.tsx';
 import { ReceiverSwitches, Sentences, useReceiverChoice } from './who-is-told.tsx';
 
 const testTimeoutMs = 70_000;
+/** How long Save waits to learn whether a name exists. A website that hangs must not delay it for long. */
+const lookupTimeoutMs = 3_000;
 
 interface Props {
   readonly form: Form;
@@ -68,7 +78,7 @@ export function DefinitionForm({ form, opened, extra }: Props) {
   const isDefault = !stored || choice?.Receivers.some(({ Name, Default }) => Default && Name === stored.Name);
   const base: Definition = { ...(stored?.Definition ?? form.initial) };
   if (hasDefault) base.default ??= isDefault;
-  const draft = withEdits(form, base, edits);
+  const draft = withEdits(form, base, withKnownGroup(edits, base, groupNames));
   if (hasDefault) draft.default ??= false;
   const keptKeys = stored ? keysWithoutField(form, base) : [];
   const body = { Kind: form.kind, Definition: draft };
@@ -124,13 +134,19 @@ export function DefinitionForm({ form, opened, extra }: Props) {
     navigate(pageOf(justSaved.value));
     return null;
   };
+  const runChecks = (timeoutMs: number) =>
+    request<ApiTargetTest>('/v1/apply/test', { method: 'PUT', body: draft, timeoutMs });
   const saveOrAsk = async () => {
     const { Losses } = await send({ 'dry-run': true });
-    if (Losses.length === 0) return save();
+    const hasNewAddress = form.kind === 'targets' && fields[0]!.label in edits;
+    const tested = hasNewAddress ? await runChecks(lookupTimeoutMs).catch(() => null) : null;
+    const causes = tested?.Checks.map((check) => causeOf(check.Output)) ?? [];
+    const doubts = [...Losses, ...causes.filter((cause) => /^the name \S+ was not found/.test(cause))];
+    if (doubts.length === 0) return save();
     return (
       <div class="banner warn">
         <strong>Not saved yet.</strong>
-        <Sentences texts={Losses} />
+        <Sentences texts={doubts} />
         <p class="actions">
           <button type="button" onClick={() => attempt('Saving …', save)}>
             Save anyway
@@ -141,8 +157,7 @@ export function DefinitionForm({ form, opened, extra }: Props) {
   };
   const test = async () => {
     if (form.kind === 'receivers') return <SampleAnswer results={await sendSample(draft)} isSaved={false} />;
-    const options = { method: 'PUT', body: draft, timeoutMs: testTimeoutMs };
-    const answer = await request<ApiTargetTest>('/v1/apply/test', options);
+    const answer = await runChecks(testTimeoutMs);
     setMistakes(answer.Errors);
     return answer.Checks.map((check) => <TestResult key={check.CheckID} node={answer.Node} check={check} />);
   };
@@ -243,17 +258,22 @@ function Outcome({ version, children }: { version: unknown; children: ComponentC
 }
 
 function TestResult({ node, check }: { node: string; check: ApiTargetTest['Checks'][number] }) {
+  const text = outputText(check.Output, false);
+  const [aside = '', advice] = / \(([^(]*\bset tls_.*)\)$/m.exec(text) ?? [];
   return (
     <div class="story">
       <Status status={check.Status} />{' '}
       <span class="quiet">
         from {node}, after {Math.round(check.DurationMs)} ms. Nothing is saved yet.
       </span>
-      <Output text={causeOf(check.Output)} />
-      {/\bset tls_/.test(check.Output) && (
+      <Output text={text.replace(aside, '')} />
+      {check.Status !== 'passing' && text.startsWith('401') && (
+        <p class="quiet">Enter the user and the password under “More settings”, in “Login”.</p>
+      )}
+      {advice && (
         <p class="quiet">
-          This form has no such setting. Ask your administrator to define the website in a file. If the
-          certificate does not matter, choose “Accept an invalid certificate” under “More settings”.
+          If the certificate does not matter, choose “Accept an invalid certificate” under “More settings”.
+          Otherwise ask your administrator to define the website in a file: {advice}.
         </p>
       )}
     </div>

@@ -84,6 +84,12 @@ export const duration = (text: string) =>
   text
     .replace(/(?<=\d *)(sec(ond)?|min(ute)?|hour|day)s?\b/gi, (unit) => unit[0]!.toLowerCase())
     .replace(/(?<=\D) +| +(?=\D)/g, '');
+export const durationInput: Pick<Field, 'parse' | 'mistakeOf'> = {
+  parse: duration,
+  mistakeOf: (text) => (/^[1-9]\d*$/.test(text) ? `needs a unit (did you mean "${text}s"?)` : undefined),
+};
+/** Puts `https://` before an address that has no scheme. */
+export const withScheme = (text: string) => (/^\w+:?\/\/|^https?:/i.test(text) ? text : `https://${text}`);
 const isCron = (text: string) => /^@|\*|^\d(\S*\s+){4}/.test(text);
 const every = (text: string) => duration(text.replace(/^every /i, ''));
 
@@ -110,7 +116,7 @@ const interval: Field = {
   keys: ['checks.0.interval'],
   hint: 'Such as 30s, 5m or 1h.',
   isRequired: true,
-  parse: duration,
+  ...durationInput,
 };
 
 /** `ReceiverSwitches` shows this field. */
@@ -171,7 +177,7 @@ const targetFields: readonly Field[] = [
     ...timing,
     parse: number,
   },
-  { label: 'Timeout', keys: ['checks.0.timeout'], placeholder: '10s', ...timing, parse: duration },
+  { label: 'Timeout', keys: ['checks.0.timeout'], placeholder: '10s', ...timing, ...durationInput },
   {
     label: 'Check from these hosts',
     keys: ['from.select.node'],
@@ -202,7 +208,7 @@ const website: Form = {
       keys: ['checks.0.http'],
       hint: 'Such as example.com or http://intranet/health. You can leave the other fields as they are.',
       isRequired: true,
-      parse: (text) => (/^\w+:?\/\/|^https?:/i.test(text) ? text : `https://${text}`),
+      parse: withScheme,
     },
     title,
     groupField,
@@ -319,7 +325,7 @@ const cronJob: Form = {
       keys: ['grace'],
       hint: 'How long rollcall waits for the job after it was due. Allow for its slowest run.',
       placeholder: '1h',
-      parse: duration,
+      ...durationInput,
     },
     receiversField,
     dependsOnField,

@@ -1,5 +1,5 @@
 /** The fields of the form for each type of receiver. The servers validate the values. */
-import { duration, type Field, type Form, list, number } from './forms.ts';
+import { durationInput, type Field, type Form, list, number } from './forms.ts';
 
 const required = (label: string, key: string, hint: string): Field => ({
   label,
@@ -32,7 +32,7 @@ const repeatField = (type: string): Field => ({
   keys: ['repeat'],
   hint: 'A critical problem is sent again until it ends or somebody acknowledges it. Such as 4h, or never.',
   placeholder: ['pagerduty', 'alertmanager', 'webhook', 'exec'].includes(type) ? 'never' : '24h',
-  parse: duration,
+  ...durationInput,
 });
 
 const authorization = advanced(
@@ -41,12 +41,15 @@ const authorization = advanced(
   'Such as Bearer followed by a token.',
 );
 
-const timeout: Field = { ...advanced('Timeout', 'timeout'), placeholder: '10s', parse: duration };
+const timeout: Field = { ...advanced('Timeout', 'timeout'), placeholder: '10s', ...durationInput };
 
 const connection: readonly Field[] = [
   timeout,
   { ...advanced('Accept an invalid certificate', 'tls_skip_verify'), isCheckbox: true, parse: () => true },
 ];
+
+/** Mail programs separate addresses with semicolons. */
+const addresses = (text: string, stored: unknown) => list(text.replaceAll(';', ','), stored);
 
 /** Discord takes messages in the format of Slack only at this path. */
 const withSlackPath = (url: string) =>
@@ -72,7 +75,7 @@ const types: Record<string, { title: string; fields: readonly Field[]; connectio
   email: {
     title: 'E-mail',
     fields: [
-      { ...required('To', 'to', 'One address, or several with commas between them.'), parse: list },
+      { ...required('To', 'to', 'One address, or several with commas between them.'), parse: addresses },
       required('From', 'from', 'An address from which the mail server lets you send.'),
       required(
         'Mail server',

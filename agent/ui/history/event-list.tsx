@@ -27,6 +27,7 @@ import {
   isReturn,
   linesOf,
   timeOf,
+  withFormerTitles,
 } from '../text/event-lines.ts';
 import { serviceTitle } from '../text/names.ts';
 import { formatStep } from '../text/time.ts';
@@ -47,7 +48,7 @@ export function EventList({ events, linesMax }: { events: readonly FoundEvent[];
   if (events.length === 0) return <p class="quiet">No events.</p>;
   return (
     <ol class="changes events">
-      {linesOf(events)
+      {linesOf(withFormerTitles(events))
         .lines.slice(0, linesMax)
         .map((line) => (
           <Line key={line.events.at(-1)!.Event.Offset} line={line} />

@@ -19,7 +19,7 @@ export function Cluster() {
         {Leader === ''
           ? 'There is no leader.'
           : `${Leader} is the leader${Term > 0 ? ` in term ${Term}` : ''}.`}{' '}
-        {autopilot !== undefined && Leader !== '' && <Tolerance count={autopilot.FailureTolerance} />}{' '}
+        {autopilot !== undefined && Leader !== '' && <Tolerance {...autopilot} />}{' '}
         {Term > 0 && <span class="quiet">{LastOffset.toLocaleString()} events so far.</span>}
       </p>
       {status.value?.IsRemote ? (
@@ -47,7 +47,9 @@ export function Cluster() {
   );
 }
 
-function Tolerance({ count }: { count: number }) {
+function Tolerance({ FailureTolerance: count, Servers }: AutopilotState) {
+  if (Object.keys(Servers).length === 1)
+    return <>It is the only server. While it is down, nothing is recorded.</>;
   if (count > 0) return <>{count === 1 ? 'One more server' : `${count} more servers`} may fail.</>;
   return <strong class="bad">If one more server fails, nothing is recorded.</strong>;
 }

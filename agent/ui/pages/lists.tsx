@@ -53,6 +53,12 @@ export function NodesOfKind({ kind }: { kind: NodeKind }) {
         countOf={(count) => kindCount(count, kind)}
         table={(rows) => <NodeTable kind={kind} rows={rows} isDetailed />}
       />
+      {kind === 'host' && (
+        <p class="quiet">
+          To add a host, run <code>sudo rollcall join-token create</code> on a server, install rollcall on the
+          new host, and run <code>sudo rollcall enroll TOKEN</code> there.
+        </p>
+      )}
       {kind === 'host' && <NodePanel kind="site" limit={sitesMax} />}
       {kind === 'target' && <NetworkCheckPanel />}
     </>

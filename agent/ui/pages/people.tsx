@@ -101,7 +101,8 @@ function Person({ token, isOwn, reload }: { token: Token; isOwn: boolean; reload
       </div>
       {isAsking && (
         <p class="banner bad">
-          {name} will be logged out, and any script with this token stops working.{' '}
+          {name} will be logged out, and any script with this token stops working. Receivers that {name} has
+          added still get messages with links that acknowledge, and the URLs of cron jobs stay valid.{' '}
           <ChangeButton change={remove} isAllowed>
             Remove {name}
           </ChangeButton>

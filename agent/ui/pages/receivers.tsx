@@ -123,11 +123,11 @@ interface CardsProps {
 function Cards({ receivers, actionsOf }: CardsProps) {
   return (
     <ul class="checks receivers">
-      {receivers.map(({ Name, Type, Reachable, Unrouted, Delivered, Waiting, Failed, LastError }) => (
-        <li key={Name} class={!Reachable ? 'bad' : Unrouted ? 'warn' : Delivered > 0 ? 'good' : ''}>
+      {receivers.map(({ Name, Type, Reachable, Unrouted, Gets, Delivered, Waiting, Failed, LastError }) => (
+        <li key={Name} class={!Reachable ? 'bad' : !Unrouted && Delivered > 0 ? 'good' : ''}>
           <div class="what">
             <Status
-              status={!Reachable ? 'failed' : Unrouted ? 'warning' : Delivered > 0 ? 'passing' : 'pending'}
+              status={!Reachable ? 'failed' : Unrouted ? 'off' : Delivered > 0 ? 'passing' : 'pending'}
               short
             />
             <span class="name">{Name}</span>
@@ -137,13 +137,7 @@ function Cards({ receivers, actionsOf }: CardsProps) {
             </span>
           </div>
           {!Reachable && <div>{LastError}</div>}
-          {Unrouted && (
-            <p>
-              This receiver is not told when a website, host or check fails. Turn on “Gets everything” in its
-              form, or turn it on in the form of a website, device or cron job. In a file, the first is{' '}
-              <code>default: true</code>.
-            </p>
-          )}
+          <div>{Unrouted ? 'Off: it is told of no failure' : Gets && `Gets ${Gets}`}</div>
           {actionsOf?.(Name)}
         </li>
       ))}

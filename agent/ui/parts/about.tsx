@@ -2,6 +2,7 @@
 import type { ComponentChildren } from 'preact';
 import { withParams } from '../data/api.ts';
 import { href } from '../route.ts';
+import { Linked } from '../status-page/linked.tsx';
 
 /** An address is a link only if it is a whole `http` or `https` URL. */
 export function Address({ text }: { text: string }) {
@@ -30,7 +31,7 @@ export function Notes({ texts }: { texts: readonly string[] }) {
         (text) =>
           text && (
             <p key={text} class="note">
-              {text}
+              <Linked text={text} />
             </p>
           ),
       )}

@@ -10,6 +10,7 @@ import { kindTitles } from '../../api/text/report.ts';
 import type { Params } from '../data/api.ts';
 import { useProblems } from '../data/lists.ts';
 import { checkHref, href, nodeHref, serviceHref } from '../route.ts';
+import { Linked } from '../status-page/linked.tsx';
 import { listText, serviceTitle } from '../text/names.ts';
 import { Acknowledge, AcknowledgeGroup } from './acknowledge.tsx';
 import { Output } from './output.tsx';
@@ -71,7 +72,11 @@ function Card({ row, selection }: { row: Row; selection: Params }) {
         {group === null || isService ? <ProblemSince {...problem} /> : <Since ms={Date.parse(group.Since)} />}
       </div>
       {(group === null || problem.Kind !== 'node') && <Output text={cardOutput(row)} lines={3} />}
-      {group === null && notes && <div>Note: {notes}</div>}
+      {group === null && notes && (
+        <div>
+          Note: <Linked text={notes} />
+        </div>
+      )}
       {Related.length > 0 && (
         <ul class="related">
           {Related.map((each) => (

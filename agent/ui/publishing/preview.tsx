@@ -51,12 +51,15 @@ export function PublicPort() {
             <code>/etc/rollcall.d/status-port.yaml</code>, and run{' '}
             <code>sudo systemctl restart rollcall</code>:
           </p>
-          <CopyBox text="{ports: {status_page: 8081}, addresses: {status_page: 0.0.0.0}}" />
+          <CopyBox text="{ports: {status_page: 8081}}" />
+          <p>
+            The port has no TLS and listens only on loopback. Let a reverse proxy such as Caddy forward to it.
+          </p>
         </>
       ) : OnlyLoopback ? (
         <p>
           This agent serves it on port {Port}, but only to its own host, as for a reverse proxy.{' '}
-          <code>{'addresses: {status_page: 0.0.0.0}'}</code> opens the port to everybody.
+          <code>{'addresses: {status_page: 0.0.0.0}'}</code> opens the port to everybody, without TLS.
         </p>
       ) : isLocalUrl(address) ? (
         <p>Customers open port {Port} at the public name or address of this agent's host.</p>

@@ -6,6 +6,7 @@ import { ApiError } from '../data/api.ts';
 import { useStoredSettings } from '../data/notify-status.ts';
 import { FormButtons } from '../edit/buttons.tsx';
 import { asSentence, FieldInput, useMistakeFocus } from '../edit/field.tsx';
+import { withScheme } from '../edit/forms.ts';
 import { type Mistakes, mistakesOf } from '../edit/requests.ts';
 import { href, navigate } from '../route.ts';
 import { Entries } from './entries.tsx';
@@ -65,9 +66,11 @@ function HeaderForm({
   const [hasConflict, setConflict] = useState(false);
   const save = async (event: SubmitEvent) => {
     event.preventDefault();
+    // With a scheme before it, an e-mail address would be a URL with a user.
+    const link = edits.link?.trim().replace(/^[^@]+$/, withScheme);
     try {
       await saveSettings(
-        valuesOf((key) => edits[key]?.trim()),
+        valuesOf((key) => (key === 'link' ? link : edits[key]?.trim())),
         valuesOf((key) => (hasConflict ? Values : seen)[key]),
       );
       navigate(href('notices', 'preview'));

@@ -1,6 +1,6 @@
 import { splitAtAddresses } from '../text/addresses.ts';
 
-/** A plain text for customers, in which addresses are links. */
+/** A plain text in which addresses are links. */
 export function Linked({ text: whole }: { text: string }) {
   return splitAtAddresses(whole).map(({ text, href }, at) =>
     href ? (

@@ -73,6 +73,16 @@ function hasCaused(edit: FoundEvent, { Event: found }: FoundEvent): boolean {
   return ['node.joined', 'node.reaped', 'check.added', 'check.removed'].includes(found.Kind);
 }
 
+/** Adds the titles of the removed targets and cron jobs, which only the event of the removal still has. */
+export function withFormerTitles(events: readonly FoundEvent[]): FoundEvent[] {
+  let former = {};
+  return events.map((found) => {
+    const { Kind, Node, Evidence } = found.Event;
+    if (Kind === 'node.reaped') former = { ...former, [Node]: Object(Evidence).Title };
+    return { ...found, Titles: { ...found.Titles, ...former } };
+  });
+}
+
 /**
  * Turns events, newest first, into at most `linesMax` lines, newest first. The lines hold exactly the first
  * `used` events, so the next page can begin after these without skipping or repeating any.

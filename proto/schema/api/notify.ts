@@ -29,6 +29,7 @@ const receiver = z.object({
     .boolean()
     .optional()
     .describe('True if it gets nothing: neither the default routes, nor does a route or definition name it.'),
+  Gets: text.optional().describe('Such as `everything` or `3 websites`.'),
 });
 export type ApiReceiver = JsonOf<typeof receiver>;
 

@@ -8,7 +8,11 @@ import type { Dependency } from '../../../proto/schema/check-labels.ts';
 import { fleetKindNames, fleetKinds } from '../../../proto/schema/constants.ts';
 import type { FleetDefinitions, FleetKind } from '../../../proto/schema/definitions/fleet.ts';
 import { receiversIn } from '../../../proto/schema/notify/mistakes.ts';
-import type { NotifyConfig, RouteConfig } from '../../../proto/schema/notify/settings.ts';
+import {
+  defaultReceivers,
+  type NotifyConfig,
+  type RouteConfig,
+} from '../../../proto/schema/notify/settings.ts';
 import type { Subject } from '../../notify/decide/routing/route-match.ts';
 import { recipientsOf } from '../../notify/decide/routing/routing.ts';
 import { receiverHint } from '../../notify/deliver/sample.ts';
@@ -61,6 +65,21 @@ export function placeOf({ kind, name, isFromPage }: FleetRow): string {
 /** Returns the receivers that a route, `default: true` or one of the definitions gives anything. */
 export function usedReceivers({ routes }: Rules, definitions: Iterable<Definition>): Set<string> {
   return new Set([...receiversIn(routes), ...[...definitions].flatMap(({ receivers = [] }) => receivers)]);
+}
+
+/** Says what a receiver gets, such as `everything` or `3 websites, 1 cron job`. Returns '' for nothing. */
+export function shareText(name: string, { routes }: Rules, definitions: Map<FleetRow, Definition>): string {
+  const isDefault = defaultReceivers(routes).includes(name);
+  const counts = new Map<string, number>();
+  for (const [{ kind }, definition] of definitions) {
+    if (!definition.receivers?.includes(isDefault ? `!${name}` : name)) continue;
+    const type = 'checks' in definition && definition.checks[0]?.definition.spec.type;
+    const noun = type ? (type === 'http' ? 'website' : 'device') : fleetKindNames[kind];
+    counts.set(noun, (counts.get(noun) ?? 0) + 1);
+  }
+  const parts = [...counts].map(([noun, count]) => `${count} ${noun}${count === 1 ? '' : 's'}`);
+  if (isDefault) return parts.length === 0 ? 'everything' : `everything except ${parts.join(', ')}`;
+  return [...parts, ...(receiversIn(routes).includes(name) ? ['what its routes match'] : [])].join(', ');
 }
 
 /** Describes each check of a definition for routes. For a fleet check, one of its hosts stands for all. */

@@ -7,6 +7,7 @@ import {
   keysWithoutField,
   textOf,
   withEdits,
+  withKnownGroup,
 } from '../../../agent/ui/edit/draft.ts';
 import { forms } from '../../../agent/ui/edit/forms.ts';
 import { type FleetKind, parseFleetDefinition } from '../../../proto/schema/definitions/fleet.ts';
@@ -189,4 +190,20 @@ test.each([
 ])('the schedule %j is answered with both forms: %s', (Schedule, isWrong) => {
   const mistake = { Path: ['Schedule'], Message: expect.stringMatching(/0 3 \* \* \*.*15m/) };
   expect(formMistakes(forms.get('cron-job')!.fields, {}, { Schedule })).toEqual(isWrong ? [mistake] : []);
+});
+
+test.each([
+  ['office ', '', 'Office'],
+  ['Lab', '', 'Lab'],
+  ['shop', '', 'shop'],
+  ['OFFICE', 'Office', 'OFFICE'],
+])('the group %j, typed in place of %j, becomes %j', (Group, group, saved) => {
+  const groups = ['Office', 'Shop', 'shop'];
+  expect(withKnownGroup({ Group }, { labels: { group } }, groups)).toEqual({ Group: saved });
+});
+
+test.each(['Check every', 'Timeout'])('a number in “%s” is answered with a unit', (label) => {
+  expect(formMistakes(forms.get('website')!.fields, {}, { [label]: '60' })).toEqual([
+    { Path: [label], Message: 'needs a unit (did you mean "60s"?)' },
+  ]);
 });

@@ -40,3 +40,11 @@ test.each([
     url: saved,
   });
 });
+
+test('semicolons separate mail addresses too', () => {
+  expect(withEdits(receiverForm('email', true), {}, { To: 'a@b; c@d, e@f;' }).to).toEqual([
+    'a@b',
+    'c@d',
+    'e@f',
+  ]);
+});

@@ -30,7 +30,7 @@ const kinds: Readonly<Record<EventKind, string>> = {
     'A node was shut down and has not rejoined within its `missing_after`. Its state stays `left`.',
   'node.retired':
     'The servers no longer expect a failed or stopped node to rejoin, for example after `rollcall force-leave`, whose author is in `Evidence` as in `maintenance.started`.',
-  'node.reaped': 'A node was removed from the catalog.',
+  'node.reaped': 'A node was removed from the catalog. `Evidence` has its `Title`, if any.',
   'node.evidence':
     'The probe results that led to the failure of a node, if they reached the leader only after it had written `node.failed`. `Ref` is the offset of that event.',
   'check.added': 'A check was registered. `To` is its first status.',

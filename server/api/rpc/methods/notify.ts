@@ -22,6 +22,7 @@ import {
   noRules,
   parentsOf,
   placeOf,
+  shareText,
   storedDefinitions,
   subjectsOf,
   subjectsOfHost,
@@ -126,6 +127,7 @@ export const notifyMethods = defineMethods(notifyRpc, {
             ...receiverJson(monitor?.withFailures(each) ?? each),
             Type: receivers.find(({ name }) => name === each.name)?.type ?? '',
             Unrouted: !routed.has(each.name),
+            Gets: shareText(each.name, rules, definitions),
           })) ?? [],
         Recent: recent.map((each) => resultJson(each, consensus.fsm.state)),
       };

@@ -139,7 +139,15 @@ export function rejoinNode(
 /** Removes a node with its services and checks. Emits one event. */
 export function deleteNode(change: Change, row: NodeRow, cause: EventCause): void {
   change.catalog.removeNode(row.name, change.index);
-  change.emit({ Kind: 'node.reaped', Node: row.name, From: row.state, Cause: cause, Life: row.life });
+  const titled = change.state.level >= 7 && row.title !== undefined && { Evidence: { Title: row.title } };
+  change.emit({
+    Kind: 'node.reaped',
+    Node: row.name,
+    From: row.state,
+    Cause: cause,
+    Life: row.life,
+    ...titled,
+  });
 }
 
 /**
