@@ -200,7 +200,5 @@ export const addedSilencesMax = 100;
 
 /** The phases of `rollcall maint -- COMMAND`; see `agent/local/work.ts`. */
 export const workPhases = ['waiting', 'ready', 'running', 'checking', 'ended'] as const;
-/** The name in an acknowledgement through a link, if the person has given none. */
-export const unnamedRecipient = 'a recipient of the link';
 /** The check id of the servers' warning that a receiver accepts no notifications. */
 export const deliveryCheckId = '_server_delivery';

@@ -107,7 +107,7 @@ function deliveryWarning(
   if (!isOpen && leader.clock.nowMs() - sinceMs < undeliveredMs[haveAllTried ? 'min' : 'max']) return null;
   // Leave out the reason, because it quotes the receiver's response, which only tokens with `operator:read`
   // may see.
-  const output = `Notifications cannot be delivered to the receiver ${name}. The page Notifications shows the reason.`;
+  const output = `Notifications cannot be delivered to the receiver ${name}. The page Notifications or \`rollcall notify status\` shows the reason.`;
   // A receiver with `default: false` may be a customer's chat, so it is told only if no other is left. If the
   // failing receiver is reachable and only rejected a message, it may accept this one.
   const others = all.filter((each) => each.name !== name);

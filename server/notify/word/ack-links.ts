@@ -6,11 +6,12 @@ import { createHmac, timingSafeEqual } from 'node:crypto';
 
 /**
  * Returns the signed link that acknowledges the incident without an ACL token, or '' if `pageUrl` or
- * `linkKey` is empty. `pageUrl` must not end with a slash.
+ * `linkKey` is empty. `pageUrl` must not end with a slash. `receiver` only names who acknowledges, like the
+ * name that a person types, and so is not signed.
  */
-export function ackUrl(pageUrl: string, linkKey: string, incident: string): string {
+export function ackUrl(pageUrl: string, linkKey: string, incident: string, receiver = ''): string {
   if (pageUrl === '' || linkKey === '') return '';
-  const query = new URLSearchParams({ incident, signature: signatureOf(linkKey, incident) });
+  const query = new URLSearchParams({ incident, receiver, signature: signatureOf(linkKey, incident) });
   return `${pageUrl}/v1/notify/ack?${query}`;
 }
 

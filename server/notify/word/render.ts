@@ -37,7 +37,7 @@ export function notificationOf(
     alerts: alerts.slice(0, alertsMax),
     ...(config.timezone && { timezone: config.timezone }),
     url,
-    ackUrl: canBeTaken ? ackUrl(config.pageUrl, linkKey, incident) : '',
+    ackUrl: canBeTaken ? ackUrl(config.pageUrl, linkKey, incident, receiver) : '',
   };
   const texts = (of: Content) => ({
     title: renderTitle(of, config.templates, createdWallMs),

@@ -7,7 +7,6 @@
 import { requireSilencing, silencePermissions } from '../../../../proto/acl/on-call.ts';
 import { ExpectedError, isExpected } from '../../../../proto/errors.ts';
 import { lazyImport } from '../../../../proto/runtime/lazy-import.ts';
-import { unnamedRecipient } from '../../../../proto/schema/constants.ts';
 import { authorOf } from '../access/user-name.ts';
 import { parseBody } from '../body.ts';
 import type { ApiRequest } from '../request.ts';
@@ -20,6 +19,7 @@ const schemas = lazyImport(() => import('./acknowledge-schemas.ts'));
 
 const linkQuery = {
   incident: 'The id in the link of the notification.',
+  receiver: 'The receiver that got the link.',
   signature: 'The signature in that link.',
 };
 
@@ -102,7 +102,8 @@ async function parseTarget(request: ApiRequest, context: RouteContext) {
  */
 async function acknowledgeByLink(request: ApiRequest, context: RouteContext): Promise<ApiResponse> {
   const form = new URLSearchParams(request.body.toString('utf8'));
-  const by = (form.get('by') ?? request.get('by')).trim().slice(0, 256) || unnamedRecipient;
+  const unnamed = `somebody through ${request.get('receiver') || 'a link'}`;
+  const by = ((form.get('by') ?? request.get('by')).trim() || unnamed).slice(0, 256);
   try {
     await context.rpc.call('notify.acknowledge', { ...linkOf(request), node: '', check: '', by });
     return await showPage(request, context);

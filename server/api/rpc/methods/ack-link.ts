@@ -11,7 +11,7 @@ import { pathOf } from '../../../notify/word/render.ts';
 import { incidentAlerts, releasedOffset } from '../../../state/fsm/problems/acknowledgements.ts';
 import { rowWithKey } from '../../../state/fsm/problems/state.ts';
 import type { State } from '../../../state/fsm/state.ts';
-import { type Incident, recordsOf } from '../../../state/fsm/tables/notify.ts';
+import { recordsOf } from '../../../state/fsm/tables/notify.ts';
 import type { MethodRequest } from '../method.ts';
 import { readProblems } from './problems.ts';
 
@@ -54,12 +54,6 @@ export async function readLink(
     acknowledgedBy: names.has('') ? [] : [...names].slice(0, listedMax),
     lastTitle: sent.sort((a, b) => b.sequence - a.sequence)[0]?.title ?? '',
   };
-}
-
-/** Names a person who gave no name by the receiver that got the link. Returns undefined if the incident is unknown. */
-export function recipientOfLink({ notify }: Readonly<State>, incident: string): string | undefined {
-  const found = recordsOf<Incident>(notify, 'incident').find(({ id }) => id === incident);
-  return found && `somebody through ${found.receiver}`;
 }
 
 /** Returns who has acknowledged an incident after its newest failure, notification and release, or ''. */

@@ -6,7 +6,7 @@
 import { canReadService } from '../../../../proto/acl/event-access.ts';
 import { requireSilencing } from '../../../../proto/acl/on-call.ts';
 import { ExpectedError } from '../../../../proto/errors.ts';
-import { serfHealth, unnamedRecipient } from '../../../../proto/schema/constants.ts';
+import { serfHealth } from '../../../../proto/schema/constants.ts';
 import { hasOnlyChecks } from '../../../../proto/schema/node-kind.ts';
 import { acknowledgementRpc } from '../../../../proto/schema/rpc/acknowledgements.ts';
 import type { Problem } from '../../../../proto/schema/rpc/problems.ts';
@@ -16,7 +16,7 @@ import { type AckTarget, incidentAlerts } from '../../../state/fsm/problems/ackn
 import { findOpenProblems } from '../../../state/fsm/problems/list.ts';
 import type { State } from '../../../state/fsm/state.ts';
 import { defineMethods, idempotentWrite, leaderRead } from '../method.ts';
-import { acknowledgedByLink, readLink, recipientOfLink, requireSignature } from './ack-link.ts';
+import { acknowledgedByLink, readLink, requireSignature } from './ack-link.ts';
 import { release } from './ack-release.ts';
 import { authorOf } from './definitions.ts';
 import { withFlapping } from './flapping.ts';
@@ -83,7 +83,6 @@ export const acknowledgementMethods = defineMethods(acknowledgementRpc, {
       // A link needs no token, so it writes only if there is something new to acknowledge.
       const known = signature === null ? '' : acknowledgedByLink(fsm.state, body.incident);
       if (known !== '') return { by: known };
-      if (body.by === unnamedRecipient) body.by = recipientOfLink(fsm.state, body.incident) ?? body.by;
       await raftNode.propose({ kind: 'notify.acknowledge', v: 1, ...body });
       return { by: body.by };
     },

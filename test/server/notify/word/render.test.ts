@@ -22,6 +22,7 @@ test('a notification has a link that acknowledges its incident, unless that is o
   const link = new URL(firing!.ackUrl);
   expect(link.origin + link.pathname).toBe('https://page.example/v1/notify/ack');
   expect(link.searchParams.get('incident')).toBe(firing!.incident);
+  expect(link.searchParams.get('receiver')).toBe(firing!.receiver);
   expect(isSigned('key', firing!.incident, link.searchParams.get('signature')!)).toBe(true);
   expect(resolved!.ackUrl).toBe('');
 });
