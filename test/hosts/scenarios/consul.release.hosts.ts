@@ -48,7 +48,7 @@ acl {
   default_policy = "deny"
   tokens { master = "${secrets.management}", agent = "${secrets.management}"${host === hosts[2] ? `, default = "${secrets.traefik}"` : ''} }
 }
-watches = [{ type = "key", key = "shop/color", token = "${secrets.management}", args = ["sh", "-c", "id -un >>/tmp/watchers"] }]
+watches = [{ type = "key", key = "shop/color", token = "${secrets.management}", args = ["sh", "-c", "touch /tmp/watch-of-$(id -un)"] }]
 service {
   name = "shop"
   port = 8080
@@ -246,7 +246,7 @@ step(
     expect(await onEach('sort --unique /run/lookups')).toEqual(['dns 3\ntraefik 3', 'dns 3', 'dns 3']);
     const counts = await turns();
     expect(counts).toEqual(counts.map((_, at) => String(at + 1)));
-    expect(await onEach('sort --unique /tmp/watchers')).toEqual(['root', 'root', 'root']);
+    expect(await onEach('echo /tmp/watch-of-*')).toEqual(hosts.map(() => '/tmp/watch-of-root'));
   },
 );
 
