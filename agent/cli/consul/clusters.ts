@@ -35,7 +35,11 @@ export async function connect(options: Options, io: Io): Promise<Clusters> {
   );
   const rollcall = apiOf(options, { ...io, env: variables(false) });
   await verify(rollcall, 'rollcall', 'run the command with sudo on a server');
-  await verify(consul, 'Consul', 'set --consul-token-file');
+  await verify(consul, 'Consul', 'set --consul-token-file').catch((error: Error) => {
+    // The advice after a failed connection names the option for rollcall's agent.
+    error.message = error.message.replace('--http-addr or ROLLCALL_HTTP_ADDR', '--consul-addr');
+    throw error;
+  });
   return { consul, rollcall };
 }
 
