@@ -31,7 +31,7 @@ const forms = [
   { start: prefix, rest: String.raw`[\da-f]{2}-[\da-f-]{1,27}` },
   { start: btoa(prefix), rest: String.raw`[\w+/-]{1,40}` },
   // A join token.
-  { start: 'rollcall1-', rest: String.raw`(?:client|server)-[\w-]{40,}` },
+  { start: 'rollcall1-', rest: String.raw`[a-z]+-[\w-]{40,}` },
   // The query of the link that acknowledges an incident, with its signature.
   { label: String.raw`/v1/notify/ack\?`, rest: String.raw`[^\s"'<>]+` },
   // The lines of a private key in PEM format, such as that of the CA. Line breaks may be escaped.

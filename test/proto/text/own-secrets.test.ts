@@ -8,12 +8,14 @@ import { isUuid } from '../../../proto/text/uuid.ts';
 import { ackUrl } from '../../../server/notify/word/ack-links.ts';
 
 const secret = makeSecret(hostRandom());
-const joinToken = formatJoinToken({
-  role: 'server',
-  caFingerprint: 'ab'.repeat(32),
-  secret: 'cd'.repeat(16),
-  servers: ['10.0.0.1:8300'],
-});
+const joinTokens = (['server', 'client', 'remote'] as const).map((role) =>
+  formatJoinToken({
+    role,
+    caFingerprint: 'ab'.repeat(32),
+    secret: 'cd'.repeat(16),
+    servers: ['10.0.0.1:8300'],
+  }),
+);
 const link = ackUrl('http://page', 'key', 'incident-1');
 const key = String(
   generateKeyPairSync('ec', { namedCurve: 'P-256' }).privateKey.export({ type: 'pkcs8', format: 'pem' }),
@@ -34,7 +36,7 @@ test.each([
   ['a token with the escapes of URLs', `?t=${secret.replaceAll('-', '%2D')}&a`, '?t=(hidden)&a'],
   ['a token in base64', `Basic ${btoa(secret)}`, 'Basic (hidden)'],
   ['a token that is cut off', `got ${secret.slice(0, 30)}…`, 'got (hidden)…'],
-  ['a join token', `rollcall enroll ${joinToken} failed`, 'rollcall enroll (hidden) failed'],
+  ['a join token of each role', joinTokens.join(' '), '(hidden) (hidden) (hidden)'],
   ['the link that acknowledges', JSON.stringify(link), '"http://page/v1/notify/ack?(hidden)"'],
   ['a private key', key, hiddenKey],
   ['a private key in JSON', JSON.stringify(key), JSON.stringify(hiddenKey)],
