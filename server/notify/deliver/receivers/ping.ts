@@ -1,5 +1,6 @@
 /** Requests the heartbeat URL, which tells an external service that the cluster is working. */
 import { messageOf } from '../../../../proto/errors.ts';
+import { connectionReason } from './common/connection-reason.ts';
 import { type ReceiverHost, receiverContext } from './host.ts';
 
 const timeoutMs = 10_000;
@@ -12,7 +13,8 @@ const redirectsMax = 3;
 export async function ping(url: string, host: ReceiverHost): Promise<void> {
   const { redact } = receiverContext({ url }, host);
   const status = await finalStatus(url, host, redirectsMax).catch((error) => {
-    throw new Error(redact(messageOf(error)));
+    // No code is passed, because the hints name settings that only receivers have.
+    throw new Error(connectionReason('', redact(messageOf(error))));
   });
   if (status < 200 || status > 299) throw new Error(`HTTP ${status}`);
 }

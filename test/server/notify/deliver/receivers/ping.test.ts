@@ -20,7 +20,5 @@ test('the heartbeat follows three redirects and needs a status of 2xx', async ()
 test('an error of the heartbeat has no secret of the configuration', async () => {
   const address = `127.0.0.1:${await closedPort()}`;
   const host = realReceiverHost(() => [address]);
-  await expect(ping(`http://${address}/`, host)).rejects.toThrow(
-    'dial tcp (hidden): connect: connection refused',
-  );
+  await expect(ping(`http://${address}/`, host)).rejects.toThrow(/^\(hidden\): connection refused$/);
 });
