@@ -25,6 +25,18 @@ test('13: a site loses power, and one of its hosts stays off', async () => {
   expect(observer.message('firing till-12').seconds).toEqual(between(58, 70));
 });
 
+test('a site that is shut down is told once, also if one host may stay away for longer', async () => {
+  const hosts = {
+    quick: { site: 'lisbon', file: { missing_after: '1m' } },
+    slow: { site: 'lisbon', file: { missing_after: '18m' } },
+  };
+  const { cluster, observer, run } = await started({ servers: 1, hosts });
+  for (const host of cluster.remotes) host.shutDown();
+  await run(20 * minuteMs);
+  expect(observer.logged(/^node\.missing slow/)).toHaveLength(1);
+  expect(observer.told()).toEqual(['firing lisbon']);
+});
+
 test('14: one host of a site dies', async () => {
   const { cluster, observer, run } = await startedWithSite(0);
   cluster.host('till-5').end('power');

@@ -9,6 +9,7 @@ import type { Dependency } from '../../../../proto/schema/check-labels.ts';
 import type { CoreState } from '../core-state.ts';
 import type { SourceRow } from '../parsed-rows.ts';
 import type { Inputs } from '../problems/change-feed.ts';
+import type { GoneNodes } from '../problems/nodes.ts';
 import type { ProblemsState } from '../problems/state.ts';
 import type { Limits } from '../silences/maintenance.ts';
 import type { MemberState } from '../site-members.ts';
@@ -29,6 +30,7 @@ interface CronRuns {
 /** What the rules about causes read of the state. */
 export interface CauseState
   extends MemberState,
+    GoneNodes,
     Pick<CoreState, 'index'>,
     Pick<ProblemsState, 'absentNodes' | 'problems'> {
   readonly fleet: {

@@ -43,6 +43,8 @@ export function hasOutlived(state: CauseState, child: FailedChild, parent: Failu
 
 /** Returns when a check or node has last worked, or was added. A daily check can notice a failure a day late. */
 function workedWallMsOf(state: CauseState, { node, check, failedWallMs }: FailedChild): number {
+  // A host that was shut down becomes a problem only after its `missing_after`.
+  if (check === '') return state.nodeExits.get(node)?.current?.goneWallMs ?? failedWallMs;
   const run = state.cronRuns.get(node);
   if (run !== undefined) {
     const { past, lastEnd, createdWallMs } = run;
