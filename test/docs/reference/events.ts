@@ -114,7 +114,7 @@ export function eventsPage(): string {
   } = (schemaOf('record') as Schema).$defs ?? {};
   return page(
     'Events',
-    'The servers record every change of health as an event. This page lists the kinds of events and their fields. [The event log](event-log.md) explains offsets and cursors, and [Reading the event log](event-log.md) describes streams and filters. `rollcall schema record` prints the JSON Schema of the records in an event stream, including events.',
+    'The servers record every change of health as an event. This page lists the kinds of events and their fields. [The event log](event-log.md) explains offsets, cursors, streams and filters. `rollcall schema record` prints the JSON Schema of the records in an event stream, including events.',
     '## Kinds',
     table(
       ['kind', 'meaning'],

@@ -49,7 +49,7 @@ export const ackRoutes = defineRoutes(schemas, {
   },
   'PUT /v1/notify/ack': {
     summary:
-      'Acknowledges a problem, to say that somebody is working on it. No more reminders are sent for that problem. `By` defaults to the description of the token.',
+      "Acknowledges a problem, to say that somebody is working on it. No more reminders are sent for that problem. Only `operator:write` lets `By` replace a token's name.",
     access: { inHandler: silencePermissions },
     body: 'incidentAck',
     answer: 'acknowledgement',
