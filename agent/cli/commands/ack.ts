@@ -39,7 +39,7 @@ async function acknowledge(name: string, options: Options, io: Io): Promise<void
   const released = answers.some(({ Released }) => Released)
     ? 'is released. Reminders and escalation resume'
     : 'was not acknowledged';
-  const outcome = options.release ? released : `is acknowledged by ${by}`;
+  const outcome = options.release ? released : `is acknowledged by ${answers[0]?.By ?? by}`;
   await io.print(`${stripControlChars(`${name} ${outcome}`)}.\n`);
 }
 

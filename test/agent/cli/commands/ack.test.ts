@@ -6,9 +6,10 @@ test.each([
   ['web-1', { Node: 'web-1' }],
   ['web-1/disk:/var', { Node: 'web-1', Check: 'disk:/var' }],
 ])('ack %s names the failure', async (failure, target) => {
-  const answers = { 'PUT /v1/notify/ack': { body: {} } };
+  // The name of a personal token replaces the given name.
+  const answers = { 'PUT /v1/notify/ack': { body: { By: 'Bob' } } };
   const { out, requests } = await ask(answers, ['ack', failure, '--by', 'ann']);
-  expect(out).toBe(`${failure} is acknowledged by ann.\n`);
+  expect(out).toBe(`${failure} is acknowledged by Bob.\n`);
   expect(JSON.parse(requests.at(-1)!.body)).toEqual({ ...target, By: 'ann' });
 });
 
