@@ -88,7 +88,7 @@ async function show(
   { last }: Options,
   io: Io,
 ): Promise<void> {
-  const Spans = [...first!.Spans, ...maintenance].sort((a, b) => Date.parse(a.From) - Date.parse(b.From));
+  const Spans = first!.Spans.flatMap((span) => withMaintenance(span, maintenance, first!.Until));
   await io.print(formatHistory({ ...first!, Spans }, last, io.display));
   if (others.length === 0) return;
   const header = ['Node', 'Check', 'Status', 'Since', 'Changes', 'Up'];
@@ -98,6 +98,22 @@ async function show(
     header,
     others.map((history) => summaryRow(history, io.display)),
   );
+}
+
+/** Divides a time in which a host was alive wherever its maintenance begins or ends. */
+function withMaintenance(span: ApiSpan, maintenance: readonly ApiSpan[], until: string): ApiSpan[] {
+  if (span.Status !== 'alive') return [span];
+  const end = span.To || until;
+  const edges = maintenance.flatMap(({ From, To }) => [From, To]).filter((at) => at > span.From && at < end);
+  return [span.From, ...edges].map((From, at) => ({
+    ...(at === 0 ? span : { Offset: 0, Output: '' }),
+    Status: maintenance.some((each) => each.From <= From && From < (each.To || end))
+      ? 'maintenance'
+      : 'alive',
+    From,
+    To: edges[at] ?? span.To,
+    Seconds: (Date.parse(edges[at] ?? end) - Date.parse(From)) / 1_000,
+  }));
 }
 
 /** Returns the uptime history of the service or node with this name, or an empty list if the servers have none. */

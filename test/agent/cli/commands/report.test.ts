@@ -101,10 +101,11 @@ test('history of a host lists its maintenance', async () => {
   const { Agent } = (await harness.request('GET', `/v1/status/cluster?token=${secret}`)).json<{
     Agent: string;
   }>();
-  const isListed = async () => /^\S+ +maintenance /m.test((await run(['history', Agent])).out);
-  expect(await isListed()).toBe(false);
+  const statuses = async () =>
+    (await run(['history', Agent])).out.match(/(?<=^\S+Z +)(alive|maintenance)\b/gm)?.join();
+  expect(await statuses()).toBe('alive');
   await run(['maint', '--enable']);
-  await until('the maintenance is listed', isListed);
+  await expect.poll(statuses, { timeout: 30_000 }).toBe('alive,maintenance');
   await run(['maint', '--disable']);
-  expect(await isListed()).toBe(true);
+  await expect.poll(statuses, { timeout: 30_000 }).toBe('alive,maintenance,alive');
 });
