@@ -6,7 +6,7 @@
 import { groupBy } from '../../../proto/runtime/group-by.ts';
 import { outputAgeMsMax } from '../../../proto/schema/constants.ts';
 import type { Problem, ProblemSubject } from '../../../proto/schema/rpc/problems.ts';
-import { causeLength } from '../../../proto/text/check-output.ts';
+import { causeLength, causeOf } from '../../../proto/text/check-output.ts';
 import { durationText } from '../../../proto/text/duration.ts';
 import { joinNames } from '../../../proto/text/join-names.ts';
 import { jobFailure } from '../../../proto/text/problem-title.ts';
@@ -191,6 +191,10 @@ export function problemLines(
     });
     if (names.length > 0) lines.push(`Services that fail because of it: ${joinNames(names)}`);
   }
+  // Without this line, the loss of the last instance reads like that of any other.
+  const whole = problem.kind === 'check' ? problems.get('')?.get(problem.serviceName) : undefined;
+  if (whole?.ended === null && whole.causes.includes(problem.key) && (whole.instances ?? 0) > 1)
+    lines.push(causeOf(whole.output).replace(/\.$/, ''));
   // The output may be old, because an agent sends a new one only every 15 minutes. Without an agent, as for a
   // cron job, the output can have any age. The leader keeps the output of a target current. Only a reminder
   // says so, because the output of a first message is not older than the failure. A late job has no result.

@@ -193,13 +193,13 @@ export class Fleet {
   }
 
   /** Starts or ends the maintenance of a host, or of its instance of `service`. */
-  setMaintenance(node: string, enable: boolean, service = ''): void {
+  setMaintenance(node: string, enable: boolean, service = '', notes = 'upgrade'): void {
     const id = service === '' ? nodeMaintenance : serviceMaintenancePrefix + service;
     const check = checkOf(id, {
       status: 'critical',
       type: 'maintenance',
       serviceId: service,
-      notes: 'upgrade',
+      notes,
     });
     this.record(node, enable ? { kind: 'check.put', check } : { kind: 'check.remove', check: id });
   }

@@ -1,6 +1,7 @@
 /** Builds the content of a notification from the alerts of an incident. */
 
 import { groupBy } from '../../../../proto/runtime/group-by.ts';
+import { builtInChecks } from '../../../../proto/schema/built-in-checks.ts';
 import type { Problem, ProblemSubject } from '../../../../proto/schema/rpc/problems.ts';
 import { joinNames } from '../../../../proto/text/join-names.ts';
 import { isCausedBy } from '../../../state/fsm/causes/held-back.ts';
@@ -208,7 +209,7 @@ export function contentWithCauses(
       ? ['These details may be out of date, because the servers have lost their latest events']
       : []),
     ...causes,
-    ...(works.length > 0 ? [`Still failing after maintenance: ${joinNames([...new Set(works)])}`] : []),
+    ...(works.length > 0 ? [afterMaintenanceText(works)] : []),
     ...kubernetesLines(
       state,
       alerts.map(({ alert }) => alert),
@@ -230,6 +231,13 @@ export function contentWithCauses(
     ...(context !== '' && { context }),
     ...(state.level >= 6 && alerts.some(isForOthers) && { hasNoAckLink: true }),
   };
+}
+
+/** Leaves out the sentence that Consul stores in place of a missing reason. */
+function afterMaintenanceText(reasons: readonly string[]): string {
+  const defaults: string[] = [builtInChecks.nodeMaintenance.notes, builtInChecks.serviceMaintenance.notes];
+  const given = joinNames([...new Set(reasons)].filter((reason) => !defaults.includes(reason)));
+  return `Still failing after maintenance${given && `: ${given}`}`;
 }
 
 export function newNotificationOf(

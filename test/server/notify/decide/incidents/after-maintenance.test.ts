@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { builtInChecks } from '../../../../../proto/schema/built-in-checks.ts';
 import { Teams, target } from '../../teams.ts';
 
 test('what still fails after maintenance names it, and calls no parent down that was only in maintenance', () => {
@@ -15,6 +16,16 @@ test('what still fails after maintenance names it, and calls no parent down that
     expect.stringContaining('Still failing after maintenance: node web'),
   ]);
   expect(messages.join()).not.toContain('down too');
+});
+
+test('maintenance without a reason adds no default sentence to the message', () => {
+  const run = new Teams([]);
+  run.fleet.setMaintenance('web', true, '', builtInChecks.nodeMaintenance.notes);
+  run.check('backup', { status: 'critical', definition: { AffectsDiscovery: false } });
+  run.seconds(120);
+  run.fleet.setMaintenance('web', false);
+  run.seconds(120);
+  expect(run.messages()).toEqual([expect.stringMatching(/Still failing after maintenance(?!:)/)]);
 });
 
 test('what the maintenance of a host holds back is listed as in maintenance, until that ends', () => {

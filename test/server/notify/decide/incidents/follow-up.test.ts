@@ -285,6 +285,17 @@ test('the notification of a check of a node names the services that fail because
   expect(run.sent.map(({ context }) => context)).toEqual(['Services that fail because of it: shop']);
 });
 
+test('the notification of an instance says so if it was the last healthy one of several', () => {
+  const run = new Scenario();
+  run.instance('a', 'passing');
+  run.instance('b', 'passing');
+  for (const id of ['a', 'b']) {
+    run.instance(id, 'critical');
+    run.seconds(60);
+  }
+  expect(run.sent.map(({ context }) => context)).toEqual([undefined, 'Healthy instances: 0 of 2']);
+});
+
 test('the recovery of a host says why it was gone, alone and in a group, and claims nothing without a reason', () => {
   const recoveryText = (reasons: Record<string, AbsenceEvidence>) => {
     const run = new Scenario({ receiver: 'ops', group: 'datacenter' });
