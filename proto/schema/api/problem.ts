@@ -19,7 +19,10 @@ export const problem = z.object({
   Since: text,
   CriticalSince: text.optional().describe('Of a critical problem that was a warning before.'),
   HealthySeconds: count.optional().describe('If it has recovered and failed again: the time in between.'),
-  Flapping: z.boolean().optional().describe('Only in `/v1/lists/problems`: it is listed until it is steady.'),
+  Flapping: z
+    .boolean()
+    .optional()
+    .describe('Such a problem is listed until it is steady, also while it passes.'),
   Title: text.optional().describe('Unless the kind is `server`: what has happened, for people.'),
   Output: text.describe('Of the last change of status.'),
   Causes: z

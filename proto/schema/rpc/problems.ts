@@ -102,7 +102,7 @@ export interface Problem extends ProblemSubject {
    * acknowledgements were about the outage.
    */
   readonly improvedOffset?: number | undefined;
-  /** Set only for the web page, whose list keeps a flapping problem open while its check passes. */
+  /** Set only in lists for people, which keep a flapping problem open while its check passes. */
   readonly isFlapping?: boolean;
   /** The reason why an open problem currently has no check result, or '' if it has a result. */
   readonly paused: '' | 'deregistered' | 'left' | 'pending';

@@ -44,8 +44,9 @@ export const problemMethods = defineMethods(problemsRpc, {
     ...leaderRead,
     access: 'filtered',
     handle: ({ ofServices }, request) => {
-      requireProblemRead(request.caller.access());
-      return readProblems(request, ({ kind }) => !ofServices || kind === 'service');
+      const access = request.caller.access();
+      requireProblemRead(access);
+      return readProblems(request, ({ kind }) => !ofServices || kind === 'service', access, true);
     },
   },
   'problems.opened': {

@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { AgentHarness } from '../../../agent-harness.ts';
+import { rollcall } from '../../../cli/harness.ts';
 
 test('a failing check can be acknowledged, by link only with a valid signature', async () => {
   const harness = new AgentHarness();
@@ -64,7 +65,7 @@ notify:
     .toMatch(/Nothing to acknowledge.*Disk on web-1 has recovered/s);
 });
 
-test('a flapping check keeps its card while it passes, and can be acknowledged and released there', async () => {
+test('a flapping check stays listed while it passes, and can be acknowledged and released', async () => {
   const harness = new AgentHarness();
   harness.write(`check: {id: disk, ttl: 1h, status: passing, start_period: 0s, affects_discovery: false}
 notify: {receivers: [{name: ops, type: exec, args: ["true"]}]}`);
@@ -79,13 +80,16 @@ notify: {receivers: [{name: ops, type: exec, args: ["true"]}]}`);
     await harness.request('PUT', '/v1/agent/check/fail/disk');
     await expect.poll(card, patience).toMatchObject({ Notified: ['ops'] });
     await harness.request('PUT', '/v1/agent/check/pass/disk');
-    await expect.poll(() => get('/v1/problems'), patience).not.toContain('disk');
+    await expect.poll(() => get('/v1/health/state/critical'), patience).not.toContain('disk');
     if (failure < 3)
       await expect
         .poll(async () => (await get('/v1/notify/status')).split('"resolved"').length, patience)
         .toBe(failure + 1);
   }
   expect(await card()).toMatchObject({ CheckID: 'disk', Flapping: true, Notified: ['ops'], Withheld: null });
+  expect((await rollcall(['problems', '--http-addr', harness.url])).out).toMatch(
+    /disk on web-1.*is flapping/s,
+  );
   const target = { Node: 'web-1', Check: 'disk', By: 'ann' };
   await harness.request('PUT', '/v1/notify/ack', target);
   expect(await card()).toMatchObject({ AcknowledgedBy: 'ann' });
