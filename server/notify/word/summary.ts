@@ -113,10 +113,12 @@ function stillFailing(
   const isFlooded = cause === 'backlog' || cause === 'rateLimited';
   const found = waiting.flatMap((last): QueuedNotification[] => {
     if (newest.get(last.lane) !== last || outdated.has(last)) return [];
-    // A summary does not say who has acknowledged a problem.
-    if (isUrgent(last) || (last.kind === 'acknowledged' && !isFlooded)) return [last];
+    if (isUrgent(last)) return [last];
     const { open, incident, number } = last;
-    const { context: _, note: __, ...first } = urgent.get(incident) ?? last;
+    const { context, note: _, ...first } = urgent.get(incident) ?? last;
+    // A summary does not say who has acknowledged a problem. Only the first message says what it affects.
+    if (last.kind === 'acknowledged' && !isFlooded)
+      return [context === undefined || context === last.context ? last : { ...last, context }];
     return urgent.has(incident) && open?.severity === 'critical'
       ? [{ ...first, ...open, kind: 'firing', number }]
       : [];

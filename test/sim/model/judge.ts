@@ -39,7 +39,7 @@ class Judge {
   readonly #observed: Observed;
   readonly #things: readonly Thing[];
   readonly #violations = new Map<string, string>();
-  /** By receiver and name, the last message that was no acknowledgement. */
+  /** By receiver and name, the last message that told more than an acknowledgement. */
   readonly #last = new Map<string, Map<string, Told>>();
   /** What is missing at the moment, by its description, with the time by which it must have arrived. */
   #missing = new Map<string, { rule: string; sinceS: number; dueS: number }>();
@@ -307,14 +307,16 @@ class Judge {
 
   #receive(told: Told): void {
     const { receiver, name, kind, title } = told;
-    // A chat that works again gets a failure and its acknowledgement as one message.
-    for (const [text, missed] of kind === 'acknowledged' ? this.#missed : [])
-      if (missed.receiver === receiver && missed.roots.some(({ thing }) => thing.name === name))
-        this.#missed.delete(text);
     // A server that is killed may really be down for a moment.
-    if (/^s\d\//.test(name) || kind === 'acknowledged') return;
+    if (/^s\d\//.test(name)) return;
     const known = this.#last.get(receiver) ?? this.#last.set(receiver, new Map()).get(receiver)!;
     const before = known.get(name);
+    if (kind === 'acknowledged') {
+      // A chat that works again gets a failure and its acknowledgement as one message.
+      const isFirst = saysDown(told) && (before === undefined || !saysDown(before));
+      if (isFirst && this.#refusalOf(receiver, retryS + toldWithinS)) known.set(name, told);
+      return;
+    }
     // A reminder changes nothing about whether a check is known as flapping.
     known.set(name, kind === 'repeat' && before?.kind === 'flapping' ? { ...told, kind: 'flapping' } : told);
     const check = (rule: string, why: string | null) => {

@@ -3,7 +3,14 @@
  * back. Like `judge.ts`, it imports nothing of rollcall, so that it cannot share a bug with it.
  */
 import { isMachine, needs, type Thing } from '../pairs/fleet.ts';
-import type { Failure, History, Period, Program, Quiet } from './history.ts';
+import {
+  type Failure,
+  type History,
+  type Period,
+  type Program,
+  type Quiet,
+  replacedAfterS,
+} from './history.ts';
 
 export const dayS = 86_400;
 /** The slowest verdict: an interval of 59 s, or a late job, and then the wait of 70 s for a remote parent. */
@@ -88,7 +95,18 @@ export class Truth {
       (isWholeService && !thing.alsoOn && other.node === thing.node) ||
       (!thing.alsoOn && !this.#history.isExact && needs(thing, other)) ||
       (isWholeService && !thing.alsoOn && other === thing.on);
-    return this.#failures.filter((each) => isCause(each.thing) && this.nowS < each.toS + withinS);
+    // A failing instance that was deregistered keeps its service down, also after its host is retired.
+    const wasDeployedWhileDown = ({ fromS }: Failure) =>
+      this.#history.actions.some(
+        (action) =>
+          action.what.startsWith('is deployed') &&
+          'thing' in action &&
+          action.thing === thing &&
+          this.#failures.some((each) => isCause(each.thing) && each.fromS <= action.atS && fromS <= each.toS),
+      );
+    const endS = (each: Failure) =>
+      each.toS + (isWholeService && each.isRetired && wasDeployedWhileDown(each) ? replacedAfterS : 0);
+    return this.#failures.filter((each) => isCause(each.thing) && this.nowS < endS(each) + withinS);
   }
 
   /** The failure, and the failures of its parents, near or far, with which it has begun. */
