@@ -452,7 +452,7 @@ status_page: {groups: [{name: Web, services: [{node: api, name: Orders}]}]}`,
     await see('a failure of the host server-1 reaches nobody');
     await photograph(page, 'receiver-question');
     await press('Save anyway');
-    await see('Off: it is told of no failure');
+    await see('Off: it is told of no new problem');
     await open('');
     await see('Nobody is notified if a host fails: server-1');
     await photograph(page, 'hosts-reach-nobody');

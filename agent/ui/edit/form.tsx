@@ -141,7 +141,10 @@ export function DefinitionForm({ form, opened, extra }: Props) {
     const hasNewAddress = form.kind === 'targets' && fields[0]!.label in edits;
     const tested = hasNewAddress ? await runChecks(lookupTimeoutMs).catch(() => null) : null;
     const causes = tested?.Checks.map((check) => causeOf(check.Output)) ?? [];
-    const doubts = [...Losses, ...causes.filter((cause) => /^the name \S+ was not found/.test(cause))];
+    const doubts = [
+      ...Losses,
+      ...causes.filter((cause) => /^the (name \S+ was not found|port has no TLS)/.test(cause)),
+    ];
     if (doubts.length === 0) return save();
     return (
       <div class="banner warn">

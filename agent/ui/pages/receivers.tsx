@@ -121,13 +121,18 @@ interface CardsProps {
 }
 
 function Cards({ receivers, actionsOf }: CardsProps) {
+  // A receiver that rejects every message is reachable.
+  const rows = receivers.map((each) => ({
+    ...each,
+    works: each.Reachable && !(each.LastError && each.Failed),
+  }));
   return (
     <ul class="checks receivers">
-      {receivers.map(({ Name, Type, Reachable, Unrouted, Gets, Delivered, Waiting, Failed, LastError }) => (
-        <li key={Name} class={!Reachable ? 'bad' : !Unrouted && Delivered > 0 ? 'good' : ''}>
+      {rows.map(({ Name, Type, works, Unrouted, Gets, Delivered, Waiting, Failed, LastError }) => (
+        <li key={Name} class={!works ? 'bad' : !Unrouted && Delivered > 0 ? 'good' : ''}>
           <div class="what">
             <Status
-              status={!Reachable ? 'failed' : Unrouted ? 'off' : Delivered > 0 ? 'passing' : 'pending'}
+              status={!works ? 'failed' : Unrouted ? 'off' : Delivered > 0 ? 'passing' : 'pending'}
               short
             />
             <span class="name">{Name}</span>
@@ -136,8 +141,8 @@ function Cards({ receivers, actionsOf }: CardsProps) {
               {Delivered} delivered, {Waiting} waiting, {Failed} failed
             </span>
           </div>
-          {!Reachable && <div>{LastError}</div>}
-          <div>{Unrouted ? 'Off: it is told of no failure' : Gets && `Gets ${Gets}`}</div>
+          {LastError && <div>{LastError}</div>}
+          <div>{Unrouted ? 'Off: it is told of no new problem' : Gets && `Gets ${Gets}`}</div>
           {actionsOf?.(Name)}
         </li>
       ))}

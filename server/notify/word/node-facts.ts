@@ -14,12 +14,13 @@ import type { Catalog } from '../../state/catalog/catalog.ts';
 const measuringTypes = ['snmp', 'script'];
 
 export function nodeFactsOf(catalog: Catalog, subject: Pick<Problem, 'node' | 'check'>): NodeFacts {
-  const nodeTitle = catalog.node(subject.node)?.title;
-  return { ...kindFactsOf(catalog, subject), ...(nodeTitle && { nodeTitle }) };
+  const row = catalog.node(subject.node);
+  if (row === undefined && !isBuiltIn(subject.check)) return { isNodeRemoved: true };
+  return { ...kindFactsOf(catalog, subject), ...(row?.title && { nodeTitle: row.title }) };
 }
 
 /**
- * Returns no facts for a host and its own checks, a removed node, a built-in check or the check of a site, which all have the
+ * Returns no facts for a host and its own checks, a built-in check or the check of a site, which all have the
  * title of a host. The warning about a tie is the only built-in check with a title of its own.
  */
 function kindFactsOf(catalog: Catalog, { node, check }: Pick<Problem, 'node' | 'check'>): NodeFacts {

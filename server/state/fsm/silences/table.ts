@@ -99,8 +99,10 @@ export function removeSilencesOfHost(change: Change<SilencesState>, host: string
 
 /** Takes a removed target or cron job out of its plans, so that a successor with its name is not in maintenance. */
 export function removePlansOf(change: Change<SilencesState>, node: string): void {
-  for (const { id, isMaintenance, match } of change.state.silences.values()) {
+  for (const row of change.state.silences.values()) {
+    const { id, isMaintenance, match } = row;
     if (!isMaintenance || match.node.toLowerCase() !== node.toLowerCase()) continue;
+    if (change.state.level >= 7 && lastEnd(row) <= change.wallMs) continue;
     applyMaintenanceEnd(change, { id, action: 'cancelled', by: '', accessorId: '' });
     change.markChanged('silences');
   }

@@ -108,6 +108,39 @@ test('a summary does not swallow an acknowledgement', () => {
   expect(deliveredLate(run)).toContainEqual(expect.stringMatching(/^ops: site-0 is down.*acknowledged by/));
 });
 
+test('a late acknowledgement names what the failure affects, because it replaces the first message', () => {
+  const run = new Teams([target('router'), target('cart', { depends_on: [{ node: 'router' }] })]);
+  run.unreachable.add('ops');
+  run.turn(['cart', 'router'], 'critical', 0);
+  run.seconds(200);
+  run.write(acknowledge({ node: 'router', check: 'port' }));
+  run.seconds(100);
+  expect(deliveredLate(run)).toEqual([
+    expect.stringMatching(/^ops: router is down.*acknowledged by.*Affects: cart/s),
+  ]);
+});
+
+test('sending rejected messages again does not call a website recovered that has failed again', () => {
+  const run = new Teams([target('blog')]);
+  const { answer } = run;
+  run.answer = () => ({ kind: 'rejected', reason: 'HTTP 400' });
+  run.turn('blog', 'critical', 60);
+  run.turn('blog', 'passing', 3_600);
+  run.answer = answer;
+  run.turn('blog', 'critical', 60);
+  run.core.deliveries.retryFailed();
+  run.seconds(60);
+  expect(run.firstLines()).toEqual(['ops: blog is down: connection refused']);
+});
+
+test('the removal of a failing website names only the website', () => {
+  const run = new Teams([target('blog'), target('wiki')]);
+  run.turn('blog', 'critical', 60);
+  run.fleet.applyFiles({ targets: [target('wiki')] }, true);
+  run.seconds(60);
+  expect(run.firstLines().at(-1)).toMatch(/^ops: blog was removed after/);
+});
+
 test('a new failure does not wait for the recoveries after a summary', () => {
   const run = cutOff(3);
   run.turn(sites(2), 'critical', 100);

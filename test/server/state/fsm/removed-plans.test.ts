@@ -22,3 +22,14 @@ test('the successor of a removed target is not in its planned maintenance, and o
   run.turn(['switch', 'nas'], 'critical', 90);
   expect(run.firstLines()).toEqual(['ops: switch is down: connection refused']);
 });
+
+test('the removal of a target cancels no maintenance that is over', () => {
+  const run = new Teams([target('switch'), target('nas')]);
+  const { silence } = silenceNodes('switch') as Extract<CommandBody, { kind: 'silence.put' }>;
+  const short = { ...silence, durationMs: 60_000 };
+  run.write({ kind: 'silence.putMaintenance', v: 1, silence: short, announcement: '', accessorId: '' });
+  run.seconds(120);
+  run.fleet.applyFiles({ targets: [target('nas')] }, true);
+  const plans = run.fsm.events.filter(({ Kind }) => Kind === 'maintenance.planned');
+  expect(plans.map(({ Evidence }) => Object(Evidence).Action)).toEqual(['added']);
+});
