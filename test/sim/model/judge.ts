@@ -149,6 +149,8 @@ class Judge {
         this.#isAcknowledged(root) &&
         (!audience.includes(name) || truth.audienceOf(root.thing).includes(name));
       if (roots.some(isAttended)) continue;
+      // Each run of a crash loop that is not told yet is such a change of the root.
+      if (delayS > 0 && roots.some((each) => each.loop && truth.isExcused(each))) continue;
       const known = this.#lastAbout(name, roots).filter(saysDown);
       if (known.length === 0) {
         this.#expect(
