@@ -124,7 +124,7 @@ function Cards({ receivers, actionsOf }: CardsProps) {
   // A receiver that rejects every message is reachable.
   const rows = receivers.map((each) => ({
     ...each,
-    works: each.Reachable && !(each.LastError && each.Failed),
+    works: each.Reachable && (each.Delivered > 0 || each.Failed === 0),
   }));
   return (
     <ul class="checks receivers">

@@ -210,11 +210,11 @@ export const problemsRpc = {
   /**
    * Lists the open problems that the token may read. Rejects with PERMISSION_DENIED if the token may not read
    * anything, because an empty list would suggest that all is well. With `ofServices`, only problems of the
-   * kind `service` are listed.
+   * kind `service` are listed. For `keepsFlapping`, see `isFlapping`.
    */
-  'problems.list': call(z.object({ ofServices: z.boolean().optional() })).returns<
-    ProblemList & LogPosition
-  >(),
+  'problems.list': call(
+    z.object({ ofServices: z.boolean().optional(), keepsFlapping: z.boolean().optional() }),
+  ).returns<ProblemList & LogPosition>(),
   /**
    * Returns the `problem.opened` event of each open problem that matches the filter, oldest first, with the
    * current `To`, `Output` and `Suppressed`. The events after `offset` continue from there.

@@ -19,9 +19,9 @@ import type {
   RecentNotification,
   RecordChanges,
 } from '../records/records.ts';
-import { combinedLane, summaryLane } from '../records/records.ts';
+import { summaryLane } from '../records/records.ts';
 import { summaryOf } from '../word/message-text.ts';
-import { summarize } from '../word/summary.ts';
+import { isAboutAny, summarize } from '../word/summary.ts';
 import { type Attempt, Outbox } from './outbox.ts';
 
 export interface DeliveriesOptions {
@@ -270,13 +270,15 @@ export class Deliveries {
   /**
    * Removes an incident's undelivered notifications from the list of failed notifications. Called when a
    * newer notification of that incident was delivered, which makes them obsolete. For people, so are the ended
-   * incidents of the same check or group, whose recovery would read as the end of the present failure.
+   * incidents of the same checks, whose recovery would read as the end of the present failure.
    */
-  #forgetFailed({ receiver, incident, lane }: QueuedNotification): void {
+  #forgetFailed({ receiver, incident, alerts }: QueuedNotification): void {
     const isForPeople = this.#options.receivers.some((each) => each.name === receiver && each.isForPeople);
     const obsolete = new Set([incident]);
-    for (const { notice } of isForPeople && lane !== combinedLane ? this.#failed.values() : [])
-      if (notice.lane === lane && ['resolved', 'steady'].includes(notice.kind)) obsolete.add(notice.incident);
+    for (const { notice } of isForPeople ? this.#failed.values() : []) {
+      const isSame = notice.total === 1 && isAboutAny(notice, alerts);
+      if (isSame && ['resolved', 'steady'].includes(notice.kind)) obsolete.add(notice.incident);
+    }
     for (const [sequence, { notice: queued }] of this.#failed) {
       if (queued.receiver !== receiver || !obsolete.has(queued.incident)) continue;
       this.#failed.delete(sequence);

@@ -18,7 +18,7 @@ import type { Alert, DeliveryResult } from '../notification.ts';
 import type { Now } from '../now.ts';
 import type { QueuedNotification } from '../records/records.ts';
 import { combinedLane, isUrgent, summaryLane } from '../records/records.ts';
-import { followsSummary, outdatedIn, type SummaryCause, sentAt } from '../word/summary.ts';
+import { isAboutAny, outdatedIn, type SummaryCause, sentAt } from '../word/summary.ts';
 import { LaneOrder } from './lane-order.ts';
 
 export interface Attempt {
@@ -356,8 +356,8 @@ export class Outbox {
   }
 
   #followsSummary({ queued }: Waiting): boolean {
-    if (followsSummary(queued, this.#returned?.failing)) return true;
-    return queued.lane !== summaryLane && followsSummary(queued, this.#unsentSummary?.alerts);
+    if (isAboutAny(queued, this.#returned?.failing)) return true;
+    return queued.lane !== summaryLane && isAboutAny(queued, this.#unsentSummary?.alerts);
   }
 
   get #pausedUntilClusterMs(): number {

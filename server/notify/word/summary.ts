@@ -181,8 +181,8 @@ export function outdatedIn(waiting: readonly QueuedNotification[]): Set<QueuedNo
   return outdated;
 }
 
-/** Whether a notification is about a check or node of these alerts of a summary, and so must follow it. */
-export function followsSummary(queued: QueuedNotification, alerts: readonly Alert[] = []): boolean {
+/** Whether a notification is about a check or node of these alerts. */
+export function isAboutAny(queued: QueuedNotification, alerts: readonly Alert[] = []): boolean {
   if (alerts.length === 0) return false;
   const keys = new Set(queued.alerts.map(keyOf));
   return alerts.some((alert) => keys.has(keyOf(alert)));

@@ -13,11 +13,13 @@ import { defineRoutes } from '../route.ts';
 export const problemRoutes = defineRoutes(() => import('./problems-schemas.ts'), {
   'GET /v1/problems': {
     summary:
-      'Lists everything that is failing now. For each problem, the response says who was notified, or why nobody was. The request fails while the servers have no leader.',
+      'Lists everything that is failing or flapping now. For each problem, the response says who was notified, or why nobody was. The request fails while the servers have no leader.',
     access: { filtered: ['node:read', 'service:read'] },
     answer: 'problemList',
     handler: async (_request, { rpc, clock }) => {
-      const { problems, nodes, services, offset, logId } = await rpc.call('problems.list', {});
+      const { problems, nodes, services, offset, logId } = await rpc.call('problems.list', {
+        keepsFlapping: true,
+      });
       const idsByKey = new Map(problems.map(({ key, id }) => [key, id]));
       const rows = mapSliced(problems, (problem) =>
         problemJson(

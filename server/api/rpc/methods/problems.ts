@@ -43,10 +43,10 @@ export const problemMethods = defineMethods(problemsRpc, {
   'problems.list': {
     ...leaderRead,
     access: 'filtered',
-    handle: ({ ofServices }, request) => {
+    handle: ({ ofServices, keepsFlapping }, request) => {
       const access = request.caller.access();
       requireProblemRead(access);
-      return readProblems(request, ({ kind }) => !ofServices || kind === 'service', access, true);
+      return readProblems(request, ({ kind }) => !ofServices || kind === 'service', access, keepsFlapping);
     },
   },
   'problems.opened': {
