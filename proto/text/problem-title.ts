@@ -26,7 +26,7 @@ export interface NodeFacts {
   readonly keepsService?: boolean;
   /** Whether the check is the warning that the agents of a target disagree. */
   readonly isTie?: boolean;
-  /** Whether the catalog no longer has the node, so that its kind and title are unknown. */
+  /** Whether the problem has ended with the removal of its node, whose kind and title are then unknown. */
   readonly isNodeRemoved?: boolean;
   /** The id and the labels of the check. */
   readonly check?: string;
@@ -66,7 +66,7 @@ export function titleOf(names: ProblemNames & NodeFacts, status: string, output:
     const receiver = names.checkName.replace('Delivery to ', '');
     return { ...whole, owner: receiver, subject: receiver, phrase: 'gets no messages' };
   }
-  if (status === '' && names.isNodeRemoved && names.serviceName === '') return whole;
+  if (names.isNodeRemoved && names.serviceName === '') return whole;
   if (names.isTie) return { ...whole, ...tieTitle(status, output) };
   const { cause, meansDown } = readOutput(output);
   // Advice, which follows in parentheses or after `no response`, is left to the text.

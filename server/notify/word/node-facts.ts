@@ -13,15 +13,18 @@ import type { Catalog } from '../../state/catalog/catalog.ts';
 /** These checks may measure anything, such as the toner of a printer, so only their name says what fails. */
 const measuringTypes = ['snmp', 'script'];
 
-export function nodeFactsOf(catalog: Catalog, subject: Pick<Problem, 'node' | 'check'>): NodeFacts {
+export function nodeFactsOf(
+  catalog: Catalog,
+  subject: Pick<Problem, 'node' | 'check'> & { readonly status?: string },
+): NodeFacts {
   const row = catalog.node(subject.node);
-  if (row === undefined && !isBuiltIn(subject.check)) return { isNodeRemoved: true };
+  if (row === undefined && subject.status === '' && !isBuiltIn(subject.check)) return { isNodeRemoved: true };
   return { ...kindFactsOf(catalog, subject), ...(row?.title && { nodeTitle: row.title }) };
 }
 
 /**
- * Returns no facts for a host and its own checks, a built-in check or the check of a site, which all have the
- * title of a host. The warning about a tie is the only built-in check with a title of its own.
+ * Returns no facts for a host and its own checks, a removed node, a built-in check or the check of a site,
+ * which all have the title of a host. The warning about a tie is the only built-in check with a title of its own.
  */
 function kindFactsOf(catalog: Catalog, { node, check }: Pick<Problem, 'node' | 'check'>): NodeFacts {
   const nodeKind = nodeKindOf(catalog.node(node));
