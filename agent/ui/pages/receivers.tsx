@@ -121,10 +121,10 @@ interface CardsProps {
 }
 
 function Cards({ receivers, actionsOf }: CardsProps) {
-  // A receiver that rejects every message is reachable.
+  // A receiver that rejects messages counts as reachable. The next delivery clears its error.
   const rows = receivers.map((each) => ({
     ...each,
-    works: each.Reachable && (each.Delivered > 0 || each.Failed === 0),
+    works: each.Reachable && !(each.LastError && each.Failed),
   }));
   return (
     <ul class="checks receivers">
