@@ -47,6 +47,8 @@ describeWithPeers('behind nginx', ['nginx'], () => {
     };
     await expect.poll(failureTolerance).toBe(1);
 
+    // The very first connection can reach a server that has not applied the enrollment yet.
+    const startLength = till.log().length;
     let moves = 0;
     for (const server of servers) {
       await server.agent!.stop();
@@ -58,7 +60,7 @@ describeWithPeers('behind nginx', ['nginx'], () => {
       expect(await failureTolerance()).toBe(1);
     }
     expect(moves).toBeGreaterThanOrEqual(2);
-    expect(till.log()).not.toContain('cannot connect');
+    expect(till.log().slice(startLength)).not.toContain('cannot connect');
     const events = await first.runInProcess('events', '--after', '0', '--format', 'json');
     expect(events).toContain('node.left');
     expect(events).not.toContain('node.failed');
