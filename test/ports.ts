@@ -6,9 +6,13 @@
 import { createSocket } from 'node:dgram';
 import { createServer } from 'node:net';
 
-const first = 20_000;
-const portsPerWorker = 2_000;
-/** The number of ranges. It keeps all ports below 32768, the start of the ephemeral range. */
+/**
+ * Lower ports are left to the clusters in `test/fixtures/releases/`. A server that is started from those files
+ * gossips to the ports that they name, and would disturb any test that has one of them.
+ */
+export const firstPort = 24_000;
+const portsPerWorker = 1_300;
+/** The number of ranges. It keeps all ports below 32000, from where Nomad's tasks and the kernel take theirs. */
 export const workersMax = 6;
 
 const worker = Number(process.env.VITEST_POOL_ID ?? process.pid) % workersMax;
@@ -18,10 +22,10 @@ let next = Math.floor(Math.random() * portsPerWorker);
 export async function freePort(host = '127.0.0.1'): Promise<number> {
   for (let tries = 0; tries < portsPerWorker; tries++) {
     next = (next + 1) % portsPerWorker;
-    const port = first + worker * portsPerWorker + next;
+    const port = firstPort + worker * portsPerWorker + next;
     if ((await isFreeForTcp(host, port)) && (await isFreeForUdp(host, port))) return port;
   }
-  throw new Error(`no port of ${host} is free between ${first} and ${first + workersMax * portsPerWorker}`);
+  throw new Error(`none of the ${portsPerWorker} ports of this worker is free on ${host}`);
 }
 
 function isFreeForTcp(host: string, port: number): Promise<boolean> {

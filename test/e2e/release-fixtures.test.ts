@@ -12,6 +12,7 @@ import { commandLevels, programVersion } from '../../proto/version.ts';
 import { parseDescription } from '../formats/describe.ts';
 import { contentOf, type Expected, eventsOf, request } from '../formats/fixture-cluster.ts';
 import { ownRelease, pathIn, releasesWith } from '../formats/releases.ts';
+import { firstPort } from '../ports.ts';
 import { type EnrolledHost, EnrolledHosts } from './enrolled-hosts.ts';
 
 const releases = releasesWith('expected.json');
@@ -64,6 +65,11 @@ describe.each(releases)('the files of release %s', (release) => {
     await renewCertificate(now.client, now.server);
     return now;
   }
+
+  test('they name no port that another test can get', () => {
+    const named = Object.values(expected.hosts).flatMap(({ ports }) => Object.values(ports));
+    expect(Math.max(...named)).toBeLessThan(firstPort);
+  });
 
   test('a server and a client agent continue with their data directories', async () => {
     const { server, client } = await unpack();

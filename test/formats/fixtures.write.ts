@@ -28,7 +28,9 @@ test('write the data directories, a snapshot and a backup of this release', asyn
     'snapshot.snap',
     'server.backup',
   ].map(pathToWrite);
-  const [server, client] = [await hosts.add('server'), await hosts.add('client')];
+  // These ports are below `firstPort`, so that no test gets them.
+  const server = await hosts.add('server', { http: 23_500, serf: 23_501, server: 23_502, dns: 23_503 });
+  const client = await hosts.add('client', { http: 23_510, serf: 23_511, server: 23_512, dns: 23_513 });
   await run(server, 'init', ...server.flags);
   server.start();
   expect(await client.enroll(server)).toMatch(/^0 /);
