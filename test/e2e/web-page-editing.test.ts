@@ -20,8 +20,9 @@ describeWithNamespace('editing on the web page', ['chromium'], () => {
   let browser: Browser;
   let page: Page;
   const errors: string[] = [];
-  const agent = useIsolatedAgent((request, response) =>
-    response.writeHead(request.headers.authorization === login || request.url === '/beat' ? 200 : 401).end(),
+  const statusByPath: Record<string, number> = { '/beat': 200, '/rejects': 400 };
+  const agent = useIsolatedAgent(({ headers, url = '' }, response) =>
+    response.writeHead(statusByPath[url] ?? (headers.authorization === login ? 200 : 401)).end(),
   );
 
   const asAdmin = (...words: string[]) =>
@@ -376,6 +377,15 @@ status_page: {groups: [{name: Web, services: [{node: api, name: Orders}]}]}`,
     await see(/Not saved yet.*The name a+\.example was not found/);
   });
 
+  test('Save asks about a bare address whose port has no TLS', async () => {
+    await open('/add/website');
+    await field('URL').fill(address);
+    await field('Title').fill('Intranet');
+    await press('Save');
+    await see(/Not saved yet.*The port has no TLS: use http:/);
+    await photograph(page, 'no-tls-question');
+  });
+
   test('the pages of one host say how to add another, and do not warn', async () => {
     await open('/hosts');
     await see('sudo rollcall join-token create');
@@ -633,5 +643,20 @@ status_page: {groups: [{name: Web, services: [{node: api, name: Orders}]}]}`,
       page.locator('.row-name', { hasText: name }).locator('.status', { hasText: status }).waitFor();
     await row('wiki', 'maintenance');
     await row('crm', 'critical');
+  });
+
+  test('a receiver that rejects a message is red, and the problem says so', async () => {
+    const file = join(agent.folder, 'rejects.json');
+    const receivers = [{ name: 'chat', type: 'webhook', url: `http://${address}/rejects`, default: true }];
+    const targets = [
+      { name: 'shop', checks: [{ id: 'port', tcp: '10.99.0.1:1', interval: '1s', start_period: '0s' }] },
+    ];
+    await writeFile(file, JSON.stringify({ notify: { receivers }, targets }));
+    expect(await asAdmin('apply', file)).toMatchObject({ code: 0 });
+    await open('');
+    await see('rejected by chat');
+    await open('/notifications');
+    await page.locator('.receivers .bad', { hasText: /chat.*HTTP 400/ }).waitFor();
+    await photograph(page, 'receiver-rejects');
   });
 });

@@ -13,7 +13,7 @@ import type { State } from '../../state/fsm/state.ts';
 import { eventLogReceiver } from '../notification.ts';
 import type { Now } from '../now.ts';
 import { never } from '../now.ts';
-import { undeliveredIn } from '../records/undelivered.ts';
+import { rejectedIn, undeliveredIn } from '../records/undelivered.ts';
 import { listedTitle } from '../word/node-facts.ts';
 import { hasFurtherFinding } from './alerts/warnings.ts';
 import { forecastOf, previewInput } from './preview.ts';
@@ -41,7 +41,7 @@ export function* notificationsOf(
 ): Work<(problem: Problem) => ProblemNotifications> {
   const { incident, progress, flap } = notifiedOf(state.notify);
   const copies = [...progress.values()].flatMap(({ ended }) => ended ?? []);
-  const isUndelivered = undeliveredIn(state.notify);
+  const [isUndelivered, isRejected] = [undeliveredIn(state.notify), rejectedIn(state.notify)];
   // The first pause comes after all records were read, so that no undelivered notification counts as
   // delivered.
   yield;
@@ -59,6 +59,7 @@ export function* notificationsOf(
   return (problem) => {
     const notified = new Set<string>();
     const waiting = new Set<string>();
+    const rejecting = new Set<string>();
     for (const { incident, told } of pass.alertsOf(problem)) {
       const { receiver } = incident;
       // A receiver that knows of a warning has not been told of an outage, or of a further finding.
@@ -67,13 +68,17 @@ export function* notificationsOf(
         hasFurtherFinding(progress.get(problem.id)?.warning, told);
       if (receiver === eventLogReceiver || isUntold) continue;
       (isUndelivered(incident, told) ? waiting : notified).add(receiver);
+      if (isRejected(incident, told)) rejecting.add(receiver);
     }
     const warning = problem.kind === 'server' ? state.serverWarnings.get(problem.offset) : undefined;
     for (const { name, sent } of warning?.receivers ?? []) (sent > 0 ? notified : waiting).add(name);
     // A receiver that was removed from the rules will get nothing.
     for (const name of waiting)
       if (!config?.receivers.some((each) => each.name === name)) waiting.delete(name);
-    const withheld = withheldOf(pass, problem, notified, waiting, namesParents);
+    const undelivered = [
+      ...groupBy([...waiting], (name) => (rejecting.has(name) ? 'rejected by' : 'not yet delivered to')),
+    ].map(([phrase, names]) => `${phrase} ${names.join(', ')}`);
+    const withheld = withheldOf(pass, problem, notified, undelivered, namesParents);
     return {
       ...listedTitle(state.catalog, problem),
       notified: [...notified].sort(),
@@ -116,7 +121,7 @@ function withheldOf(
   pass: Pass,
   problem: Problem,
   notified: ReadonlySet<string>,
-  waiting: ReadonlySet<string>,
+  undelivered: readonly string[],
   namesParents: boolean,
 ): ProblemNotifications['withheld'] {
   const suppression = pass.suppression(problem);
@@ -138,8 +143,7 @@ function withheldOf(
   }
   if (suppression !== null)
     return { reason: suppression.kind, text: `${suppression.kind.replace('_', ' ')}: ${suppression.reason}` };
-  if (waiting.size > 0)
-    return { reason: 'delivery', text: `not yet delivered to ${[...waiting].join(', ')}` };
+  if (undelivered.length > 0) return { reason: 'delivery', text: undelivered.join('; ') };
   if (pass.input.config.routes.length === 0)
     return { reason: 'no_route', text: 'no receivers are configured' };
   if (problem.kind === 'server') return null;

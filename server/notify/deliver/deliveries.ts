@@ -5,7 +5,7 @@
 
 import type { ReceiverStatus } from '../../../proto/rpc/rpc.ts';
 import type { State } from '../../state/fsm/state.ts';
-import { incidentKey, recordsOf, type SavedRecords } from '../../state/fsm/tables/notify.ts';
+import { type Incident, incidentKey, recordsOf, type SavedRecords } from '../../state/fsm/tables/notify.ts';
 import { findOpenWarning } from '../../state/fsm/tables/server-warnings.ts';
 import { shortOutput } from '../alert-list.ts';
 import type { DeliveryResult, ReceiverTraits } from '../notification.ts';
@@ -60,17 +60,26 @@ export class Deliveries {
         new Outbox(options.random, isForPeople ? waitingMax : never),
       ]),
     );
+    const corrected = new Set<string>();
     for (const { name, destination = '' } of options.receivers) {
       const saved = records.get(`receiver/${name}`) as ReceiverRecord | undefined;
       const record = { delivered: 0, failed: 0, ...saved, destination };
       this.#receivers.set(name, record);
-      if (saved?.destination !== destination) changes.put(`receiver/${name}`, record);
+      if (saved?.destination === destination) continue;
+      changes.put(`receiver/${name}`, record);
+      corrected.add(name);
     }
     const failed = recordsOf<FailedNotification>(records, 'failed').sort(
       (a, b) => a.notice.sequence - b.notice.sequence,
     );
     for (const one of failed) this.#failed.set(one.notice.sequence, one);
-    this.retryFailed(({ result }) => result.detail === unknownReceiver);
+    // What a wrong URL has rejected goes to the new URL, as long as its problem is open.
+    this.retryFailed(({ notice, result, isPartlyAccepted }) => {
+      const isOpen = (records.get(unitOf(notice)) as Incident | undefined)?.hasEnded === false;
+      return (
+        result.detail === unknownReceiver || (corrected.has(notice.receiver) && isOpen && !isPartlyAccepted)
+      );
+    });
     const notifications = recordsOf<QueuedNotification>(records, 'notice').sort(
       (a, b) => a.sequence - b.sequence,
     );

@@ -13,11 +13,25 @@ import type { Alert } from '../notification.ts';
 import { eventLogReceiver } from '../notification.ts';
 import type { FailedNotification, QueuedNotification } from './records.ts';
 
+type AlertTest = (incident: IncidentHead, told: ToldAlert) => boolean;
+
 /** Returns a function that tells whether the receiver of an incident has yet to get one of its alerts. */
-export function undeliveredIn(records: SavedRecords): (incident: IncidentHead, told: ToldAlert) => boolean {
-  const failed = recordsOf<FailedNotification>(records, 'failed').map(({ notice }) => notice);
+export function undeliveredIn(records: SavedRecords): AlertTest {
+  return isIn([...recordsOf<QueuedNotification>(records, 'notice'), ...failedOf(records)]);
+}
+
+/** Like `undeliveredIn`, for the alerts whose notification the leader has given up. */
+export function rejectedIn(records: SavedRecords): AlertTest {
+  return isIn(failedOf(records));
+}
+
+function failedOf(records: SavedRecords): QueuedNotification[] {
+  return recordsOf<FailedNotification>(records, 'failed').map(({ notice }) => notice);
+}
+
+function isIn(notifications: readonly QueuedNotification[]): AlertTest {
   const undelivered = new Set(
-    [...recordsOf<QueuedNotification>(records, 'notice'), ...failed]
+    notifications
       .filter(({ kind }) => ['firing', 'flapping', 'outage', 'summary'].includes(kind))
       .flatMap(({ receiver, incident, number, alerts }) => [
         ...(number === 1 ? [`${receiver} ${incident}`] : []),

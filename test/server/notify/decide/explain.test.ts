@@ -37,8 +37,12 @@ test('a problem says who has got it, or why not', () => {
   run.seconds(3);
   expect(why()).toBe('[] not yet delivered to ops');
   expect(why('disk', notifyConfigOf({}))).toBe('[] no receivers are configured');
+  run.answer = () => ({ kind: 'rejected', reason: 'HTTP 400' });
+  run.seconds(5);
+  expect(why()).toBe('[] rejected by ops');
   run.answer = () => ({ kind: 'delivered', detail: '' });
-  run.seconds(10);
+  run.core.deliveries.retryFailed();
+  run.seconds(5);
   expect(why()).toBe('[ops] boss will be told in 14 min');
   run.write(acknowledge(disk));
   expect(why()).toBe('[ops] acknowledged by ann');

@@ -1,7 +1,7 @@
 /** What a chat gets when rollcall could not reach it, or could not notify at all. */
 import { expect, test } from 'vitest';
 import { acknowledge } from '../commands.ts';
-import { sites, Teams, target } from '../teams.ts';
+import { chat, sites, Teams, target } from '../teams.ts';
 
 function cutOff(count: number): Teams {
   const run = new Teams(sites(count).map((name) => target(name)));
@@ -132,6 +132,32 @@ test('sending rejected messages again does not call a website recovered that has
   run.seconds(60);
   expect(run.firstLines()).toEqual(['ops: blog is down: connection refused']);
 });
+
+test.each([0, 7 * 24])(
+  'a corrected URL gets the open failures that the old one has rejected for %i hours',
+  (hours) => {
+    const run = new Teams([target('blog'), target('wiki')]);
+    const { answer } = run;
+    const setUrl = (url: string) => {
+      run.restart({ receivers: [chat('ops', { url })] });
+      run.seconds(400);
+    };
+    run.answer = () => ({ kind: 'rejected', reason: 'HTTP 400' });
+    run.turn(['blog', 'wiki'], 'critical', 600);
+    run.turn('wiki', 'passing', 600);
+    run.hours(hours);
+    run.answer = answer;
+    setUrl(chat('ops').url);
+    expect(run.firstLines()).toEqual([]);
+    setUrl('https://chat.example.com/right');
+    expect(run.messages()).toEqual([
+      expect.stringMatching(/^ops: blog is down: .*\n.*\nThis message is late/),
+    ]);
+    setUrl('https://chat.example.com/third');
+    run.turn('blog', 'passing', 60);
+    expect(run.firstLines()).toEqual([expect.stringMatching(/^ops: blog has recovered/)]);
+  },
+);
 
 test('the removal of a failing website names only the website', () => {
   const run = new Teams([target('blog'), target('wiki')]);
