@@ -84,7 +84,14 @@ export class Deliveries {
       (a, b) => a.sequence - b.sequence,
     );
     for (const queued of notifications) this.#route(queued, now);
-    for (const outbox of this.outboxes.values()) outbox.resume(now.wallMs);
+    const delivered = recordsOf<RecentNotification>(records, 'recent').filter(
+      ({ result }) => result === 'delivered',
+    );
+    for (const [name, outbox] of this.outboxes)
+      outbox.resume(
+        now.wallMs,
+        Math.max(0, ...delivered.map((each) => (each.receiver === name ? each.atWallMs : 0))),
+      );
     // Continue from the highest saved sequence number. `position` alone is not enough, because the previous
     // leader may have stopped after saving a notification but before saving `position`.
     const position = records.get('position') as Position | undefined;

@@ -235,9 +235,13 @@ export class Outbox {
     return times.length === 0 ? null : times.reduce((a, b) => Math.min(a, b));
   }
 
-  /** Call it when the saved queue is loaded. An old queue shows that the receiver could not be reached. */
-  resume(nowWallMs: number): void {
-    this.#isAway = nowWallMs - (this.oldestWallMs ?? nowWallMs) >= awayMs;
+  /**
+   * Call it when the saved queue is loaded. An old queue shows that the receiver could not be reached, unless
+   * the last delivery, at `deliveredWallMs`, is newer. That delivery may have been the summary of this queue.
+   */
+  resume(nowWallMs: number, deliveredWallMs: number): void {
+    const oldestWallMs = this.oldestWallMs ?? nowWallMs;
+    this.#isAway = nowWallMs - oldestWallMs >= awayMs && deliveredWallMs <= oldestWallMs;
   }
 
   isWaiting(lane: string): boolean {

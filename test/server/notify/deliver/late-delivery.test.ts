@@ -167,6 +167,19 @@ test('the removal of a failing website names only the website', () => {
   expect(run.firstLines().at(-1)).toMatch(/^ops: blog was removed after/);
 });
 
+test.each([3, 60])('saving the settings %i s after a summary does not repeat the summary', (seconds) => {
+  const run = cutOff(3);
+  run.turn(sites(3), 'critical', 100);
+  run.turn('site-2', 'passing', 100);
+  run.unreachable.clear();
+  untilSent(run);
+  run.seconds(seconds);
+  expect(run.firstLines()).toEqual([expect.stringContaining('(summary')]);
+  run.restart({ receivers: [chat('ops')] });
+  run.seconds(400);
+  expect(run.firstLines()).toEqual(sites(2).map((name) => `ops: ${name} is down: connection refused`));
+});
+
 test('a new failure does not wait for the recoveries after a summary', () => {
   const run = cutOff(3);
   run.turn(sites(2), 'critical', 100);
