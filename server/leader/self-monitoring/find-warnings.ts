@@ -84,6 +84,8 @@ function diskWarning(leader: LeaderContext, id: ServerId, { space }: ProbeResult
   return { ...draft, output };
 }
 
+const rejectedAdvice = ' When the receiver works again, send the rejected messages from that page.';
+
 function deliveryWarning(
   { leader, delivery, notifyTask }: MonitorContext,
   name: string,
@@ -105,15 +107,16 @@ function deliveryWarning(
   if (sinceMs === null) return null;
   const haveAllTried = delivery.senders().every((id) => failedSenders.has(id));
   if (!isOpen && leader.clock.nowMs() - sinceMs < undeliveredMs[haveAllTried ? 'min' : 'max']) return null;
+  const isRejected = lastFailure?.kind === 'rejected';
   // Leave out the reason, because it quotes the receiver's response, which only tokens with `operator:read`
   // may see.
-  const output = `Notifications cannot be delivered to the receiver ${name}. The page Notifications or \`rollcall notify status\` shows the reason.`;
+  const output = `Notifications cannot be delivered to the receiver ${name}. The page Notifications or \`rollcall notify status\` shows the reason.${isRejected ? rejectedAdvice : ''}`;
   // A receiver with `default: false` may be a customer's chat, so it is told only if no other is left. If the
   // failing receiver is reachable and only rejected a message, it may accept this one.
   const others = all.filter((each) => each.name !== name);
   const general = others.filter((each) => each.default !== false || draft.receivers.includes(each.name));
   const receivers = (general.length > 0 ? general : others).map((each) => each.name);
-  return { ...draft, output, receivers: lastFailure?.kind === 'rejected' ? [...receivers, name] : receivers };
+  return { ...draft, output, receivers: isRejected ? [...receivers, name] : receivers };
 }
 
 function notifyWarning({ leader, notifyTask }: MonitorContext): WarningDraft | null {

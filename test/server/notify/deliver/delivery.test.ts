@@ -177,6 +177,9 @@ test('a new leader keeps the heartbeat off until a receiver that rejects everyth
   receivers.answer = answer;
   await cluster.settle(80_000);
   expect(receivers.pings).not.toEqual([]);
+  expect(receivers.received.findLast(({ kind }) => kind === 'firing')!.text).toContain(
+    'send the rejected messages',
+  );
 });
 
 test.each([
