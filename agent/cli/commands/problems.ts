@@ -178,7 +178,7 @@ function formatProblem(problem: ApiProblem, label: string, display: Display): st
     ? ` as a warning, became critical ${timeOrAge(problem.CriticalSince, display)}`
     : '';
   const lines = [
-    `${subjectOf(problem)}, began ${timeOrAge(problem.Since, display)}${worse}${problem.Flapping ? ', is flapping' : again}`,
+    `${subjectOf(problem)}, began ${timeOrAge(problem.Since, display)}${worse}${problem.Flapping ? '' : again}`,
     ...formatJobTimes(outputBelowTitle(problem), (time) => (isTerminal(display) ? clockTime(time) : time))
       .trim()
       .split(/\r?\n/, outputLinesMax)

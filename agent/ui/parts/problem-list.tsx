@@ -68,7 +68,9 @@ function Card({ row, selection }: { row: Row; selection: Params }) {
       <div class="what">
         <Status status={problem.Status} short={group === null && problem.Title !== undefined} />
         <Title row={row} />
-        {[problem, ...Related].some(({ Flapping }) => Flapping) && <span class="badge">flapping</span>}
+        {(group === null ? Related : [problem, ...Related]).some(({ Flapping }) => Flapping) && (
+          <span class="badge">flapping</span>
+        )}
         {group === null || isService ? <ProblemSince {...problem} /> : <Since ms={Date.parse(group.Since)} />}
       </div>
       {(group === null || problem.Kind !== 'node') && <Output text={cardOutput(row)} lines={3} />}

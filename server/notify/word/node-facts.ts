@@ -68,5 +68,7 @@ export function listedTitle(
     ...(notes && { notes }),
   };
   if (problem.kind === 'server' && problem.check !== deliveryCheckId) return ofNode;
-  return { ...ofNode, title: titleText(titleOf({ ...problem, ...facts }, problem.status, problem.output)) };
+  const title = titleOf({ ...problem, ...facts }, problem.status, problem.output);
+  // A flapping problem is also listed while its check passes, so "is down" would be untrue.
+  return { ...ofNode, title: titleText(problem.isFlapping ? { ...title, phrase: 'is flapping' } : title) };
 }

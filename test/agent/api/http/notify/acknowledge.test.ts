@@ -87,9 +87,8 @@ notify: {receivers: [{name: ops, type: exec, args: ["true"]}]}`);
         .toBe(failure + 1);
   }
   expect(await card()).toMatchObject({ CheckID: 'disk', Flapping: true, Notified: ['ops'], Withheld: null });
-  expect((await rollcall(['problems', '--http-addr', harness.url])).out).toMatch(
-    /disk on web-1.*is flapping/s,
-  );
+  expect((await card()).Title).toBe('disk on web-1 is flapping');
+  expect((await rollcall(['problems', '--http-addr', harness.url])).out).toMatch(/disk on web-1 is flapping/);
   const target = { Node: 'web-1', Check: 'disk', By: 'ann' };
   await harness.request('PUT', '/v1/notify/ack', target);
   expect(await card()).toMatchObject({ AcknowledgedBy: 'ann' });
