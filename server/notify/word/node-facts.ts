@@ -69,6 +69,10 @@ export function listedTitle(
   };
   if (problem.kind === 'server' && problem.check !== deliveryCheckId) return ofNode;
   const title = titleOf({ ...problem, ...facts }, problem.status, problem.output);
+  if (!problem.isFlapping) return { ...ofNode, title: titleText(title) };
   // A flapping problem is also listed while its check passes, so "is down" would be untrue.
-  return { ...ofNode, title: titleText(problem.isFlapping ? { ...title, phrase: 'is flapping' } : title) };
+  return {
+    ...ofNode,
+    title: titleText({ ...title, phrase: 'is flapping' }) + (title.around ? ' (flapping)' : ''),
+  };
 }
