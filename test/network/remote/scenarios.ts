@@ -333,19 +333,21 @@ async function crowd(it: Installation): Promise<void> {
     startReverseProxy(it, 'nginx', (text) => text.replace('listen ', 'listen 80 backlog=4096; listen '));
   await it.startServers(3, `http://${publicName}`);
   await startProxy();
-  const link = await addHost(it, 'till', '60s');
+  await addHost(it, 'till', '60s');
   await it.addNat('crowd');
   it.start('crowd', 'crowd', ...script('crowd'), await it.joinToken(), `${count}`);
   await untilConnected(count, 300_000);
   const term = async () =>
     (await it.api<{ Stats: { raft: { term: unknown } } }>('/v1/agent/self')).Stats.raft.term;
-  const [termBefore, connections, from] = [await term(), link.connections(), it.events.length];
+  const [termBefore, from] = [await term(), it.events.length];
+  // A new connection is no sign of a lost one, because the servers move agents to balance their load.
+  const lostConnection = /the connection to \S+ (was closed|has stopped answering)/;
 
   it.report.log('--- a flood through the reverse proxy, and another from its address');
   it.start('flood', 'exit', ...script('flood'), `${publicName}:80`, 'websockets');
   it.start('silent', 'edge', ...script('flood'), `${it.network.address('s1')}:8443`, 'silent');
   await pause(20_000);
-  assert.deepEqual(link.connections(), connections, 'a connected agent stays connected');
+  assert.doesNotMatch(it.log('till'), lostConnection);
   await untilConnected(count, 0);
 
   it.report.log('--- the reverse proxy restarts during the flood');
@@ -356,6 +358,7 @@ async function crowd(it: Installation): Promise<void> {
   await untilConnected(count, 42_000);
   it.report.log(`all are back after ${Date.now() - startMs} ms`);
   await it.expectConnected('till');
+  assert.match(it.log('till'), lostConnection);
   assert.equal(await term(), termBefore);
   assert.deepEqual(
     it.events.slice(from).filter(({ Kind }) => Kind === 'node.failed'),
