@@ -95,11 +95,10 @@ test('without a server, other agents see the failed check of an agent', async ()
   });
   await following.kill();
   await web.fetch('PUT', '/v1/agent/check/warn/job?note=slow');
-  await until('the last change arrived', async () => (await local()).at(-1)?.To === 'warning');
-  const seen = await local();
-  expect(seen.at(-1)).toMatchObject({ Output: 'slow', Cause: 'ttl' });
-  expect(seen.at(-1)).not.toHaveProperty('Offset');
-  // Gossip does not keep the order.
+  // Gossip does not keep the order, so an earlier change may arrive after the last one.
+  const last = await until('the last change', async () => (await local()).find(({ To }) => To === 'warning'));
+  expect(last).toMatchObject({ Output: 'slow', Cause: 'ttl' });
+  expect(last).not.toHaveProperty('Offset');
   const reported = async () => (await local()).reduce((sum, { Omitted }) => sum + 1 + Omitted, 0);
   await expect.poll(reported, { timeout: 30_000 }).toBe(flips + 1);
   server.restart();
