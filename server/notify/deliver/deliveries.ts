@@ -21,7 +21,7 @@ import type {
 } from '../records/records.ts';
 import { summaryLane } from '../records/records.ts';
 import { summaryOf } from '../word/message-text.ts';
-import { isAboutAny, summarize } from '../word/summary.ts';
+import { isAboutAny, summarize, summaryWithout } from '../word/summary.ts';
 import { type Attempt, Outbox } from './outbox.ts';
 
 export interface DeliveriesOptions {
@@ -286,7 +286,8 @@ export class Deliveries {
   /**
    * Removes an incident's undelivered notifications from the list of failed notifications. Called when a
    * newer notification of that incident was delivered, which makes them obsolete. For people, so are the ended
-   * incidents of the same checks, whose recovery would read as the end of the present failure.
+   * incidents of the same checks, whose recovery would read as the end of the present failure. A failed summary
+   * loses the checks of the delivered notification.
    */
   #forgetFailed({ receiver, incident, alerts }: QueuedNotification): void {
     const isForPeople = this.#options.receivers.some((each) => each.name === receiver && each.isForPeople);
@@ -295,8 +296,15 @@ export class Deliveries {
       const isSame = notice.total === 1 && isAboutAny(notice, alerts);
       if (isSame && ['resolved', 'steady'].includes(notice.kind)) obsolete.add(notice.incident);
     }
-    for (const [sequence, { notice: queued }] of this.#failed) {
-      if (queued.receiver !== receiver || !obsolete.has(queued.incident)) continue;
+    for (const [sequence, failed] of this.#failed) {
+      const { notice } = failed;
+      if (notice.receiver !== receiver) continue;
+      if (notice.kind === 'summary' && isAboutAny(notice, alerts)) {
+        const rest = summaryWithout(notice, alerts);
+        if (rest.alerts.length > 0) this.#fail({ ...failed, notice: rest });
+        else obsolete.add(notice.incident);
+      }
+      if (!obsolete.has(notice.incident)) continue;
       this.#failed.delete(sequence);
       this.#changes.remove(failedKey(sequence));
     }

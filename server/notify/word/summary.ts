@@ -188,6 +188,14 @@ export function isAboutAny(queued: QueuedNotification, alerts: readonly Alert[] 
   return alerts.some((alert) => keys.has(keyOf(alert)));
 }
 
+/** Returns a summary without the checks and nodes of these alerts. */
+export function summaryWithout(summary: QueuedNotification, others: readonly Alert[]): QueuedNotification {
+  const keys = new Set(others.map(keyOf));
+  const alerts = summary.alerts.filter((alert) => !keys.has(keyOf(alert)));
+  const total = summary.total - summary.alerts.length + alerts.length;
+  return { ...summary, alerts, total, severity: alerts.every(hasEnded) ? 'info' : summary.severity };
+}
+
 /** Gives the end of a failure the output of its start, for a reader who has not seen that start. */
 export function withCause(end: Alert, start: Alert): Alert {
   return start.output === '' || isAboutNode(end) ? end : { ...end, output: `Before: ${start.output}` };

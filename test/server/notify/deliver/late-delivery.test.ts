@@ -159,6 +159,28 @@ test.each([0, 7 * 24])(
   },
 );
 
+test('a rejected summary does not repeat what the receiver has got since', () => {
+  const run = new Teams([target('blog'), target('wiki'), target('docs')]);
+  const { answer } = run;
+  const setUrl = (url: string) => {
+    run.restart({ receivers: [chat('ops', { url })] });
+    run.seconds(400);
+  };
+  run.unreachable.add('ops');
+  run.turn(['blog', 'wiki', 'docs'], 'critical', 600);
+  run.turn('docs', 'passing', 600);
+  run.answer = () => ({ kind: 'rejected', reason: 'HTTP 400' });
+  setUrl('https://chat.example.com/also-wrong');
+  run.unreachable.clear();
+  run.answer = answer;
+  setUrl('https://chat.example.com/right');
+  run.turn(['blog', 'wiki'], 'passing', 600);
+  expect(run.firstLines().at(-1)).toMatch(/^ops: wiki has recovered/);
+  run.core.deliveries.retryFailed();
+  run.seconds(60);
+  expect(run.firstLines()).toEqual([expect.stringMatching(/^ops: docs has recovered after 10 min/)]);
+});
+
 test('the removal of a failing website names only the website', () => {
   const run = new Teams([target('blog'), target('wiki')]);
   run.turn('blog', 'critical', 60);
