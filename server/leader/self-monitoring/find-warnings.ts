@@ -84,7 +84,7 @@ function diskWarning(leader: LeaderContext, id: ServerId, { space }: ProbeResult
   return { ...draft, output };
 }
 
-const rejectedAdvice = ' When the receiver works again, send the rejected messages from that page.';
+const rejectedAdvice = ' If the same address works again, send the rejected messages from that page.';
 
 function deliveryWarning(
   { leader, delivery, notifyTask }: MonitorContext,
