@@ -9,6 +9,7 @@ import type { NotifyConfig } from '../../../proto/schema/notify/settings.ts';
 import type { Problem, ProblemNotifications } from '../../../proto/schema/rpc/problems.ts';
 import { durationText } from '../../../proto/text/duration.ts';
 import { isCausedBy } from '../../state/fsm/causes/held-back.ts';
+import { rowWithKey } from '../../state/fsm/problems/state.ts';
 import type { State } from '../../state/fsm/state.ts';
 import { eventLogReceiver } from '../notification.ts';
 import type { Now } from '../now.ts';
@@ -178,6 +179,7 @@ function waitOfReceiver(pass: Pass, problem: Problem, recipient: Recipient | und
   if (untilClusterMs === never) return { reason, why, receiver, when: 'if it fails again' };
   if (untilClusterMs > pass.now.clusterMs)
     return { reason, why, receiver, when: `in ${durationText(leftMs)}` };
-  // The alert is due. Only the leader knows for which other alerts it waits.
-  return { reason, why: (who: string) => who, receiver, when: 'shortly' };
+  // The alert is due, unless a flapping check passes now. Only the leader knows for which other alerts it waits.
+  const isPassing = problem.isFlapping && rowWithKey(pass.input.state, problem.key)?.ended;
+  return { reason, why: (who: string) => who, receiver, when: isPassing ? 'if it fails again' : 'shortly' };
 }
