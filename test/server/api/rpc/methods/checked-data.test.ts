@@ -42,7 +42,7 @@ async function setUp(silencedLabel: string) {
     });
   const halted = () => cluster.servers.flatMap((server) => server.halted ?? []);
   const storedCheck = (node: string) => leader.consensus.fsm.state.catalog.check(node, 'door');
-  return { call, deliver, halted, storedCheck };
+  return { call, deliver, halted, storedCheck, silence };
 }
 
 type Calls = Awaited<ReturnType<typeof setUp>>;
@@ -125,4 +125,11 @@ test('the evidence of an event has a limit for its depth and its size', async ()
   expect(await deliver(event(nested(16)))).toMatchObject({ revision: 1 });
   for (const evidence of [nested(17), 'x'.repeat(70_000)])
     await expect(deliver(event(evidence))).rejects.toMatchObject({ code: 'BAD_REQUEST' });
+});
+
+test('a host cannot store a silence with a line break in its id', async () => {
+  const { call, silence } = await setUp('team');
+  await expect(call('silence.put', { silence: { ...silence, id: 'one\ntwo' } })).rejects.toThrow(
+    'Invalid id',
+  );
 });
