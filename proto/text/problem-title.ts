@@ -62,9 +62,14 @@ export function titleOf(names: ProblemNames & NodeFacts, status: string, output:
   if (names.node === '' && names.checkName === '') {
     return isCritical ? { ...whole, phrase: serviceFailure(output) } : whole;
   }
-  if (isCritical && names.check === deliveryCheckId) {
+  if (names.check === deliveryCheckId) {
     const receiver = names.checkName.replace('Delivery to ', '');
-    return { ...whole, owner: receiver, subject: receiver, phrase: 'gets no messages' };
+    return {
+      ...whole,
+      owner: receiver,
+      subject: receiver,
+      ...(isCritical && { phrase: 'gets no messages' }),
+    };
   }
   if (names.isNodeRemoved && names.serviceName === '') return whole;
   if (names.isTie) return { ...whole, ...tieTitle(status, output) };

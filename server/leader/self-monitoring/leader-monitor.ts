@@ -85,7 +85,7 @@ export function startLeaderMonitor(
     }
     await recordWarnings(leader, [...ofServers, ...ofLimits, ...ofSubscribers, ...ofMembers]);
     sender.run(ofServers);
-    const announcements = warningUpdates(leader.state(), leader.clock.wallMs());
+    const announcements = warningUpdates(leader.state(), leader.notify.config(), leader.clock.wallMs());
     if (announcements.length > 0)
       await leader.propose({ kind: 'notify.save', v: 1, put: [], remove: [], announcements });
   });

@@ -5,6 +5,7 @@
 
 import { everything } from '../../../proto/schema/affected.ts';
 import type { ProblemEvidence } from '../../../proto/schema/event.ts';
+import type { NotifyConfig } from '../../../proto/schema/notify/settings.ts';
 import {
   endWithoutProblem,
   subscriberUpdateOf,
@@ -19,9 +20,13 @@ import type { SubscriberUpdate } from '../../state/fsm/tables/subscriber-updates
 import { isTooShort, warningContent } from './warning-sender.ts';
 
 /** Returns what subscribers do not know yet about the warnings at `wallMs` (Unix milliseconds). */
-export function warningUpdates(state: Readonly<State>, wallMs: number): SubscriberUpdate[] {
+export function warningUpdates(
+  state: Readonly<State>,
+  config: NotifyConfig | null,
+  wallMs: number,
+): SubscriberUpdate[] {
   const titleOf = (warning: ServerWarning, isEnd: boolean) =>
-    plainTitle(undefined, warningContent(state, warning, isEnd, wallMs));
+    plainTitle(undefined, warningContent(state, config, warning, isEnd, wallMs));
   const current = openWarnings(state).flatMap((warning) => {
     const problem = serverProblem(state, warning, wallMs);
     const planned = plannedForWarning(state, warning, wallMs);

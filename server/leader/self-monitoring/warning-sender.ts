@@ -188,7 +188,7 @@ export class WarningSender {
   ): Notification {
     const { logId } = this.#leader.events;
     const [isEnd, wallMs] = [kind === 'resolved', this.#leader.clock.wallMs()];
-    const content = warningContent(this.#leader.state(), warning, isEnd, wallMs);
+    const content = warningContent(this.#leader.state(), config, warning, isEnd, wallMs);
     const alert = { ...content.alerts[0]!, labels: { datacenter: this.#leader.datacenter } };
     const queued = {
       ...content,
@@ -214,14 +214,17 @@ export class WarningSender {
  */
 export function warningContent(
   state: Readonly<State>,
+  config: NotifyConfig | null,
   warning: ServerWarning,
   isEnd: boolean,
   wallMs: number,
 ) {
   const { offset, sinceWallMs, kind, subject } = warning;
   const severity = severityOf(warning);
-  // A subscriber whose cursor was deleted has not recovered.
-  const isRemoved = kind === 'subscriber' && subject !== '' && !state.cursors.has(subject);
+  // A subscriber whose cursor was deleted has not recovered, and neither has a receiver that was removed.
+  const isRemoved =
+    (kind === 'subscriber' && subject !== '' && !state.cursors.has(subject)) ||
+    (kind === 'delivery' && !config?.receivers.some(({ name }) => name === subject));
   const endStatus = isRemoved ? '' : 'passing';
   const alert: Alert = {
     ...namesOf(warning),

@@ -1,4 +1,6 @@
 import { expect, test } from 'vitest';
+import { notifyConfigOf } from '../../../../proto/schema/notify/settings.ts';
+import { notifySettings } from '../../../sim/system/receivers.ts';
 import { startSystem } from '../../leader/self-monitoring/system.ts';
 
 test('when no server reaches a receiver, the others are told once, also across a change of leader', async () => {
@@ -14,6 +16,19 @@ test('when no server reaches a receiver, the others are told once, also across a
   repair();
   await wait(180);
   expect(told().slice(2)).toEqual(['resolved _server_delivery']);
+  expect(received()[2]!.title).toMatch(/^unsteady has recovered after/);
+});
+
+test('a broken receiver that is removed has not recovered', async () => {
+  const { system, leader, wait, received, setShop } = await startSystem(1);
+  system.receivers.block(system.servers, ['unsteady']);
+  setShop(false);
+  await wait(120);
+  const receivers = notifySettings.receivers!.filter(({ name }) => name === 'steady');
+  leader.configure = (config) => ({ ...config, notify: notifyConfigOf({ receivers }) });
+  await leader.reload();
+  await wait(60);
+  expect(received().at(-1)!.title).toMatch(/^unsteady was removed after/);
 });
 
 test('the heartbeat stops while no receiver can be reached', async () => {

@@ -38,7 +38,7 @@ export class JudgedCluster extends ProblemsHarness {
       v: 1,
       put: [],
       remove: [],
-      announcements: warningUpdates(state, this.wallMs),
+      announcements: warningUpdates(state, null, this.wallMs),
     });
   }
 }
