@@ -22,7 +22,6 @@ export function acknowledgedBy(
   const flapping = entries.filter(
     ({ told }) =>
       told.flapping !== 'no' &&
-      told.isAcknowledged &&
       // Acknowledging a flapping check covers its further short failures, but not a later failure that
       // persists.
       !isLasting(told) &&

@@ -96,6 +96,23 @@ test.each([2, 90])(
   },
 );
 
+test.each([40, 90])('a flapping check can be acknowledged while it passes for %i s', (seconds) => {
+  const run = new Scenario({ receiver: 'ops', repeat: '5m' });
+  const flap = (times: number) => {
+    for (let n = 0; n < times; n++) {
+      run.disk('critical', 40);
+      run.disk('passing', seconds);
+    }
+  };
+  flap(3);
+  run.titles();
+  run.write(acknowledge(disk));
+  flap(10);
+  expect(run.titles()).toEqual([expect.stringContaining('(acknowledged by ann)')]);
+  run.disk('critical', 65);
+  expect(run.titles()).toEqual([critical]);
+});
+
 test('the acknowledgement of a flapping check does not cover a later failure that lasts', () => {
   const run = new Scenario();
   for (let n = 0; n < 4; n++) for (const status of ['passing', 'critical'] as const) run.disk(status, 10);
