@@ -64,12 +64,9 @@ export function titleOf(names: ProblemNames & NodeFacts, status: string, output:
   }
   if (names.check === deliveryCheckId) {
     const receiver = names.checkName.replace('Delivery to ', '');
-    return {
-      ...whole,
-      owner: receiver,
-      subject: receiver,
-      ...(isCritical && { phrase: 'gets no messages' }),
-    };
+    if (isCritical) return { ...whole, owner: receiver, subject: receiver, phrase: 'gets no messages' };
+    // A team's receiver may have the name of its website, so "shop has recovered" could mean either.
+    return { ...whole, owner: receiver, subject: `Receiver ${receiver}` };
   }
   if (names.isNodeRemoved && names.serviceName === '') return whole;
   if (names.isTie) return { ...whole, ...tieTitle(status, output) };

@@ -129,7 +129,7 @@ export function nameOf(
   { node, check, service }: Record<'node' | 'check' | 'service', string>,
   title: string,
 ): string {
-  if (check === '_server_delivery') return `receiver ${/^\S+/.exec(title)?.[0]}`;
+  if (check === '_server_delivery') return `receiver ${/^(?:Receiver )?(\S+)/.exec(title)?.[1]}`;
   return own?.name ?? (node === '' ? `service ${service}` : `${node}/${check}`);
 }
 

@@ -16,7 +16,7 @@ test('when no server reaches a receiver, the others are told once, also across a
   repair();
   await wait(180);
   expect(told().slice(2)).toEqual(['resolved _server_delivery']);
-  expect(received()[2]!.title).toMatch(/^unsteady has recovered after/);
+  expect(received()[2]!.title).toMatch(/^Receiver unsteady has recovered after/);
 });
 
 test('a broken receiver that is removed has not recovered', async () => {
@@ -28,7 +28,7 @@ test('a broken receiver that is removed has not recovered', async () => {
   leader.configure = (config) => ({ ...config, notify: notifyConfigOf({ receivers }) });
   await leader.reload();
   await wait(60);
-  expect(received().at(-1)!.title).toMatch(/^unsteady was removed after/);
+  expect(received().at(-1)!.title).toMatch(/^Receiver unsteady was removed after/);
 });
 
 test('the heartbeat stops while no receiver can be reached', async () => {
