@@ -44,11 +44,12 @@ test('with the flags of the launcher, real allocations change the mode, and V8 a
   const program = `import { setImmediate } from 'node:timers/promises';
     import { adaptV8ToWork } from '${source}';
     const lines = [];
-    // The idle time passes at once.
     let skippedMs = 0;
     const now = performance.now.bind(performance);
     performance.now = () => now() + skippedMs;
     adaptV8ToWork({ debug: (line) => lines.push(line) }, true, 1);
+    while (lines.length < 1) await setImmediate();
+    // The idle time passes at once, but only after the first mode is chosen.
     for (; lines.length < 2; skippedMs += 100) await setImmediate();
     while (lines.length < 3) {
       for (let count = 0; count < 128; count++) globalThis.garbage = new Array(1024).fill(count);
@@ -56,7 +57,7 @@ test('with the flags of the launcher, real allocations change the mode, and V8 a
     }
     console.log(lines.join());`;
   const args = [...launcherFlagsOf(true), '--no-warnings', '--input-type=module', '--eval', program];
-  const output = await promisify(execFile)(process.execPath, args);
+  const output = await promisify(execFile)(process.execPath, args, { signal: t.signal });
   expect(output).toEqual({
     stdout: 'V8 now saves CPU time,V8 now saves memory,V8 now saves CPU time\n',
     stderr: '',
