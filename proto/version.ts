@@ -1,7 +1,7 @@
 /** Version of the program and of its Raft commands. */
 
 /** The version of rollcall. It must equal the version in package.json, which a test checks. */
-export const programVersion = '1.6.0';
+export const programVersion = '2.0.0-rc.1';
 
 /**
  * The Consul version that rollcall reports, and whose API and gossip it implements. Tools check this version:
@@ -23,7 +23,7 @@ export const consulRevision = `rollcall-${programVersion}`;
  */
 export const commandLevels: { readonly oldest: number; readonly supported: number } = {
   oldest: 5,
-  supported: 7,
+  supported: 8,
 };
 
 /**
