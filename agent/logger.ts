@@ -4,9 +4,9 @@
 
 import { pino } from 'pino';
 import type { Logger } from '../proto/runtime/logger.ts';
+import { hideOwnSecrets } from '../proto/secrets/redact.ts';
 import { escapeControlChars, replaceControlChars } from '../proto/text/control-chars.ts';
-import { plainMessage } from '../proto/text/plain-words.ts';
-import { hideOwnSecrets } from '../proto/text/redact.ts';
+import { plainMessage } from '../proto/wording/plain-words.ts';
 import type { AgentConfig, LogLevel } from './config/agent-config.ts';
 
 /** One message, with its additional fields. */

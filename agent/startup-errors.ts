@@ -1,7 +1,7 @@
 /** One-line error messages with advice, for errors that keep the agent from starting. */
 import { ExpectedError, isExpected, messageOf } from '../proto/errors.ts';
+import { formatAddress } from '../proto/parse/address.ts';
 import type { Endpoint } from '../proto/runtime/host.ts';
-import { formatAddress } from '../proto/text/address.ts';
 
 /** Advice for each Node.js error code that opening a port can cause. */
 export const listenAdvice: Readonly<Record<string, string>> = {

@@ -3,8 +3,9 @@
  * One lost request means nothing. But a website with one broken backend of two fails every second request,
  * and would otherwise look healthy for ever.
  */
-import { causeOf } from '../proto/text/check-output.ts';
+
 import { withoutEnd } from '../proto/text/shorten.ts';
+import { causeOf } from '../proto/wording/check-output.ts';
 import type { CheckResult } from './types/check-type.ts';
 
 type Result = Pick<CheckResult, 'status' | 'output'>;

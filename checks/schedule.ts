@@ -6,7 +6,7 @@
 import { assert } from '../proto/assert.ts';
 import { fnvMix, hashText } from '../proto/encoding/hash.ts';
 import type { CheckDefinition } from '../proto/schema/definitions.ts';
-import { parseCron } from '../proto/text/cron.ts';
+import { parseCron } from '../proto/time/cron.ts';
 import type { CheckState, Now } from './status-machine.ts';
 
 /**

@@ -1,11 +1,11 @@
 /** The certificate authority of a cluster that was set up with `rollcall init`, as a server uses it. */
 import { roleText } from '../proto/enrollment/join-token.ts';
 import { ExpectedError } from '../proto/errors.ts';
+import { makeUuid } from '../proto/parse/uuid.ts';
 import type { PeerCertificate } from '../proto/rpc/byte-stream.ts';
 import { HandshakeError } from '../proto/rpc/handshake/handshake-error.ts';
 import type { Random } from '../proto/runtime/host.ts';
 import type { EnrolledNode, InitialEnrollment } from '../proto/schema/rpc/enrollment.ts';
-import { makeUuid } from '../proto/text/uuid.ts';
 import type { EnrollmentState } from './state/fsm/enrollment/state.ts';
 
 export interface Authority {

@@ -5,12 +5,12 @@
 
 import { dirname } from 'node:path';
 import { ExpectedError, isExpected, messageOf } from '../proto/errors.ts';
+import { formatAddress } from '../proto/parse/address.ts';
 import type { RaftMessage, ServerId } from '../proto/raft/raft.ts';
 import type { ClusterIdentity, Rpc } from '../proto/rpc/rpc.ts';
 import type { Clock, Endpoint } from '../proto/runtime/host.ts';
 import { startTask } from '../proto/runtime/tasks/tasks.ts';
 import { isReachable } from '../proto/schema/member-report.ts';
-import { formatAddress } from '../proto/text/address.ts';
 import { programVersion } from '../proto/version.ts';
 import { PeerAddresses } from './api/rpc/peer-addresses.ts';
 import { backfillEvents } from './events/backfill.ts';

@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 import { userInfo } from 'node:os';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { messageOf } from '../../proto/errors.ts';
-import { parseDuration } from '../../proto/text/duration.ts';
+import { parseDuration } from '../../proto/time/duration.ts';
 import { findLocalToken, type LocalToken } from './enrollment/local-tokens.ts';
 import { defaultHttpAddress } from './enrollment/own-address.ts';
 import { Api, baseUrl } from './http-api.ts';

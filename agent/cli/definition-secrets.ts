@@ -1,5 +1,5 @@
 /** Hides the secrets in the changes of `rollcall apply`, because output often ends up in Git or in a CI log. */
-import { secretHider } from '../../proto/text/literal-secrets.ts';
+import { secretHider } from '../../proto/secrets/literal-secrets.ts';
 import type { ApiApplyResult } from '../api/http/fleet/apply-schemas.ts';
 
 /**

@@ -4,9 +4,9 @@ import type { Socket } from 'node:net';
 import type { Readable } from 'node:stream';
 import { text as readText } from 'node:stream/consumers';
 import { type ErrorCode, errorCodeHeader, errorCodes, messageOf } from '../../proto/errors.ts';
+import { parseAddress, urlHost } from '../../proto/parse/address.ts';
 import type { TlsSettings } from '../../proto/schema/definitions.ts';
-import { parseAddress, urlHost } from '../../proto/text/address.ts';
-import { plainMessage } from '../../proto/text/plain-words.ts';
+import { plainMessage } from '../../proto/wording/plain-words.ts';
 import type { GetPath, JsonAt } from '../api/http/routes.ts';
 import { NoProofError, type OwnAgent, ownAgentHost, requireProof } from './enrollment/own-agent.ts';
 import {

@@ -3,9 +3,10 @@
  * what only the servers know. The servers know the remote hosts, the revoked hosts, and the hosts that run
  * although gossip cannot reach them.
  */
+
+import { formatAddress } from '../../proto/parse/address.ts';
 import { listedNamesMax } from '../../proto/schema/limits.ts';
 import type { ListedNode, RemoteHost } from '../../proto/schema/lists.ts';
-import { formatAddress } from '../../proto/text/address.ts';
 import type { ApiMember } from '../api/http/consul/row-schemas.ts';
 import { isLiveAgent } from '../api/text/problems.ts';
 import { type Api, HttpError } from './http-api.ts';

@@ -4,9 +4,9 @@
  */
 import type { NameQuery } from '../../proto/rpc/rpc.ts';
 import { serfHealth } from '../../proto/schema/constants.ts';
-import { joinNames } from '../../proto/text/join-names.ts';
-import { shownCheckId, storedCheckId } from '../../proto/text/plain-words.ts';
-import { suggestName } from '../../proto/text/suggest.ts';
+import { joinNames } from '../../proto/wording/join-names.ts';
+import { shownCheckId, storedCheckId } from '../../proto/wording/plain-words.ts';
+import { suggestName } from '../../proto/wording/suggest.ts';
 import type { ApiCheck, ApiMember, ApiNode } from '../api/http/consul/row-schemas.ts';
 import { remoteViewNote } from '../api/text/problems.ts';
 import { type Api, parseJson, type Query } from './http-api.ts';

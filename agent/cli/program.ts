@@ -2,8 +2,8 @@
 
 import { Command, CommanderError } from 'commander';
 import { isExpected } from '../../proto/errors.ts';
-import { plainMessage } from '../../proto/text/plain-words.ts';
 import { programVersion } from '../../proto/version.ts';
+import { plainMessage } from '../../proto/wording/plain-words.ts';
 import type { CommandModule } from './common-options.ts';
 import { refuseDashAsPath } from './file-arguments.ts';
 import { adviceFor } from './output/advice.ts';

@@ -1,6 +1,6 @@
 /** The options with which `checks` and `problems` select their rows. */
 import { type Command, Option } from 'commander';
-import { shownCheckName, storedCheckId } from '../../proto/text/plain-words.ts';
+import { shownCheckName, storedCheckId } from '../../proto/wording/plain-words.ts';
 import type { Api } from './http-api.ts';
 import {
   type CheckNames,

@@ -11,7 +11,7 @@ import { LightAbortController } from '../../proto/runtime/tasks/light-abort.ts';
 import { sleep } from '../../proto/runtime/tasks/notifier.ts';
 import type { CheckDefinition } from '../../proto/schema/definitions.ts';
 import type { CheckStatus } from '../../proto/schema/status.ts';
-import { causeOf } from '../../proto/text/check-output.ts';
+import { causeOf } from '../../proto/wording/check-output.ts';
 import { checkResultLines } from './output/format-check-result.ts';
 import { plainDisplay, stripControlChars } from './terminal.ts';
 

@@ -1,5 +1,5 @@
 /** The merged configuration, value by value, with the source of each value. */
-import { hideUrlPasswords } from '../../proto/text/redact.ts';
+import { hideUrlPasswords } from '../../proto/secrets/redact.ts';
 import type { FileKey } from './setting.ts';
 import { allKeys } from './settings/index.ts';
 import {

@@ -3,7 +3,7 @@ import { isIP } from 'node:net';
 import { extname } from 'node:path';
 import { parseDocument } from 'yaml';
 import { isRecord } from '../../proto/encoding/type-guards.ts';
-import { isUnspecified } from '../../proto/text/address.ts';
+import { isUnspecified } from '../../proto/parse/address.ts';
 import { Problems } from './problems.ts';
 import { type AgentFlags, flagLayer } from './sources/flags.ts';
 import type { HostFacts } from './sources/host-addresses.ts';

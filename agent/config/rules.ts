@@ -5,7 +5,7 @@
  */
 
 import { isIPv6 } from 'node:net';
-import { isLoopback, isUnspecified } from '../../proto/text/address.ts';
+import { isLoopback, isUnspecified } from '../../proto/parse/address.ts';
 import { defaultPlace } from './defaults.ts';
 import type { Problems } from './problems.ts';
 import { checkRemote } from './remote-rules.ts';

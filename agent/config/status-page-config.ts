@@ -1,7 +1,7 @@
 /** Converts the block `status_page`. A running agent does that too, so this file must not load zod. */
 import type { NoticeKind } from '../../proto/schema/constants.ts';
 import type { AppliedPage, StatusPageSettings } from '../../proto/schema/status-page-settings.ts';
-import { localTimezone } from '../../proto/text/period.ts';
+import { localTimezone } from '../../proto/time/period.ts';
 
 export interface StatusPageConfig {
   readonly title: string;

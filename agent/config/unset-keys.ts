@@ -1,8 +1,8 @@
 /** Defaults of checks and keys that are not set, for `config explain`. */
 
 import { parseCheckDefinition } from '../../proto/schema/definitions.ts';
-import { formatDuration } from '../../proto/text/duration.ts';
-import { normalizeKey } from '../../proto/text/suggest.ts';
+import { formatDuration } from '../../proto/time/duration.ts';
+import { normalizeKey } from '../../proto/wording/suggest.ts';
 import type { GossipProfileName } from '../gossip/core/config.ts';
 import { keysAt } from './schema.ts';
 import { timingOfProfile } from './settings/gossip-timing.ts';

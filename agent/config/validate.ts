@@ -3,7 +3,7 @@
  * a file position.
  */
 import type { z } from 'zod';
-import { explainUnknownKey } from '../../proto/text/unknown-key.ts';
+import { explainUnknownKey } from '../../proto/wording/unknown-key.ts';
 import type { Problems } from './problems.ts';
 import { fileSchema, keysAt } from './schema.ts';
 import { consulKeysOf, isConsulKey } from './settings/consul-keys.ts';

@@ -5,7 +5,7 @@
 import type { Clock, Timer } from '../../proto/runtime/host.ts';
 import { builtInChecks, builtInRow, isAboutSecondAgent } from '../../proto/schema/built-in-checks.ts';
 import { labelsOf } from '../../proto/schema/check-labels.ts';
-import { plainMessage } from '../../proto/text/plain-words.ts';
+import { plainMessage } from '../../proto/wording/plain-words.ts';
 import type { LocalState } from './local-state.ts';
 import type { LocalCheck } from './types.ts';
 

@@ -7,7 +7,7 @@ import type { Clock } from '../../proto/runtime/host.ts';
 import type { Logger } from '../../proto/runtime/logger.ts';
 import { every } from '../../proto/runtime/tasks/tasks.ts';
 import type { JournalDraft } from '../../proto/schema/journal.ts';
-import { durationText } from '../../proto/text/duration.ts';
+import { durationText } from '../../proto/time/duration.ts';
 
 const intervalMs = 5_000;
 /** Smallest jump that is reported. Smaller corrections by NTP are normal. */

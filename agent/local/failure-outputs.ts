@@ -7,7 +7,7 @@ import type { CheckRunner } from '../../checks/runner.ts';
 import type { Clock } from '../../proto/runtime/host.ts';
 import { outputAgeMsMax } from '../../proto/schema/constants.ts';
 import type { CheckDefinition } from '../../proto/schema/definitions.ts';
-import { findingsOf } from '../../proto/text/findings.ts';
+import { findingsOf } from '../../proto/wording/findings.ts';
 import type { LocalState } from './local-state.ts';
 
 /** The types whose whole output is a reason. */

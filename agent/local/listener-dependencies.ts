@@ -4,9 +4,9 @@
  * program whose own check finds a freeze: see `program-checks.ts`.
  */
 import { networkInterfaces } from 'node:os';
+import { isLoopback } from '../../proto/parse/address.ts';
 import { coveredBy, type Dependency } from '../../proto/schema/check-labels.ts';
 import type { CheckDefinition, CheckSpec } from '../../proto/schema/definitions.ts';
-import { isLoopback } from '../../proto/text/address.ts';
 
 const dependenciesMax = 16;
 

@@ -15,7 +15,7 @@ import type { DataFolder } from '../../proto/runtime/store/data-dir.ts';
 import { every } from '../../proto/runtime/tasks/tasks.ts';
 import type { CheckDefinition } from '../../proto/schema/definitions.ts';
 import type { JournalDraft } from '../../proto/schema/journal.ts';
-import { durationText } from '../../proto/text/duration.ts';
+import { durationText } from '../../proto/time/duration.ts';
 import type { AgentConfig } from '../config/agent-config.ts';
 import type { DefinitionChange } from '../config/reload/config-diff.ts';
 import type { RefusedRecord } from '../link/journal/batch-sender.ts';

@@ -7,13 +7,13 @@ import { cutLine } from '../../checks/output-buffer.ts';
 import type { CheckType, CheckTypes } from '../../checks/types/check-type.ts';
 import { withKeys } from '../../proto/runtime/with-keys.ts';
 import type { CheckSpec } from '../../proto/schema/definitions.ts';
-import { type Redact, redactor } from '../../proto/text/redact.ts';
+import { type Redact, redactor } from '../../proto/secrets/redact.ts';
 import {
   credentialsIn,
   credentialsInArgs,
   hostInPassword,
   possibleSecretsIn,
-} from '../../proto/text/secrets.ts';
+} from '../../proto/secrets/secrets.ts';
 
 /**
  * Wraps the check types so that secrets are removed from their output. `secrets` is called on every run,

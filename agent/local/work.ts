@@ -19,7 +19,7 @@ import { sleep } from '../../proto/runtime/tasks/notifier.ts';
 import type { OwnService } from '../../proto/schema/catalog.ts';
 import { nodeMaintenance, serviceMaintenancePrefix, type workPhases } from '../../proto/schema/constants.ts';
 import { discoveryStatus } from '../../proto/schema/consul-status.ts';
-import { joinNames } from '../../proto/text/join-names.ts';
+import { joinNames } from '../../proto/wording/join-names.ts';
 import type { Journal } from '../link/journal/journal.ts';
 import type { LocalState } from './local-state.ts';
 import type { Maintenance } from './maintenance.ts';

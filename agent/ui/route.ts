@@ -1,6 +1,6 @@
 /** Client-side routing. Each view has a shareable URL that includes its search and filters. */
 import { computed, signal } from '@preact/signals';
-import { percentDecoded } from '../../proto/text/percent-decoded.ts';
+import { percentDecoded } from '../../proto/parse/percent-decoded.ts';
 import { root } from './data/root.ts';
 
 const base = `${root}/ui`;

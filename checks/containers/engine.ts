@@ -3,6 +3,7 @@
  * requests.
  */
 
+import { tryParseJson } from '../../proto/parse/try-parse-json.ts';
 import {
   type HttpClient,
   type HttpRequest,
@@ -10,8 +11,7 @@ import {
   NetworkError,
 } from '../../proto/runtime/check-host.ts';
 import type { Clock } from '../../proto/runtime/host.ts';
-import { durationText } from '../../proto/text/duration.ts';
-import { tryParseJson } from '../../proto/text/try-parse-json.ts';
+import { durationText } from '../../proto/time/duration.ts';
 import { textOf } from '../output-buffer.ts';
 import type { RunContext } from '../types/check-type.ts';
 import {

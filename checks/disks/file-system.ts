@@ -1,6 +1,6 @@
 /** Observes one file system: the state of all its mounts, whether it responds, and its space. */
 import type { DiskSpace, FstabEntry, HostMount } from '../../proto/runtime/check-host.ts';
-import { joinNames } from '../../proto/text/join-names.ts';
+import { joinNames } from '../../proto/wording/join-names.ts';
 import type { Observation } from '../items/verdict.ts';
 import { observeBlockDevice } from './block-device.ts';
 import { observeBtrfs } from './btrfs.ts';

@@ -3,7 +3,7 @@
  * systems use it.
  */
 import type { HostMount } from '../../proto/runtime/check-host.ts';
-import { joinNames } from '../../proto/text/join-names.ts';
+import { joinNames } from '../../proto/wording/join-names.ts';
 import type { Observation } from '../items/verdict.ts';
 import { deviceNameOf } from './block-device.ts';
 import { findBtrfs } from './btrfs.ts';

@@ -3,7 +3,7 @@
  * fails by itself.
  */
 import type { HostMount } from '../../proto/runtime/check-host.ts';
-import { joinNames } from '../../proto/text/join-names.ts';
+import { joinNames } from '../../proto/wording/join-names.ts';
 import type { Observation } from '../items/verdict.ts';
 import { accessFileSystem } from './file-system.ts';
 import { isMountMissing, lostAfterReboot, mustComeBack } from './lost-after-reboot.ts';

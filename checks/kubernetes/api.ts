@@ -2,9 +2,9 @@
 import { pipeline, type Readable } from 'node:stream';
 import { createGunzip } from 'node:zlib';
 import { Client } from 'undici';
+import { tryParseJson } from '../../proto/parse/try-parse-json.ts';
 import type { Clock } from '../../proto/runtime/host.ts';
 import type { LightAbortSignal } from '../../proto/runtime/tasks/light-abort.ts';
-import { tryParseJson } from '../../proto/text/try-parse-json.ts';
 import type { Lookup } from '../host/dns/lookup.ts';
 import { connectToUrl, endpointOf } from '../host/network/http-connect.ts';
 import type { ProxyFor } from '../host/network/http-proxy.ts';

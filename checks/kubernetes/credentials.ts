@@ -1,6 +1,7 @@
 /** Where the API server of a cluster is, and how the agent identifies itself there. */
+
+import { formatAddress } from '../../proto/parse/address.ts';
 import type { LightAbortSignal } from '../../proto/runtime/tasks/light-abort.ts';
-import { formatAddress } from '../../proto/text/address.ts';
 import { defaultTls } from '../host/network/http-connect.ts';
 import type { InlineTlsSettings } from '../host/network/tls-context.ts';
 import { readTextFile } from '../host/path-access.ts';

@@ -1,7 +1,7 @@
 /** Decides whether a CronJob is a problem. Its status records no failure, so the rules look at its Jobs. */
-import { type NextTime, parseCron } from '../../proto/text/cron.ts';
-import { parseDuration } from '../../proto/text/duration.ts';
-import { timeText } from '../../proto/text/iso-time.ts';
+import { type NextTime, parseCron } from '../../proto/time/cron.ts';
+import { parseDuration } from '../../proto/time/duration.ts';
+import { timeText } from '../../proto/time/iso-time.ts';
 import { critical, passing } from '../types/check-type.ts';
 import { type Crashes, countCrashes, crashesToKeep, failingPod, isLoop } from './loops.ts';
 import {

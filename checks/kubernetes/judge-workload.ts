@@ -2,7 +2,7 @@
  * Decides whether a workload, such as a Deployment, is a problem. The rules look at pods and at the time,
  * because counts and conditions hide failures: a pod that crashes every minute is "available" in between.
  */
-import { durationText } from '../../proto/text/duration.ts';
+import { durationText } from '../../proto/time/duration.ts';
 import { critical, passing } from '../types/check-type.ts';
 import { type BadTime, countBadTime, type Health, isProblemWhile } from './bad-time.ts';
 import {

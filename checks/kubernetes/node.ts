@@ -1,5 +1,5 @@
 /** Decides whether a node is a problem. */
-import { joinNames } from '../../proto/text/join-names.ts';
+import { joinNames } from '../../proto/wording/join-names.ts';
 import { critical, passing, warning } from '../types/check-type.ts';
 import { type BadTime, countBadTime, isProblemWhile } from './bad-time.ts';
 import { isBeingRemoved } from './node-removal.ts';

@@ -1,6 +1,7 @@
 /** Decides which objects the pattern of a check selects. */
+
+import { starsMatcher } from '../../proto/parse/glob.ts';
 import type { ItemPattern } from '../../proto/schema/definitions/pattern.ts';
-import { starsMatcher } from '../../proto/text/glob.ts';
 
 /** Other kinds count only in a pattern of three parts, because `cluster/*` may mean a namespace. */
 const kindPrefix = /^(?:node|deployment|statefulset|daemonset|cronjob|[^/]+(?=\/.*\/))\//;

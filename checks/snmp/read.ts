@@ -1,7 +1,8 @@
 /** Reads the values that one run of an `snmp` check needs. */
+
+import { matchesStars } from '../../proto/parse/glob.ts';
 import { NetworkError } from '../../proto/runtime/check-host.ts';
 import type { SpecOf } from '../../proto/schema/definitions.ts';
-import { matchesStars } from '../../proto/text/glob.ts';
 import type { SnmpSession } from './session.ts';
 import { decodeValue, type SnmpValue } from './values.ts';
 

@@ -2,7 +2,7 @@
 import { messageOf } from '../../proto/errors.ts';
 import { discoveryStatus } from '../../proto/schema/consul-status.ts';
 import type { SpecOf } from '../../proto/schema/definitions.ts';
-import { plainMessage } from '../../proto/text/plain-words.ts';
+import { plainMessage } from '../../proto/wording/plain-words.ts';
 import type { ResultStatus } from '../status-machine.ts';
 import { type CheckResult, type CheckType, critical, passing } from './check-type.ts';
 

@@ -7,7 +7,7 @@ import type { CheckMemory } from '../../proto/runtime/check-host.ts';
 import type { LightAbortSignal } from '../../proto/runtime/tasks/light-abort.ts';
 import type { CheckSpec, CheckTypeName } from '../../proto/schema/definitions.ts';
 import type { KubernetesNode } from '../../proto/schema/kubernetes-nodes.ts';
-import type { Redact } from '../../proto/text/redact.ts';
+import type { Redact } from '../../proto/secrets/redact.ts';
 import type { RunClass } from '../concurrency-limiter.ts';
 import type { Metric } from '../perfdata.ts';
 import type { ResultStatus } from '../status-machine.ts';

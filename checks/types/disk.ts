@@ -7,7 +7,7 @@ import { messageOf } from '../../proto/errors.ts';
 import type { HostMount, MountTable } from '../../proto/runtime/check-host.ts';
 import type { ItemPattern } from '../../proto/schema/definitions/pattern.ts';
 import type { SpecOf } from '../../proto/schema/definitions.ts';
-import { joinNames } from '../../proto/text/join-names.ts';
+import { joinNames } from '../../proto/wording/join-names.ts';
 import { keepSeenErrors } from '../disks/block-device.ts';
 import { observeFileSystem, observeUnmounted } from '../disks/file-system.ts';
 import { judgeAsItems, judgeAsOne } from '../disks/judge.ts';

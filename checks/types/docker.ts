@@ -5,7 +5,7 @@
 import { type HttpClient, type HttpResponse, NetworkError } from '../../proto/runtime/check-host.ts';
 import type { Clock } from '../../proto/runtime/host.ts';
 import type { SpecOf } from '../../proto/schema/definitions.ts';
-import { formatDuration } from '../../proto/text/duration.ts';
+import { formatDuration } from '../../proto/time/duration.ts';
 import { readDockerService, type ShowProperties } from '../containers/engine-service.ts';
 import { OutputBuffer, textOf } from '../output-buffer.ts';
 import { parsePerfdata, perfdataBytesMax } from '../perfdata.ts';

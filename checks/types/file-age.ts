@@ -4,7 +4,7 @@ import { messageOf } from '../../proto/errors.ts';
 import type { HostFacts } from '../../proto/runtime/check-host.ts';
 import type { Clock } from '../../proto/runtime/host.ts';
 import type { SpecOf } from '../../proto/schema/definitions.ts';
-import { durationText } from '../../proto/text/duration.ts';
+import { durationText } from '../../proto/time/duration.ts';
 import { type CheckType, critical, ifDenied, warning } from './check-type.ts';
 import { compareToThresholds, metric } from './thresholds.ts';
 import { accessFiles } from './timeout.ts';

@@ -2,10 +2,11 @@
  * Calls `Check` of the gRPC health checking protocol (grpc.health.v1). SERVING is passing, the rest is
  * critical. The request and the response have one field each, so they need no protobuf library.
  */
+
+import { formatAddress } from '../../proto/parse/address.ts';
+import { percentDecoded } from '../../proto/parse/percent-decoded.ts';
 import { type Http2Client, type Http2Response, NetworkError } from '../../proto/runtime/check-host.ts';
 import type { SpecOf } from '../../proto/schema/definitions.ts';
-import { formatAddress } from '../../proto/text/address.ts';
-import { percentDecoded } from '../../proto/text/percent-decoded.ts';
 import { type CheckResult, type CheckType, critical, passing } from './check-type.ts';
 import { networkFailure } from './network-failure.ts';
 

@@ -1,7 +1,8 @@
 /** Checks that a server responds to an HTTP/2 PING. */
+
+import { formatAddress } from '../../proto/parse/address.ts';
 import type { Http2Client } from '../../proto/runtime/check-host.ts';
 import type { SpecOf } from '../../proto/schema/definitions.ts';
-import { formatAddress } from '../../proto/text/address.ts';
 import { type CheckType, passing } from './check-type.ts';
 import { networkFailure } from './network-failure.ts';
 

@@ -1,11 +1,11 @@
 /** Compares an HTTP response to the `assert` key of a check. */
 
 import { isRecord, ownValue } from '../../proto/encoding/type-guards.ts';
+import { matchesStars } from '../../proto/parse/glob.ts';
+import { tryParseJson } from '../../proto/parse/try-parse-json.ts';
 import type { CertificateFacts, HttpResponse } from '../../proto/runtime/check-host.ts';
 import type { HttpAssertion, JsonExpectation } from '../../proto/schema/definitions.ts';
 import { decodeEntities } from '../../proto/text/body-excerpt.ts';
-import { matchesStars } from '../../proto/text/glob.ts';
-import { tryParseJson } from '../../proto/text/try-parse-json.ts';
 import { daysLeft, defaultWarningDays, validityText } from './certificate-expiry.ts';
 import { bodyText, headerText } from './http-text.ts';
 

@@ -1,6 +1,7 @@
 /** Helpers for check types that take a pattern, such as `disk: "*"`, and return one result for each item. */
+
+import { starsMatcher } from '../../proto/parse/glob.ts';
 import type { ItemPattern } from '../../proto/schema/definitions/pattern.ts';
-import { starsMatcher } from '../../proto/text/glob.ts';
 import { type CheckResult, critical, type ItemResult, passing, warning } from './check-type.ts';
 
 /** Maximum number of failing items of one check that become checks of their own. */

@@ -7,7 +7,7 @@ import { runSliced } from '../../proto/runtime/slices/scheduler.ts';
 import { LightAbortController } from '../../proto/runtime/tasks/light-abort.ts';
 import { afterRunning } from '../../proto/runtime/tasks/running-time.ts';
 import type { SpecOf } from '../../proto/schema/definitions.ts';
-import { durationText } from '../../proto/text/duration.ts';
+import { durationText } from '../../proto/time/duration.ts';
 import { ApiError, type KubernetesApi, type KubernetesHost } from '../kubernetes/api.ts';
 import { judgeCluster, type Records } from '../kubernetes/judge.ts';
 import { limitsOf, undecided, withMessage } from '../kubernetes/objects.ts';

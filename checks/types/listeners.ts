@@ -6,7 +6,7 @@ import { messageOf } from '../../proto/errors.ts';
 import type { CheckMemory, HostFacts, Listener } from '../../proto/runtime/check-host.ts';
 import type { Clock } from '../../proto/runtime/host.ts';
 import type { SpecOf } from '../../proto/schema/definitions.ts';
-import { durationText } from '../../proto/text/duration.ts';
+import { durationText } from '../../proto/time/duration.ts';
 import { socketDetails, unitOf, whyNotAccepted } from '../listeners/owners.ts';
 import { longestWaitMs, type Queue, waitingMin, waitsTooLong, withSample } from '../listeners/queue.ts';
 import type { Sandbox } from '../script/sandbox.ts';

@@ -4,7 +4,7 @@
  */
 import type { SpawnResult } from '../../proto/runtime/host.ts';
 import type { SpecOf } from '../../proto/schema/definitions.ts';
-import { formatDuration } from '../../proto/text/duration.ts';
+import { formatDuration } from '../../proto/time/duration.ts';
 import { openFileErrors } from '../open-file-limits.ts';
 import { OutputBuffer, textOf } from '../output-buffer.ts';
 import { parsePerfdata, perfdataBytesMax } from '../perfdata.ts';

@@ -1,8 +1,9 @@
 /** Reads one value of a device with SNMP, and compares it to the expected values and the limits. */
+
+import { formatAddress } from '../../proto/parse/address.ts';
 import { type Dialer, NetworkError } from '../../proto/runtime/check-host.ts';
 import type { Clock } from '../../proto/runtime/host.ts';
 import type { SpecOf } from '../../proto/schema/definitions.ts';
-import { formatAddress } from '../../proto/text/address.ts';
 import { truncateOutput } from '../output-buffer.ts';
 import { type Reading, read } from '../snmp/read.ts';
 import { openSession } from '../snmp/session.ts';

@@ -1,7 +1,8 @@
 /** Checks that a TCP port accepts connections, and with TLS that the handshake succeeds. */
+
+import { formatAddress } from '../../proto/parse/address.ts';
 import type { Dialer } from '../../proto/runtime/check-host.ts';
 import type { SpecOf } from '../../proto/schema/definitions.ts';
-import { formatAddress } from '../../proto/text/address.ts';
 import { type CheckType, passing } from './check-type.ts';
 import { networkFailure } from './network-failure.ts';
 

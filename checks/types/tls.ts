@@ -1,8 +1,9 @@
 /** Checks that the certificate of a server is trusted, and for how many days it is still valid. */
+
+import { formatAddress } from '../../proto/parse/address.ts';
 import type { CertificateFacts, Dialer } from '../../proto/runtime/check-host.ts';
 import type { Clock } from '../../proto/runtime/host.ts';
 import type { SpecOf } from '../../proto/schema/definitions.ts';
-import { formatAddress } from '../../proto/text/address.ts';
 import { daysLeft, defaultWarningDays, lifetimeDays, validityText } from './certificate-expiry.ts';
 import { type CheckType, critical, passing, warning } from './check-type.ts';
 import { networkFailure } from './network-failure.ts';

@@ -3,9 +3,10 @@
  * passes if there is no response, because most UDP services ignore an empty datagram. This differs from
  * Consul, where a check of such a service never passes.
  */
+
+import { formatAddress } from '../../proto/parse/address.ts';
 import type { Dialer } from '../../proto/runtime/check-host.ts';
 import type { SpecOf } from '../../proto/schema/definitions.ts';
-import { formatAddress } from '../../proto/text/address.ts';
 import { type CheckType, passing } from './check-type.ts';
 import { networkFailure } from './network-failure.ts';
 

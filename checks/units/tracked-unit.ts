@@ -1,5 +1,5 @@
 /** Derives the state of one systemd unit from its properties, and holds the rules that depend on time. */
-import { durationText } from '../../proto/text/duration.ts';
+import { durationText } from '../../proto/time/duration.ts';
 import { lifetimeInLoopMsMax } from '../types/restart-history.ts';
 import { describe, type Unit, waitsForRestart } from '../types/systemctl.ts';
 import { Crashes } from './crashes.ts';

@@ -5,7 +5,7 @@
 
 import { hasNoNames } from '../schema/affected.ts';
 import type { Affected, HealthEvent, ProblemEvidence } from '../schema/event.ts';
-import { joinNames } from '../text/join-names.ts';
+import { joinNames } from '../wording/join-names.ts';
 import type { Access } from './access.ts';
 
 type NamesOfEvent = Pick<HealthEvent, 'Node' | 'Service' | 'ServiceName'> & {

@@ -19,8 +19,8 @@
  * greeting has no datacenter, and its answers have no gossip key and no name or address of a server.
  */
 import { ExpectedError } from '../errors.ts';
+import { tryParseJson } from '../parse/try-parse-json.ts';
 import type { ByteStream } from '../rpc/byte-stream.ts';
-import { tryParseJson } from '../text/try-parse-json.ts';
 
 /**
  * First byte of an enrollment connection (`E`). It differs from the first byte of TLS (0x16) and of plain RPC

@@ -1,7 +1,7 @@
 /** Says for each failed step of a connection who answered, and what to change. */
 import type { IncomingMessage } from 'node:http';
 import { messageOf } from '../errors.ts';
-import { isIPv6Address } from '../text/address.ts';
+import { isIPv6Address } from '../parse/address.ts';
 import { replaceControlChars } from '../text/control-chars.ts';
 import type { DialFailure, DialStep } from './network.ts';
 import { type Refusal, refusalHeader } from './upgrade.ts';

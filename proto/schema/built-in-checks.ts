@@ -4,7 +4,7 @@
  * the notifications of the whole host.
  */
 
-import { serfHealthName } from '../text/plain-words.ts';
+import { serfHealthName } from '../wording/plain-words.ts';
 import type { OwnCheck } from './catalog.ts';
 import { consulServiceName, nodeMaintenance, serfHealth, serviceMaintenancePrefix } from './constants.ts';
 

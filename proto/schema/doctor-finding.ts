@@ -1,4 +1,4 @@
-import { plainMessage } from '../text/plain-words.ts';
+import { plainMessage } from '../wording/plain-words.ts';
 /** One result of `rollcall doctor`, as the HTTP API returns it. */
 export interface Finding {
   /** What was examined, such as `disk`. */

@@ -1,7 +1,7 @@
 /** Converts problems for the HTTP API. */
 
-import { isoTime } from '../text/iso-time.ts';
-import { notificationsJson } from '../text/problem-summary.ts';
+import { isoTime } from '../time/iso-time.ts';
+import { notificationsJson } from '../wording/problem-summary.ts';
 import type { ApiProblem } from './api/problem.ts';
 import type { ListedProblem, Problem } from './rpc/problems.ts';
 

@@ -1,7 +1,7 @@
 /** The block `status_page`, in the file of an agent and in a file for `rollcall apply`. */
 import * as z from 'zod';
-import { logoRule, readLogo } from '../text/logo.ts';
-import { Calendar, hasZone } from '../text/period.ts';
+import { logoRule, readLogo } from '../status-page/logo.ts';
+import { Calendar, hasZone } from '../time/period.ts';
 import { noticeKinds } from './constants.ts';
 import { isTimezone } from './notify/hours.ts';
 

@@ -3,7 +3,7 @@
  * gone.
  */
 import { ExpectedError } from '../errors.ts';
-import { parseDuration } from '../text/duration.ts';
+import { parseDuration } from '../time/duration.ts';
 
 /** Returns milliseconds, or null for `never`. Throws BAD_REQUEST with `name`, the name of the parameter. */
 export function parseWarnAfter(text: string, name: string): number | null {

@@ -7,12 +7,12 @@
  */
 
 import { ExpectedError } from '../../proto/errors.ts';
+import { formatAddress } from '../../proto/parse/address.ts';
 import type { Membership, ServerId } from '../../proto/raft/raft.ts';
 import type { Clock } from '../../proto/runtime/host.ts';
 import { every, onAbort } from '../../proto/runtime/tasks/tasks.ts';
 import type { AutopilotConfig } from '../../proto/schema/command.ts';
 import { isReachable } from '../../proto/schema/member-report.ts';
-import { formatAddress } from '../../proto/text/address.ts';
 import { type GossipMember, memberWithId } from '../gossip-view.ts';
 import { sameIds } from '../raft/core/membership.ts';
 import type { MembershipTarget } from '../raft/core/raft.ts';

@@ -4,7 +4,7 @@
  */
 
 import { every } from '../../proto/runtime/tasks/tasks.ts';
-import { durationText } from '../../proto/text/duration.ts';
+import { durationText } from '../../proto/time/duration.ts';
 import type { Consensus } from '../raft/consensus/consensus.ts';
 import type { LeaderContext } from './context.ts';
 

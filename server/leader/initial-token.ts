@@ -3,9 +3,9 @@
  * exists.
  */
 import { hashSecret } from '../../proto/acl/secret.ts';
+import { makeUuid } from '../../proto/parse/uuid.ts';
 import { retryUntilDone } from '../../proto/runtime/tasks/tasks.ts';
 import type { TokenInput } from '../../proto/schema/acl.ts';
-import { makeUuid } from '../../proto/text/uuid.ts';
 import { managementPolicyId } from '../state/fsm/acl/state.ts';
 import type { LeaderContext } from './context.ts';
 

@@ -2,10 +2,11 @@
  * Keeps sites and nodes in maintenance while a silence with `isMaintenance` is active, as in the closing hours of
  * a shop. The state machine cannot do that by itself, because the time zone data may differ between servers.
  */
+
+import { matchesGlob } from '../../proto/parse/glob.ts';
 import { isSite } from '../../proto/schema/catalog.ts';
 import { nodeMaintenance } from '../../proto/schema/constants.ts';
 import type { Silence } from '../../proto/schema/rpc/silences.ts';
-import { matchesGlob } from '../../proto/text/glob.ts';
 import { isClosed, maintenanceEndWallMs } from '../state/fsm/catalog/maintenance-limits.ts';
 import type { CommandBody } from '../state/fsm/command.ts';
 import { plannedLimit, runningPlan } from '../state/fsm/silences/maintenance.ts';

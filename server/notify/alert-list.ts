@@ -2,8 +2,8 @@
 
 import { groupBy } from '../../proto/runtime/group-by.ts';
 import type { Problem } from '../../proto/schema/rpc/problems.ts';
-import { causeLength } from '../../proto/text/check-output.ts';
 import { withoutMiddle } from '../../proto/text/shorten.ts';
+import { causeLength } from '../../proto/wording/check-output.ts';
 import { dataSize } from '../state/catalog/data-size.ts';
 import { inFairOrder } from '../state/fsm/fair-order.ts';
 import { fittingLabels } from '../state/fsm/problems/subject.ts';

@@ -6,7 +6,7 @@
 import type { ReceiverConfig } from '../../proto/schema/notify/receivers.ts';
 import type { NotifyConfig } from '../../proto/schema/notify/settings.ts';
 import type { DeliveryResult } from '../../proto/schema/rpc/notify.ts';
-import type { NodeFacts } from '../../proto/text/problem-title.ts';
+import type { NodeFacts } from '../../proto/wording/problem-title.ts';
 
 /** The state of one node, service or check in a notification. */
 export interface Alert {

@@ -1,5 +1,6 @@
 import * as z from 'zod';
 import { messageOf } from '../../proto/errors.ts';
+import { tryParseJson } from '../../proto/parse/try-parse-json.ts';
 import type { Clock, Disk } from '../../proto/runtime/host.ts';
 import type { Logger } from '../../proto/runtime/logger.ts';
 import { readJson, writeJsonAtomically } from '../../proto/runtime/store/atomic-file.ts';
@@ -20,9 +21,8 @@ import {
   type ReceiverConfig,
 } from '../../proto/schema/notify/settings.ts';
 import type { NotifyFindings } from '../../proto/schema/rpc/notify.ts';
-import { joinNames } from '../../proto/text/join-names.ts';
-import { redactor } from '../../proto/text/redact.ts';
-import { tryParseJson } from '../../proto/text/try-parse-json.ts';
+import { redactor } from '../../proto/secrets/redact.ts';
+import { joinNames } from '../../proto/wording/join-names.ts';
 import type { State } from '../state/fsm/state.ts';
 import type { MessageSettings } from '../state/fsm/tables/message-settings.ts';
 import type { NotifyPorts, Receiver } from './notification.ts';

@@ -11,14 +11,14 @@
  */
 
 import { ExpectedError, isExpected, messageOf } from '../../proto/errors.ts';
+import { formatAddress } from '../../proto/parse/address.ts';
+import { makeUuid } from '../../proto/parse/uuid.ts';
 import type { ServerId } from '../../proto/raft/raft.ts';
 import type { BootstrapStatus, ClusterIdentity, Rpc } from '../../proto/rpc/rpc.ts';
 import type { Clock, Endpoint, Random } from '../../proto/runtime/host.ts';
 import type { Logger } from '../../proto/runtime/logger.ts';
 import { sleep } from '../../proto/runtime/tasks/notifier.ts';
 import { isReachable } from '../../proto/schema/member-report.ts';
-import { formatAddress } from '../../proto/text/address.ts';
-import { makeUuid } from '../../proto/text/uuid.ts';
 import { programVersion } from '../../proto/version.ts';
 import type { GossipMember, GossipView } from '../gossip-view.ts';
 

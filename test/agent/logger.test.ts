@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { makeLogger } from '../../agent/logger.ts';
 import { hostRandom } from '../../proto/runtime/host-random.ts';
-import { makeSecret } from '../../proto/text/own-secrets.ts';
+import { makeSecret } from '../../proto/secrets/own-secrets.ts';
 
 function written(logJson: boolean) {
   const lines: string[] = [];

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { CheckRunner } from '../../checks/runner.ts';
 import type { CheckResult, CheckTypes } from '../../checks/types/check-type.ts';
-import { causeOf } from '../../proto/text/check-output.ts';
+import { causeOf } from '../../proto/wording/check-output.ts';
 import { VirtualClock } from '../sim/machine/clock.ts';
 import { every10s } from './fakes.ts';
 

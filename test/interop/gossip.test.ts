@@ -12,7 +12,7 @@ import {
   type GossipThreadMessage,
   startGossip,
 } from '../../agent/gossip/runtime/gossip-client.ts';
-import { formatAddress } from '../../proto/text/address.ts';
+import { formatAddress } from '../../proto/parse/address.ts';
 import { describeWithPeers } from '../peers.ts';
 import { freePort } from '../ports.ts';
 import { type SerfOptions, type SerfProcess, startSerf, until } from './serf-process.ts';

@@ -1,6 +1,6 @@
 /** Evidence of failures for tests. */
 import type { FailureEvidence } from '../../proto/schema/failure.ts';
-import { noEvidence } from '../../proto/text/failure-sentence.ts';
+import { noEvidence } from '../../proto/wording/failure-sentence.ts';
 
 /**
  * Returns the shortest valid evidence of an agent that got no answer. Tests tell several apart by the name of

@@ -7,7 +7,7 @@ import { once } from 'node:events';
 import { availableParallelism } from 'node:os';
 import { parseArgs } from 'node:util';
 import { isMainThread, parentPort, Worker } from 'node:worker_threads';
-import { parseDuration } from '../../proto/text/duration.ts';
+import { parseDuration } from '../../proto/time/duration.ts';
 import { runSeed, type SeedOptions, type SeedResult } from './run-seed.ts';
 import {
   hostFaultKinds,

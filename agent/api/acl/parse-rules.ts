@@ -2,7 +2,7 @@
 import { type Resource, resources, unnamedResources } from '../../../proto/acl/permission.ts';
 import { ExpectedError } from '../../../proto/errors.ts';
 import type { PolicyRule } from '../../../proto/schema/acl.ts';
-import { suggest } from '../../../proto/text/suggest.ts';
+import { suggest } from '../../../proto/wording/suggest.ts';
 import { Problems } from '../../config/problems.ts';
 import { parseConfigText } from '../../config/sources/parse.ts';
 import { type Place, type SourceNode, type SourceObject, toPlain } from '../../config/sources/source-tree.ts';

@@ -6,6 +6,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { countJson } from '../../../proto/encoding/count-values.ts';
 import { ExpectedError, errorCodeHeader, isExpected, retryAfterMsOf } from '../../../proto/errors.ts';
+import { QueryParameters } from '../../../proto/parse/query-parameters.ts';
 import {
   type BudgetedConnection,
   type ConnectionBudget,
@@ -13,7 +14,6 @@ import {
 } from '../../../proto/runtime/listeners/connection-budget.ts';
 import { PortQueue, type Turn } from '../../../proto/runtime/listeners/time-budget.ts';
 import { sleep } from '../../../proto/runtime/tasks/notifier.ts';
-import { QueryParameters } from '../../../proto/text/query-parameters.ts';
 import { answerChallenge } from './access/agent-proof.ts';
 import {
   authenticate,

@@ -6,7 +6,7 @@ import type { IncomingHttpHeaders } from 'node:http';
 import type { Readable } from 'node:stream';
 import { type Access, fullAccess } from '../../../proto/acl/access.ts';
 import { ExpectedError } from '../../../proto/errors.ts';
-import { QueryParameters } from '../../../proto/text/query-parameters.ts';
+import { QueryParameters } from '../../../proto/parse/query-parameters.ts';
 
 /** The maximum and the default of `?wait` in a blocking query. */
 export const waitMsMax = 600_000;

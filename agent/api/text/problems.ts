@@ -3,8 +3,8 @@
 import type { ApiProblem } from '../../../proto/schema/api/problem.ts';
 import type { ListedNode, ProblemCounts } from '../../../proto/schema/lists.ts';
 import type { NodeKind } from '../../../proto/schema/node-kind.ts';
-import { isFailedRun, outputText } from '../../../proto/text/check-output.ts';
-import { plainFailure } from '../../../proto/text/failure-sentence.ts';
+import { isFailedRun, outputText } from '../../../proto/wording/check-output.ts';
+import { plainFailure } from '../../../proto/wording/failure-sentence.ts';
 import { kindTitles } from './report.ts';
 
 /**

@@ -2,8 +2,8 @@
 
 import type { ReportKind } from '../../../proto/schema/node-kind.ts';
 import type { Figures, Report } from '../../../proto/schema/report.ts';
-import { durationText } from '../../../proto/text/duration.ts';
-import { Calendar } from '../../../proto/text/period.ts';
+import { durationText } from '../../../proto/time/duration.ts';
+import { Calendar } from '../../../proto/time/period.ts';
 
 /** The name of each kind of row, for the heading of a column or page. */
 export const kindTitles: Readonly<Record<ReportKind, string>> = {

@@ -3,7 +3,7 @@
 import type { Command } from 'commander';
 import { anonymousId } from '../../../proto/acl/access.ts';
 import { onCallPolicyName } from '../../../proto/acl/on-call.ts';
-import { spellingAdvice } from '../../../proto/text/suggest.ts';
+import { spellingAdvice } from '../../../proto/wording/suggest.ts';
 import type { Token } from '../../api/http/consul/acl-schemas.ts';
 import { apiOf, collect, printJson, type SharedOptions, withAgent } from '../common-options.ts';
 import { type Api, pathSegment } from '../http-api.ts';

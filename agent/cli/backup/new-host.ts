@@ -10,14 +10,14 @@
 
 import { fingerprintOf } from '../../../proto/enrollment/join-token.ts';
 import { messageOf } from '../../../proto/errors.ts';
+import { formatAddress } from '../../../proto/parse/address.ts';
 import { RealDisk } from '../../../proto/runtime/disk/disk.ts';
 import { hostClock } from '../../../proto/runtime/host-clock.ts';
 import { hostRandom } from '../../../proto/runtime/host-random.ts';
 import type { Backup } from '../../../proto/runtime/store/backup-file.ts';
 import { DataFolder } from '../../../proto/runtime/store/data-dir.ts';
-import { formatAddress } from '../../../proto/text/address.ts';
-import { durationText } from '../../../proto/text/duration.ts';
 import { quoted } from '../../../proto/text/shell-word.ts';
+import { durationText } from '../../../proto/time/duration.ts';
 import {
   requireFreeName,
   restoreCluster,

@@ -4,8 +4,8 @@
  */
 import { existsSync } from 'node:fs';
 import { isAbsolute } from 'node:path';
+import { matchesPatterns } from '../../../proto/parse/glob.ts';
 import type { Backup } from '../../../proto/runtime/store/backup-file.ts';
-import { matchesPatterns } from '../../../proto/text/glob.ts';
 import { quoted } from '../../../proto/text/shell-word.ts';
 import { serverNamesOf } from '../../../server/raft/consensus/restore-cluster.ts';
 import { agentNodes } from '../../../server/state/fsm/fleet/definitions.ts';

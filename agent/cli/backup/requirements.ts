@@ -5,8 +5,8 @@
 import { open, stat } from 'node:fs/promises';
 import { isAbsolute, join } from 'node:path';
 import { isRecord } from '../../../proto/encoding/type-guards.ts';
+import { formatAddress, isLoopback, parseAddress } from '../../../proto/parse/address.ts';
 import type { Requirement } from '../../../proto/runtime/store/backup-file.ts';
-import { formatAddress, isLoopback, parseAddress } from '../../../proto/text/address.ts';
 import { referenceMarks } from '../../config/sources/env-and-file-refs.ts';
 import { openConnection } from '../http-request.ts';
 import type { Io } from '../terminal.ts';

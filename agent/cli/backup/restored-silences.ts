@@ -2,7 +2,7 @@
  * Lists the silences that a restore on a new host brings back. A silence that was removed after the backup
  * would hide real failures.
  */
-import { silenceMatchText } from '../../../proto/text/silence-match.ts';
+import { silenceMatchText } from '../../../proto/wording/silence-match.ts';
 import { statusOf } from '../../../server/state/fsm/silences/match.ts';
 import type { State } from '../../../server/state/fsm/state.ts';
 

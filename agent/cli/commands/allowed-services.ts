@@ -1,8 +1,8 @@
 /** `rollcall allowed-services …`: shows and changes which services each enrolled client host may register. */
 import { Command } from 'commander';
+import { servicesText } from '../../../proto/parse/service-pattern.ts';
 import type { ApiChangedHost } from '../../../proto/schema/api/allowed-services.ts';
-import { joinNames } from '../../../proto/text/join-names.ts';
-import { servicesText } from '../../../proto/text/service-pattern.ts';
+import { joinNames } from '../../../proto/wording/join-names.ts';
 import { apiOf, printJson, type SharedOptions, withAgent } from '../common-options.ts';
 import { collectServices } from '../enrollment/service-patterns.ts';
 import { parseJson, pathSegment } from '../http-api.ts';

@@ -3,7 +3,7 @@
  * result of a scheduled run.
  */
 import { Command } from 'commander';
-import { changedFilesText } from '../../../proto/text/changed-files.ts';
+import { changedFilesText } from '../../../proto/wording/changed-files.ts';
 import type { ApiCheckRun } from '../../api/http/consul/agent-checks-schemas.ts';
 import type { ApiLocalCheck } from '../../api/http/consul/row-schemas.ts';
 import { apiOf, printJson, type SharedOptions, withAgent } from '../common-options.ts';

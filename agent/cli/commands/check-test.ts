@@ -6,7 +6,7 @@ import { checkTypes } from '../../../checks/types/index.ts';
 import { ExpectedError } from '../../../proto/errors.ts';
 import { hostClock } from '../../../proto/runtime/host-clock.ts';
 import type { CheckDefinition } from '../../../proto/schema/definitions.ts';
-import { suggest } from '../../../proto/text/suggest.ts';
+import { suggest } from '../../../proto/wording/suggest.ts';
 import { formatProblem } from '../../config/problems.ts';
 import { redactCheckOutput } from '../../local/redact-output.ts';
 import { type CheckInFile, readChecks } from '../checks-of-files.ts';

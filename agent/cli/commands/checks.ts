@@ -2,10 +2,10 @@
 
 import { Command, Option } from 'commander';
 import { serfHealth } from '../../../proto/schema/constants.ts';
-import { causeOf } from '../../../proto/text/check-output.ts';
-import { durationText } from '../../../proto/text/duration.ts';
-import { joinNames } from '../../../proto/text/join-names.ts';
-import { shownCheckId, storedCheckId } from '../../../proto/text/plain-words.ts';
+import { durationText } from '../../../proto/time/duration.ts';
+import { causeOf } from '../../../proto/wording/check-output.ts';
+import { joinNames } from '../../../proto/wording/join-names.ts';
+import { shownCheckId, storedCheckId } from '../../../proto/wording/plain-words.ts';
 import type { ApiLocalCheck, ApiCheck as CatalogCheck } from '../../api/http/consul/row-schemas.ts';
 import { apiOf, printJson, type SharedOptions, withAgent } from '../common-options.ts';
 import { type Api, HttpError } from '../http-api.ts';

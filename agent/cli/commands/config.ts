@@ -4,7 +4,7 @@ import { hostname } from 'node:os';
 import { join } from 'node:path';
 import { Command } from 'commander';
 import { messageOf } from '../../../proto/errors.ts';
-import { isLoopback } from '../../../proto/text/address.ts';
+import { isLoopback } from '../../../proto/parse/address.ts';
 import { type ConvertedFile, convertFiles } from '../../config/convert.ts';
 import { explain } from '../../config/explain.ts';
 import { loadConfig } from '../../config/load.ts';

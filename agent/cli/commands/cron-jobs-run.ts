@@ -4,7 +4,7 @@
 import { constants } from 'node:os';
 import { setTimeout as pause } from 'node:timers/promises';
 import { Command, Option } from 'commander';
-import { hideOwnSecrets, hideUrlPasswords } from '../../../proto/text/redact.ts';
+import { hideOwnSecrets, hideUrlPasswords } from '../../../proto/secrets/redact.ts';
 import { durationMs, withConnection } from '../common-options.ts';
 import { JobOutput } from '../cron-jobs/job-output.ts';
 import { endLike, runJob } from '../cron-jobs/job-process.ts';

@@ -8,7 +8,7 @@ import type { Grant, RunningMember, ServerAddresses } from '../../../proto/enrol
 import { parseJoinToken, type Role } from '../../../proto/enrollment/join-token.ts';
 import { ExpectedError, isExpected, messageOf } from '../../../proto/errors.ts';
 import { keyFromBase64 } from '../../../proto/gossip/encryption.ts';
-import { formatDuration } from '../../../proto/text/duration.ts';
+import { formatDuration } from '../../../proto/time/duration.ts';
 import { type ProfileChange, planEnrollment } from '../../config/enrollment-file.ts';
 import { loadConfig } from '../../config/load.ts';
 import { askToRejoin } from '../../link/enrollment/ask-to-rejoin.ts';

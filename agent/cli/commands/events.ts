@@ -6,8 +6,8 @@ import { kindsWithoutProblems, serfHealth } from '../../../proto/schema/constant
 import type { HealthEvent } from '../../../proto/schema/event.ts';
 import type { LocalRecord } from '../../../proto/schema/local-event.ts';
 import { parseWarnAfter } from '../../../proto/schema/warn-after.ts';
-import { storedCheckId } from '../../../proto/text/plain-words.ts';
 import { quoted } from '../../../proto/text/shell-word.ts';
+import { storedCheckId } from '../../../proto/wording/plain-words.ts';
 import type { AlertOptions, Client, GapRecord, PositionRecord } from '../../api/client/index.ts';
 import { ReceivedProblems } from '../../api/client/received-problems.ts';
 import { apiOf, collect, durationMs, type SharedOptions, wholeNumber, withAgent } from '../common-options.ts';

@@ -2,9 +2,9 @@
 import { Command } from 'commander';
 import type { EditableKind } from '../../../proto/schema/api/definitions.ts';
 import { fleetKindNames, fleetKinds } from '../../../proto/schema/constants.ts';
-import { joinNames } from '../../../proto/text/join-names.ts';
-import { hasLiteralSecret } from '../../../proto/text/literal-secrets.ts';
-import { normalizeKey } from '../../../proto/text/suggest.ts';
+import { hasLiteralSecret } from '../../../proto/secrets/literal-secrets.ts';
+import { joinNames } from '../../../proto/wording/join-names.ts';
+import { normalizeKey } from '../../../proto/wording/suggest.ts';
 import { toYaml } from '../../config/yaml-text.ts';
 import { type AgentOptions, apiOf, withConnection } from '../common-options.ts';
 import type { Api } from '../http-api.ts';

@@ -5,8 +5,8 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { Command } from 'commander';
 import { isRecord } from '../../../proto/encoding/type-guards.ts';
-import { remoteAgentAdvice } from '../../../proto/text/remote-advice.ts';
-import { tryParseJson } from '../../../proto/text/try-parse-json.ts';
+import { tryParseJson } from '../../../proto/parse/try-parse-json.ts';
+import { remoteAgentAdvice } from '../../../proto/wording/remote-advice.ts';
 import { apiOf, authorName, printJson, type SharedOptions, withAgent } from '../common-options.ts';
 import { type Api, HttpError, pathSegment } from '../http-api.ts';
 import { readUnreachable, stateOf } from '../member-list.ts';

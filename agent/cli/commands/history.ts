@@ -3,8 +3,8 @@
 import { Command } from 'commander';
 import { isMaintenanceId } from '../../../proto/schema/built-in-checks.ts';
 import { serfHealth } from '../../../proto/schema/constants.ts';
-import { localTimezone } from '../../../proto/text/period.ts';
-import { storedCheckId } from '../../../proto/text/plain-words.ts';
+import { localTimezone } from '../../../proto/time/period.ts';
+import { storedCheckId } from '../../../proto/wording/plain-words.ts';
 import type { ApiHistory, ApiSpan } from '../../api/http/events/history-schemas.ts';
 import { apiOf, printJson, type SharedOptions, wholeNumber, withAgent } from '../common-options.ts';
 import { type Api, HttpError, type Query } from '../http-api.ts';

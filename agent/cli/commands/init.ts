@@ -5,8 +5,8 @@
 import { randomBytes } from 'node:crypto';
 import { Command } from 'commander';
 import { fingerprintOf, formatJoinToken, makeJoinSecret } from '../../../proto/enrollment/join-token.ts';
+import { formatAddress } from '../../../proto/parse/address.ts';
 import { hostRandom } from '../../../proto/runtime/host-random.ts';
-import { formatAddress } from '../../../proto/text/address.ts';
 import { addressToSave, savedAddressPath } from '../../config/address/saved-address.ts';
 import { type EnrollmentPlan, type PlanRequest, planEnrollment } from '../../config/enrollment-file.ts';
 import { createCa } from '../../link/enrollment/x509.ts';

@@ -11,8 +11,8 @@ import {
   roles,
   roleText,
 } from '../../../proto/enrollment/join-token.ts';
+import { servicesText } from '../../../proto/parse/service-pattern.ts';
 import type { ApiRevokedHosts } from '../../../proto/schema/api/join-tokens.ts';
-import { servicesText } from '../../../proto/text/service-pattern.ts';
 import type { CreatedJoinToken } from '../../api/http/enrollment/join-tokens-schemas.ts';
 import {
   apiOf,

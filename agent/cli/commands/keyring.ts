@@ -1,6 +1,6 @@
 /** `rollcall keyring …` */
 import { Command } from 'commander';
-import { joinNames } from '../../../proto/text/join-names.ts';
+import { joinNames } from '../../../proto/wording/join-names.ts';
 import type { Rotation } from '../../api/http/consul/keyring-schemas.ts';
 import { apiOf, printJson, type SharedOptions, withAgent } from '../common-options.ts';
 import { followRotation } from '../follow-key-rotation.ts';

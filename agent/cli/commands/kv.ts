@@ -3,8 +3,8 @@ import { readFile } from 'node:fs/promises';
 import { buffer } from 'node:stream/consumers';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { messageOf } from '../../../proto/errors.ts';
+import { parseUint64, unquoteFlags } from '../../../proto/parse/flags-json.ts';
 import { withoutLeadingSlash } from '../../../proto/schema/kv.ts';
-import { parseUint64, unquoteFlags } from '../../../proto/text/flags-json.ts';
 import {
   type AgentOptions,
   apiOf,

@@ -5,8 +5,8 @@ import { allowOption, tokenOptionsFor } from '../../../proto/acl/refusal-advice.
 import { messageOf } from '../../../proto/errors.ts';
 import { hostClock } from '../../../proto/runtime/host-clock.ts';
 import { fitsUrl, urlRule } from '../../../proto/schema/kv.ts';
-import { durationText, formatDuration } from '../../../proto/text/duration.ts';
-import { joinNames } from '../../../proto/text/join-names.ts';
+import { durationText, formatDuration } from '../../../proto/time/duration.ts';
+import { joinNames } from '../../../proto/wording/join-names.ts';
 import { type AgentOptions, apiOf, durationMs, withConnection } from '../common-options.ts';
 import type { Api } from '../http-api.ts';
 import { CommandProcesses } from '../lock/command-processes.ts';

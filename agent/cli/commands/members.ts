@@ -1,8 +1,8 @@
 /** `rollcall members`: the gossip members of an agent, and the remote hosts. */
 
 import { Command, Option } from 'commander';
-import { joinNames } from '../../../proto/text/join-names.ts';
-import { remoteAgentAdvice } from '../../../proto/text/remote-advice.ts';
+import { joinNames } from '../../../proto/wording/join-names.ts';
+import { remoteAgentAdvice } from '../../../proto/wording/remote-advice.ts';
 import { versionFromTags } from '../../gossip/runtime/member-tags.ts';
 import { versionWarnings } from '../../link/servers/upgrade-status.ts';
 import { apiOf, printJson, type SharedOptions, withAgent } from '../common-options.ts';

@@ -2,7 +2,7 @@
 
 import { Command } from 'commander';
 import type { Explanation } from '../../../proto/schema/api/notify.ts';
-import { durationText } from '../../../proto/text/duration.ts';
+import { durationText } from '../../../proto/time/duration.ts';
 import { apiOf, printJson, type SharedOptions, withAgent } from '../common-options.ts';
 import { findTargets } from '../names.ts';
 import { formatTable } from '../output/table.ts';

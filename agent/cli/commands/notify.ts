@@ -2,7 +2,7 @@
 
 import { Command } from 'commander';
 import type { ApiNotification, Retried } from '../../../proto/schema/api/notify.ts';
-import { durationText } from '../../../proto/text/duration.ts';
+import { durationText } from '../../../proto/time/duration.ts';
 import { apiOf, printJson, type SharedOptions, withAgent } from '../common-options.ts';
 import { timeOrAge } from '../output/age.ts';
 import { firstLine, formatTable } from '../output/table.ts';

@@ -1,7 +1,7 @@
 /** `rollcall operator raft …`. The servers reject changes that would lose the quorum. */
 
 import type { Command } from 'commander';
-import { suggest } from '../../../proto/text/suggest.ts';
+import { suggest } from '../../../proto/wording/suggest.ts';
 import type { RaftServer } from '../../api/http/consul/operator-schemas.ts';
 import { apiOf, printJson, type SharedOptions, withAgent } from '../common-options.ts';
 import { printTable } from '../output/table.ts';

@@ -5,11 +5,11 @@ import { readFile } from 'node:fs/promises';
 import { Command } from 'commander';
 import * as z from 'zod';
 import { messageOf } from '../../../proto/errors.ts';
+import { tryParseJson } from '../../../proto/parse/try-parse-json.ts';
+import { makeUuid } from '../../../proto/parse/uuid.ts';
 import { RealDisk } from '../../../proto/runtime/disk/disk.ts';
 import { MemoryDisk } from '../../../proto/runtime/disk/memory-disk.ts';
 import { hostRandom } from '../../../proto/runtime/host-random.ts';
-import { tryParseJson } from '../../../proto/text/try-parse-json.ts';
-import { makeUuid } from '../../../proto/text/uuid.ts';
 import {
   type DiskReport,
   inspectDisk,

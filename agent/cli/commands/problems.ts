@@ -5,9 +5,9 @@ import type { ApiProblem } from '../../../proto/schema/api/problem.ts';
 import { serfHealth } from '../../../proto/schema/constants.ts';
 import type { ProblemCounts } from '../../../proto/schema/lists.ts';
 import { type NodeKind, nodeKinds } from '../../../proto/schema/node-kind.ts';
-import { formatJobTimes } from '../../../proto/text/job-times.ts';
-import { joinNames } from '../../../proto/text/join-names.ts';
-import { combineProblems, countProblems, notifiedText } from '../../../proto/text/problem-summary.ts';
+import { formatJobTimes } from '../../../proto/wording/job-times.ts';
+import { joinNames } from '../../../proto/wording/join-names.ts';
+import { combineProblems, countProblems, notifiedText } from '../../../proto/wording/problem-summary.ts';
 import {
   expectedText,
   headlineOf,

@@ -2,7 +2,7 @@
 import { Command, Option } from 'commander';
 import { reportKinds } from '../../../proto/schema/node-kind.ts';
 import type { Figures, Report } from '../../../proto/schema/report.ts';
-import { Calendar, localTimezone } from '../../../proto/text/period.ts';
+import { Calendar, localTimezone } from '../../../proto/time/period.ts';
 import {
   figureColumns,
   formatSeconds,

@@ -3,8 +3,8 @@
 import { Command, InvalidArgumentError } from 'commander';
 import { tokenOptionsFor } from '../../../proto/acl/refusal-advice.ts';
 import { addedSilencesMax } from '../../../proto/schema/constants.ts';
-import { durationText } from '../../../proto/text/duration.ts';
-import { silenceMatchText } from '../../../proto/text/silence-match.ts';
+import { durationText } from '../../../proto/time/duration.ts';
+import { silenceMatchText } from '../../../proto/wording/silence-match.ts';
 import type { AddedSilence, ApiSilence } from '../../api/http/notify/silences-schemas.ts';
 import { countText } from '../../api/text/problems.ts';
 import {
@@ -104,7 +104,7 @@ async function add(options: AddOptions, io: Io): Promise<void> {
         ));
   }
   if (cron === undefined) return;
-  const { leavesNoGap } = await import('../../../proto/text/cron.ts');
+  const { leavesNoGap } = await import('../../../proto/time/cron.ts');
   if (leavesNoGap(cron, timezone ?? 'UTC', durationMs(options.for), Date.now()))
     await io.printError(
       `warning: --cron starts it again before --for is over, so nobody is notified ${end === undefined ? 'until you remove it' : 'until --end'}. For 03:00 on each day, write --cron '0 3 * * *'\n`,

@@ -5,7 +5,7 @@
 import { Command } from 'commander';
 import { consulServiceName } from '../../../proto/schema/constants.ts';
 import type { ListPage } from '../../../proto/schema/lists.ts';
-import { countProblems } from '../../../proto/text/problem-summary.ts';
+import { countProblems } from '../../../proto/wording/problem-summary.ts';
 import type { ClusterStatus } from '../../api/http/ui/cluster-status-schemas.ts';
 import { noReceiver, remoteViewNote } from '../../api/text/problems.ts';
 import { apiOf, printJson, type SharedOptions, withAgent } from '../common-options.ts';

@@ -4,7 +4,7 @@
  */
 import { Command } from 'commander';
 import type { ApiTarget } from '../../../proto/schema/api/fleet.ts';
-import { causeOf } from '../../../proto/text/check-output.ts';
+import { causeOf } from '../../../proto/wording/check-output.ts';
 import { apiOf, printJson, type SharedOptions, withAgent } from '../common-options.ts';
 import { HttpError, parseJson, pathSegment } from '../http-api.ts';
 import { notOfKind, onlyOfSite } from '../listed-nodes.ts';

@@ -1,8 +1,8 @@
 /** Proposes one check for each certificate that a program serves. */
 import type { CheckResult } from '../../../checks/types/check-type.ts';
+import { formatAddress } from '../../../proto/parse/address.ts';
 import type { Endpoint } from '../../../proto/runtime/host.ts';
 import type { StarttlsProtocol } from '../../../proto/schema/definitions.ts';
-import { formatAddress } from '../../../proto/text/address.ts';
 import { findNetworkCheck } from './existing-checks.ts';
 import { type Certificate, sniKey } from './probes.ts';
 import { type Discovery, firstPassing, reasonOf } from './proposals.ts';

@@ -1,9 +1,9 @@
 /** Finds the check of the agent that covers a site or a program, so that nothing is proposed twice. */
 import { isIP } from 'node:net';
 import { basename } from 'node:path';
+import { isLoopback, urlHost } from '../../../proto/parse/address.ts';
 import type { Endpoint } from '../../../proto/runtime/host.ts';
 import type { CheckDefinition } from '../../../proto/schema/definitions.ts';
-import { isLoopback, urlHost } from '../../../proto/text/address.ts';
 import type { Program } from './known-programs.ts';
 import { addressesOf, type Server } from './servers.ts';
 

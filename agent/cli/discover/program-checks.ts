@@ -1,5 +1,5 @@
 /** Proposes the checks of a program that is no web server: its own check, and those of its certificates. */
-import { formatAddress } from '../../../proto/text/address.ts';
+import { formatAddress } from '../../../proto/parse/address.ts';
 import { proposeCertificates, type Served } from './certificates.ts';
 import { findPortCheck, findScript } from './existing-checks.ts';
 import type { Program, Script } from './known-programs.ts';

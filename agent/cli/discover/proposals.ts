@@ -1,7 +1,7 @@
 /** Collects the proposed checks and the comments, and formats them as a configuration file. */
 import type { CheckResult } from '../../../checks/types/check-type.ts';
 import type { CheckDefinition } from '../../../proto/schema/definitions.ts';
-import { plainNetworkResult } from '../../../proto/text/check-output.ts';
+import { plainNetworkResult } from '../../../proto/wording/check-output.ts';
 import { toCompactYaml } from '../../config/yaml-text.ts';
 import type { CheckKeys, Probes } from './probes.ts';
 import { portsOf, type Server } from './servers.ts';

@@ -2,9 +2,9 @@
 import { readFile, readlink } from 'node:fs/promises';
 import { isIPv4, SocketAddress } from 'node:net';
 import { endianness } from 'node:os';
+import { unmapIPv4 } from '../../../proto/parse/address.ts';
 import type { Endpoint } from '../../../proto/runtime/host.ts';
 import { isSystemUser } from '../../../proto/runtime/linux.ts';
-import { unmapIPv4 } from '../../../proto/text/address.ts';
 import { namesIn } from '../validate/service-unit.ts';
 import { outputOf } from './output-of.ts';
 import { isOfUserOrSystem } from './owners.ts';

@@ -1,5 +1,5 @@
 /** Decides whether a site gets a check, from what its web server has answered. */
-import { urlHost } from '../../../proto/text/address.ts';
+import { urlHost } from '../../../proto/parse/address.ts';
 import { findNetworkCheck, isLocal } from './existing-checks.ts';
 import { serverNameOf, sniKey } from './probes.ts';
 import { firstPassing, type Proposal, type Section } from './proposals.ts';

@@ -2,8 +2,8 @@
 import { isIP } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { urlWithinSite } from '../../../checks/host/network/redirect-settings.ts';
+import { urlHost } from '../../../proto/parse/address.ts';
 import type { Endpoint } from '../../../proto/runtime/host.ts';
-import { urlHost } from '../../../proto/text/address.ts';
 import { type Certificate, type Probes, serverNameOf } from './probes.ts';
 import type { WebServer } from './read-sites.ts';
 import { addressesOf, reachable, type Server } from './servers.ts';

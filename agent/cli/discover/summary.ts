@@ -1,5 +1,5 @@
 /** Records how each program and site is checked, for the summary at the end of `rollcall discover`. */
-import { joinNames } from '../../../proto/text/join-names.ts';
+import { joinNames } from '../../../proto/wording/join-names.ts';
 import { portsOf, type Server } from './servers.ts';
 
 const headings = {

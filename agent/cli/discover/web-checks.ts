@@ -1,8 +1,8 @@
 /**
  * Proposes a check of a web server, and the checks of its sites and certificates, which depend on the first.
  */
-import { formatAddress } from '../../../proto/text/address.ts';
-import { joinNames } from '../../../proto/text/join-names.ts';
+import { formatAddress } from '../../../proto/parse/address.ts';
+import { joinNames } from '../../../proto/wording/join-names.ts';
 import { proposeCertificates } from './certificates.ts';
 import { findWebServerCheck, webServerLabels } from './existing-checks.ts';
 import { isPlainName, sniKey } from './probes.ts';

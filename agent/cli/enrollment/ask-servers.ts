@@ -14,7 +14,7 @@ import { ExpectedError, isExpected } from '../../../proto/errors.ts';
 import { RemoteDialError } from '../../../proto/remote/network.ts';
 import type { ByteStream } from '../../../proto/rpc/byte-stream.ts';
 import type { EnrollmentRequest } from '../../../proto/schema/rpc/enrollment.ts';
-import { durationText } from '../../../proto/text/duration.ts';
+import { durationText } from '../../../proto/time/duration.ts';
 import {
   clockDifferenceMsMax,
   pinnedCa,

@@ -3,7 +3,7 @@ import { X509Certificate } from 'node:crypto';
 import type { Refusal } from '../../../proto/enrollment/exchange.ts';
 import { fingerprintOf, type JoinToken } from '../../../proto/enrollment/join-token.ts';
 import { isExpected } from '../../../proto/errors.ts';
-import { formatAddress } from '../../../proto/text/address.ts';
+import { formatAddress } from '../../../proto/parse/address.ts';
 import type { EnrollmentPlan, PlanRequest, ProfileChange } from '../../config/enrollment-file.ts';
 import { enrollCopy, moveToNewCluster, otherNameAdvice } from '../../link/enrollment/advice.ts';
 import { isDue, validityOf } from '../../link/enrollment/renewal.ts';

@@ -5,9 +5,9 @@
 import { X509Certificate } from 'node:crypto';
 import { roleText } from '../../../proto/enrollment/join-token.ts';
 import { ExpectedError, isExpected } from '../../../proto/errors.ts';
+import { noService } from '../../../proto/parse/service-pattern.ts';
 import { RemoteDialer } from '../../../proto/remote/dialer.ts';
 import { remoteIn, servicesIn } from '../../../proto/rpc/tls.ts';
-import { noService } from '../../../proto/text/service-pattern.ts';
 import { type EnrollmentPlan, gossipFlags, planEnrollment } from '../../config/enrollment-file.ts';
 import { type Io, stripControlChars } from '../terminal.ts';
 import { findRemoteCluster } from './ask-servers.ts';

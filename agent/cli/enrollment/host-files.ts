@@ -18,7 +18,7 @@ import { inspectDataDir, type Meta } from '../../../proto/runtime/store/data-dir
 import { writeError } from '../../../proto/runtime/store/disk-errors.ts';
 import { withChecksum } from '../../../proto/runtime/store/json-checksum.ts';
 import type { EnrollingHost } from '../../../proto/schema/rpc/enrollment.ts';
-import { makeSecret } from '../../../proto/text/own-secrets.ts';
+import { makeSecret } from '../../../proto/secrets/own-secrets.ts';
 import {
   adminTokenPath,
   type EnrollmentFiles,

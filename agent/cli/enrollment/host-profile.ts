@@ -5,7 +5,7 @@
 import type { Command } from 'commander';
 import { type FleetRight, fleetRights } from '../../../proto/schema/fleet-rights.ts';
 import { nodeMeta } from '../../../proto/schema/node-meta.ts';
-import { suggest } from '../../../proto/text/suggest.ts';
+import { suggest } from '../../../proto/wording/suggest.ts';
 import type { EnrollmentPlan, ProfileChange } from '../../config/enrollment-file.ts';
 import { collect } from '../common-options.ts';
 import { Exit, exitUsage, type Io } from '../terminal.ts';

@@ -5,7 +5,7 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { join } from 'node:path';
-import { formatAddress, isUnspecified } from '../../../proto/text/address.ts';
+import { formatAddress, isUnspecified } from '../../../proto/parse/address.ts';
 import { enrollmentFileName } from '../../config/enrollment-paths.ts';
 
 export const defaultConfigDir = '/etc/rollcall.d';

@@ -4,7 +4,7 @@ import {
   servicePattern,
   servicePatternLengthMax,
   servicePatternRule,
-} from '../../../proto/text/service-pattern.ts';
+} from '../../../proto/parse/service-pattern.ts';
 
 /**
  * Returns the parser of a repeated option or argument. `example` shows in an error how to give two services.

@@ -3,7 +3,7 @@
  * `Exit`.
  */
 import { Readable } from 'node:stream';
-import { plainMessage } from '../../../proto/text/plain-words.ts';
+import { plainMessage } from '../../../proto/wording/plain-words.ts';
 import {
   type Client,
   ConnectionError,

@@ -3,7 +3,7 @@
  * an offset.
  */
 import { InvalidArgumentError } from 'commander';
-import { Calendar, localTimezone } from '../../../proto/text/period.ts';
+import { Calendar, localTimezone } from '../../../proto/time/period.ts';
 import type { Api } from '../http-api.ts';
 import { type SelectionOptions, searchLog } from './event-client.ts';
 

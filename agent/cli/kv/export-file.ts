@@ -1,7 +1,7 @@
 /** The format of `consul kv export`: a JSON list of `key`, `flags` and `value` in base64. */
 import { messageOf } from '../../../proto/errors.ts';
+import { parseUint64, quoteFlags, unquoteFlags } from '../../../proto/parse/flags-json.ts';
 import { fitsUrl, kvBytesMax, operationsMax, urlRule } from '../../../proto/schema/kv.ts';
-import { parseUint64, quoteFlags, unquoteFlags } from '../../../proto/text/flags-json.ts';
 import { HttpError } from '../http-api.ts';
 import { Exit, exitFailed, stripControlChars } from '../terminal.ts';
 import { decodeBase64, type KeyApi, keyPath, type Pair, transact } from './keys.ts';

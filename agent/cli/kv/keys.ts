@@ -2,8 +2,9 @@
  * Requests to the key/value API for the commands. They treat the 64-bit `Flags` as a string, because a
  * JavaScript number would lose digits.
  */
+
+import { quoteFlags, unquoteFlags } from '../../../proto/parse/flags-json.ts';
 import { fitsUrl, urlRule } from '../../../proto/schema/kv.ts';
-import { quoteFlags, unquoteFlags } from '../../../proto/text/flags-json.ts';
 import { type Api, HttpError, parseJson, pathSegment, type Query } from '../http-api.ts';
 import { Exit, exitUsage } from '../terminal.ts';
 

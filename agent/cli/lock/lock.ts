@@ -6,7 +6,7 @@ import { messageOf } from '../../../proto/errors.ts';
 import type { Clock } from '../../../proto/runtime/host.ts';
 import { sleep } from '../../../proto/runtime/tasks/notifier.ts';
 import { every } from '../../../proto/runtime/tasks/tasks.ts';
-import { formatDuration } from '../../../proto/text/duration.ts';
+import { formatDuration } from '../../../proto/time/duration.ts';
 import { HttpError, parseJson } from '../http-api.ts';
 import { type KeyApi, type Pair, readKeys, transact } from '../kv/keys.ts';
 import { Exit, exitFailed, stripControlChars } from '../terminal.ts';

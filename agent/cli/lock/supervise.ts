@@ -12,7 +12,7 @@
 import { messageOf } from '../../../proto/errors.ts';
 import type { Clock, Timer } from '../../../proto/runtime/host.ts';
 import { sleep } from '../../../proto/runtime/tasks/notifier.ts';
-import { durationText } from '../../../proto/text/duration.ts';
+import { durationText } from '../../../proto/time/duration.ts';
 import type { Lock } from './lock.ts';
 
 export interface RunningCommand {

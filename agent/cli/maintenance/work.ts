@@ -4,7 +4,7 @@ import { existsSync } from 'node:fs';
 import { basename } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { messageOf } from '../../../proto/errors.ts';
-import { durationText, formatDuration } from '../../../proto/text/duration.ts';
+import { durationText, formatDuration } from '../../../proto/time/duration.ts';
 import type { WorkStatus } from '../../api/http/ui/node-actions-schemas.ts';
 import { type Api, HttpError, type Query } from '../http-api.ts';
 import { statusOfSignal } from '../parent-shell.ts';

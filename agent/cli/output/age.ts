@@ -2,7 +2,7 @@
  * Formats times as ages for a terminal. Output to a pipe or a file, and `--format json`, use full timestamps,
  * because an age would soon be wrong.
  */
-import { durationText } from '../../../proto/text/duration.ts';
+import { durationText } from '../../../proto/time/duration.ts';
 import { type Display, isTerminal } from '../terminal.ts';
 
 /**

@@ -4,7 +4,7 @@ import { eventKinds, isAboutProblem } from '../../../proto/schema/constants.ts';
 import type { HealthEvent, StreamRecord } from '../../../proto/schema/event.ts';
 import type { LocalEvent, LocalRecord } from '../../../proto/schema/local-event.ts';
 import { isRewind } from '../../../proto/schema/stream-position.ts';
-import { eventOutputText } from '../../../proto/text/problem-title.ts';
+import { eventOutputText } from '../../../proto/wording/problem-title.ts';
 import { type Display, isTerminal, plainDisplay, stripControlChars } from '../terminal.ts';
 import { clockTime, timeOrAge } from './age.ts';
 import { paintStatus } from './colors.ts';

@@ -2,9 +2,9 @@
 
 import { isRecord } from '../../../proto/encoding/type-guards.ts';
 import type { FailedProbe, FailureEvidence, GossipDetails } from '../../../proto/schema/failure.ts';
-import { causeOf } from '../../../proto/text/check-output.ts';
-import { durationText } from '../../../proto/text/duration.ts';
-import { failureSentence, isFailureEvidence } from '../../../proto/text/failure-sentence.ts';
+import { durationText } from '../../../proto/time/duration.ts';
+import { causeOf } from '../../../proto/wording/check-output.ts';
+import { failureSentence, isFailureEvidence } from '../../../proto/wording/failure-sentence.ts';
 import { plainDisplay, stripControlChars } from '../terminal.ts';
 import { wrap } from './width.ts';
 

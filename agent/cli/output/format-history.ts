@@ -1,7 +1,7 @@
 /** Prints the history of a node, service or check: a summary, a timeline and a table of status changes. */
 
-import { causeOf } from '../../../proto/text/check-output.ts';
-import { durationText } from '../../../proto/text/duration.ts';
+import { durationText } from '../../../proto/time/duration.ts';
+import { causeOf } from '../../../proto/wording/check-output.ts';
 import type { ApiHistory } from '../../api/http/events/history-schemas.ts';
 import { formatUptime } from '../../api/text/report.ts';
 import { type Display, isTerminal, plainDisplay, stripControlChars } from '../terminal.ts';

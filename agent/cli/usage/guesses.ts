@@ -6,7 +6,7 @@
 
 import type { Command, CommanderError } from 'commander';
 import { quoted } from '../../../proto/text/shell-word.ts';
-import { suggest } from '../../../proto/text/suggest.ts';
+import { suggest } from '../../../proto/wording/suggest.ts';
 import { connectionGroup } from '../common-options.ts';
 import { runsProgram } from './argument-rules.ts';
 

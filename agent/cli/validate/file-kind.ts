@@ -3,7 +3,7 @@ import { stat } from 'node:fs/promises';
 import { basename, dirname, resolve } from 'node:path';
 import { fleetKinds } from '../../../proto/schema/constants.ts';
 import { hiddenValue, useFiles } from '../../../proto/schema/notify/applied.ts';
-import { suggest } from '../../../proto/text/suggest.ts';
+import { suggest } from '../../../proto/wording/suggest.ts';
 import { keysOfAppliedFiles } from '../../config/definitions/fleet-files.ts';
 import { Problems } from '../../config/problems.ts';
 import { keysAt } from '../../config/schema.ts';

@@ -3,10 +3,10 @@
  * a new one.
  */
 import { isDeepStrictEqual } from 'node:util';
+import { isLoopback } from '../../../proto/parse/address.ts';
 import type { Clock } from '../../../proto/runtime/host.ts';
 import type { Logger } from '../../../proto/runtime/logger.ts';
 import { every, retryUntilDone } from '../../../proto/runtime/tasks/tasks.ts';
-import { isLoopback } from '../../../proto/text/address.ts';
 import { type AddressChoice, chooseAddress, type SavedAddress } from './choose-address.ts';
 import type { HostNetwork } from './host-network.ts';
 import { addressToSave } from './saved-address.ts';

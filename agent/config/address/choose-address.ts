@@ -11,7 +11,7 @@
  * operators.
  */
 import { BlockList, isIPv6 } from 'node:net';
-import { isLoopback, parseAddress } from '../../../proto/text/address.ts';
+import { isLoopback, parseAddress } from '../../../proto/parse/address.ts';
 import type { HostNetwork, InterfaceKind, LocalAddress } from './host-network.ts';
 
 export type Family = 4 | 6;

@@ -13,7 +13,7 @@ import {
   parseServiceDefinition,
   type ServiceDefinition,
 } from '../../../proto/schema/definitions.ts';
-import { unknownKeyText } from '../../../proto/text/unknown-key.ts';
+import { unknownKeyText } from '../../../proto/wording/unknown-key.ts';
 import type { Problems } from '../problems.ts';
 import {
   formatPlace,

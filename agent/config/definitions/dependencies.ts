@@ -2,7 +2,7 @@
 
 import type { CronJob, FleetCheck, Target } from '../../../proto/schema/definitions/fleet.ts';
 import type { CheckDefinition, ServiceDefinition } from '../../../proto/schema/definitions.ts';
-import { suggest } from '../../../proto/text/suggest.ts';
+import { suggest } from '../../../proto/wording/suggest.ts';
 import type { Problems } from '../problems.ts';
 import { type Path, placeOfValue, type SourceNode } from '../sources/source-tree.ts';
 

@@ -3,7 +3,7 @@
  * are validated. A definition that uses none of them is not changed, and `${…}` in it is plain text.
  */
 import { intervalKeys } from '../../../proto/schema/definitions/unused-keys.ts';
-import { normalizeKey, suggest } from '../../../proto/text/suggest.ts';
+import { normalizeKey, suggest } from '../../../proto/wording/suggest.ts';
 import type { Problems } from '../problems.ts';
 import {
   list,

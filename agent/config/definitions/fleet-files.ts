@@ -8,7 +8,7 @@ import { isDefaultCheckId } from '../../../proto/schema/default-checks.ts';
 import { type FleetKind, parseFleetDefinition, uniqueName } from '../../../proto/schema/definitions/fleet.ts';
 import { referencesIn } from '../../../proto/schema/fleet-rights.ts';
 import { hiddenValue, useFiles } from '../../../proto/schema/notify/applied.ts';
-import { explainUnknownKey } from '../../../proto/text/unknown-key.ts';
+import { explainUnknownKey } from '../../../proto/wording/unknown-key.ts';
 import { type Problem, Problems } from '../problems.ts';
 import { keysAt } from '../schema.ts';
 import { hasUnresolvedRef } from '../sources/env-and-file-refs.ts';

@@ -3,7 +3,7 @@
  * (`port: ${port}` is a number). `$${` stands for a literal `${`. References such as `${env:TOKEN}` are
  * resolved in `env-and-file-refs.ts`.
  */
-import { suggest } from '../../../proto/text/suggest.ts';
+import { suggest } from '../../../proto/wording/suggest.ts';
 import type { Problems } from '../problems.ts';
 import {
   map,

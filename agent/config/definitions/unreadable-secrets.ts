@@ -4,7 +4,7 @@
  */
 import type { CheckDefinition } from '../../../proto/schema/definitions.ts';
 import { refused, withheldLabels } from '../../../proto/schema/refused-check.ts';
-import { normalizeKey } from '../../../proto/text/suggest.ts';
+import { normalizeKey } from '../../../proto/wording/suggest.ts';
 import {
   map,
   mapItems,

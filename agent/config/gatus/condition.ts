@@ -2,8 +2,9 @@
  * Parses the conditions of Gatus, such as `len([BODY].items) > 1`, and evaluates them for a known value as
  * Gatus does.
  */
-import { parseDuration } from '../../../proto/text/duration.ts';
-import { matchesStars } from '../../../proto/text/glob.ts';
+
+import { matchesStars } from '../../../proto/parse/glob.ts';
+import { parseDuration } from '../../../proto/time/duration.ts';
 
 /** Thrown for a part of a Gatus configuration that rollcall cannot express. The message says why. */
 export class Untranslatable extends Error {

@@ -5,7 +5,7 @@
 import * as z from 'zod';
 import { isRecord } from '../../../proto/encoding/type-guards.ts';
 import { type FleetKind, parseFleetDefinition } from '../../../proto/schema/definitions/fleet.ts';
-import { parseDuration } from '../../../proto/text/duration.ts';
+import { parseDuration } from '../../../proto/time/duration.ts';
 import { formatPath, type Path } from '../sources/source-tree.ts';
 import { alertingOf, type DefaultAlerts } from './alerts.ts';
 import { Untranslatable } from './condition.ts';

@@ -3,8 +3,8 @@
  * check.
  */
 import { isIP } from 'node:net';
-import { isHost, parseAddress } from '../../../proto/text/address.ts';
-import { parseDuration } from '../../../proto/text/duration.ts';
+import { isHost, parseAddress } from '../../../proto/parse/address.ts';
+import { parseDuration } from '../../../proto/time/duration.ts';
 import { formatPath, type Path } from '../sources/source-tree.ts';
 import { Untranslatable } from './condition.ts';
 import type { Endpoint } from './schema.ts';

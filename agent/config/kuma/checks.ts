@@ -1,6 +1,6 @@
 /** Converts each type of Kuma's monitors to the keys of a check type. The first key names the type. */
 import { isIPv4 } from 'node:net';
-import { formatAddress, isLoopback } from '../../../proto/text/address.ts';
+import { formatAddress, isLoopback } from '../../../proto/parse/address.ts';
 import { httpKeys, kumaHeaders } from './http.ts';
 import type { Kuma, Monitor } from './schema.ts';
 import { duration, type Keys, listOf, type Note, Unconvertible, urlOf } from './values.ts';

@@ -2,9 +2,10 @@
  * Converts the settings of Uptime Kuma to one file for `rollcall apply`. What is up in Kuma must not become
  * critical, and what is down must, unless the summary says otherwise.
  */
+
+import { tryParseJson } from '../../../proto/parse/try-parse-json.ts';
 import { fleetKinds } from '../../../proto/schema/constants.ts';
 import { isTimezone } from '../../../proto/schema/notify/hours.ts';
-import { tryParseJson } from '../../../proto/text/try-parse-json.ts';
 import { toCompactYaml } from '../yaml-text.ts';
 import { maintenanceCommands } from './maintenance.ts';
 import { type ConvertedMonitor, convertMonitors } from './monitors.ts';

@@ -1,6 +1,6 @@
 /** Converts Kuma's monitors of the types HTTP(s), Keyword and Json Query to the keys of an `http` check. */
-import { formatAddress } from '../../../proto/text/address.ts';
-import { tryParseJson } from '../../../proto/text/try-parse-json.ts';
+import { formatAddress } from '../../../proto/parse/address.ts';
+import { tryParseJson } from '../../../proto/parse/try-parse-json.ts';
 import type { Kuma, Monitor } from './schema.ts';
 import { basicAuth, headersOf, type Keys, listOf, type Note, Unconvertible } from './values.ts';
 

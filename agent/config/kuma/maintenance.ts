@@ -2,9 +2,9 @@
 import { addedSilencesMax } from '../../../proto/schema/constants.ts';
 import { isTimezone } from '../../../proto/schema/notify/hours.ts';
 import { silencesMax } from '../../../proto/schema/rpc/silences.ts';
-import { parseCron } from '../../../proto/text/cron.ts';
-import { Calendar } from '../../../proto/text/period.ts';
 import { quoted } from '../../../proto/text/shell-word.ts';
+import { parseCron } from '../../../proto/time/cron.ts';
+import { Calendar } from '../../../proto/time/period.ts';
 import { type ConvertedMonitor, membersOf } from './monitors.ts';
 import type { Kuma } from './schema.ts';
 import { duration, line } from './values.ts';

@@ -1,8 +1,9 @@
 /** Converts Kuma's monitors to targets, cron jobs, and fleet checks for what only its own host can check. */
+
+import { isLoopback } from '../../../proto/parse/address.ts';
 import { type FleetKind, parseFleetDefinition } from '../../../proto/schema/definitions/fleet.ts';
 import { ownAddressOf } from '../../../proto/schema/definitions/own-address.ts';
-import { isLoopback } from '../../../proto/text/address.ts';
-import { findTitleError, titleLengthMax } from '../../../proto/text/node-title.ts';
+import { findTitleError, titleLengthMax } from '../../../proto/wording/node-title.ts';
 import { formatPath } from '../sources/source-tree.ts';
 import { slugOf, uniqueNames } from '../unique-names.ts';
 import { checkKeys } from './checks.ts';

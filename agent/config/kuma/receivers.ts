@@ -1,10 +1,10 @@
 /** Converts Kuma's notifications to receivers, and tells each of them of the same monitors as in Kuma. */
 
 import addressparser from 'nodemailer/lib/addressparser';
+import { formatAddress } from '../../../proto/parse/address.ts';
+import { tryParseJson } from '../../../proto/parse/try-parse-json.ts';
 import { appriseReadsFile } from '../../../proto/schema/notify/applied.ts';
 import { receiverConfig } from '../../../proto/schema/notify/receivers.ts';
-import { formatAddress } from '../../../proto/text/address.ts';
-import { tryParseJson } from '../../../proto/text/try-parse-json.ts';
 import { slugOf, uniqueNames } from '../unique-names.ts';
 import type { ConvertedMonitor } from './monitors.ts';
 import type { Kuma } from './schema.ts';

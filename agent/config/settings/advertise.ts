@@ -3,7 +3,7 @@
  */
 import { isIP, isIPv6 } from 'node:net';
 import { resolve } from 'node:path';
-import { isUnspecified } from '../../../proto/text/address.ts';
+import { isUnspecified } from '../../../proto/parse/address.ts';
 import {
   type AddressChoice,
   chooseAddress,

@@ -3,7 +3,7 @@ import { resolve as resolvePath } from 'node:path';
 import * as z from 'zod';
 import { assert } from '../../../proto/assert.ts';
 import { messageOf } from '../../../proto/errors.ts';
-import { parseAddress } from '../../../proto/text/address.ts';
+import { parseAddress } from '../../../proto/parse/address.ts';
 import { combined, setting, value } from '../setting.ts';
 import { duration, integer, text, toMs } from './value-types.ts';
 

@@ -2,7 +2,7 @@
 import { isIP } from 'node:net';
 import * as z from 'zod';
 import { messageOf } from '../../../proto/errors.ts';
-import { parseAddress } from '../../../proto/text/address.ts';
+import { parseAddress } from '../../../proto/parse/address.ts';
 import { block, combined, setting, value } from '../setting.ts';
 import { duration, integer, text, toMs } from './value-types.ts';
 

@@ -1,7 +1,7 @@
 /** The `enrollment` block, which `rollcall init` and `rollcall enroll` write. */
 import { resolve as resolvePath } from 'node:path';
 import * as z from 'zod';
-import { parseDuration } from '../../../proto/text/duration.ts';
+import { parseDuration } from '../../../proto/time/duration.ts';
 import type { Problems } from '../problems.ts';
 import { block, combined, value } from '../setting.ts';
 import { placeOfKey, plainAt, type SourceObject, valueAt } from '../sources/source-tree.ts';

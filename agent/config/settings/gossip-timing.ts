@@ -3,7 +3,7 @@
  * selects.
  */
 import * as z from 'zod';
-import { formatDuration } from '../../../proto/text/duration.ts';
+import { formatDuration } from '../../../proto/time/duration.ts';
 import { type GossipConfig, type GossipProfileName, gossipProfiles } from '../../gossip/core/config.ts';
 import type { Problems } from '../problems.ts';
 import { setting } from '../setting.ts';

@@ -1,9 +1,9 @@
 /** Addresses and ports on which the agent listens. */
 import { isIP } from 'node:net';
 import { assert } from '../../../proto/assert.ts';
+import { isUnspecified } from '../../../proto/parse/address.ts';
 import { remoteUrlProblem } from '../../../proto/remote/url.ts';
 import type { Endpoint } from '../../../proto/runtime/host.ts';
-import { isUnspecified } from '../../../proto/text/address.ts';
 import { block, combined, setting, value } from '../setting.ts';
 import { remoteBlock } from './remote.ts';
 import { integer, text } from './value-types.ts';

@@ -1,8 +1,8 @@
 /** The identity of this node. */
 
 import { assert } from '../../../proto/assert.ts';
+import { isUuid } from '../../../proto/parse/uuid.ts';
 import { nodeMeta, nodeNamePattern, nodeNameRule } from '../../../proto/schema/node-meta.ts';
-import { isUuid } from '../../../proto/text/uuid.ts';
 import { setting } from '../setting.ts';
 import { text } from './value-types.ts';
 

@@ -10,7 +10,7 @@ import {
   notifyConfigOf,
   notifySchema,
 } from '../../../proto/schema/notify/settings.ts';
-import { secretsOf } from '../../../proto/text/secrets.ts';
+import { secretsOf } from '../../../proto/secrets/secrets.ts';
 import type { Problems } from '../problems.ts';
 import { combined, setting } from '../setting.ts';
 import {

@@ -3,7 +3,7 @@ import querystring from 'node:querystring';
 import * as z from 'zod';
 import { parseProxy, proxyProblem, remoteUrlProblem } from '../../../proto/remote/url.ts';
 import { remoteFailedAfterMs } from '../../../proto/schema/constants.ts';
-import { parseDuration } from '../../../proto/text/duration.ts';
+import { parseDuration } from '../../../proto/time/duration.ts';
 import { block, combined, type Value, value } from '../setting.ts';
 import { duration, text, toMs } from './value-types.ts';
 

@@ -1,7 +1,7 @@
 /** Schemas and conversions that several files in `settings/` share. */
 import * as z from 'zod';
 import { assert } from '../../../proto/assert.ts';
-import { durationRule, parseDuration } from '../../../proto/text/duration.ts';
+import { durationRule, parseDuration } from '../../../proto/time/duration.ts';
 
 /**
  * Returns a schema for a string with its own validation. The function `wrong` returns an error message, or ''

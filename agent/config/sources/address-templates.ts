@@ -5,7 +5,7 @@
 import { BlockList, isIPv4 } from 'node:net';
 import { isExpected } from '../../../proto/errors.ts';
 import { compileRegex } from '../../../proto/filter/regex.ts';
-import { isPrivateIPv4 } from '../../../proto/text/address.ts';
+import { isPrivateIPv4 } from '../../../proto/parse/address.ts';
 import type { Problems } from '../problems.ts';
 import type { HostAddress, HostFacts } from './host-addresses.ts';
 import { list, mapValues, type Path, type SourceNode, type SourceObject, scalar } from './source-tree.ts';

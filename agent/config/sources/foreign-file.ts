@@ -3,8 +3,8 @@
  * file instead of one per key.
  */
 import { fleetKinds } from '../../../proto/schema/constants.ts';
-import { suggest } from '../../../proto/text/suggest.ts';
-import { explainUnknownKey } from '../../../proto/text/unknown-key.ts';
+import { suggest } from '../../../proto/wording/suggest.ts';
+import { explainUnknownKey } from '../../../proto/wording/unknown-key.ts';
 import type { SourceObject } from './source-tree.ts';
 
 /** Keys that occur in a check definition but not in a service definition. */

@@ -2,9 +2,9 @@
  * Configuration as a tree in which each key and value has its position. Merging, templates, validation and
  * `config explain` work on it, so that all of them can name file, line and column.
  */
-import type { Path } from '../../../proto/text/key-path.ts';
+import type { Path } from '../../../proto/wording/key-path.ts';
 
-export { formatPath, type Path } from '../../../proto/text/key-path.ts';
+export { formatPath, type Path } from '../../../proto/wording/key-path.ts';
 
 /**
  * A position in a configuration source. `line` and `column` start at 1. They are 0 for sources without lines,

@@ -2,8 +2,8 @@
 
 import type { AckResp, PacketMessage, Ping, StreamMessage } from '../../../proto/gossip/messages.ts';
 import { decodePacket } from '../../../proto/gossip/packet.ts';
+import { formatAddress } from '../../../proto/parse/address.ts';
 import type { Endpoint } from '../../../proto/runtime/host.ts';
-import { formatAddress } from '../../../proto/text/address.ts';
 import { ownPingResult, stopPayload } from './detector/direct-pings.ts';
 import { type IndirectPings, replyTo } from './detector/indirect-ping.ts';
 import type { MemberUpdates } from './detector/member-updates.ts';

@@ -5,9 +5,9 @@
  */
 
 import { isIntegerIn, isOneOf, isRecord, isStringOfLength } from '../../../proto/encoding/type-guards.ts';
+import { tryParseJson } from '../../../proto/parse/try-parse-json.ts';
 import { checkStatuses } from '../../../proto/schema/constants.ts';
 import type { StatusCause } from '../../../proto/schema/status-transition.ts';
-import { tryParseJson } from '../../../proto/text/try-parse-json.ts';
 import { ownEventPrefix } from './user-events.ts';
 
 export const checkEventName = `${ownEventPrefix}check`;

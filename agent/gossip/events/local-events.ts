@@ -9,7 +9,7 @@ import { Notifier } from '../../../proto/runtime/tasks/notifier.ts';
 import type { EventDraft } from '../../../proto/schema/event.ts';
 import { draftEvent } from '../../../proto/schema/event-draft.ts';
 import type { LocalEvent } from '../../../proto/schema/local-event.ts';
-import { failureSentence, isFailureEvidence, noEvidence } from '../../../proto/text/failure-sentence.ts';
+import { failureSentence, isFailureEvidence, noEvidence } from '../../../proto/wording/failure-sentence.ts';
 import type { MembershipChange, UserEvent } from '../core/membership.ts';
 import { checkEventName, decodeCheckEvent } from './check-event.ts';
 import { decodeStallEvent } from './stall-event.ts';

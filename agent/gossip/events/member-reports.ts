@@ -6,10 +6,10 @@
 
 import { isIntegerIn, isOneOf, isRecord, isStringOfLength } from '../../../proto/encoding/type-guards.ts';
 import { isExpected } from '../../../proto/errors.ts';
+import { tryParseJson } from '../../../proto/parse/try-parse-json.ts';
 import type { Observation } from '../../../proto/rpc/rpc.ts';
 import type { Random } from '../../../proto/runtime/host.ts';
 import type { MemberState } from '../../../proto/schema/member-report.ts';
-import { tryParseJson } from '../../../proto/text/try-parse-json.ts';
 import type { Membership } from '../core/membership.ts';
 import { ownEventPrefix } from './user-events.ts';
 

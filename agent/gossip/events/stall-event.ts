@@ -1,7 +1,7 @@
 /** Decodes the user events that the gossip thread of an agent sends while the main thread is blocked. */
 
 import { isRecord, isStringOfLength } from '../../../proto/encoding/type-guards.ts';
-import { tryParseJson } from '../../../proto/text/try-parse-json.ts';
+import { tryParseJson } from '../../../proto/parse/try-parse-json.ts';
 import type { UserEvent } from '../core/membership.ts';
 import { resumedEvent, stalledEvent } from '../runtime/main-thread-watchdog.ts';
 

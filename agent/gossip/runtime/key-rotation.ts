@@ -14,7 +14,7 @@ import { keyFromBase64, keyToBase64 } from '../../../proto/gossip/encryption.ts'
 import type { KeyReport, KeyringOperation } from '../../../proto/gossip/keyring-operations.ts';
 import type { Clock, Random, StoredValue } from '../../../proto/runtime/host.ts';
 import { sleep } from '../../../proto/runtime/tasks/notifier.ts';
-import { joinNames } from '../../../proto/text/join-names.ts';
+import { joinNames } from '../../../proto/wording/join-names.ts';
 import type { Member } from '../core/membership.ts';
 
 /** A running or interrupted rotation. */

@@ -5,10 +5,10 @@
 import { dirname } from 'node:path';
 import { ExpectedError } from '../../../proto/errors.ts';
 import { keyFromBase64, keyToBase64 } from '../../../proto/gossip/encryption.ts';
+import { tryParseJson } from '../../../proto/parse/try-parse-json.ts';
 import type { Disk } from '../../../proto/runtime/host.ts';
 import { writeJsonAtomically } from '../../../proto/runtime/store/atomic-file.ts';
 import { verifiedContent, withChecksum } from '../../../proto/runtime/store/json-checksum.ts';
-import { tryParseJson } from '../../../proto/text/try-parse-json.ts';
 import { Keyring } from '../core/keyring.ts';
 
 export function keyringPathIn(dataDir: string): string {

@@ -6,6 +6,7 @@
 import type { RemoteInfo, Socket as UdpSocket } from 'node:dgram';
 import { type AddressInfo, createServer, type Server, type Socket } from 'node:net';
 import { streamLimits } from '../../../proto/gossip/stream-body.ts';
+import { formatAddress, unmapIPv4 } from '../../../proto/parse/address.ts';
 import type { Endpoint } from '../../../proto/runtime/host.ts';
 import {
   ConnectionBudget,
@@ -16,7 +17,6 @@ import {
 import { connectionLimit } from '../../../proto/runtime/listeners/connection-limit.ts';
 import { freeBuffer } from '../../../proto/runtime/listeners/free-buffer.ts';
 import { connectTo, peerOf, sendTo } from '../../../proto/runtime/network/sockets.ts';
-import { formatAddress, unmapIPv4 } from '../../../proto/text/address.ts';
 import type { StreamFailure, StreamReader, Streams } from '../core/stream-transport.ts';
 import { ListenError } from './listen-error.ts';
 import { reachableFrom, udpSocketFor } from './udp-socket.ts';

@@ -2,7 +2,7 @@
 
 import { createSocket, type Socket } from 'node:dgram';
 import { isIPv4 } from 'node:net';
-import { isIPv6Address } from '../../../proto/text/address.ts';
+import { isIPv6Address } from '../../../proto/parse/address.ts';
 
 /** Creates a UDP socket of the right address family for binding to `localHost`. */
 export function udpSocketFor(localHost: string): Socket {

@@ -12,7 +12,7 @@ import {
 } from '../../../proto/enrollment/exchange.ts';
 import { fingerprintOf } from '../../../proto/enrollment/join-token.ts';
 import { ExpectedError, isExpected } from '../../../proto/errors.ts';
-import { timeText } from '../../../proto/text/iso-time.ts';
+import { timeText } from '../../../proto/time/iso-time.ts';
 import { enrollAgain, type HostSetup, moveToNewCluster, otherNameAdvice } from './advice.ts';
 import { clockDifferenceMsMax, pinnedCa, readGreeting, reasonOf, verifying, withServer } from './connect.ts';
 import { type Credentials, nodeOf, validityOf } from './renewal.ts';

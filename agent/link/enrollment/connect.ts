@@ -9,11 +9,11 @@ import { isRecord } from '../../../proto/encoding/type-guards.ts';
 import { enrollmentByte, type Greeting, readMessage } from '../../../proto/enrollment/exchange.ts';
 import { fingerprintOf } from '../../../proto/enrollment/join-token.ts';
 import { ExpectedError, isExpected, messageOf } from '../../../proto/errors.ts';
+import { parseAddress } from '../../../proto/parse/address.ts';
 import type { ByteStream } from '../../../proto/rpc/byte-stream.ts';
 import { dialTcp, SocketStream } from '../../../proto/rpc/tcp.ts';
 import { serverNameOf } from '../../../proto/rpc/tls.ts';
 import { onAbort } from '../../../proto/runtime/tasks/tasks.ts';
-import { parseAddress } from '../../../proto/text/address.ts';
 
 const connectTimeoutMs = 5_000;
 /** How long to wait for a server's answer. It must cover the up to 7 s that a server waits for a leader. */

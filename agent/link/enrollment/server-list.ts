@@ -4,9 +4,9 @@
  * for each attempt, so a repeated `rollcall enroll` helps without a restart.
  */
 import { isExpected } from '../../../proto/errors.ts';
+import { formatAddress, parseAddress } from '../../../proto/parse/address.ts';
 import type { Disk } from '../../../proto/runtime/host.ts';
 import { writeFileAtomically } from '../../../proto/runtime/store/atomic-file.ts';
-import { formatAddress, parseAddress } from '../../../proto/text/address.ts';
 import type { AgentConfig } from '../../config/agent-config.ts';
 import { filesIn } from '../../config/enrollment-paths.ts';
 import type { KnownServer } from '../servers/known-servers.ts';

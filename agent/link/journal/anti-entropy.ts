@@ -28,7 +28,7 @@ import { revisionBefore } from '../../../proto/schema/journal-revision.ts';
 import { batchRecordsMax } from '../../../proto/schema/limits.ts';
 import { hashRows } from '../../../proto/schema/rows-digest.ts';
 import type { CatalogStatus } from '../../../proto/schema/rpc/journal.ts';
-import { plainMessage } from '../../../proto/text/plain-words.ts';
+import { plainMessage } from '../../../proto/wording/plain-words.ts';
 import { BatchSender, isInvalid, type RefusedRecord } from './batch-sender.ts';
 import { BatchSize } from './batch-size.ts';
 import { sendComparison } from './comparison-sender.ts';

@@ -12,6 +12,7 @@
  */
 
 import type { ExpectedError } from '../../../proto/errors.ts';
+import { makeUuid } from '../../../proto/parse/uuid.ts';
 import type { Clock, Disk, Random } from '../../../proto/runtime/host.ts';
 import type { LogCorruption } from '../../../proto/runtime/store/disk-errors.ts';
 import type { LogRecord, StoredRecord } from '../../../proto/runtime/store/record.ts';
@@ -19,7 +20,6 @@ import { SegmentLog } from '../../../proto/runtime/store/segment-log.ts';
 import { withKeys } from '../../../proto/runtime/with-keys.ts';
 import type { JournalDraft, JournalRecord } from '../../../proto/schema/journal.ts';
 import type { SignedIndex } from '../../../proto/schema/rpc/journal.ts';
-import { makeUuid } from '../../../proto/text/uuid.ts';
 import {
   type DroppedRecords,
   encodeAck,

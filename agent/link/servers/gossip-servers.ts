@@ -3,9 +3,9 @@
  * it knew earlier, in case only the gossip port is blocked.
  */
 import { ExpectedError, isExpected } from '../../../proto/errors.ts';
+import { formatAddress } from '../../../proto/parse/address.ts';
 import type { RpcMethod, RpcPeer } from '../../../proto/rpc/rpc.ts';
 import type { Endpoint } from '../../../proto/runtime/host.ts';
-import { formatAddress } from '../../../proto/text/address.ts';
 import type { KnownServer } from './known-servers.ts';
 import { LeaderProbe } from './leader-probe.ts';
 import { inRandomOrder, type SearchPace } from './search.ts';

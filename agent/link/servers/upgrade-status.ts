@@ -4,9 +4,9 @@
 
 import type { Rpc } from '../../../proto/rpc/rpc.ts';
 import { type Result, warning } from '../../../proto/schema/doctor-finding.ts';
-import { durationText } from '../../../proto/text/duration.ts';
-import { joinNames } from '../../../proto/text/join-names.ts';
+import { durationText } from '../../../proto/time/duration.ts';
 import { compareVersions } from '../../../proto/version.ts';
+import { joinNames } from '../../../proto/wording/join-names.ts';
 import type { Member } from '../../gossip/core/membership.ts';
 
 /** It is short, because `rollcall members` must also be quick while no server responds. */

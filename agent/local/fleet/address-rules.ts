@@ -9,6 +9,13 @@ import { networkInterfaces } from 'node:os';
 import type { CheckType, CheckTypes } from '../../../checks/types/check-type.ts';
 import { type CheckHost, checkTypes } from '../../../checks/types/index.ts';
 import { refusal } from '../../../checks/types/refused.ts';
+import {
+  type AddressList,
+  isListed,
+  linkLocal,
+  listOf,
+  loopback,
+} from '../../../proto/parse/address-lists.ts';
 import type { CheckSpec } from '../../../proto/schema/definitions.ts';
 import {
   editorAddressText,
@@ -16,13 +23,6 @@ import {
   type FleetRight,
   refusalOf,
 } from '../../../proto/schema/fleet-rights.ts';
-import {
-  type AddressList,
-  isListed,
-  linkLocal,
-  listOf,
-  loopback,
-} from '../../../proto/text/address-lists.ts';
 import { runForEditor } from './editor-checks.ts';
 
 /**

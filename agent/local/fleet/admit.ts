@@ -6,13 +6,13 @@
 import type { HttpSpec } from '../../../checks/types/http.ts';
 import { needsCertificate } from '../../../checks/types/http-assertion.ts';
 import { isKnownType } from '../../../checks/types/index.ts';
+import { formatAddress } from '../../../proto/parse/address.ts';
 import { loadSafely } from '../../../proto/runtime/open-files.ts';
 import type { FleetCheckDefinition } from '../../../proto/schema/definitions/fleet.ts';
 import type { CheckDefinition, CheckSpec } from '../../../proto/schema/definitions.ts';
 import { type FleetPolicy, refusalOf, rightsNeeded, tooOldText } from '../../../proto/schema/fleet-rights.ts';
 import { refused } from '../../../proto/schema/refused-check.ts';
-import { formatAddress } from '../../../proto/text/address.ts';
-import { parseCron } from '../../../proto/text/cron.ts';
+import { parseCron } from '../../../proto/time/cron.ts';
 import { commandLevels } from '../../../proto/version.ts';
 
 /**

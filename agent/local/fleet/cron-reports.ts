@@ -5,12 +5,12 @@
  */
 import { createHash } from 'node:crypto';
 import { type ErrorCode, ExpectedError, isExpected } from '../../../proto/errors.ts';
+import { makeUuid } from '../../../proto/parse/uuid.ts';
 import type { ParamsOf, Rpc } from '../../../proto/rpc/rpc.ts';
 import type { Clock, Random, StoredValue } from '../../../proto/runtime/host.ts';
 import type { Logger } from '../../../proto/runtime/logger.ts';
 import { sleep } from '../../../proto/runtime/tasks/notifier.ts';
-import { hasSecretForm } from '../../../proto/text/own-secrets.ts';
-import { makeUuid } from '../../../proto/text/uuid.ts';
+import { hasSecretForm } from '../../../proto/secrets/own-secrets.ts';
 
 /**
  * One report that a cron job has sent to the agent. `cron.ping` in `proto/schema/rpc/fleet.ts` explains the

@@ -4,6 +4,7 @@
  */
 
 import { readFile, stat } from 'node:fs/promises';
+import { tryParseJson } from '../../../proto/parse/try-parse-json.ts';
 import { parseResolvedCheck } from '../../../proto/schema/definitions/fleet.ts';
 import type { CheckSpec } from '../../../proto/schema/definitions.ts';
 import {
@@ -12,8 +13,7 @@ import {
   refusalOf,
   rightsNeeded,
 } from '../../../proto/schema/fleet-rights.ts';
-import { redactor } from '../../../proto/text/redact.ts';
-import { tryParseJson } from '../../../proto/text/try-parse-json.ts';
+import { redactor } from '../../../proto/secrets/redact.ts';
 import { Problems } from '../../config/problems.ts';
 import { collectSecrets, resolveRefs } from '../../config/sources/env-and-file-refs.ts';
 import { fromPlain, type SourceObject, toPlain } from '../../config/sources/source-tree.ts';

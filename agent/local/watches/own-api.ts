@@ -1,5 +1,5 @@
 /** Describes how the agent's watches connect to the HTTP API of the same agent. */
-import { isUnspecified, urlHost } from '../../../proto/text/address.ts';
+import { isUnspecified, urlHost } from '../../../proto/parse/address.ts';
 import type { AgentConfig } from '../../config/agent-config.ts';
 import type { HttpsCertificates } from '../../config/https-certificates.ts';
 

@@ -1,7 +1,7 @@
 /** Repeats a blocking query and returns the responses that differ from the one before. */
 import { messageOf } from '../../../proto/errors.ts';
+import { quoteFlags, unquoteFlags } from '../../../proto/parse/flags-json.ts';
 import { lazyImport } from '../../../proto/runtime/lazy-import.ts';
-import { quoteFlags, unquoteFlags } from '../../../proto/text/flags-json.ts';
 import type { WatchConfig } from '../../config/agent-config.ts';
 import { connectOptions, type OwnApi } from './own-api.ts';
 

@@ -10,7 +10,7 @@ import type { Sandbox } from '../../../checks/script/sandbox.ts';
 import type { Access } from '../../../proto/acl/access.ts';
 import { messageOf } from '../../../proto/errors.ts';
 import type { Logger } from '../../../proto/runtime/logger.ts';
-import { redactor } from '../../../proto/text/redact.ts';
+import { redactor } from '../../../proto/secrets/redact.ts';
 import type { WatchConfig } from '../../config/agent-config.ts';
 import type { OwnApi } from './own-api.ts';
 import { runHandler } from './watch-handler.ts';

@@ -18,9 +18,9 @@ import {
 } from '../../../proto/schema/notify/applied.ts';
 import { receiverConfig } from '../../../proto/schema/notify/receivers.ts';
 import { notifySchema } from '../../../proto/schema/notify/settings.ts';
-import { missingAppriseText } from '../../../proto/text/missing-apprise.ts';
-import { redactor } from '../../../proto/text/redact.ts';
-import { secretsOf, type Destination as WithUrls } from '../../../proto/text/secrets.ts';
+import { redactor } from '../../../proto/secrets/redact.ts';
+import { secretsOf, type Destination as WithUrls } from '../../../proto/secrets/secrets.ts';
+import { missingAppriseText } from '../../../proto/wording/missing-apprise.ts';
 import type { Admitted } from '../../../server/notify/rules.ts';
 import { rightsFor } from '../../local/fleet/address-rules.ts';
 import { resolveOnThisHost } from '../../local/fleet/resolve-check.ts';

@@ -4,10 +4,10 @@
  */
 
 import { ExpectedError } from '../../../proto/errors.ts';
+import { formatAddress } from '../../../proto/parse/address.ts';
 import type { Observation } from '../../../proto/rpc/rpc.ts';
 import type { Endpoint, Random } from '../../../proto/runtime/host.ts';
 import { isReachable, type PingResult } from '../../../proto/schema/member-report.ts';
-import { formatAddress } from '../../../proto/text/address.ts';
 import type { CheckHint, GossipChange, GossipMember, GossipView } from '../../../server/gossip-view.ts';
 import type { Member } from '../../gossip/core/membership.ts';
 import { checkEventName, decodeCheckEvent } from '../../gossip/events/check-event.ts';

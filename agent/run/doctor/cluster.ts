@@ -15,8 +15,8 @@ import {
   skipped,
   warning,
 } from '../../../proto/schema/doctor-finding.ts';
-import { joinNames } from '../../../proto/text/join-names.ts';
 import { programVersion } from '../../../proto/version.ts';
+import { joinNames } from '../../../proto/wording/join-names.ts';
 import { noReceiver } from '../../api/text/problems.ts';
 import type { AgentConfig } from '../../config/agent-config.ts';
 import type { GossipMembership } from '../../gossip/runtime/gossip-client.ts';

@@ -1,6 +1,6 @@
 /** Whether a running agent does what its configuration files say. */
 import { orPassing, type Result, warning } from '../../../proto/schema/doctor-finding.ts';
-import { changedFilesText } from '../../../proto/text/changed-files.ts';
+import { changedFilesText } from '../../../proto/wording/changed-files.ts';
 import type { AgentConfig } from '../../config/agent-config.ts';
 import { changedFiles } from '../../config/reload/changed-files.ts';
 import { allChecks } from '../../config/reload/config-diff.ts';

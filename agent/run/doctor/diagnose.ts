@@ -3,6 +3,7 @@
  */
 import { isInImage } from '../../../checks/host/image.ts';
 import { messageOf } from '../../../proto/errors.ts';
+import { formatAddress, parseAddress } from '../../../proto/parse/address.ts';
 import { RealDisk } from '../../../proto/runtime/disk/disk.ts';
 import {
   type Diagnosis,
@@ -11,7 +12,6 @@ import {
   skipped,
   warning,
 } from '../../../proto/schema/doctor-finding.ts';
-import { formatAddress, parseAddress } from '../../../proto/text/address.ts';
 import type { AgentConfig } from '../../config/agent-config.ts';
 import { type ReadText, readText } from '../../config/sources/files.ts';
 import { loadKeyring, ringOf } from '../../gossip/runtime/keyring-file.ts';

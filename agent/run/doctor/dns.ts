@@ -1,6 +1,7 @@
 /** Resolves the join addresses as gossip does. */
 import { lookup } from 'node:dns/promises';
 import { isIP } from 'node:net';
+import { parseAddress } from '../../../proto/parse/address.ts';
 import type { Endpoint } from '../../../proto/runtime/host.ts';
 import {
   codeOf,
@@ -10,8 +11,7 @@ import {
   skipped,
   warning,
 } from '../../../proto/schema/doctor-finding.ts';
-import { parseAddress } from '../../../proto/text/address.ts';
-import { joinNames } from '../../../proto/text/join-names.ts';
+import { joinNames } from '../../../proto/wording/join-names.ts';
 import type { AgentConfig } from '../../config/agent-config.ts';
 
 export interface JoinAddress {

@@ -1,11 +1,11 @@
 /** Tests the network paths to other members: TCP, UDP, full-size packets, and the RPC port of servers. */
 import { labelOf } from '../../../proto/gossip/label.ts';
 import { packetBytesDefault } from '../../../proto/gossip/packet.ts';
+import { formatAddress } from '../../../proto/parse/address.ts';
 import type { Endpoint } from '../../../proto/runtime/host.ts';
 import { critical, passing, type Result, skipped, warning } from '../../../proto/schema/doctor-finding.ts';
-import { formatAddress } from '../../../proto/text/address.ts';
-import { joinNames } from '../../../proto/text/join-names.ts';
-import { remoteAgentAdvice } from '../../../proto/text/remote-advice.ts';
+import { joinNames } from '../../../proto/wording/join-names.ts';
+import { remoteAgentAdvice } from '../../../proto/wording/remote-advice.ts';
 import type { AgentConfig } from '../../config/agent-config.ts';
 import type { Member } from '../../gossip/core/membership.ts';
 import { serverAddressFromTags } from '../../gossip/runtime/member-tags.ts';

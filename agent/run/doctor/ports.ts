@@ -3,10 +3,10 @@
 import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
 import { createServer, isIPv6 } from 'node:net';
+import { formatAddress } from '../../../proto/parse/address.ts';
 import type { Endpoint } from '../../../proto/runtime/host.ts';
 import { listenOptions } from '../../../proto/runtime/network/sockets.ts';
 import { codeOf, critical, orPassing, type Result, skipped } from '../../../proto/schema/doctor-finding.ts';
-import { formatAddress } from '../../../proto/text/address.ts';
 import type { AgentConfig } from '../../config/agent-config.ts';
 import { listenAdvice } from '../../startup-errors.ts';
 import { lockOwner } from '../host/folder-lock.ts';

@@ -5,11 +5,11 @@
 
 import { lookup } from 'node:dns/promises';
 import { fingerprintOf } from '../../../proto/enrollment/join-token.ts';
+import { formatAddress, isUnspecified } from '../../../proto/parse/address.ts';
 import type { Lookup } from '../../../proto/remote/names.ts';
 import { RemoteDialError } from '../../../proto/remote/network.ts';
 import { endpointOf } from '../../../proto/remote/url.ts';
 import { critical, passing, type Result, skipped, warning } from '../../../proto/schema/doctor-finding.ts';
-import { formatAddress, isUnspecified } from '../../../proto/text/address.ts';
 import type { AgentConfig } from '../../config/agent-config.ts';
 import { readTlsMaterial } from '../../config/sources/certificate-files.ts';
 import type { ReadText } from '../../config/sources/files.ts';

@@ -2,7 +2,7 @@
 import { type ExpectedError, isExpected } from '../../../proto/errors.ts';
 import { RemoteDialError } from '../../../proto/remote/network.ts';
 import { critical, passing, type Result, warning } from '../../../proto/schema/doctor-finding.ts';
-import { durationText } from '../../../proto/text/duration.ts';
+import { durationText } from '../../../proto/time/duration.ts';
 import type { AgentConfig } from '../../config/agent-config.ts';
 import { explainRefusal, setupOf } from '../../link/enrollment/advice.ts';
 import { askToReadmit, type EnrollmentDialer } from '../../link/enrollment/connect-remote.ts';

@@ -8,7 +8,7 @@ import { defaultPath, verifyProgram } from '../../../checks/script/verify-progra
 import { diskOperations } from '../../../proto/runtime/disk/disk-operations.ts';
 import type { CheckDefinition } from '../../../proto/schema/definitions.ts';
 import { codeOf, critical, orPassing, type Result, warning } from '../../../proto/schema/doctor-finding.ts';
-import { joinNames } from '../../../proto/text/join-names.ts';
+import { joinNames } from '../../../proto/wording/join-names.ts';
 import type { AgentConfig } from '../../config/agent-config.ts';
 
 export async function examineRights(config: AgentConfig): Promise<readonly Result[]> {

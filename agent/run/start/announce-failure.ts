@@ -4,7 +4,7 @@
  */
 import { messageOf } from '../../../proto/errors.ts';
 import { sleep } from '../../../proto/runtime/tasks/notifier.ts';
-import { redactor } from '../../../proto/text/redact.ts';
+import { redactor } from '../../../proto/secrets/redact.ts';
 import type { GossipMembership } from '../../gossip/runtime/gossip-client.ts';
 import { oneLine } from '../../startup-errors.ts';
 import type { AgentContext } from './context.ts';

@@ -1,7 +1,7 @@
 /** Starts the listeners of the HTTP API and of DNS. */
 
+import { formatAddress } from '../../../proto/parse/address.ts';
 import { sharePending } from '../../../proto/runtime/tasks/share-pending.ts';
-import { formatAddress } from '../../../proto/text/address.ts';
 import { programVersion } from '../../../proto/version.ts';
 import { readable } from '../../api/acl/readable.ts';
 import type { HttpContext } from '../../api/http/context.ts';

@@ -3,8 +3,8 @@
  * certificate, and rejoin the cluster when the host is cut off.
  */
 import type { Admission } from '../../../proto/enrollment/exchange.ts';
+import { formatAddress } from '../../../proto/parse/address.ts';
 import { startTask } from '../../../proto/runtime/tasks/tasks.ts';
-import { formatAddress } from '../../../proto/text/address.ts';
 import { setupOf } from '../../link/enrollment/advice.ts';
 import { askToRejoin, type Lockout } from '../../link/enrollment/ask-to-rejoin.ts';
 import { type InvitationPorts, inviteClients, invitingServer } from '../../link/enrollment/invitations.ts';

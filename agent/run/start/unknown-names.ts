@@ -7,7 +7,7 @@ import { isExpected } from '../../../proto/errors.ts';
 import type { NameQuery } from '../../../proto/rpc/rpc.ts';
 import { retryUntilDone, startTask } from '../../../proto/runtime/tasks/tasks.ts';
 import { namesInRoutes } from '../../../proto/schema/notify/route-mistakes.ts';
-import { nodeAdvice, spellingAdvice } from '../../../proto/text/suggest.ts';
+import { nodeAdvice, spellingAdvice } from '../../../proto/wording/suggest.ts';
 import type { AgentConfig } from '../../config/agent-config.ts';
 import type { AgentContext } from './context.ts';
 import type { LocalParts } from './local.ts';

@@ -3,7 +3,7 @@
 import { signal } from '@preact/signals';
 import { createTokenCommand, tokenOptionsFor } from '../../../proto/acl/refusal-advice.ts';
 import { errorCodeHeader } from '../../../proto/errors.ts';
-import { plainMessage } from '../../../proto/text/plain-words.ts';
+import { plainMessage } from '../../../proto/wording/plain-words.ts';
 import { root } from './root.ts';
 
 /** Storage key of the token. It includes the path prefix, because one proxy may serve several clusters. */

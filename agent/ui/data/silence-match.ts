@@ -1,8 +1,8 @@
 /** Which silence applies to a failure. */
 
 import { ownValue } from '../../../proto/encoding/type-guards.ts';
+import { matchesGlob } from '../../../proto/parse/glob.ts';
 import type { ListedCheck } from '../../../proto/schema/lists.ts';
-import { matchesGlob } from '../../../proto/text/glob.ts';
 import type { ApiSilence } from '../../api/http/notify/silences-schemas.ts';
 
 interface Subject {

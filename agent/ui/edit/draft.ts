@@ -5,7 +5,7 @@
 
 import { isRecord } from '../../../proto/encoding/type-guards.ts';
 import type { EditableKind } from '../../../proto/schema/api/definitions.ts';
-import { foldedText } from '../../../proto/text/node-title.ts';
+import { foldedText } from '../../../proto/wording/node-title.ts';
 import { otherParents } from './compounds.ts';
 import {
   addressForms,

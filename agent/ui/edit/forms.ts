@@ -2,7 +2,7 @@
 import { isRecord } from '../../../proto/encoding/type-guards.ts';
 import type { EditableKind } from '../../../proto/schema/api/definitions.ts';
 import type { ListedNode } from '../../../proto/schema/lists.ts';
-import { parseDuration } from '../../../proto/text/duration.ts';
+import { parseDuration } from '../../../proto/time/duration.ts';
 import { authorization, type Compound, jsonAssertion, parentNodes } from './compounds.ts';
 
 /** An entry of `targets` or `cron_jobs`, as in a file. */

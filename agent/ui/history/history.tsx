@@ -6,9 +6,9 @@
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
 import type { Availability } from '../../../proto/schema/status-page.ts';
-import { outputText } from '../../../proto/text/check-output.ts';
-import { durationText } from '../../../proto/text/duration.ts';
-import { Calendar, localTimezone } from '../../../proto/text/period.ts';
+import { durationText } from '../../../proto/time/duration.ts';
+import { Calendar, localTimezone } from '../../../proto/time/period.ts';
+import { outputText } from '../../../proto/wording/check-output.ts';
 import type { ApiHistory, ApiSpan } from '../../api/http/events/history-schemas.ts';
 import { withParams } from '../data/api.ts';
 import { usePolled } from '../data/polled.ts';

@@ -2,7 +2,7 @@
 
 import { useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
 import uPlot from 'uplot';
-import { durationText } from '../../../proto/text/duration.ts';
+import { durationText } from '../../../proto/time/duration.ts';
 import { trouble } from '../data/status.ts';
 import { type Chart, formatValue, readingAt, type Shade, stopsOf } from '../text/chart.ts';
 import { formatStep, formatTick } from '../text/time.ts';

@@ -1,5 +1,5 @@
 import type { RecentHistory } from '../../../proto/schema/lists.ts';
-import { durationText } from '../../../proto/text/duration.ts';
+import { durationText } from '../../../proto/time/duration.ts';
 import { toneOf } from '../parts/status.tsx';
 import { formatClock } from '../text/time.ts';
 

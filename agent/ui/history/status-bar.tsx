@@ -1,4 +1,4 @@
-import { durationText } from '../../../proto/text/duration.ts';
+import { durationText } from '../../../proto/time/duration.ts';
 import { toneOf } from '../parts/status.tsx';
 import { type Period, periodOf, type Timeline } from '../text/history.ts';
 import { formatFull, formatTime } from '../text/time.ts';

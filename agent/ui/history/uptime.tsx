@@ -1,5 +1,5 @@
 /** One box for each day, and the uptime in percent. */
-import { durationText } from '../../../proto/text/duration.ts';
+import { durationText } from '../../../proto/time/duration.ts';
 import { type Day, uptimeOf } from '../text/history.ts';
 import { formatDate, formatShare } from '../text/time.ts';
 

@@ -1,7 +1,7 @@
 /** The form that plans or changes maintenance, or pauses one website, device, cron job, host or site. */
 import { useEffect, useRef, useState } from 'preact/hooks';
 import type { ListedNode } from '../../../proto/schema/lists.ts';
-import { durationText, parseDuration } from '../../../proto/text/duration.ts';
+import { durationText, parseDuration } from '../../../proto/time/duration.ts';
 import type { PublishedEntries } from '../../api/http/notify/silences-schemas.ts';
 import { request } from '../data/api.ts';
 import { mayEdit, mayMaintain } from '../data/rights.ts';

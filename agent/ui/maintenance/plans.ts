@@ -1,7 +1,7 @@
 /** A plan of maintenance for several nodes or sites, which the servers store as one silence for each. */
 
 import type { ListedNode } from '../../../proto/schema/lists.ts';
-import { groupPlans } from '../../../proto/text/plan-groups.ts';
+import { groupPlans } from '../../../proto/status-page/plan-groups.ts';
 import type { ApiSilence } from '../../api/http/notify/silences-schemas.ts';
 import { request, userKey, withParams } from '../data/api.ts';
 import { reloadSilences } from '../data/silences.ts';

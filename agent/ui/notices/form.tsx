@@ -2,7 +2,7 @@
 import { useMemo, useRef, useState } from 'preact/hooks';
 import type { ApiCustomerNotice, ApiCustomerNotices } from '../../../proto/schema/api/customer-notices.ts';
 import type { NoticeKind } from '../../../proto/schema/constants.ts';
-import { stateOf } from '../../../proto/text/incident-state.ts';
+import { stateOf } from '../../../proto/status-page/incident-state.ts';
 import { ApiError, request } from '../data/api.ts';
 import { agentNowWallMs } from '../data/status.ts';
 import { FormButtons } from '../edit/buttons.tsx';

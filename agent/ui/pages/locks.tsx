@@ -1,7 +1,7 @@
 /** The locks and the sessions that hold them. */
 import { createTokenCommand } from '../../../proto/acl/refusal-advice.ts';
 import type { ListedLock, LockPage } from '../../../proto/schema/lists.ts';
-import { shownCheckId } from '../../../proto/text/plain-words.ts';
+import { shownCheckId } from '../../../proto/wording/plain-words.ts';
 import { deniesByDefault, isReadOnly, withParams } from '../data/api.ts';
 import { useLive } from '../data/live.ts';
 import { usePager } from '../parts/pager.tsx';

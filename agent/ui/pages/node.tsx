@@ -1,5 +1,5 @@
 import type { ListedCheck, ListedNode } from '../../../proto/schema/lists.ts';
-import { shutdownText } from '../../../proto/text/shutdown-text.ts';
+import { shutdownText } from '../../../proto/wording/shutdown-text.ts';
 import { kindTitles } from '../../api/text/report.ts';
 import { useList } from '../data/lists.ts';
 import { mayEdit } from '../data/rights.ts';

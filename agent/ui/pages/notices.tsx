@@ -1,7 +1,7 @@
 /** The pages on which an editor posts, updates, ends and deletes the notices for customers. */
 import { useState } from 'preact/hooks';
 import type { ApiCustomerNotice, ApiCustomerNotices } from '../../../proto/schema/api/customer-notices.ts';
-import { inPageOrder, labelOf, stateOf } from '../../../proto/text/incident-state.ts';
+import { inPageOrder, labelOf, stateOf } from '../../../proto/status-page/incident-state.ts';
 import { usePolled } from '../data/polled.ts';
 import { mayEdit, mayOperate, rights } from '../data/rights.ts';
 import { agentNowWallMs } from '../data/status.ts';

@@ -2,7 +2,7 @@
 import { useState } from 'preact/hooks';
 import { reportKinds } from '../../../proto/schema/node-kind.ts';
 import type { Report as ApiReport } from '../../../proto/schema/report.ts';
-import { Calendar, localTimezone } from '../../../proto/text/period.ts';
+import { Calendar, localTimezone } from '../../../proto/time/period.ts';
 import { figureColumns, kindTitles, notesOf, periodText, reportCsv } from '../../api/text/report.ts';
 import { type Params, request, withParams } from '../data/api.ts';
 import { usePolled } from '../data/polled.ts';

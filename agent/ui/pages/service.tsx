@@ -1,6 +1,6 @@
 import { consulServiceName } from '../../../proto/schema/constants.ts';
 import type { ListedInstance } from '../../../proto/schema/lists.ts';
-import { shutdownText } from '../../../proto/text/shutdown-text.ts';
+import { shutdownText } from '../../../proto/wording/shutdown-text.ts';
 import { useList } from '../data/lists.ts';
 import { AvailabilityHistory } from '../history/history.tsx';
 import { RecordedEvents } from '../history/recorded-events.tsx';

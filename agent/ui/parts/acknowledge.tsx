@@ -3,7 +3,7 @@ import { useState } from 'preact/hooks';
 import type { ApiProblemPage } from '../../../proto/schema/api/lists.ts';
 import type { ApiProblem } from '../../../proto/schema/api/problem.ts';
 import type { ProblemGroup } from '../../../proto/schema/lists.ts';
-import { notifiedText } from '../../../proto/text/problem-summary.ts';
+import { notifiedText } from '../../../proto/wording/problem-summary.ts';
 import { type Params, request } from '../data/api.ts';
 import { problemsPath } from '../data/lists.ts';
 import { reload } from '../data/live.ts';

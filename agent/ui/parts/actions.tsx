@@ -2,7 +2,7 @@
 
 import type { ComponentChildren } from 'preact';
 import { useRef, useState } from 'preact/hooks';
-import { causeOf } from '../../../proto/text/check-output.ts';
+import { causeOf } from '../../../proto/wording/check-output.ts';
 import type { AddedSilence } from '../../api/http/notify/silences-schemas.ts';
 import type { NodeCheckRun } from '../../api/http/ui/node-actions-schemas.ts';
 import { type Params, request, userKey, withParams } from '../data/api.ts';

@@ -2,7 +2,7 @@
 import type { ComponentChildren } from 'preact';
 import type { ListedCheck } from '../../../proto/schema/lists.ts';
 import { networkTypes } from '../../../proto/schema/network-checks.ts';
-import { causeOf, nothingFound, outputText, readOutput } from '../../../proto/text/check-output.ts';
+import { causeOf, nothingFound, outputText, readOutput } from '../../../proto/wording/check-output.ts';
 import { useCheckFigures, useCheckHistories } from '../data/lists.ts';
 import { RecentBar } from '../history/recent-bar.tsx';
 import { checkHref } from '../route.ts';

@@ -1,7 +1,7 @@
 /** The single figures of websites, hosts and checks. Each renders nothing if its figure is unknown. */
 
 import type { CheckFigures, NodeFigures, RecentHistory } from '../../../proto/schema/lists.ts';
-import { durationText } from '../../../proto/text/duration.ts';
+import { durationText } from '../../../proto/time/duration.ts';
 import { agentNowWallMs } from '../data/status.ts';
 import { formatFull, formatShare } from '../text/time.ts';
 import { Relative } from './since.tsx';

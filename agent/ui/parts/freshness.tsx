@@ -1,5 +1,5 @@
 /** How old the data is, and what is wrong with the agent or the servers. */
-import { durationText } from '../../../proto/text/duration.ts';
+import { durationText } from '../../../proto/time/duration.ts';
 import { isProxySessionOver, isTokenUnknown } from '../data/api.ts';
 import { isStale, lastEventWallMs, loadError } from '../data/live.ts';
 import {

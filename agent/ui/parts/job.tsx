@@ -2,7 +2,7 @@
 
 import { useState } from 'preact/hooks';
 import type { ApiCronJob } from '../../../proto/schema/api/fleet.ts';
-import { durationText } from '../../../proto/text/duration.ts';
+import { durationText } from '../../../proto/time/duration.ts';
 import { request, withParams } from '../data/api.ts';
 import { useSharedAddress } from '../data/notify-status.ts';
 import { usePolled } from '../data/polled.ts';

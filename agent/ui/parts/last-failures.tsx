@@ -3,7 +3,7 @@
  * whereas any server can return its catalog.
  */
 
-import { outputText } from '../../../proto/text/check-output.ts';
+import { outputText } from '../../../proto/wording/check-output.ts';
 import { useList } from '../data/lists.ts';
 import { checkHref, nodeHref } from '../route.ts';
 import { Output } from './output.tsx';

@@ -3,7 +3,7 @@ import type { ComponentChildren } from 'preact';
 import type { ApiCronJob } from '../../../proto/schema/api/fleet.ts';
 import type { ListedCheck, ListedNode, NodeFigures, RecentHistory } from '../../../proto/schema/lists.ts';
 import type { NodeKind } from '../../../proto/schema/node-kind.ts';
-import { causeOf } from '../../../proto/text/check-output.ts';
+import { causeOf } from '../../../proto/wording/check-output.ts';
 import { countText } from '../../api/text/problems.ts';
 import { heldBackNodes } from '../data/held-back.ts';
 import { agentNowWallMs } from '../data/status.ts';

@@ -4,7 +4,7 @@ import { useState } from 'preact/hooks';
 import type { ApiProblemPage } from '../../../proto/schema/api/lists.ts';
 import type { ApiProblem } from '../../../proto/schema/api/problem.ts';
 import { deliveryCheckId } from '../../../proto/schema/constants.ts';
-import { ownerOf, partOf } from '../../../proto/text/problem-sentence.ts';
+import { ownerOf, partOf } from '../../../proto/wording/problem-sentence.ts';
 import { countText, kindCount, outputBelowTitle, outputOf } from '../../api/text/problems.ts';
 import { kindTitles } from '../../api/text/report.ts';
 import type { Params } from '../data/api.ts';

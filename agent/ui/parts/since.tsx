@@ -1,5 +1,5 @@
 /** Times that stay correct while the page is open. */
-import { durationText } from '../../../proto/text/duration.ts';
+import { durationText } from '../../../proto/time/duration.ts';
 import { agentNowWallMs } from '../data/status.ts';
 import { formatFull, formatTime } from '../text/time.ts';
 

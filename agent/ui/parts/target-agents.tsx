@@ -5,7 +5,7 @@
  */
 import type { ApiTarget } from '../../../proto/schema/api/fleet.ts';
 import type { ListedCheck } from '../../../proto/schema/lists.ts';
-import { causeOf } from '../../../proto/text/check-output.ts';
+import { causeOf } from '../../../proto/wording/check-output.ts';
 import { usePolled } from '../data/polled.ts';
 import { nodeHref } from '../route.ts';
 import { CheckList } from './check-list.tsx';

@@ -3,7 +3,7 @@ import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
 import type { ApiStatusSettings } from '../../../proto/schema/api/status-settings.ts';
 import type { ListedNode, ListPage } from '../../../proto/schema/lists.ts';
-import { type PublicGroups, withNodeIn, withoutEntries } from '../../../proto/text/published-nodes.ts';
+import { type PublicGroups, withNodeIn, withoutEntries } from '../../../proto/status-page/published-nodes.ts';
 import { withParams } from '../data/api.ts';
 import { usePolled } from '../data/polled.ts';
 import { FormButtons } from '../edit/buttons.tsx';

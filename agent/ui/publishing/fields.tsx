@@ -2,7 +2,7 @@
 import { useState } from 'preact/hooks';
 import type { ApiSavedDefinition } from '../../../proto/schema/api/definitions.ts';
 import type { ApiStatusSettings } from '../../../proto/schema/api/status-settings.ts';
-import { withNodeIn, withoutEntries } from '../../../proto/text/published-nodes.ts';
+import { withNodeIn, withoutEntries } from '../../../proto/status-page/published-nodes.ts';
 import { mayOperate } from '../data/rights.ts';
 import { FieldInput } from '../edit/field.tsx';
 import { mistakesOf } from '../edit/requests.ts';

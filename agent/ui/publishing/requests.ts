@@ -2,7 +2,7 @@
 import { useRef } from 'preact/hooks';
 import type { NotifyStatus } from '../../../proto/schema/api/notify.ts';
 import type { ApiStatusSettings } from '../../../proto/schema/api/status-settings.ts';
-import type { PublicGroups } from '../../../proto/text/published-nodes.ts';
+import type { PublicGroups } from '../../../proto/status-page/published-nodes.ts';
 import { request, userKey, withParams } from '../data/api.ts';
 import { usePolled } from '../data/polled.ts';
 

@@ -1,7 +1,7 @@
 /** The page on which an operator sets the title, the description, the link and the logo of the status page. */
 import { useRef, useState } from 'preact/hooks';
 import type { ApiStatusSettings } from '../../../proto/schema/api/status-settings.ts';
-import { logoBytesMax, logoRule, readLogo } from '../../../proto/text/logo.ts';
+import { logoBytesMax, logoRule, readLogo } from '../../../proto/status-page/logo.ts';
 import { ApiError } from '../data/api.ts';
 import { useStoredSettings } from '../data/notify-status.ts';
 import { FormButtons } from '../edit/buttons.tsx';

@@ -1,7 +1,7 @@
 /** What customers see on the status page. The preview shows it too. */
 import type { ComponentChildren } from 'preact';
 import type { Incident, StatusPage } from '../../../proto/schema/status-page.ts';
-import { stateOf } from '../../../proto/text/incident-state.ts';
+import { stateOf } from '../../../proto/status-page/incident-state.ts';
 import { Uptime } from '../history/uptime.tsx';
 import { Status } from '../parts/status.tsx';
 import { formatFull } from '../text/time.ts';

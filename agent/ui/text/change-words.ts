@@ -1,7 +1,7 @@
 import { isRecord } from '../../../proto/encoding/type-guards.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
-import { readOutput } from '../../../proto/text/check-output.ts';
-import { jobFailure } from '../../../proto/text/problem-title.ts';
+import { readOutput } from '../../../proto/wording/check-output.ts';
+import { jobFailure } from '../../../proto/wording/problem-title.ts';
 
 const pastTense: Readonly<Record<string, string>> = {
   'has not run': 'did not run',

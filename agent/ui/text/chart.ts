@@ -1,5 +1,5 @@
 /** Decides what a chart shows: its values, gaps, scale and shaded times. All times are Unix seconds. */
-import { parseRange } from '../../../proto/text/nagios-range.ts';
+import { parseRange } from '../../../proto/parse/nagios-range.ts';
 import type { ApiValue } from '../../api/http/ui/check-values-schemas.ts';
 import { periodOf, type Range, type Timeline } from './history.ts';
 

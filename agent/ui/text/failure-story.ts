@@ -1,8 +1,8 @@
 /** Turns the evidence of a failed node into sentences for the web page: what was tried, by whom, and when. */
 
 import type { FailedProbe, GossipDetails } from '../../../proto/schema/failure.ts';
-import { durationText } from '../../../proto/text/duration.ts';
-import { isFailureEvidence } from '../../../proto/text/failure-sentence.ts';
+import { durationText } from '../../../proto/time/duration.ts';
+import { isFailureEvidence } from '../../../proto/wording/failure-sentence.ts';
 
 export interface StoryStep {
   readonly atWallMs: number;

@@ -1,6 +1,6 @@
 /** Types and calculations for the status histories and daily uptime of checks, nodes and services. */
 import type { Availability } from '../../../proto/schema/status-page.ts';
-import { Calendar, localTimezone } from '../../../proto/text/period.ts';
+import { Calendar, localTimezone } from '../../../proto/time/period.ts';
 
 /** What the histories of checks, nodes and services have in common. */
 export interface Timeline {

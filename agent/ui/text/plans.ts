@@ -1,5 +1,5 @@
 /** Converts between the times of planned maintenance and what people type and read. */
-import { durationText, parseDuration } from '../../../proto/text/duration.ts';
+import { durationText, parseDuration } from '../../../proto/time/duration.ts';
 import type { ApiSilence } from '../../api/http/notify/silences-schemas.ts';
 
 const weekdays = ['Sunday', 'Monday', 'Tuesday', 'Wednesday', 'Thursday', 'Friday', 'Saturday', 'Sunday'];

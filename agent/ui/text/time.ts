@@ -1,5 +1,5 @@
 /** Times for people: in the time zone and the language of the browser. */
-import { formatJobTimes } from '../../../proto/text/job-times.ts';
+import { formatJobTimes } from '../../../proto/wording/job-times.ts';
 
 const minuteMs = 60_000;
 const hourMs = 60 * minuteMs;

@@ -9,11 +9,11 @@
 
 import dns from 'node:dns';
 import os from 'node:os';
+import { formatAddress } from '../../../proto/parse/address.ts';
 import type { Endpoint } from '../../../proto/runtime/host.ts';
 import { hostClock } from '../../../proto/runtime/host-clock.ts';
 import type { LightAbortSignal } from '../../../proto/runtime/tasks/light-abort.ts';
 import { sharePending } from '../../../proto/runtime/tasks/share-pending.ts';
-import { formatAddress } from '../../../proto/text/address.ts';
 import { orNullAfter } from '../../types/timeout.ts';
 import { unlessAborted } from '../network/deadline.ts';
 import { isNegative, LookupError, NameServers } from './name-servers.ts';

@@ -9,12 +9,12 @@
 
 import dns from 'node:dns';
 import { open } from 'node:fs/promises';
+import { formatAddress } from '../../../proto/parse/address.ts';
 import { NetworkError } from '../../../proto/runtime/check-host.ts';
 import type { Endpoint } from '../../../proto/runtime/host.ts';
 import { hostClock } from '../../../proto/runtime/host-clock.ts';
 import type { LightAbortSignal } from '../../../proto/runtime/tasks/light-abort.ts';
 import { sleep } from '../../../proto/runtime/tasks/notifier.ts';
-import { formatAddress } from '../../../proto/text/address.ts';
 import { findOpenFileError } from '../../open-file-limits.ts';
 import { type Attempt, firstSuccess } from '../network/first-success.ts';
 import { unchangedMs } from './resolver-files.ts';

@@ -5,9 +5,9 @@
 
 import type dns from 'node:dns';
 import { isIPv6 } from 'node:net';
+import { formatAddress } from '../../../proto/parse/address.ts';
 import { NetworkError, type Resolver } from '../../../proto/runtime/check-host.ts';
 import type { LightAbortSignal } from '../../../proto/runtime/tasks/light-abort.ts';
-import { formatAddress } from '../../../proto/text/address.ts';
 import { exchangeWith } from '../network/datagrams.ts';
 import { withinDeadline } from '../network/deadline.ts';
 import { firstSuccess } from '../network/first-success.ts';

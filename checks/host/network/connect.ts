@@ -2,10 +2,10 @@
 
 import net from 'node:net';
 import tls from 'node:tls';
+import { formatAddress } from '../../../proto/parse/address.ts';
 import { NetworkError } from '../../../proto/runtime/check-host.ts';
 import type { Endpoint } from '../../../proto/runtime/host.ts';
 import type { LightAbortSignal } from '../../../proto/runtime/tasks/light-abort.ts';
-import { formatAddress } from '../../../proto/text/address.ts';
 import type { Lookup } from '../dns/lookup.ts';
 import { firstSuccess } from './first-success.ts';
 

@@ -1,11 +1,11 @@
 /** Opens the connection for an HTTP request, directly or through a proxy. */
 
 import { isIP, type Socket } from 'node:net';
+import { formatAddress } from '../../../proto/parse/address.ts';
 import { NetworkError } from '../../../proto/runtime/check-host.ts';
 import type { Endpoint } from '../../../proto/runtime/host.ts';
 import type { LightAbortSignal } from '../../../proto/runtime/tasks/light-abort.ts';
 import type { TlsSettings } from '../../../proto/schema/definitions.ts';
-import { formatAddress } from '../../../proto/text/address.ts';
 import type { Lookup } from '../dns/lookup.ts';
 import { connectTcp, startTls } from './connect.ts';
 import { openTunnel } from './http-proxy.ts';

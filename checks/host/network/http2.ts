@@ -1,6 +1,7 @@
 /** HTTP/2 for checks. Every call uses its own connection. */
 import type http2 from 'node:http2';
 import type { Socket } from 'node:net';
+import { formatAddress } from '../../../proto/parse/address.ts';
 import {
   type DialRequest,
   type Http2Client,
@@ -8,7 +9,6 @@ import {
   type Http2Response,
   NetworkError,
 } from '../../../proto/runtime/check-host.ts';
-import { formatAddress } from '../../../proto/text/address.ts';
 import type { Lookup } from '../dns/lookup.ts';
 import { unlessAborted, withinDeadline } from './deadline.ts';
 import { connect } from './dialer.ts';

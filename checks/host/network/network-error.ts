@@ -2,9 +2,9 @@
  * Converts Node's network errors to `NetworkError`. The messages use Go's wording, which Consul users know.
  */
 
+import { formatAddress } from '../../../proto/parse/address.ts';
 import { NetworkError } from '../../../proto/runtime/check-host.ts';
 import type { Endpoint } from '../../../proto/runtime/host.ts';
-import { formatAddress } from '../../../proto/text/address.ts';
 import { openFileErrors } from '../../open-file-limits.ts';
 import { LookupError } from '../dns/name-servers.ts';
 

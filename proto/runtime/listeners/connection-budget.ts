@@ -7,7 +7,7 @@
  */
 
 import type { Socket } from 'node:net';
-import { formatAddress, isIPv6Address } from '../../text/address.ts';
+import { formatAddress, isIPv6Address } from '../../parse/address.ts';
 import type { Endpoint } from '../host.ts';
 import { peerOf } from '../network/sockets.ts';
 import { PortQueue, type Turn, timeBudget } from './time-budget.ts';

@@ -6,7 +6,7 @@
 
 import type { Socket as UdpSocket } from 'node:dgram';
 import { type ListenOptions, Socket } from 'node:net';
-import { unmapIPv4 } from '../../text/address.ts';
+import { unmapIPv4 } from '../../parse/address.ts';
 import type { Endpoint } from '../host.ts';
 
 /** Opens a TCP connection. Never throws: every failure is an `error` event of the socket. */

@@ -16,7 +16,7 @@ import { packTar, unpackTar } from 'modern-tar';
 import * as z from 'zod';
 import { isRecord } from '../../encoding/type-guards.ts';
 import { ExpectedError, messageOf } from '../../errors.ts';
-import { tryParseJson } from '../../text/try-parse-json.ts';
+import { tryParseJson } from '../../parse/try-parse-json.ts';
 import { earlyFormatAdvice } from '../../version.ts';
 
 /** Version of the backup file. Increase it when an older rollcall would misread a newer file. */

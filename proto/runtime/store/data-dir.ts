@@ -15,7 +15,7 @@
 import { isRecord } from '../../encoding/type-guards.ts';
 import { enrollmentFolder, ownConfigFolder } from '../../enrollment/folder.ts';
 import { ExpectedError, messageOf } from '../../errors.ts';
-import { isUuid, makeUuid } from '../../text/uuid.ts';
+import { isUuid, makeUuid } from '../../parse/uuid.ts';
 import { commandLevels, earlyFormatAdvice, programVersion } from '../../version.ts';
 import type { Clock, Disk, Random } from '../host.ts';
 import { readJson, writeJsonAtomically } from './atomic-file.ts';

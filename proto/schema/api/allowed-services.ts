@@ -1,6 +1,6 @@
 /** Schemas of the routes that show and change which services each enrolled host may register. */
 import * as z from 'zod';
-import { servicePattern, servicePatternLengthMax, servicePatternRule } from '../../text/service-pattern.ts';
+import { servicePattern, servicePatternLengthMax, servicePatternRule } from '../../parse/service-pattern.ts';
 import { text } from './fields.ts';
 import { type JsonOf, validated } from './operation.ts';
 

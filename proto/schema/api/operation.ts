@@ -5,7 +5,7 @@
 import * as z from 'zod';
 import type { Permission } from '../../acl/permission.ts';
 import { ExpectedError } from '../../errors.ts';
-import type { QueryParameters } from '../../text/query-parameters.ts';
+import type { QueryParameters } from '../../parse/query-parameters.ts';
 import type * as fields from './fields.ts';
 
 /**

@@ -1,7 +1,7 @@
 /** Check definitions: Consul's fields and our own, with defaults. */
 
 import * as z from 'zod';
-import { parseCron } from '../../text/cron.ts';
+import { parseCron } from '../../time/cron.ts';
 import { boundedCheckId, boundedName } from '../bounded.ts';
 import { isReservedCheckId, reservedIdText } from '../built-in-checks.ts';
 import type { Dependency } from '../check-labels.ts';

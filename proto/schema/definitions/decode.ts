@@ -7,7 +7,7 @@
  */
 
 import type { z } from 'zod';
-import { explainUnknownKey } from '../../text/unknown-key.ts';
+import { explainUnknownKey } from '../../wording/unknown-key.ts';
 import { parseUntrusted } from '../parse-untrusted.ts';
 import { duration } from './fields.ts';
 import { argsAdvice } from './likely-mistakes.ts';

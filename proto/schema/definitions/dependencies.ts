@@ -1,7 +1,7 @@
 /** `labels` and `depends_on` of checks and services, for notifications. */
 
 import * as z from 'zod';
-import { aliveCheck } from '../../text/plain-words.ts';
+import { aliveCheck } from '../../wording/plain-words.ts';
 import { boundedCheckId, boundedName } from '../bounded.ts';
 import type { Dependency } from '../check-labels.ts';
 import type { Refuse } from './fields.ts';

@@ -3,7 +3,7 @@
  * schemas that contain durations.
  */
 import * as z from 'zod';
-import { durationFromNanoseconds, durationRule, parseDuration } from '../../text/duration.ts';
+import { durationFromNanoseconds, durationRule, parseDuration } from '../../time/duration.ts';
 
 /** Duration in Go's syntax, converted to milliseconds. A number is in nanoseconds, as in Consul's JSON. */
 export const duration = z

@@ -1,9 +1,9 @@
 /** Fields of many definitions: durations, sizes, thresholds, addresses, TLS. */
 import * as z from 'zod';
 import { messageOf } from '../../errors.ts';
+import { parseAddress } from '../../parse/address.ts';
 import type { Endpoint } from '../../runtime/host.ts';
-import { parseAddress } from '../../text/address.ts';
-import { durationRule, parseDuration } from '../../text/duration.ts';
+import { durationRule, parseDuration } from '../../time/duration.ts';
 import type { Path } from './problem.ts';
 
 export { duration } from './duration.ts';

@@ -4,10 +4,10 @@
  */
 
 import * as z from 'zod';
-import { isHost } from '../../text/address.ts';
-import { parseCron } from '../../text/cron.ts';
-import { hasLiteralSecret } from '../../text/literal-secrets.ts';
-import { findTitleError, titleLengthMax } from '../../text/node-title.ts';
+import { isHost } from '../../parse/address.ts';
+import { hasLiteralSecret } from '../../secrets/literal-secrets.ts';
+import { parseCron } from '../../time/cron.ts';
+import { findTitleError, titleLengthMax } from '../../wording/node-title.ts';
 import { boundedName } from '../bounded.ts';
 import type { Labelled } from '../check-labels.ts';
 import type { fleetKinds } from '../constants.ts';

@@ -1,6 +1,6 @@
 /** Requirements for an HTTP response beyond Consul's rule for the status code. */
 import * as z from 'zod';
-import { formatDuration } from '../../text/duration.ts';
+import { formatDuration } from '../../time/duration.ts';
 import { duration, orderedLimits, type Refuse, textOrList } from './fields.ts';
 
 const scalar = z.union([z.string(), z.number(), z.boolean(), z.null()]);

@@ -1,6 +1,6 @@
 /** Finds settings of a check that are valid, but that hardly do what their author wants. */
-import { isLoopback } from '../../text/address.ts';
-import { hasUnencodedPassword } from '../../text/secrets.ts';
+import { isLoopback } from '../../parse/address.ts';
+import { hasUnencodedPassword } from '../../secrets/secrets.ts';
 import type { CheckSpec } from './check-types.ts';
 
 const mysqlPort = 3306;

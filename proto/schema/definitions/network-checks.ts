@@ -1,6 +1,6 @@
 /** Check types that connect to a service over the network. */
 import * as z from 'zod';
-import { isHost } from '../../text/address.ts';
+import { isHost } from '../../parse/address.ts';
 import { checkTypeSchema, networkTimeoutMs } from './check-type.ts';
 import {
   checkTarget,

@@ -1,7 +1,7 @@
 /** Finds the checks that reach the host that runs them, and so mean something else on each host. */
 
+import { isListed, loopback } from '../../parse/address-lists.ts';
 import type { Endpoint } from '../../runtime/host.ts';
-import { isListed, loopback } from '../../text/address-lists.ts';
 import type { CheckSpec } from './check-types.ts';
 
 /** The address of systemd-resolved, which answers for other name servers. */

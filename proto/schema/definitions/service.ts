@@ -1,7 +1,7 @@
 /** Service definitions with Consul's fields. */
 
 import * as z from 'zod';
-import { isUnspecified } from '../../text/address.ts';
+import { isUnspecified } from '../../parse/address.ts';
 import { boundedMap, boundedName, boundedTags } from '../bounded.ts';
 import { isReservedServiceId, reservedIdText } from '../built-in-checks.ts';
 import type { OwnService } from '../catalog.ts';

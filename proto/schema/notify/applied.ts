@@ -4,7 +4,7 @@
  */
 
 import { isRecord } from '../../encoding/type-guards.ts';
-import type { Path } from '../../text/key-path.ts';
+import type { Path } from '../../wording/key-path.ts';
 import { isJson } from '../evidence.ts';
 import { type FleetRight, referencesIn } from '../fleet-rights.ts';
 import { type NotifySettings, notifySchema, type ReceiverConfig } from './settings.ts';

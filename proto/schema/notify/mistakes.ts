@@ -2,8 +2,8 @@
  * Validates the rules that involve several keys of `notify`, for the files of a server and for
  * `rollcall apply`.
  */
-import type { Path } from '../../text/key-path.ts';
-import { suggest } from '../../text/suggest.ts';
+import type { Path } from '../../wording/key-path.ts';
+import { suggest } from '../../wording/suggest.ts';
 import {
   findNeverMatching,
   findOverriddenByDefault,

@@ -1,5 +1,5 @@
 /** Placeholders in `notify.templates`; docs/reference/notifications.md explains them. */
-import { findInvalidPlaceholder } from '../../text/placeholders.ts';
+import { findInvalidPlaceholder } from '../../parse/placeholders.ts';
 
 export const notificationPlaceholders = [
   'summary',

@@ -3,8 +3,8 @@
  * `server/notify/deliver/receivers/` send to them. Parsing changes no value: durations stay text.
  */
 import * as z from 'zod';
-import { parseAddress } from '../../text/address.ts';
-import { parseDuration } from '../../text/duration.ts';
+import { parseAddress } from '../../parse/address.ts';
+import { parseDuration } from '../../time/duration.ts';
 import { tlsKeys } from '../definitions/fields.ts';
 import { bodyFormatOf, findBodyError } from './webhook-body.ts';
 

@@ -3,9 +3,9 @@
  * because the route's author expects notifications that would never come.
  */
 import { isDeepStrictEqual } from 'node:util';
-import { matchesGlob, matchesPatterns, splitPatterns } from '../../text/glob.ts';
-import type { Path } from '../../text/key-path.ts';
-import { aliveCheck, checkPattern, shownCheckId } from '../../text/plain-words.ts';
+import { matchesGlob, matchesPatterns, splitPatterns } from '../../parse/glob.ts';
+import type { Path } from '../../wording/key-path.ts';
+import { aliveCheck, checkPattern, shownCheckId } from '../../wording/plain-words.ts';
 import { builtInChecks } from '../built-in-checks.ts';
 import type { NotifySettings, RouteConfig, RouteMatch } from './settings.ts';
 

@@ -3,7 +3,7 @@
  * the receivers are in `receivers.ts`.
  */
 import * as z from 'zod';
-import { durationRule, formatDuration, parseDuration } from '../../text/duration.ts';
+import { durationRule, formatDuration, parseDuration } from '../../time/duration.ts';
 import { builtInChecks } from '../built-in-checks.ts';
 import { withheldLabels } from '../refused-check.ts';
 import { isTimezone, parseTimeRange, parseWeekdays, type RouteHours } from './hours.ts';

@@ -1,6 +1,6 @@
 /** `body` of a webhook: a template whose values are escaped for the content type. */
-import { findInvalidPlaceholder, replacePlaceholders } from '../../text/placeholders.ts';
-import { tryParseJson } from '../../text/try-parse-json.ts';
+import { findInvalidPlaceholder, replacePlaceholders } from '../../parse/placeholders.ts';
+import { tryParseJson } from '../../parse/try-parse-json.ts';
 import { labelPrefix, notificationPlaceholders } from './placeholders.ts';
 
 /** The template for a webhook's request body: either text, or a map that is sent as JSON. */

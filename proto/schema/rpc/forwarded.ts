@@ -1,7 +1,7 @@
 /** Derives the RPC methods of the routes in `proto/rpc/forwarded-routes.ts`. */
 import * as z from 'zod';
+import { QueryParameters } from '../../parse/query-parameters.ts';
 import type { ForwardedOperation } from '../../rpc/forwarded-routes.ts';
-import { QueryParameters } from '../../text/query-parameters.ts';
 import * as schemas from '../api/index.ts';
 import type { JsonNamed, Parameter, ValuesOf } from '../api/operation.ts';
 import { boundedName } from '../bounded.ts';

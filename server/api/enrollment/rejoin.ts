@@ -19,12 +19,12 @@ import type {
   ServerAddresses,
 } from '../../../proto/enrollment/exchange.ts';
 import { isExpected } from '../../../proto/errors.ts';
+import { formatAddress } from '../../../proto/parse/address.ts';
+import { noService } from '../../../proto/parse/service-pattern.ts';
 import type { PeerCertificate } from '../../../proto/rpc/byte-stream.ts';
 import { isFormerCluster, sameCluster } from '../../../proto/rpc/handshake/handshake.ts';
 import type { ClusterIdentity, Rpc } from '../../../proto/rpc/rpc.ts';
 import { isReachable } from '../../../proto/schema/member-report.ts';
-import { formatAddress } from '../../../proto/text/address.ts';
-import { noService } from '../../../proto/text/service-pattern.ts';
 import { isRemoteCertificate } from '../../authority.ts';
 import type { GossipView } from '../../gossip-view.ts';
 import { requireCluster } from '../../host.ts';

@@ -1,5 +1,6 @@
 /** The lists of checks, nodes and instances, and the names in the catalog. */
 
+import { formatAddress } from '../../../proto/parse/address.ts';
 import type { ListQuery, NameQuery, ResultOf } from '../../../proto/rpc/rpc.ts';
 import { filterSliced, forEachSliced, sortSliced } from '../../../proto/runtime/slices/lists.ts';
 import type { Work } from '../../../proto/runtime/slices/scheduler.ts';
@@ -9,11 +10,10 @@ import { serviceMaintenancePrefix } from '../../../proto/schema/constants.ts';
 import { rollcallStatus } from '../../../proto/schema/consul-shapes.ts';
 import type { ListedCheck, ListedInstance, ListedNode, ListPage } from '../../../proto/schema/lists.ts';
 import { nodeKindOf } from '../../../proto/schema/node-kind.ts';
-import { formatAddress } from '../../../proto/text/address.ts';
-import { isoTime } from '../../../proto/text/iso-time.ts';
-import { nameByTitle } from '../../../proto/text/node-title.ts';
-import { shownCheckId, shownCheckName } from '../../../proto/text/plain-words.ts';
-import { suggestName } from '../../../proto/text/suggest.ts';
+import { isoTime } from '../../../proto/time/iso-time.ts';
+import { nameByTitle } from '../../../proto/wording/node-title.ts';
+import { shownCheckId, shownCheckName } from '../../../proto/wording/plain-words.ts';
+import { suggestName } from '../../../proto/wording/suggest.ts';
 import {
   type Host,
   instanceStatus,

@@ -17,8 +17,8 @@ import {
 } from '../../../proto/schema/constants.ts';
 import type { RemoteHost } from '../../../proto/schema/lists.ts';
 import { nodeKindOf } from '../../../proto/schema/node-kind.ts';
-import { isoTime } from '../../../proto/text/iso-time.ts';
-import { sortedBy, sortKeyOf } from '../../../proto/text/node-title.ts';
+import { isoTime } from '../../../proto/time/iso-time.ts';
+import { sortedBy, sortKeyOf } from '../../../proto/wording/node-title.ts';
 import { isBehindMaintenance } from '../../state/fsm/availability/record.ts';
 import { maintenanceEndWallMs } from '../../state/fsm/catalog/maintenance-limits.ts';
 import type { SourceRow } from '../../state/fsm/parsed-rows.ts';

@@ -8,8 +8,8 @@ import type { ListQuery } from '../../../proto/rpc/rpc.ts';
 import { forEachSliced, mapSliced, sortSliced } from '../../../proto/runtime/slices/lists.ts';
 import type { Work } from '../../../proto/runtime/slices/scheduler.ts';
 import type { ListPage } from '../../../proto/schema/lists.ts';
-import { isFailedRun } from '../../../proto/text/check-output.ts';
 import { withoutMiddle } from '../../../proto/text/shorten.ts';
+import { isFailedRun } from '../../../proto/wording/check-output.ts';
 
 /**
  * Describes how to read the items of a list. All functions except `statusOf` are called only if the query

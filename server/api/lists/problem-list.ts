@@ -9,14 +9,14 @@ import type { Work } from '../../../proto/runtime/slices/scheduler.ts';
 import type { ProblemGroup } from '../../../proto/schema/lists.ts';
 import type { NodeKind } from '../../../proto/schema/node-kind.ts';
 import type { ListedProblem, ProblemList } from '../../../proto/schema/rpc/problems.ts';
-import { isoTime } from '../../../proto/text/iso-time.ts';
+import { isoTime } from '../../../proto/time/iso-time.ts';
 import {
   type CountedProblem,
   combineProblems,
   countProblems,
   notificationsJson,
   notifiedText,
-} from '../../../proto/text/problem-summary.ts';
+} from '../../../proto/wording/problem-summary.ts';
 import { pairs } from './hosts.ts';
 import { byName, cutText } from './page.ts';
 

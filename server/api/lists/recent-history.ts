@@ -1,6 +1,6 @@
 /** Divides the histories of a list's rows into equal parts, from which the web page draws its bars. */
 import type { RecentHistory } from '../../../proto/schema/lists.ts';
-import { isoTime } from '../../../proto/text/iso-time.ts';
+import { isoTime } from '../../../proto/time/iso-time.ts';
 
 const partCount = 40;
 /** The possible lengths of a part. They give bars of 10 minutes to 24 hours. */

@@ -4,7 +4,7 @@
  * leader.
  */
 import type { ListedNode } from '../../../proto/schema/lists.ts';
-import { isoTime } from '../../../proto/text/iso-time.ts';
+import { isoTime } from '../../../proto/time/iso-time.ts';
 
 /**
  * The answer of one server: for each host that it was asked about, the milliseconds since the last contact,

@@ -1,7 +1,8 @@
 /** The addresses that the checks of a target test, in the form that every reader of the target may see. */
+
+import { formatAddress } from '../../../proto/parse/address.ts';
 import type { CheckSpec } from '../../../proto/schema/definitions/check-types.ts';
-import { formatAddress } from '../../../proto/text/address.ts';
-import { secretHider } from '../../../proto/text/literal-secrets.ts';
+import { secretHider } from '../../../proto/secrets/literal-secrets.ts';
 import { checksOf } from '../../leader/fleet/editor-keys.ts';
 import { hideInUrl } from '../../leader/fleet/target-secrets.ts';
 import { parsedOrNull, type SourceRow } from '../../state/fsm/parsed-rows.ts';

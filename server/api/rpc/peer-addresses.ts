@@ -3,10 +3,10 @@
  * configuration does, but any member can announce any server at any address.
  */
 
+import { parseAddress } from '../../../proto/parse/address.ts';
 import type { Membership, ServerId } from '../../../proto/raft/raft.ts';
 import type { Endpoint } from '../../../proto/runtime/host.ts';
 import { isReachable } from '../../../proto/schema/member-report.ts';
-import { parseAddress } from '../../../proto/text/address.ts';
 import { type GossipView, memberWithId } from '../../gossip-view.ts';
 import type { ServerLinks } from '../../host.ts';
 import type { State } from '../../state/fsm/state.ts';

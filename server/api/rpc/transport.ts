@@ -1,6 +1,7 @@
 /** The RPC listener of a server, and its connections to the other servers. */
 
 import { ExpectedError, isExpected } from '../../../proto/errors.ts';
+import { formatAddress } from '../../../proto/parse/address.ts';
 import type { RemoteNetwork, ServerStatus } from '../../../proto/remote/network.ts';
 import { type Handlers, makeRpcHost, type RpcConnection, type RpcHost } from '../../../proto/rpc/client.ts';
 import type { Rpc, RpcPeer } from '../../../proto/rpc/rpc.ts';
@@ -8,7 +9,6 @@ import type { Endpoint } from '../../../proto/runtime/host.ts';
 import { type OnRefused, sourceOf } from '../../../proto/runtime/listeners/connection-budget.ts';
 import { ConnectionLimit } from '../../../proto/runtime/listeners/connection-limit.ts';
 import type { ServerUsages } from '../../../proto/schema/rpc/self-monitoring.ts';
-import { formatAddress } from '../../../proto/text/address.ts';
 import type { AgentConnection, MovableAgent, ServerTransport, TransportHost } from '../../host.ts';
 import type { EnrollmentExchanges } from '../enrollment/exchanges.ts';
 import { withValidAnswers } from './agent-connection.ts';

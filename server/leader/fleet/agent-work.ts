@@ -11,7 +11,7 @@ import type { NodeRow } from '../../../proto/schema/catalog.ts';
 import type { FleetCheck, FleetCheckDefinition } from '../../../proto/schema/definitions/fleet.ts';
 import { refused, withheldLabels } from '../../../proto/schema/refused-check.ts';
 import type { AgentWork } from '../../../proto/schema/rpc/fleet.ts';
-import { hasLiteralSecret } from '../../../proto/text/literal-secrets.ts';
+import { hasLiteralSecret } from '../../../proto/secrets/literal-secrets.ts';
 import { programVersion } from '../../../proto/version.ts';
 import { parsed } from '../../state/fsm/fleet/definitions.ts';
 import { workTopics } from '../../state/fsm/fleet/state.ts';

@@ -11,9 +11,9 @@ import type { ApiCronJob } from '../../../proto/schema/api/fleet.ts';
 import type { NodeRow } from '../../../proto/schema/catalog.ts';
 import { nodeMaintenance } from '../../../proto/schema/constants.ts';
 import type { CronJob } from '../../../proto/schema/definitions/fleet.ts';
-import { parseCron } from '../../../proto/text/cron.ts';
-import { durationText } from '../../../proto/text/duration.ts';
-import { isoTime, timeText } from '../../../proto/text/iso-time.ts';
+import { parseCron } from '../../../proto/time/cron.ts';
+import { durationText } from '../../../proto/time/duration.ts';
+import { isoTime, timeText } from '../../../proto/time/iso-time.ts';
 import { reportingNodeOf } from '../../state/fsm/causes/reporter.ts';
 import {
   type CronDeadline,

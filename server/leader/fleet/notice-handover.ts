@@ -2,8 +2,8 @@
 import { customerNoticeLimits } from '../../../proto/schema/constants.ts';
 import type { FleetChange } from '../../../proto/schema/rpc/fleet.ts';
 import type { AppliedPage } from '../../../proto/schema/status-page-settings.ts';
-import { fileNoticeId } from '../../../proto/text/notice-id.ts';
-import { Calendar, localTimezone } from '../../../proto/text/period.ts';
+import { fileNoticeId } from '../../../proto/status-page/notice-id.ts';
+import { Calendar, localTimezone } from '../../../proto/time/period.ts';
 import type { State } from '../../state/fsm/state.ts';
 import type { CustomerNotice } from '../../state/fsm/tables/customer-notices.ts';
 

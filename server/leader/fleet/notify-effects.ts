@@ -11,9 +11,9 @@ import type { NotifyConfig, NotifySettings, RouteConfig } from '../../../proto/s
 import type { Rerouted } from '../../../proto/schema/rpc/fleet.ts';
 import type { NotifyFindings } from '../../../proto/schema/rpc/notify.ts';
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
-import { joinNames } from '../../../proto/text/join-names.ts';
-import { shownCheckName } from '../../../proto/text/plain-words.ts';
-import { nodeAdvice, spellingAdvice } from '../../../proto/text/suggest.ts';
+import { joinNames } from '../../../proto/wording/join-names.ts';
+import { shownCheckName } from '../../../proto/wording/plain-words.ts';
+import { nodeAdvice, spellingAdvice } from '../../../proto/wording/suggest.ts';
 import { instanceSubjects } from '../../notify/decide/routing/instance-subjects.ts';
 import { forRoutes, namedReceivers } from '../../notify/decide/routing/named-receivers.ts';
 import { recipientsOf, serviceRecipientsOf } from '../../notify/decide/routing/routing.ts';

@@ -6,6 +6,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { isRecord } from '../../../proto/encoding/type-guards.ts';
 import { ExpectedError } from '../../../proto/errors.ts';
+import { tryParseJson } from '../../../proto/parse/try-parse-json.ts';
 import { fleetKindNames } from '../../../proto/schema/constants.ts';
 import { levelOfKeys } from '../../../proto/schema/definitions/key-levels.ts';
 import {
@@ -17,10 +18,9 @@ import {
 import { reportNotifyMistakes } from '../../../proto/schema/notify/mistakes.ts';
 import type { NotifySettings } from '../../../proto/schema/notify/settings.ts';
 import type { FleetChange } from '../../../proto/schema/rpc/fleet.ts';
-import { joinNames } from '../../../proto/text/join-names.ts';
-import { formatPath, type Path } from '../../../proto/text/key-path.ts';
-import { tryParseJson } from '../../../proto/text/try-parse-json.ts';
 import { notFinalizedText } from '../../../proto/version.ts';
+import { joinNames } from '../../../proto/wording/join-names.ts';
+import { formatPath, type Path } from '../../../proto/wording/key-path.ts';
 import type { State } from '../../state/fsm/state.ts';
 import { hideSecrets, withStoredSecrets } from './notify-secrets.ts';
 

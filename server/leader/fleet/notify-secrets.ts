@@ -6,7 +6,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { isRecord } from '../../../proto/encoding/type-guards.ts';
 import { hiddenValue, plainValueAt } from '../../../proto/schema/notify/applied.ts';
 import type { NotifySettings } from '../../../proto/schema/notify/settings.ts';
-import { formatPath, type Path } from '../../../proto/text/key-path.ts';
+import { formatPath, type Path } from '../../../proto/wording/key-path.ts';
 
 /**
  * The keys whose values are shown. All others are hidden, so that the secret of a future receiver type is

@@ -1,12 +1,12 @@
 /** Finds what the servers can know in advance will keep a check of `rollcall apply` from working. */
 
+import { isListed, linkLocal } from '../../../proto/parse/address-lists.ts';
 import type { NodeRow } from '../../../proto/schema/catalog.ts';
 import type { FleetCheckDefinition } from '../../../proto/schema/definitions/fleet.ts';
 import { endpointOf, isOwnHost } from '../../../proto/schema/definitions/own-address.ts';
 import type { CheckSpec } from '../../../proto/schema/definitions.ts';
 import { defaultFleetPolicy, type FleetRight, refusalOf } from '../../../proto/schema/fleet-rights.ts';
 import { type HostLimit, hostLimits, limitsAgainst } from '../../../proto/schema/host-limits.ts';
-import { isListed, linkLocal } from '../../../proto/text/address-lists.ts';
 import { refusalOn } from '../../state/fsm/fleet/definitions.ts';
 
 /** The servers do not know the HTTP ports of the agents, and assume the default. */

@@ -5,6 +5,7 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import { ExpectedError } from '../../../proto/errors.ts';
+import { tryParseJson } from '../../../proto/parse/try-parse-json.ts';
 import { hostRandom } from '../../../proto/runtime/host-random.ts';
 import type { Work } from '../../../proto/runtime/slices/scheduler.ts';
 import { withLabels } from '../../../proto/schema/check-labels.ts';
@@ -16,11 +17,10 @@ import {
   uniqueName,
 } from '../../../proto/schema/definitions/fleet.ts';
 import { type FleetSource, fleetDefinitionsMax } from '../../../proto/schema/rpc/fleet.ts';
-import { joinNames } from '../../../proto/text/join-names.ts';
-import { makeSecret } from '../../../proto/text/own-secrets.ts';
-import { suggest } from '../../../proto/text/suggest.ts';
-import { tryParseJson } from '../../../proto/text/try-parse-json.ts';
+import { makeSecret } from '../../../proto/secrets/own-secrets.ts';
 import { commandLevels, notFinalizedText } from '../../../proto/version.ts';
+import { joinNames } from '../../../proto/wording/join-names.ts';
+import { suggest } from '../../../proto/wording/suggest.ts';
 import { type Definitions, type PutDefinition, takenName } from '../../state/fsm/fleet/commands.ts';
 import { cronCheckId, type FleetRow } from '../../state/fsm/fleet/state.ts';
 import { parsedOrNull } from '../../state/fsm/parsed-rows.ts';

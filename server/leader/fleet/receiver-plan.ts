@@ -14,8 +14,8 @@ import {
 } from '../../../proto/schema/notify/settings.ts';
 import type { FleetChange } from '../../../proto/schema/rpc/fleet.ts';
 import type { NotifyFindings } from '../../../proto/schema/rpc/notify.ts';
-import { joinNames } from '../../../proto/text/join-names.ts';
-import type { Path } from '../../../proto/text/key-path.ts';
+import { joinNames } from '../../../proto/wording/join-names.ts';
+import type { Path } from '../../../proto/wording/key-path.ts';
 import { receiverHint } from '../../notify/deliver/sample.ts';
 import { conflictWith } from '../../state/fsm/fleet/edit-commands.ts';
 import type { FleetRow } from '../../state/fsm/fleet/state.ts';

@@ -1,12 +1,12 @@
 /** Plans a change of the status page on the web page, and says what editors may do with published nodes. */
 import { isDeepStrictEqual } from 'node:util';
 import { ExpectedError } from '../../../proto/errors.ts';
+import { tryParseJson } from '../../../proto/parse/try-parse-json.ts';
 import { statusSettingsInput } from '../../../proto/schema/api/status-settings.ts';
 import { parseUntrusted } from '../../../proto/schema/parse-untrusted.ts';
 import { appliedPageSchema } from '../../../proto/schema/status-page-settings.ts';
-import type { Path } from '../../../proto/text/key-path.ts';
-import { entriesOfNode } from '../../../proto/text/published-nodes.ts';
-import { tryParseJson } from '../../../proto/text/try-parse-json.ts';
+import { entriesOfNode } from '../../../proto/status-page/published-nodes.ts';
+import type { Path } from '../../../proto/wording/key-path.ts';
 import { storedPage } from '../../state/fsm/fleet/state.ts';
 import type { State } from '../../state/fsm/state.ts';
 import { invalidFields } from './edit-plan.ts';

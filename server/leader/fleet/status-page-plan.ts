@@ -6,6 +6,7 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import { ExpectedError } from '../../../proto/errors.ts';
+import { tryParseJson } from '../../../proto/parse/try-parse-json.ts';
 import { editablePageKeys } from '../../../proto/schema/constants.ts';
 import { parseUntrusted } from '../../../proto/schema/parse-untrusted.ts';
 import type { FleetChange } from '../../../proto/schema/rpc/fleet.ts';
@@ -14,9 +15,8 @@ import {
   appliedPageLengthMax,
   appliedPageSchema,
 } from '../../../proto/schema/status-page-settings.ts';
-import { formatPath, type Path } from '../../../proto/text/key-path.ts';
-import { entriesOfNode, stillPublishedText } from '../../../proto/text/published-nodes.ts';
-import { tryParseJson } from '../../../proto/text/try-parse-json.ts';
+import { entriesOfNode, stillPublishedText } from '../../../proto/status-page/published-nodes.ts';
+import { formatPath, type Path } from '../../../proto/wording/key-path.ts';
 import { storedPage } from '../../state/fsm/fleet/state.ts';
 import type { State } from '../../state/fsm/state.ts';
 import { type NoticeMove, planNoticeMoves, whyNotPosted } from './notice-handover.ts';

@@ -1,6 +1,6 @@
 /** Tells the author how a change affects the definitions that others have stored. */
 import type { FleetChange } from '../../../proto/schema/rpc/fleet.ts';
-import { joinNames } from '../../../proto/text/join-names.ts';
+import { joinNames } from '../../../proto/wording/join-names.ts';
 import { isPaused } from '../../state/fsm/fleet/edit-commands.ts';
 import type { State } from '../../state/fsm/state.ts';
 import { takenOverText } from './notify-plan.ts';

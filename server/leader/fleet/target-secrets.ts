@@ -8,7 +8,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { checksOfTargetMax } from '../../../proto/schema/definitions/fleet.ts';
 import { type DefinitionProblem, problem } from '../../../proto/schema/definitions/problem.ts';
-import { credentialsIn, hasUnencodedPassword, isPublicHeader } from '../../../proto/text/secrets.ts';
+import { credentialsIn, hasUnencodedPassword, isPublicHeader } from '../../../proto/secrets/secrets.ts';
 import { checksOf, classOf, entriesOf, entryOf, folded } from './editor-keys.ts';
 
 const hidden = '(hidden)';

@@ -3,12 +3,12 @@
  * `depends_on`. They are only warnings, because the node or service may be added later.
  */
 
+import { matchesGlob } from '../../../proto/parse/glob.ts';
 import type { Work } from '../../../proto/runtime/slices/scheduler.ts';
 import type { NodeRow } from '../../../proto/schema/catalog.ts';
 import type { Dependency } from '../../../proto/schema/check-labels.ts';
 import type { FleetCheckDefinition, Selector } from '../../../proto/schema/definitions/fleet.ts';
-import { matchesGlob } from '../../../proto/text/glob.ts';
-import { spellingAdvice } from '../../../proto/text/suggest.ts';
+import { spellingAdvice } from '../../../proto/wording/suggest.ts';
 import { cronCheckId } from '../../state/fsm/fleet/state.ts';
 import type { State } from '../../state/fsm/state.ts';
 import type { Given, Plan } from './plan.ts';

@@ -4,11 +4,11 @@
  * "alive" or "left" would delay or hide a real failure.
  */
 
+import { formatAddress } from '../../../proto/parse/address.ts';
 import type { Observation } from '../../../proto/rpc/rpc.ts';
 import type { GossipDetails } from '../../../proto/schema/failure.ts';
 import { type FailureEvidence, gossipEvidence } from '../../../proto/schema/failure.ts';
 import { parseUntrusted } from '../../../proto/schema/parse-untrusted.ts';
-import { formatAddress } from '../../../proto/text/address.ts';
 import type { LivenessContext } from './context.ts';
 
 /**

@@ -8,7 +8,7 @@ import type { Observation } from '../../../proto/rpc/rpc.ts';
 import type { NodeRow } from '../../../proto/schema/catalog.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
 import type { FailureEvidence } from '../../../proto/schema/failure.ts';
-import { noEvidence } from '../../../proto/text/failure-sentence.ts';
+import { noEvidence } from '../../../proto/wording/failure-sentence.ts';
 import type { GossipMember } from '../../gossip-view.ts';
 import { isEnrolledAgent } from '../../state/catalog/verified-address.ts';
 import type { CommandBody } from '../../state/fsm/command.ts';

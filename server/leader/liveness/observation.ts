@@ -3,7 +3,7 @@
  * failed 3 s ago".
  */
 import type { Observation } from '../../../proto/rpc/rpc.ts';
-import { noEvidence } from '../../../proto/text/failure-sentence.ts';
+import { noEvidence } from '../../../proto/wording/failure-sentence.ts';
 import type { GossipMember } from '../../gossip-view.ts';
 
 /** Converts an entry in the member list of `observer` into an observation. */

@@ -3,7 +3,7 @@
  * of the warning.
  */
 import type { NodeRow } from '../../../proto/schema/catalog.ts';
-import { joinNames } from '../../../proto/text/join-names.ts';
+import { joinNames } from '../../../proto/wording/join-names.ts';
 
 type Host = Pick<NodeRow, 'name' | 'meta'>;
 

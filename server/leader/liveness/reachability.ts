@@ -9,7 +9,7 @@ import { runSliced } from '../../../proto/runtime/slices/scheduler.ts';
 import { every } from '../../../proto/runtime/tasks/tasks.ts';
 import { builtInChecks, builtInRow } from '../../../proto/schema/built-in-checks.ts';
 import type { NodeRow } from '../../../proto/schema/catalog.ts';
-import { remoteAgentAdvice } from '../../../proto/text/remote-advice.ts';
+import { remoteAgentAdvice } from '../../../proto/wording/remote-advice.ts';
 import type { ClosedPorts } from './closed-ports.ts';
 import type { LivenessContext } from './context.ts';
 import { hostsToWarn, warningText } from './reachability-rules.ts';

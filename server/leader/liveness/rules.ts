@@ -7,7 +7,7 @@
 
 import type { NodeRow } from '../../../proto/schema/catalog.ts';
 import { isReachable } from '../../../proto/schema/member-report.ts';
-import { noEvidence } from '../../../proto/text/failure-sentence.ts';
+import { noEvidence } from '../../../proto/wording/failure-sentence.ts';
 import { type GossipMember, isUp } from '../../gossip-view.ts';
 import { isEnrolledAgent } from '../../state/catalog/verified-address.ts';
 import type { CommandBody } from '../../state/fsm/command.ts';

@@ -6,7 +6,7 @@ import { createHash } from 'node:crypto';
 import type { ServerId } from '../../../proto/raft/raft.ts';
 import { comparedRoutesOf, type NotifyConfig } from '../../../proto/schema/notify/settings.ts';
 import type { NotifyDigests } from '../../../proto/schema/rpc/self-monitoring.ts';
-import { joinNames } from '../../../proto/text/join-names.ts';
+import { joinNames } from '../../../proto/wording/join-names.ts';
 
 /** Receiver settings that may differ between servers, because they name the sending host or its files. */
 const hostKeys = new Set(['from', 'hello', 'tls_ca_file', 'tls_cert_file', 'tls_key_file']);

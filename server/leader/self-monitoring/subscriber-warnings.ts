@@ -3,7 +3,7 @@
  * events have waited for a cursor for its `warnAfterMs`, and the cursor has not moved in that time. The start
  * of each wait is stored in Raft, so that an election neither ends a warning nor begins the wait again.
  */
-import { durationText } from '../../../proto/text/duration.ts';
+import { durationText } from '../../../proto/time/duration.ts';
 import { countEvents } from '../../state/fsm/offset-gaps.ts';
 import type { CursorRow, CursorWait } from '../../state/fsm/tables/cursors.ts';
 import { openWarnings, type WarningDraft } from '../../state/fsm/tables/server-warnings.ts';

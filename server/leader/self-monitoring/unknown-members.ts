@@ -2,7 +2,7 @@
  * The one warning that all members of an enrolled cluster share that take part in gossip but have never
  * proved who they are.
  */
-import { formatAddress } from '../../../proto/text/address.ts';
+import { formatAddress } from '../../../proto/parse/address.ts';
 import { type GossipMember, isUp } from '../../gossip-view.ts';
 import { findOpenWarning, type WarningDraft } from '../../state/fsm/tables/server-warnings.ts';
 import type { LeaderContext } from '../context.ts';

@@ -5,7 +5,7 @@
  */
 import type { Clock } from '../../../proto/runtime/host.ts';
 import type { CheckDefinition } from '../../../proto/schema/definitions.ts';
-import { parseCron } from '../../../proto/text/cron.ts';
+import { parseCron } from '../../../proto/time/cron.ts';
 import { failedRunsOf } from './detection-time.ts';
 import { type AgentResult, isUsable } from './majority.ts';
 

@@ -7,7 +7,7 @@ import { forEachSliced } from '../../../proto/runtime/slices/lists.ts';
 import type { Work } from '../../../proto/runtime/slices/scheduler.ts';
 import type { NotifyConfig } from '../../../proto/schema/notify/settings.ts';
 import type { Problem, ProblemNotifications } from '../../../proto/schema/rpc/problems.ts';
-import { durationText } from '../../../proto/text/duration.ts';
+import { durationText } from '../../../proto/time/duration.ts';
 import { isCausedBy } from '../../state/fsm/causes/held-back.ts';
 import { rowWithKey } from '../../state/fsm/problems/state.ts';
 import type { State } from '../../state/fsm/state.ts';

@@ -2,7 +2,7 @@
 import type { Clock } from '../../../proto/runtime/host.ts';
 import type { SampleResult } from '../../../proto/schema/api/notify.ts';
 import type { ReceiverConfig } from '../../../proto/schema/notify/receivers.ts';
-import { suggest } from '../../../proto/text/suggest.ts';
+import { suggest } from '../../../proto/wording/suggest.ts';
 import type { Notification, Receiver } from '../notification.ts';
 import { type Content, renderText, renderTitle, type Templates } from '../word/templates.ts';
 

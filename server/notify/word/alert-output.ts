@@ -1,10 +1,10 @@
 /** Chooses what a notification shows of the output of a check. */
 
+import { isLoopback } from '../../../proto/parse/address.ts';
 import { coveredBy } from '../../../proto/schema/check-labels.ts';
-import { isLoopback } from '../../../proto/text/address.ts';
-import { causeLength, outputText } from '../../../proto/text/check-output.ts';
-import { plainFailure } from '../../../proto/text/failure-sentence.ts';
 import { withoutMiddle } from '../../../proto/text/shorten.ts';
+import { causeLength, outputText } from '../../../proto/wording/check-output.ts';
+import { plainFailure } from '../../../proto/wording/failure-sentence.ts';
 import type { Alert } from '../notification.ts';
 import { type ReaderClock, withLocalTimes } from './local-time.ts';
 

@@ -6,12 +6,12 @@
 import { groupBy } from '../../../proto/runtime/group-by.ts';
 import { outputAgeMsMax } from '../../../proto/schema/constants.ts';
 import type { Problem, ProblemSubject } from '../../../proto/schema/rpc/problems.ts';
-import { causeLength, causeOf } from '../../../proto/text/check-output.ts';
-import { durationText } from '../../../proto/text/duration.ts';
-import { joinNames } from '../../../proto/text/join-names.ts';
-import { jobFailure } from '../../../proto/text/problem-title.ts';
 import { withoutMiddle } from '../../../proto/text/shorten.ts';
-import { shutdownText } from '../../../proto/text/shutdown-text.ts';
+import { durationText } from '../../../proto/time/duration.ts';
+import { causeLength, causeOf } from '../../../proto/wording/check-output.ts';
+import { joinNames } from '../../../proto/wording/join-names.ts';
+import { jobFailure } from '../../../proto/wording/problem-title.ts';
+import { shutdownText } from '../../../proto/wording/shutdown-text.ts';
 import type { Catalog } from '../../state/catalog/catalog.ts';
 import { nodeDependenciesKey } from '../../state/catalog/dependents.ts';
 import { metaPair } from '../../state/catalog/lookups.ts';

@@ -1,5 +1,5 @@
 /** Formats the times in a notification in the time zone of `notify.timezone`. */
-import { TimeZone } from '../../../proto/text/time-zone.ts';
+import { TimeZone } from '../../../proto/time/time-zone.ts';
 
 /** When a notification was created, in Unix milliseconds, and the IANA name of its zone. Default: UTC. */
 export interface ReaderClock {

@@ -1,9 +1,9 @@
 /** Builds the phrases with which notifications describe their alerts: subject, state and duration. */
 
-import { durationText } from '../../../proto/text/duration.ts';
-import { inertTitle } from '../../../proto/text/node-title.ts';
-import { type Title, titleOf, titleText } from '../../../proto/text/problem-title.ts';
 import { beginningOf, endOf, withoutEnd } from '../../../proto/text/shorten.ts';
+import { durationText } from '../../../proto/time/duration.ts';
+import { inertTitle } from '../../../proto/wording/node-title.ts';
+import { type Title, titleOf, titleText } from '../../../proto/wording/problem-title.ts';
 import { cronCheckId } from '../../state/fsm/fleet/state.ts';
 import { namedAlertsMax } from '../alert-list.ts';
 import type { Alert, Notification, NotificationKind, ShownAlert } from '../notification.ts';

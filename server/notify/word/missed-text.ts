@@ -1,6 +1,6 @@
 /** Words the outages that a broken receiver has missed, for the warning that the other receivers get. */
 
-import { joinNames } from '../../../proto/text/join-names.ts';
+import { joinNames } from '../../../proto/wording/join-names.ts';
 import type { Catalog } from '../../state/catalog/catalog.ts';
 import { namedAlertsMax } from '../alert-list.ts';
 import type { Alert } from '../notification.ts';

@@ -6,8 +6,8 @@ import { affectsDiscovery } from '../../../proto/schema/check-labels.ts';
 import { deliveryCheckId } from '../../../proto/schema/constants.ts';
 import { nodeKindOf } from '../../../proto/schema/node-kind.ts';
 import type { Problem, ProblemNotifications } from '../../../proto/schema/rpc/problems.ts';
-import { type NodeFacts, titleOf, titleText } from '../../../proto/text/problem-title.ts';
 import { withoutEnd } from '../../../proto/text/shorten.ts';
+import { type NodeFacts, titleOf, titleText } from '../../../proto/wording/problem-title.ts';
 import type { Catalog } from '../../state/catalog/catalog.ts';
 
 /** These checks may measure anything, such as the toner of a printer, so only their name says what fails. */

@@ -5,7 +5,7 @@
  */
 
 import type { NotifyConfig } from '../../../proto/schema/notify/settings.ts';
-import { titleBreak } from '../../../proto/text/node-title.ts';
+import { titleBreak } from '../../../proto/wording/node-title.ts';
 import type { Catalog } from '../../state/catalog/catalog.ts';
 import { type Alert, alertsMax, type Notification, phaseOf } from '../notification.ts';
 import type { QueuedNotification } from '../records/records.ts';

@@ -2,7 +2,7 @@
  * Combines a backlog of notifications into one summary, for receivers that people read (chat, mail, ntfy).
  */
 
-import { durationText } from '../../../proto/text/duration.ts';
+import { durationText } from '../../../proto/time/duration.ts';
 import { dataSize } from '../../state/catalog/data-size.ts';
 import { inFairOrder } from '../../state/fsm/fair-order.ts';
 import {

@@ -1,8 +1,8 @@
 /** Title and text of notifications. `notify.templates` in the configuration replaces the defaults. */
 
 import { ownValue } from '../../../proto/encoding/type-guards.ts';
+import { fillPlaceholders } from '../../../proto/parse/placeholders.ts';
 import { labelPrefix, type NotificationPlaceholder } from '../../../proto/schema/notify/placeholders.ts';
-import { fillPlaceholders } from '../../../proto/text/placeholders.ts';
 import { outputLines } from './alert-output.ts';
 import { withLocalTimes } from './local-time.ts';
 import { alertLines, type Content, durationOf, summaryOf, timeOf } from './message-text.ts';

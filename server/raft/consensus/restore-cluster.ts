@@ -8,12 +8,12 @@
  * a new id, which keeps the old servers out.
  */
 import { ExpectedError } from '../../../proto/errors.ts';
+import { makeUuid } from '../../../proto/parse/uuid.ts';
 import { anyClusterId } from '../../../proto/rpc/handshake/handshake.ts';
 import type { ClusterIdentity } from '../../../proto/rpc/rpc.ts';
 import type { Disk, Random } from '../../../proto/runtime/host.ts';
 import type { SnapshotHeader } from '../../../proto/runtime/store/snapshot-file.ts';
 import type { EnrollingHost } from '../../../proto/schema/rpc/enrollment.ts';
-import { makeUuid } from '../../../proto/text/uuid.ts';
 import { makeAccessorIds } from '../../authority.ts';
 import type { ServerFolder } from '../../host.ts';
 import { putToken, removeToken } from '../../state/fsm/acl/state.ts';

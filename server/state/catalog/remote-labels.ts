@@ -4,8 +4,8 @@
  * Only the results of queries are changed, because routes and silences must still match the stored rows.
  */
 import { createHash } from 'node:crypto';
+import { patternsMatcher } from '../../../proto/parse/glob.ts';
 import type { CheckRow, NodeRow, ServiceRow } from '../../../proto/schema/catalog.ts';
-import { patternsMatcher } from '../../../proto/text/glob.ts';
 
 /** The patterns of `remote.allowed_tags` and `remote.allowed_meta`. An empty list allows nothing. */
 export interface AllowedLabels {

@@ -3,9 +3,10 @@
  * that no longer applies, because its host may be off. A returning agent also runs its saved fleet checks
  * before it learns that they were removed.
  */
+
+import { matchesPatterns, splitPatterns } from '../../../proto/parse/glob.ts';
 import type { CheckRow, NodeRow } from '../../../proto/schema/catalog.ts';
 import type { Selector } from '../../../proto/schema/definitions/fleet.ts';
-import { matchesPatterns, splitPatterns } from '../../../proto/text/glob.ts';
 
 /** The part of the state that has the selectors of the fleet checks, by name. */
 export interface FleetSelectors {

@@ -8,6 +8,7 @@ import { AntiEntropy } from '../../../agent/link/journal/anti-entropy.ts';
 import { Journal } from '../../../agent/link/journal/journal.ts';
 import { GossipServers } from '../../../agent/link/servers/gossip-servers.ts';
 import { LocalState } from '../../../agent/local/local-state.ts';
+import { makeUuid } from '../../../proto/parse/uuid.ts';
 import { connectRpc, makeRpcHost } from '../../../proto/rpc/client.ts';
 import { tcp } from '../../../proto/rpc/tcp.ts';
 import { MemoryDisk } from '../../../proto/runtime/disk/memory-disk.ts';
@@ -15,7 +16,6 @@ import type { Endpoint } from '../../../proto/runtime/host.ts';
 import { hostClock } from '../../../proto/runtime/host-clock.ts';
 import { hostRandom } from '../../../proto/runtime/host-random.ts';
 import type { OwnCheck } from '../../../proto/schema/catalog.ts';
-import { makeUuid } from '../../../proto/text/uuid.ts';
 import { silent } from '../../server/fakes.ts';
 
 export interface LoadOptions {

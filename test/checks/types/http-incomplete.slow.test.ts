@@ -8,7 +8,7 @@ import { hostLookup } from '../../../checks/host/dns/lookup.ts';
 import { hostHttp } from '../../../checks/host/network/http.ts';
 import { type HttpSpec, httpCheck } from '../../../checks/types/http.ts';
 import { hostClock } from '../../../proto/runtime/host-clock.ts';
-import { causeOf } from '../../../proto/text/check-output.ts';
+import { causeOf } from '../../../proto/wording/check-output.ts';
 import { define } from '../fakes.ts';
 import { certificate, closeServers, httpsServer, listening } from '../host/servers.ts';
 import { context } from '../real-host.ts';

@@ -6,7 +6,7 @@ import { hostHttp } from '../../../checks/host/network/http.ts';
 import { httpCheck } from '../../../checks/types/http.ts';
 import { hostClock } from '../../../proto/runtime/host-clock.ts';
 import type { SpecOf } from '../../../proto/schema/definitions.ts';
-import { outputText } from '../../../proto/text/check-output.ts';
+import { outputText } from '../../../proto/wording/check-output.ts';
 import { define } from '../fakes.ts';
 import { closedPort, closeServers, httpServer, httpsServer, rawServer, tcpServer } from '../host/servers.ts';
 import { context } from '../real-host.ts';

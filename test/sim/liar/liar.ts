@@ -4,7 +4,7 @@
  */
 import { decodeSerf } from '../../../proto/gossip/serf/serf-codec.ts';
 import { decodeTags } from '../../../proto/gossip/serf/tags.ts';
-import { makeUuid } from '../../../proto/text/uuid.ts';
+import { makeUuid } from '../../../proto/parse/uuid.ts';
 import { VirtualProcess } from '../machine/process.ts';
 import { SeededRandom } from '../machine/random.ts';
 import { sharedName } from '../remote/cluster.ts';

@@ -5,8 +5,8 @@
 
 import type { IncomingMessage, Server } from 'node:http';
 import { BlockList, type Socket } from 'node:net';
+import { isIPv6Address } from '../../../../proto/parse/address.ts';
 import type { Endpoint } from '../../../../proto/runtime/host.ts';
-import { isIPv6Address } from '../../../../proto/text/address.ts';
 import type { AgentConfig } from '../../../config/agent-config.ts';
 
 export type AccessRules = Pick<

@@ -4,7 +4,7 @@
 import { ExpectedError } from '../../../../proto/errors.ts';
 import { lazyImport } from '../../../../proto/runtime/lazy-import.ts';
 import type { AclAuthMethod, AclBindingRule } from '../../../../proto/schema/acl.ts';
-import { formatDuration } from '../../../../proto/text/duration.ts';
+import { formatDuration } from '../../../../proto/time/duration.ts';
 import { secretOf } from '../access/authorize.ts';
 import type { ApiRequest } from '../request.ts';
 import { type ApiResponse, json } from '../response.ts';

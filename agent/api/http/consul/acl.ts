@@ -5,13 +5,13 @@
 
 import { hashSecret } from '../../../../proto/acl/secret.ts';
 import { ExpectedError } from '../../../../proto/errors.ts';
+import { makeUuid } from '../../../../proto/parse/uuid.ts';
 import { lazyImport } from '../../../../proto/runtime/lazy-import.ts';
 import { mapSliced } from '../../../../proto/runtime/slices/lists.ts';
 import { runSliced } from '../../../../proto/runtime/slices/scheduler.ts';
 import type { TokenInput } from '../../../../proto/schema/acl.ts';
 import type { AclCommand } from '../../../../proto/schema/command.ts';
-import { makeSecret } from '../../../../proto/text/own-secrets.ts';
-import { makeUuid } from '../../../../proto/text/uuid.ts';
+import { makeSecret } from '../../../../proto/secrets/own-secrets.ts';
 import { secretOf } from '../access/authorize.ts';
 import { error500, rethrowAs500 } from '../consul-errors.ts';
 import type { ApiRequest } from '../request.ts';

@@ -5,7 +5,7 @@ import { checkFields } from '../../../../proto/filter/catalog-fields.ts';
 import { lazyImport } from '../../../../proto/runtime/lazy-import.ts';
 import { isRestrictedInApi, runsPrograms } from '../../../../proto/schema/definitions/runs-programs.ts';
 import type { CheckDefinition } from '../../../../proto/schema/definitions.ts';
-import { hideOwnSecrets } from '../../../../proto/text/redact.ts';
+import { hideOwnSecrets } from '../../../../proto/secrets/redact.ts';
 import { parseBody, parseDefinition } from '../body.ts';
 import { error500 } from '../consul-errors.ts';
 import { filter } from '../openapi/parameters.ts';

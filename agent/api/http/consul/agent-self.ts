@@ -3,8 +3,8 @@
  * rollcall adds.
  */
 import { availableParallelism } from 'node:os';
-import { formatAddress } from '../../../../proto/text/address.ts';
-import { isoTime } from '../../../../proto/text/iso-time.ts';
+import { formatAddress } from '../../../../proto/parse/address.ts';
+import { isoTime } from '../../../../proto/time/iso-time.ts';
 import { consulRevision, consulVersion } from '../../../../proto/version.ts';
 import type { AgentConfig } from '../../../config/agent-config.ts';
 import type { Member, Membership } from '../../../gossip/core/membership.ts';

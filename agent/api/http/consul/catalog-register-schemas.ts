@@ -6,8 +6,8 @@ import { type CatalogDefinition, catalogDefinition } from '../../../../proto/sch
 import type { CatalogCommand } from '../../../../proto/schema/command.ts';
 import { mainPort, servicePorts } from '../../../../proto/schema/definitions/service-ports.ts';
 import { parseUntrusted } from '../../../../proto/schema/parse-untrusted.ts';
-import { durationFromNanoseconds, formatDuration } from '../../../../proto/text/duration.ts';
-import { hideOwnSecrets } from '../../../../proto/text/redact.ts';
+import { hideOwnSecrets } from '../../../../proto/secrets/redact.ts';
+import { durationFromNanoseconds, formatDuration } from '../../../../proto/time/duration.ts';
 import { parseJsonBody } from '../body.ts';
 import { error500 } from '../consul-errors.ts';
 import { decodeBody } from '../decode-body.ts';

@@ -8,7 +8,7 @@ import {
   consulPrefix,
   encodeConsulEvent,
 } from '../../../../proto/gossip/serf/consul-event.ts';
-import { makeUuid } from '../../../../proto/text/uuid.ts';
+import { makeUuid } from '../../../../proto/parse/uuid.ts';
 import { consulEventIndex, ownEventPrefix, payloadText } from '../../../gossip/events/user-events.ts';
 import { error500 } from '../consul-errors.ts';
 import { blocking } from '../openapi/parameters.ts';

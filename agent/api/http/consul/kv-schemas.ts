@@ -2,11 +2,11 @@
 
 import * as z from 'zod';
 import { ExpectedError } from '../../../../proto/errors.ts';
+import { parseUint64, quoteFlags } from '../../../../proto/parse/flags-json.ts';
+import { tryParseJson } from '../../../../proto/parse/try-parse-json.ts';
 import type { KeyOperation } from '../../../../proto/rpc/rpc.ts';
 import { count, text } from '../../../../proto/schema/api/fields.ts';
 import { operationsMax } from '../../../../proto/schema/kv.ts';
-import { parseUint64, quoteFlags } from '../../../../proto/text/flags-json.ts';
-import { tryParseJson } from '../../../../proto/text/try-parse-json.ts';
 import { checkJsonValues } from '../body.ts';
 import { decodeBody } from '../decode-body.ts';
 

@@ -1,13 +1,13 @@
 /** `/v1/kv/…` and `/v1/txn`: the key/value store. A write of one key is a transaction of one operation. */
 
 import { ExpectedError } from '../../../../proto/errors.ts';
+import { unquoteFlags } from '../../../../proto/parse/flags-json.ts';
 import type { KeyOperation, KeyQuery, KeyRow } from '../../../../proto/rpc/rpc.ts';
 import type { Clock } from '../../../../proto/runtime/host.ts';
 import { lazyImport } from '../../../../proto/runtime/lazy-import.ts';
 import { mapSliced } from '../../../../proto/runtime/slices/lists.ts';
 import { runSliced } from '../../../../proto/runtime/slices/scheduler.ts';
 import { isWrite, kvBytesMax, operationsMax } from '../../../../proto/schema/kv.ts';
-import { unquoteFlags } from '../../../../proto/text/flags-json.ts';
 import { error500 } from '../consul-errors.ts';
 import { encodeJson } from '../json/encode-json.ts';
 import { EncodedJson } from '../json/json-body.ts';

@@ -1,6 +1,6 @@
 import { ExpectedError } from '../../../../proto/errors.ts';
 import { maintenanceMsMax } from '../../../../proto/schema/limits.ts';
-import { parseDuration } from '../../../../proto/text/duration.ts';
+import { parseDuration } from '../../../../proto/time/duration.ts';
 import type { ApiRequest } from '../request.ts';
 
 /**

@@ -7,7 +7,7 @@ import { ExpectedError, isExpected, messageOf } from '../../../../proto/errors.t
 import { lazyImport } from '../../../../proto/runtime/lazy-import.ts';
 import { consulServiceName } from '../../../../proto/schema/constants.ts';
 import { isReachable } from '../../../../proto/schema/member-report.ts';
-import { formatDuration } from '../../../../proto/text/duration.ts';
+import { formatDuration } from '../../../../proto/time/duration.ts';
 import { consulVersion } from '../../../../proto/version.ts';
 import { parseBody } from '../body.ts';
 import { rethrowAs500 } from '../consul-errors.ts';

@@ -2,7 +2,7 @@
 
 import { ExpectedError } from '../../../../proto/errors.ts';
 import { compileRegex } from '../../../../proto/filter/regex.ts';
-import { parseCount } from '../../../../proto/text/query-parameters.ts';
+import { parseCount } from '../../../../proto/parse/query-parameters.ts';
 import type { QueryRequest } from '../../../gossip/core/membership.ts';
 import { internalPrefix } from '../../../gossip/core/serf/internal-prefix.ts';
 import { payloadText } from '../../../gossip/events/user-events.ts';

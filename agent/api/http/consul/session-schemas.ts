@@ -5,7 +5,7 @@ import type { SessionDraft } from '../../../../proto/rpc/rpc.ts';
 import { count, text } from '../../../../proto/schema/api/fields.ts';
 import type { JsonOf } from '../../../../proto/schema/api/operation.ts';
 import { serfHealth } from '../../../../proto/schema/constants.ts';
-import { formatDuration, parseDuration } from '../../../../proto/text/duration.ts';
+import { formatDuration, parseDuration } from '../../../../proto/time/duration.ts';
 import { decodeJsonBody } from '../body.ts';
 import { error500 } from '../consul-errors.ts';
 import { decodeBody } from '../decode-body.ts';

@@ -4,11 +4,11 @@
  */
 
 import { ExpectedError } from '../../../../proto/errors.ts';
+import { isUuid } from '../../../../proto/parse/uuid.ts';
 import type { SessionQuery, SessionRow } from '../../../../proto/rpc/rpc.ts';
 import { lazyImport } from '../../../../proto/runtime/lazy-import.ts';
 import { mapSliced } from '../../../../proto/runtime/slices/lists.ts';
 import { runSliced } from '../../../../proto/runtime/slices/scheduler.ts';
-import { isUuid } from '../../../../proto/text/uuid.ts';
 import { error500, rethrowAs500 } from '../consul-errors.ts';
 import { blocking } from '../openapi/parameters.ts';
 import type { ApiRequest } from '../request.ts';

@@ -1,9 +1,9 @@
 /** `/v1/snapshot`: saves the state of the servers as an archive, and restores it. */
 import { pipeline } from 'node:stream/promises';
 import { type ErrorCode, ExpectedError, isExpected, messageOf } from '../../../../proto/errors.ts';
+import { makeUuid } from '../../../../proto/parse/uuid.ts';
 import type { RpcCalls, RpcStreams } from '../../../../proto/rpc/rpc.ts';
 import { lazyImport } from '../../../../proto/runtime/lazy-import.ts';
-import { makeUuid } from '../../../../proto/text/uuid.ts';
 import { rethrowAs500 } from '../consul-errors.ts';
 import type { ApiRequest } from '../request.ts';
 import { type ApiResponse, empty, stream } from '../response.ts';

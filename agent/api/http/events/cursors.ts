@@ -7,7 +7,7 @@ import { ExpectedError } from '../../../../proto/errors.ts';
 import type { CursorStatus } from '../../../../proto/rpc/rpc.ts';
 import { lazyImport } from '../../../../proto/runtime/lazy-import.ts';
 import { parseWarnAfter } from '../../../../proto/schema/warn-after.ts';
-import { formatDuration } from '../../../../proto/text/duration.ts';
+import { formatDuration } from '../../../../proto/time/duration.ts';
 import { parseBody } from '../body.ts';
 import type { ApiRequest } from '../request.ts';
 import { type ApiResponse, empty, json } from '../response.ts';

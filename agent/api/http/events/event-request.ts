@@ -5,11 +5,11 @@ import { ExpectedError } from '../../../../proto/errors.ts';
 import { compileEventFilter } from '../../../../proto/filter/event-filter.ts';
 import { requirePossibleMatch } from '../../../../proto/filter/possible-events.ts';
 import { requireProblemEnds } from '../../../../proto/filter/problem-ends.ts';
+import { parseCount } from '../../../../proto/parse/query-parameters.ts';
 import type { EventFilter, ServerStatus } from '../../../../proto/rpc/rpc.ts';
 import { isCursorName } from '../../../../proto/schema/cursor-name.ts';
 import type { StreamRecord } from '../../../../proto/schema/event.ts';
 import { parseWarnAfter } from '../../../../proto/schema/warn-after.ts';
-import { parseCount } from '../../../../proto/text/query-parameters.ts';
 import type { EventStreamRequest } from '../../../link/servers/event-feed.ts';
 import type { ApiRequest } from '../request.ts';
 

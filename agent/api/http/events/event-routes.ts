@@ -4,7 +4,7 @@ import { filterSliced, mapSliced } from '../../../../proto/runtime/slices/lists.
 import { runSliced, type Work } from '../../../../proto/runtime/slices/scheduler.ts';
 import { shapeCatalogService, shapeCheck, shapeNode } from '../../../../proto/schema/consul-shapes.ts';
 import type { HealthEvent } from '../../../../proto/schema/event.ts';
-import { Calendar } from '../../../../proto/text/period.ts';
+import { Calendar } from '../../../../proto/time/period.ts';
 import { readHeaders, readOptions } from '../consul/blocking-query.ts';
 import { eventFilter } from '../openapi/parameters.ts';
 import type { ApiRequest } from '../request.ts';

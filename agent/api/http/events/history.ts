@@ -2,8 +2,8 @@
 import { ExpectedError } from '../../../../proto/errors.ts';
 import type { Rpc, RpcCalls, SubjectKind } from '../../../../proto/rpc/rpc.ts';
 import type { Availability } from '../../../../proto/schema/status-page.ts';
-import { isoTime } from '../../../../proto/text/iso-time.ts';
-import type { Calendar } from '../../../../proto/text/period.ts';
+import { isoTime } from '../../../../proto/time/iso-time.ts';
+import type { Calendar } from '../../../../proto/time/period.ts';
 import type { ApiRequest } from '../request.ts';
 import { type ApiResponse, json } from '../response.ts';
 import { defineRoutes, type RouteContext } from '../route.ts';

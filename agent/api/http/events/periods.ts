@@ -4,7 +4,7 @@
  */
 import { ExpectedError } from '../../../../proto/errors.ts';
 import { availabilityDays } from '../../../../proto/schema/constants.ts';
-import { Calendar } from '../../../../proto/text/period.ts';
+import { Calendar } from '../../../../proto/time/period.ts';
 import type { ApiRequest } from '../request.ts';
 
 export function timezoneOf(request: ApiRequest): string {

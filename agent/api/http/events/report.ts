@@ -4,8 +4,8 @@ import type { AvailabilityFigures, ReportRow } from '../../../../proto/rpc/rpc.t
 import { runSliced, type Work } from '../../../../proto/runtime/slices/scheduler.ts';
 import { reportKinds } from '../../../../proto/schema/node-kind.ts';
 import type { Figures, Report } from '../../../../proto/schema/report.ts';
-import { isoTime } from '../../../../proto/text/iso-time.ts';
-import type { Calendar } from '../../../../proto/text/period.ts';
+import { isoTime } from '../../../../proto/time/iso-time.ts';
+import type { Calendar } from '../../../../proto/time/period.ts';
 import type { ApiRequest } from '../request.ts';
 import { type ApiResponse, json } from '../response.ts';
 import { defineRoutes, type RouteContext } from '../route.ts';

@@ -10,7 +10,7 @@ import { lazyImport } from '../../../../proto/runtime/lazy-import.ts';
 import { fleetKinds } from '../../../../proto/schema/constants.ts';
 import { levelOfKeys } from '../../../../proto/schema/definitions/key-levels.ts';
 import type { FleetChange, HostList } from '../../../../proto/schema/rpc/fleet.ts';
-import { stillPublishedText } from '../../../../proto/text/published-nodes.ts';
+import { stillPublishedText } from '../../../../proto/status-page/published-nodes.ts';
 import { commandLevels, notFinalizedText } from '../../../../proto/version.ts';
 import { hasNodeEntry } from '../../../config/status-page-config.ts';
 import { decodeJsonBody, readBody } from '../body.ts';

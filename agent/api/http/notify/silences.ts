@@ -5,12 +5,12 @@
 
 import { requireSilencing, silencePermissions } from '../../../../proto/acl/on-call.ts';
 import { ExpectedError } from '../../../../proto/errors.ts';
+import { requireSilenceId } from '../../../../proto/parse/silence-id.ts';
+import { makeUuid } from '../../../../proto/parse/uuid.ts';
 import { lazyImport } from '../../../../proto/runtime/lazy-import.ts';
 import type { SilenceDraft, SilenceStatus } from '../../../../proto/schema/rpc/silences.ts';
-import { formatDuration } from '../../../../proto/text/duration.ts';
-import { isoTime } from '../../../../proto/text/iso-time.ts';
-import { requireSilenceId } from '../../../../proto/text/silence-id.ts';
-import { makeUuid } from '../../../../proto/text/uuid.ts';
+import { formatDuration } from '../../../../proto/time/duration.ts';
+import { isoTime } from '../../../../proto/time/iso-time.ts';
 import { authorOf } from '../access/user-name.ts';
 import { parseBody } from '../body.ts';
 import type { ApiRequest } from '../request.ts';

@@ -1,7 +1,7 @@
 /** The planned maintenance that the status page announces. */
 import { isExpected } from '../../../../proto/errors.ts';
-import { isoTime } from '../../../../proto/text/iso-time.ts';
-import { joinNames } from '../../../../proto/text/join-names.ts';
+import { isoTime } from '../../../../proto/time/iso-time.ts';
+import { joinNames } from '../../../../proto/wording/join-names.ts';
 import { type StatusPageConfig, withAppliedPage } from '../../../config/status-page-config.ts';
 import type { RouteContext } from '../route.ts';
 import { announcementIdPrefix } from './feed-entries.ts';

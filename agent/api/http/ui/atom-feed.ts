@@ -1,6 +1,6 @@
 /** The Atom feed of the status page. Import this file lazily, because it loads a library. */
 import { Feed } from 'feed';
-import { Calendar } from '../../../../proto/text/period.ts';
+import { Calendar } from '../../../../proto/time/period.ts';
 import type { StatusPageConfig } from '../../../config/status-page-config.ts';
 import type { FeedEntry } from './feed-entries.ts';
 

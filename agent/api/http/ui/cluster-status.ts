@@ -5,9 +5,9 @@
 
 import { mayEdit } from '../../../../proto/acl/editor.ts';
 import { isExpected, messageOf } from '../../../../proto/errors.ts';
+import { formatAddress } from '../../../../proto/parse/address.ts';
 import type { ServerStatus } from '../../../../proto/rpc/rpc.ts';
-import { formatAddress } from '../../../../proto/text/address.ts';
-import { plainMessage } from '../../../../proto/text/plain-words.ts';
+import { plainMessage } from '../../../../proto/wording/plain-words.ts';
 import type { Member } from '../../../gossip/core/membership.ts';
 import { serverAddressFromTags } from '../../../gossip/runtime/member-tags.ts';
 import { withToken } from '../../../link/servers/with-token.ts';

@@ -4,8 +4,8 @@
  */
 import { createHash } from 'node:crypto';
 import type { Incident } from '../../../../proto/schema/status-page.ts';
-import { labelOf, stateOf } from '../../../../proto/text/incident-state.ts';
-import { isSameStart } from '../../../../proto/text/plan-groups.ts';
+import { labelOf, stateOf } from '../../../../proto/status-page/incident-state.ts';
+import { isSameStart } from '../../../../proto/status-page/plan-groups.ts';
 
 /** The newest entry about one notice, or about one time of a planned maintenance. */
 export interface FeedEntry {

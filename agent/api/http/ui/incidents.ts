@@ -1,10 +1,10 @@
 /** Builds the list `Incidents` of the status page, from which its feed is made too. */
 
 import type { Incident } from '../../../../proto/schema/status-page.ts';
-import { inPageOrder } from '../../../../proto/text/incident-state.ts';
-import { isoTime } from '../../../../proto/text/iso-time.ts';
-import { fileNoticeId } from '../../../../proto/text/notice-id.ts';
-import { Calendar, hasZone } from '../../../../proto/text/period.ts';
+import { inPageOrder } from '../../../../proto/status-page/incident-state.ts';
+import { fileNoticeId } from '../../../../proto/status-page/notice-id.ts';
+import { isoTime } from '../../../../proto/time/iso-time.ts';
+import { Calendar, hasZone } from '../../../../proto/time/period.ts';
 import type { StatusPageConfig } from '../../../config/status-page-config.ts';
 
 export class IncidentList {

@@ -7,7 +7,7 @@
 import { isOnCallFor, requireRemoteMaintenance, silencePermissions } from '../../../../proto/acl/on-call.ts';
 import { ExpectedError } from '../../../../proto/errors.ts';
 import { cutToLength } from '../../../../proto/schema/limits.ts';
-import { isoTime } from '../../../../proto/text/iso-time.ts';
+import { isoTime } from '../../../../proto/time/iso-time.ts';
 import { runCheck, setMaintenance } from '../../../local/operator-actions.ts';
 import { commandStates } from '../../../local/work.ts';
 import { requireServiceWrite } from '../consul/local-access.ts';

@@ -1,8 +1,8 @@
 /** Single sign-on: its settings, and the two steps with which the web page signs a person in. */
 import { selectorOf, ssoMethodName } from '../../../../proto/acl/sso.ts';
 import { ExpectedError } from '../../../../proto/errors.ts';
+import { makeUuid } from '../../../../proto/parse/uuid.ts';
 import { lazyImport } from '../../../../proto/runtime/lazy-import.ts';
-import { makeUuid } from '../../../../proto/text/uuid.ts';
 import { ClientLimit } from '../access/client-limit.ts';
 import { parseBody } from '../body.ts';
 import { deleteRow, needsAcls } from '../consul/acl.ts';

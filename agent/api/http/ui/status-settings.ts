@@ -1,9 +1,9 @@
 /** The routes with which the web page edits and previews the status page. */
 import { requireEditing } from '../../../../proto/acl/editor.ts';
 import { ExpectedError } from '../../../../proto/errors.ts';
+import { isLoopback } from '../../../../proto/parse/address.ts';
 import { editablePageKeys } from '../../../../proto/schema/constants.ts';
 import type { AppliedPage } from '../../../../proto/schema/status-page-settings.ts';
-import { isLoopback } from '../../../../proto/text/address.ts';
 import { decodeJsonBody } from '../body.ts';
 import { by, forEditors } from '../fleet/definitions.ts';
 import type { ApiRequest } from '../request.ts';

@@ -4,7 +4,7 @@
  */
 
 import type { FailedProbe, FailureEvidence } from '../../../../proto/schema/failure.ts';
-import { isoTime } from '../../../../proto/text/iso-time.ts';
+import { isoTime } from '../../../../proto/time/iso-time.ts';
 import type { GossipCore } from '../gossip-core.ts';
 import type { ProbeEvidence } from './evidence.ts';
 import type { LocalFailure } from './suspicion.ts';

@@ -10,8 +10,8 @@
  *     TCP ping answered: alive, only UDP is blocked. Otherwise ──▶ failed
  */
 import type { Ping } from '../../../../proto/gossip/messages.ts';
+import { formatAddress } from '../../../../proto/parse/address.ts';
 import type { Endpoint, Timer } from '../../../../proto/runtime/host.ts';
-import { formatAddress } from '../../../../proto/text/address.ts';
 import type { AckHandler } from '../ack-handlers.ts';
 import type { GossipCore } from '../gossip-core.ts';
 import type { MemberRecord } from '../members/node-records.ts';

@@ -2,7 +2,7 @@
 
 import { isIPv4, isIPv6 } from 'node:net';
 import { assert } from '../../../../proto/assert.ts';
-import { unmapIPv4 } from '../../../../proto/text/address.ts';
+import { unmapIPv4 } from '../../../../proto/parse/address.ts';
 
 const mappedPrefix = [0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xff];
 

@@ -7,8 +7,8 @@
  */
 
 import type { PushNodeState } from '../../../../proto/gossip/messages.ts';
+import { formatAddress } from '../../../../proto/parse/address.ts';
 import type { Endpoint } from '../../../../proto/runtime/host.ts';
-import { formatAddress } from '../../../../proto/text/address.ts';
 import { Probe, type ProbeOptions } from '../detector/probe.ts';
 import type { ConflictingNode } from '../gossip-event.ts';
 import type { MemberRecord, MemberRecords } from '../members/node-records.ts';

@@ -6,7 +6,7 @@
  */
 import { encodeText } from '../../../../proto/gossip/lossless-text.ts';
 import { decodeSerf } from '../../../../proto/gossip/serf/serf-codec.ts';
-import { formatAddress } from '../../../../proto/text/address.ts';
+import { formatAddress } from '../../../../proto/parse/address.ts';
 import type { GossipCore } from '../gossip-core.ts';
 import type { ConflictingNode } from '../gossip-event.ts';
 import { ipToText } from '../members/addresses.ts';

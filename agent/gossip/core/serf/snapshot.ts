@@ -3,8 +3,8 @@
  * line for each change. An incomplete last line and unknown lines are ignored.
  */
 import { isExpected } from '../../../../proto/errors.ts';
+import { formatAddress, parseAddress } from '../../../../proto/parse/address.ts';
 import type { Endpoint } from '../../../../proto/runtime/host.ts';
-import { formatAddress, parseAddress } from '../../../../proto/text/address.ts';
 
 /** The last used time of each Lamport clock; 0 if the clock was never used. */
 export interface ClockTimes {

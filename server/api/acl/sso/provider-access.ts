@@ -6,7 +6,7 @@ import { ExpectedError } from '../../../../proto/errors.ts';
 import { lazyImport } from '../../../../proto/runtime/lazy-import.ts';
 import type { Logger } from '../../../../proto/runtime/logger.ts';
 import type { OidcSettings } from '../../../../proto/schema/acl.ts';
-import { plainNetworkResult } from '../../../../proto/text/check-output.ts';
+import { plainNetworkResult } from '../../../../proto/wording/check-output.ts';
 import type { Claims } from '../binding-rules.ts';
 import { denied } from '../denied.ts';
 import type { SigningKeysPorts } from '../signing-keys.ts';

@@ -1,6 +1,6 @@
 /** Explains the errors of openid-client, whose own messages name neither the values nor the causes. */
 import type { OidcSettings } from '../../../../proto/schema/acl.ts';
-import { redactor } from '../../../../proto/text/redact.ts';
+import { redactor } from '../../../../proto/secrets/redact.ts';
 
 /** The fields that an error of the library, or one of its causes, may have. */
 interface Failure {

@@ -5,7 +5,7 @@ import type { ParamsOf } from '../../../../proto/rpc/rpc.ts';
 import { serfHealth } from '../../../../proto/schema/constants.ts';
 import { hasOnlyChecks } from '../../../../proto/schema/node-kind.ts';
 import type { ListedProblem } from '../../../../proto/schema/rpc/problems.ts';
-import { storedCheckId } from '../../../../proto/text/plain-words.ts';
+import { storedCheckId } from '../../../../proto/wording/plain-words.ts';
 import { type AckTarget, incidentAlerts, releasedMax } from '../../../state/fsm/problems/acknowledgements.ts';
 import type { State } from '../../../state/fsm/state.ts';
 import type { MethodRequest } from '../method.ts';

@@ -2,11 +2,11 @@
 
 import { hashSecret } from '../../../../proto/acl/secret.ts';
 import { ExpectedError, isExpected } from '../../../../proto/errors.ts';
+import { makeUuid } from '../../../../proto/parse/uuid.ts';
 import type { ParamsOf } from '../../../../proto/rpc/rpc.ts';
 import type { AclAuthMethod, AclPolicy } from '../../../../proto/schema/acl.ts';
 import { aclRpc, type LinkedToken } from '../../../../proto/schema/rpc/acl.ts';
-import { makeSecret } from '../../../../proto/text/own-secrets.ts';
-import { makeUuid } from '../../../../proto/text/uuid.ts';
+import { makeSecret } from '../../../../proto/secrets/own-secrets.ts';
 import { requireInitialized } from '../../../authority.ts';
 import type { AclState } from '../../../state/fsm/acl/state.ts';
 import { isPersonal, isSignedIn, userNameOf } from '../../../state/fsm/acl/user-name.ts';

@@ -4,7 +4,7 @@ import type { ParamsOf, ResultOf } from '../../../../proto/rpc/rpc.ts';
 import { isSite } from '../../../../proto/schema/catalog.ts';
 import type { Announcement } from '../../../../proto/schema/rpc/maintenance.ts';
 import type { Silence } from '../../../../proto/schema/rpc/silences.ts';
-import { groupPlans } from '../../../../proto/text/plan-groups.ts';
+import { groupPlans } from '../../../../proto/status-page/plan-groups.ts';
 import { maintainedNodes } from '../../../leader/planned-maintenance.ts';
 import { anyService } from '../../../state/catalog/dependents.ts';
 import { servicesOn } from '../../../state/fsm/causes/declared.ts';

@@ -1,8 +1,9 @@
 /** RPC methods for the notices that editors post on the status page. */
+
+import { makeUuid } from '../../../../proto/parse/uuid.ts';
 import { customerNoticesRpc } from '../../../../proto/schema/rpc/customer-notices.ts';
 import type { Incident } from '../../../../proto/schema/status-page.ts';
-import { isoTime } from '../../../../proto/text/iso-time.ts';
-import { makeUuid } from '../../../../proto/text/uuid.ts';
+import { isoTime } from '../../../../proto/time/iso-time.ts';
 import { invalidFields } from '../../../leader/fleet/edit-plan.ts';
 import type { CustomerNotice } from '../../../state/fsm/tables/customer-notices.ts';
 import { defineMethods, leaderRead, type MethodRequest } from '../method.ts';

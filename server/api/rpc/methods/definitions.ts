@@ -2,13 +2,13 @@
 
 import { isOnlyEditor, mayEdit } from '../../../../proto/acl/editor.ts';
 import { ExpectedError } from '../../../../proto/errors.ts';
+import { tryParseJson } from '../../../../proto/parse/try-parse-json.ts';
 import { mapSliced } from '../../../../proto/runtime/slices/lists.ts';
 import { runSliced } from '../../../../proto/runtime/slices/scheduler.ts';
 import type { ApiDefinitionSummary, EditableKind } from '../../../../proto/schema/api/definitions.ts';
 import { definitionsRpc, type ShownDefinition } from '../../../../proto/schema/rpc/definitions.ts';
-import { isoTime } from '../../../../proto/text/iso-time.ts';
-import { entriesOfNode } from '../../../../proto/text/published-nodes.ts';
-import { tryParseJson } from '../../../../proto/text/try-parse-json.ts';
+import { entriesOfNode } from '../../../../proto/status-page/published-nodes.ts';
+import { isoTime } from '../../../../proto/time/iso-time.ts';
 import { editCommand, invalidFields, planEdit, requireUnchanged } from '../../../leader/fleet/edit-plan.ts';
 import { effectsOf } from '../../../leader/fleet/effects.ts';
 import type { Author, Plan } from '../../../leader/fleet/plan.ts';

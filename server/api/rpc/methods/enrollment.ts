@@ -3,6 +3,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { fingerprintOf, joinTokenId, neverWallMs } from '../../../../proto/enrollment/join-token.ts';
 import { ExpectedError } from '../../../../proto/errors.ts';
+import { noService } from '../../../../proto/parse/service-pattern.ts';
 import { isFormerCluster, sameCluster } from '../../../../proto/rpc/handshake/handshake.ts';
 import type { ParamsOf } from '../../../../proto/rpc/rpc.ts';
 import { anyService } from '../../../../proto/schema/api/allowed-services.ts';
@@ -12,8 +13,7 @@ import {
   type JoinTokenDraft,
   type JoinTokenRow,
 } from '../../../../proto/schema/rpc/enrollment.ts';
-import { isoTime } from '../../../../proto/text/iso-time.ts';
-import { noService } from '../../../../proto/text/service-pattern.ts';
+import { isoTime } from '../../../../proto/time/iso-time.ts';
 import { type Authority, makeAccessorIds, requireInitialized } from '../../../authority.ts';
 import {
   isRepetition,

@@ -9,7 +9,7 @@ import { runSliced } from '../../../../proto/runtime/slices/scheduler.ts';
 import { isRemoteHost } from '../../../../proto/schema/catalog.ts';
 import { fleetKinds } from '../../../../proto/schema/constants.ts';
 import { fleetRpc } from '../../../../proto/schema/rpc/fleet.ts';
-import { sortedBy, sortKeyOf } from '../../../../proto/text/node-title.ts';
+import { sortedBy, sortKeyOf } from '../../../../proto/wording/node-title.ts';
 import { announceDelayMs, workIndex, workOf } from '../../../leader/fleet/agent-work.ts';
 import { cronJobStatus, pingCommand } from '../../../leader/fleet/cron-jobs.ts';
 import { effectsOf } from '../../../leader/fleet/effects.ts';

@@ -3,6 +3,7 @@
 import { mayEdit } from '../../../../proto/acl/editor.ts';
 import { canReadService } from '../../../../proto/acl/event-access.ts';
 import { ExpectedError } from '../../../../proto/errors.ts';
+import { makeUuid } from '../../../../proto/parse/uuid.ts';
 import type { ParamsOf } from '../../../../proto/rpc/rpc.ts';
 import { runSliced } from '../../../../proto/runtime/slices/scheduler.ts';
 import type { ApiNotification, ApiReceiver } from '../../../../proto/schema/api/notify.ts';
@@ -13,9 +14,8 @@ import {
   notifyRpc,
   type ReceiverStatus,
 } from '../../../../proto/schema/rpc/notify.ts';
-import { isoTime } from '../../../../proto/text/iso-time.ts';
-import { joinNames } from '../../../../proto/text/join-names.ts';
-import { makeUuid } from '../../../../proto/text/uuid.ts';
+import { isoTime } from '../../../../proto/time/iso-time.ts';
+import { joinNames } from '../../../../proto/wording/join-names.ts';
 import { heartbeatKey } from '../../../leader/fleet/notify-plan.ts';
 import { whyPageCannotAdd } from '../../../leader/fleet/receiver-plan.ts';
 import {

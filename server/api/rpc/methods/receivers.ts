@@ -1,14 +1,14 @@
 /** RPC methods with which an operator reads, tests and changes single receivers. No result has a secret. */
 
 import { ExpectedError } from '../../../../proto/errors.ts';
+import { tryParseJson } from '../../../../proto/parse/try-parse-json.ts';
 import { runSliced } from '../../../../proto/runtime/slices/scheduler.ts';
 import type { ApiDefinitionSummary } from '../../../../proto/schema/api/definitions.ts';
 import { isTimezone } from '../../../../proto/schema/notify/hours.ts';
 import { notifyConfigOf, pageUrlOf, type ReceiverConfig } from '../../../../proto/schema/notify/settings.ts';
 import { receiversRpc, type ShownDefinition } from '../../../../proto/schema/rpc/definitions.ts';
-import { isoTime } from '../../../../proto/text/iso-time.ts';
-import type { Destination } from '../../../../proto/text/secrets.ts';
-import { tryParseJson } from '../../../../proto/text/try-parse-json.ts';
+import type { Destination } from '../../../../proto/secrets/secrets.ts';
+import { isoTime } from '../../../../proto/time/iso-time.ts';
 import { parseHeartbeat, planHeartbeat } from '../../../leader/fleet/heartbeat-plan.ts';
 import { hideSecrets } from '../../../leader/fleet/notify-secrets.ts';
 import {

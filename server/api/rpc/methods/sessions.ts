@@ -4,8 +4,8 @@
  */
 
 import { ExpectedError } from '../../../../proto/errors.ts';
+import { makeUuid } from '../../../../proto/parse/uuid.ts';
 import { sessionRpc } from '../../../../proto/schema/rpc/sessions.ts';
-import { makeUuid } from '../../../../proto/text/uuid.ts';
 import { sessionRead } from '../../../state/reads/kv.ts';
 import { defineMethods, leaderRead, type MethodRequest } from '../method.ts';
 import { indexesMethod, queryMethod, versionsMethod } from '../read-methods.ts';

@@ -6,11 +6,11 @@
 import { hashSecret } from '../../../../proto/acl/secret.ts';
 import { callbackPath, ssoMethodName } from '../../../../proto/acl/sso.ts';
 import { ExpectedError } from '../../../../proto/errors.ts';
+import { makeUuid } from '../../../../proto/parse/uuid.ts';
 import type { ParamsOf } from '../../../../proto/rpc/rpc.ts';
 import type { LinkedToken } from '../../../../proto/schema/rpc/acl.ts';
 import { ssoRpc } from '../../../../proto/schema/rpc/sso.ts';
-import { makeSecret } from '../../../../proto/text/own-secrets.ts';
-import { makeUuid } from '../../../../proto/text/uuid.ts';
+import { makeSecret } from '../../../../proto/secrets/own-secrets.ts';
 import type { Consensus } from '../../../raft/consensus/consensus.ts';
 import { denied } from '../../acl/denied.ts';
 import { beginAttempt, resumeAttempt } from '../../acl/sso/attempt.ts';

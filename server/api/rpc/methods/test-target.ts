@@ -1,10 +1,10 @@
 import { ExpectedError, isExpected } from '../../../../proto/errors.ts';
+import { tryParseJson } from '../../../../proto/parse/try-parse-json.ts';
 import type { ParamsOf, ResultOf } from '../../../../proto/rpc/rpc.ts';
 import { filterSliced } from '../../../../proto/runtime/slices/lists.ts';
 import { runSliced, type Work } from '../../../../proto/runtime/slices/scheduler.ts';
 import type { Target } from '../../../../proto/schema/definitions/fleet.ts';
 import { type TestedCheck, testedChecksMax } from '../../../../proto/schema/rpc/agents.ts';
-import { tryParseJson } from '../../../../proto/text/try-parse-json.ts';
 import { checksOf, entryOf } from '../../../leader/fleet/editor-keys.ts';
 import { findForbidden, parseSubmitted } from '../../../leader/fleet/editor-rules.ts';
 import { obstacleFinder } from '../../../leader/fleet/obstacles.ts';

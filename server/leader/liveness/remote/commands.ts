@@ -2,7 +2,7 @@
 
 import type { RemoteRow } from '../../../../proto/schema/catalog.ts';
 import type { FailureEvidence } from '../../../../proto/schema/failure.ts';
-import { noEvidence } from '../../../../proto/text/failure-sentence.ts';
+import { noEvidence } from '../../../../proto/wording/failure-sentence.ts';
 import type { CommandBody } from '../../../state/fsm/command.ts';
 import { failCommand, leaveCommand } from '../commands.ts';
 import { wallMsOf } from '../observation.ts';

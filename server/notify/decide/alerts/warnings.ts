@@ -12,7 +12,7 @@ import { hash } from 'node:crypto';
 import { isReservedCheckId } from '../../../../proto/schema/built-in-checks.ts';
 import type { RouteConfig } from '../../../../proto/schema/notify/settings.ts';
 import type { Problem } from '../../../../proto/schema/rpc/problems.ts';
-import { findingsOf } from '../../../../proto/text/findings.ts';
+import { findingsOf } from '../../../../proto/wording/findings.ts';
 import type { ToldAlert } from '../../../state/fsm/tables/notify.ts';
 import { never } from '../../now.ts';
 import type { ProblemRecord, WarningPeriod } from '../../records/problem-records.ts';

@@ -3,7 +3,7 @@
 import { groupBy } from '../../../../proto/runtime/group-by.ts';
 import { builtInChecks } from '../../../../proto/schema/built-in-checks.ts';
 import type { Problem, ProblemSubject } from '../../../../proto/schema/rpc/problems.ts';
-import { joinNames } from '../../../../proto/text/join-names.ts';
+import { joinNames } from '../../../../proto/wording/join-names.ts';
 import { isCausedBy } from '../../../state/fsm/causes/held-back.ts';
 import type { Incident, ToldAlert } from '../../../state/fsm/tables/notify.ts';
 import { mayStateDurations } from '../../../state/fsm/unconfirmed-stop.ts';

@@ -1,9 +1,10 @@
 /** Decides whether the `match` block of a notification route applies to a problem. */
+
+import { patternsMatcher } from '../../../../proto/parse/glob.ts';
 import { builtInChecks } from '../../../../proto/schema/built-in-checks.ts';
 import type { RouteMatch, Severity } from '../../../../proto/schema/notify/settings.ts';
 import type { ProblemSubject } from '../../../../proto/schema/rpc/problems.ts';
-import { patternsMatcher } from '../../../../proto/text/glob.ts';
-import { checkPattern, namesForPatterns } from '../../../../proto/text/plain-words.ts';
+import { checkPattern, namesForPatterns } from '../../../../proto/wording/plain-words.ts';
 
 /**
  * The properties by which a route can select a node, a check or a whole service. Properties that do not apply

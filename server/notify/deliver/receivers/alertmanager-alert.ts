@@ -1,6 +1,6 @@
 /** Converts notifications to alerts of Alertmanager's API v2. */
 
-import { isoTime } from '../../../../proto/text/iso-time.ts';
+import { isoTime } from '../../../../proto/time/iso-time.ts';
 import type { Alert, Notification } from '../../notification.ts';
 import { phaseOf } from '../../notification.ts';
 import { outputLines } from '../../word/alert-output.ts';

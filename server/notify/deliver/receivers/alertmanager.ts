@@ -3,9 +3,10 @@
  * of an Alertmanager cluster do not share them. So rollcall posts every alert to every instance, and posts it
  * again every minute, even for a while after the alert is resolved.
  */
+
+import { tryParseJson } from '../../../../proto/parse/try-parse-json.ts';
 import { NetworkError } from '../../../../proto/runtime/check-host.ts';
 import type { ReceiverOf } from '../../../../proto/schema/notify/receivers.ts';
-import { tryParseJson } from '../../../../proto/text/try-parse-json.ts';
 import type { DeliveryResult, Notification } from '../../notification.ts';
 import { alertsOf, type KnownAlert, type PostableAlert, withKnown } from './alertmanager-alert.ts';
 import { type HttpOptions, post, request } from './common/http-post.ts';

@@ -3,7 +3,7 @@
  * forms that cannot all be recognized.
  */
 
-import { missingAppriseText } from '../../../../proto/text/missing-apprise.ts';
+import { missingAppriseText } from '../../../../proto/wording/missing-apprise.ts';
 import type { DeliveryResult } from '../../notification.ts';
 import { phaseOf } from '../../notification.ts';
 import { linksOf } from './common/links.ts';

@@ -2,10 +2,10 @@
 
 import { domainToASCII } from 'node:url';
 import type { NodemailerError, SendMailOptions } from 'nodemailer';
+import { parseAddress } from '../../../../proto/parse/address.ts';
 import { lazyImport } from '../../../../proto/runtime/lazy-import.ts';
 import type { ReceiverOf } from '../../../../proto/schema/notify/receivers.ts';
-import { parseAddress } from '../../../../proto/text/address.ts';
-import { titleBreak } from '../../../../proto/text/node-title.ts';
+import { titleBreak } from '../../../../proto/wording/node-title.ts';
 import type { DeliveryResult, Notification } from '../../notification.ts';
 import { connectionReason } from './common/connection-reason.ts';
 import { oneLine, truncated } from './common/one-line.ts';

@@ -1,5 +1,5 @@
 /** Runs a program for each notification, with JSON on standard input. Exit code 0 means delivered. */
-import { durationText } from '../../../../proto/text/duration.ts';
+import { durationText } from '../../../../proto/time/duration.ts';
 import type { DeliveryResult, Notification } from '../../notification.ts';
 import { toJson } from './common/notification-json.ts';
 import { oneLine } from './common/one-line.ts';

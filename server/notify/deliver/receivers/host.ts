@@ -7,13 +7,13 @@ import type { SecureContext } from 'node:tls';
 import type { Clock, Endpoint, Spawner } from '../../../../proto/runtime/host.ts';
 import type { TlsSettings } from '../../../../proto/schema/definitions.ts';
 import type { ReceiverOf, ReceiverType } from '../../../../proto/schema/notify/receivers.ts';
-import { type Redact, redactor } from '../../../../proto/text/redact.ts';
+import { type Redact, redactor } from '../../../../proto/secrets/redact.ts';
 import {
   credentialsIn,
   type Destination,
   possibleSecretsOf,
   secretsOf,
-} from '../../../../proto/text/secrets.ts';
+} from '../../../../proto/secrets/secrets.ts';
 import type { Receiver } from '../../notification.ts';
 
 export interface ReceiverRequest {

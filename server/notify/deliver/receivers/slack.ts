@@ -4,8 +4,8 @@
  */
 
 import type { ReceiverOf } from '../../../../proto/schema/notify/receivers.ts';
-import { titleBreak } from '../../../../proto/text/node-title.ts';
 import { withoutMiddle } from '../../../../proto/text/shorten.ts';
+import { titleBreak } from '../../../../proto/wording/node-title.ts';
 import type { DeliveryResult, Notification } from '../../notification.ts';
 import { phaseOf } from '../../notification.ts';
 import { type Message, post } from './common/http-post.ts';

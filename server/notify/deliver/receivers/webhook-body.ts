@@ -1,7 +1,8 @@
 /** Builds the request body of a webhook, from the receiver's `body` template or else as the standard JSON. */
+
+import { replacePlaceholders } from '../../../../proto/parse/placeholders.ts';
 import type { ReceiverOf } from '../../../../proto/schema/notify/receivers.ts';
 import { type BodyFormat, bodyFormatOf, templateText } from '../../../../proto/schema/notify/webhook-body.ts';
-import { replacePlaceholders } from '../../../../proto/text/placeholders.ts';
 import type { Notification } from '../../notification.ts';
 import { renderText } from '../../word/templates.ts';
 import { escapeMarkup } from './common/escape-markup.ts';

@@ -16,7 +16,7 @@ import { filterSliced, sortSliced } from '../../../../proto/runtime/slices/lists
 import type { Work } from '../../../../proto/runtime/slices/scheduler.ts';
 import { consulServiceName } from '../../../../proto/schema/constants.ts';
 import { nodeKindOf, reportKinds } from '../../../../proto/schema/node-kind.ts';
-import { sortKeyOf } from '../../../../proto/text/node-title.ts';
+import { sortKeyOf } from '../../../../proto/wording/node-title.ts';
 import { type MemberState, membersOf } from '../site-members.ts';
 import type { Status } from './periods.ts';
 import { type AvailabilityState, subjectKinds, trackOf } from './state.ts';

@@ -3,9 +3,10 @@
  * healthy or as down, so an operator can limit each host to its own services. The state machine applies the
  * limit, so that it holds for every caller.
  */
+
+import { matchesPatterns } from '../../../../proto/parse/glob.ts';
 import { refusedServicesMax } from '../../../../proto/schema/journal.ts';
-import { matchesPatterns } from '../../../../proto/text/glob.ts';
-import { joinNames } from '../../../../proto/text/join-names.ts';
+import { joinNames } from '../../../../proto/wording/join-names.ts';
 import type { EnrolledNodes } from '../enrolled-nodes.ts';
 import type { CheckInput } from './checks.ts';
 

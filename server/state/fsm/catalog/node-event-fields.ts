@@ -2,8 +2,8 @@
 
 import { absenceEvidence, type HealthEvent } from '../../../../proto/schema/event.ts';
 import { type FailureEvidence, failureEvidence, gossipEvidence } from '../../../../proto/schema/failure.ts';
-import { absenceSentence } from '../../../../proto/text/absence-sentence.ts';
-import { failureSentence, noEvidence } from '../../../../proto/text/failure-sentence.ts';
+import { absenceSentence } from '../../../../proto/wording/absence-sentence.ts';
+import { failureSentence, noEvidence } from '../../../../proto/wording/failure-sentence.ts';
 
 /**
  * The fields of `node.failed` and `node.evidence`. An agent can send any JSON as evidence, but subscribers

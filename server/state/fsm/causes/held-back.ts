@@ -8,8 +8,8 @@ import { type Dependency, labelsOf } from '../../../../proto/schema/check-labels
 import { lastedMs, severitySinceWallMs } from '../../../../proto/schema/problem-json.ts';
 import type { Problem } from '../../../../proto/schema/rpc/problems.ts';
 import { hostSilenceLimits } from '../../../../proto/schema/rpc/silences.ts';
-import { parseStoredCron } from '../../../../proto/text/cron.ts';
-import { inertTitle } from '../../../../proto/text/node-title.ts';
+import { parseStoredCron } from '../../../../proto/time/cron.ts';
+import { inertTitle } from '../../../../proto/wording/node-title.ts';
 import { isExpectedToAnswer } from '../../catalog/site-counts.ts';
 import { parsedOrNull } from '../parsed-rows.ts';
 import type { Inputs } from '../problems/change-feed.ts';

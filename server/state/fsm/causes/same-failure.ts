@@ -4,8 +4,8 @@
  */
 import { isCordoned } from '../../../../proto/schema/kubernetes-nodes.ts';
 import type { Problem } from '../../../../proto/schema/rpc/problems.ts';
-import type { NextTime } from '../../../../proto/text/cron.ts';
-import { parseDuration } from '../../../../proto/text/duration.ts';
+import type { NextTime } from '../../../../proto/time/cron.ts';
+import { parseDuration } from '../../../../proto/time/duration.ts';
 import type { CauseState, Failure } from './parent-kind.ts';
 
 /** What has worked for this long after its parent has failed does not fail with that parent. */

@@ -1,6 +1,7 @@
 /** Decides whether a new host may have the name that it asks for, and whose place it may take. */
+
+import { matchesPatterns } from '../../../../proto/parse/glob.ts';
 import type { EnrolledNode, JoinTokenRow } from '../../../../proto/schema/rpc/enrollment.ts';
-import { matchesPatterns } from '../../../../proto/text/glob.ts';
 import { siteNamed } from '../catalog/host-fields.ts';
 import type { CoreState } from '../core-state.ts';
 import type { ProblemsState } from '../problems/state.ts';

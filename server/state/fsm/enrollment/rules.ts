@@ -5,10 +5,10 @@
 
 import type { Refusal, RejoinRefusal } from '../../../../proto/enrollment/exchange.ts';
 import { joinTokenId, roleText } from '../../../../proto/enrollment/join-token.ts';
+import { matchesGlob, matchesPatterns } from '../../../../proto/parse/glob.ts';
+import { noService } from '../../../../proto/parse/service-pattern.ts';
 import type { ApiJoinToken } from '../../../../proto/schema/api/join-tokens.ts';
 import type { EnrolledNode, EnrollingHost, JoinTokenRow } from '../../../../proto/schema/rpc/enrollment.ts';
-import { matchesGlob, matchesPatterns } from '../../../../proto/text/glob.ts';
-import { noService } from '../../../../proto/text/service-pattern.ts';
 import type { AclState } from '../acl/state.ts';
 import { siteNamed } from '../catalog/host-fields.ts';
 import type { CoreState } from '../core-state.ts';

@@ -18,7 +18,7 @@ import { fleetKinds } from '../../../../proto/schema/constants.ts';
 import { appliedNotifyMax } from '../../../../proto/schema/notify/applied.ts';
 import { maintenanceDuration } from '../../../../proto/schema/rpc/agents.ts';
 import { appliedPageLengthMax } from '../../../../proto/schema/status-page-settings.ts';
-import { withoutEntries } from '../../../../proto/text/published-nodes.ts';
+import { withoutEntries } from '../../../../proto/status-page/published-nodes.ts';
 import type { AclState } from '../acl/state.ts';
 import { maintenanceAuthor } from '../acl/user-name.ts';
 import { registerNode } from '../catalog/catalog-register.ts';

@@ -3,10 +3,10 @@
  */
 
 import * as z from 'zod';
+import { tryParseJson } from '../../../../proto/parse/try-parse-json.ts';
 import { fleetKinds } from '../../../../proto/schema/constants.ts';
 import { findAppliedError } from '../../../../proto/schema/notify/applied.ts';
 import { appliedPageSchema } from '../../../../proto/schema/status-page-settings.ts';
-import { tryParseJson } from '../../../../proto/text/try-parse-json.ts';
 import type { Change } from '../change.ts';
 import type { EnrollmentState } from '../enrollment/state.ts';
 import { count, defineTable } from '../table.ts';

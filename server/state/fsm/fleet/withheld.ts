@@ -2,10 +2,11 @@
  * Decides which remote hosts do not get a fleet check or target that contains a secret. Whoever holds a join
  * token chooses the metadata of the host, and often its name, so only what the token has fixed counts.
  */
+
+import { matchesGlob, splitPatterns } from '../../../../proto/parse/glob.ts';
 import type { NodeRow } from '../../../../proto/schema/catalog.ts';
 import type { Distributed, Target } from '../../../../proto/schema/definitions/fleet.ts';
-import { matchesGlob, splitPatterns } from '../../../../proto/text/glob.ts';
-import { joinNames } from '../../../../proto/text/join-names.ts';
+import { joinNames } from '../../../../proto/wording/join-names.ts';
 import { mayCheckTarget } from '../fleet-selection.ts';
 import type { State } from '../state.ts';
 

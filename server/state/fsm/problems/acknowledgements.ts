@@ -4,7 +4,7 @@
  */
 import * as z from 'zod';
 import { boundedCheckId, boundedName, shortenedText } from '../../../../proto/schema/bounded.ts';
-import { joinNames } from '../../../../proto/text/join-names.ts';
+import { joinNames } from '../../../../proto/wording/join-names.ts';
 import type { Change } from '../change.ts';
 import { moveTimes } from '../move-times.ts';
 import { type ApplyResult, unchanged } from '../outcome.ts';

@@ -15,7 +15,7 @@ import { missingAfterDefaultMs } from '../../../../proto/schema/constants.ts';
 import type { HealthEvent } from '../../../../proto/schema/event.ts';
 import type { FailureEvidence } from '../../../../proto/schema/failure.ts';
 import { isCordoned } from '../../../../proto/schema/kubernetes-nodes.ts';
-import { durationText, formatDuration } from '../../../../proto/text/duration.ts';
+import { durationText, formatDuration } from '../../../../proto/time/duration.ts';
 import type { Change } from '../change.ts';
 import { siteMaintenanceReason } from '../silences/maintenance.ts';
 import { resumeChecks } from './checks.ts';

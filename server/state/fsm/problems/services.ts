@@ -7,7 +7,7 @@
 import type { CheckRow } from '../../../../proto/schema/catalog.ts';
 import { serfHealth } from '../../../../proto/schema/constants.ts';
 import { isInReboot } from '../../../../proto/schema/consul-status.ts';
-import { shownCheckName } from '../../../../proto/text/plain-words.ts';
+import { shownCheckName } from '../../../../proto/wording/plain-words.ts';
 import type { Instance, ServiceInstances } from '../../catalog/discovery.ts';
 import { end, momentOf, pause, put } from './lifecycle.ts';
 import type { MissingInstance } from './missing-instances.ts';

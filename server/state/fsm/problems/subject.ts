@@ -7,7 +7,7 @@ import { isMaintenanceId } from '../../../../proto/schema/built-in-checks.ts';
 import type { CheckRow, NodeRow, ServiceRow } from '../../../../proto/schema/catalog.ts';
 import { labelsOf } from '../../../../proto/schema/check-labels.ts';
 import type { ProblemSubject } from '../../../../proto/schema/rpc/problems.ts';
-import { shownCheckName } from '../../../../proto/text/plain-words.ts';
+import { shownCheckName } from '../../../../proto/wording/plain-words.ts';
 import type { Catalog } from '../../catalog/catalog.ts';
 
 /**

@@ -1,13 +1,13 @@
 /** Which silence applies to an alert at a given time. */
 
 import { ownValue } from '../../../../proto/encoding/type-guards.ts';
+import { matchesGlob } from '../../../../proto/parse/glob.ts';
 import { clockSetMs, serfHealth } from '../../../../proto/schema/constants.ts';
 import type { ProblemSubject } from '../../../../proto/schema/rpc/problems.ts';
 import type { Silence, SilenceMatch, SilenceStatus } from '../../../../proto/schema/rpc/silences.ts';
-import { clockChangeMsMax, type NextTime, parseStoredCron } from '../../../../proto/text/cron.ts';
-import { matchesGlob } from '../../../../proto/text/glob.ts';
-import { checkPattern, namesForPatterns } from '../../../../proto/text/plain-words.ts';
-import { TimeZone } from '../../../../proto/text/time-zone.ts';
+import { clockChangeMsMax, type NextTime, parseStoredCron } from '../../../../proto/time/cron.ts';
+import { TimeZone } from '../../../../proto/time/time-zone.ts';
+import { checkPattern, namesForPatterns } from '../../../../proto/wording/plain-words.ts';
 
 /**
  * The properties of a node or check against which a silence's patterns are matched. Names that do not apply

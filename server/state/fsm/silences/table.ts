@@ -14,9 +14,9 @@ import {
   silence,
   silenceDraft,
 } from '../../../../proto/schema/rpc/silences.ts';
-import { durationText } from '../../../../proto/text/duration.ts';
-import { isoTime } from '../../../../proto/text/iso-time.ts';
-import { silenceMatchText } from '../../../../proto/text/silence-match.ts';
+import { durationText } from '../../../../proto/time/duration.ts';
+import { isoTime } from '../../../../proto/time/iso-time.ts';
+import { silenceMatchText } from '../../../../proto/wording/silence-match.ts';
 import type { Change } from '../change.ts';
 import { type ApplyResult, reject, unchanged } from '../outcome.ts';
 import { sharedLimits, tooMany } from '../shared-limits.ts';

@@ -8,7 +8,7 @@ import type { AbsenceEvidence, AbsenceReason } from '../../../../proto/schema/ab
 import { boundedName } from '../../../../proto/schema/bounded.ts';
 import { isRemoteHost, isSite, type RemoteRow } from '../../../../proto/schema/catalog.ts';
 import type { HealthEvent } from '../../../../proto/schema/event.ts';
-import { serversLinkSentence } from '../../../../proto/text/failure-sentence.ts';
+import { serversLinkSentence } from '../../../../proto/wording/failure-sentence.ts';
 import { type ApplyResult, unchanged } from '../outcome.ts';
 import { end, momentOf } from '../problems/lifecycle.ts';
 import { rowsOf } from '../problems/state.ts';

@@ -4,7 +4,7 @@
  */
 import type { NodeRow } from '../../../../proto/schema/catalog.ts';
 import { isCordoned } from '../../../../proto/schema/kubernetes-nodes.ts';
-import { serversLinkSentence } from '../../../../proto/text/failure-sentence.ts';
+import { serversLinkSentence } from '../../../../proto/wording/failure-sentence.ts';
 import type { ProblemRow } from '../problems/state.ts';
 import type { Returns } from './state.ts';
 

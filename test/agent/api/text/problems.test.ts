@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { expectedText, headlineOf, outputOf } from '../../../../agent/api/text/problems.ts';
-import { countProblems } from '../../../../proto/text/problem-summary.ts';
+import { countProblems } from '../../../../proto/wording/problem-summary.ts';
 import { noProblems, problem } from '../../ui/problem.ts';
 
 test.each([

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { HealthEvent } from '../../../../proto/schema/event.ts';
 import { draftEvent } from '../../../../proto/schema/event-draft.ts';
-import { noEvidence } from '../../../../proto/text/failure-sentence.ts';
+import { noEvidence } from '../../../../proto/wording/failure-sentence.ts';
 import { declaredBy } from '../../../proto/failures.ts';
 import { ask, fakeAgent, rollcall } from '../harness.ts';
 

@@ -9,7 +9,7 @@ import { TopView } from '../../../../agent/cli/top/view.ts';
 import type { ApiProblem } from '../../../../proto/schema/api/problem.ts';
 import type { HealthEvent } from '../../../../proto/schema/event.ts';
 import type { ListedCheck, ListedNode, ListPage } from '../../../../proto/schema/lists.ts';
-import { countProblems } from '../../../../proto/text/problem-summary.ts';
+import { countProblems } from '../../../../proto/wording/problem-summary.ts';
 import { noProblems, problem } from '../../ui/problem.ts';
 import { fakeAgent } from '../harness.ts';
 

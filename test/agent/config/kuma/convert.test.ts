@@ -4,7 +4,7 @@ import { convertKuma } from '../../../../agent/config/kuma/convert.ts';
 import { type Kuma, kumaSchema } from '../../../../agent/config/kuma/schema.ts';
 import { reportNotifyMistakes } from '../../../../proto/schema/notify/mistakes.ts';
 import { notifyConfigOf, notifySchema, type Severity } from '../../../../proto/schema/notify/settings.ts';
-import { leavesNoGap } from '../../../../proto/text/cron.ts';
+import { leavesNoGap } from '../../../../proto/time/cron.ts';
 import { recipientsOf } from '../../../../server/notify/decide/routing/routing.ts';
 
 type Tables = { [Name in keyof Kuma]?: Array<Partial<Kuma[Name][number]>> };

@@ -8,7 +8,7 @@ import {
 } from '../../../../agent/local/fleet/cron-reports.ts';
 import { ExpectedError, isExpected } from '../../../../proto/errors.ts';
 import type { Rpc } from '../../../../proto/rpc/rpc.ts';
-import { makeSecret } from '../../../../proto/text/own-secrets.ts';
+import { makeSecret } from '../../../../proto/secrets/own-secrets.ts';
 import { TestCluster, until } from '../../../server/cluster.ts';
 import { sourcesOf } from '../../../server/leader/fleet/sources.ts';
 import { SeededRandom } from '../../../sim/machine/random.ts';

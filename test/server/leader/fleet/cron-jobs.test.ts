@@ -1,7 +1,7 @@
 import { expect, onTestFinished, test } from 'vitest';
 import type { ParamsOf } from '../../../../proto/rpc/rpc.ts';
 import { runAtOnce } from '../../../../proto/runtime/slices/scheduler.ts';
-import { parseCron } from '../../../../proto/text/cron.ts';
+import { parseCron } from '../../../../proto/time/cron.ts';
 import { monitorCronJobs, pingCommand } from '../../../../server/leader/fleet/cron-jobs.ts';
 import { effectsOf } from '../../../../server/leader/fleet/effects.ts';
 import { planApply } from '../../../../server/leader/fleet/plan.ts';

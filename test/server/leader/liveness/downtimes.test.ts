@@ -1,6 +1,6 @@
 import { beforeEach, expect, test } from 'vitest';
 import type { Downtime } from '../../../../proto/schema/rpc/liveness.ts';
-import { noEvidence } from '../../../../proto/text/failure-sentence.ts';
+import { noEvidence } from '../../../../proto/wording/failure-sentence.ts';
 import { absenceCommand, explainReturn } from '../../../../server/leader/liveness/downtimes.ts';
 import { checkOf, FsmHarness, put } from '../../fsm-harness.ts';
 

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { builtInChecks } from '../../../../proto/schema/built-in-checks.ts';
 import { notifyConfigOf } from '../../../../proto/schema/notify/settings.ts';
-import { problemSentence } from '../../../../proto/text/problem-sentence.ts';
+import { problemSentence } from '../../../../proto/wording/problem-sentence.ts';
 import { shortOutput } from '../../../../server/notify/alert-list.ts';
 import { isSigned } from '../../../../server/notify/word/ack-links.ts';
 import { notificationOf } from '../../../../server/notify/word/render.ts';

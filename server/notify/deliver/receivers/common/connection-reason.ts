@@ -1,5 +1,5 @@
 /** Describes a connection error in one sentence, and names the setting that may fix it. */
-import { plainNetworkResult } from '../../../../../proto/text/check-output.ts';
+import { plainNetworkResult } from '../../../../../proto/wording/check-output.ts';
 
 const hints: ReadonlyArray<readonly [codes: RegExp, hint: string]> = [
   [/^(?:UNABLE_TO_|SELF_SIGNED_|DEPTH_ZERO_)/, 'if the authority is your own, set tls_ca_file'],

@@ -2,7 +2,7 @@
  * Decides from an HTTP response whether a notification was delivered, should be retried, or was rejected for
  * good.
  */
-import { tryParseJson } from '../../../../../proto/text/try-parse-json.ts';
+import { tryParseJson } from '../../../../../proto/parse/try-parse-json.ts';
 import type { DeliveryResult } from '../../../notification.ts';
 import type { ReceiverResponse } from '../host.ts';
 

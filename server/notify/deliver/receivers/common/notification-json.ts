@@ -3,7 +3,7 @@
  * the keys of events.
  */
 
-import { isoTime } from '../../../../../proto/text/iso-time.ts';
+import { isoTime } from '../../../../../proto/time/iso-time.ts';
 import type { Notification, ShownAlert } from '../../../notification.ts';
 
 export function toJson(notification: Notification) {

@@ -1,7 +1,7 @@
 /** Settings that several types of receivers have, converted from the text in the configuration. */
 import type { TlsSettings } from '../../../../../proto/schema/definitions.ts';
 import type { ReceiverConfig } from '../../../../../proto/schema/notify/receivers.ts';
-import { parseDuration } from '../../../../../proto/text/duration.ts';
+import { parseDuration } from '../../../../../proto/time/duration.ts';
 
 /** Returns the timeout of one attempt as it is written in the configuration, such as `10s`. */
 export function timeoutTextOf({ type, timeout }: ReceiverConfig): string {

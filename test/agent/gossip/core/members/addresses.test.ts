@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { ipToText, sameBytes, textToIp } from '../../../../../agent/gossip/core/members/addresses.ts';
-import { unmapIPv4 } from '../../../../../proto/text/address.ts';
+import { unmapIPv4 } from '../../../../../proto/parse/address.ts';
 
 test.each([
   ['127.0.0.1', [127, 0, 0, 1]],

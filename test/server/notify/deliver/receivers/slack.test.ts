@@ -1,5 +1,5 @@
 import { afterEach, expect, test } from 'vitest';
-import { inertTitle } from '../../../../../proto/text/node-title.ts';
+import { inertTitle } from '../../../../../proto/wording/node-title.ts';
 import { closeServers } from '../../../../checks/host/servers.ts';
 import { firing, send } from './notifications.ts';
 import { server } from './recording-server.ts';

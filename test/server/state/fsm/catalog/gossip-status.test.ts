@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { noEvidence } from '../../../../../proto/text/failure-sentence.ts';
+import { noEvidence } from '../../../../../proto/wording/failure-sentence.ts';
 import { declaredBy } from '../../../../proto/failures.ts';
 import { checkOf, FsmHarness, identityOf, membershipOf, put } from '../../../fsm-harness.ts';
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { AgentIdentity } from '../../../../../proto/schema/journal.ts';
-import { noEvidence } from '../../../../../proto/text/failure-sentence.ts';
+import { noEvidence } from '../../../../../proto/wording/failure-sentence.ts';
 import { type FsmHarness, identityOf, serviceOf } from '../../../fsm-harness.ts';
 import { enrollRemote, harnessAtLevel2, remoteIdentityOf } from '../../../leader/liveness/remote-fixtures.ts';
 

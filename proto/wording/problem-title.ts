@@ -6,10 +6,10 @@ import { coveredBy } from '../schema/check-labels.ts';
 import { deliveryCheckId, isAboutProblem } from '../schema/constants.ts';
 import type { HealthEvent } from '../schema/event.ts';
 import type { NodeKind } from '../schema/node-kind.ts';
+import { withoutEnd } from '../text/shorten.ts';
 import { causeLength, causeOf, outputText, readOutput, readTie } from './check-output.ts';
 import { joinNames } from './join-names.ts';
 import { ownerOf, type ProblemNames, partOf, statusPhrase } from './problem-sentence.ts';
-import { withoutEnd } from './shorten.ts';
 
 /** What a title needs from the catalog. */
 export interface NodeFacts {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { Calendar } from '../../../proto/text/period.ts';
+import { Calendar } from '../../../proto/time/period.ts';
 
 const nowWallMs = Date.parse('2027-01-01T00:30:00Z');
 const iso = (wallMs: number | null) =>

@@ -3,7 +3,7 @@
  * methods throw BAD_REQUEST for a value that they do not understand.
  */
 import { ExpectedError } from '../errors.ts';
-import { parseDuration } from './duration.ts';
+import { parseDuration } from '../time/duration.ts';
 import { parseUint64 } from './flags-json.ts';
 
 /** Consul accepts exactly these values for a boolean. */

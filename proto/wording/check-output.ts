@@ -2,9 +2,9 @@
  * Rewords the output of a check for people, with the cause first. The stored output keeps Consul's form,
  * because programs read it. Only wording depends on this file, and an output of unknown form stays as it is.
  */
-import { bodyExcerpt } from './body-excerpt.ts';
-import { durationText, parseDuration } from './duration.ts';
-import { endOf } from './shorten.ts';
+import { bodyExcerpt } from '../text/body-excerpt.ts';
+import { endOf } from '../text/shorten.ts';
+import { durationText, parseDuration } from '../time/duration.ts';
 
 export interface ReadableOutput {
   /** One line, such as `502 Bad Gateway` or `connection refused`. */

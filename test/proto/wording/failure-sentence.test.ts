@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { FailureEvidence } from '../../../proto/schema/failure.ts';
-import { failureSentence, plainFailure } from '../../../proto/text/failure-sentence.ts';
+import { failureSentence, plainFailure } from '../../../proto/wording/failure-sentence.ts';
 import { declaredBy } from '../failures.ts';
 
 test.each<[Partial<FailureEvidence>, string]>([

@@ -3,8 +3,9 @@
  * URL. They have a recognizable form, so that every agent can hide them in output without knowing their
  * values.
  */
+
+import { makeUuid } from '../parse/uuid.ts';
 import type { Random } from '../runtime/host.ts';
-import { makeUuid } from './uuid.ts';
 
 /**
  * Prefix of every generated secret: the word "secret" spelled in hexadecimal digits. One in 16 million

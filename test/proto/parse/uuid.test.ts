@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { isUuid, makeUuid } from '../../../proto/text/uuid.ts';
+import { isUuid, makeUuid } from '../../../proto/parse/uuid.ts';
 import { SeededRandom } from '../../sim/machine/random.ts';
 
 test('a UUID depends only on the given randomness', () => {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { matchesGlob } from '../../../proto/text/glob.ts';
+import { matchesGlob } from '../../../proto/parse/glob.ts';
 
 test.each([
   ['web-*', 'web-1', true],

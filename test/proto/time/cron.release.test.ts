@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { gunzipSync } from 'node:zlib';
 import { expect, test } from 'vitest';
-import { hasExtensions, type NextTime, parseCron } from '../../../proto/text/cron.ts';
+import { hasExtensions, type NextTime, parseCron } from '../../../proto/time/cron.ts';
 
 function parsed(expression: string, timezone: string) {
   const cron = parseCron(expression, timezone);

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { joinNames } from '../../../proto/text/join-names.ts';
+import { joinNames } from '../../../proto/wording/join-names.ts';
 
 test('joinNames shows five names and counts the rest', () => {
   expect(joinNames([])).toBe('');

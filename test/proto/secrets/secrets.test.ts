@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { credentialsIn } from '../../../proto/text/secrets.ts';
+import { credentialsIn } from '../../../proto/secrets/secrets.ts';
 
 test.each(['password', 'pwd', 'PWD', 'loginpwd', 'pw', 'psw', 'passcode'])(
   '%s= in an address is a secret',

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { outputText } from '../../../proto/text/check-output.ts';
+import { outputText } from '../../../proto/wording/check-output.ts';
 
 test.each([
   ['From 10.0.0.1 icmp_seq=1 Destination Host Unreachable\n', ': Destination Host Unreachable'],

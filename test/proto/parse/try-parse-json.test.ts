@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { tryParseJson } from '../../../proto/text/try-parse-json.ts';
+import { tryParseJson } from '../../../proto/parse/try-parse-json.ts';
 
 test('valid JSON is parsed, and invalid JSON is undefined', () => {
   expect(tryParseJson(Buffer.from('{"a":["é",null]}'))).toEqual({ a: ['é', null] });

@@ -1,5 +1,5 @@
 /** Texts with placeholders `${name}`, as in the templates of checks. `$${` stands for a literal `${`. */
-import { suggest } from './suggest.ts';
+import { suggest } from '../wording/suggest.ts';
 
 const marks = /\$?\$\{([^}\n]*)(\}?)/g;
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { absenceReasons } from '../../../proto/schema/absence.ts';
-import { absenceSentence } from '../../../proto/text/absence-sentence.ts';
+import { absenceSentence } from '../../../proto/wording/absence-sentence.ts';
 
 test('the sentence has the real duration and the reason', () => {
   expect(absenceSentence({ Absence: 'host_crashed', AbsentMs: 725_000 })).toBe(

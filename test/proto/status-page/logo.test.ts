@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { readLogo } from '../../../proto/text/logo.ts';
+import { readLogo } from '../../../proto/status-page/logo.ts';
 
 const png = '\x89PNG\r\n\x1a\n';
 

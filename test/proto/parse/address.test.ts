@@ -8,7 +8,7 @@ import {
   isUnspecified,
   parseAddress,
   urlHost,
-} from '../../../proto/text/address.ts';
+} from '../../../proto/parse/address.ts';
 
 test.each([
   ['10.0.0.1', '10.0.0.1', 8301],

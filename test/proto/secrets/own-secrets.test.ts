@@ -1,10 +1,10 @@
 import { generateKeyPairSync, randomUUID } from 'node:crypto';
 import { expect, test } from 'vitest';
 import { formatJoinToken } from '../../../proto/enrollment/join-token.ts';
+import { isUuid } from '../../../proto/parse/uuid.ts';
 import { hostRandom } from '../../../proto/runtime/host-random.ts';
-import { makeSecret } from '../../../proto/text/own-secrets.ts';
-import { redactor } from '../../../proto/text/redact.ts';
-import { isUuid } from '../../../proto/text/uuid.ts';
+import { makeSecret } from '../../../proto/secrets/own-secrets.ts';
+import { redactor } from '../../../proto/secrets/redact.ts';
 import { ackUrl } from '../../../server/notify/word/ack-links.ts';
 
 const secret = makeSecret(hostRandom());

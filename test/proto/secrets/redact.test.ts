@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { redactor } from '../../../proto/text/redact.ts';
+import { redactor } from '../../../proto/secrets/redact.ts';
 
 const redactText = (text: string, secrets: readonly string[]) => redactor(secrets)(text);
 

@@ -1,6 +1,6 @@
 /** The title of a target or cron job: free text that people read in place of its name. */
 import type { NodeRow } from '../schema/catalog.ts';
-import { replaceControlChars } from './control-chars.ts';
+import { replaceControlChars } from '../text/control-chars.ts';
 
 /** The subject of a message has 250 characters, and names up to three nodes. */
 export const titleLengthMax = 80;

@@ -4,7 +4,7 @@
  * page and the notification of the recovery.
  */
 import type { AbsenceEvidence, AbsenceReason } from '../schema/absence.ts';
-import { durationText } from './duration.ts';
+import { durationText } from '../time/duration.ts';
 
 /**
  * A notification about several hosts shows 100 characters for each host, so a whole sentence must not be

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { combineProblems } from '../../../proto/text/problem-summary.ts';
+import { combineProblems } from '../../../proto/wording/problem-summary.ts';
 
 const problem = (ID: string, Kind: string, ...Causes: string[]) => ({
   ID,

@@ -5,7 +5,7 @@ import {
   durationText,
   formatDuration,
   parseDuration,
-} from '../../../proto/text/duration.ts';
+} from '../../../proto/time/duration.ts';
 
 test.each([
   ['10s', 10_000],
