@@ -93,7 +93,10 @@ test('imports between the folders of server/state/fsm/ run in one direction', ()
   const order = [
     'acl',
     'silences',
-    'tables',
+    'events',
+    'cluster',
+    'liveness',
+    'notify',
     'problems',
     'causes',
     'availability',
@@ -103,8 +106,7 @@ test('imports between the folders of server/state/fsm/ run in one direction', ()
     'fleet',
     'kv',
   ];
-  const isInFolder = (path: string) =>
-    /^server\/state\/fsm\/.+\//.test(path) && path !== 'server/state/fsm/tables/index.ts';
+  const isInFolder = (path: string) => /^server\/state\/fsm\/.+\//.test(path);
   const rankOf = (path: string) => order.indexOf(path.split('/')[3]!);
   expect(sources.filter((path) => isInFolder(path) && rankOf(path) === -1)).toEqual([]);
   const upward = imports.filter(

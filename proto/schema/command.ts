@@ -1,6 +1,6 @@
 /**
  * The Raft commands that agents send over RPC, and values that occur in commands. All commands are in
- * `server/state/fsm/tables/`.
+ * `server/state/fsm/`.
  */
 
 import * as z from 'zod';

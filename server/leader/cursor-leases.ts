@@ -10,8 +10,8 @@ import { ExpectedError } from '../../proto/errors.ts';
 import type { CursorStatus } from '../../proto/rpc/rpc.ts';
 import type { Clock } from '../../proto/runtime/host.ts';
 import { onAbort } from '../../proto/runtime/tasks/tasks.ts';
+import { movesCursor } from '../state/fsm/events/cursors.ts';
 import { countEvents } from '../state/fsm/offset-gaps.ts';
-import { movesCursor } from '../state/fsm/tables/cursors.ts';
 import type { LeaderContext } from './context.ts';
 import { CursorProgress } from './cursor-progress.ts';
 

@@ -335,7 +335,7 @@ export class LeaderTasks {
   /**
    * Makes the indexes jump if a server that has just restarted took part in this election. That server's disk
    * may have been restored, and then this leader may lack committed entries; see
-   * `fsm/tables/skipped-indexes.ts`.
+   * `fsm/events/skipped-indexes.ts`.
    */
   #skipIndexesAfterRestart(): void {
     const { logger, propose, raftStatus } = this.#leader;

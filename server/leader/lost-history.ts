@@ -8,9 +8,9 @@
  */
 import { LRUCache } from 'lru-cache';
 import type { SignedIndex } from '../../proto/schema/rpc/journal.ts';
+import { clientIndex, isSkippedIndex } from '../state/fsm/events/skipped-indexes.ts';
 import { afterLostHistory } from '../state/fsm/offset-gaps.ts';
 import type { State } from '../state/fsm/state.ts';
-import { clientIndex, isSkippedIndex } from '../state/fsm/tables/skipped-indexes.ts';
 import type { LeaderContext } from './context.ts';
 import { isSignedIndex, signIndex } from './index-signatures.ts';
 

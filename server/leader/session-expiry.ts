@@ -10,9 +10,9 @@ import { filterSliced, forEachSliced } from '../../proto/runtime/slices/lists.ts
 import { runSliced, type Work } from '../../proto/runtime/slices/scheduler.ts';
 import { RunningClock } from '../../proto/runtime/tasks/running-time.ts';
 import { every, idleWhile, onAbort } from '../../proto/runtime/tasks/tasks.ts';
+import { clientIndex } from '../state/fsm/events/skipped-indexes.ts';
 import { hasDueWait } from '../state/fsm/kv/sessions.ts';
 import { tableIndex } from '../state/fsm/state.ts';
-import { clientIndex } from '../state/fsm/tables/skipped-indexes.ts';
 import type { LeaderContext } from './context.ts';
 
 const intervalMs = 200;

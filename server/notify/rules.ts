@@ -23,8 +23,8 @@ import {
 import type { NotifyFindings } from '../../proto/schema/rpc/notify.ts';
 import { redactor } from '../../proto/secrets/redact.ts';
 import { joinNames } from '../../proto/wording/join-names.ts';
+import type { MessageSettings } from '../state/fsm/notify/message-settings.ts';
 import type { State } from '../state/fsm/state.ts';
-import type { MessageSettings } from '../state/fsm/tables/message-settings.ts';
 import type { NotifyPorts, Receiver } from './notification.ts';
 
 /** A receiver or the heartbeat with its references resolved, or the reason why this server cannot use it. */

@@ -38,7 +38,7 @@ import type { SegmentHead } from '../../server/raft/storage/log-records.ts';
 import type { PackedRegister } from '../../server/state/fsm/catalog/register-encoding.ts';
 import type { Body, Command, CommandKind } from '../../server/state/fsm/command.ts';
 import type { StateHead } from '../../server/state/fsm/core-state.ts';
-import type { PackedAlert, PackedBatch } from '../../server/state/fsm/tables/notify-encoding.ts';
+import type { PackedAlert, PackedBatch } from '../../server/state/fsm/notify/encoding.ts';
 
 type RaftCommands = { [Kind in CommandKind as `Raft command ${Kind}`]: Body<Kind> };
 type RpcMethods = {

@@ -54,7 +54,7 @@ const bugs: readonly Mutant[] = [
   {
     name: 'restore-forgets-incidents',
     bug: 'a restore replaces the records of notifications with older ones',
-    file: 'server/state/fsm/tables/notify.ts',
+    file: 'server/state/fsm/notify/table.ts',
     from: 'return new Map(present);',
     to: 'return new Map(restored);',
   },

@@ -47,7 +47,7 @@ export const shellMutants: readonly Mutant[] = [
   {
     name: 'snapshot-without-idempotency-keys',
     bug: 'snapshots do not contain the results of earlier writes',
-    file: 'server/state/fsm/tables/idempotency.ts',
+    file: 'server/state/fsm/cluster/idempotency.ts',
     from: '=> idempotencyKeys.all()',
     to: '=> []',
   },

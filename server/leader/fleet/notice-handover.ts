@@ -4,8 +4,8 @@ import type { FleetChange } from '../../../proto/schema/rpc/fleet.ts';
 import type { AppliedPage } from '../../../proto/schema/status-page-settings.ts';
 import { fileNoticeId } from '../../../proto/status-page/notice-id.ts';
 import { Calendar, localTimezone } from '../../../proto/time/period.ts';
+import type { CustomerNotice } from '../../state/fsm/notify/customer-notices.ts';
 import type { State } from '../../state/fsm/state.ts';
-import type { CustomerNotice } from '../../state/fsm/tables/customer-notices.ts';
 
 export interface NoticeMove {
   readonly change: FleetChange;

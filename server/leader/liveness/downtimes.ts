@@ -10,9 +10,9 @@ import { isCordoned } from '../../../proto/schema/kubernetes-nodes.ts';
 import type { Downtime, RunReport } from '../../../proto/schema/rpc/liveness.ts';
 import { diskSaveMsMax } from '../../raft/consensus/last-leader.ts';
 import { isReturnRecorded, type NodeExit } from '../../state/fsm/catalog/node-exits.ts';
+import { lastChangeWallMs } from '../../state/fsm/cluster/clock.ts';
 import type { CommandBody } from '../../state/fsm/command.ts';
 import type { State } from '../../state/fsm/state.ts';
-import { lastChangeWallMs } from '../../state/fsm/tables/clock.ts';
 import { mayStateDurations } from '../../state/fsm/unconfirmed-stop.ts';
 import { wallMsOf } from './observation.ts';
 

@@ -11,7 +11,7 @@ import { memberWithId } from '../../gossip-view.ts';
 import type { Delivery } from '../../notify/deliver/delivery.ts';
 import type { NotifyTask } from '../../notify/leader-task.ts';
 import { findingTexts } from '../../notify/rules.ts';
-import { findOpenWarning, type WarningDraft } from '../../state/fsm/tables/server-warnings.ts';
+import { findOpenWarning, type WarningDraft } from '../../state/fsm/cluster/server-warnings.ts';
 import type { LeaderContext } from '../context.ts';
 import { failureTolerance } from '../server-health.ts';
 import { findDifferences } from './config-differences.ts';

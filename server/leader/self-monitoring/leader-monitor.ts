@@ -15,7 +15,7 @@ import {
   openWarnings,
   type ServerWarning,
   type WarningDraft,
-} from '../../state/fsm/tables/server-warnings.ts';
+} from '../../state/fsm/cluster/server-warnings.ts';
 import type { LeaderContext } from '../context.ts';
 import type { CursorLeases } from '../cursor-leases.ts';
 import { findWarnings, type MonitorContext } from './find-warnings.ts';

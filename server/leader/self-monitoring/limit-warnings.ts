@@ -5,8 +5,8 @@
 import type { ServerId } from '../../../proto/raft/raft.ts';
 import type { Work } from '../../../proto/runtime/slices/scheduler.ts';
 import { serverLimitNames } from '../../../proto/schema/rpc/self-monitoring.ts';
+import type { WarningDraft } from '../../state/fsm/cluster/server-warnings.ts';
 import { type LimitName, type SharedLimit, sharedLimits } from '../../state/fsm/shared-limits.ts';
-import type { WarningDraft } from '../../state/fsm/tables/server-warnings.ts';
 import type { LeaderContext } from '../context.ts';
 import { draftOf } from './find-warnings.ts';
 import { type StateLimitName, type Usage, usagesOf } from './limit-usage.ts';

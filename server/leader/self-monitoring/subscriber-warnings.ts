@@ -4,9 +4,9 @@
  * of each wait is stored in Raft, so that an election neither ends a warning nor begins the wait again.
  */
 import { durationText } from '../../../proto/time/duration.ts';
+import { openWarnings, type WarningDraft } from '../../state/fsm/cluster/server-warnings.ts';
+import type { CursorRow, CursorWait } from '../../state/fsm/events/cursors.ts';
 import { countEvents } from '../../state/fsm/offset-gaps.ts';
-import type { CursorRow, CursorWait } from '../../state/fsm/tables/cursors.ts';
-import { openWarnings, type WarningDraft } from '../../state/fsm/tables/server-warnings.ts';
 import type { LeaderContext } from '../context.ts';
 import type { CursorLeases } from '../cursor-leases.ts';
 import { draftOf } from './find-warnings.ts';

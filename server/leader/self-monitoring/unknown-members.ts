@@ -4,7 +4,7 @@
  */
 import { formatAddress } from '../../../proto/parse/address.ts';
 import { type GossipMember, isUp } from '../../gossip-view.ts';
-import { findOpenWarning, type WarningDraft } from '../../state/fsm/tables/server-warnings.ts';
+import { findOpenWarning, type WarningDraft } from '../../state/fsm/cluster/server-warnings.ts';
 import type { LeaderContext } from '../context.ts';
 import { draftOf } from './find-warnings.ts';
 

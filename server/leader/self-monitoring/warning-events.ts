@@ -12,11 +12,11 @@ import {
   suppressedText,
 } from '../../notify/decide/subscribers/event-content.ts';
 import { plainTitle } from '../../notify/word/render.ts';
+import { openWarnings, type ServerWarning } from '../../state/fsm/cluster/server-warnings.ts';
+import type { SubscriberUpdate } from '../../state/fsm/notify/subscriber-updates.ts';
 import { namesOf, serverProblem } from '../../state/fsm/problems/servers.ts';
 import { plannedOf } from '../../state/fsm/silences/planned-suppression.ts';
 import type { State } from '../../state/fsm/state.ts';
-import { openWarnings, type ServerWarning } from '../../state/fsm/tables/server-warnings.ts';
-import type { SubscriberUpdate } from '../../state/fsm/tables/subscriber-updates.ts';
 import { isTooShort, warningContent } from './warning-sender.ts';
 
 /** Returns what subscribers do not know yet about the warnings at `wallMs` (Unix milliseconds). */

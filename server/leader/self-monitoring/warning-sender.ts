@@ -16,13 +16,13 @@ import type { Alert, DeliveryResult, Notification, Receiver } from '../../notify
 import { alertsOfBroken } from '../../notify/records/undelivered.ts';
 import { missedText } from '../../notify/word/missed-text.ts';
 import { notificationOf } from '../../notify/word/render.ts';
-import { namesOf, severityOf } from '../../state/fsm/problems/servers.ts';
-import type { State } from '../../state/fsm/state.ts';
 import {
   openWarnings,
   type ServerWarning,
   type WarningDraft,
-} from '../../state/fsm/tables/server-warnings.ts';
+} from '../../state/fsm/cluster/server-warnings.ts';
+import { namesOf, severityOf } from '../../state/fsm/problems/servers.ts';
+import type { State } from '../../state/fsm/state.ts';
 import { mayStateDurations } from '../../state/fsm/unconfirmed-stop.ts';
 import type { LeaderContext } from '../context.ts';
 

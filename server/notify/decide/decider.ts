@@ -12,8 +12,8 @@
 import type { ReceiverStatus } from '../../../proto/rpc/rpc.ts';
 import { groupBy } from '../../../proto/runtime/group-by.ts';
 import type { NotifyConfig } from '../../../proto/schema/notify/settings.ts';
+import { type Incident, type RecordBatch, recordsOf } from '../../state/fsm/notify/table.ts';
 import { ChangeFeed, noChanges } from '../../state/fsm/problems/change-feed.ts';
-import { type Incident, type RecordBatch, recordsOf } from '../../state/fsm/tables/notify.ts';
 import { Deliveries, type DeliveriesOptions } from '../deliver/deliveries.ts';
 import { alertsMax, eventLogReceiver } from '../notification.ts';
 import { type Now, never } from '../now.ts';

@@ -5,8 +5,8 @@
  * problem is told again once it is known to be still real.
  */
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
+import type { ToldAlert } from '../../state/fsm/notify/table.ts';
 import type { State } from '../../state/fsm/state.ts';
-import type { ToldAlert } from '../../state/fsm/tables/notify.ts';
 
 /**
  * How long the problems from before the loss wait for their agents. Restored servers find out in about a

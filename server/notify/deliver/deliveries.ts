@@ -4,9 +4,9 @@
  */
 
 import type { ReceiverStatus } from '../../../proto/rpc/rpc.ts';
+import { findOpenWarning } from '../../state/fsm/cluster/server-warnings.ts';
+import { type Incident, incidentKey, recordsOf, type SavedRecords } from '../../state/fsm/notify/table.ts';
 import type { State } from '../../state/fsm/state.ts';
-import { type Incident, incidentKey, recordsOf, type SavedRecords } from '../../state/fsm/tables/notify.ts';
-import { findOpenWarning } from '../../state/fsm/tables/server-warnings.ts';
 import { shortOutput } from '../alert-list.ts';
 import type { DeliveryResult, ReceiverTraits } from '../notification.ts';
 import { earliest, type Now, never } from '../now.ts';

@@ -1,6 +1,6 @@
 import type { Severity } from '../../../proto/schema/notify/settings.ts';
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
-import type { SubscriberUpdate } from '../../state/fsm/tables/subscriber-updates.ts';
+import type { SubscriberUpdate } from '../../state/fsm/notify/subscriber-updates.ts';
 
 /** What the leader stores about each problem between two passes. Times are cluster time in milliseconds. */
 

@@ -6,15 +6,8 @@
 import * as z from 'zod';
 import type { ShapeOf } from '../../../proto/schema/bounded.ts';
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
-import {
-  alertFields,
-  findings,
-  number,
-  text,
-  texts,
-  writtenIncident,
-} from '../../state/fsm/tables/notify.ts';
-import type { SubscriberUpdate } from '../../state/fsm/tables/subscriber-updates.ts';
+import type { SubscriberUpdate } from '../../state/fsm/notify/subscriber-updates.ts';
+import { alertFields, findings, number, text, texts, writtenIncident } from '../../state/fsm/notify/table.ts';
 import { type Alert, notificationKinds } from '../notification.ts';
 import type { Flap, PendingRecord, ProblemRecord } from './problem-records.ts';
 import type {

@@ -17,8 +17,8 @@
 
 import type { NotificationResult, ReceiverStatus } from '../../../proto/rpc/rpc.ts';
 import { estimateBytes } from '../../../proto/runtime/slices/size.ts';
-import type { RecordBatch } from '../../state/fsm/tables/notify.ts';
-import type { SubscriberUpdate } from '../../state/fsm/tables/subscriber-updates.ts';
+import type { SubscriberUpdate } from '../../state/fsm/notify/subscriber-updates.ts';
+import type { RecordBatch } from '../../state/fsm/notify/table.ts';
 import type { Alert, NotificationKind } from '../notification.ts';
 
 export interface Position {

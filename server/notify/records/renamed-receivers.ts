@@ -11,7 +11,7 @@ import {
   incidentKey,
   recordsOf,
   type SavedRecords,
-} from '../../state/fsm/tables/notify.ts';
+} from '../../state/fsm/notify/table.ts';
 import type { ReceiverTraits } from '../notification.ts';
 import type { FailedNotification, QueuedNotification, ReceiverRecord, RecordChanges } from './records.ts';
 

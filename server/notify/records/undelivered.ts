@@ -1,14 +1,14 @@
 /** Finds the alerts whose notification is still queued, or was refused. */
 
 import { groupBy } from '../../../proto/runtime/group-by.ts';
-import type { State } from '../../state/fsm/state.ts';
 import {
   type Incident,
   type IncidentHead,
   recordsOf,
   type SavedRecords,
   type ToldAlert,
-} from '../../state/fsm/tables/notify.ts';
+} from '../../state/fsm/notify/table.ts';
+import type { State } from '../../state/fsm/state.ts';
 import type { Alert } from '../notification.ts';
 import { eventLogReceiver } from '../notification.ts';
 import type { FailedNotification, QueuedNotification } from './records.ts';

@@ -2,7 +2,7 @@
  * Keeps the Raft entries of large incidents small. If 10 failures join an incident that has 1,000, the
  * command has the 10 new alerts, and only the positions of the others in the stored incident.
  */
-import type { Incident, RecordBatch, SavedRecords, ToldAlert } from '../../state/fsm/tables/notify.ts';
+import type { Incident, RecordBatch, SavedRecords, ToldAlert } from '../../state/fsm/notify/table.ts';
 
 type Records = RecordBatch['put'];
 

@@ -17,7 +17,7 @@ import type { Clock } from '../../../proto/runtime/host.ts';
 import type { Logger } from '../../../proto/runtime/logger.ts';
 import { Notifier, sleep } from '../../../proto/runtime/tasks/notifier.ts';
 import { every, idleWhile } from '../../../proto/runtime/tasks/tasks.ts';
-import { clientIndex } from '../../state/fsm/tables/skipped-indexes.ts';
+import { clientIndex } from '../../state/fsm/events/skipped-indexes.ts';
 import type { Consensus } from './consensus.ts';
 import {
   aheadOfLeaderReason,

@@ -3,8 +3,8 @@
  * restored. `history-guard.ts` applies these rules. See "Restored disks" in docs/internals/raft.md.
  */
 import type { HistorySummary, RaftMessage, ServerSummary } from '../../../proto/raft/raft.ts';
-import type { ClusterState } from '../../state/fsm/tables/cluster.ts';
-import { isSkippedIndex } from '../../state/fsm/tables/skipped-indexes.ts';
+import type { ClusterState } from '../../state/fsm/cluster/table.ts';
+import { isSkippedIndex } from '../../state/fsm/events/skipped-indexes.ts';
 import type { RaftStatus } from '../core/ready.ts';
 
 /**

@@ -5,7 +5,7 @@
  *   not move it.
  * - Each server asks the others for the clocks of their hosts. If the median differs from this clock, the
  *   leader writes a `clock.step`, which moves this clock and all running durations together
- *   (`server/state/fsm/tables/clock.ts`). So one wrong clock among three servers has no effect.
+ *   (`server/state/fsm/cluster/clock.ts`). So one wrong clock among three servers has no effect.
  * - After a stop of all servers, this clock jumps forward without a step, so that the time of the stop
  *   counts. The host's monotonic clock gives the length of the stop. If the host has rebooted, the median of
  *   the hosts' clocks gives it, and NTP may still correct that length
@@ -18,9 +18,9 @@ import type { Clock } from '../../../proto/runtime/host.ts';
 import type { Subscribe } from '../../../proto/runtime/tasks/notifier.ts';
 import { every } from '../../../proto/runtime/tasks/tasks.ts';
 import type { ClockReport } from '../../../proto/schema/rpc/cluster.ts';
+import { clockToleranceMs } from '../../state/fsm/cluster/clock.ts';
 import type { ClusterClock } from '../../state/fsm/cluster-clock.ts';
 import type { State } from '../../state/fsm/state.ts';
-import { clockToleranceMs } from '../../state/fsm/tables/clock.ts';
 import { unconfirmedMs, unconfirmedStop } from '../../state/fsm/unconfirmed-stop.ts';
 
 /** Ties this clock to the host's monotonic clock, which keeps running while the server is stopped. */

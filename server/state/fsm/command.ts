@@ -10,11 +10,11 @@ import { commandLevels } from '../../../proto/version.ts';
 import { type PackedRegister, packRegister, unpackRegister } from './catalog/register-encoding.ts';
 import type { Change, CommandAuthor } from './change.ts';
 import { commandShapes } from './command-shapes.ts';
+import { type PackedBatch, packBatch, unpackBatch } from './notify/encoding.ts';
 import { type CommandError, type CommandResult, unchanged } from './outcome.ts';
 import { removeMapPrototypes } from './plain-data.ts';
 import { type Commands, type State, tables } from './state.ts';
 import type { CommandTime } from './table.ts';
-import { type PackedBatch, packBatch, unpackBatch } from './tables/notify-encoding.ts';
 
 export type CommandKind = keyof Commands;
 

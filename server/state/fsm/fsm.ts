@@ -11,6 +11,7 @@ import { commandLevels, oldDataText } from '../../../proto/version.ts';
 import { applyMembership } from './catalog/servers.ts';
 import type { ClockStep } from './change.ts';
 import { Change } from './change.ts';
+import { noteStop } from './cluster/clock.ts';
 import { applyBody, decodeCommand } from './command.ts';
 import { hourMs } from './core-state.ts';
 import { EntryFailure } from './entry-failure.ts';
@@ -23,7 +24,6 @@ import { setBootStop } from './silences/table.ts';
 import { captureState, encodeState, StateBuilder, stateOf } from './snapshot.ts';
 import type { State } from './state.ts';
 import { emptyState, tables } from './state.ts';
-import { noteStop } from './tables/clock.ts';
 
 /** Result of applying one entry. */
 export interface Applied {

@@ -9,14 +9,14 @@ import { ExpectedError } from '../../../proto/errors.ts';
 import { parseUntrusted } from '../../../proto/schema/parse-untrusted.ts';
 import { commandLevels, oldDataText } from '../../../proto/version.ts';
 import type { Change } from './change.ts';
+import { boundedStep } from './cluster/clock.ts';
 import type { StateRecord } from './core-state.ts';
+import { skipLostHistory } from './events/skipped-indexes.ts';
 import { afterLostHistory } from './offset-gaps.ts';
 import { hasDepthAtMost } from './plain-data.ts';
 import { formatProblem, recordKinds } from './snapshot.ts';
 import { type State, tables } from './state.ts';
 import { count } from './table.ts';
-import { boundedStep } from './tables/clock.ts';
-import { skipLostHistory } from './tables/skipped-indexes.ts';
 
 /**
  * Merges the `saved` state into all tables, and wakes all blocking queries. No events are emitted for the

@@ -3,7 +3,7 @@ import { commandLevels } from '../../../proto/version.ts';
 import { type Change, tableTopic } from './change.ts';
 import type { StateHead } from './core-state.ts';
 import type { CommandDefinition, RecordDefinition, Table } from './table.ts';
-import { tableList } from './tables/index.ts';
+import { tableList } from './tables.ts';
 
 type Listed = (typeof tableList)[number];
 

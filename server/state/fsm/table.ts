@@ -1,4 +1,4 @@
-/** What defines a table of the replicated state. The list of tables is in `tables/index.ts`. */
+/** What defines a table of the replicated state. The list of tables is in `tables.ts`. */
 
 import * as z from 'zod';
 import type { AclCommand, CatalogCommand } from '../../../proto/schema/command.ts';
@@ -41,7 +41,7 @@ export interface Table<Name, Own, Used, Records, Commands> {
   readonly onCatalogChange?: (change: Change<Used>, changes: CatalogChanges) => void;
   /**
    * Called when the servers' wall clock is stepped. It moves the stored wall clock times from which durations
-   * count, so that the durations stay elapsed time; see `tables/clock.ts`.
+   * count, so that the durations stay elapsed time; see `cluster/clock.ts`.
    */
   readonly onClockStep?: (state: CoreState & Used, step: ClockStep) => void;
 }

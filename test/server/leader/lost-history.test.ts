@@ -4,7 +4,7 @@ import type { LeaderContext } from '../../../server/leader/context.ts';
 import { signIndex } from '../../../server/leader/index-signatures.ts';
 import { LostHistory } from '../../../server/leader/lost-history.ts';
 import { withWallClock } from '../../../server/raft/consensus/wall-clock.ts';
-import { clientIndex } from '../../../server/state/fsm/tables/skipped-indexes.ts';
+import { clientIndex } from '../../../server/state/fsm/events/skipped-indexes.ts';
 import { VirtualClock } from '../../sim/machine/clock.ts';
 import { FsmHarness } from '../fsm-harness.ts';
 

@@ -5,8 +5,8 @@
 import type { Entry } from '../../../proto/raft/raft.ts';
 import type { KeyOperation, TransactionResult } from '../../../proto/rpc/rpc.ts';
 import { decodeCommand } from '../../../server/state/fsm/command.ts';
+import { clientIndex } from '../../../server/state/fsm/events/skipped-indexes.ts';
 import type { Applied, Fsm } from '../../../server/state/fsm/fsm.ts';
-import { clientIndex } from '../../../server/state/fsm/tables/skipped-indexes.ts';
 import { KeysChecker } from '../checkers/keys.ts';
 import type { Holding } from '../checkers/lock-holders.ts';
 import { SessionsChecker } from '../checkers/sessions.ts';

@@ -8,10 +8,10 @@ import { isSigned } from '../../../notify/word/ack-links.ts';
 import { summaryOf } from '../../../notify/word/message-text.ts';
 import { nodeFactsOf } from '../../../notify/word/node-facts.ts';
 import { pathOf } from '../../../notify/word/render.ts';
+import { recordsOf } from '../../../state/fsm/notify/table.ts';
 import { incidentAlerts, releasedOffset } from '../../../state/fsm/problems/acknowledgements.ts';
 import { rowWithKey } from '../../../state/fsm/problems/state.ts';
 import type { State } from '../../../state/fsm/state.ts';
-import { recordsOf } from '../../../state/fsm/tables/notify.ts';
 import type { MethodRequest } from '../method.ts';
 import { readProblems } from './problems.ts';
 

@@ -5,7 +5,7 @@ import { customerNoticesRpc } from '../../../../proto/schema/rpc/customer-notice
 import type { Incident } from '../../../../proto/schema/status-page.ts';
 import { isoTime } from '../../../../proto/time/iso-time.ts';
 import { invalidFields } from '../../../leader/fleet/edit-plan.ts';
-import type { CustomerNotice } from '../../../state/fsm/tables/customer-notices.ts';
+import type { CustomerNotice } from '../../../state/fsm/notify/customer-notices.ts';
 import { defineMethods, leaderRead, type MethodRequest } from '../method.ts';
 import { authorOf } from './definitions.ts';
 import { editors } from './editor-access.ts';

@@ -1,9 +1,9 @@
 import type { Problem } from '../../../../proto/schema/rpc/problems.ts';
 import { lastingMs } from '../../../notify/decide/alerts/flapping.ts';
 import { eventLogReceiver } from '../../../notify/notification.ts';
+import { type Incident, recordsOf } from '../../../state/fsm/notify/table.ts';
 import { listedProblem } from '../../../state/fsm/problems/list.ts';
 import { rowWithKey } from '../../../state/fsm/problems/state.ts';
-import { type Incident, recordsOf } from '../../../state/fsm/tables/notify.ts';
 import type { MethodRequest } from '../method.ts';
 
 /**

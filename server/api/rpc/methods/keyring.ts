@@ -8,7 +8,7 @@ import { keyFromBase64 } from '../../../../proto/gossip/encryption.ts';
 import type { KeyReport } from '../../../../proto/gossip/keyring-operations.ts';
 import type { RpcCalls } from '../../../../proto/rpc/rpc.ts';
 import { keyringRpc } from '../../../../proto/schema/rpc/keyring.ts';
-import { clientIndex } from '../../../state/fsm/tables/skipped-indexes.ts';
+import { clientIndex } from '../../../state/fsm/events/skipped-indexes.ts';
 import { defineMethods, idempotentWrite, type MethodRequest } from '../method.ts';
 import { askAgent, askConnectedAgent } from './agents.ts';
 

@@ -38,13 +38,13 @@ import { receiverHint, sendSample } from '../../../notify/deliver/sample.ts';
 import type { Receiver } from '../../../notify/notification.ts';
 import type { FailedNotification, RecentNotification } from '../../../notify/records/records.ts';
 import { parseApplied } from '../../../notify/rules.ts';
+import { openWarnings } from '../../../state/fsm/cluster/server-warnings.ts';
 import { editableRow } from '../../../state/fsm/fleet/edit-commands.ts';
+import { recordsOf } from '../../../state/fsm/notify/table.ts';
 import { countEvents } from '../../../state/fsm/offset-gaps.ts';
 import { parsedOrNull } from '../../../state/fsm/parsed-rows.ts';
 import { problemSubjectOf } from '../../../state/fsm/problems/subject.ts';
 import type { State } from '../../../state/fsm/state.ts';
-import { recordsOf } from '../../../state/fsm/tables/notify.ts';
-import { openWarnings } from '../../../state/fsm/tables/server-warnings.ts';
 import { defineMethods, idempotentWrite, localRead } from '../method.ts';
 import { leaderTasksOf, type MethodContext } from './context.ts';
 

@@ -10,8 +10,8 @@ import { isUp, memberWithId } from '../../../gossip-view.ts';
 import { failureTolerance } from '../../../leader/server-health.ts';
 import type { Consensus } from '../../../raft/consensus/consensus.ts';
 import { transferLeadership } from '../../../raft/consensus/transfer-leadership.ts';
+import { openWarnings, type ServerWarning } from '../../../state/fsm/cluster/server-warnings.ts';
 import type { State } from '../../../state/fsm/state.ts';
-import { openWarnings, type ServerWarning } from '../../../state/fsm/tables/server-warnings.ts';
 import { defineMethods, leaderRead } from '../method.ts';
 import { leaderTasksOf, type MethodContext } from './context.ts';
 

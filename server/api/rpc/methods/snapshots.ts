@@ -9,9 +9,9 @@ import { snapshotRpc } from '../../../../proto/schema/rpc/snapshots.ts';
 import { timeAt } from '../../../state/fsm/availability/read.ts';
 import type { CommandBody } from '../../../state/fsm/command.ts';
 import type { StateRecord } from '../../../state/fsm/core-state.ts';
+import { clientIndex } from '../../../state/fsm/events/skipped-indexes.ts';
 import { isRestored, recordsIn } from '../../../state/fsm/restore-snapshot.ts';
 import { encodeState } from '../../../state/fsm/snapshot.ts';
-import { clientIndex } from '../../../state/fsm/tables/skipped-indexes.ts';
 import { defineMethods, idempotentWrite, type MethodRequest } from '../method.ts';
 
 type Save = RpcStreams['snapshot.save'];

@@ -1,9 +1,9 @@
 /** Decides whether an acknowledgement still applies to a problem. */
 
 import type { Problem } from '../../../../proto/schema/rpc/problems.ts';
+import type { Incident, ToldAlert } from '../../../state/fsm/notify/table.ts';
 import { ackKey, releasedOffset } from '../../../state/fsm/problems/acknowledgements.ts';
 import type { State } from '../../../state/fsm/state.ts';
-import type { Incident, ToldAlert } from '../../../state/fsm/tables/notify.ts';
 
 /**
  * Returns the name of the person who acknowledged the problem, either directly or through an incident that

@@ -5,7 +5,7 @@
 import type { Severity } from '../../../../proto/schema/notify/settings.ts';
 import { severitySinceWallMs } from '../../../../proto/schema/problem-json.ts';
 import type { Problem } from '../../../../proto/schema/rpc/problems.ts';
-import type { Incident, ToldAlert } from '../../../state/fsm/tables/notify.ts';
+import type { Incident, ToldAlert } from '../../../state/fsm/notify/table.ts';
 import { hostOfProblem, sharedLabels, shortOutput } from '../../alert-list.ts';
 import type { Alert } from '../../notification.ts';
 import type { Pass } from '../reconcile/pass.ts';

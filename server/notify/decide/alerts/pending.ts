@@ -5,7 +5,7 @@
 
 import type { Severity } from '../../../../proto/schema/notify/settings.ts';
 import type { Problem } from '../../../../proto/schema/rpc/problems.ts';
-import type { ToldAlert } from '../../../state/fsm/tables/notify.ts';
+import type { ToldAlert } from '../../../state/fsm/notify/table.ts';
 import { never } from '../../now.ts';
 import type { PendingRecord } from '../../records/problem-records.ts';
 import { isBeforeLoss } from '../lost-history.ts';

@@ -19,7 +19,7 @@
 
 import type { Severity } from '../../../../proto/schema/notify/settings.ts';
 import type { Problem } from '../../../../proto/schema/rpc/problems.ts';
-import type { Incident, ToldAlert } from '../../../state/fsm/tables/notify.ts';
+import type { Incident, ToldAlert } from '../../../state/fsm/notify/table.ts';
 import type { Pass } from '../reconcile/pass.ts';
 import { toldWarning } from './warnings.ts';
 

@@ -5,7 +5,7 @@
 
 import type { Severity } from '../../../../proto/schema/notify/settings.ts';
 import type { Problem } from '../../../../proto/schema/rpc/problems.ts';
-import type { IncidentHead, ToldAlert } from '../../../state/fsm/tables/notify.ts';
+import type { IncidentHead, ToldAlert } from '../../../state/fsm/notify/table.ts';
 import type { IndexedAlert } from '../reconcile/incident-index.ts';
 import type { Pass } from '../reconcile/pass.ts';
 import type { ReceiverInput } from '../reconcile/types.ts';

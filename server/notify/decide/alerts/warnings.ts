@@ -13,7 +13,7 @@ import { isReservedCheckId } from '../../../../proto/schema/built-in-checks.ts';
 import type { RouteConfig } from '../../../../proto/schema/notify/settings.ts';
 import type { Problem } from '../../../../proto/schema/rpc/problems.ts';
 import { findingsOf } from '../../../../proto/wording/findings.ts';
-import type { ToldAlert } from '../../../state/fsm/tables/notify.ts';
+import type { ToldAlert } from '../../../state/fsm/notify/table.ts';
 import { never } from '../../now.ts';
 import type { ProblemRecord, WarningPeriod } from '../../records/problem-records.ts';
 import type { Pass } from '../reconcile/pass.ts';

@@ -5,7 +5,7 @@ import { builtInChecks } from '../../../../proto/schema/built-in-checks.ts';
 import type { Problem, ProblemSubject } from '../../../../proto/schema/rpc/problems.ts';
 import { joinNames } from '../../../../proto/wording/join-names.ts';
 import { isCausedBy } from '../../../state/fsm/causes/held-back.ts';
-import type { Incident, ToldAlert } from '../../../state/fsm/tables/notify.ts';
+import type { Incident, ToldAlert } from '../../../state/fsm/notify/table.ts';
 import { mayStateDurations } from '../../../state/fsm/unconfirmed-stop.ts';
 import { alertsPerHost, hostOfAlert, namedAlertsMax, orderedAlerts, shortOutput } from '../../alert-list.ts';
 import { type Alert, alertsMax, eventLogReceiver, type NotificationKind } from '../../notification.ts';

@@ -2,7 +2,7 @@
 
 import { hash } from 'node:crypto';
 import { groupBy } from '../../../../proto/runtime/group-by.ts';
-import type { Incident, ToldAlert } from '../../../state/fsm/tables/notify.ts';
+import type { Incident, ToldAlert } from '../../../state/fsm/notify/table.ts';
 import { alertBytes, alertBytesMax } from '../../alert-list.ts';
 import { eventLogReceiver } from '../../notification.ts';
 import { overText } from '../../word/context-text.ts';

@@ -1,7 +1,7 @@
 /** Says for the state of one alert when its incident needs a follow-up. `follow-up.ts` sends these. */
 
 import { isRemoteHost } from '../../../../proto/schema/catalog.ts';
-import type { IncidentHead, ToldAlert } from '../../../state/fsm/tables/notify.ts';
+import type { IncidentHead, ToldAlert } from '../../../state/fsm/notify/table.ts';
 import { alertBytes } from '../../alert-list.ts';
 import { never } from '../../now.ts';
 import { lastingMs } from '../alerts/flapping.ts';

@@ -1,6 +1,6 @@
+import type { Incident, IncidentHead, ToldAlert } from '../../../state/fsm/notify/table.ts';
 import { rowsOf } from '../../../state/fsm/problems/state.ts';
 import { endedChecksText } from '../../../state/fsm/sites/texts.ts';
-import type { Incident, IncidentHead, ToldAlert } from '../../../state/fsm/tables/notify.ts';
 import { shortOutput } from '../../alert-list.ts';
 import { earliest } from '../../now.ts';
 import { combinedLane, summaryLane } from '../../records/records.ts';

@@ -5,7 +5,7 @@
 
 import { groupBy } from '../../../../proto/runtime/group-by.ts';
 import { severitySinceWallMs } from '../../../../proto/schema/problem-json.ts';
-import type { Incident } from '../../../state/fsm/tables/notify.ts';
+import type { Incident } from '../../../state/fsm/notify/table.ts';
 import { alertBytesMax } from '../../alert-list.ts';
 import { earliest, never } from '../../now.ts';
 import { combinedLane } from '../../records/records.ts';

@@ -13,7 +13,7 @@
  */
 
 import { groupBy } from '../../../../proto/runtime/group-by.ts';
-import type { Incident } from '../../../state/fsm/tables/notify.ts';
+import type { Incident } from '../../../state/fsm/notify/table.ts';
 import { hostOfProblem } from '../../alert-list.ts';
 import { earliest, never } from '../../now.ts';
 import { combinedLane } from '../../records/records.ts';

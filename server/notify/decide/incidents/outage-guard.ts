@@ -9,10 +9,10 @@ import type { Work } from '../../../../proto/runtime/slices/scheduler.ts';
 import type { CheckRow, NodeRow } from '../../../../proto/schema/catalog.ts';
 import { serfHealth } from '../../../../proto/schema/constants.ts';
 import type { Catalog } from '../../../state/catalog/catalog.ts';
+import { lastChangeWallMs } from '../../../state/fsm/cluster/clock.ts';
+import type { Outage, OutageScope } from '../../../state/fsm/liveness/outages.ts';
+import { outagesMax } from '../../../state/fsm/liveness/outages.ts';
 import type { State } from '../../../state/fsm/state.ts';
-import { lastChangeWallMs } from '../../../state/fsm/tables/clock.ts';
-import type { Outage, OutageScope } from '../../../state/fsm/tables/outages.ts';
-import { outagesMax } from '../../../state/fsm/tables/outages.ts';
 import type { Alert } from '../../notification.ts';
 
 export interface OutageSettings {

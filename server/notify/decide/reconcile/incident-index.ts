@@ -1,4 +1,4 @@
-import type { Incident, IncidentHead, ToldAlert } from '../../../state/fsm/tables/notify.ts';
+import type { Incident, IncidentHead, ToldAlert } from '../../../state/fsm/notify/table.ts';
 import { type AlertSummary, SummaryTree } from './alert-summary.ts';
 import { MultiMap } from './multi-map.ts';
 

@@ -1,8 +1,8 @@
 import type { Severity } from '../../../../proto/schema/notify/settings.ts';
 import type { Problem } from '../../../../proto/schema/rpc/problems.ts';
+import type { ToldAlert } from '../../../state/fsm/notify/table.ts';
 import { type Inputs, inputKinds } from '../../../state/fsm/problems/change-feed.ts';
 import { endClusterMsOf } from '../../../state/fsm/problems/start-period.ts';
-import type { ToldAlert } from '../../../state/fsm/tables/notify.ts';
 import { earliest, type Now, never } from '../../now.ts';
 import type { Flap, ProblemRecord } from '../../records/problem-records.ts';
 import type { NewNotification } from '../../records/records.ts';

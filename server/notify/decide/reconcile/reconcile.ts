@@ -17,12 +17,12 @@
 
 import { groupBy } from '../../../../proto/runtime/group-by.ts';
 import { runAtOnce } from '../../../../proto/runtime/slices/scheduler.ts';
+import type { Incident, ToldAlert } from '../../../state/fsm/notify/table.ts';
 import { isSameData } from '../../../state/fsm/plain-data.ts';
 import type { ProblemChanges } from '../../../state/fsm/problems/change-feed.ts';
 import { inputKinds } from '../../../state/fsm/problems/change-feed.ts';
 import { allRows, rowWithKey } from '../../../state/fsm/problems/state.ts';
 import { type State, tableIndex } from '../../../state/fsm/state.ts';
-import type { Incident, ToldAlert } from '../../../state/fsm/tables/notify.ts';
 import { eventLogReceiver } from '../../notification.ts';
 import { never } from '../../now.ts';
 import type { Flap, ProblemRecord } from '../../records/problem-records.ts';

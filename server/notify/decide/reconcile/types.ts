@@ -2,9 +2,9 @@
 
 import type { NotifyConfig } from '../../../../proto/schema/notify/settings.ts';
 import type { Problem } from '../../../../proto/schema/rpc/problems.ts';
+import type { SubscriberUpdate } from '../../../state/fsm/notify/subscriber-updates.ts';
+import { entriesOf, type Incident, type SavedRecords } from '../../../state/fsm/notify/table.ts';
 import type { State } from '../../../state/fsm/state.ts';
-import { entriesOf, type Incident, type SavedRecords } from '../../../state/fsm/tables/notify.ts';
-import type { SubscriberUpdate } from '../../../state/fsm/tables/subscriber-updates.ts';
 import type { ReceiverTraits } from '../../notification.ts';
 import type { Now } from '../../now.ts';
 import type { Flap, ProblemRecord } from '../../records/problem-records.ts';

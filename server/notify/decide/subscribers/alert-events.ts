@@ -7,8 +7,8 @@
 import type { ProblemEvidence } from '../../../../proto/schema/event.ts';
 import { alertRoutesTo } from '../../../../proto/schema/notify/settings.ts';
 import type { Problem } from '../../../../proto/schema/rpc/problems.ts';
-import type { Incident } from '../../../state/fsm/tables/notify.ts';
-import { canGrow, type SubscriberUpdate } from '../../../state/fsm/tables/subscriber-updates.ts';
+import { canGrow, type SubscriberUpdate } from '../../../state/fsm/notify/subscriber-updates.ts';
+import type { Incident } from '../../../state/fsm/notify/table.ts';
 import type { NotificationKind } from '../../notification.ts';
 import { eventLogReceiver } from '../../notification.ts';
 import { downMsOf } from '../../word/message-text.ts';

@@ -10,7 +10,7 @@ import { durationText } from '../../../../proto/time/duration.ts';
 import { isoTime } from '../../../../proto/time/iso-time.ts';
 import { causeLine } from '../../../../proto/wording/check-output.ts';
 import { problemSentence } from '../../../../proto/wording/problem-sentence.ts';
-import type { SubscriberUpdate } from '../../../state/fsm/tables/subscriber-updates.ts';
+import type { SubscriberUpdate } from '../../../state/fsm/notify/subscriber-updates.ts';
 import { mayStateDurations } from '../../../state/fsm/unconfirmed-stop.ts';
 import { spansLoss } from '../lost-history.ts';
 import type { Suppression } from '../reasons/reason.ts';

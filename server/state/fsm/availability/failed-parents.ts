@@ -19,9 +19,9 @@ import { membersOf } from '../causes/member.ts';
 import type { CauseState, Failure } from '../causes/parent-kind.ts';
 import { failedWallMsOf, hasOutlived } from '../causes/same-failure.ts';
 import type { CoreState } from '../core-state.ts';
+import type { SubscriberUpdatesState } from '../notify/subscriber-updates.ts';
 import { noChanges } from '../problems/change-feed.ts';
 import { maintenanceReason } from '../silences/maintenance.ts';
-import type { SubscriberUpdatesState } from '../tables/subscriber-updates.ts';
 import type { Health } from './health.ts';
 import type { AvailabilityState, FailingDependent } from './state.ts';
 

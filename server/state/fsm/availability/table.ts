@@ -6,9 +6,9 @@
 import * as z from 'zod';
 import { subjectKind } from '../../../../proto/schema/rpc/availability.ts';
 import type { Change } from '../change.ts';
+import type { ClusterState } from '../cluster/table.ts';
 import { unchanged } from '../outcome.ts';
 import { count, defineTable } from '../table.ts';
-import type { ClusterState } from '../tables/cluster.ts';
 import { loadedPast } from './past.ts';
 import { type RecordChange, recordChanges, recordLeaderless } from './record.ts';
 import { restoreAvailability } from './restore.ts';

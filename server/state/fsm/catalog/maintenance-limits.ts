@@ -11,11 +11,11 @@ import { clockSetMs, nodeMaintenance, serviceMaintenancePrefix } from '../../../
 import { turnGroup } from '../../../../proto/schema/rpc/maintenance.ts';
 import { type ByNode, deleteIn, setIn } from '../../catalog/by-node.ts';
 import type { Change } from '../change.ts';
+import type { ClockState } from '../cluster/clock.ts';
 import type { ApplyResult } from '../outcome.ts';
 import type { AbsentNode, ProblemsState } from '../problems/state.ts';
 import { plannedLimit, runningPlan, turnLimit } from '../silences/maintenance.ts';
 import { commandList, defineTable, type RestoreContext } from '../table.ts';
-import type { ClockState } from '../tables/clock.ts';
 import { unconfirmedStop } from '../unconfirmed-stop.ts';
 import { emitCheckEvent, removeCheck } from './checks.ts';
 

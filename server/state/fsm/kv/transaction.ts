@@ -8,9 +8,9 @@ import type { KeyOperation, KeyRow, OperationError, TransactionResult } from '..
 import { keyOperation } from '../../../../proto/schema/rpc/kv.ts';
 import type { Change } from '../change.ts';
 import type { StateHead } from '../core-state.ts';
+import { clientIndex, type SkippedIndexesState } from '../events/skipped-indexes.ts';
 import { type ApplyResult, reject } from '../outcome.ts';
 import { commandList } from '../table.ts';
-import { clientIndex, type SkippedIndexesState } from '../tables/skipped-indexes.ts';
 import {
   deletePrefix,
   type KeyChange,

@@ -7,9 +7,9 @@ import { boundedCheckId, boundedName, shortenedText } from '../../../../proto/sc
 import { joinNames } from '../../../../proto/wording/join-names.ts';
 import type { Change } from '../change.ts';
 import { moveTimes } from '../move-times.ts';
+import { type Incident, type NotifyState, recordsOf, type ToldAlert } from '../notify/table.ts';
 import { type ApplyResult, unchanged } from '../outcome.ts';
 import { count, defineTable } from '../table.ts';
-import { type Incident, type NotifyState, recordsOf, type ToldAlert } from '../tables/notify.ts';
 import { type ProblemRow, type ProblemsState, rowWithKey } from './state.ts';
 
 const acknowledgement = z.object({

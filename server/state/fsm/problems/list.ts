@@ -6,8 +6,8 @@
 import { mapSliced, sortSliced } from '../../../../proto/runtime/slices/lists.ts';
 import { runAtOnce, type Work } from '../../../../proto/runtime/slices/scheduler.ts';
 import type { Problem } from '../../../../proto/schema/rpc/problems.ts';
+import { openWarnings } from '../cluster/server-warnings.ts';
 import type { State } from '../state.ts';
-import { openWarnings } from '../tables/server-warnings.ts';
 import { byBeginning } from './problem-index.ts';
 import { serverProblem } from './servers.ts';
 import { isStarting } from './start-period.ts';

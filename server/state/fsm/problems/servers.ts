@@ -3,9 +3,9 @@
  * appear in the same list.
  */
 import type { Problem } from '../../../../proto/schema/rpc/problems.ts';
+import type { ServerWarning } from '../cluster/server-warnings.ts';
 import { isLimitName, sharedLimits } from '../shared-limits.ts';
 import type { State } from '../state.ts';
-import type { ServerWarning } from '../tables/server-warnings.ts';
 import { problemSubjectOf } from './subject.ts';
 
 /**

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import { Deliveries } from '../../../../server/notify/deliver/deliveries.ts';
 import { type QueuedNotification, RecordChanges } from '../../../../server/notify/records/records.ts';
+import { recordsOf } from '../../../../server/state/fsm/notify/table.ts';
 import { emptyState } from '../../../../server/state/fsm/state.ts';
-import { recordsOf } from '../../../../server/state/fsm/tables/notify.ts';
 import { webhook } from '../receivers.ts';
 import { Scenario, settingsOf } from '../scenario.ts';
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { WrittenAlerts } from '../../../../server/notify/records/written-alerts.ts';
-import type { Incident, RecordBatch, ToldAlert } from '../../../../server/state/fsm/tables/notify.ts';
+import type { Incident, RecordBatch, ToldAlert } from '../../../../server/state/fsm/notify/table.ts';
 import { FsmHarness } from '../../fsm-harness.ts';
 
 const toldAlertOf = (node: string): ToldAlert => ({

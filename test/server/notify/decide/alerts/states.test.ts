@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { stateOf } from '../../../../../server/notify/decide/alerts/states.ts';
-import { type Incident, recordsOf } from '../../../../../server/state/fsm/tables/notify.ts';
+import { type Incident, recordsOf } from '../../../../../server/state/fsm/notify/table.ts';
 import { acknowledge } from '../../commands.ts';
 import { Scenario } from '../../scenario.ts';
 

@@ -1,6 +1,6 @@
 /** A lasting warning is told once, with what is wrong now. */
 import { expect, test } from 'vitest';
-import { type Incident, incidentKey, recordsOf } from '../../../../../server/state/fsm/tables/notify.ts';
+import { type Incident, incidentKey, recordsOf } from '../../../../../server/state/fsm/notify/table.ts';
 import { SeededRandom } from '../../../../sim/machine/random.ts';
 import { acknowledge, silenceNodes } from '../../commands.ts';
 import { Scenario } from '../../scenario.ts';

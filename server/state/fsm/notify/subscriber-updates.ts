@@ -8,8 +8,8 @@ import { affectedKey } from '../../../../proto/schema/affected.ts';
 import { earlierStatesMax } from '../../../../proto/schema/constants.ts';
 import type { EventDraft, HealthEvent, ProblemEvidence } from '../../../../proto/schema/event.ts';
 import type { Change } from '../change.ts';
+import type { SkippedIndexesState } from '../events/skipped-indexes.ts';
 import { type MemberState, siteOrMetaOf } from '../site-members.ts';
-import type { SkippedIndexesState } from './skipped-indexes.ts';
 
 export interface SubscriberUpdate extends Pick<EventDraft, 'Output' | 'ObservedAt' | 'Title'> {
   /** `problem ID` or `alert ID`. The first word is also that of the kinds of the events. */

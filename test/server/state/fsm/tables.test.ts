@@ -2,33 +2,33 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import { expect, onTestFinished, test } from 'vitest';
-import { encode } from '../../../../../proto/encoding/codec.ts';
-import { commandLevels } from '../../../../../proto/version.ts';
-import { subscriberUpdateOf } from '../../../../../server/notify/decide/subscribers/event-content.ts';
-import type { StateRecord } from '../../../../../server/state/fsm/core-state.ts';
-import { listProblems } from '../../../../../server/state/fsm/problems/list.ts';
-import { isRestored, recordsIn } from '../../../../../server/state/fsm/restore-snapshot.ts';
+import { encode } from '../../../../proto/encoding/codec.ts';
+import { commandLevels } from '../../../../proto/version.ts';
+import { subscriberUpdateOf } from '../../../../server/notify/decide/subscribers/event-content.ts';
+import type { StateRecord } from '../../../../server/state/fsm/core-state.ts';
+import { clientIndex } from '../../../../server/state/fsm/events/skipped-indexes.ts';
+import { listProblems } from '../../../../server/state/fsm/problems/list.ts';
+import { isRestored, recordsIn } from '../../../../server/state/fsm/restore-snapshot.ts';
 import {
   encodeState,
   recordKinds,
   StateBuilder,
   stateOf,
   viewState,
-} from '../../../../../server/state/fsm/snapshot.ts';
+} from '../../../../server/state/fsm/snapshot.ts';
 import {
   emptyState,
   type State,
   type TableName,
   tableIndex,
   tables,
-} from '../../../../../server/state/fsm/state.ts';
-import { clientIndex } from '../../../../../server/state/fsm/tables/skipped-indexes.ts';
-import { silenceCommand } from '../../../../sim/histories/commands.ts';
-import { loginOf, methodOf, roleOf, ruleOf } from '../../../api/acl/fixtures.ts';
-import { applicant, hostOf, joinTokenOf, tokenFields } from '../../../api/enrollment/fixtures.ts';
-import { checkOf, FsmHarness, membershipOf, put, serviceOf, turned } from '../../../fsm-harness.ts';
-import { operationOf, sessionOf } from '../kv/fixtures.ts';
-import { operatorSettings } from '../operator-settings.ts';
+} from '../../../../server/state/fsm/state.ts';
+import { silenceCommand } from '../../../sim/histories/commands.ts';
+import { loginOf, methodOf, roleOf, ruleOf } from '../../api/acl/fixtures.ts';
+import { applicant, hostOf, joinTokenOf, tokenFields } from '../../api/enrollment/fixtures.ts';
+import { checkOf, FsmHarness, membershipOf, put, serviceOf, turned } from '../../fsm-harness.ts';
+import { operationOf, sessionOf } from './kv/fixtures.ts';
+import { operatorSettings } from './operator-settings.ts';
 
 /** Has records of every kind. */
 function filled(): FsmHarness {

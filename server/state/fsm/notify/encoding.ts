@@ -4,8 +4,8 @@
  * take longer to decode than values. Other lists need a new command.
  */
 import type { ProblemEvidence } from '../../../../proto/schema/event.ts';
-import type { Incident, RecordBatch, ToldAlert } from './notify.ts';
 import type { SubscriberUpdate } from './subscriber-updates.ts';
+import type { Incident, RecordBatch, ToldAlert } from './table.ts';
 
 export type PackedBatch = ReturnType<typeof packBatch>;
 export type PackedAlert = ReturnType<typeof packAlert>;

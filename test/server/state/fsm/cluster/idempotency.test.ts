@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { IdempotencyKeys } from '../../../../../server/state/fsm/tables/idempotency.ts';
+import { IdempotencyKeys } from '../../../../../server/state/fsm/cluster/idempotency.ts';
 
 const hourMs = 60 * 60 * 1000;
 

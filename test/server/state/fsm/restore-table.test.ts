@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import type { CommandBody } from '../../../../../server/state/fsm/command.ts';
-import { restoreIdleMs } from '../../../../../server/state/fsm/restore-table.ts';
-import { encodeState, StateBuilder, viewState } from '../../../../../server/state/fsm/snapshot.ts';
-import { checkOf, FsmHarness, put } from '../../../fsm-harness.ts';
+import type { CommandBody } from '../../../../server/state/fsm/command.ts';
+import { restoreIdleMs } from '../../../../server/state/fsm/restore-table.ts';
+import { encodeState, StateBuilder, viewState } from '../../../../server/state/fsm/snapshot.ts';
+import { checkOf, FsmHarness, put } from '../../fsm-harness.ts';
 
 /** The pieces of a snapshot: one for each node, and one more. */
 function piecesOf(harness: FsmHarness): Uint8Array[] {

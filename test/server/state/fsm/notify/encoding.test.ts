@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { type Command, encodeCommand, readCommand } from '../../../../../server/state/fsm/command.ts';
-import type { ToldAlert } from '../../../../../server/state/fsm/tables/notify.ts';
-import type { SubscriberUpdate } from '../../../../../server/state/fsm/tables/subscriber-updates.ts';
+import type { SubscriberUpdate } from '../../../../../server/state/fsm/notify/subscriber-updates.ts';
+import type { ToldAlert } from '../../../../../server/state/fsm/notify/table.ts';
 
 const alert = {
   node: 'web-1',

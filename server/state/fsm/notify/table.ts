@@ -8,11 +8,11 @@ import * as z from 'zod';
 import { boundedMap, customLimits, shortenedTo } from '../../../../proto/schema/bounded.ts';
 import { healthEvent } from '../../../../proto/schema/event.ts';
 import type { Change, StepOf } from '../change.ts';
+import type { SkippedIndexesState } from '../events/skipped-indexes.ts';
 import { withMovedTimes } from '../move-times.ts';
 import type { ApplyResult } from '../outcome.ts';
 import type { MemberState } from '../site-members.ts';
 import { count, defineTable, sortedEntries } from '../table.ts';
-import type { SkippedIndexesState } from './skipped-indexes.ts';
 import { applyUpdate, type SubscriberUpdate, type SubscriberUpdatesState } from './subscriber-updates.ts';
 
 /**
