@@ -103,7 +103,7 @@ test('imports between the folders of server/state/fsm/ run in one direction', ()
     'catalog',
     'sites',
     'enrollment',
-    'fleet',
+    'applied',
     'kv',
   ];
   const isInFolder = (path: string) => /^server\/state\/fsm\/.+\//.test(path);

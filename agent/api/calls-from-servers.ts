@@ -10,7 +10,7 @@ import type { NewestResult } from '../../proto/schema/rpc/agents.ts';
 import type { GossipMembership } from '../gossip/runtime/gossip-client.ts';
 import type { NodeIdCheck } from '../link/servers/node-id-check.ts';
 import type { RunHistory } from '../link/servers/run-history.ts';
-import type { FleetWork } from '../local/fleet/fleet-work.ts';
+import type { AppliedWork } from '../local/applied/applied-work.ts';
 import type { LocalServices } from '../local/local-services.ts';
 import { runCheck, setMaintenance } from '../local/operator-actions.ts';
 import { figuresOf } from '../local/result-figures.ts';
@@ -27,7 +27,7 @@ interface CallbackPorts {
   targetCheck(id: string): CheckView | undefined;
   /** Like `LocalServices.recheck`, for the checks that this agent runs for a target or for its site. */
   recheckForOthers: LocalServices['recheck'];
-  testChecks: FleetWork['test'];
+  testChecks: AppliedWork['test'];
   /** Null until gossip has started. */
   runHistory(): Pick<RunHistory, 'report'> | null;
   /** Returns the gossip membership, or null until gossip has started, and always on a remote agent. */

@@ -1,25 +1,25 @@
 /** Reads the checks for `rollcall check test`, from an agent's files or from files for `rollcall apply`. */
 import { accessSync, constants } from 'node:fs';
 import { isInImage } from '../../checks/host/image.ts';
-import { fleetKinds } from '../../proto/schema/constants.ts';
-import { parseFleetDefinition } from '../../proto/schema/definitions/fleet.ts';
-import type { CheckDefinition } from '../../proto/schema/definitions.ts';
 import {
-  defaultFleetPolicy,
-  type FleetPolicy,
-  fleetRights,
+  type AppliedPolicy,
+  appliedRights,
+  defaultAppliedPolicy,
   refusalOf,
   rightsNeeded,
-} from '../../proto/schema/fleet-rights.ts';
+} from '../../proto/schema/applied-rights.ts';
+import { definitionKinds } from '../../proto/schema/constants.ts';
+import { parseAppliedDefinition } from '../../proto/schema/definitions/applied.ts';
+import type { CheckDefinition } from '../../proto/schema/definitions.ts';
+import { readAppliedFiles } from '../config/definitions/applied-files.ts';
 import { allowsScripts } from '../config/definitions/definitions.ts';
-import { readFleetFiles } from '../config/definitions/fleet-files.ts';
 import { hostRootIn } from '../config/host-root.ts';
 import { type LoadResult, loadConfig } from '../config/load.ts';
 import type { Problem } from '../config/problems.ts';
 import { allChecks } from '../config/reload/config-diff.ts';
 import { collectSecrets, referenceMarks } from '../config/sources/env-and-file-refs.ts';
 import { fromPlain, placeOfSource, plainAt, type SourceObject } from '../config/sources/source-tree.ts';
-import { admit, admitTarget } from '../local/fleet/admit.ts';
+import { admit, admitTarget } from '../local/applied/admit.ts';
 import { findEnrolledConfig } from './enrollment/local-tokens.ts';
 import { defaultConfigDir, defaultHttpAddress } from './enrollment/own-address.ts';
 import type { Io } from './terminal.ts';
@@ -49,7 +49,7 @@ export interface ChecksOfFiles {
 }
 
 /** Whoever tests a file runs it with their own rights, so no host's `applied_checks` restricts it. */
-const policy = { enabled: true, allow: fleetRights };
+const policy = { enabled: true, allow: appliedRights };
 
 export async function readChecks(path: string, addsHostChecks: boolean, io: Io): Promise<ChecksOfFiles> {
   const folder = findEnrolledConfig(io.ownAddress ?? defaultHttpAddress, io) ?? defaultConfigDir;
@@ -71,17 +71,17 @@ export async function readChecks(path: string, addsHostChecks: boolean, io: Io):
 }
 
 /** Returns `applied_checks` of an agent. If its files are missing or unreadable, everything is allowed. */
-function policyOf({ tree, files, problems }: LoadResult): FleetPolicy {
+function policyOf({ tree, files, problems }: LoadResult): AppliedPolicy {
   if (files.length === 0 || problems.some(({ level }) => level === 'error')) return policy;
-  return { ...defaultFleetPolicy, ...(plainAt(tree, ['applied_checks']) as Partial<FleetPolicy>) };
+  return { ...defaultAppliedPolicy, ...(plainAt(tree, ['applied_checks']) as Partial<AppliedPolicy>) };
 }
 
-async function readApplied(path: string, ofAgent: FleetPolicy) {
-  const { definitions, problems } = await readFleetFiles([path]);
+async function readApplied(path: string, ofAgent: AppliedPolicy) {
+  const { definitions, problems } = await readAppliedFiles([path]);
   const checks: CheckInFile[] = [];
-  for (const kind of fleetKinds) {
+  for (const kind of definitionKinds) {
     for (const value of definitions[kind] ?? []) {
-      const parsed = parseFleetDefinition(kind, value);
+      const parsed = parseAppliedDefinition(kind, value);
       if (!parsed.ok) continue;
       const { definition: given } = parsed;
       const { name } = given;

@@ -1,6 +1,6 @@
 /** Hides the secrets in the changes of `rollcall apply`, because output often ends up in Git or in a CI log. */
 import { secretHider } from '../../proto/secrets/literal-secrets.ts';
-import type { ApiApplyResult } from '../api/http/fleet/apply-schemas.ts';
+import type { ApiApplyResult } from '../api/http/applied/apply-schemas.ts';
 
 /**
  * Returns the function that hides the secrets of one change. The servers have already hidden those of

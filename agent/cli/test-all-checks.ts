@@ -2,7 +2,7 @@
 import { ConcurrencyLimiter } from '../../checks/concurrency-limiter.ts';
 import { defaultConcurrencyLimits } from '../../checks/runner.ts';
 import { LightAbortController } from '../../proto/runtime/tasks/light-abort.ts';
-import { withFailingItems } from '../local/fleet/test-runs.ts';
+import { withFailingItems } from '../local/applied/test-runs.ts';
 import type { CheckInFile } from './checks-of-files.ts';
 import { paintStatus } from './output/colors.ts';
 import { type Io, stripControlChars } from './terminal.ts';

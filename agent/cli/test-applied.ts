@@ -1,6 +1,6 @@
 /** `rollcall apply --test`: lets the hosts try the new and changed checks, and prints their answers. */
-import { fleetKindNames } from '../../proto/schema/constants.ts';
-import type { ApiApplyResult, ApiChangesTest } from '../api/http/fleet/apply-schemas.ts';
+import { definitionKindNames } from '../../proto/schema/constants.ts';
+import type { ApiApplyResult, ApiChangesTest } from '../api/http/applied/apply-schemas.ts';
 import { type Api, parseJson } from './http-api.ts';
 import { paintStatus } from './output/colors.ts';
 import { type Io, stripControlChars } from './terminal.ts';
@@ -40,7 +40,7 @@ export function testLines(tests: readonly Test[], dryRun: ApiApplyResult, { disp
     ...tests.flatMap((test) => linesOf(test, display.colors)),
     ...skipped.map(({ Kind, Name, Action }) =>
       stripControlChars(
-        `${fleetKindNames[Kind]} ${Name}: ${Action === 'remove' ? 'would be removed' : 'nothing to run'}`,
+        `${definitionKindNames[Kind]} ${Name}: ${Action === 'remove' ? 'would be removed' : 'nothing to run'}`,
       ),
     ),
     `${outcome} (${dryRun.Unchanged} unchanged). Nothing was stored.`,
@@ -49,7 +49,7 @@ export function testLines(tests: readonly Test[], dryRun: ApiApplyResult, { disp
 
 function linesOf({ Kind, Name, CheckID, Answers }: Test, colors: boolean): string[] {
   const title = stripControlChars(
-    `${fleetKindNames[Kind]} ${Name}${Kind === 'targets' ? `/${CheckID}` : ''}`,
+    `${definitionKindNames[Kind]} ${Name}${Kind === 'targets' ? `/${CheckID}` : ''}`,
   );
   if (Answers.length === 0) return [title, '  not tested: no host would run it now'];
   const lines = Answers.flatMap(({ Status, Output, InMaintenance, Count, Names }) => {

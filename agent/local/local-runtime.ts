@@ -22,12 +22,12 @@ import type { RefusedRecord } from '../link/journal/batch-sender.ts';
 import { Journal } from '../link/journal/journal.ts';
 import { LocalServices, type LocalServicesPorts, type LocalSettings } from './local-services.ts';
 import { LocalState, type PersistedRows } from './local-state.ts';
+import { MaintCommands, type MaintPorts } from './maint-commands.ts';
 import type { SavedMaintenance } from './maintenance.ts';
 import { PersistedValues } from './persisted-values.ts';
 import { type ApiRegistrations, Registrations } from './registrations.ts';
 import { JournalReplay, reconcileCheckStates } from './restore-state.ts';
 import { readValues, writeValues } from './value-file.ts';
-import { type WorkPorts, Works } from './work.ts';
 
 /**
  * How often the check states are saved. A crash loses the success and failure counts since the last save. It
@@ -75,7 +75,7 @@ export interface LocalRuntimePorts {
   readonly accessOf?: LocalServicesPorts['accessOf'];
   readonly askTimeLeft?: LocalServicesPorts['askTimeLeft'];
   /** Asks the servers for turns. Default: there are no servers. */
-  readonly rpc?: WorkPorts['rpc'];
+  readonly rpc?: MaintPorts['rpc'];
 }
 
 interface Opened {
@@ -91,7 +91,7 @@ export class LocalRuntime {
   readonly journal: Journal;
   readonly state: LocalState;
   readonly services: LocalServices;
-  readonly works: Works;
+  readonly works: MaintCommands;
   readonly #ports: LocalRuntimePorts;
   readonly #clock: Clock;
   readonly #rows: StoredValue<PersistedRows>;
@@ -172,7 +172,7 @@ export class LocalRuntime {
       },
     });
     const { runner, maintenance } = this.services;
-    this.works = new Works({
+    this.works = new MaintCommands({
       node: config.nodeName,
       clock,
       state: this.state,

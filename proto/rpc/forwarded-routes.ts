@@ -141,7 +141,7 @@ export const notifyRoutes = {
   },
 } as const satisfies Declarations;
 
-export const fleetRoutes = {
+export const appliedRoutes = {
   'GET /v1/targets': {
     summary:
       'Lists all targets, each with the results of the agents that check it. A target is a website or a device without an agent.',
@@ -157,5 +157,5 @@ export const fleetRoutes = {
   'GET /v1/cron-jobs': { summary: 'Lists all cron jobs.', access: nodes, query: 'jobQuery', answer: 'job[]' },
 } as const satisfies Declarations;
 
-export const forwardedRoutes = { ...enrollmentRoutes, ...listRoutes, ...notifyRoutes, ...fleetRoutes };
+export const forwardedRoutes = { ...enrollmentRoutes, ...listRoutes, ...notifyRoutes, ...appliedRoutes };
 export type ForwardedRoute = keyof typeof forwardedRoutes;

@@ -136,12 +136,12 @@ export const afterParentMs = 30_000;
 export const lateReportMs = 2_000;
 
 /** The top-level lists of a file for `rollcall apply`, which are also the kinds of its definitions. */
-export const fleetKinds = ['fleet_checks', 'targets', 'cron_jobs'] as const;
+export const definitionKinds = ['fleet_checks', 'targets', 'cron_jobs'] as const;
 /**
  * The kinds of changes that `rollcall apply` reports. `notify` stands for a key of that block other than
  * `receivers`, and `status_page` for a key of that block.
  */
-export const appliedKinds = [...fleetKinds, 'receivers', 'notify', 'status_page'] as const;
+export const appliedKinds = [...definitionKinds, 'receivers', 'notify', 'status_page'] as const;
 /** Only an incident makes the headline of the status page say that something is wrong. It is the default. */
 export const noticeKinds = ['incident', 'maintenance', 'information'] as const;
 export type NoticeKind = (typeof noticeKinds)[number];
@@ -150,7 +150,7 @@ export const customerNoticeLimits = { count: 50, titleLength: 200, textLength: 5
 /** The keys of `status_page` that can belong to the web page. */
 export const editablePageKeys = ['title', 'description', 'link', 'logo', 'timezone', 'groups'] as const;
 /** The words for one definition of each kind in a sentence. */
-export const fleetKindNames = {
+export const definitionKindNames = {
   fleet_checks: 'fleet check',
   targets: 'target',
   cron_jobs: 'cron job',
@@ -198,7 +198,7 @@ export const outputAgeMsMax = 15 * 60_000;
 /** Maximum number of silences that one `rollcall silence add` adds. */
 export const addedSilencesMax = 100;
 
-/** The phases of `rollcall maint -- COMMAND`; see `agent/local/work.ts`. */
+/** The phases of `rollcall maint -- COMMAND`; see `agent/local/maint-commands.ts`. */
 export const workPhases = ['waiting', 'ready', 'running', 'checking', 'ended'] as const;
 /** The check id of the servers' warning that a receiver accepts no notifications. */
 export const deliveryCheckId = '_server_delivery';

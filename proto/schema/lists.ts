@@ -3,7 +3,7 @@
  * them.
  */
 import * as z from 'zod';
-import { job } from './api/fleet.ts';
+import { job } from './api/applied.ts';
 import { nodeKinds } from './node-kind.ts';
 
 const text = z.string();

@@ -1,12 +1,12 @@
 /** A check of a target repeats a failed run before that failure counts. */
 import { expect, test } from 'vitest';
-import { parseFleetDefinition } from '../../proto/schema/definitions/fleet.ts';
+import { parseAppliedDefinition } from '../../proto/schema/definitions/applied.ts';
 import { detectionTimeOf } from '../../server/leader/targets/detection-time.ts';
 import { every10s, host } from './fakes.ts';
 
 function ofTarget(keys: object) {
   const checks = [{ id: 'web', tcp: 'shop:80', ...keys }];
-  const parsed = parseFleetDefinition('targets', { name: 'shop', checks });
+  const parsed = parseAppliedDefinition('targets', { name: 'shop', checks });
   if (!parsed.ok) throw new Error(JSON.stringify(parsed.errors));
   return parsed.definition.checks[0]!.definition;
 }

@@ -10,7 +10,7 @@ import { afterAll, expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { allRoutes } from '../../agent/api/http/routes.ts';
 import { buildProgram } from '../../agent/cli/program.ts';
-import { readFleetFiles } from '../../agent/config/definitions/fleet-files.ts';
+import { readAppliedFiles } from '../../agent/config/definitions/applied-files.ts';
 import { loadConfig } from '../../agent/config/load.ts';
 import { formatProblem } from '../../agent/config/problems.ts';
 import { fileSchema } from '../../agent/config/schema.ts';
@@ -130,7 +130,7 @@ test('YAML blocks for rollcall apply are valid', () =>
     async (text) => {
       const file = join(folder, 'applied.yaml');
       writeFileSync(file, text);
-      const { problems } = await readFleetFiles([file]);
+      const { problems } = await readAppliedFiles([file]);
       expect.soft(problems.map(formatProblem)).toEqual([]);
       return problems.length === 0;
     },

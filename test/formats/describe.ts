@@ -1,5 +1,5 @@
 /** Describes every format that rollcall stores or transmits, as a text that can be compared line by line. */
-import { fleetInputs } from '../../proto/schema/definitions/fleet.ts';
+import { appliedInputs } from '../../proto/schema/definitions/applied.ts';
 import { streamRecord } from '../../proto/schema/event.ts';
 import { commandLevels } from '../../proto/version.ts';
 import { methods } from '../../server/api/rpc/methods/index.ts';
@@ -26,9 +26,9 @@ export async function describeFormats(): Promise<Description> {
     formats.set(`snapshot record ${kind}`, linesOfSchema(definition.schema));
   formats.set('event', linesOfSchema(streamRecord));
   // These three are stored as the text that `rollcall apply` has sent, and each server parses that text.
-  formats.set('definition check', linesOfSchema(fleetInputs.fleet_checks));
-  formats.set('definition targets', linesOfSchema(fleetInputs.targets.omit({ checks: true })));
-  formats.set('definition cron_jobs', linesOfSchema(fleetInputs.cron_jobs));
+  formats.set('definition check', linesOfSchema(appliedInputs.fleet_checks));
+  formats.set('definition targets', linesOfSchema(appliedInputs.targets.omit({ checks: true })));
+  formats.set('definition cron_jobs', linesOfSchema(appliedInputs.cron_jobs));
   return new Map([...formats, ...Object.entries(await samples())].sort(([a], [b]) => (a < b ? -1 : 1)));
 }
 

@@ -12,13 +12,13 @@ import type { InvitationList } from '../../agent/link/enrollment/invitations.ts'
 import type { JournalHeader } from '../../agent/link/journal/journal-file.ts';
 import type { KnownServer } from '../../agent/link/servers/known-servers.ts';
 import type { SavedRun } from '../../agent/link/servers/run-file.ts';
-import type { SavedCronReports } from '../../agent/local/fleet/cron-reports.ts';
-import type { StoredWork } from '../../agent/local/fleet/fleet-work.ts';
+import type { StoredWork } from '../../agent/local/applied/applied-work.ts';
+import type { SavedCronReports } from '../../agent/local/applied/cron-reports.ts';
 import type { PersistedRows } from '../../agent/local/local-state.ts';
+import type { SavedMaintCommand } from '../../agent/local/maint-commands.ts';
 import type { SavedMaintenance } from '../../agent/local/maintenance.ts';
 import type { ApiRegistrations } from '../../agent/local/registrations.ts';
 import type { SavedSeries } from '../../agent/local/value-history.ts';
-import type { SavedWork } from '../../agent/local/work.ts';
 import type { SavedCheck } from '../../checks/saved-check.ts';
 import type * as exchange from '../../proto/enrollment/exchange.ts';
 import type { PacketMessage, SerfStructMessage, StreamMessage } from '../../proto/gossip/messages.ts';
@@ -79,7 +79,7 @@ export interface Formats extends RaftCommands, RpcMethods {
   'file local/feeds.state.json': SavedFeeds;
   'file local/key-rotation.state.json': SavedRotation | null;
   'file local/maintenance.state.json': SavedMaintenance;
-  'file local/work.state.json': readonly SavedWork[];
+  'file local/work.state.json': readonly SavedMaintCommand[];
   'file local/refused-records.state.json': readonly unknown[];
   'file local/registrations.state.json': ApiRegistrations;
   'file local/remote-urls.state.json': readonly string[];

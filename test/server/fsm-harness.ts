@@ -9,7 +9,7 @@ import type { OwnCheck, OwnService } from '../../proto/schema/catalog.ts';
 import { isAboutProblem } from '../../proto/schema/constants.ts';
 import type { HealthEvent } from '../../proto/schema/event.ts';
 import type { AgentIdentity, JournalRecord } from '../../proto/schema/journal.ts';
-import { commandOf, planApply } from '../../server/leader/fleet/plan.ts';
+import { commandOf, planApply } from '../../server/leader/applied/plan.ts';
 import type { CommandBody } from '../../server/state/fsm/command.ts';
 import { type CommandResultOf, encodeCommand } from '../../server/state/fsm/command.ts';
 import { Fsm } from '../../server/state/fsm/fsm.ts';
@@ -17,7 +17,7 @@ import type { CommandResult } from '../../server/state/fsm/outcome.ts';
 import { catalogRead } from '../../server/state/reads/catalog.ts';
 import { resultOf } from '../../server/state/reads/read.ts';
 import { declaredBy } from '../proto/failures.ts';
-import { type Definitions, sourcesOf } from './leader/fleet/sources.ts';
+import { type Definitions, sourcesOf } from './leader/applied/sources.ts';
 
 export const startMs = Date.parse('2026-11-22T03:12:00.000Z');
 

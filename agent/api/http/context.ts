@@ -14,10 +14,10 @@ import type { RecentUserEvents } from '../../gossip/events/user-events.ts';
 import type { KeyRotation } from '../../gossip/runtime/key-rotation.ts';
 import type { SyncStatus } from '../../link/journal/anti-entropy.ts';
 import type { LinkStatus } from '../../link/servers/server-link.ts';
-import type { CronReports } from '../../local/fleet/cron-reports.ts';
+import type { CronReports } from '../../local/applied/cron-reports.ts';
 import type { ObservedAddress } from '../../local/gossip-messages.ts';
 import type { LocalServices } from '../../local/local-services.ts';
-import type { Works } from '../../local/work.ts';
+import type { MaintCommands } from '../../local/maint-commands.ts';
 import type { AgentLogger } from '../../logger.ts';
 import type { AccessControl } from '../acl/access-control.ts';
 import type { AgentTokens } from '../acl/agent-tokens.ts';
@@ -82,7 +82,7 @@ export interface HttpContext {
    */
   readonly rpc: Rpc;
   readonly local: LocalServices;
-  readonly works: Pick<Works, 'report' | 'find'>;
+  readonly works: Pick<MaintCommands, 'report' | 'find'>;
   readonly cronReports: Pick<CronReports, 'submit'>;
   readonly savedFeeds: Pick<StoredValue<SavedFeeds>, 'read' | 'write'>;
   /** Returns the state of this agent's connections to the servers. Null on a server. */

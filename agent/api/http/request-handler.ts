@@ -27,6 +27,7 @@ import { deniedReason, readMethods } from './access/blocked-requests.ts';
 import { otherSiteReason } from './access/browser-check.ts';
 import { readOnlyReason } from './access/read-only.ts';
 import type { ActiveRequests } from './active-requests.ts';
+import { publicReportRoutes, wrongReportPathText } from './applied/cron-jobs.ts';
 import {
   announcedBytes,
   bodyBytesMax,
@@ -37,7 +38,6 @@ import {
 } from './body.ts';
 import { monitorBody } from './body-timeout.ts';
 import { ConnectionBurst } from './connection-burst.ts';
-import { publicReportRoutes, wrongReportPathText } from './fleet/cron-jobs.ts';
 import { openApiRoutes } from './openapi/routes.ts';
 import { PipelinedRequests, stopParsing } from './pipelining.ts';
 import { ApiRequest, decodePath, parseTarget, type RequestParts, type RequestTarget } from './request.ts';

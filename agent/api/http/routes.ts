@@ -1,5 +1,8 @@
 /** All routes of the HTTP API. */
 
+import { applyRoutes } from './applied/apply.ts';
+import { cronJobRoutes } from './applied/cron-jobs.ts';
+import { definitionRoutes } from './applied/definitions.ts';
 import { aclRoutes } from './consul/acl.ts';
 import { aclLoginRoutes } from './consul/acl-login.ts';
 import { agentRoutes } from './consul/agent.ts';
@@ -26,9 +29,6 @@ import { eventRoutes } from './events/event-routes.ts';
 import { historyRoutes } from './events/history.ts';
 import { localEventRoutes } from './events/local-events.ts';
 import { reportRoutes } from './events/report.ts';
-import { applyRoutes } from './fleet/apply.ts';
-import { cronJobRoutes } from './fleet/cron-jobs.ts';
-import { definitionRoutes } from './fleet/definitions.ts';
 import { serverRoutes } from './forward.ts';
 import { ackRoutes } from './notify/acknowledge.ts';
 import { problemRoutes } from './notify/problems.ts';

@@ -7,7 +7,7 @@ import { dirname, isAbsolute, join, normalize } from 'node:path';
 import { isRecord } from '../../../proto/encoding/type-guards.ts';
 import { messageOf } from '../../../proto/errors.ts';
 import type { Backup, SavedFile } from '../../../proto/runtime/store/backup-file.ts';
-import { defaultFleetPolicy, refusalOf } from '../../../proto/schema/fleet-rights.ts';
+import { defaultAppliedPolicy, refusalOf } from '../../../proto/schema/applied-rights.ts';
 import { destinationRights, type NotifyDestination } from '../../../proto/schema/notify/applied.ts';
 import type { NotifySettings } from '../../../proto/schema/notify/settings.ts';
 import { adminTokenNames, enrollmentFiles, recoveryTokenName } from '../../config/enrollment-paths.ts';
@@ -152,7 +152,7 @@ export function withAppliedFiles(
   appliedNotify: string,
 ): ServerConfiguration {
   if (appliedNotify === '') return configuration;
-  const policy = { ...defaultFleetPolicy, ...Object(configuration.settings.applied_checks) };
+  const policy = { ...defaultAppliedPolicy, ...Object(configuration.settings.applied_checks) };
   const isAllowed = (each: NotifyDestination) => refusalOf(policy, destinationRights(each)) === null;
   const { receivers = [], heartbeat }: NotifySettings = JSON.parse(appliedNotify);
   const notify = {

@@ -8,7 +8,7 @@ import { matchesPatterns } from '../../../proto/parse/glob.ts';
 import type { Backup } from '../../../proto/runtime/store/backup-file.ts';
 import { quoted } from '../../../proto/text/shell-word.ts';
 import { serverNamesOf } from '../../../server/raft/consensus/restore-cluster.ts';
-import { agentNodes } from '../../../server/state/fsm/fleet/definitions.ts';
+import { agentNodes } from '../../../server/state/fsm/applied/definitions.ts';
 import { parsedOrNull } from '../../../server/state/fsm/parsed-rows.ts';
 import type { State } from '../../../server/state/fsm/state.ts';
 import { type Io, stripControlChars } from '../terminal.ts';
@@ -88,7 +88,7 @@ function boundToOldServers(state: Readonly<State>, newServer: string): string[] 
   const lost = serverNamesOf(state);
   const remaining = agentNodes(state).flatMap(({ name }) => (lost.includes(name) ? [] : name));
   return (['targets', 'fleet_checks'] as const).flatMap((kind) =>
-    [...state.fleet[kind].values()].flatMap((row) => {
+    [...state.applied[kind].values()].flatMap((row) => {
       const patterns = parsedOrNull(kind, row)?.select.node ?? [];
       const selects = (name: string) => matchesPatterns(patterns, [name]);
       const isBound = lost.some(selects) && !selects(newServer) && !remaining.some(selects);

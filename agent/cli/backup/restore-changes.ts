@@ -4,7 +4,7 @@
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { AclToken } from '../../../proto/schema/acl.ts';
-import { partsOf } from '../../../server/leader/fleet/notify-plan.ts';
+import { partsOf } from '../../../server/leader/applied/notify-plan.ts';
 import { Change } from '../../../server/state/fsm/change.ts';
 import { joinTokenState } from '../../../server/state/fsm/enrollment/rules.ts';
 import { restoreSnapshot } from '../../../server/state/fsm/restore-snapshot.ts';
@@ -30,8 +30,8 @@ interface Item {
   readonly content?: unknown;
 }
 
-const fleetItems = (kind: keyof State['fleet']) => (state: State) =>
-  [...state.fleet[kind].values()].map(({ name, source }) => ({
+const appliedItems = (kind: keyof State['applied']) => (state: State) =>
+  [...state.applied[kind].values()].map(({ name, source }) => ({
     id: name,
     // A job that was removed and applied again has a new URL.
     content: [source, kind === 'cron_jobs' && state.cronRuns.get(name)?.secret],
@@ -58,9 +58,9 @@ const kinds: Readonly<Record<string, (state: State, wallMs: number) => Item[]>> 
     [...joinTokens]
       .filter(([, row]) => joinTokenState(row, wallMs) === 'valid')
       .map(([id, { role }]) => ({ id, details: `for the role ${role}` })),
-  'cron job': fleetItems('cron_jobs'),
-  target: fleetItems('targets'),
-  'fleet check': fleetItems('fleet_checks'),
+  'cron job': appliedItems('cron_jobs'),
+  target: appliedItems('targets'),
+  'fleet check': appliedItems('fleet_checks'),
   'notification rule': ({ appliedNotify }) =>
     [...partsOf(JSON.parse(appliedNotify || '{}'))].map(([id, { value }]) => ({ id, content: value })),
   'status page key': ({ appliedStatusPage }) =>

@@ -6,9 +6,9 @@
 
 import { Command, Option } from 'commander';
 import { isRecord } from '../../../proto/encoding/type-guards.ts';
-import { fleetKindNames } from '../../../proto/schema/constants.ts';
-import type { ApiApplyResult } from '../../api/http/fleet/apply-schemas.ts';
-import { readFleetFiles } from '../../config/definitions/fleet-files.ts';
+import { definitionKindNames } from '../../../proto/schema/constants.ts';
+import type { ApiApplyResult } from '../../api/http/applied/apply-schemas.ts';
+import { readAppliedFiles } from '../../config/definitions/applied-files.ts';
 import { formatProblem } from '../../config/problems.ts';
 import { apiOf, authorName, printJson, type SharedOptions, withAgent } from '../common-options.ts';
 import { changeHider, withHiddenSecrets } from '../definition-secrets.ts';
@@ -48,7 +48,7 @@ export function command(io: Io): Command {
           exitUsage,
           'standard input is a terminal: redirect it, as in `rollcall apply - <FILE`',
         );
-      const { definitions, problems, locate } = await readFleetFiles(paths, {
+      const { definitions, problems, locate } = await readAppliedFiles(paths, {
         prune: options.prune === true,
       });
       for (const problem of problems) await io.printError(`${stripControlChars(formatProblem(problem))}\n`);
@@ -104,7 +104,7 @@ const signs = { add: '+', change: '~', remove: '-' };
 
 function linesOf(change: Change): string[] {
   const { Action, Kind, Name, Before, After, Hosts } = change;
-  const title = `${signs[Action]} ${fleetKindNames[Kind]} ${Name}${Hosts === null ? '' : `, ${affectedText(Action, Hosts)}`}${ownerText(change)}`;
+  const title = `${signs[Action]} ${definitionKindNames[Kind]} ${Name}${Hosts === null ? '' : `, ${affectedText(Action, Hosts)}`}${ownerText(change)}`;
   if (Action !== 'change') return [title];
   return [
     title,

@@ -1,7 +1,7 @@
 /** `rollcall export`: prints the applied definitions, as a file that `rollcall apply` reads. */
 import { Command } from 'commander';
 import type { EditableKind } from '../../../proto/schema/api/definitions.ts';
-import { fleetKindNames, fleetKinds } from '../../../proto/schema/constants.ts';
+import { definitionKindNames, definitionKinds } from '../../../proto/schema/constants.ts';
 import { hasLiteralSecret } from '../../../proto/secrets/literal-secrets.ts';
 import { joinNames } from '../../../proto/wording/join-names.ts';
 import { normalizeKey } from '../../../proto/wording/suggest.ts';
@@ -56,10 +56,10 @@ export function command(io: Io): Command {
         await io.printError(
           `note: if you apply this output, your file takes over ${stripControlChars(joinNames(taken))} from the web page. To avoid that, export with --only-files.\n`,
         );
-      const names = fleetKinds.flatMap((kind) =>
+      const names = definitionKinds.flatMap((kind) =>
         (definitions[kind] ?? [])
           .filter(hasLiteralSecret)
-          .map((each) => `${fleetKindNames[kind]} ${Object(each).id ?? Object(each).name}`),
+          .map((each) => `${definitionKindNames[kind]} ${Object(each).id ?? Object(each).name}`),
       );
       if (names.length > 0)
         await io.printError(

@@ -12,14 +12,14 @@ import type { ApiMaintenance } from '../../api/http/ui/node-actions-schemas.ts';
 import { apiOf, durationMs, printJson, type SharedOptions, withAgent } from '../common-options.ts';
 import { type Api, pathSegment } from '../http-api.ts';
 import { readSiteNodes } from '../listed-nodes.ts';
-import { runWork, type WorkOptions } from '../maintenance/work.ts';
+import { type MaintCommandOptions, runMaintCommand } from '../maintenance/maint-command.ts';
 import { list, requireNode, unknownName, unlessFailed } from '../names.ts';
 import { printTable } from '../output/table.ts';
 import { Exit, exitUsage, type Io, stripControlChars } from '../terminal.ts';
 import { notStartedText } from '../usage/argument-rules.ts';
 import { answerTo } from '../usage/guesses.ts';
 
-interface Options extends SharedOptions, Partial<WorkOptions> {
+interface Options extends SharedOptions, Partial<MaintCommandOptions> {
   readonly enable?: boolean;
   readonly disable?: boolean;
   readonly node?: string;
@@ -91,7 +91,7 @@ async function run(argv: readonly string[], options: Options, io: Io): Promise<v
   if (onePer !== undefined && wait === undefined) throw refuse('--one-per needs --wait');
   const api = apiOf(options, io);
   const services = service === undefined ? [] : await serviceIds(api, service);
-  await runWork(api, io, argv, { ...options, for: limitMs }, services);
+  await runMaintCommand(api, io, argv, { ...options, for: limitMs }, services);
 }
 
 async function set(options: Options, io: Io): Promise<void> {

@@ -1,8 +1,8 @@
 /** `rollcall remove KIND NAME…`: removes single definitions that `rollcall apply` has stored. */
 
 import { Argument, Command } from 'commander';
-import { fleetKindNames } from '../../../proto/schema/constants.ts';
-import type { ApiApplyResult } from '../../api/http/fleet/apply-schemas.ts';
+import { definitionKindNames } from '../../../proto/schema/constants.ts';
+import type { ApiApplyResult } from '../../api/http/applied/apply-schemas.ts';
 import { apiOf, authorName, printJson, type SharedOptions, withAgent } from '../common-options.ts';
 import { withHiddenSecrets } from '../definition-secrets.ts';
 import { parseJson } from '../http-api.ts';
@@ -52,7 +52,7 @@ export function command(io: Io): Command {
       if (options.format === 'json') return printJson(io, withHiddenSecrets(answer));
       const verb = options.dryRun ? 'Would remove' : 'Removed';
       for (const { Name } of planned.Changes)
-        await io.print(`${verb} ${fleetKindNames[query.kind]} ${stripControlChars(Name)}.\n`);
+        await io.print(`${verb} ${definitionKindNames[query.kind]} ${stripControlChars(Name)}.\n`);
       for (const warning of planned.Warnings) await io.printError(`warning: ${stripControlChars(warning)}\n`);
       if (!options.dryRun && planned.Changes.some(({ FromPage }) => !FromPage))
         await io.print(

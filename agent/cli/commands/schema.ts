@@ -2,7 +2,7 @@
 
 import { Argument, Command } from 'commander';
 import * as z from 'zod';
-import { fleetInputs } from '../../../proto/schema/definitions/fleet.ts';
+import { appliedInputs } from '../../../proto/schema/definitions/applied.ts';
 import { checkInput, serviceInput } from '../../../proto/schema/definitions.ts';
 import { healthEvent, streamRecord } from '../../../proto/schema/event.ts';
 import { localEvent } from '../../../proto/schema/local-event.ts';
@@ -65,11 +65,11 @@ const applyFile = fileKeys
   .extend({
     notify: z.union([notifySchema, z.literal(useFiles)]).optional(),
     status_page: appliedPageSchema.optional(),
-    fleet_checks: z.array(fleetInputs.fleet_checks.extend(inFiles)).optional(),
+    fleet_checks: z.array(appliedInputs.fleet_checks.extend(inFiles)).optional(),
     targets: z
-      .array(fleetInputs.targets.extend({ for_each: inFiles.for_each, checks: z.array(checkInFile) }))
+      .array(appliedInputs.targets.extend({ for_each: inFiles.for_each, checks: z.array(checkInFile) }))
       .optional(),
-    cron_jobs: z.array(fleetInputs.cron_jobs.extend({ for_each: inFiles.for_each })).optional(),
+    cron_jobs: z.array(appliedInputs.cron_jobs.extend({ for_each: inFiles.for_each })).optional(),
   });
 
 export function command(io: Io): Command {

@@ -3,7 +3,7 @@
  * check), and the result of each checking agent.
  */
 import { Command } from 'commander';
-import type { ApiTarget } from '../../../proto/schema/api/fleet.ts';
+import type { ApiTarget } from '../../../proto/schema/api/applied.ts';
 import { causeOf } from '../../../proto/wording/check-output.ts';
 import { apiOf, printJson, type SharedOptions, withAgent } from '../common-options.ts';
 import { HttpError, parseJson, pathSegment } from '../http-api.ts';

@@ -5,7 +5,7 @@
  */
 import { stat } from 'node:fs/promises';
 import { Command } from 'commander';
-import { readFleetFiles } from '../../config/definitions/fleet-files.ts';
+import { readAppliedFiles } from '../../config/definitions/applied-files.ts';
 import { type LoadRequest, loadConfig } from '../../config/load.ts';
 import { formatProblem, type Problem } from '../../config/problems.ts';
 import type { AgentFlags } from '../../config/sources/flags.ts';
@@ -66,7 +66,7 @@ export function command(io: Io): Command {
     const isOfAgent = givenOptions(validate).some(({ long }) => long !== '--format' && long !== '--partial');
     const isForApply = !isOfAgent && (await areForApply(paths, io));
     const plan = isForApply ? null : await planFor({ paths, flags, partial }, io);
-    const { problems, files } = await (plan === null ? readFleetFiles(paths) : examine(plan));
+    const { problems, files } = await (plan === null ? readAppliedFiles(paths) : examine(plan));
     const errors = problems.filter((problem) => problem.level === 'error').length;
     if (format === 'json') {
       const Partial = plan === null || plan.request.partial === true;

@@ -1,7 +1,7 @@
 /** Reads the checks that the agent has already, also while the agent is stopped. */
 import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
-import type { AgentWork } from '../../../proto/schema/rpc/fleet.ts';
+import type { AgentWork } from '../../../proto/schema/rpc/applied.ts';
 import { loadConfig } from '../../config/load.ts';
 import { formatProblem } from '../../config/problems.ts';
 import { allChecks } from '../../config/reload/config-diff.ts';

@@ -3,7 +3,7 @@
  * host: its metadata, and what it allows to the checks of `rollcall apply`.
  */
 import type { Command } from 'commander';
-import { type FleetRight, fleetRights } from '../../../proto/schema/fleet-rights.ts';
+import { type AppliedRight, appliedRights } from '../../../proto/schema/applied-rights.ts';
 import { nodeMeta } from '../../../proto/schema/node-meta.ts';
 import { suggest } from '../../../proto/wording/suggest.ts';
 import type { EnrollmentPlan, ProfileChange } from '../../config/enrollment-file.ts';
@@ -17,7 +17,7 @@ export interface ProfileOptions {
 }
 
 /** What each right gives to the people who may run `rollcall apply`. */
-const grants: Readonly<Record<FleetRight, string>> = {
+const grants: Readonly<Record<AppliedRight, string>> = {
   programs: 'run any script or plugin as the user of the agent, who can read the keys of this host',
   docker: 'run any program inside any Docker container, which may give root on this host',
   containers: 'read the state of containers',
@@ -31,7 +31,7 @@ const grants: Readonly<Record<FleetRight, string>> = {
 };
 
 /** The rights that need the socket of Docker or Podman. */
-const socketRights: readonly FleetRight[] = ['containers', 'docker'];
+const socketRights: readonly AppliedRight[] = ['containers', 'docker'];
 
 /** Answers to the words that users try in place of a right. */
 const guesses: ReadonlyArray<readonly [RegExp, string]> = [
@@ -49,7 +49,7 @@ export function withProfileOptions(command: Command): Command {
     )
     .option(
       '--allow <what>',
-      `what checks and receivers from \`rollcall apply\` may use here: ${fleetRights.join(', ')}; none removes what was allowed before (repeatable)`,
+      `what checks and receivers from \`rollcall apply\` may use here: ${appliedRights.join(', ')}; none removes what was allowed before (repeatable)`,
       collect,
     );
 }
@@ -76,13 +76,13 @@ function parsePair(text: string): [key: string, value: string] {
   return [key, value];
 }
 
-function parseRight(word: string): FleetRight {
-  const right = fleetRights.find((each) => each === word);
+function parseRight(word: string): AppliedRight {
+  const right = appliedRights.find((each) => each === word);
   if (right !== undefined) return right;
-  const near = suggest(word, fleetRights);
+  const near = suggest(word, appliedRights);
   const advice =
     guesses.find(([pattern]) => pattern.test(word))?.[1] ??
-    (near === undefined ? `use ${fleetRights.join(', ')} or none` : `did you mean "${near}"?`);
+    (near === undefined ? `use ${appliedRights.join(', ')} or none` : `did you mean "${near}"?`);
   throw new Exit(exitUsage, `--allow ${JSON.stringify(word)} is not known: ${advice}`);
 }
 
@@ -132,7 +132,9 @@ function needsSocket(allow: readonly string[]): boolean {
 function describeRights(allow: readonly string[], isServer: boolean): string {
   const lines = [
     'On this host, everybody who may run `rollcall apply` can:',
-    ...fleetRights.filter((right) => allow.includes(right)).map((right) => `  - ${grants[right]} (${right})`),
+    ...appliedRights
+      .filter((right) => allow.includes(right))
+      .map((right) => `  - ${grants[right]} (${right})`),
   ];
   if (allow.includes('programs') && needsSocket(allow))
     lines.push('  - become root, because programs can use the socket of Docker or Podman too');

@@ -1,10 +1,10 @@
 /** Tells files for `rollcall apply` from an agent's configuration, for the commands that take both. */
 import { stat } from 'node:fs/promises';
 import { basename, dirname, resolve } from 'node:path';
-import { fleetKinds } from '../../../proto/schema/constants.ts';
+import { definitionKinds } from '../../../proto/schema/constants.ts';
 import { hiddenValue, useFiles } from '../../../proto/schema/notify/applied.ts';
 import { suggest } from '../../../proto/wording/suggest.ts';
-import { keysOfAppliedFiles } from '../../config/definitions/fleet-files.ts';
+import { keysOfAppliedFiles } from '../../config/definitions/applied-files.ts';
 import { Problems } from '../../config/problems.ts';
 import { keysAt } from '../../config/schema.ts';
 import { type ConfigFile, readConfigFiles } from '../../config/sources/files.ts';
@@ -14,7 +14,7 @@ import { defaultConfigDir } from '../enrollment/own-address.ts';
 import type { Io } from '../terminal.ts';
 import { serviceWith } from './as-service.ts';
 
-const listKey = new RegExp(`(?:^|[{,]\\s{0,99})["']?(?:${fleetKinds.join('|')})["']? *[:=]`, 'm');
+const listKey = new RegExp(`(?:^|[{,]\\s{0,99})["']?(?:${definitionKinds.join('|')})["']? *[:=]`, 'm');
 
 /**
  * Whether `paths` are meant for `rollcall apply`. They are not if an agent would read them: in the folder of
@@ -38,8 +38,8 @@ function kindOf({ path, text }: ConfigFile): 'apply' | 'agent' | 'either' {
   if (tree === undefined) return listKey.test(text) ? 'apply' : 'either';
   const isOfAgent = (key: string) => keysAt([])!.includes(key) && !keysOfAppliedFiles.includes(key);
   if ([...tree.entries.keys()].some(isOfAgent)) return 'agent';
-  const isOfFleet = (key: string) => suggest(key, fleetKinds) !== undefined;
-  if ([...tree.entries.keys()].some(isOfFleet)) return 'apply';
+  const isFromApply = (key: string) => suggest(key, definitionKinds) !== undefined;
+  if ([...tree.entries.keys()].some(isFromApply)) return 'apply';
   const notify = valueAt(tree, ['notify']);
   if (notify === undefined) return 'either';
   const needsServers =

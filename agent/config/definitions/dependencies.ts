@@ -1,6 +1,6 @@
 /** Validates `depends_on` within one configuration. It reports unknown checks and dependency cycles. */
 
-import type { CronJob, FleetCheck, Target } from '../../../proto/schema/definitions/fleet.ts';
+import type { CronJob, FleetCheck, Target } from '../../../proto/schema/definitions/applied.ts';
 import type { CheckDefinition, ServiceDefinition } from '../../../proto/schema/definitions.ts';
 import { suggest } from '../../../proto/wording/suggest.ts';
 import type { Problems } from '../problems.ts';
@@ -48,14 +48,14 @@ export function reportDependencies(
   );
 }
 
-export type PlacedFleetDefinition = Placed<FleetCheck | Target | CronJob>;
+export type PlacedAppliedDefinition = Placed<FleetCheck | Target | CronJob>;
 
 /**
  * Warns about a dependency cycle among the fleet checks, or among the targets and cron jobs, of one
  * `rollcall apply`.
  */
-export function reportFleetCycle(all: readonly PlacedFleetDefinition[], problems: Problems): void {
-  const entries = all.map(({ definition }) => fleetDependencies(definition));
+export function reportAppliedCycle(all: readonly PlacedAppliedDefinition[], problems: Problems): void {
+  const entries = all.map(({ definition }) => appliedDependencies(definition));
   const circle = findCircle(new Map(entries));
   const first = all[entries.findIndex(([key]) => key === circle[0])];
   if (first === undefined) return;
@@ -67,8 +67,8 @@ export function reportFleetCycle(all: readonly PlacedFleetDefinition[], problems
   );
 }
 
-function fleetDependencies(
-  given: PlacedFleetDefinition['definition'],
+function appliedDependencies(
+  given: PlacedAppliedDefinition['definition'],
 ): [key: string, dependencies: string[]] {
   if ('definition' in given) {
     const local = (given.definition.dependsOn ?? []).filter(({ node }) => node === '');

@@ -5,7 +5,7 @@
  */
 import { readdir, readFile, realpath, stat } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
-import { fleetKinds } from '../../../proto/schema/constants.ts';
+import { definitionKinds } from '../../../proto/schema/constants.ts';
 import { type ConfigFile, configExtensions, isConfigName, isFolder } from '../sources/files.ts';
 import { isBackup, notConfiguration, textWithoutComments } from '../sources/skipped-files.ts';
 
@@ -17,7 +17,7 @@ export interface UnreadFile {
 
 /** Matches a key such as `cron_jobs` in YAML, JSON or HCL. */
 const definitionKey = new RegExp(
-  `(?:^|[{,])[ \\t]*["']?(?:${fleetKinds.join('|')}|notify|status_page)["']?[ \\t]*[:={]`,
+  `(?:^|[{,])[ \\t]*["']?(?:${definitionKinds.join('|')}|notify|status_page)["']?[ \\t]*[:={]`,
   'm',
 );
 /**

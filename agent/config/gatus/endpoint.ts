@@ -4,7 +4,7 @@
  */
 import * as z from 'zod';
 import { isRecord } from '../../../proto/encoding/type-guards.ts';
-import { type FleetKind, parseFleetDefinition } from '../../../proto/schema/definitions/fleet.ts';
+import { type DefinitionKind, parseAppliedDefinition } from '../../../proto/schema/definitions/applied.ts';
 import { parseDuration } from '../../../proto/time/duration.ts';
 import { formatPath, type Path } from '../sources/source-tree.ts';
 import { alertingOf, type DefaultAlerts } from './alerts.ts';
@@ -219,9 +219,9 @@ function conditionsOf({ conditions: texts = [] }: Endpoint, request: Request, no
  * Removes the unset keys and validates the definition. Throws `Untranslatable` if `rollcall apply` would
  * refuse it.
  */
-function validated(kind: FleetKind, keys: Keys, notes: Notes): Keys {
+function validated(kind: DefinitionKind, keys: Keys, notes: Notes): Keys {
   const written: Keys = JSON.parse(JSON.stringify(keys));
-  const parsed = parseFleetDefinition(kind, { name: longestName, ...written });
+  const parsed = parseAppliedDefinition(kind, { name: longestName, ...written });
   const texts = (parsed.ok ? parsed.warnings : parsed.errors).map(
     ({ path, message }) => `${formatPath(path) || 'it'} ${message}`,
   );

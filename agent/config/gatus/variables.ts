@@ -1,7 +1,7 @@
 /** Gatus replaces `$NAME` and `${NAME}` everywhere in its files, and `$$` with `$`. */
 
 import { isRecord } from '../../../proto/encoding/type-guards.ts';
-import { referencesIn } from '../../../proto/schema/fleet-rights.ts';
+import { referencesIn } from '../../../proto/schema/applied-rights.ts';
 import { Untranslatable } from './condition.ts';
 
 /**

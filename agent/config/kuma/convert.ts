@@ -4,7 +4,7 @@
  */
 
 import { tryParseJson } from '../../../proto/parse/try-parse-json.ts';
-import { fleetKinds } from '../../../proto/schema/constants.ts';
+import { definitionKinds } from '../../../proto/schema/constants.ts';
 import { isTimezone } from '../../../proto/schema/notify/hours.ts';
 import { toCompactYaml } from '../yaml-text.ts';
 import { maintenanceCommands } from './maintenance.ts';
@@ -74,7 +74,7 @@ export function convertKuma(kuma: Kuma, host: ThisHost): { text: string; summary
         '\n',
       ),
     ),
-    ...fleetKinds.map((kind) =>
+    ...definitionKinds.map((kind) =>
       listText(
         kind,
         [...monitors, ...paused].filter((each) => each.kind === kind),

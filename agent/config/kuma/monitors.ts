@@ -1,7 +1,7 @@
 /** Converts Kuma's monitors to targets, cron jobs, and fleet checks for what only its own host can check. */
 
 import { isLoopback } from '../../../proto/parse/address.ts';
-import { type FleetKind, parseFleetDefinition } from '../../../proto/schema/definitions/fleet.ts';
+import { type DefinitionKind, parseAppliedDefinition } from '../../../proto/schema/definitions/applied.ts';
 import { ownAddressOf } from '../../../proto/schema/definitions/own-address.ts';
 import { findTitleError, titleLengthMax } from '../../../proto/wording/node-title.ts';
 import { formatPath } from '../sources/source-tree.ts';
@@ -21,13 +21,13 @@ import {
 } from './values.ts';
 
 export interface ConvertedMonitor extends Converted {
-  readonly kind: FleetKind;
+  readonly kind: DefinitionKind;
   /** The monitor, followed by its group, the group of that group, and so on. */
   readonly withGroups: readonly [Monitor, ...Monitor[]];
   readonly isPaused: boolean;
 }
 
-const kinds: Record<string, FleetKind> = {
+const kinds: Record<string, DefinitionKind> = {
   push: 'cron_jobs',
   docker: 'fleet_checks',
   'system-service': 'fleet_checks',
@@ -54,7 +54,7 @@ export function convertMonitors(kuma: Kuma, host: string): ConvertedMonitor[] {
       isPaused: !monitor.active,
     };
     const findError = (keys: Keys) => {
-      const parsed = parseFleetDefinition(item.kind, keys);
+      const parsed = parseAppliedDefinition(item.kind, keys);
       return parsed.ok ? null : `${formatPath(parsed.errors[0]!.path) || 'it'} ${parsed.errors[0]!.message}`;
     };
     return { ...item, ...tryConvert((note) => definitionOf(item, note, kuma, host), findError) };
@@ -117,7 +117,7 @@ function definitionOf(
   };
   if (kind === 'targets') {
     const checks = [{ id: Object.keys(check)[0], ...check }];
-    const parsed = parseFleetDefinition(kind, JSON.parse(JSON.stringify({ name, checks })));
+    const parsed = parseAppliedDefinition(kind, JSON.parse(JSON.stringify({ name, checks })));
     const isLocal = parsed.ok && ownAddressOf(parsed.definition) !== undefined;
     return { name, title, labels, from: isLocal ? { select: selectorOf(host, note) } : undefined, checks };
   }

@@ -1,7 +1,7 @@
 /** What the conversions of Kuma's monitors, notifications and status page have in common. */
 import { isRecord } from '../../../proto/encoding/type-guards.ts';
 import { tryParseJson } from '../../../proto/parse/try-parse-json.ts';
-import { referencesIn } from '../../../proto/schema/fleet-rights.ts';
+import { referencesIn } from '../../../proto/schema/applied-rights.ts';
 import { replaceControlChars } from '../../../proto/text/control-chars.ts';
 import { formatDuration } from '../../../proto/time/duration.ts';
 

@@ -1,7 +1,7 @@
 /** Settings that apply to all checks. */
 
 import * as z from 'zod';
-import { defaultFleetPolicy, fleetRights } from '../../../proto/schema/fleet-rights.ts';
+import { appliedRights, defaultAppliedPolicy } from '../../../proto/schema/applied-rights.ts';
 import { hostRootIn } from '../host-root.ts';
 import { block, combined, setting, value } from '../setting.ts';
 import { integer } from './value-types.ts';
@@ -34,13 +34,13 @@ export const checkSettings = {
           description:
             'With false, this host runs no checks from `rollcall apply`: neither checks of the host itself (fleet checks), nor checks of websites and devices (targets).',
           schema: z.boolean(),
-          default: defaultFleetPolicy.enabled,
+          default: defaultAppliedPolicy.enabled,
         }),
         allow: value({
           key: 'applied_checks.allow',
           description:
             'What checks and, on a server, receivers from `rollcall apply` may do on this host beyond the default, such as running programs (`programs`) or reading environment variables (`env`). By default, the list is empty. If you allow `programs` or `docker`, every token with `operator:write` can run programs on this host.',
-          schema: z.array(z.enum(fleetRights)),
+          schema: z.array(z.enum(appliedRights)),
           convert: (rights): readonly string[] => [...new Set(rights)].sort(),
         }),
       },

@@ -2,7 +2,7 @@
  * Recognizes files that are not an agent's configuration, so that the loader reports one error for the whole
  * file instead of one per key.
  */
-import { fleetKinds } from '../../../proto/schema/constants.ts';
+import { definitionKinds } from '../../../proto/schema/constants.ts';
 import { suggest } from '../../../proto/wording/suggest.ts';
 import { explainUnknownKey } from '../../../proto/wording/unknown-key.ts';
 import type { SourceObject } from './source-tree.ts';
@@ -26,7 +26,7 @@ interface ForeignFile {
  */
 export function describeForeignFile(file: SourceObject, known: ReadonlySet<string>): ForeignFile | null {
   const keys = [...file.entries.keys()].map((key) => key.toLowerCase());
-  const applied = fleetKinds.find((kind) => keys.includes(kind));
+  const applied = definitionKinds.find((kind) => keys.includes(kind));
   if (applied !== undefined) {
     return {
       message: `${applied} are not configuration of an agent: put them into a file for \`rollcall apply\`, outside the agent's folder, and validate that file without the files of an agent`,

@@ -9,7 +9,7 @@ import { basename, extname, isAbsolute, resolve } from 'node:path';
 import { endpointOf } from '../../../checks/host/network/http-connect.ts';
 import { isDirectlyAccessible } from '../../../checks/host/path-access.ts';
 import { defaultPath, interpreters } from '../../../checks/script/verify-program.ts';
-import { type FleetPolicy, refusalOf } from '../../../proto/schema/fleet-rights.ts';
+import { type AppliedPolicy, refusalOf } from '../../../proto/schema/applied-rights.ts';
 import {
   appriseReadsFile,
   destinationRights,
@@ -22,8 +22,8 @@ import { redactor } from '../../../proto/secrets/redact.ts';
 import { secretsOf, type Destination as WithUrls } from '../../../proto/secrets/secrets.ts';
 import { missingAppriseText } from '../../../proto/wording/missing-apprise.ts';
 import type { Admitted } from '../../../server/notify/rules.ts';
-import { rightsFor } from '../../local/fleet/address-rules.ts';
-import { resolveOnThisHost } from '../../local/fleet/resolve-check.ts';
+import { rightsFor } from '../../local/applied/address-rules.ts';
+import { resolveOnThisHost } from '../../local/applied/resolve-check.ts';
 
 /**
  * Returns why this server refuses a receiver with these needs, or null. A server that runs no applied checks
@@ -35,7 +35,7 @@ export const receiverRefusal: typeof refusalOf = (policy, needed) =>
 /** Resolves the references in a receiver or in the heartbeat, if `policy` allows all that it needs. */
 export async function admitDestination<Destination extends NotifyDestination>(
   given: Destination,
-  policy: FleetPolicy,
+  policy: AppliedPolicy,
   apiPorts: ReadonlySet<number>,
 ): Promise<Admitted<Destination>> {
   // A new server lacks both the right and the program, so name both at once.

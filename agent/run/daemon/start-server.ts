@@ -14,7 +14,7 @@ import { outdatedKey } from '../../../server/raft/consensus/history-rules.ts';
 import { Server } from '../../../server/server.ts';
 import { outdatedServerAdvice } from '../../link/enrollment/advice.ts';
 import type { EmbeddedServer, ListeningServer, ServerContext } from '../../link/servers/embedded-server.ts';
-import { rightsFor } from '../../local/fleet/address-rules.ts';
+import { rightsFor } from '../../local/applied/address-rules.ts';
 import { listenError } from '../../startup-errors.ts';
 import { testPorts } from '../doctor/test-ports.ts';
 import { admitDestination, receiverRefusal } from './admit-receiver.ts';

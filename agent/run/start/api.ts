@@ -7,7 +7,7 @@ import { readable } from '../../api/acl/readable.ts';
 import type { HttpContext } from '../../api/http/context.ts';
 import type { ListenerOptions } from '../../api/http/server.ts';
 import type { AgentConfig } from '../../config/agent-config.ts';
-import { CronReports, type SavedCronReports } from '../../local/fleet/cron-reports.ts';
+import { CronReports, type SavedCronReports } from '../../local/applied/cron-reports.ts';
 import { listenError } from '../../startup-errors.ts';
 import type { Cluster } from './cluster.ts';
 import type { AgentContext, AgentHost } from './context.ts';

@@ -12,7 +12,7 @@ import type { NodeIdCheck } from '../../link/servers/node-id-check.ts';
 import { openRunFile, type RunFile } from '../../link/servers/run-file.ts';
 import { RunHistory } from '../../link/servers/run-history.ts';
 import type { ServerLink } from '../../link/servers/server-link.ts';
-import type { SlowLink } from '../../local/fleet/target-checks.ts';
+import type { SlowLink } from '../../local/applied/target-checks.ts';
 import type { RunningAgent } from '../doctor/cluster.ts';
 import type { AgentContext } from './context.ts';
 

@@ -10,10 +10,10 @@ import { leaderClock } from '../../link/servers/clock-offset.ts';
 import { isOutage } from '../../link/servers/outage.ts';
 import { withToken } from '../../link/servers/with-token.ts';
 import { aliasChecksFromCatalog } from '../../local/alias-checks.ts';
+import { guardedCheckTypes } from '../../local/applied/address-rules.ts';
+import { AppliedWork } from '../../local/applied/applied-work.ts';
+import type { SlowLink } from '../../local/applied/target-checks.ts';
 import { reportClockJumps } from '../../local/clock-jumps.ts';
-import { guardedCheckTypes } from '../../local/fleet/address-rules.ts';
-import { FleetWork } from '../../local/fleet/fleet-work.ts';
-import type { SlowLink } from '../../local/fleet/target-checks.ts';
 import { LocalRuntime } from '../../local/local-runtime.ts';
 import { redactCheckOutput } from '../../local/redact-output.ts';
 import { SiteChecks } from '../../local/site-checks/site-checks.ts';
@@ -26,7 +26,7 @@ export interface LocalParts {
   readonly agentTokens: AgentTokens | null;
   /** The rights of tokens that survive a restart. Undefined if ACLs are off, and on a server. */
   readonly savedRights: SavedRights | undefined;
-  readonly fleet: FleetWork;
+  readonly fleet: AppliedWork;
   readonly siteChecks: SiteChecks;
   /** The ports of the HTTP API. The set is empty until the listeners have started. */
   readonly apiPorts: Set<number>;
@@ -95,7 +95,7 @@ export async function openLocal(context: AgentContext, servers: () => Servers): 
     bytesMax: current.config.checkOutputBytesMax,
     discard: current.config.discardCheckOutput,
   });
-  const fleet = await FleetWork.open({
+  const fleet = await AppliedWork.open({
     clock,
     random,
     logger,

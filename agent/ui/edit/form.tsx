@@ -3,7 +3,7 @@ import type { ComponentChildren } from 'preact';
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import type { ApiDefinition } from '../../../proto/schema/api/definitions.ts';
 import { causeOf, outputText } from '../../../proto/wording/check-output.ts';
-import type { ApiTargetTest } from '../../api/http/fleet/apply-schemas.ts';
+import type { ApiTargetTest } from '../../api/http/applied/apply-schemas.ts';
 import { ApiError, type Params, request } from '../data/api.ts';
 import { Output } from '../parts/output.tsx';
 import { Status } from '../parts/status.tsx';

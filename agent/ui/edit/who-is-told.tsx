@@ -3,7 +3,7 @@ import type { ComponentChildren } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import type { ApiDefinitionSummary } from '../../../proto/schema/api/definitions.ts';
 import type { NotifyStatus, ReceiverChoice } from '../../../proto/schema/api/notify.ts';
-import type { ApiApplyResult } from '../../api/http/fleet/apply-schemas.ts';
+import type { ApiApplyResult } from '../../api/http/applied/apply-schemas.ts';
 import { request, withParams } from '../data/api.ts';
 import { usePolled } from '../data/polled.ts';
 import { status } from '../data/status.ts';

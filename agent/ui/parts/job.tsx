@@ -1,7 +1,7 @@
 /** The schedule, the next deadline and the last runs of a cron job. */
 
 import { useState } from 'preact/hooks';
-import type { ApiCronJob } from '../../../proto/schema/api/fleet.ts';
+import type { ApiCronJob } from '../../../proto/schema/api/applied.ts';
 import { durationText } from '../../../proto/time/duration.ts';
 import { request, withParams } from '../data/api.ts';
 import { useSharedAddress } from '../data/notify-status.ts';

@@ -1,6 +1,6 @@
 /** The tables of websites, hosts, cron jobs and sites, each with the figures that matter for its kind. */
 import type { ComponentChildren } from 'preact';
-import type { ApiCronJob } from '../../../proto/schema/api/fleet.ts';
+import type { ApiCronJob } from '../../../proto/schema/api/applied.ts';
 import type { ListedCheck, ListedNode, NodeFigures, RecentHistory } from '../../../proto/schema/lists.ts';
 import type { NodeKind } from '../../../proto/schema/node-kind.ts';
 import { causeOf } from '../../../proto/wording/check-output.ts';

@@ -3,7 +3,7 @@
  * check). An agent that disagrees with the majority causes no event, so the disagreement is visible only
  * here.
  */
-import type { ApiTarget } from '../../../proto/schema/api/fleet.ts';
+import type { ApiTarget } from '../../../proto/schema/api/applied.ts';
 import type { ListedCheck } from '../../../proto/schema/lists.ts';
 import { causeOf } from '../../../proto/wording/check-output.ts';
 import { usePolled } from '../data/polled.ts';

@@ -5,8 +5,8 @@
 
 import { isRecord } from '../../encoding/type-guards.ts';
 import type { Path } from '../../wording/key-path.ts';
+import { type AppliedRight, referencesIn } from '../applied-rights.ts';
 import { isJson } from '../evidence.ts';
-import { type FleetRight, referencesIn } from '../fleet-rights.ts';
 import { type NotifySettings, notifySchema, type ReceiverConfig } from './settings.ts';
 
 /** The value of `notify` that removes the applied rules, so that each server uses its files again. */
@@ -85,7 +85,7 @@ export function destinationName(destination: NotifyDestination | { readonly name
 /**
  * Returns what a server must have in `applied_checks.allow`, except the rights that depend on the IP address.
  */
-export function destinationRights(destination: NotifyDestination): FleetRight[] {
+export function destinationRights(destination: NotifyDestination): AppliedRight[] {
   const namesFile = Object.entries(destination).some(([key, value]) => key.endsWith('_file') && value !== '');
   return [
     ...('args' in destination ? (['programs'] as const) : []),

@@ -1,6 +1,6 @@
 /** Requests that a server passes on to the agent of a node. */
 import * as z from 'zod';
-import type { FleetCheckDefinition } from '../definitions/fleet.ts';
+import type { FleetCheckDefinition } from '../definitions/applied.ts';
 import { maintenanceMsMax } from '../limits.ts';
 import type { RunReport } from './liveness.ts';
 import { call, type Nothing, noParams } from './wire.ts';

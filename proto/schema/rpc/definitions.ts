@@ -7,7 +7,7 @@ import * as z from 'zod';
 import { type ApiDefinitionSummary, editableNodeKind } from '../api/definitions.ts';
 import type { SampleResult } from '../api/notify.ts';
 import { appliedNotifyMax } from '../notify/applied.ts';
-import { type FleetChange, through } from './fleet.ts';
+import { type AppliedChange, through } from './applied.ts';
 import { call, type Nothing } from './wire.ts';
 
 const name = z.string().max(512);
@@ -68,7 +68,7 @@ export const receiversRpc = {
   /** As `fleet.remove`: removes receivers whether they belong to the page or to a file. */
   'receiver.removeNamed': call(
     z.object({ names: z.array(name).min(1).max(100), dryRun: z.boolean(), by }),
-  ).returns<{ changes: readonly FleetChange[]; warnings: readonly string[]; offset: number }>(),
+  ).returns<{ changes: readonly AppliedChange[]; warnings: readonly string[]; offset: number }>(),
   /** Sets the heartbeat of the web page. '' removes it. */
   'heartbeat.put': call(heartbeat).returns<Nothing>(),
   /** Makes the leader request a heartbeat URL once. A failure is a BAD_REQUEST. */

@@ -5,6 +5,7 @@
 export * from './acknowledgements.ts';
 export * from './acl.ts';
 export * from './agents.ts';
+export * from './applied.ts';
 export * from './availability.ts';
 export * from './catalog.ts';
 export * from './cluster.ts';
@@ -13,7 +14,6 @@ export * from './customer-notices.ts';
 export * from './definitions.ts';
 export * from './enrollment.ts';
 export * from './events.ts';
-export * from './fleet.ts';
 export * from './journal.ts';
 export * from './keyring.ts';
 export * from './kv.ts';

@@ -11,7 +11,7 @@ import type { NewestResult } from '../../../proto/schema/rpc/agents.ts';
 import { isoTime } from '../../../proto/time/iso-time.ts';
 import { shownCheckName } from '../../../proto/wording/plain-words.ts';
 import type { History } from '../../events/history.ts';
-import { cronJobStatus } from '../../leader/fleet/cron-jobs.ts';
+import { cronJobStatus } from '../../leader/applied/cron-jobs.ts';
 import { type Now, readAvailability } from '../../state/fsm/availability/read.ts';
 import { dayMs } from '../../state/fsm/availability/time.ts';
 import { hostsOf, isOrdinary } from './hosts.ts';

@@ -122,7 +122,7 @@ export function hostsOf(
         services,
         checks,
         absence: null,
-        target: row.appliedAs === 'targets' ? state.fleet.targets.get(name) : undefined,
+        target: row.appliedAs === 'targets' ? state.applied.targets.get(name) : undefined,
         remote,
         isInPlannedMaintenance,
         maintenanceLimits,

@@ -3,8 +3,8 @@
 import { formatAddress } from '../../../proto/parse/address.ts';
 import type { CheckSpec } from '../../../proto/schema/definitions/check-types.ts';
 import { secretHider } from '../../../proto/secrets/literal-secrets.ts';
-import { checksOf } from '../../leader/fleet/editor-keys.ts';
-import { hideInUrl } from '../../leader/fleet/target-secrets.ts';
+import { checksOf } from '../../leader/applied/editor-keys.ts';
+import { hideInUrl } from '../../leader/applied/target-secrets.ts';
 import { parsedOrNull, type SourceRow } from '../../state/fsm/parsed-rows.ts';
 
 type Addresses = ReadonlyMap<string, string>;

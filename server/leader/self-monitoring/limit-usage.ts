@@ -12,11 +12,11 @@ import { forEachSliced } from '../../../proto/runtime/slices/lists.ts';
 import type { Work } from '../../../proto/runtime/slices/scheduler.ts';
 import type { AclToken } from '../../../proto/schema/acl.ts';
 import { isReservedCheckId } from '../../../proto/schema/built-in-checks.ts';
-import { fleetKinds } from '../../../proto/schema/constants.ts';
-import type { FleetKind } from '../../../proto/schema/definitions/fleet.ts';
+import { definitionKinds } from '../../../proto/schema/constants.ts';
+import type { DefinitionKind } from '../../../proto/schema/definitions/applied.ts';
 import type { ServerLimitName } from '../../../proto/schema/rpc/self-monitoring.ts';
+import type { AppliedRow } from '../../state/fsm/applied/state.ts';
 import { joinTokenState } from '../../state/fsm/enrollment/rules.ts';
-import type { FleetRow } from '../../state/fsm/fleet/state.ts';
 import { sizeOf } from '../../state/fsm/kv/key-store.ts';
 import type { LimitName } from '../../state/fsm/shared-limits.ts';
 import { lastEnd } from '../../state/fsm/silences/table.ts';
@@ -62,13 +62,13 @@ const keysPerStep = 1_000;
  * milliseconds.
  */
 export function usagesOf(state: Readonly<State>, wallMs: number): Record<StateLimitName, Usage> {
-  const { acl, fleet, keys } = state;
+  const { acl, applied, keys } = state;
   const isValid = ({ expiresWallMs }: AclToken) => expiresWallMs === null || expiresWallMs > wallMs;
-  const checksOfTarget = ({ name }: FleetRow) =>
+  const checksOfTarget = ({ name }: AppliedRow) =>
     state.catalog.checksOf(name).filter(({ id }) => !isReservedCheckId(id)).length;
-  const definitions = () => fleetKinds.flatMap((kind) => [...fleet[kind].values()]);
+  const definitions = () => definitionKinds.flatMap((kind) => [...applied[kind].values()]);
   const totals = fleetTotals(state, definitions, checksOfTarget);
-  const ofKind = (kind: FleetKind) => ({ ...rowsOf(fleet[kind]), groupings: [byName] });
+  const ofKind = (kind: DefinitionKind) => ({ ...rowsOf(applied[kind]), groupings: [byName] });
   return {
     store: usageOf({
       rows: () => keyRows(state),
@@ -162,21 +162,21 @@ function usageOf<Row>({ rows, total, groupings, amountOf = () => 1, counts }: Ta
 }
 
 /** Cache of the totals over all applied definitions, which change only with a `rollcall apply`. */
-const knownTotals = new WeakMap<State['fleet'], { index: number; targetChecks: number; length: number }>();
+const knownTotals = new WeakMap<State['applied'], { index: number; targetChecks: number; length: number }>();
 
 function fleetTotals(
-  { fleet, fleetRevision }: Readonly<State>,
-  definitions: () => FleetRow[],
-  checksOfTarget: (row: FleetRow) => number,
+  { applied, appliedRevision }: Readonly<State>,
+  definitions: () => AppliedRow[],
+  checksOfTarget: (row: AppliedRow) => number,
 ) {
-  const known = knownTotals.get(fleet);
-  if (known?.index === fleetRevision) return known;
-  const totals = { index: fleetRevision, targetChecks: 0, length: 0 };
+  const known = knownTotals.get(applied);
+  if (known?.index === appliedRevision) return known;
+  const totals = { index: appliedRevision, targetChecks: 0, length: 0 };
   for (const row of definitions()) {
     totals.length += row.source.length;
     if (row.kind === 'targets') totals.targetChecks += checksOfTarget(row);
   }
-  knownTotals.set(fleet, totals);
+  knownTotals.set(applied, totals);
   return totals;
 }
 

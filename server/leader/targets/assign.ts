@@ -7,9 +7,9 @@
 import { fnvMix, hashText } from '../../../proto/encoding/hash.ts';
 import type { Work } from '../../../proto/runtime/slices/scheduler.ts';
 import type { NodeRow } from '../../../proto/schema/catalog.ts';
-import type { Target } from '../../../proto/schema/definitions/fleet.ts';
-import { refusalOn } from '../../state/fsm/fleet/definitions.ts';
-import { mayCheckTarget } from '../../state/fsm/fleet-selection.ts';
+import type { Target } from '../../../proto/schema/definitions/applied.ts';
+import { refusalOn } from '../../state/fsm/applied/definitions.ts';
+import { mayCheckTarget } from '../../state/fsm/applied-selection.ts';
 
 export interface Assignment {
   readonly target: Target;

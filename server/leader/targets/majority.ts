@@ -2,7 +2,7 @@
  * Combines the results of several agents into the status of one check of a target (a host or URL that has no
  * agent of its own).
  */
-import type { AgentView, TargetResult } from '../../../proto/schema/rpc/fleet.ts';
+import type { AgentView, TargetResult } from '../../../proto/schema/rpc/applied.ts';
 
 /** The statuses that agents can vote for, from best to worst. */
 const severities: readonly string[] = ['passing', 'warning', 'critical'];

@@ -13,15 +13,15 @@ import { runSliced, type Work } from '../../../proto/runtime/slices/scheduler.ts
 import { Notifier, sleep } from '../../../proto/runtime/tasks/notifier.ts';
 import { RunningClock } from '../../../proto/runtime/tasks/running-time.ts';
 import { alignedMs, idleMsMax } from '../../../proto/runtime/tasks/tasks.ts';
-import type { ApiTarget } from '../../../proto/schema/api/fleet.ts';
+import type { ApiTarget } from '../../../proto/schema/api/applied.ts';
 import type { CheckRow } from '../../../proto/schema/catalog.ts';
 import { startPeriodOf } from '../../../proto/schema/check-labels.ts';
-import type { TargetResult } from '../../../proto/schema/rpc/fleet.ts';
+import type { TargetResult } from '../../../proto/schema/rpc/applied.ts';
+import type { TargetStart, TargetUpdate } from '../../state/fsm/applied/commands.ts';
+import { agentNodes } from '../../state/fsm/applied/definitions.ts';
+import type { AppliedRow } from '../../state/fsm/applied/state.ts';
+import { isWithheld } from '../../state/fsm/applied/withheld.ts';
 import { linksOf } from '../../state/fsm/causes/link.ts';
-import type { TargetStart, TargetUpdate } from '../../state/fsm/fleet/commands.ts';
-import { agentNodes } from '../../state/fsm/fleet/definitions.ts';
-import type { FleetRow } from '../../state/fsm/fleet/state.ts';
-import { isWithheld } from '../../state/fsm/fleet/withheld.ts';
 import { parsedOrNull } from '../../state/fsm/parsed-rows.ts';
 import { maintenanceReason } from '../../state/fsm/silences/maintenance.ts';
 import { siteOf } from '../../state/fsm/site-members.ts';
@@ -99,11 +99,11 @@ export class TargetMonitor {
   }
 
   #noteRefusals({ node, results }: ParamsOf<'targets.report'>): void {
-    const { fleet, agentTargets, targetAgents, catalog } = this.#leader.state();
+    const { applied, agentTargets, targetAgents, catalog } = this.#leader.state();
     for (const result of results) {
       const { target, check, revision, status } = result;
       const isCurrent =
-        agentTargets.get(node)?.has(target) && fleet.targets.get(target)?.revision === revision;
+        agentTargets.get(node)?.has(target) && applied.targets.get(target)?.revision === revision;
       if (!isCurrent || status === 'pending') continue;
       if (catalog.check(target, check) !== undefined)
         this.#reports.noteResult(node, result, targetAgents.get(target) ?? []);
@@ -122,13 +122,13 @@ export class TargetMonitor {
     this.#reports.heardOf(node);
   }
 
-  statusOf(row: FleetRow): ApiTarget {
+  statusOf(row: AppliedRow): ApiTarget {
     return this.#statuses.describe(row);
   }
 
   async #run(signal: AbortSignal): Promise<void> {
     const { clock, state, onChange } = this.#leader;
-    const isIdle = () => state().fleet.targets.size + state().fleet.cron_jobs.size === 0;
+    const isIdle = () => state().applied.targets.size + state().applied.cron_jobs.size === 0;
     while (!signal.aborted) {
       const startMs = clock.nowMs();
       this.#hasNews = false;
@@ -153,8 +153,8 @@ export class TargetMonitor {
     const starts = state().level >= 6 ? this.#staleStarts().slice(0, updatesMax) : [];
     if (starts.length > 0) await propose({ kind: 'targets.started', v: 1, checks: starts });
     const updates: TargetUpdate[] = [];
-    const { fleet } = state();
-    const rows = [...fleet.targets.values(), ...fleet.cron_jobs.values()];
+    const { applied } = state();
+    const rows = [...applied.targets.values(), ...applied.cron_jobs.values()];
     await runSliced(clock, this.#statuses.compare(rows, this.#running.nowMs(), updates));
     for (let at = 0; at < updates.length && !signal.aborted; at += updatesMax) {
       const some = updates.slice(at, at + updatesMax);
@@ -180,9 +180,9 @@ export class TargetMonitor {
 
   /** A stale check has that period too, because its agents spread the first runs of their targets. */
   #staleStarts(): TargetStart[] {
-    const { fleet, problems } = this.#leader.state();
+    const { applied, problems } = this.#leader.state();
     const starts: TargetStart[] = [];
-    for (const { name, revision } of fleet.targets.values())
+    for (const { name, revision } of applied.targets.values())
       for (const [check, { status, start, ended }] of problems.get(name) ?? [])
         if (status === 'stale' && start === null && ended === null)
           starts.push(...this.#startOf(name, check, revision));
@@ -193,9 +193,9 @@ export class TargetMonitor {
     const { clock, state, propose } = this.#leader;
     const { available, agents } = await runSliced(clock, this.#availableAgents());
     const { refusalChanges } = this.#reports;
-    const inputs = `${state().fleetRevision} ${refusalChanges} ${agents}`;
+    const inputs = `${state().appliedRevision} ${refusalChanges} ${agents}`;
     if (inputs === this.#planned.inputs && this.#running.nowMs() < this.#planned.againMs) return;
-    this.#reports.forgetRefusals(state().fleet.targets, this.#availableSince);
+    this.#reports.forgetRefusals(state().applied.targets, this.#availableSince);
     const assignments = await runSliced(clock, this.#assignments());
     const planned = await runSliced(
       clock,
@@ -261,9 +261,9 @@ export class TargetMonitor {
   }
 
   *#assignments(): Work<Assignment[]> {
-    const { fleet, targetAgents } = this.#leader.state();
+    const { applied, targetAgents } = this.#leader.state();
     const assignments: Assignment[] = [];
-    yield* forEachSliced([...fleet.targets.values()], (row) => {
+    yield* forEachSliced([...applied.targets.values()], (row) => {
       const target = parsedOrNull('targets', row);
       if (target === null) return;
       const agents = targetAgents.get(row.name) ?? [];

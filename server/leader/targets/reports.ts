@@ -6,7 +6,7 @@
 import type { ParamsOf } from '../../../proto/rpc/rpc.ts';
 import type { NodeRow } from '../../../proto/schema/catalog.ts';
 import { targetCheckId } from '../../../proto/schema/constants.ts';
-import { fleetDefinitionsMax, type TargetResult } from '../../../proto/schema/rpc/fleet.ts';
+import { appliedDefinitionsMax, type TargetResult } from '../../../proto/schema/rpc/applied.ts';
 import { isAbstention } from './majority.ts';
 
 /**
@@ -82,7 +82,7 @@ export class Reports {
     if (isSameRun && sequence <= known.sequence) return true;
     if (!isComplete && (!isSameRun || sequence !== known.sequence + 1)) return false;
     const all = isComplete ? new Map<string, TargetResult>() : known!.results;
-    if (all.size + results.length > 2 * fleetDefinitionsMax.targets) return false;
+    if (all.size + results.length > 2 * appliedDefinitionsMax.targets) return false;
     for (const result of results) all.set(targetCheckId(result.target, result.check), result);
     if (isComplete || results.length > 0 || known?.earlier) this.resultChanges += 1;
     const earlier = isComplete ? known?.results : known?.earlier;

@@ -81,7 +81,7 @@ export class ResponseTimes {
    * interval, and three at once, as after a restart. That limits the weight of a stolen host in the mean.
    */
   #isPossible(node: string, target: string, check: string, ageMs: number, ms: number): boolean {
-    const row = this.#ports.state().fleet.targets.get(target);
+    const row = this.#ports.state().applied.targets.get(target);
     const checks = (row && parsedOrNull('targets', row)?.checks) ?? [];
     const definition = checks.find((each) => each.definition.id === check)?.definition;
     if (definition === undefined || ms > definition.timeoutMs) return false;

@@ -6,18 +6,18 @@
 
 import { forEachSliced } from '../../../proto/runtime/slices/lists.ts';
 import type { Work } from '../../../proto/runtime/slices/scheduler.ts';
-import type { ApiTarget } from '../../../proto/schema/api/fleet.ts';
+import type { ApiTarget } from '../../../proto/schema/api/applied.ts';
 import { builtInChecks, isReservedCheckId } from '../../../proto/schema/built-in-checks.ts';
 import type { CheckRow } from '../../../proto/schema/catalog.ts';
 import { targetCheckId } from '../../../proto/schema/constants.ts';
-import type { Target } from '../../../proto/schema/definitions/fleet.ts';
+import type { Target } from '../../../proto/schema/definitions/applied.ts';
 import type { CheckDefinition } from '../../../proto/schema/definitions.ts';
 import { isReachable } from '../../../proto/schema/member-report.ts';
-import type { AgentView } from '../../../proto/schema/rpc/fleet.ts';
-import type { TargetUpdate } from '../../state/fsm/fleet/commands.ts';
-import { agentNodes, unreadableText } from '../../state/fsm/fleet/definitions.ts';
-import type { FleetRow } from '../../state/fsm/fleet/state.ts';
-import { withheldText } from '../../state/fsm/fleet/withheld.ts';
+import type { AgentView } from '../../../proto/schema/rpc/applied.ts';
+import type { TargetUpdate } from '../../state/fsm/applied/commands.ts';
+import { agentNodes, unreadableText } from '../../state/fsm/applied/definitions.ts';
+import type { AppliedRow } from '../../state/fsm/applied/state.ts';
+import { withheldText } from '../../state/fsm/applied/withheld.ts';
 import { parsedOrNull } from '../../state/fsm/parsed-rows.ts';
 import type { LeaderContext } from '../context.ts';
 import { AwaitedAgents, restartMs } from './awaited.ts';
@@ -61,7 +61,7 @@ export class TargetStatuses {
    * Tracks how long the leader has waited for missing results, by the definition of the target (the host or
    * URL to check) and then by check id. A changed definition is a new key, so it restarts all waits.
    */
-  readonly #awaited = new WeakMap<FleetRow, Map<string, AwaitedAgents>>();
+  readonly #awaited = new WeakMap<AppliedRow, Map<string, AwaitedAgents>>();
   /** The voters of each failing or pending check, by `targetCheckId`. Each call of `compare` rebuilds the map. */
   #voters = new Map<string, Voters>();
   #votersBefore = new Map<string, Voters>();
@@ -89,7 +89,7 @@ export class TargetStatuses {
    * The targets that pass for all their agents and in the catalog. No timer runs for such a target, so it is
    * compared again only when the state or a result has changed, which changes `inputs`.
    */
-  #passing = { inputs: '', rows: new Set<FleetRow>() };
+  #passing = { inputs: '', rows: new Set<AppliedRow>() };
 
   constructor(leader: Leader, reports: Reports) {
     this.#leader = leader;
@@ -100,7 +100,7 @@ export class TargetStatuses {
    * Compares the agents' results with the catalog, and appends the necessary catalog changes to `updates`.
    * `rows` must contain the definitions of all targets (hosts or URLs without an agent) and cron jobs.
    */
-  *compare(rows: readonly FleetRow[], nowMs: number, updates: TargetUpdate[]): Work<void> {
+  *compare(rows: readonly AppliedRow[], nowMs: number, updates: TargetUpdate[]): Work<void> {
     for (const [name, { untilMs }] of this.#lost) if (untilMs <= nowMs) this.#lost.delete(name);
     const pauseMs = Math.max(reasonMsMin, reasonMsEach * this.#reasonWrittenMs.size);
     for (const [key, writtenMs] of this.#reasonWrittenMs)
@@ -138,11 +138,11 @@ export class TargetStatuses {
     });
   }
 
-  isWaiting(row: FleetRow, { checks }: Target): boolean {
+  isWaiting(row: AppliedRow, { checks }: Target): boolean {
     return checks.some(({ definition }) => this.#majority(row, definition.id, 'pending').isWaiting);
   }
 
-  describe(row: FleetRow): ApiTarget {
+  describe(row: AppliedRow): ApiTarget {
     const checks = this.#ownChecks(row).map(({ id, status }) => ({
       CheckID: id,
       Status: status,
@@ -152,15 +152,15 @@ export class TargetStatuses {
   }
 
   #compareTarget(
-    row: FleetRow,
+    row: AppliedRow,
     nowMs: number,
     lastedMs: (key: string) => number,
     updates: TargetUpdate[],
   ): void {
     const { name, revision } = row;
-    const { catalog, fleet } = this.#leader.state();
+    const { catalog, applied } = this.#leader.state();
     // Skip this definition if a `rollcall apply` has replaced it since the comparison began.
-    if (fleet.targets.get(name) !== row) return;
+    if (applied.targets.get(name) !== row) return;
     const update = (check: Check, views: readonly AgentView[] | null) => {
       const evidence = views && { Agents: views.map(viewJson) };
       const hasAnswered = check.status === 'critical' ? this.#answers(row, check.check)[0] : undefined;
@@ -224,7 +224,7 @@ export class TargetStatuses {
       update({ check: disagreement.id, status: '', output: '' }, null);
   }
 
-  #passesEverywhere(row: FleetRow): boolean {
+  #passesEverywhere(row: AppliedRow): boolean {
     const passes = (result: { status: string } | undefined) => result?.status === 'passing';
     return (
       this.#agents(row).length > 0 &&
@@ -234,7 +234,7 @@ export class TargetStatuses {
   }
 
   /** Returns whether a tie may improve the status of this check; see `Voters`. */
-  #noteVoters(row: FleetRow, { id, status }: CheckRow): boolean {
+  #noteVoters(row: AppliedRow, { id, status }: CheckRow): boolean {
     // The agents of a stale check return one by one, so the first two may be no fair sample.
     if (status === 'passing' || status === 'stale') return false;
     const key = targetCheckId(row.name, id);
@@ -249,7 +249,7 @@ export class TargetStatuses {
    * check.
    */
   #noteAwaited(
-    row: FleetRow,
+    row: AppliedRow,
     { id, status }: CheckRow,
     definition: CheckDefinition | undefined,
     nowMs: number,
@@ -277,7 +277,7 @@ export class TargetStatuses {
    * replaced only if it has become wrong: the check's definition has changed, or the output of a failing
    * check lists statuses that the agents no longer report.
    */
-  #newerOutput(row: FleetRow, { id, status, output, modifyIndex }: CheckRow): string {
+  #newerOutput(row: AppliedRow, { id, status, output, modifyIndex }: CheckRow): string {
     const isOfOldDefinition = modifyIndex <= row.revision;
     if (status === 'passing' && !isOfOldDefinition) return output;
     const views = this.#views(row, id);
@@ -291,7 +291,7 @@ export class TargetStatuses {
    * example, a refused connection may have turned into a timeout. Returns the stored output if an agent still
    * reports the stored reason, or if the reason was updated too recently.
    */
-  #withCurrentReason(row: FleetRow, { id, status, output }: CheckRow, nowMs: number): string {
+  #withCurrentReason(row: AppliedRow, { id, status, output }: CheckRow, nowMs: number): string {
     if (status === 'passing' || status === 'pending') return output;
     const key = targetCheckId(row.name, id);
     if (this.#reasonWrittenMs.has(key)) return output;
@@ -312,13 +312,13 @@ export class TargetStatuses {
    * Returns whether the target has answered, for each agent that finds the check critical. The first is the
    * agent whose output is stored. Returns [] while the upgrade to 1.6 is not finalized.
    */
-  #answers(row: FleetRow, check: string): Array<boolean | undefined> {
+  #answers(row: AppliedRow, check: string): Array<boolean | undefined> {
     const results = this.#leader.state().level >= 7 ? this.#results(row, check) : [];
     return results.flatMap((result) => (result?.status === 'critical' ? [result.hasAnswered] : []));
   }
 
   /** The answer can change without the output, as with `discard_check_output`. It counts as a new reason. */
-  #hasOtherAnswer(row: FleetRow, { id, status, hasAnswered }: CheckRow, nowMs: number): boolean {
+  #hasOtherAnswer(row: AppliedRow, { id, status, hasAnswered }: CheckRow, nowMs: number): boolean {
     const key = targetCheckId(row.name, id);
     const answers = status === 'critical' && !this.#reasonWrittenMs.has(key) ? this.#answers(row, id) : [];
     if (answers.length === 0 || answers.includes(hasAnswered)) return false;
@@ -331,7 +331,7 @@ export class TargetStatuses {
    * that other agents check). The servers refuse such an agent, and without the warning only that agent's log
    * would show it.
    */
-  #compareName({ name, revision }: FleetRow, updates: TargetUpdate[]): void {
+  #compareName({ name, revision }: AppliedRow, updates: TargetUpdate[]): void {
     const { enrollment, gossip, state } = this.#leader;
     const { id } = builtInChecks.nameConflict;
     const member = gossip.member(name);
@@ -350,14 +350,14 @@ export class TargetStatuses {
     });
   }
 
-  #ownChecks({ name }: FleetRow) {
+  #ownChecks({ name }: AppliedRow) {
     return this.#leader
       .state()
       .catalog.checksOf(name)
       .filter(({ id }) => !isReservedCheckId(id));
   }
 
-  #agents({ name }: Pick<FleetRow, 'name'>): readonly string[] {
+  #agents({ name }: Pick<AppliedRow, 'name'>): readonly string[] {
     return this.#leader.state().targetAgents.get(name) ?? [];
   }
 
@@ -367,7 +367,7 @@ export class TargetStatuses {
    * wait needs a limit, because an agent that asks for its work but never reports is expected again and
    * again.
    */
-  #remoteWaitMs(row: FleetRow): number {
+  #remoteWaitMs(row: AppliedRow): number {
     const { catalog } = this.#leader.state();
     const agents = this.#agents(row);
     if (!agents.every((node) => catalog.node(node)?.remote && this.#reports.isExpected(node))) return 0;
@@ -378,17 +378,17 @@ export class TargetStatuses {
    * Whether all agents of the target have failed with their link. They have been silent for long, and no
    * agent can take over.
    */
-  #isCutOff(row: FleetRow): boolean {
+  #isCutOff(row: AppliedRow): boolean {
     const { catalog } = this.#leader.state();
     const agents = this.#agents(row);
     return agents.length > 0 && agents.every((node) => catalog.node(node)?.failedWith !== undefined);
   }
 
-  #results(row: FleetRow, check: string) {
+  #results(row: AppliedRow, check: string) {
     return this.#reports.countedResults(this.#agents(row), row.name, check, row.revision);
   }
 
-  #majority(row: FleetRow, check: string, current: string, prefersBetter = false): Majority {
+  #majority(row: AppliedRow, check: string, current: string, prefersBetter = false): Majority {
     const awaited = this.#awaited.get(row)?.get(check);
     const results = this.#results(row, check);
     const reported =
@@ -408,7 +408,7 @@ export class TargetStatuses {
     return { ...majority, status, isHalfWorse, isWaiting: majority.isWaiting || status === current };
   }
 
-  #views(row: FleetRow, check: string): AgentView[] {
+  #views(row: AppliedRow, check: string): AgentView[] {
     const results = this.#results(row, check);
     return this.#agents(row).map((node, at) => {
       const state = this.#leader.state().catalog.node(node)?.state ?? 'left';

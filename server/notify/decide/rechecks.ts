@@ -43,8 +43,8 @@ function runsOf({ catalog, targetAgents }: Readonly<State>, { node, check }: Pro
 }
 
 /** Returns the timeout of a target's check, which may have no agent to state it; 0 for any other check. */
-function targetTimeoutMs({ fleet }: Readonly<State>, { node, check }: Problem): number {
-  const row = fleet.targets.get(node);
+function targetTimeoutMs({ applied }: Readonly<State>, { node, check }: Problem): number {
+  const row = applied.targets.get(node);
   const found = row && parsedOrNull('targets', row)?.checks.find(({ definition }) => definition.id === check);
   return Math.min(timeoutMsMax, found?.definition.timeoutMs ?? 0);
 }

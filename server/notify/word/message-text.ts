@@ -4,7 +4,7 @@ import { beginningOf, endOf, withoutEnd } from '../../../proto/text/shorten.ts';
 import { durationText } from '../../../proto/time/duration.ts';
 import { inertTitle } from '../../../proto/wording/node-title.ts';
 import { type Title, titleOf, titleText } from '../../../proto/wording/problem-title.ts';
-import { cronCheckId } from '../../state/fsm/fleet/state.ts';
+import { cronCheckId } from '../../state/fsm/applied/state.ts';
 import { namedAlertsMax } from '../alert-list.ts';
 import type { Alert, Notification, NotificationKind, ShownAlert } from '../notification.ts';
 import { outputLines } from './alert-output.ts';

@@ -424,6 +424,6 @@ function hasSameTags({ tags: a }: ServiceRow, { tags: b }: ServiceRow): boolean 
  * Whether `row`, a node from another catalog, was created by `rollcall apply` and also exists in `catalog` as
  * the same kind of node (target or cron job).
  */
-export function isFleetNodeIn(catalog: Catalog, row: NodeRow | undefined): boolean {
+export function isAppliedNodeIn(catalog: Catalog, row: NodeRow | undefined): boolean {
   return row?.appliedAs !== undefined && catalog.node(row.name)?.appliedAs === row.appliedAs;
 }

@@ -1,9 +1,9 @@
 import {
-  type FleetDefinitions,
-  type FleetKind,
-  parseFleetDefinition,
+  type AppliedDefinitions,
+  type DefinitionKind,
+  parseAppliedDefinition,
   type Target,
-} from '../../../proto/schema/definitions/fleet.ts';
+} from '../../../proto/schema/definitions/applied.ts';
 
 export interface SourceRow {
   readonly source: string;
@@ -16,17 +16,17 @@ const parsedRows = new WeakMap<SourceRow, unknown>();
  * Returns the parsed definition, or null if this server cannot parse what another server has accepted, for
  * example because it runs an older version or lacks a time zone.
  */
-export function parsedOrNull<Kind extends FleetKind>(
+export function parsedOrNull<Kind extends DefinitionKind>(
   kind: Kind,
   row: SourceRow,
-): FleetDefinitions[Kind] | null {
+): AppliedDefinitions[Kind] | null {
   if (!parsedRows.has(row)) {
-    const parsed = parseFleetDefinition(kind, JSON.parse(row.source));
+    const parsed = parseAppliedDefinition(kind, JSON.parse(row.source));
     const isRestricted = kind === 'targets' && row.isRestricted;
     if (!parsed.ok) parsedRows.set(row, null);
     else parsedRows.set(row, isRestricted ? restricted(parsed.definition as Target) : parsed.definition);
   }
-  return parsedRows.get(row) as FleetDefinitions[Kind] | null;
+  return parsedRows.get(row) as AppliedDefinitions[Kind] | null;
 }
 
 /** Marks the checks of an editor. */

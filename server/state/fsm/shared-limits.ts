@@ -7,7 +7,7 @@
  * measurement for it in `server/leader/self-monitoring/limit-usage.ts`, and a test requires a row in
  * `docs/reference/limits.md`.
  */
-import { fleetDefinitionsMax } from '../../../proto/schema/rpc/fleet.ts';
+import { appliedDefinitionsMax } from '../../../proto/schema/rpc/applied.ts';
 import { silencesMax } from '../../../proto/schema/rpc/silences.ts';
 import { type CommandError, reject } from './outcome.ts';
 
@@ -75,9 +75,9 @@ export const sharedLimits = {
     max: 10_000,
     advice: 'remove unused ones with DELETE /v1/events/cursors/NAME',
   },
-  fleet_checks: { what: 'fleet checks', max: fleetDefinitionsMax.fleet_checks, advice: pruneAdvice },
-  targets: { what: 'checks of targets', max: fleetDefinitionsMax.targets, advice: pruneAdvice },
-  cron_jobs: { what: 'cron jobs', max: fleetDefinitionsMax.cron_jobs, advice: pruneAdvice },
+  fleet_checks: { what: 'fleet checks', max: appliedDefinitionsMax.fleet_checks, advice: pruneAdvice },
+  targets: { what: 'checks of targets', max: appliedDefinitionsMax.targets, advice: pruneAdvice },
+  cron_jobs: { what: 'cron jobs', max: appliedDefinitionsMax.cron_jobs, advice: pruneAdvice },
   // Total size of the definitions as JSON. Every server holds them in memory and in its snapshots.
   definitions: { what: 'applied definitions', max: 6 * 1024 * 1024, isBytes: true, advice: pruneAdvice },
   connections: {

@@ -4,6 +4,7 @@
  */
 
 import { aclTable } from './acl/table.ts';
+import { appliedTable } from './applied/table.ts';
 import { responseTimesTable } from './availability/response-times.ts';
 import { availabilityTable } from './availability/table.ts';
 import { maintenanceLimitsTable } from './catalog/maintenance-limits.ts';
@@ -19,7 +20,6 @@ import { enrollmentTable } from './enrollment/table.ts';
 import { cursorsTable } from './events/cursors.ts';
 import { skippedIndexesTable } from './events/skipped-indexes.ts';
 import { eventsTable } from './events/table.ts';
-import { fleetTable } from './fleet/table.ts';
 import { sessionsTable } from './kv/sessions-table.ts';
 import { keysTable } from './kv/table.ts';
 import { lostContactTable } from './liveness/lost-contact.ts';
@@ -65,7 +65,7 @@ export const tableList = [
   sessionsTable,
   keysTable,
   problemsTable,
-  fleetTable,
+  appliedTable,
   // This table comes after the problems table, which decides whether a removed node is expected back.
   maintenanceLimitsTable,
   turnsTable,

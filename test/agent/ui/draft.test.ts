@@ -10,7 +10,7 @@ import {
   withKnownGroup,
 } from '../../../agent/ui/edit/draft.ts';
 import { forms } from '../../../agent/ui/edit/forms.ts';
-import { type FleetKind, parseFleetDefinition } from '../../../proto/schema/definitions/fleet.ts';
+import { type DefinitionKind, parseAppliedDefinition } from '../../../proto/schema/definitions/applied.ts';
 
 const check = (keys: object) => ({ checks: [keys] });
 
@@ -67,7 +67,10 @@ test.each<[string, Edits, object]>([
   const form = forms.get(page)!;
   const definition = withEdits(form, form.initial, edits);
   expect(definition).toMatchObject(expected);
-  expect(parseFleetDefinition(form.kind as FleetKind, definition)).toMatchObject({ ok: true, warnings: [] });
+  expect(parseAppliedDefinition(form.kind as DefinitionKind, definition)).toMatchObject({
+    ok: true,
+    warnings: [],
+  });
   expect(formOf(form.kind, definition)).toBe(form);
 });
 
@@ -79,7 +82,7 @@ test.each(['', '0', '14'])(
     const stored = withEdits(form, form.initial, { URL: 'a.test', [field.label]: '7' });
     const edited = withEdits(form, stored, { [field.label]: text });
     expect(textOf(field, edited)).toBe(text);
-    expect(parseFleetDefinition('targets', edited).ok).toBe(true);
+    expect(parseAppliedDefinition('targets', edited).ok).toBe(true);
   },
 );
 
@@ -98,7 +101,7 @@ test.each(['', 'ok', 'true', '1.10', '"ok"', '{"max":100}'])(
     const stored = withEdits(form, form.initial, { URL: 'a.test', 'JSON path': 'a', 'JSON value': text });
     const edited = withEdits(form, stored, { 'JSON path': 'b' });
     expect(textOf(field, edited)).toBe(text);
-    expect(parseFleetDefinition('targets', edited).ok).toBe(true);
+    expect(parseAppliedDefinition('targets', edited).ok).toBe(true);
   },
 );
 

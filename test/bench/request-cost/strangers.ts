@@ -9,7 +9,7 @@ import type { Rpc } from '../../../proto/rpc/rpc.ts';
 import { methods } from '../../../server/api/rpc/methods/index.ts';
 import { tokenlessRoutes } from '../../agent/api/http/tokenless-routes.ts';
 import { tokenOf } from '../../server/api/rpc/tokens.ts';
-import { cronReport } from '../../server/leader/fleet/cron-report.ts';
+import { cronReport } from '../../server/leader/applied/cron-report.ts';
 import { hosts } from '../floods/cluster.ts';
 import { ports } from '../floods/flood.ts';
 import { http, listOf, mapOf, printCpu } from './meter.ts';

@@ -3,7 +3,7 @@ import http2 from 'node:http2';
 import type { Socket } from 'node:net';
 import { constants, gzipSync } from 'node:zlib';
 import { afterAll, expect, test } from 'vitest';
-import { admitTarget } from '../../../agent/local/fleet/admit.ts';
+import { admitTarget } from '../../../agent/local/applied/admit.ts';
 import { hostLookup } from '../../../checks/host/dns/lookup.ts';
 import { hostHttp } from '../../../checks/host/network/http.ts';
 import { type HttpSpec, httpCheck } from '../../../checks/types/http.ts';

@@ -237,7 +237,7 @@ function apply(w: World): Request {
 
 function targetReport(w: World): Request {
   const node = agent(w);
-  const revision = w.state.fleet.targets.get('router')?.revision ?? 0;
+  const revision = w.state.applied.targets.get('router')?.revision ?? 0;
   const results = [
     { target: 'router', check: 'port', revision, status: status(w), isConfirmed: true, output: '' },
   ];
@@ -580,7 +580,7 @@ export const generators: Readonly<Record<string, readonly Generator[]>> = {
   'fleet.edit': [
     (w) => {
       const name = w.random.pick(['backup', 'report']);
-      const row = w.state.fleet.cron_jobs.get(name);
+      const row = w.state.applied.cron_jobs.get(name);
       const seen = row === undefined ? null : { name, revision: row.revision };
       if (seen !== null && w.random.chance(0.3)) return request('definition.remove', { seen, by: 'ada' });
       const source = JSON.stringify({ name, every: w.random.pick(['1m', '1h']) });

@@ -10,8 +10,8 @@ import type { NodeLimits } from '../../../proto/schema/node-limits.ts';
 import { management, putToken, writeNode } from '../api/rpc/tokens.ts';
 import { TestCluster, until } from '../cluster.ts';
 import { checkOf, identityOf, put, serviceOf, turned, withoutProblems } from '../fsm-harness.ts';
-import { cronReport } from './fleet/cron-report.ts';
-import { sourcesOf } from './fleet/sources.ts';
+import { cronReport } from './applied/cron-report.ts';
+import { sourcesOf } from './applied/sources.ts';
 
 const range = (count: number) => Array.from({ length: count }, (_, at) => at);
 

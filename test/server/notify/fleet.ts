@@ -9,12 +9,12 @@ import { type Dependency, withLabels } from '../../../proto/schema/check-labels.
 import { nodeMaintenance, serviceMaintenancePrefix } from '../../../proto/schema/constants.ts';
 import type { AgentIdentity, JournalRecord } from '../../../proto/schema/journal.ts';
 import { itemDependencies, nodeNameKey, nodeUidKey } from '../../../proto/schema/kubernetes-nodes.ts';
-import { commandOf, planApply } from '../../../server/leader/fleet/plan.ts';
+import { commandOf, planApply } from '../../../server/leader/applied/plan.ts';
+import { versionOf } from '../../../server/state/fsm/applied/cron-commands.ts';
 import type { CommandBody } from '../../../server/state/fsm/command.ts';
-import { versionOf } from '../../../server/state/fsm/fleet/cron-commands.ts';
 import { applicant, joinTokenOf, tokenFields } from '../api/enrollment/fixtures.ts';
 import { checkOf, type FsmHarness, identityOf, serviceOf } from '../fsm-harness.ts';
-import { type Definitions, sourcesOf } from '../leader/fleet/sources.ts';
+import { type Definitions, sourcesOf } from '../leader/applied/sources.ts';
 
 type Unnumbered<T> = T extends unknown ? Omit<T, 'revision' | 'observedAtWallMs'> : never;
 export type HostRecord = Unnumbered<JournalRecord>;
@@ -154,7 +154,7 @@ export class Fleet {
   }
 
   setTarget(target: string, status: Status | 'stale', output = ''): void {
-    const { revision } = this.#state.fleet.targets.get(target)!;
+    const { revision } = this.#state.applied.targets.get(target)!;
     const updates = [{ target, revision, check: 'port', status, output, evidence: null }];
     this.#write({ kind: 'targets.status', v: 1, updates });
   }
@@ -171,12 +171,12 @@ export class Fleet {
 
   /** The cron job reports the end of a run. */
   report(job: string, status: 'passing' | 'critical', remoteHost?: string): void {
-    const { cronRuns, fleet, index } = this.#state;
+    const { cronRuns, applied, index } = this.#state;
     const { wallMs } = this.#harness;
     const ping = {
       ...{ secret: cronRuns.get(job)!.secret, sender: 'job', sequence: index, runId: '', status, output: '' },
       ...{ atWallMs: wallMs, isDelayed: false, expectedWallMs: wallMs + day },
-      revision: fleet.cron_jobs.get(job)!.revision,
+      revision: applied.cron_jobs.get(job)!.revision,
     };
     this.#write(
       remoteHost === undefined

@@ -17,7 +17,7 @@ export const nodes = [
 ];
 const silenced = 'lab-*';
 
-export interface FleetState {
+export interface AppliedState {
   /** Outputs by node. */
   readonly failing: Map<string, string>;
   isSilenced: boolean;
@@ -26,7 +26,7 @@ export interface FleetState {
 export class Fleet {
   readonly #checker: NotifiedProblems;
   readonly #write: (body: CommandBody, text: string) => Promise<void>;
-  #state: FleetState = { failing: new Map(), isSilenced: false };
+  #state: AppliedState = { failing: new Map(), isSilenced: false };
   /** Outputs of the problems that nothing can suppress. */
   #required: string[] = [];
   #count = 0;
@@ -37,12 +37,12 @@ export class Fleet {
     this.#write = write;
   }
 
-  save(): FleetState {
+  save(): AppliedState {
     return structuredClone(this.#state);
   }
 
   /** To be called before a snapshot with this state is restored, when the receivers are up to date. */
-  restore(saved: FleetState): void {
+  restore(saved: AppliedState): void {
     const { failing, isSilenced } = this.#state;
     for (const output of [...failing.values(), ...saved.failing.values()]) this.#checker.allow(output);
     for (const [node, output] of saved.failing)

@@ -14,7 +14,7 @@ import { NotifiedProblems } from '../checkers/notified-problems.ts';
 import { type Violation, Violations } from '../checkers/violations.ts';
 import type { SeededRandom } from '../machine/random.ts';
 import { SimReceivers } from '../system/receivers.ts';
-import { Fleet, type FleetState, nodes, parent } from './fleet.ts';
+import { type AppliedState, Fleet, nodes, parent } from './fleet.ts';
 
 export interface NotifyRunOptions {
   readonly seed: number | string;
@@ -74,7 +74,7 @@ class NotifySimulation {
   });
   /** The server that is killed or cut off now, or ''. */
   #downServer = '';
-  #snapshot: { readonly pieces: Uint8Array[]; readonly state: FleetState } | null = null;
+  #snapshot: { readonly pieces: Uint8Array[]; readonly state: AppliedState } | null = null;
 
   constructor(seed: string) {
     this.#cluster = new TestCluster(seed);

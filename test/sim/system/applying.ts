@@ -1,6 +1,6 @@
 /** What an operator does in the simulation: `rollcall apply`, and other calls at some agent. */
 import type { CallMethod, ParamsOf, ResultOf } from '../../../proto/rpc/rpc.ts';
-import { type Definitions, sourcesOf } from '../../server/leader/fleet/sources.ts';
+import { type Definitions, sourcesOf } from '../../server/leader/applied/sources.ts';
 import type { WholeSystem } from './cluster.ts';
 
 /** Lets the time pass until the leader has answered. */

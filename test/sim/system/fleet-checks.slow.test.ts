@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { isExpected } from '../../../proto/errors.ts';
 import { define } from '../../checks/fakes.ts';
 import { withoutProblems } from '../../server/fsm-harness.ts';
-import { sourcesOf } from '../../server/leader/fleet/sources.ts';
+import { sourcesOf } from '../../server/leader/applied/sources.ts';
 import { apply, callLeader } from './applying.ts';
 import { WholeSystem } from './cluster.ts';
 import type { SystemHost } from './host.ts';

@@ -2,8 +2,8 @@
 import { requireEditing } from '../../../../proto/acl/editor.ts';
 import { ExpectedError } from '../../../../proto/errors.ts';
 import { lazyImport } from '../../../../proto/runtime/lazy-import.ts';
+import { by, cas, forEditors, seenOf } from '../applied/definitions.ts';
 import { decodeJsonBody } from '../body.ts';
-import { by, cas, forEditors, seenOf } from '../fleet/definitions.ts';
 import type { ApiRequest } from '../request.ts';
 import { type ApiResponse, json } from '../response.ts';
 import { defineRoutes, type RouteContext } from '../route.ts';

@@ -8,8 +8,8 @@ import { isOnCallFor, requireRemoteMaintenance, silencePermissions } from '../..
 import { ExpectedError } from '../../../../proto/errors.ts';
 import { cutToLength } from '../../../../proto/schema/limits.ts';
 import { isoTime } from '../../../../proto/time/iso-time.ts';
+import { commandStates } from '../../../local/maint-commands.ts';
 import { runCheck, setMaintenance } from '../../../local/operator-actions.ts';
-import { commandStates } from '../../../local/work.ts';
 import { requireServiceWrite } from '../consul/local-access.ts';
 import { parseTimeLimit } from '../consul/maintenance-limit.ts';
 import { maintenanceQuery } from '../openapi/parameters.ts';

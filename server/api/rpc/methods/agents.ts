@@ -115,12 +115,12 @@ export const agentMethods = defineMethods(agentRpc, {
   'agent.maintenance': {
     access: ({ node }, { caller }) => requireRemoteMaintenance(caller.access(), node),
     // A node without an agent keeps its maintenance mode only in the catalog, so the leader must write it.
-    runsOn: (params, request) => (isFleetNode(params, request) ? 'leader' : 'any'),
+    runsOn: (params, request) => (isAppliedNode(params, request) ? 'leader' : 'any'),
     idempotency: 'idempotent',
     handle: async (params, request) => {
       const { caller } = request;
       const signed = () => ({ ...params, accessorId: caller.access().accessorId });
-      if (!isFleetNode(params, request))
+      if (!isAppliedNode(params, request))
         return passOn('agent.maintenance', caller.kind === 'server' ? params : signed(), request);
       if (!params.enable && isClosed(request.consensus.fsm.state, params.node)) {
         const advice = 'find them with `rollcall silence list`, and end them with `rollcall silence remove`';
@@ -271,10 +271,10 @@ async function firstOf<Answer>(asked: ReadonlyArray<Promise<Answer>>, node: stri
 }
 
 function isTarget({ node }: AgentName, { consensus }: MethodRequest): boolean {
-  return consensus.fsm.state.fleet.targets.has(node);
+  return consensus.fsm.state.applied.targets.has(node);
 }
 
-function isFleetNode(
+function isAppliedNode(
   { node, service }: { node: string; service: string },
   { consensus }: MethodRequest,
 ): boolean {

@@ -7,18 +7,18 @@ import { filterSliced } from '../../../../proto/runtime/slices/lists.ts';
 import { runSliced } from '../../../../proto/runtime/slices/scheduler.ts';
 import { useFiles } from '../../../../proto/schema/notify/applied.ts';
 import { type NotifySettings, notifyConfigOf } from '../../../../proto/schema/notify/settings.ts';
-import type { Rerouted } from '../../../../proto/schema/rpc/fleet.ts';
+import type { Rerouted } from '../../../../proto/schema/rpc/applied.ts';
 import {
   findRerouted,
   findUnknownRouteNames,
   lossWarnings,
   requireNamedReceivers,
   serverWarningsOf,
-} from '../../../leader/fleet/notify-effects.ts';
-import { type NotifyPlan, partsOf, planNotify } from '../../../leader/fleet/notify-plan.ts';
-import type { Plan } from '../../../leader/fleet/plan.ts';
-import { appliedBlock } from '../../../leader/fleet/receiver-plan.ts';
-import { findLosses, noRules, type Rules } from '../../../leader/fleet/who-is-told.ts';
+} from '../../../leader/applied/notify-effects.ts';
+import { type NotifyPlan, partsOf, planNotify } from '../../../leader/applied/notify-plan.ts';
+import type { Plan } from '../../../leader/applied/plan.ts';
+import { appliedBlock } from '../../../leader/applied/receiver-plan.ts';
+import { findLosses, noRules, type Rules } from '../../../leader/applied/who-is-told.ts';
 import { listOpenProblemsInSteps } from '../../../state/fsm/problems/list.ts';
 import type { MethodRequest } from '../method.ts';
 import { editorOf } from './editor-access.ts';

@@ -4,7 +4,7 @@ import { makeUuid } from '../../../../proto/parse/uuid.ts';
 import { customerNoticesRpc } from '../../../../proto/schema/rpc/customer-notices.ts';
 import type { Incident } from '../../../../proto/schema/status-page.ts';
 import { isoTime } from '../../../../proto/time/iso-time.ts';
-import { invalidFields } from '../../../leader/fleet/edit-plan.ts';
+import { invalidFields } from '../../../leader/applied/edit-plan.ts';
 import type { CustomerNotice } from '../../../state/fsm/notify/customer-notices.ts';
 import { defineMethods, leaderRead, type MethodRequest } from '../method.ts';
 import { authorOf } from './definitions.ts';

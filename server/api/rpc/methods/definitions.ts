@@ -9,16 +9,16 @@ import type { ApiDefinitionSummary, EditableKind } from '../../../../proto/schem
 import { definitionsRpc, type ShownDefinition } from '../../../../proto/schema/rpc/definitions.ts';
 import { entriesOfNode } from '../../../../proto/status-page/published-nodes.ts';
 import { isoTime } from '../../../../proto/time/iso-time.ts';
-import { editCommand, invalidFields, planEdit, requireUnchanged } from '../../../leader/fleet/edit-plan.ts';
-import { effectsOf } from '../../../leader/fleet/effects.ts';
-import type { Author, Plan } from '../../../leader/fleet/plan.ts';
-import { findExposure } from '../../../leader/fleet/status-page-edit.ts';
-import { findLosses, lossTexts, noRules, unknownReceiverText } from '../../../leader/fleet/who-is-told.ts';
+import { editCommand, invalidFields, planEdit, requireUnchanged } from '../../../leader/applied/edit-plan.ts';
+import { effectsOf } from '../../../leader/applied/effects.ts';
+import type { Author, Plan } from '../../../leader/applied/plan.ts';
+import { findExposure } from '../../../leader/applied/status-page-edit.ts';
+import { findLosses, lossTexts, noRules, unknownReceiverText } from '../../../leader/applied/who-is-told.ts';
 import { userNameOf } from '../../../state/fsm/acl/user-name.ts';
+import { parsed } from '../../../state/fsm/applied/definitions.ts';
+import { editableRow, isPaused } from '../../../state/fsm/applied/edit-commands.ts';
+import { type AppliedRow, storedPage } from '../../../state/fsm/applied/state.ts';
 import type { CommandBody } from '../../../state/fsm/command.ts';
-import { parsed } from '../../../state/fsm/fleet/definitions.ts';
-import { editableRow, isPaused } from '../../../state/fsm/fleet/edit-commands.ts';
-import { type FleetRow, storedPage } from '../../../state/fsm/fleet/state.ts';
 import type { State } from '../../../state/fsm/state.ts';
 import { defineMethods, leaderRead, type MethodRequest } from '../method.ts';
 import { findQuestions } from './edit-questions.ts';
@@ -42,7 +42,9 @@ export const definitionMethods = defineMethods(definitionsRpc, {
     handle: ({ name }, { context, consensus, caller }) => {
       const { state } = consensus.fsm;
       const access = caller.access();
-      const names = name ? [name] : [...state.fleet.targets.keys(), ...state.fleet.cron_jobs.keys()].sort();
+      const names = name
+        ? [name]
+        : [...state.applied.targets.keys(), ...state.applied.cron_jobs.keys()].sort();
       const readable = mayEdit(access) ? names : names.filter((each) => access.allows('node:read', each));
       const rows = readable.flatMap((each) => editableRow(state, each) ?? []);
       const summaries = mapSliced(rows, (row) => summaryOf(state, row));
@@ -94,7 +96,7 @@ export const definitionMethods = defineMethods(definitionsRpc, {
       const row = storedRow(seen.name, request);
       requireUnchanged(fsm.state, seen);
       requireRemovable([row], editorOf(request));
-      const plan = { after: fsm.state.fleetRevision, given: [], changed: [], removed: [row] };
+      const plan = { after: fsm.state.appliedRevision, given: [], changed: [], removed: [row] };
       requireUnexposed(fsm.state, plan, editorOf(request));
       await raftNode.propose(editCommand(plan, seen, authorOf(request, by), request.context.datacenter));
       return {};
@@ -148,13 +150,13 @@ export function callerText(request: MethodRequest, given: string): string {
   return `${by === '' ? 'a caller' : JSON.stringify(by)} with ${token === '' ? 'no token' : `the token ${token}`}`;
 }
 
-function storedRow(name: string, { consensus }: MethodRequest): FleetRow {
+function storedRow(name: string, { consensus }: MethodRequest): AppliedRow {
   const row = editableRow(consensus.fsm.state, name);
   if (row !== undefined) return row;
   throw new ExpectedError('NOT_FOUND', `there is no website, device or cron job ${JSON.stringify(name)}`);
 }
 
-function summaryOf(state: Readonly<State>, row: FleetRow): ApiDefinitionSummary {
+function summaryOf(state: Readonly<State>, row: AppliedRow): ApiDefinitionSummary {
   return {
     Kind: row.kind as EditableKind,
     Name: row.name,
@@ -167,7 +169,7 @@ function summaryOf(state: Readonly<State>, row: FleetRow): ApiDefinitionSummary 
   };
 }
 
-function shown(row: FleetRow, request: MethodRequest): ShownDefinition {
+function shown(row: AppliedRow, request: MethodRequest): ShownDefinition {
   const { state } = request.consensus.fsm;
   const editor = editorOf(request);
   const run = maySeeJobSecret(row, editor) ? state.cronRuns.get(row.name) : undefined;

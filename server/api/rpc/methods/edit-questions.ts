@@ -1,8 +1,8 @@
 /** Finds the likely mistakes in a valid target, about which the web page asks before it saves. */
 import type { Work } from '../../../../proto/runtime/slices/scheduler.ts';
-import type { Given } from '../../../leader/fleet/plan.ts';
-import { agentNodes } from '../../../state/fsm/fleet/definitions.ts';
-import { mayCheckTarget } from '../../../state/fsm/fleet-selection.ts';
+import type { Given } from '../../../leader/applied/plan.ts';
+import { agentNodes } from '../../../state/fsm/applied/definitions.ts';
+import { mayCheckTarget } from '../../../state/fsm/applied-selection.ts';
 import { parsedOrNull, type SourceRow } from '../../../state/fsm/parsed-rows.ts';
 import type { State } from '../../../state/fsm/state.ts';
 import { addressesOf } from '../../lists/target-addresses.ts';
@@ -22,7 +22,7 @@ export function* findQuestions(state: Readonly<State>, given: Given): Work<strin
     return ['no host matches “Where it is checked from”, so it would get no results, which is notified'];
   const before = comparable(given.before);
   const added = comparable(given).filter((address) => !before.includes(address));
-  for (const row of added.length > 0 ? [...state.fleet.targets.values()] : []) {
+  for (const row of added.length > 0 ? [...state.applied.targets.values()] : []) {
     const other = comparable(row).some((each) => added.includes(each)) && parsedOrNull('targets', row);
     // From other hosts, an address such as 192.168.1.1 can be another device.
     if (other && JSON.stringify(other.select) === JSON.stringify(select))

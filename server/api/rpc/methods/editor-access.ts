@@ -3,12 +3,12 @@ import { isOnlyEditor, requireEditing } from '../../../../proto/acl/editor.ts';
 import type { ParamsOf } from '../../../../proto/rpc/rpc.ts';
 import { mapSliced } from '../../../../proto/runtime/slices/lists.ts';
 import { runSliced } from '../../../../proto/runtime/slices/scheduler.ts';
-import type { FleetChange } from '../../../../proto/schema/rpc/fleet.ts';
-import { type Editor, whyProtected } from '../../../leader/fleet/editor-rules.ts';
-import type { Plan } from '../../../leader/fleet/plan.ts';
-import { findExposure } from '../../../leader/fleet/status-page-edit.ts';
-import { hideSecrets } from '../../../leader/fleet/target-secrets.ts';
-import type { FleetRow } from '../../../state/fsm/fleet/state.ts';
+import type { AppliedChange } from '../../../../proto/schema/rpc/applied.ts';
+import { type Editor, whyProtected } from '../../../leader/applied/editor-rules.ts';
+import type { Plan } from '../../../leader/applied/plan.ts';
+import { findExposure } from '../../../leader/applied/status-page-edit.ts';
+import { hideSecrets } from '../../../leader/applied/target-secrets.ts';
+import type { AppliedRow } from '../../../state/fsm/applied/state.ts';
 import type { State } from '../../../state/fsm/state.ts';
 import { denied } from '../../acl/denied.ts';
 import type { MethodRequest } from '../method.ts';
@@ -43,7 +43,7 @@ export function requireApplying(
 }
 
 /** Throws PERMISSION_DENIED if one of the definitions is protected from editors. */
-export function requireRemovable(rows: readonly FleetRow[], editor: Editor): void {
+export function requireRemovable(rows: readonly AppliedRow[], editor: Editor): void {
   for (const row of editor === null ? [] : rows) {
     const reason = whyProtected(row);
     if (reason !== null) throw denied(reason);
@@ -57,7 +57,7 @@ export function requireUnexposed(state: Readonly<State>, plan: Plan, editor: Edi
 }
 
 /** Whoever knows the URL of a cron job can hide its failures, also after their token has expired. */
-export function maySeeJobSecret(row: FleetRow | undefined, editor: Editor): boolean {
+export function maySeeJobSecret(row: AppliedRow | undefined, editor: Editor): boolean {
   return editor === null || row?.creator === editor;
 }
 
@@ -67,9 +67,9 @@ export function sourceFor(editor: Editor, source: string): string {
 
 export async function changesFor(
   editor: Editor,
-  changes: readonly FleetChange[],
+  changes: readonly AppliedChange[],
   { context }: MethodRequest,
-): Promise<readonly FleetChange[]> {
+): Promise<readonly AppliedChange[]> {
   if (editor === null) return changes;
   const hide = (source: string | null) => source && sourceFor(editor, source);
   return runSliced(

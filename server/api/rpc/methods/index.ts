@@ -5,6 +5,7 @@ import type { Method } from '../method.ts';
 import { acknowledgementMethods } from './acknowledgements.ts';
 import { aclMethods } from './acl.ts';
 import { agentMethods } from './agents.ts';
+import { appliedMethods } from './applied.ts';
 import { availabilityMethods } from './availability.ts';
 import { catalogMethods } from './catalog.ts';
 import { clusterMethods } from './cluster.ts';
@@ -13,7 +14,6 @@ import { customerNoticeMethods } from './customer-notices.ts';
 import { definitionMethods } from './definitions.ts';
 import { enrollmentMethods } from './enrollment.ts';
 import { eventMethods } from './events.ts';
-import { fleetMethods } from './fleet.ts';
 import { journalMethods } from './journal.ts';
 import { keyringMethods } from './keyring.ts';
 import { kvMethods } from './kv.ts';
@@ -40,7 +40,7 @@ export const methods: Readonly<Record<RpcMethod, Method>> = {
   ...aclMethods,
   ...agentMethods,
   ...definitionMethods,
-  ...fleetMethods,
+  ...appliedMethods,
   ...availabilityMethods,
   ...catalogMethods,
   ...clusterMethods,

@@ -16,8 +16,8 @@ import {
 } from '../../../../proto/schema/rpc/notify.ts';
 import { isoTime } from '../../../../proto/time/iso-time.ts';
 import { joinNames } from '../../../../proto/wording/join-names.ts';
-import { heartbeatKey } from '../../../leader/fleet/notify-plan.ts';
-import { whyPageCannotAdd } from '../../../leader/fleet/receiver-plan.ts';
+import { heartbeatKey } from '../../../leader/applied/notify-plan.ts';
+import { whyPageCannotAdd } from '../../../leader/applied/receiver-plan.ts';
 import {
   noRules,
   parentsOf,
@@ -29,7 +29,7 @@ import {
   unknownReceiverText,
   unroutedHosts,
   usedReceivers,
-} from '../../../leader/fleet/who-is-told.ts';
+} from '../../../leader/applied/who-is-told.ts';
 import { explain, knownSubject, withOnlyCheck } from '../../../notify/decide/explain.ts';
 import { recipientsOf } from '../../../notify/decide/routing/routing.ts';
 import { unknownReceiver } from '../../../notify/deliver/deliveries.ts';
@@ -38,8 +38,8 @@ import { receiverHint, sendSample } from '../../../notify/deliver/sample.ts';
 import type { Receiver } from '../../../notify/notification.ts';
 import type { FailedNotification, RecentNotification } from '../../../notify/records/records.ts';
 import { parseApplied } from '../../../notify/rules.ts';
+import { editableRow } from '../../../state/fsm/applied/edit-commands.ts';
 import { openWarnings } from '../../../state/fsm/cluster/server-warnings.ts';
-import { editableRow } from '../../../state/fsm/fleet/edit-commands.ts';
 import { recordsOf } from '../../../state/fsm/notify/table.ts';
 import { countEvents } from '../../../state/fsm/offset-gaps.ts';
 import { parsedOrNull } from '../../../state/fsm/parsed-rows.ts';

@@ -26,7 +26,7 @@ import { catalogLookups } from '../../../events/catalog-lookups.ts';
 import { forgettableHosts } from '../../../leader/removed-nodes.ts';
 import { notificationsOf } from '../../../notify/decide/withheld.ts';
 import type { NodeSet } from '../../../state/catalog/value-index.ts';
-import { fleetNodeError } from '../../../state/fsm/catalog/nodes.ts';
+import { appliedNodeError } from '../../../state/fsm/catalog/nodes.ts';
 import { causingRootOf } from '../../../state/fsm/causes/held-back.ts';
 import { isUnenrolledName } from '../../../state/fsm/enrollment/retire-node.ts';
 import { listOpenProblemsInSteps } from '../../../state/fsm/problems/list.ts';
@@ -76,7 +76,7 @@ export const problemMethods = defineMethods(problemsRpc, {
     handle: async ({ node, evenIfAlive = false, evenIfUnknown, by = '' }, request) => {
       const row = request.consensus.fsm.state.catalog.node(node);
       if (row?.appliedAs !== undefined)
-        throw new ExpectedError('BAD_REQUEST', fleetNodeError(row).error.message);
+        throw new ExpectedError('BAD_REQUEST', appliedNodeError(row).error.message);
       // The name comes first, so that a host that enrolls between the two commands is revoked too.
       const isNameRevoked = evenIfUnknown && (await revokeUnenrolledName(request, node));
       const { isRetired, isRevoked } = await proposeAs(request, by, {
@@ -194,7 +194,8 @@ export async function readProblems(
     sites.filter((row) => isSite(row) && row.state === wanted && access.allows('node:read', row.name)).length;
   // Count only hosts. Targets and cron jobs are catalog nodes whose state stays `alive` even while they are
   // down.
-  const alive = count('alive') - countReadable(state.fleet.targets) - countReadable(state.fleet.cron_jobs);
+  const alive =
+    count('alive') - countReadable(state.applied.targets) - countReadable(state.applied.cron_jobs);
   const counts = {
     offset: state.events.last,
     logId: state.events.logId,

@@ -9,8 +9,8 @@ import { notifyConfigOf, pageUrlOf, type ReceiverConfig } from '../../../../prot
 import { receiversRpc, type ShownDefinition } from '../../../../proto/schema/rpc/definitions.ts';
 import type { Destination } from '../../../../proto/secrets/secrets.ts';
 import { isoTime } from '../../../../proto/time/iso-time.ts';
-import { parseHeartbeat, planHeartbeat } from '../../../leader/fleet/heartbeat-plan.ts';
-import { hideSecrets } from '../../../leader/fleet/notify-secrets.ts';
+import { parseHeartbeat, planHeartbeat } from '../../../leader/applied/heartbeat-plan.ts';
+import { hideSecrets } from '../../../leader/applied/notify-secrets.ts';
 import {
   appliedBlock,
   appliedReceiver,
@@ -22,8 +22,8 @@ import {
   receiverCommand,
   requireSameReceiver,
   unusable,
-} from '../../../leader/fleet/receiver-plan.ts';
-import { findLosses, lossTexts } from '../../../leader/fleet/who-is-told.ts';
+} from '../../../leader/applied/receiver-plan.ts';
+import { findLosses, lossTexts } from '../../../leader/applied/who-is-told.ts';
 import type { State } from '../../../state/fsm/state.ts';
 import { defineMethods, leaderRead, type MethodRequest } from '../method.ts';
 import { askServers } from './apply-notify.ts';
@@ -186,13 +186,13 @@ async function propose(
   return (await raftNode.propose(receiverCommand(plan, authorOf(request, by), where))).event;
 }
 
-function summaryOf({ pageReceivers, fleetRevision }: Readonly<State>, name: string): ApiDefinitionSummary {
+function summaryOf({ pageReceivers, appliedRevision }: Readonly<State>, name: string): ApiDefinitionSummary {
   const ofPage = pageReceivers.get(name);
   return {
     Kind: 'receivers',
     Name: name,
     Owner: ofPage ? 'page' : 'file',
-    Revision: ofPage?.revision ?? fleetRevision,
+    Revision: ofPage?.revision ?? appliedRevision,
     Paused: false,
     Restricted: false,
     ChangedBy: ofPage?.changed.by ?? '',

@@ -2,9 +2,9 @@
 import { createHash } from 'node:crypto';
 import { statusSettingsRpc } from '../../../../proto/schema/rpc/status-settings.ts';
 import type { AppliedPage } from '../../../../proto/schema/status-page-settings.ts';
-import { commandOf } from '../../../leader/fleet/plan.ts';
-import { planPageEdit } from '../../../leader/fleet/status-page-edit.ts';
-import { storedPage } from '../../../state/fsm/fleet/state.ts';
+import { commandOf } from '../../../leader/applied/plan.ts';
+import { planPageEdit } from '../../../leader/applied/status-page-edit.ts';
+import { storedPage } from '../../../state/fsm/applied/state.ts';
 import type { State } from '../../../state/fsm/state.ts';
 import { defineMethods, leaderRead } from '../method.ts';
 import { authorOf } from './definitions.ts';
@@ -29,7 +29,7 @@ export const statusSettingsMethods = defineMethods(statusSettingsRpc, {
       const { changes, ...page } = planPageEdit(fsm.state, edit);
       if (changes.length === 0) return {};
       const author = authorOf(request, by);
-      const plan = { after: fsm.state.fleetRevision, given: [], changed: [], removed: [] };
+      const plan = { after: fsm.state.appliedRevision, given: [], changed: [], removed: [] };
       const command = commandOf(plan, author, request.context.datacenter, undefined, changes);
       const owners = { author: { by: author.by, marks: [] }, fromPage: [], toPage: [] };
       await raftNode.propose({ kind: 'fleet.publish', v: 1, ...command, ...owners, ...page });

@@ -1,6 +1,6 @@
 /** Merges the equal answers of many hosts to one test, and limits their total size. */
 import { reportedLengthMax } from '../../../../proto/schema/constants.ts';
-import type { TestAnswer } from '../../../../proto/schema/rpc/fleet.ts';
+import type { TestAnswer } from '../../../../proto/schema/rpc/applied.ts';
 
 export type HostAnswer = Pick<TestAnswer, 'status' | 'output'>;
 

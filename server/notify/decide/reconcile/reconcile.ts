@@ -90,7 +90,7 @@ export class Reconciler {
   readonly #acknowledgements = new AcknowledgementTracker();
   #outagesIndex = -1;
   #dependentsVersion = 0;
-  #fleetRevision = 0;
+  #appliedRevision = 0;
   readonly #keyDeadlines = new Deadlines<string>();
   readonly #incidentDeadlines = new Deadlines<IndexedIncident>();
   /** The keys that the current pass still has to evaluate, or the next pass if none is running. */
@@ -269,11 +269,11 @@ export class Reconciler {
       ...this.#hours.changedInputs(now.wallMs),
     ];
     // A target can also depend on the host at its address without `depends_on`.
-    const version = state.catalog.lookups.dependents.version + state.fleetRevision;
+    const version = state.catalog.lookups.dependents.version + state.appliedRevision;
     if (version !== this.#dependentsVersion) inputs.push(inputOf('dependents', ''));
     this.#dependentsVersion = version;
-    if (state.fleetRevision !== this.#fleetRevision) inputs.push(inputOf('definitions', ''));
-    this.#fleetRevision = state.fleetRevision;
+    if (state.appliedRevision !== this.#appliedRevision) inputs.push(inputOf('definitions', ''));
+    this.#appliedRevision = state.appliedRevision;
     for (const input of inputs) this.#markReaders(input, keys);
     for (const key of this.#silences.changedKeys(state, this.#problems, this.#readers, now.wallMs))
       this.#mark(key, keys);

@@ -3,16 +3,16 @@
  * the stored definition and never from the catalog, so that a host cannot choose who is told.
  */
 import type { ProblemSubject } from '../../../../proto/schema/rpc/problems.ts';
-import { editableRow } from '../../../state/fsm/fleet/edit-commands.ts';
-import type { FleetRow } from '../../../state/fsm/fleet/state.ts';
-import { isSelected } from '../../../state/fsm/fleet-selection.ts';
+import { editableRow } from '../../../state/fsm/applied/edit-commands.ts';
+import type { AppliedRow } from '../../../state/fsm/applied/state.ts';
+import { isSelected } from '../../../state/fsm/applied-selection.ts';
 import { parsedOrNull } from '../../../state/fsm/parsed-rows.ts';
 import { rowWithKey } from '../../../state/fsm/problems/state.ts';
 import { withSite } from '../../../state/fsm/site-members.ts';
 import type { State } from '../../../state/fsm/state.ts';
 
 /** The definitions that a planned change puts in the place of stored ones. */
-type Replacements = ReadonlyMap<FleetRow | undefined, { readonly receivers?: readonly string[] }>;
+type Replacements = ReadonlyMap<AppliedRow | undefined, { readonly receivers?: readonly string[] }>;
 
 /** Returns undefined if no definition of `rollcall apply` is behind the subject. */
 export function namedReceivers(
@@ -25,10 +25,10 @@ export function namedReceivers(
   return row && ((replacements?.get(row) ?? parsedOrNull(row.kind, row))?.receivers ?? []);
 }
 
-function fleetCheckRow({ catalog, fleet }: Readonly<State>, node: string, check: string) {
+function fleetCheckRow({ catalog, applied }: Readonly<State>, node: string, check: string) {
   const definition = catalog.check(node, check)?.definition;
   if (definition?.FleetCheck !== true) return undefined;
-  const row = fleet.fleet_checks.get(definition.RefusedFleetCheck ?? definition.ItemOf ?? check);
+  const row = applied.fleet_checks.get(definition.RefusedFleetCheck ?? definition.ItemOf ?? check);
   const host = catalog.node(node)!;
   return row?.select && !host.external && isSelected(row.select, host) ? row : undefined;
 }

@@ -152,6 +152,6 @@ export function affectedDependents(
   return affected;
 }
 
-function detectionOf({ fleet }: State, { node, check }: Failure): typeof defaultDetection {
-  return fleet.targets.get(node)?.detection?.find((each) => each.check === check) ?? defaultDetection;
+function detectionOf({ applied }: State, { node, check }: Failure): typeof defaultDetection {
+  return applied.targets.get(node)?.detection?.find((each) => each.check === check) ?? defaultDetection;
 }

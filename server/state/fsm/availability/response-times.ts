@@ -4,7 +4,7 @@
  */
 import * as z from 'zod';
 import { someBytes } from '../../../../proto/schema/command.ts';
-import { fleetDefinitionsMax } from '../../../../proto/schema/rpc/fleet.ts';
+import { appliedDefinitionsMax } from '../../../../proto/schema/rpc/applied.ts';
 import { recentAgentsMax, type TimesBatch, timesBatch } from '../../../../proto/schema/rpc/response-times.ts';
 import type { Change } from '../change.ts';
 import { type ApplyResult, unchanged } from '../outcome.ts';
@@ -110,7 +110,7 @@ export function recentAgents(newer: readonly string[], older: readonly string[])
 function forgetOldest({ responseTimes, clusterMs }: Change<ResponseTimesState>['state']): void {
   for (const [id, { writtenClusterMs }] of responseTimes) {
     const isCurrent = clusterMs - writtenClusterMs <= byDay.steps * byDay.stepMs;
-    if (isCurrent && responseTimes.size <= fleetDefinitionsMax.targets) return;
+    if (isCurrent && responseTimes.size <= appliedDefinitionsMax.targets) return;
     responseTimes.delete(id);
   }
 }

@@ -11,7 +11,7 @@ import type { ProblemsState } from '../problems/state.ts';
 import { endSizeWarning } from './catalog-register.ts';
 import type { EventMeta } from './checks.ts';
 import { removeCheck } from './checks.ts';
-import { deleteNode, fleetNodeError } from './nodes.ts';
+import { appliedNodeError, deleteNode } from './nodes.ts';
 import { removeService } from './services.ts';
 
 const meta: EventMeta = { Cause: 'operator' };
@@ -21,7 +21,7 @@ export function deregisterRefusal(
   body: WireBody<'catalog.deregister'>,
 ) {
   const row = catalog.node(body.node);
-  return row?.appliedAs === undefined ? null : fleetNodeError(row);
+  return row?.appliedAs === undefined ? null : appliedNodeError(row);
 }
 
 export function applyDeregister(

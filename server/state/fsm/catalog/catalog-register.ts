@@ -16,7 +16,7 @@ import { type AllowedServices, mayRegister, refusalText } from './allowed-servic
 import type { CheckInput, EventMeta } from './checks.ts';
 import { putCheck } from './checks.ts';
 import { sameTexts, siteNamed } from './host-fields.ts';
-import { deleteNode, fleetNodeError, type RevokedNames } from './nodes.ts';
+import { appliedNodeError, deleteNode, type RevokedNames } from './nodes.ts';
 import { hasService, putService } from './services.ts';
 import {
   checkGrowth,
@@ -136,7 +136,7 @@ function registrationError(state: RegisterState, body: Register): { error: Comma
   const { catalog } = state;
   const { name, id } = body.node;
   const row = catalog.node(name);
-  if (row?.appliedAs !== undefined) return fleetNodeError(row);
+  if (row?.appliedAs !== undefined) return appliedNodeError(row);
   const denial = enrolledHostError(state, body, row);
   if (denial !== null) return reject('PERMISSION_DENIED', `Permission denied: ${denial}`);
   if (row !== undefined && id !== '' && row.id !== '' && row.id !== id && row.state === 'alive') {

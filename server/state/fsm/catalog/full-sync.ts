@@ -23,8 +23,8 @@ import {
   type WorstChecks,
 } from '../../../../proto/schema/journal.ts';
 import { comparedRowsMax } from '../../../../proto/schema/limits.ts';
+import type { AppliedSelectors } from '../applied-selection.ts';
 import type { Change } from '../change.ts';
-import type { FleetSelectors } from '../fleet-selection.ts';
 import type { ApplyResult } from '../outcome.ts';
 import type { ProblemsState } from '../problems/state.ts';
 import { commandList, count } from '../table.ts';
@@ -70,7 +70,7 @@ interface Repairs {
  * corrected, and the number (`revision`) of the agent's last change that the catalog has applied.
  */
 export function applySync(
-  change: Change<RevokedNames & ProblemsState & FleetSelectors & AllowedServices & MaintenanceLimitsState>,
+  change: Change<RevokedNames & ProblemsState & AppliedSelectors & AllowedServices & MaintenanceLimitsState>,
   body: SyncBody,
 ): ApplyResult<Repairs & { revision: number }> {
   const row = upsertAgentNode(change, body.identity);
@@ -93,7 +93,7 @@ const meta: EventMeta = { Cause: 'sync' };
  * removed only by the command that writes the service's new checks.
  */
 function repairRows(
-  change: Change<FleetSelectors & AllowedServices & MaintenanceLimitsState>,
+  change: Change<AppliedSelectors & AllowedServices & MaintenanceLimitsState>,
   node: string,
   body: SyncBody,
 ): Repairs {

@@ -24,9 +24,9 @@ import { revisionBefore } from '../../../../proto/schema/journal-revision.ts';
 import { setIn } from '../../catalog/by-node.ts';
 import type { AclState } from '../acl/state.ts';
 import { maintenanceAuthor } from '../acl/user-name.ts';
+import type { AppliedSelectors } from '../applied-selection.ts';
 import { type RecordChange, recordNode } from '../availability/record.ts';
 import type { Change } from '../change.ts';
-import type { FleetSelectors } from '../fleet-selection.ts';
 import type { ApplyResult } from '../outcome.ts';
 import { startsAnew } from '../problems/checks.ts';
 import type { ProblemsState } from '../problems/state.ts';
@@ -70,7 +70,7 @@ export const rereadRowsMax = 2_000;
  * run in which the batch ends.
  */
 export function applyJournal(
-  change: Change<ProblemsState & RevokedNames & FleetSelectors & AllowedServices & MaintenanceLimitsState> &
+  change: Change<ProblemsState & RevokedNames & AppliedSelectors & AllowedServices & MaintenanceLimitsState> &
     Change<{ readonly acl: AclState }> &
     RecordChange,
   body: JournalBody,

@@ -108,7 +108,7 @@ export function upsertAgentNode(
  * Returns the error for an attempt to use the catalog API on a node that `rollcall apply` manages: a cron
  * job, or a target (a host or URL without an agent).
  */
-export function fleetNodeError({ name, appliedAs }: NodeRow): { error: CommandError } {
+export function appliedNodeError({ name, appliedAs }: NodeRow): { error: CommandError } {
   if (appliedAs === 'sites')
     return reject('BAD_REQUEST', `${name} is a site: it cannot be changed, and goes away with its last host`);
   return reject(

@@ -17,8 +17,8 @@ import {
 import type { OwnService } from '../../../../proto/schema/catalog.ts';
 import { nodeMaintenance } from '../../../../proto/schema/constants.ts';
 import { dataSize, sizeChange } from '../../catalog/data-size.ts';
+import { type AppliedSelectors, fleetCheckOf, isRemovedFleetCheck } from '../applied-selection.ts';
 import type { Change } from '../change.ts';
-import { type FleetSelectors, fleetCheckOf, isRemovedFleetCheck } from '../fleet-selection.ts';
 import { type ApplyResult, unchanged } from '../outcome.ts';
 import { count } from '../table.ts';
 import { type AllowedServices, mayRegister, mayRegisterCheck, refusalText } from './allowed-services.ts';
@@ -123,12 +123,12 @@ export class LimitedRows {
   refused = 0;
   /** Names of the services that were not written because the host may not register them. */
   readonly forbidden = new Set<string>();
-  readonly #change: Change<FleetSelectors & AllowedServices>;
+  readonly #change: Change<AppliedSelectors & AllowedServices>;
   readonly #node: string;
   readonly #limit: SizeLimit;
 
   constructor(
-    change: Change<FleetSelectors & AllowedServices>,
+    change: Change<AppliedSelectors & AllowedServices>,
     node: string,
     limit: SizeLimit = noSizeLimit,
   ) {

@@ -6,7 +6,7 @@
 import * as z from 'zod';
 import { isReservedServiceId } from '../../../../proto/schema/built-in-checks.ts';
 import { checkRow, isSite, type NodeRow, nodeRow, serviceRow } from '../../../../proto/schema/catalog.ts';
-import { Catalog, isFleetNodeIn } from '../../catalog/catalog.ts';
+import { Catalog, isAppliedNodeIn } from '../../catalog/catalog.ts';
 import type { Change } from '../change.ts';
 import type { CatalogState } from '../core-state.ts';
 import { count, defineTable, sortedEntries } from '../table.ts';
@@ -101,7 +101,9 @@ export const catalogTable = defineTable({
 function mergeCatalogs(change: Change<AllowedServices>, saved: Catalog): Catalog {
   const { catalog: present } = change;
   const catalog = new Catalog();
-  const staying = present.nodes().filter((row) => !row.external || isSite(row) || isFleetNodeIn(saved, row));
+  const staying = present
+    .nodes()
+    .filter((row) => !row.external || isSite(row) || isAppliedNodeIn(saved, row));
   const kept = new Set(staying.map(({ name }) => name));
   for (const row of staying) copyNode(change, catalog, present, row);
   for (const row of saved.nodes()) {

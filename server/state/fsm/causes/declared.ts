@@ -65,13 +65,13 @@ export const declared: ParentKind = {
  * repeated.
  */
 function detectionMsOf(state: CauseState, parent: Dependency, child: Failure): number {
-  const { catalog, fleet } = state;
+  const { catalog, applied } = state;
   // An agent adds such an entry, with its own name, and removes it as soon as the program's check passes.
   const own = parent.node === child.node ? catalog.check(child.node, parent.check) : undefined;
   if (own !== undefined && coveredBy(labelsOf(own)).length > 0)
     return isDown(own) && byStart(state, 'oldest')(parent, child) < 0 ? 0 : detectionMsMax;
   const node = parent.node || child.node;
-  const times = (parent.service === '' && fleet.targets.get(node)?.detection) || [];
+  const times = (parent.service === '' && applied.targets.get(node)?.detection) || [];
   const deciding = times.filter(({ check }) => {
     const row = catalog.check(node, check);
     if (row === undefined || (node === child.node && check === child.check)) return false;

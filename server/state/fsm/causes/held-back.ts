@@ -125,8 +125,8 @@ export function holdingRootOf(
 }
 
 /** Returns the times of a target's check with `cron`. */
-function scheduleOf({ catalog, fleet }: Readonly<State>, { node, check }: Failure) {
-  const target = catalog.check(node, check)?.definition.Scheduled ? fleet.targets.get(node) : undefined;
+function scheduleOf({ catalog, applied }: Readonly<State>, { node, check }: Failure) {
+  const target = catalog.check(node, check)?.definition.Scheduled ? applied.targets.get(node) : undefined;
   const checks = target && parsedOrNull('targets', target)?.checks;
   const cron = checks?.find(({ definition }) => definition.id === check)?.definition.cron;
   const parsed = cron ? parseStoredCron(cron.expression, cron.timezone) : undefined;

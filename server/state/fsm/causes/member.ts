@@ -73,8 +73,8 @@ function localHostOf(state: CauseState, target: string): string | undefined {
 const addressPattern = /\d\.\d+\.\d+\.\d|::|(:[\da-f]+){7}|localhost|loopback/i;
 
 /** Returns the definition of a target that may be at the address of a host. */
-function targetOf({ fleet }: CauseState, name: string) {
-  const row = fleet.targets.get(name);
+function targetOf({ applied }: CauseState, name: string) {
+  const row = applied.targets.get(name);
   // Parsing takes long for thousands of websites, and most have no IP address.
   return row && addressPattern.test(row.source) ? parsedOrNull('targets', row) : null;
 }
@@ -82,10 +82,10 @@ function targetOf({ fleet }: CauseState, name: string) {
 const caches = new WeakMap<object, { revision: number; targets: Map<string | undefined, string[]> }>();
 
 function targetsAt(state: CauseState, address: string): readonly string[] {
-  const { fleet, fleetRevision: revision } = state;
-  if (caches.get(fleet)?.revision !== revision) {
-    const targets = groupBy([...fleet.targets.keys()].sort(), (name) => targetOf(state, name)?.hostAddress);
-    caches.set(fleet, { revision, targets });
+  const { applied, appliedRevision: revision } = state;
+  if (caches.get(applied)?.revision !== revision) {
+    const targets = groupBy([...applied.targets.keys()].sort(), (name) => targetOf(state, name)?.hostAddress);
+    caches.set(applied, { revision, targets });
   }
-  return caches.get(fleet)!.targets.get(address) ?? [];
+  return caches.get(applied)!.targets.get(address) ?? [];
 }

@@ -33,10 +33,10 @@ export interface CauseState
     GoneNodes,
     Pick<CoreState, 'index'>,
     Pick<ProblemsState, 'absentNodes' | 'problems'> {
-  readonly fleet: {
+  readonly applied: {
     readonly targets: ReadonlyMap<string, SourceRow & { readonly detection?: readonly DetectionTime[] }>;
   };
-  readonly fleetRevision: number;
+  readonly appliedRevision: number;
   readonly siteFailures: ReadonlyMap<string, { readonly returns: object | null }>;
   readonly remoteOutage: { readonly isOpen: boolean } | null;
   readonly remoteSilentMs: ReadonlyMap<string, number>;

@@ -59,7 +59,7 @@ function workedWallMsOf(state: CauseState, { node, check, failedWallMs }: Failed
   const row = state.catalog.check(node, check);
   // Connections wait only once clients come.
   if (row?.type === 'listeners') return 0;
-  const detection = state.fleet.targets.get(node)?.detection?.find((each) => each.check === check);
+  const detection = state.applied.targets.get(node)?.detection?.find((each) => each.check === check);
   // A check of a target that has never passed has run as soon as it was added.
   if (detection)
     return failedWallMs - (state.problems.get(node)?.get(check)?.start ? 0 : detection.failureMs);

@@ -14,7 +14,7 @@ import { serfHealth } from '../../../../proto/schema/constants.ts';
 import type { HealthEvent } from '../../../../proto/schema/event.ts';
 import type { ProblemSubject } from '../../../../proto/schema/rpc/problems.ts';
 import { deleteIn, setIn } from '../../catalog/by-node.ts';
-import { type FleetSelectors, fleetCheckOf, isRemovedFleetCheck } from '../fleet-selection.ts';
+import { type AppliedSelectors, fleetCheckOf, isRemovedFleetCheck } from '../applied-selection.ts';
 import { countFailedStart, forgetFailedStarts } from './failed-starts.ts';
 import { waitIfLate } from './late-failures.ts';
 import { end, fail, type Moment, momentOf, pause, put, storedOutput } from './lifecycle.ts';
@@ -163,7 +163,7 @@ export function onChecksRemoved(change: ProblemChange, event: HealthEvent): void
 }
 
 /** Ends the problems of the fleet checks that no longer apply to their hosts, also on hosts that are off. */
-export function endRemovedFleetChecks(change: ProblemChange, definitions: FleetSelectors): void {
+export function endRemovedFleetChecks(change: ProblemChange, definitions: AppliedSelectors): void {
   for (const row of newestRows(change.state)) {
     // In the problem of a service's check, the metadata of the service hides that of the host.
     const { node: name, meta } = (change.state.absentNodes.get(row.subject.node) ?? row).subject;

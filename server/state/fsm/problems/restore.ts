@@ -6,9 +6,9 @@
 
 import { isSite } from '../../../../proto/schema/catalog.ts';
 import { setIn } from '../../catalog/by-node.ts';
-import { isFleetNodeIn } from '../../catalog/catalog.ts';
+import { isAppliedNodeIn } from '../../catalog/catalog.ts';
+import type { AppliedSelectors } from '../applied-selection.ts';
 import type { Change } from '../change.ts';
-import type { FleetSelectors } from '../fleet-selection.ts';
 import type { RestoreContext } from '../table.ts';
 import { endRemovedFleetChecks } from './checks.ts';
 import { end, momentOf, put } from './lifecycle.ts';
@@ -21,8 +21,8 @@ import { deleteRow, newestRows, type ProblemsState, rowsOf } from './state.ts';
  * before.
  */
 export function restoreProblems(
-  change: Change<FleetSelectors & GoneNodes & ProblemsState>,
-  saved: FleetSelectors & GoneNodes & ProblemsState,
+  change: Change<AppliedSelectors & GoneNodes & ProblemsState>,
+  saved: AppliedSelectors & GoneNodes & ProblemsState,
   { catalogBefore, isSameLog, shiftMs }: RestoreContext,
 ): void {
   const { state, catalog } = change;
@@ -33,7 +33,7 @@ export function restoreProblems(
     node === '' ||
     catalogBefore.node(node)?.external === false ||
     isSite(catalogBefore.node(node)) ||
-    isFleetNodeIn(catalog, catalogBefore.node(node)) ||
+    isAppliedNodeIn(catalog, catalogBefore.node(node)) ||
     (state.absentNodes.has(node) && catalog.node(node) === undefined);
   // Whether the node gets the problems of the snapshot.
   const isTaken = (node: string) =>

@@ -192,10 +192,10 @@ test('--allow-outside-writes is refused for a running cluster', async () => {
 
 test('the restore lists the checks that only the old server may run, unless the new server has its name', async () => {
   const checks = [{ id: 'port', tcp: '127.0.0.1:80', interval: '1m' }];
-  const { snapshot } = await withoutServerAddresses(original, ({ fleet }) => {
-    fleet.targets.clear();
+  const { snapshot } = await withoutServerAddresses(original, ({ applied }) => {
+    applied.targets.clear();
     const store = (kind: 'targets' | 'fleet_checks', name: string, keys: object) =>
-      fleet[kind].set(name, { kind, name, revision: 1, source: JSON.stringify(keys) });
+      applied[kind].set(name, { kind, name, revision: 1, source: JSON.stringify(keys) });
     store('targets', 'blog', { name: 'blog', from: { select: { node: original.node } }, checks });
     store('targets', 'wiki', { name: 'wiki', from: { select: { node: [original.node, 'n*'] } }, checks });
     store('fleet_checks', 'port', { ...checks[0], select: { node: original.node } });

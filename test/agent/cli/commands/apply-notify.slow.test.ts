@@ -8,7 +8,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
-import { resolveOnThisHost } from '../../../../agent/local/fleet/resolve-check.ts';
+import { resolveOnThisHost } from '../../../../agent/local/applied/resolve-check.ts';
 import { AgentHarness } from '../../agent-harness.ts';
 import { rollcall } from '../harness.ts';
 

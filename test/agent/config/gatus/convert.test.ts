@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { parse } from 'yaml';
-import { readFleetFiles } from '../../../../agent/config/definitions/fleet-files.ts';
+import { readAppliedFiles } from '../../../../agent/config/definitions/applied-files.ts';
 import { uniqueNames } from '../../../../agent/config/unique-names.ts';
 import { blocksOf, read } from '../../../docs/documents.ts';
 import { rollcall } from '../../cli/harness.ts';
@@ -80,7 +80,7 @@ endpoints:
 `;
   const { out, error } = await convert(put('gatus.yaml', text));
   expect(error).toContain('slack.default-alert.failure-threshold must be a whole number');
-  expect(await readFleetFiles([put('targets.yaml', out)])).toMatchObject({
+  expect(await readAppliedFiles([put('targets.yaml', out)])).toMatchObject({
     problems: [],
     definitions: { targets: [{ name: 'v' }] },
   });

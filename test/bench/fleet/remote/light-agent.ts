@@ -10,7 +10,7 @@ import { connectRemote } from '../../../../agent/link/remote/connect.ts';
 import { LinkHistory } from '../../../../agent/link/remote/link-history.ts';
 import { RemoteServers } from '../../../../agent/link/remote/remote-servers.ts';
 import { NodeIdCheck } from '../../../../agent/link/servers/node-id-check.ts';
-import { FleetWork } from '../../../../agent/local/fleet/fleet-work.ts';
+import { AppliedWork } from '../../../../agent/local/applied/applied-work.ts';
 import { LocalState } from '../../../../agent/local/local-state.ts';
 import { RemoteDialer } from '../../../../proto/remote/dialer.ts';
 import { makeRpcHost } from '../../../../proto/rpc/client.ts';
@@ -138,7 +138,7 @@ export async function startLightAgent(
     },
   });
   const { link } = servers;
-  const fleet = await FleetWork.open({
+  const fleet = await AppliedWork.open({
     clock,
     random,
     logger,

@@ -10,7 +10,7 @@ import { methods } from '../../../../server/api/rpc/methods/index.ts';
 import { connected } from '../../../proto/rpc/connected.ts';
 import { TestCluster, type TestServer, until } from '../../cluster.ts';
 import { checkOf, identityOf, membershipOf, put, serviceOf } from '../../fsm-harness.ts';
-import { cronReport } from '../../leader/fleet/cron-report.ts';
+import { cronReport } from '../../leader/applied/cron-report.ts';
 import { observed } from '../../leader/liveness/fixtures.ts';
 import { sessionOf } from '../../state/fsm/kv/fixtures.ts';
 import { oidcOf } from '../acl/fixtures.ts';

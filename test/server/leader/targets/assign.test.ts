@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
 import { runAtOnce } from '../../../../proto/runtime/slices/scheduler.ts';
 import type { NodeRow } from '../../../../proto/schema/catalog.ts';
-import { parseFleetDefinition, type Target } from '../../../../proto/schema/definitions/fleet.ts';
+import { parseAppliedDefinition, type Target } from '../../../../proto/schema/definitions/applied.ts';
 import { type AvailableAgent, planMoves } from '../../../../server/leader/targets/assign.ts';
 
 function targetsOf(count: number, more: object = {}): Target[] {
-  const parsed = parseFleetDefinition('targets', {
+  const parsed = parseAppliedDefinition('targets', {
     name: 't',
     checks: [{ id: 'c', tcp: 'h:1', interval: '1m' }],
     ...more,

@@ -2,7 +2,7 @@
  * The leader's monitor and the real state machine in virtual time, with agents whose reports the test writes.
  */
 import { expect, onTestFinished, test } from 'vitest';
-import type { TargetResult } from '../../../../proto/schema/rpc/fleet.ts';
+import type { TargetResult } from '../../../../proto/schema/rpc/applied.ts';
 import type { GossipView } from '../../../../server/gossip-view.ts';
 import { TargetMonitor } from '../../../../server/leader/targets/monitor.ts';
 import { VirtualClock } from '../../../sim/machine/clock.ts';
@@ -27,7 +27,7 @@ async function started(agents: number, check: object = { interval: '1s' }, ...ot
   }
   const checks = [{ id: 'port', tcp: 'printer:9100', timeout: '1s', ...check }, ...others];
   harness.define({ targets: [{ name: 'printer', from: { agents, select: { node: names } }, checks }] });
-  const { revision } = state.fleet.targets.get('printer')!;
+  const { revision } = state.applied.targets.get('printer')!;
   const term = new AbortController();
   onTestFinished(() => term.abort());
   const gossip = { member: () => undefined } as unknown as GossipView;

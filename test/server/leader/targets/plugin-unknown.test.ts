@@ -1,7 +1,7 @@
 /** A plugin's UNKNOWN on its way from the script to the catalog, in virtual time. */
 import { setMaxListeners } from 'node:events';
 import { expect, onTestFinished, test } from 'vitest';
-import { TargetChecks } from '../../../../agent/local/fleet/target-checks.ts';
+import { TargetChecks } from '../../../../agent/local/applied/target-checks.ts';
 import { scriptCheck } from '../../../../checks/types/script.ts';
 import type { ParamsOf } from '../../../../proto/rpc/rpc.ts';
 import { TargetMonitor } from '../../../../server/leader/targets/monitor.ts';
@@ -21,7 +21,7 @@ async function passingTarget(agentCount: number) {
   const { state } = harness.fsm;
   const keys = { id: 'time', tcp: 'ntp:123', interval: '2s', failures_before_critical: 3 };
   harness.define({ targets: [{ name: 'ntp', checks: [keys] }] });
-  const work = { target: 'ntp', revision: state.fleetRevision, definition: define(keys) };
+  const work = { target: 'ntp', revision: state.appliedRevision, definition: define(keys) };
   const gossip = { member: () => undefined } as never;
   const monitor = new TargetMonitor(
     {

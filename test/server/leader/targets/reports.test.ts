@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { TargetResult } from '../../../../proto/schema/rpc/fleet.ts';
+import type { TargetResult } from '../../../../proto/schema/rpc/applied.ts';
 import { Reports } from '../../../../server/leader/targets/reports.ts';
 import { addRemote, harnessAtLevel2, remoteIdentityOf } from '../liveness/remote-fixtures.ts';
 

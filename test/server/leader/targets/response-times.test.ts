@@ -1,6 +1,6 @@
 /** Response times on their way from an agent's queue into the state, and back into a chart. */
 import { expect, test } from 'vitest';
-import { UnsentTimes } from '../../../../agent/local/fleet/unsent-times.ts';
+import { UnsentTimes } from '../../../../agent/local/applied/unsent-times.ts';
 import { ExpectedError } from '../../../../proto/errors.ts';
 import type { ValueSeries } from '../../../../proto/rpc/rpc.ts';
 import type { TimesBatch } from '../../../../proto/schema/rpc/response-times.ts';
@@ -165,7 +165,7 @@ test('the times of a removed target return with it, until they are 400 days old'
     harness.pass(days * 86_400);
     harness.apply({ kind: 'responseTimes.add', v: 1, batchId: `after ${days}`, entries: [] });
   };
-  expect(harness.fsm.state.fleet.targets.has('shop')).toBe(false);
+  expect(harness.fsm.state.applied.targets.has('shop')).toBe(false);
   passDays(399);
   add();
   expect(await points(dayMs)).toEqual([[midnightMs, 10, 10, 10]]);

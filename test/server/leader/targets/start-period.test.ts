@@ -1,7 +1,7 @@
 /** The start period of a target, from the agents' runs to the messages, in virtual time. */
 import { setMaxListeners } from 'node:events';
 import { expect, onTestFinished, test } from 'vitest';
-import { TargetChecks } from '../../../../agent/local/fleet/target-checks.ts';
+import { TargetChecks } from '../../../../agent/local/applied/target-checks.ts';
 import type { ParamsOf } from '../../../../proto/rpc/rpc.ts';
 import { TargetMonitor } from '../../../../server/leader/targets/monitor.ts';
 import { define } from '../../../checks/fakes.ts';
@@ -42,7 +42,7 @@ async function checked(targets: Array<ReturnType<typeof target>>, nodes: string[
   const checkTypes = { classOf: () => 'network', load: async () => ({ run: result }) } as never;
   const work = targets.map(({ name, checks }) => ({
     target: name,
-    revision: state.fleetRevision,
+    revision: state.appliedRevision,
     definition: define(checks[0]!),
   }));
   const running = new Map<string, AbortController>();

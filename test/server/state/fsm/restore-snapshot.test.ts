@@ -166,7 +166,7 @@ test('a cron job whose check is missing in the snapshot is not restored', () => 
   harness.commit(external('backup'));
   const taken = copyOf(harness);
   taken.catalog.putNode({ ...taken.catalog.node('backup')!, appliedAs: 'cron_jobs' });
-  taken.fleet.cron_jobs.set('backup', { kind: 'cron_jobs', name: 'backup', source: '{}', revision: 1 });
+  taken.applied.cron_jobs.set('backup', { kind: 'cron_jobs', name: 'backup', source: '{}', revision: 1 });
   replace(harness, taken);
-  expect([harness.fsm.state.fleet.cron_jobs.size, harness.fsm.state.cronRuns.size]).toEqual([0, 0]);
+  expect([harness.fsm.state.applied.cron_jobs.size, harness.fsm.state.cronRuns.size]).toEqual([0, 0]);
 });

@@ -150,7 +150,7 @@ function filled(): FsmHarness {
     toPage: ['ops'],
     v: 1,
     author: { by: 'ann', marks: [] },
-    after: harness.fsm.state.fleetRevision,
+    after: harness.fsm.state.appliedRevision,
     datacenter: 'dc1',
     put: [],
     remove: [],

@@ -1,8 +1,8 @@
 import { setMaxListeners } from 'node:events';
 import { expect, test } from 'vitest';
 import type { CatalogQuery } from '../../../../proto/rpc/rpc.ts';
-import { announceDelayMs } from '../../../../server/leader/fleet/agent-work.ts';
-import { workTopics } from '../../../../server/state/fsm/fleet/state.ts';
+import { announceDelayMs } from '../../../../server/leader/applied/agent-work.ts';
+import { workTopics } from '../../../../server/state/fsm/applied/state.ts';
 import { catalogRead } from '../../../../server/state/reads/catalog.ts';
 import { IndexNotifier } from '../../../../server/state/reads/index-notifier.ts';
 import { indexOf } from '../../../../server/state/reads/read.ts';

@@ -4,8 +4,8 @@ import { registeredChecksMax } from '../../../../../proto/schema/registration-li
 import { localRpc } from '../../../../../server/api/rpc/in-process.ts';
 import { TestCluster, until } from '../../../cluster.ts';
 import { checkOf, identityOf } from '../../../fsm-harness.ts';
-import { cronReport } from '../../../leader/fleet/cron-report.ts';
-import { sourcesOf } from '../../../leader/fleet/sources.ts';
+import { cronReport } from '../../../leader/applied/cron-report.ts';
+import { sourcesOf } from '../../../leader/applied/sources.ts';
 import { sessionOf } from '../../../state/fsm/kv/fixtures.ts';
 
 const cluster = new TestCluster('refusals');

@@ -6,7 +6,7 @@ import { makeHandlers } from '../../../../../server/api/rpc/dispatch.ts';
 import type { MethodContext } from '../../../../../server/api/rpc/methods/context.ts';
 import { VirtualClock } from '../../../../sim/machine/clock.ts';
 import { FsmHarness } from '../../../fsm-harness.ts';
-import { type Definitions, sourcesOf } from '../../../leader/fleet/sources.ts';
+import { type Definitions, sourcesOf } from '../../../leader/applied/sources.ts';
 
 const caller: RpcPeer = { nodeId: 'id-x', node: 'x', kind: 'agent', clusterId: '' };
 const check = (id: string) => ({ id, tcp: 'db.example:5432', interval: '1m' });

@@ -154,7 +154,7 @@ test.each([
   const run = new Scenario({ receiver: 'ops' }, { receiver: 'boss', match: { severity: 'critical' } });
   const checks = [{ id: 'home', interval: '30s', ...keys }];
   run.fsm.define({ targets: [{ name: 'blog', checks }] });
-  const revision = run.fsm.fsm.state.fleetRevision;
+  const revision = run.fsm.fsm.state.appliedRevision;
   const titlesAfter = (status: string) => {
     const update = {
       target: 'blog',

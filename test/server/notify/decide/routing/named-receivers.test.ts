@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
 import { runAtOnce } from '../../../../../proto/runtime/slices/scheduler.ts';
 import type { OwnCheck } from '../../../../../proto/schema/catalog.ts';
-import { parseFleetDefinition } from '../../../../../proto/schema/definitions/fleet.ts';
+import { parseAppliedDefinition } from '../../../../../proto/schema/definitions/applied.ts';
 import { notifyConfigOf, notifySchema } from '../../../../../proto/schema/notify/settings.ts';
-import { workOf } from '../../../../../server/leader/fleet/agent-work.ts';
+import { workOf } from '../../../../../server/leader/applied/agent-work.ts';
 import { explain } from '../../../../../server/notify/decide/explain.ts';
 import { notificationsOf } from '../../../../../server/notify/decide/withheld.ts';
 import { listOpenProblems } from '../../../../../server/state/fsm/problems/list.ts';
@@ -91,7 +91,7 @@ test('explain says why each receiver is told', () => {
 
 test('the built-in check of a target has its receivers', () => {
   const s = scenario([target('shop', ['mail', '!chat']), target('blog', [])]);
-  const updates = [...s.fsm.fsm.state.fleet.targets.values()].map(({ name, revision }) => ({
+  const updates = [...s.fsm.fsm.state.applied.targets.values()].map(({ name, revision }) => ({
     ...{
       target: name,
       revision,
@@ -181,7 +181,7 @@ test('an agent gets a fleet check without its receivers, so one of release 1.3 c
 });
 
 test.each([[['mail', '!mail']], [['']], [['team-*']]])('receivers: %j is refused', (receivers) => {
-  expect(parseFleetDefinition('targets', target('shop', receivers))).toMatchObject({
+  expect(parseAppliedDefinition('targets', target('shop', receivers))).toMatchObject({
     errors: [{ path: ['receivers'] }],
   });
 });

@@ -30,7 +30,7 @@ function started(parent: object = { node: 'internet' }, output = '', level = 6, 
   const play = (steps: string) => {
     for (const step of steps.split(', ')) {
       const [target = '', status, check = 'port'] = step.split(' ');
-      const revision = harness.fsm.state.fleetRevision;
+      const revision = harness.fsm.state.appliedRevision;
       if (status === undefined) harness.pass(Number(step));
       else
         harness.apply({

@@ -98,7 +98,7 @@ test('an applied target and a cron job are in the report, with their maintenance
     targets: [{ name: 'blog', checks: [{ id: 'port', tcp: 'blog:80', interval: '5s' }] }],
     cron_jobs: [{ name: 'backup', every: '24h' }],
   });
-  const { revision } = cluster.fsm.state.fleet.targets.get('blog')!;
+  const { revision } = cluster.fsm.state.applied.targets.get('blog')!;
   const update = { target: 'blog', revision, output: '', evidence: null };
   cluster.pass(10);
   cluster.apply({

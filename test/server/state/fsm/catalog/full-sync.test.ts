@@ -72,7 +72,7 @@ test('at the limit of rows, no service is left without a check, and fleet checks
   const checks = services.flatMap(({ id }) =>
     ['http', 'tcp'].map((type) => checkOf(`${id}-${type}`, { serviceId: id })),
   );
-  harness.fsm.state.fleet.fleet_checks.set('disk', {
+  harness.fsm.state.applied.fleet_checks.set('disk', {
     kind: 'fleet_checks',
     name: 'disk',
     source: '{}',

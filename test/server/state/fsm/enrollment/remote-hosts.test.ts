@@ -4,9 +4,9 @@ import type { PeerCertificate } from '../../../../../proto/rpc/byte-stream.ts';
 import type { JoinTokenDraft } from '../../../../../proto/schema/rpc/enrollment.ts';
 import { checkCertificate } from '../../../../../server/authority.ts';
 import { checkCommand } from '../../../../../server/raft/consensus/command-schemas.ts';
+import { takenName } from '../../../../../server/state/fsm/applied/commands.ts';
+import { mayCheckTarget } from '../../../../../server/state/fsm/applied-selection.ts';
 import { rejoinRefusalOf } from '../../../../../server/state/fsm/enrollment/rules.ts';
-import { takenName } from '../../../../../server/state/fsm/fleet/commands.ts';
-import { mayCheckTarget } from '../../../../../server/state/fsm/fleet-selection.ts';
 import { applicant, hostOf, joinTokenOf, tokenFields } from '../../../api/enrollment/fixtures.ts';
 import { FsmHarness, startMs } from '../../../fsm-harness.ts';
 

@@ -1,0 +1,92 @@
+/**
+ * The rights that a host must grant in `applied_checks.allow` before it runs a check from `rollcall apply`.
+ * The agent enforces these rights. The servers use them only to choose the agents for a check and to print
+ * warnings. This file does not import the schema library, because every agent loads it.
+ */
+import type { CheckSpec } from './definitions.ts';
+
+/** The possible values of `applied_checks.allow`, each with a description of the action that it permits. */
+const uses = {
+  programs: 'runs a program',
+  docker: 'runs a program in a container',
+  containers: 'reads the state of containers',
+  key_files: 'reads a certificate or key file',
+  file: 'takes a value from a file',
+  env: 'takes a value from the environment',
+  link_local: 'connects to a link-local or cloud metadata address',
+  agent_api: 'connects to the HTTP API of the agent',
+  apprise: 'sends through the program apprise',
+} as const;
+
+export type AppliedRight = keyof typeof uses;
+export const appliedRights = Object.keys(uses) as [AppliedRight, ...AppliedRight[]];
+
+/** The setting `applied_checks` of a host. */
+export interface AppliedPolicy {
+  readonly enabled: boolean;
+  /**
+   * The rights that the host grants. They are plain strings, because a newer agent may report rights that
+   * this version does not know.
+   */
+  readonly allow: readonly string[];
+}
+
+/** Why a host refuses a check with a key that its version does not know, worded as the end of a sentence. */
+export const tooOldText = 'the version of rollcall on the host is too old for the check: upgrade it';
+
+/** Why a check of an editor may not connect to an address, worded as the end of a sentence. */
+export const editorAddressText =
+  'the checks of an editor may not connect to a loopback or link-local address, or to the API of the agent';
+
+export const defaultAppliedPolicy: AppliedPolicy = { enabled: true, allow: [] };
+
+/**
+ * Returns the rights that a check needs, except those that depend on the address it connects to. `source` is
+ * the check's text before references to files and variables are resolved.
+ */
+export function rightsNeeded(spec: CheckSpec, source: string): AppliedRight[] {
+  return [
+    ...(spec.type === 'script' ? (['programs'] as const) : []),
+    ...(spec.type === 'docker' ? (['docker'] as const) : []),
+    ...(spec.type === 'container' ? (['containers'] as const) : []),
+    // Without a kubeconfig, a `kubernetes` check reads the token of the agent's pod.
+    ...(namesFile(spec) || spec.type === 'kubernetes' ? (['key_files'] as const) : []),
+    ...referencesIn(source),
+  ];
+}
+
+/**
+ * Returns which kinds of references (`${env:…}`, `${file:…}`) a text contains. It looks only for the opening
+ * `${env:` or `${file:`. If it matched whole references, an unclosed reference in one JSON string would
+ * extend over the next reference and hide it.
+ */
+export function referencesIn(text: string): AppliedRight[] {
+  return (['env', 'file'] as const).filter((kind) => text.includes(`\${${kind}:`));
+}
+
+/**
+ * Whether a check's settings name a file to read. Any non-empty field whose name ends in `File` counts, so
+ * that the files of future check types are covered too.
+ */
+function namesFile(value: unknown): boolean {
+  if (typeof value !== 'object' || value === null) return false;
+  return Object.entries(value).some(([key, inner]) =>
+    key.endsWith('File') ? inner !== '' : namesFile(inner),
+  );
+}
+
+/**
+ * Returns the reason why a host with this policy refuses a check that needs these rights, or null if the host
+ * runs the check. The reason is worded as the end of a sentence.
+ */
+export function refusalOf(
+  { enabled, allow }: AppliedPolicy,
+  needed: readonly AppliedRight[],
+  subject = 'the check',
+): string | null {
+  if (!enabled) return 'the host has applied_checks.enabled: false';
+  const missing = needed.filter((right) => !allow.includes(right));
+  if (missing.length === 0) return null;
+  const what = missing.map((right) => uses[right]).join(' and ');
+  return `${subject} ${what}, which needs applied_checks.allow: [${missing.join(', ')}] on the host (\`rollcall enroll --allow ${missing.join(',')}\` sets it)`;
+}

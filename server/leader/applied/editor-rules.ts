@@ -1,0 +1,153 @@
+/**
+ * Decides what an editor may store and remove. The agents enforce the rules for addresses again with every
+ * connection, because only they know where a name or a redirect leads.
+ */
+import { isDeepStrictEqual } from 'node:util';
+import { editorAddressText, referencesIn } from '../../../proto/schema/applied-rights.ts';
+import {
+  type AppliedDefinitions,
+  type DefinitionKind,
+  parseAppliedDefinition,
+  type Target,
+} from '../../../proto/schema/definitions/applied.ts';
+import { ownAddressIn } from '../../../proto/schema/definitions/own-address.ts';
+import {
+  type DefinitionProblem,
+  type ParsedDefinition,
+  problem,
+} from '../../../proto/schema/definitions/problem.ts';
+import type { CheckSpec } from '../../../proto/schema/definitions.ts';
+import type { AppliedRow, EditorMarks } from '../../state/fsm/applied/state.ts';
+import { parsedOrNull, restricted } from '../../state/fsm/parsed-rows.ts';
+import type { State } from '../../state/fsm/state.ts';
+import { checksOf, classOf, entriesOf, entryOf } from './editor-keys.ts';
+import { hostToAdd } from './local-targets.ts';
+import { needsOf } from './obstacles.ts';
+import { hasSameRequests, hasVisibleSecret, keepSecrets } from './target-secrets.ts';
+
+/** The id of the author's token or login if the author is only an editor, and null for an operator. */
+export type Editor = string | null;
+
+export interface Submitted<Kind extends DefinitionKind> {
+  readonly definition: AppliedDefinitions[Kind];
+  /** The JSON to store. It has the kept secrets, and must not be shown to an editor. */
+  readonly source: string;
+  readonly before: AppliedRow | undefined;
+  /** Whether the intended owner already has this definition, so that nothing needs to be stored. */
+  readonly isUnchanged: boolean;
+  readonly isForPage: boolean;
+  readonly marks: EditorMarks;
+  /** The host that was added as `from`, because the target has a loopback address. */
+  readonly addedHost?: string;
+}
+
+/**
+ * Parses a definition, puts its hidden secrets back, and applies the limits of an editor. `through` is the host
+ * whose agent has submitted the definition.
+ */
+export function parseSubmitted<Kind extends DefinitionKind>(
+  state: Readonly<State>,
+  kind: Kind,
+  given: unknown,
+  editor: Editor,
+  isForPage = false,
+  through?: string,
+): ParsedDefinition<Submitted<Kind>> {
+  const name = entryOf(given, 'name')[1];
+  const stored = valueIn(typeof name === 'string' ? state.applied[kind].get(name) : undefined);
+  const { value, errors } = keepSecrets(given, stored);
+  if (errors.length > 0) return { ok: false, errors };
+  const parsed = parseAppliedDefinition(kind, value);
+  if (!parsed.ok) return parsed;
+  const { definition } = parsed;
+  const addedHost = kind === 'targets' && hostToAdd(state, definition as Target, value, through);
+  if (addedHost) {
+    const local = { ...(given as object), [entryOf(given, 'from')[0]]: { select: { node: addedHost } } };
+    const result = parseSubmitted(state, kind, local, editor, isForPage);
+    return result.ok ? { ...result, definition: { ...result.definition, addedHost } } : result;
+  }
+  const before = state.applied[kind].get(definition.name);
+  // A secret that an editor writes out always counts as new. Otherwise the answer would confirm a guess.
+  const isComparable = before !== undefined && (editor === null || !hasVisibleSecret(given));
+  const isUnchanged =
+    isComparable && (before.isFromPage === true) === isForPage && isDeepStrictEqual(valueIn(before), value);
+  if (editor !== null && !isUnchanged) {
+    const refused = findForbidden(value, definition);
+    const reason = before && whyProtected(before, 'address' in definition ? definition.address : '');
+    if (reason) refused.push(problem([], reason));
+    if (refused.length > 0) return { ok: false, errors: refused };
+  }
+  // The restriction follows whoever chose the requests, so it stays when an operator applies an export.
+  const isRestricted = isComparable && hasSameRequests(stored, value) ? before.isRestricted : editor !== null;
+  const creator = editor && (before === undefined ? editor : before.creator);
+  const marks = { ...(isRestricted && { isRestricted }), ...(creator ? { creator } : {}) };
+  const marked =
+    kind === 'targets' && isRestricted ? (restricted(definition as Target) as typeof definition) : definition;
+  return {
+    ...parsed,
+    definition: { definition: marked, source: JSON.stringify(value), before, isUnchanged, isForPage, marks },
+  };
+}
+
+function valueIn(row: AppliedRow | undefined): unknown {
+  return row && JSON.parse(row.source);
+}
+
+/** Returns what only an operator may use in a valid target or cron job. `definition` is the parsed `value`. */
+export function findForbidden(
+  value: unknown,
+  definition: AppliedDefinitions[DefinitionKind],
+): DefinitionProblem[] {
+  if (!('checks' in definition)) return [];
+  const [checksKey, written] = checksOf(value);
+  return definition.checks.flatMap((check, at) => {
+    const refuse = (key: string, message: string) => [problem([checksKey, at, key], message)];
+    const ofKeys = entriesOf(written[at]).flatMap(([key, item]) => {
+      if (classOf(key, item) === undefined)
+        return refuse(key, 'can be used by an operator, but not by an editor');
+      const hasReference = referencesIn(JSON.stringify(item)).length > 0;
+      return hasReference
+        ? refuse(key, 'refers to a file or variable of a host, which an editor may not do')
+        : [];
+    });
+    if (ofKeys.length > 0) return ofKeys;
+    const { spec } = check.definition;
+    const writing = spec.type === 'http' ? writingKeyOf(spec) : undefined;
+    if (writing !== undefined) return refuse(entryOf(written[at], writing)[0], onlyReadingText);
+    if (ownAddressIn(spec) === undefined && needsOf([check]).addressRights.length === 0) return [];
+    const [key] = entryOf(written[at], spec.type === 'dns' ? 'dns_server' : spec.type);
+    return refuse(key, `is not allowed: ${editorAddressText}`);
+  });
+}
+
+const onlyReadingText = 'needs an operator: an editor may send only GET and HEAD requests, without a body';
+
+/**
+ * Returns the key that makes a request more than a plain GET or HEAD. Some web frameworks take the method from
+ * a header such as `X-HTTP-Method-Override`, or from the parameter `_method`.
+ */
+function writingKeyOf({
+  method,
+  body,
+  headers,
+  url,
+}: Extract<CheckSpec, { type: 'http' }>): string | undefined {
+  if (!/^(?:GET|HEAD)$/i.test(method)) return 'method';
+  if (body !== '') return 'body';
+  if (headers.some(([name]) => /^x[-_](?:http[-_])?method(?:[-_]override)?$/i.test(name))) return 'header';
+  return URL.parse(url)?.searchParams.has('_method') ? 'http' : undefined;
+}
+
+/**
+ * Returns why an editor may not remove a stored definition, or replace it with one that has `address`. Returns
+ * null if the editor may do so.
+ */
+export function whyProtected(row: AppliedRow, address = ''): string | null {
+  const definition = parsedOrNull(row.kind, row);
+  if (definition === null || findForbidden(valueIn(row), definition).length > 0)
+    return `"${row.name}" has checks that an editor may not write, so only an operator can change or remove it`;
+  // Other checks and programs may send their secrets to NAME.node.consul.
+  if (row.creator === undefined && 'address' in definition && ![address, ''].includes(definition.address))
+    return `an operator has published the address of "${row.name}" in DNS, so an editor cannot change or remove that address`;
+  return null;
+}

@@ -1,0 +1,37 @@
+/**
+ * A loopback address means one host. So a target that has such an address and no `from` is stored with a `from`
+ * that names its host. Exports, backups and the web page then need no further rule.
+ */
+import type { Target } from '../../../proto/schema/definitions/applied.ts';
+import { ownAddressOf } from '../../../proto/schema/definitions/own-address.ts';
+import { parsedOrNull } from '../../state/fsm/parsed-rows.ts';
+import type { State } from '../../state/fsm/state.ts';
+import { entryOf } from './editor-keys.ts';
+
+/**
+ * Returns the host to add as `from` to a submitted target, or undefined. `value` is the target as it was written,
+ * and `through` the host whose agent has submitted it.
+ */
+export function hostToAdd(
+  { applied }: Readonly<State>,
+  target: Target,
+  value: unknown,
+  through: string | undefined,
+): string | undefined {
+  if (hasFrom(value) || ownAddressOf(target) === undefined) return undefined;
+  const row = applied.targets.get(target.name);
+  const before = row && parsedOrNull('targets', row);
+  if (!before || ownAddressOf(before) === undefined) return through;
+  // Release 1.3 has stored this target, and nobody knows which host was meant.
+  if (!hasFrom(JSON.parse(row.source))) return undefined;
+  return onlyHostOf(before) ?? through;
+}
+
+function hasFrom(value: unknown): boolean {
+  return entryOf(value, 'from')[1] != null;
+}
+
+/** Returns the host that the target selects, if it names exactly one. */
+export function onlyHostOf({ select: { node } }: Target): string | undefined {
+  return node.length === 1 && !/[*?!]/.test(node[0]!) ? node[0] : undefined;
+}
