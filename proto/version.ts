@@ -27,18 +27,6 @@ export const commandLevels: { readonly oldest: number; readonly supported: numbe
 };
 
 /**
- * Compares two versions for sorting, oldest first. A prerelease such as `1.0.0-rc.2` is older than `1.0.0`.
- */
-export function compareVersions(a: string, b: string): number {
-  const compare = (x: string, y: string) => x.localeCompare(y, 'en', { numeric: true });
-  return (
-    compare(a.replace(/-.*/, ''), b.replace(/-.*/, '')) ||
-    Number(b.includes('-')) - Number(a.includes('-')) ||
-    compare(a, b)
-  );
-}
-
-/**
  * What to do with a data directory, snapshot or backup that has the format of a build before release 1.0.0.
  */
 export const earlyFormatAdvice =

@@ -13,6 +13,7 @@ import { build } from 'esbuild';
 /** The libraries that most commands or agents load. Other packages stay in node_modules. */
 const bundledLibraries = [
   'commander',
+  'compare-versions',
   'croner',
   'execa',
   'fastest-levenshtein',

@@ -2,10 +2,10 @@
  * Finds mixed versions and an upgrade that is not finalized, for `rollcall doctor` and `rollcall members`.
  */
 
+import { compareVersions, validate } from 'compare-versions';
 import type { Rpc } from '../../../proto/rpc/rpc.ts';
 import { type Result, warning } from '../../../proto/schema/doctor-finding.ts';
 import { durationText } from '../../../proto/time/duration.ts';
-import { compareVersions } from '../../../proto/version.ts';
 import { joinNames } from '../../../proto/wording/join-names.ts';
 import type { Member } from '../../gossip/core/membership.ts';
 
@@ -81,7 +81,8 @@ export function versionWarnings(members: readonly HostVersion[], upgrade: Upgrad
 function namesByVersion(members: readonly HostVersion[]): Array<[version: string, names: string[]]> {
   const byVersion = new Map<string, string[]>();
   for (const { name, state, version } of members) {
-    if (version === null || state === 'left') continue;
+    // A host can announce any text as its version, and only a valid one can be compared.
+    if (version === null || !validate(version) || state === 'left') continue;
     const names = byVersion.get(version) ?? [];
     byVersion.set(version, names);
     names.push(name);

@@ -1,9 +1,11 @@
 /** Keeps a caller from choosing a TLS handshake that is expensive for the listener. */
 import { constants } from 'node:crypto';
+import { compare } from 'compare-versions';
 
-const [major = 0, minor = 0] = process.versions.openssl.split('.').map(Number);
+/** Without its third part, which is no number in `1.1.1w`. */
+const openssl = process.versions.openssl.split('.', 2).join('.');
 /** The post-quantum key exchange is fast too, but needs OpenSSL 3.5. The slash gives it preference. */
-const postQuantum = major > 3 || (major === 3 && minor >= 5) ? 'X25519MLKEM768/' : '';
+const postQuantum = compare(openssl, '3.5', '>=') ? 'X25519MLKEM768/' : '';
 
 /** Options for every TLS listener. A renegotiation would be a handshake that no budget counts. */
 export const listenerTlsOptions = {
