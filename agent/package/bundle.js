@@ -12,14 +12,21 @@ import { build } from 'esbuild';
 
 /** The libraries that most commands or agents load. Other packages stay in node_modules. */
 const bundledLibraries = [
+  '@exodus/bytes',
   'commander',
   'compare-versions',
+  'content-type',
   'croner',
+  'encoding-sniffer',
+  'entities',
+  'escape-html',
   'execa',
+  'fast-string-width',
   'fastest-levenshtein',
   'jsonc-parser',
   'lru-cache',
   'msgpackr',
+  'negotiator',
   'pino',
   'ws',
   'yaml',

@@ -19,6 +19,13 @@ const listBundledPackages = {
   },
 };
 
+/** The libraries that only some files of the page contain. */
+const notices = {
+  entities: 'entities, © Felix Böhm, BSD 2-Clause License',
+  papaparse: 'Papa Parse, © 2015 Matthew Holt, MIT License',
+  uplot: 'uPlot, © 2022 Leon Sorokin, MIT License',
+};
+
 export default defineConfig({
   root: fileURLToPath(new URL('.', import.meta.url)),
   // A proxy may serve the page below any path.
@@ -38,9 +45,10 @@ export default defineConfig({
       output: {
         banner: ({ moduleIds }) =>
           '/*! Contains Preact and @preact/signals, © 2015-present Jason Miller, MIT License */' +
-          (moduleIds.some((id) => id.includes('/uplot/'))
-            ? '/*! Contains uPlot, © 2022 Leon Sorokin, MIT License */'
-            : ''),
+          Object.entries(notices)
+            .filter(([name]) => moduleIds.some((id) => id.includes(`/node_modules/${name}/`)))
+            .map(([, notice]) => `/*! Contains ${notice} */`)
+            .join(''),
       },
     },
   },

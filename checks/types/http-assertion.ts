@@ -1,11 +1,11 @@
 /** Compares an HTTP response to the `assert` key of a check. */
 
+import { decodeHTML } from 'entities/decode';
 import { isRecord, ownValue } from '../../proto/encoding/type-guards.ts';
 import { matchesStars } from '../../proto/parse/glob.ts';
 import { tryParseJson } from '../../proto/parse/try-parse-json.ts';
 import type { CertificateFacts, HttpResponse } from '../../proto/runtime/check-host.ts';
 import type { HttpAssertion, JsonExpectation } from '../../proto/schema/definitions.ts';
-import { decodeEntities } from '../../proto/text/body-excerpt.ts';
 import { daysLeft, defaultWarningDays, validityText } from './certificate-expiry.ts';
 import { bodyText, headerText } from './http-text.ts';
 
@@ -88,7 +88,7 @@ function bodyFailures({ bodyContains, bodyLacks }: HttpAssertion, response: Http
   if (bodyContains.length + bodyLacks.length === 0) return [];
   const body = bodyText(response);
   // People copy the text from a browser, which shows `&amp;` as `&`.
-  const forms = [body, compactJson(body) ?? decodeEntities(body)];
+  const forms = [body, compactJson(body) ?? decodeHTML(body)];
   const contains = (text: string) => forms.some((form) => form.includes(text));
   const caseHint = (text: string) =>
     forms.some((form) => form.toLowerCase().includes(text.toLowerCase()))

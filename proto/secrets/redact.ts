@@ -2,6 +2,7 @@
  * Hides secrets in text that comes from outside. The output of a check or the answer of a receiver may echo
  * the credentials that were sent with the request.
  */
+import { decodeHTMLStrict } from 'entities/decode';
 import { ownSecretStarts, ownSecrets } from './own-secrets.ts';
 
 const replacement = '(hidden)';
@@ -94,18 +95,8 @@ function find(text: string, wanted: readonly string[], encodings: number): Range
  * Matches an escape sequence of a URL, JSON or HTML that stands for one character. In a URL, this is a
  * leading UTF-8 byte with its continuation bytes.
  */
-const escapes =
-  /%[\da-f]{2}(?:%[89ab][\da-f]){0,3}|\\u[\da-f]{4}|\\["'\\/nrt]|&(?:#\d{1,5}|#x[\da-f]{1,4}|amp|lt|gt|quot|apos);/gi;
-const namedEscapes: Readonly<Record<string, string>> = {
-  '\\n': '\n',
-  '\\r': '\r',
-  '\\t': '\t',
-  '&amp;': '&',
-  '&lt;': '<',
-  '&gt;': '>',
-  '&quot;': '"',
-  '&apos;': "'",
-};
+const escapes = /%[\da-f]{2}(?:%[89ab][\da-f]){0,3}|\\u[\da-f]{4}|\\["'\\/nrt]|&#?\w{1,32};/gi;
+const namedEscapes: Readonly<Record<string, string>> = { '\\n': '\n', '\\r': '\r', '\\t': '\t' };
 
 /**
  * Undoes one layer of escapes. `origins` maps each position in `text`, including its end, to the position in
@@ -115,7 +106,9 @@ function decode(encoded: string): { text: string; origins: number[] } {
   const origins: number[] = [];
   let next = 0;
   const text = encoded.replace(escapes, (sequence, at: number) => {
-    const character = characterOf(sequence.toLowerCase());
+    const character = characterOf(sequence);
+    // A name that HTML does not know is no escape.
+    if (character === sequence) return sequence;
     while (next < at) origins.push(next++);
     for (let unit = 0; unit < character.length; unit++) origins.push(at);
     next += sequence.length;
@@ -127,9 +120,9 @@ function decode(encoded: string): { text: string; origins: number[] } {
 
 function characterOf(sequence: string): string {
   if (sequence.startsWith('%')) return Buffer.from(sequence.replaceAll('%', ''), 'hex').toString();
-  const [, prefix, digits] = /^(\\u|&#x|&#)([\da-f]+)/.exec(sequence) ?? [];
-  if (digits !== undefined) return String.fromCharCode(Number.parseInt(digits, prefix === '&#' ? 10 : 16));
-  return namedEscapes[sequence] ?? sequence.slice(1);
+  if (sequence.startsWith('&')) return decodeHTMLStrict(sequence);
+  if (/^\\u/i.test(sequence)) return String.fromCharCode(Number.parseInt(sequence.slice(2), 16));
+  return namedEscapes[sequence.toLowerCase()] ?? sequence.slice(1);
 }
 
 /**

@@ -1,4 +1,5 @@
 /** Turns the body of an HTTP response into one short line without HTML. */
+import { decodeHTML } from 'entities/decode';
 import { beginningOf, withoutEnd } from './shorten.ts';
 
 const excerptLengthMax = 200;
@@ -10,23 +11,6 @@ const tag = /<[a-z!?/](?:="[^"<]*"|[^>])*(?:>|$)|<$/gi;
 /** The line with which a web server signs its error pages, such as `nginx/1.22.1`. */
 const signature = /^(?:nginx|openresty|cloudflare|Apache)(?:\/[\d.]+)?(?: \(\w+\))?(?: Server at .*)?$/;
 
-/** The entities that error pages commonly have. Others stay as they are. */
-const entities = new Map(
-  Object.entries({
-    amp: '&',
-    lt: '<',
-    gt: '>',
-    quot: '"',
-    apos: "'",
-    rsquo: '’',
-    nbsp: ' ',
-    ndash: '–',
-    mdash: '—',
-    hellip: '…',
-    copy: '©',
-  }),
-);
-
 /**
  * Returns up to 200 characters of the text that a browser would show, or '' for binary data. Elements that
  * repeat an earlier one or a text in `known` are left out, as the heading `502 Bad Gateway` of an error page.
@@ -37,17 +21,7 @@ export function bodyExcerpt(body: string, known: readonly string[] = []): string
   const parts = beginningOf(body, readLengthMax)
     .replace(invisible, ' ')
     .split(tag)
-    .map((part) => decodeEntities(part).replace(/\s+/g, ' ').trim())
+    .map((part) => decodeHTML(part).replace(/\s+/g, ' ').trim())
     .filter((part) => part !== '' && !known.includes(part) && !signature.test(part));
   return withoutEnd([...new Set(parts)].join(' '), excerptLengthMax);
-}
-
-/** Replaces numeric and common named entities, such as `&#39;` and `&amp;`, with their characters. */
-export function decodeEntities(html: string): string {
-  return html.replace(/&(#?\w{1,8});/g, decodeEntity);
-}
-
-function decodeEntity(entity: string, name: string): string {
-  const code = name.startsWith('#') ? Number(`0${name.slice(1)}`) : 0;
-  return code >= 32 && code < 0xd800 ? String.fromCharCode(code) : (entities.get(name) ?? entity);
 }

@@ -101,6 +101,6 @@ test('a client agent does not load the large libraries that only other commands 
   expect((await Promise.all(files.map(bundledIn))).flat()).toEqual([]);
   expect(scripts).not.toContain('node:internal/deps/undici');
   const heavy =
-    /\/node_modules\/(zod|yaml|ajv|execa|ws|undici|modern-tar|dns-packet|jose|openid-client|age-encryption)\//;
+    /\/node_modules\/(zod|yaml|ajv|execa|ws|undici|modern-tar|dns-packet|jose|openid-client|age-encryption|papaparse)\//;
   expect(scripts.split('\n').filter((url) => heavy.test(url))).toEqual([]);
 });

@@ -1,9 +1,11 @@
 /** What a route returns, and how it is sent. */
+
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Clock } from '../../../proto/runtime/host.ts';
 import { smallBytesMax } from '../../../proto/runtime/slices/pieces.ts';
 import { runStep } from '../../../proto/runtime/slices/scheduler.ts';
+import { acceptsGzip } from './accept.ts';
 import { encodeJson, jsonText } from './json/encode-json.ts';
 import { compress, gzipBytesMin, JsonBody } from './json/json-body.ts';
 
@@ -88,19 +90,18 @@ export async function sendResponse(
     await write(response);
     return;
   }
-  const acceptsGzip = String(request.headers['accept-encoding']).includes('gzip');
   let body: string | Buffer = constant?.plain ?? text;
   if (json !== undefined) headers['Content-Type'] = 'application/json';
   // Most writes are answered with `true`. Node.js sends a short string faster than a buffer.
   if (typeof json === 'boolean') body = jsonText(json, pretty);
   else if (json !== undefined) {
     const encoded = json instanceof JsonBody ? json : await encodeJson(clock, json, pretty);
-    const send = () => encoded.send(response, status, headers, acceptsGzip);
+    const send = () => encoded.send(response, status, headers, acceptsGzip(request));
     // Send larger bodies in time slices, because one change can wake thousands of blocking queries at once.
     return encoded.size > smallBytesMax ? runStep(clock, send) : send();
   }
   let length = Buffer.byteLength(body);
-  if (length >= gzipBytesMin && acceptsGzip) {
+  if (length >= gzipBytesMin && acceptsGzip(request)) {
     body = constant?.gzipped ?? (await compress(body));
     length = body.length;
     headers['Content-Encoding'] = 'gzip';

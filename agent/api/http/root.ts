@@ -2,6 +2,7 @@
  * The routes outside `/v1`: Consul's banner, and the files of the web page, which `npm run build` builds from
  * `agent/ui/`.
  */
+import { namesType } from './accept.ts';
 import { cachedBuilt, readBuilt } from './built-files.ts';
 import type { ApiRequest } from './request.ts';
 import { type ApiResponse, type Headers, text } from './response.ts';
@@ -66,7 +67,7 @@ export const rootRoutes = defineRoutes(noSchemas, {
 /** Sends a browser to the web page. The address is relative, so that it keeps the path prefix of a proxy. */
 function bannerOrRedirect(request: ApiRequest): ApiResponse {
   const headers = { Vary: 'Accept, Accept-Encoding' };
-  return request.header('accept').includes('text/html')
+  return namesType(request.header('accept'), 'text/html')
     ? { status: 302, headers: { ...headers, Location: 'ui' } }
     : text(200, 'Consul Agent', headers);
 }

@@ -3,14 +3,7 @@ import { Command, Option } from 'commander';
 import { reportKinds } from '../../../proto/schema/node-kind.ts';
 import type { Figures, Report } from '../../../proto/schema/report.ts';
 import { Calendar, localTimezone } from '../../../proto/time/period.ts';
-import {
-  figureColumns,
-  formatSeconds,
-  kindTitles,
-  notesOf,
-  periodText,
-  reportCsv,
-} from '../../api/text/report.ts';
+import { figureColumns, formatSeconds, kindTitles, notesOf, periodText } from '../../api/text/report.ts';
 import { type AgentOptions, apiOf, printJson, withConnection } from '../common-options.ts';
 import { HttpError } from '../http-api.ts';
 import { readSiteNodes } from '../listed-nodes.ts';
@@ -66,6 +59,7 @@ async function show(names: readonly string[], options: Options, io: Io): Promise
     await io.print([`${periodText(report)}\n`, ...notes, tables(report, daily, io)].join(''));
   else if (format === 'json') await printJson(io, report);
   else {
+    const { reportCsv } = await import('../../api/text/report-csv.ts');
     await io.print(reportCsv(report, daily));
     await io.printError(notes.join(''));
   }

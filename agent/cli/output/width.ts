@@ -1,19 +1,9 @@
 /** Width of text on a terminal, where some characters take two columns and others none. */
-
-const wide =
-  /\p{Emoji_Presentation}|[\u1100-\u115f\u2e80-\u303e\u3041-\ua4cf\uac00-\ud7a3\uf900-\ufaff\ufe30-\ufe6f\uff00-\uff60\uffe0-\uffe6]/u;
-const narrow = /^[\u0020-\u007e]*$/;
+import stringWidth from 'fast-string-width';
 
 export function widthOf(text: string): number {
-  if (narrow.test(text)) return text.length;
-  let width = 0;
-  for (const character of text) width += widthOfCharacter(character);
-  return width;
-}
-
-function widthOfCharacter(character: string): number {
-  if (/\p{Mark}|\p{Cf}/u.test(character)) return 0;
-  return wide.test(character) ? 2 : 1;
+  // `splitAtWidth` needs every character to fit into two columns.
+  return stringWidth(text, { tabWidth: 1 });
 }
 
 /** Adds spaces up to this width. */
@@ -32,19 +22,29 @@ export function cutEnd(text: string, widthMax: number): string {
  */
 export function cutMiddle(text: string, widthMax: number): string {
   if (widthOf(text) <= widthMax) return text;
-  const end = [...start([...text].reverse().join(''), Math.floor((widthMax - 1) / 2))].reverse().join('');
+  const end = fitting(charactersOf(text).reverse(), Math.floor((widthMax - 1) / 2))
+    .reverse()
+    .join('');
   return `${start(text, widthMax - 1 - widthOf(end))}…${end}`;
 }
 
 function start(text: string, widthMax: number): string {
-  let kept = '';
+  return fitting(charactersOf(text), widthMax).join('');
+}
+
+/** Keeps each mark with its character, because a mark can make that character wide, as in an emoji. */
+function charactersOf(text: string): string[] {
+  return text.match(/.\p{Mark}*/gsu) ?? [];
+}
+
+/** Returns the first characters that fit into the width. */
+function fitting(characters: string[], widthMax: number): string[] {
   let width = 0;
-  for (const character of text) {
-    width += widthOfCharacter(character);
-    if (width > widthMax) break;
-    kept += character;
-  }
-  return kept;
+  const end = characters.findIndex((character) => {
+    width += widthOf(character);
+    return width > widthMax;
+  });
+  return end === -1 ? characters : characters.slice(0, end);
 }
 
 /**

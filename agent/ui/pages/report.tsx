@@ -3,7 +3,7 @@ import { useState } from 'preact/hooks';
 import { reportKinds } from '../../../proto/schema/node-kind.ts';
 import type { Report as ApiReport } from '../../../proto/schema/report.ts';
 import { Calendar, localTimezone } from '../../../proto/time/period.ts';
-import { figureColumns, kindTitles, notesOf, periodText, reportCsv } from '../../api/text/report.ts';
+import { figureColumns, kindTitles, notesOf, periodText } from '../../api/text/report.ts';
 import { type Params, request, withParams } from '../data/api.ts';
 import { usePolled } from '../data/polled.ts';
 import { usePager } from '../parts/pager.tsx';
@@ -129,6 +129,7 @@ function Download({ params }: { params: Params }) {
   const [problem, setProblem] = useState('');
   const download = async () => {
     const report = await request<ApiReport>(withParams('/v1/report', params));
+    const { reportCsv } = await import('../../api/text/report-csv.ts');
     const href = URL.createObjectURL(new Blob([reportCsv(report)], { type: 'text/csv' }));
     const name = `uptime-${params.month || report.Until.slice(0, 10)}.csv`;
     Object.assign(document.createElement('a'), { href, download: name }).click();

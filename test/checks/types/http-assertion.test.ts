@@ -169,6 +169,8 @@ test.each([
   ['a byte order mark', 'text/plain; charset=latin1', Buffer.from('\ufeffÜbersicht', 'utf16le'), 'Übersicht'],
   ['the header and not the page', 'text/html; charset=utf-8', Buffer.from('<meta charset=latin1>Ü'), 'Ü'],
   ['UTF-8 for an unknown name', 'text/html; charset=none', Buffer.from('Übersicht'), 'Übersicht'],
+  ['a name that Node.js lacks', 'text/html; charset=iso-8859-16', latin1('\xaa'), 'Ș'],
+  ['a name that browsers refuse', 'text/html; charset=iso-2022-kr', latin1('a'), '\ufffd'],
   ['UTF-8 for JSON with a wrong header', 'application/json; charset=latin1', Buffer.from('"Ü"'), 'Ü'],
 ])('the charset of the body is taken from %s', (_, type, body, text) => {
   const page = { headers: { 'content-type': type }, body };
@@ -183,6 +185,13 @@ test('JSON in another charset and headers in UTF-8 are compared as text', () => 
   };
   const assert = { json: { state: 'grün' }, header: { 'X-Site': 'Köln' } };
   expect(failures(assert, { headers, body: latin1('{"state":"grün"}') })).toEqual([]);
+});
+
+test('every named entity of HTML is decoded', () => {
+  const page = { body: Buffer.from('<p>Der Dienst ist nicht verf&uuml;gbar &#x1F6A7;</p>') };
+  expect(failures({ body: 'verfügbar 🚧', body_not: 'nicht verfügbar' }, page)).toEqual([
+    'critical: body contains "nicht verfügbar"',
+  ]);
 });
 
 test('a text matches as the browser shows it, and a failure mentions upper and lower case', () => {

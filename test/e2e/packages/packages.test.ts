@@ -19,7 +19,7 @@ interface Component {
 }
 
 const pinnedNode = readJson(join(repository, 'agent/package/node.json'));
-const librariesOfThePage = ['@preact/signals', '@preact/signals-core', 'preact', 'uplot'];
+const librariesOfThePage = ['@preact/signals', '@preact/signals-core', 'papaparse', 'preact', 'uplot'];
 
 let folder = '';
 /** The unpacked tarball. */

@@ -48,9 +48,14 @@ test.each([
   ['in JSON', String.raw`Gr\u00fcn\/\"a b\"\u0026\u003cc\u003e`],
   ['in JSON in JSON', JSON.stringify(JSON.stringify(secret)).slice(3, -3)],
   ['in HTML', 'Gr&#252;n&#x2F;&quot;a b&#34;&amp;&lt;c&gt;'],
+  ['in HTML with named entities', 'Gr&uuml;n&sol;&quot;a b&quot;&amp;&lt;c&gt;'],
   ['in base64', Buffer.from(secret).toString('base64')],
 ])('a secret is hidden %s, and the text around it is not changed', (_, echo) => {
   expect(redactText(`İ 5%20\\n ${echo} &amp; End`, [secret])).toBe('İ 5%20\\n (hidden) &amp; End');
+});
+
+test('a secret that looks like the name of an entity is hidden once', () => {
+  expect(redactText('a &hunter22; b', ['hunter22'])).toBe('a &(hidden); b');
 });
 
 test('a short secret is not hidden at the start of a longer word', () => {

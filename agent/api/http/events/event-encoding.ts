@@ -2,8 +2,10 @@
  * Encodes the records of an event stream (events, gaps, positions and errors) as text. The same record goes
  * to many subscribers, so its JSON is cached until the record is garbage collected.
  */
+
 import type { StreamRecord } from '../../../../proto/schema/event.ts';
 import type { LocalRecord } from '../../../../proto/schema/local-event.ts';
+import { namesType } from '../accept.ts';
 import type { ApiRequest } from '../request.ts';
 import type { Headers } from '../response.ts';
 
@@ -25,7 +27,7 @@ export type TextForm = 'lines' | 'server-sent';
  * is server-sent events.
  */
 export function textForm(request: ApiRequest): { readonly form: TextForm; readonly headers: Headers } {
-  const isLines = request.header('accept').includes('application/x-ndjson');
+  const isLines = namesType(request.header('accept'), 'application/x-ndjson');
   const type = isLines ? 'application/x-ndjson' : 'text/event-stream';
   return {
     form: isLines ? 'lines' : 'server-sent',

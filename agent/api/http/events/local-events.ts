@@ -10,6 +10,7 @@ import { ExpectedError, isExpected } from '../../../../proto/errors.ts';
 import { compileEventFilter, kindsOf } from '../../../../proto/filter/event-filter.ts';
 import type { LocalEvent, LocalRecord } from '../../../../proto/schema/local-event.ts';
 import { localEventsKept, localKinds } from '../../../gossip/events/local-events.ts';
+import { namesType } from '../accept.ts';
 import { eventFilter } from '../openapi/parameters.ts';
 import type { ApiRequest } from '../request.ts';
 import { requireGossip } from '../require-gossip.ts';
@@ -40,7 +41,9 @@ export const localEventRoutes = defineRoutes(() => import('./local-events-schema
 });
 
 function listOrStream(request: ApiRequest, context: RouteContext): ApiResponse<LocalEvent[]> {
-  if (/text\/event-stream|application\/x-ndjson/.test(request.header('accept'))) {
+  if (
+    ['text/event-stream', 'application/x-ndjson'].some((type) => namesType(request.header('accept'), type))
+  ) {
     return streamLocalEvents(request, context);
   }
   const events = requireGossip(context).localEvents.list().filter(compileFilter(request));

@@ -2,7 +2,9 @@
  * The page behind the acknowledgement link of a notification. It loads no other file, so that it also works
  * behind a proxy that forwards only this path.
  */
+
 import { hash } from 'node:crypto';
+import escapeHtml from 'escape-html';
 import { isExpected } from '../../../../proto/errors.ts';
 import type { LinkedProblems } from '../../../../proto/schema/rpc/acknowledgements.ts';
 import { type ApiResponse, text } from '../response.ts';
@@ -99,8 +101,4 @@ ${content}
 </html>
 `;
   return text(status, html, headers);
-}
-
-function escapeHtml(value: string): string {
-  return value.replaceAll(/[&<>"']/g, (character) => `&#${character.charCodeAt(0)};`);
 }

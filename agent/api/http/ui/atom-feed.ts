@@ -1,4 +1,5 @@
 /** The Atom feed of the status page. Import this file lazily, because it loads a library. */
+import escapeHtml from 'escape-html';
 import { Feed } from 'feed';
 import { Calendar } from '../../../../proto/time/period.ts';
 import type { StatusPageConfig } from '../../../config/status-page-config.ts';
@@ -35,15 +36,11 @@ export function atomFeed(
       id: `urn:rollcall:notice:${id}`,
       // feed2imap takes an entry with a known link for an old one.
       link: `${origin}status?entry=${id}#${ID}`,
-      title: asHtml(`${label}: ${Title}`),
-      content: asHtml(`${period}\n\n${Text}`.trim()).replace(/\r?\n/g, '<br>'),
+      // The library declares each title and content as HTML, and escapes neither markup nor a second `]]>`.
+      title: escapeHtml(`${label}: ${Title}`),
+      content: escapeHtml(`${period}\n\n${Text}`.trim()).replace(/\r?\n/g, '<br>'),
       date: new Date(wallMs),
     });
   }
   return feed.atom1().replaceAll(`href="${origin}`, 'href="').replace(notInXml, '\uFFFD');
-}
-
-/** The library declares each title and content as HTML, and escapes neither markup nor a second `]]>`. */
-function asHtml(text: string): string {
-  return text.replaceAll('&', '&amp;').replaceAll('<', '&lt;').replaceAll('>', '&gt;');
 }

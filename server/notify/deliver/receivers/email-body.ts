@@ -1,8 +1,8 @@
 /** Builds the plain text and the HTML body of a notification mail. */
 
+import escapeHtml from 'escape-html';
 import type { Notification } from '../../notification.ts';
 import { phaseOf } from '../../notification.ts';
-import { escapeMarkup } from './common/escape-markup.ts';
 import { linksOf } from './common/links.ts';
 
 const colors = { critical: '#b00000', warning: '#a06000', info: '#205080' } as const;
@@ -15,9 +15,9 @@ export function mailBody(notification: Notification): { text: string; html: stri
   return {
     text: [text, '', ...links.map((link) => `${link.label}: ${link.url}`), ''].join('\n'),
     html: [
-      `<p style="color:${color};font-weight:bold">${escapeMarkup(title)}</p>`,
-      `<pre style="white-space:pre-wrap">${escapeMarkup(text)}</pre>`,
-      ...links.map((link) => `<p><a href="${escapeMarkup(link.url)}">${link.label}</a></p>`),
+      `<p style="color:${color};font-weight:bold">${escapeHtml(title)}</p>`,
+      `<pre style="white-space:pre-wrap">${escapeHtml(text)}</pre>`,
+      ...links.map((link) => `<p><a href="${escapeHtml(link.url)}">${link.label}</a></p>`),
     ].join('\n'),
   };
 }

@@ -52,9 +52,9 @@ notify:
   const show = async () => (await harness.request('GET', link)).text;
   const press = async (by: string) => (await harness.request('POST', `${link}&by=${by}`)).text;
   expect(await show()).toMatch(
-    /<h1>&#60;i&#62;Disk on web-1 is critical.*<form.*ui\/nodes\/web-1\/checks\/disk/s,
+    /<h1>&lt;i&gt;Disk on web-1 is critical.*<form.*ui\/nodes\/web-1\/checks\/disk/s,
   );
-  expect(await press('%3Cann')).toMatch(/Disk on web-1 is critical.*Acknowledged by &#60;ann/s);
+  expect(await press('%3Cann')).toMatch(/Disk on web-1 is critical.*Acknowledged by &lt;ann/s);
   expect(await show()).not.toContain('<form');
   await harness.request('PUT', '/v1/notify/release', { Node: 'web-1', Check: 'disk', By: 'ann' });
   expect(await show()).toContain('<form');
