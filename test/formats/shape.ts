@@ -131,7 +131,8 @@ class TypeReader {
 
   #convert(type: Type): Schema {
     const checker = this.#checker;
-    if (type.isErrorType()) throw new Error('test/formats/types.ts has a type error: run `npm run check`');
+    if (type.isErrorType())
+      throw new Error('test/formats/types.ts has a type error: run `npx tsc -p test/formats`');
     if (type.flags & (TypeFlags.Any | TypeFlags.Unknown) || type.getAliasSymbol()?.name === 'JSONType')
       return {};
     if (type.flags & (TypeFlags.Undefined | TypeFlags.Never)) return { anyOf: [] };

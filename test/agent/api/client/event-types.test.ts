@@ -1,4 +1,4 @@
-/** `npm run check` runs these tests of types. */
+/** CI compiles these tests of types with `test/tsconfig.type-tests.json`. */
 import { expectTypeOf, test } from 'vitest';
 import type * as client from '../../../../agent/api/client/index.ts';
 import type { AbsenceEvidence } from '../../../../proto/schema/absence.ts';

@@ -7,7 +7,7 @@ const schemas = async () => ({ total: z.object({ Count: z.int() }) });
 const handler = () => json({ Count: 1 });
 const route = { summary: 'Counts.', access: 'anyone', answer: 'total', handler } as const;
 
-// `npm run check` fails if one of these compiles.
+// `test/tsconfig.type-tests.json` fails in CI if one of these compiles.
 // @ts-expect-error: a schema that does not exist
 defineRoutes(schemas, { 'GET /count': { ...route, body: 'other' } });
 // @ts-expect-error: a response that does not fit its schema
