@@ -8,7 +8,7 @@
  * seconds since 1970.
  *
  * `npm sbom` cannot do this: it knows nothing of Node.js and the web page, and with `--omit dev` it leaves
- * out `yaml` (see findings/npm-sbom-omits-a-production-dependency.sh).
+ * out `yaml`, because a development dependency names that package too.
  */
 import { createHash } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';

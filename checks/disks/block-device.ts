@@ -49,6 +49,7 @@ export async function observeBlockDevice(
 /**
  * ext4 keeps its count of errors on the disk until `e2fsck` clears it. So the count alone says that the file
  * system needs a repair, and only an error since it was mounted can have put it out of service.
+ * Debian's Linux 6.1 and 6.12 show only in this count that an error has made the file system read-only.
  */
 async function observeExt4(run: DiskRun, mount: HostMount, name: string, path: string): Promise<Observation> {
   const read = async (file: string) => (await run.facts.kernelFile(`/sys/fs/ext4/${name}/${file}`)).trim();

@@ -142,8 +142,7 @@ function isSameFolder(mount: Mount, outer: Mount): boolean {
 export function toHostMount(mount: Mount, isMountReadOnly = mount.options.includes('ro')): HostMount {
   const { path, type, source, device, root, options, fileSystemOptions } = mount;
   // After a disk error, the kernel makes a file system read-only, but its mounts keep the option `rw`. Newer
-  // kernels also keep `rw` on the file system itself, and add `emergency_ro`
-  // (findings/linux-ext4-emergency-ro.sh).
+  // kernels also keep `rw` on the file system itself, and add `emergency_ro`.
   const refusesWrites = fileSystemOptions.some((option) => option === 'ro' || option === 'emergency_ro');
   // An overlay without an upper folder is read-only from the start, even if its mount has the option `rw`.
   const isNeverWritable =

@@ -4,7 +4,7 @@
  * second instead of five, and accepts late answers.
  * Each query has a c-ares resolver to itself, with a single server. A shared resolver would shorten its timeout
  * to a few times the latency that it has measured, and would ignore the answer to a query that it has already
- * repeated.
+ * repeated. With several servers, c-ares would not ask the next one after a SERVFAIL.
  */
 
 import dns from 'node:dns';

@@ -128,7 +128,7 @@ function endOf({ validTo }: X509Certificate): number {
 
 /**
  * Returns one chain of the server. It begins with the server's own certificate, and continues with the first
- * issuer that Node.js finds for each certificate.
+ * issuer that Node.js finds for each certificate. That need not be the chain that OpenSSL has verified.
  */
 function linkedChainOf(socket: TLSSocket): PeerCertificate[] {
   const chain: PeerCertificate[] = [];

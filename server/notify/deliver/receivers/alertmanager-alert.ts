@@ -120,7 +120,8 @@ function postable(
  * - If `alert` is resolved and Alertmanager holds an alert that started later, nothing is posted.
  *   Alertmanager keeps one alert per set of labels, so the post would resolve the newer alert.
  * - If the severity has changed, the alert with the old severity is posted as resolved. The severity is a
- *   label, so Alertmanager treats the two as different alerts.
+ *   label, so Alertmanager treats the two as different alerts. Only a known alert is resolved in this way,
+ *   because Alertmanager can tell people of the end of an alert that never fired.
  */
 export function withKnown(
   alert: PostableAlert,
