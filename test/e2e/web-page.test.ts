@@ -106,6 +106,13 @@ describeWithPeers('the web page', ['chromium'], () => {
     expect(errors).toEqual([]);
   });
 
+  test('the report is downloaded as CSV, by code that the page loads only then', async () => {
+    await open('/ui/report', 'Report');
+    const download = page.waitForEvent('download');
+    await page.getByText('Download as CSV').click();
+    expect(await readFile(await (await download).path(), 'utf8')).toMatch(/^kind,name,.*\nservice,shop,/s);
+  });
+
   test.each([
     ['overview', '/ui', '1 problem', 'shop answers'],
     ['check', '/ui/nodes/web/checks/shop-http', 'shop answers', 'Passing by day'],
