@@ -16,6 +16,8 @@ const slow = [
 ];
 const simulations = 'test/sim/**/*.slow.test.ts';
 const realProcesses = 'test/{e2e,interop,torture}/**/*.test.ts';
+/** It builds rollcall twice, so it has its own project, which CI runs only on the oldest Node.js. */
+const npmGit = 'test/e2e/first-steps/npm-git.test.ts';
 const release = 'test/**/*.release.test.ts';
 
 /** Files of one worker share its modules: loading them for each file took more than half of the time. */
@@ -89,12 +91,13 @@ export default defineConfig({
         },
       },
       { extends: true, test: { name: 'simulations', include: [simulations], ...inSharedWorkers } },
+      { extends: true, test: { name: 'npm-git', include: [npmGit] } },
       {
         extends: true,
         test: {
           name: 'e2e',
           include: [realProcesses],
-          exclude: [release],
+          exclude: [npmGit, release],
           setupFiles: ['test/save-compile-cache.ts'],
           // These tests wait about half of the time. Vitest runs a project with its own number of workers
           // only as a separate group.

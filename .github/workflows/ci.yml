@@ -64,5 +64,5 @@ jobs:
       - run: npm ci
       - run: npm test
       - run: npm run demo -- --script
-      - run: npx vitest run test/e2e/first-steps/quick-start.test.ts
+      - run: npx vitest run test/e2e/first-steps/quick-start.test.ts test/e2e/first-steps/npm-git.test.ts
       - run: npm pack && npm install --global ./rollcall-*.tgz && rollcall --version

@@ -8,6 +8,7 @@ import { mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'nod
 import { dirname, join, resolve } from 'node:path';
 import { expect } from 'vitest';
 import { type Ports, program } from '../e2e/agents.ts';
+import type { Installation } from '../e2e/packages/installation.ts';
 import { blocksOf, read, root, sectionOf } from './documents.ts';
 
 /** Each repetition starts processes, so a shorter interval would keep a core busy. */
@@ -28,8 +29,14 @@ export class Walkthrough {
 
   /**
    * Commands connect to the agent at `ports`. `replacements` are for other ports and URLs in the document.
+   * Without `installation`, the commands and programs use the build of this checkout.
    */
-  constructor(folder: string, ports: Ports, replacements: Readonly<Record<string, string | number>> = {}) {
+  constructor(
+    folder: string,
+    ports: Ports,
+    replacements: Readonly<Record<string, string | number>> = {},
+    installation?: Installation,
+  ) {
     this.#folder = folder;
     this.#ports = ports;
     const portFlags = `--http-port ${ports.http} --dns-port ${ports.dns} --serf-port ${ports.serf} --server-port ${ports.server}`;
@@ -42,12 +49,13 @@ export class Walkthrough {
       8301: ports.serf,
       ...replacements,
     };
-    this.save('bin/rollcall', `#!/bin/sh\nexec '${process.execPath}' '${program}' "$@"\n`, 0o755);
+    const command = installation ? `'${installation.command}'` : `'${process.execPath}' '${program}'`;
+    this.save('bin/rollcall', `#!/bin/sh\nexec ${command} "$@"\n`, 0o755);
     // The programs in documents import the client from the package.
     const installed = join(folder, 'node_modules/rollcall');
     mkdirSync(dirname(installed), { recursive: true });
     rmSync(installed, { force: true });
-    symlinkSync(root, installed);
+    symlinkSync(installation?.root ?? root, installed);
   }
 
   /** Returns the absolute path. */

@@ -2,7 +2,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { mkdir, mkdtemp, readdir, readFile, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { fileURLToPath, pathToFileURL } from 'node:url';
 import { execa } from 'execa';
 import { expect } from 'vitest';
 import { freePorts, until } from '../agents.ts';
@@ -32,6 +32,16 @@ export async function copyWorkingTree(target: string): Promise<void> {
     'git ls-files -z -co --exclude-standard | tar -c --null -T - --ignore-failed-read | tar -x -C "$TARGET"',
     { TARGET: target },
   );
+}
+
+/** Makes a new repository whose only commit is the working tree, and returns its URL for npm. */
+export async function commitWorkingTree(target: string): Promise<string> {
+  await copyWorkingTree(target);
+  await shell(
+    target,
+    'git init && git add --all && git -c user.name=test -c user.email=test@example.com commit --no-gpg-sign -m test',
+  );
+  return `git+${pathToFileURL(target)}`;
 }
 
 /** Files that earlier builds could have left in a clone. */

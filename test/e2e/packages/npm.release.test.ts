@@ -1,4 +1,4 @@
-/** Follows the README's installation with npm, in a copy of the sources. It needs the npm registry. */
+/** The installations with npm that ../first-steps/npm-git.test.ts leaves out. They need the npm registry. */
 import { mkdtemp, rm, symlink } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -6,15 +6,16 @@ import { expect, onTestFinished, test } from 'vitest';
 import { read } from '../../docs/documents.ts';
 import {
   addStaleFiles,
+  commitWorkingTree,
   copyWorkingTree,
   expectManPages,
   expectWorkingServer,
   npmInstallation,
   repository,
   shell,
-} from '../packages/installation.ts';
+} from './installation.ts';
 
-test("the README's command installs a working program with npm, and no file of an earlier build", async () => {
+test("the guide's tarball installs a working program, and no file of an earlier build", async () => {
   const folder = await mkdtemp(join(tmpdir(), 'rollcall-npm-package-'));
   onTestFinished(() => rm(folder, { recursive: true, force: true }));
   const clone = join(folder, 'used clone');
@@ -22,7 +23,7 @@ test("the README's command installs a working program with npm, and no file of a
   await symlink(join(repository, 'node_modules'), join(clone, 'node_modules'));
   await addStaleFiles(clone);
 
-  const line = read('README.md').match(/^npm pack .*$/m)?.[0] ?? '';
+  const line = read('docs/how-to/install.md').match(/^npm pack .*$/m)?.[0] ?? '';
   expect(line).toContain('npm install --global');
   const prefix = join(folder, 'prefix');
   await shell(clone, line, { npm_config_prefix: prefix });
@@ -31,4 +32,14 @@ test("the README's command installs a working program with npm, and no file of a
   await expectWorkingServer(installation, folder);
   expectManPages(installation.root);
   expect(await shell(installation.root, "find dist -name 'stale.*'")).toBe('');
+});
+
+test('a global installation from a git URL fails without --install-links, and names that option', async () => {
+  const folder = await mkdtemp(join(tmpdir(), 'rollcall-npm-git-'));
+  onTestFinished(() => rm(folder, { recursive: true, force: true }));
+  const url = await commitWorkingTree(join(folder, 'repository'));
+  const env = { npm_config_prefix: join(folder, 'prefix') };
+  await expect(shell(folder, `npm install --global ${url}`, env)).rejects.toThrow(
+    'add the option --install-links',
+  );
 });

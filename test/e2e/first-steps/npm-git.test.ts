@@ -1,0 +1,90 @@
+/** Installs rollcall from a git URL as the README says, and follows the README. It needs the npm registry. */
+import { once } from 'node:events';
+import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { createServer } from 'node:http';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { read } from '../../docs/documents.ts';
+import { Walkthrough } from '../../docs/walkthrough.ts';
+import { freePort } from '../../ports.ts';
+import { freePorts, until } from '../agents.ts';
+import {
+  commitWorkingTree,
+  expectWorkingServer,
+  type Installation,
+  npmInstallation,
+  shell,
+} from '../packages/installation.ts';
+
+let folder = '';
+let url = '';
+
+beforeAll(async () => {
+  folder = await mkdtemp(join(tmpdir(), 'rollcall-npm-git-'));
+  url = await commitWorkingTree(join(folder, 'repository'));
+});
+
+afterAll(() => rm(folder, { recursive: true, force: true }));
+
+function readmeCommand(pattern: RegExp): string {
+  const [command = ''] = read('README.md').match(pattern) ?? [];
+  expect(command).toContain('git+URL');
+  return command.replace('git+URL', url);
+}
+
+/** Accepts messages as Slack does. Also stands in for the website of the README. */
+async function startSlack() {
+  const messages: string[] = [];
+  const server = createServer((request, response) => {
+    text(request).then(
+      (body) => {
+        messages.push(body);
+        response.writeHead(200).end('ok');
+      },
+      () => response.destroy(),
+    );
+  });
+  const port = await freePort();
+  await once(server.listen(port, '127.0.0.1'), 'listening');
+  onTestFinished(() => void server.close());
+  return { url: `http://127.0.0.1:${port}`, messages };
+}
+
+async function followReadme(installation: Installation): Promise<void> {
+  const slack = await startSlack();
+  const replacements = { 'https://example.com': slack.url, 'https://hooks.slack.com': slack.url };
+  const user = new Walkthrough(
+    await mkdtemp(join(folder, 'user-')),
+    await freePorts(),
+    replacements,
+    installation,
+  );
+  onTestFinished(() => user.stop());
+  await user.follow('README.md');
+  await until('the failure is notified', () =>
+    slack.messages.some((body) => body.includes('jobs are waiting')),
+  );
+}
+
+test('a global installation leads to a ticket and a notification, and runs a server', async () => {
+  const prefix = join(folder, 'prefix');
+  await shell(folder, readmeCommand(/^npm install --global .*/m), { npm_config_prefix: prefix });
+  await Promise.all([
+    followReadme(npmInstallation(prefix)),
+    expectWorkingServer(npmInstallation(prefix), folder),
+  ]);
+});
+
+test('an installation into a project leads to a ticket and a notification', async () => {
+  const project = join(folder, 'project');
+  await mkdir(project);
+  await writeFile(join(project, 'package.json'), '{}');
+  await shell(project, readmeCommand(/npm install git[^`]*/));
+  await followReadme({
+    command: join(project, 'node_modules/.bin/rollcall'),
+    root: join(project, 'node_modules/rollcall'),
+    node: process.execPath,
+  });
+});
