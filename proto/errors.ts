@@ -40,7 +40,7 @@ const errors = {
   NODE_REMOVED: { status: 500, text: 'the node was removed, and its certificate is revoked' },
   FOREIGN_CLUSTER: { status: 500, text: 'the other side belongs to another cluster' },
   PROTOCOL: { status: 500, text: 'the other side does not speak our protocol' },
-  /** The data directory or the cluster needs a newer version of rollcall, or has data of one before 1.4. */
+  /** The data directory or the cluster needs a newer version of rollcall, or is too old for this one. */
   VERSION_TOO_OLD: { status: 500, text: 'this version of rollcall is too old' },
   OFFSET_TRIMMED: { status: 410, text: 'the log no longer holds this offset' },
   OFFSET_FUTURE: { status: 400, text: 'the offset is after the last event' },

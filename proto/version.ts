@@ -13,29 +13,20 @@ export const consulVersion = '1.8.7';
 export const consulRevision = `rollcall-${programVersion}`;
 
 /**
- * The highest command level that this program supports. The level is a version number for what the servers
- * store: a release that adds a Raft command, or a key of the definitions of `rollcall apply`, raises
- * `supported` by one and gives the new command or key that level. The cluster has a level too, and refuses
- * everything above it. The cluster's level rises when an upgrade is finalized, so until then servers can go
- * back to the previous release. See docs/internals/formats.md.
- *
- * `oldest` is the level of release 1.4. This program lacks the rules of lower levels, and refuses their data.
+ * The command level is a version number for what the servers store, and for the rules of their state machine.
+ * A cluster stays at the `previous` level, that of the last release, until its upgrade is finalized. Until then
+ * its servers can go back to that release. See docs/internals/formats.md.
  */
-export const commandLevels: { readonly oldest: number; readonly supported: number } = {
-  oldest: 5,
+export const commandLevels: { readonly previous: number; readonly supported: number } = {
+  previous: 7,
   supported: 8,
 };
 
 /**
- * What to do with a data directory, snapshot or backup that has the format of a build before release 1.0.0.
+ * What to do with a data directory, snapshot or backup that has the format of a build before the first release.
  */
 export const earlyFormatAdvice =
   'an early development version wrote it, and only that version can read it. To keep your definitions and keys, run that version with this data, and save them with `rollcall export > definitions.yaml` and `rollcall kv export > keys.json`. Then set up a new cluster with empty data directories, and run `rollcall apply definitions.yaml` and `rollcall kv import @keys.json`';
-
-/** Returns the message that refuses data below `commandLevels.oldest`. `subject` names that data. */
-export function oldDataText(subject: string): string {
-  return `${subject} is too old for rollcall ${programVersion}, because it was written before the upgrade to 1.4 was finalized. Run the cluster with rollcall 1.4, and run \`rollcall operator finalize-upgrade\` and \`rollcall backup\`. Then restore that backup with ${programVersion}`;
-}
 
 /** Returns the message that refuses something new, such as a command, while an upgrade is not finalized. */
 export function notFinalizedText(subject: string): string {

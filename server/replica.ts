@@ -73,7 +73,7 @@ export class Replica {
     this.#ports = ports;
     this.#server = server;
     this.#skipped = new SkippedEntries(ports.folder);
-    this.#notedLevel = ports.folder.meta.finalized?.level ?? 1;
+    this.#notedLevel = ports.folder.meta.finalized?.level ?? 0;
   }
 
   get #id(): ServerId {
@@ -190,6 +190,7 @@ export class Replica {
         logger,
         notify: this.#server.notifyRules,
         commandLevel: this.#server.commandLevel,
+        halt: (error) => this.halt(error),
         initialEnrollment: this.#ports.authority?.initial ?? undefined,
         rpc,
         isConnected: (id) => peerConnections.isConnected(id),
@@ -216,6 +217,7 @@ export class Replica {
         history.index.follow(clock, events, signal),
         raftNode.wallClock.follow(rpc, onChange, signal),
         guard.run(signal),
+        this.leaderTasks?.refuseOldLeader(signal),
         this.#server.notifyRules.run(signal),
         findServers({ name, clock, gossip, state: () => consensus.fsm.state }, signal),
         lastLeader.follow(clock, raftNode, signal),

@@ -380,7 +380,7 @@ export class Server {
     const { clock, config } = this.#ports;
     const { acl = null, datacenter } = config;
     if (acl === null) return null;
-    const state = () => requireCluster(this.#replica.consensus).fsm.state.acl;
+    const state = () => requireCluster(this.#replica.consensus).fsm.state;
     return new TokenAccess({ clock, datacenter, defaultPolicy: acl.defaultPolicy, state });
   }
 

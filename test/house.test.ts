@@ -3,7 +3,10 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { dirname, join, normalize } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
+import { keyLevels } from '../proto/schema/definitions/key-levels.ts';
+import { commandLevels } from '../proto/version.ts';
 import { reasons } from '../server/notify/decide/reasons/list.ts';
+import { ownRelease, pathIn, releasesWith } from './formats/releases.ts';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
 const filesIn = (folder: string) =>
@@ -34,6 +37,11 @@ const mayImport: ReadonlyArray<readonly [from: RegExp, to: RegExp]> = [
     /^agent\/(ui|api\/text)\//,
     /^(agent\/(ui|api\/text|api\/client)|proto)\/|^agent\/api\/http\/.*-schemas\.ts$/,
   ],
+  // A client agent may call a server of the previous release.
+  [
+    /^agent\/link\/servers\/server-link\.ts$/,
+    /^(agent\/link\/|proto\/|server\/state\/upgrade\/commands\.ts$)/,
+  ],
   [/^agent\//, /^(agent\/(?!run\/daemon\/)|checks\/|proto\/)/],
 ];
 
@@ -43,7 +51,7 @@ const orders = {
     'no-debugger.ts program-files.ts startup-errors.ts gossip config logger.ts link local api run ui cli package',
   server:
     'host.ts gossip-view.ts state authority.ts events notify raft readiness.ts leader api options.ts replica.ts server.ts',
-  'server/state': 'catalog fsm reads',
+  'server/state': 'catalog fsm upgrade reads',
   'server/notify':
     'now.ts notification.ts alert-list.ts records word deliver decide rules.ts dispatcher.ts leader-task.ts',
 };
@@ -63,7 +71,10 @@ const folderOf: Readonly<Record<string, RegExp>> = {
   ws: /^(agent\/api\/http|proto\/remote)\//,
 };
 
-const cores = /^(agent\/gossip\/core|server\/raft\/core|server\/state\/(fsm|catalog))\//;
+/** The steps of an upgrade use the tables, and these files above the tables use the steps. */
+const usesUpgrade = /^server\/state\/fsm\/(fsm|command|restore-snapshot)\.ts server\/state\/upgrade\//;
+
+const cores = /^(agent\/gossip\/core|server\/raft\/core|server\/state\/(fsm|catalog|upgrade))\//;
 
 test('files import only from the folders that the rules allow', () => {
   const wrong = imports.filter(({ from, to }) => {
@@ -81,7 +92,8 @@ test.each(Object.entries(orders))(
     const rankOf = (path: string) => order.split(' ').indexOf(path.slice(folder.length).split('/')[1]!);
     expect(sources.filter((path) => isInside(path) && rankOf(path) === -1)).toEqual([]);
     const upward = imports.filter(
-      ({ from, to }) => isInside(from) && isInside(to) && rankOf(to) > rankOf(from),
+      ({ from, to }) =>
+        isInside(from) && isInside(to) && rankOf(to) > rankOf(from) && !usesUpgrade.test(`${from} ${to}`),
     );
     expect(upward.map(({ from, to }) => `${from} → ${to}`)).toEqual([]);
   },
@@ -113,6 +125,30 @@ test('imports between the folders of server/state/fsm/ run in one direction', ()
     ({ from, to }) => isInFolder(from) && isInFolder(to) && rankOf(to) > rankOf(from),
   );
   expect(upward.map(({ from, to }) => `${from} → ${to}`)).toEqual([]);
+});
+
+test('only server/state/upgrade/ knows the command levels and releases before the previous one', () => {
+  const outside = [...texts].filter(([path]) => !path.startsWith('server/state/upgrade/'));
+  // A number that is compared with a level, assigned to one, or named as one in a comment.
+  const levels = /\b(?:\w*[lL]evel\)?(?: *(?:[<>]=?|[!=]==|=|:|\?\?) *)|[cC]ommand level )(\d+)\b/g;
+  const found = outside
+    // The levels of RAID, TLS and printers are something else.
+    .filter(([path]) => !path.startsWith('checks/'))
+    .flatMap(([path, text]) =>
+      [...text.matchAll(levels)].map(([code, level]) => [path, code, Number(level)] as const),
+    )
+    .filter(([, , level]) => level > 0 && level <= commandLevels.previous);
+  expect(found).toEqual([]);
+  expect(Object.values(keyLevels).filter((level) => level <= commandLevels.previous)).toEqual([]);
+  const releases =
+    /\b(?:release|rollcall|upgrade (?:to|from)|(?:agent|server|backup)s? (?:of|before)) \d+\.\d/i;
+  expect(outside.filter(([, text]) => releases.test(text)).map(([path]) => path)).toEqual([]);
+});
+
+test('the previous command level is that of the last release', () => {
+  const last = releasesWith('formats.txt').findLast((release) => release !== ownRelease)!;
+  const formats = readFileSync(pathIn(last, 'formats.txt'), 'utf8');
+  expect(formats).toContain(`## command level\n${commandLevels.previous}\n`);
 });
 
 // The build of the web page replaces everything in dist/agent/ui, so compiled modules there would be missing

@@ -247,8 +247,7 @@ export class MaintCommands {
       if (!isExpected(error)) throw error;
       if (work.phase !== 'waiting') return;
       work.detail = error.message;
-      // The servers are too old for turns.
-      if (error.code === 'PROTOCOL' || error.code === 'BAD_REQUEST') this.#end(progress, error.message);
+      if (error.code === 'BAD_REQUEST') this.#end(progress, error.message);
     }
   }
 
@@ -258,7 +257,7 @@ export class MaintCommands {
       await rpc().call('maintenance.endTurn', { node, id: work.id });
     } catch (error) {
       if (!isExpected(error)) throw error;
-      if (error.code !== 'PROTOCOL') return;
+      return;
     }
     work.mayHaveTurn = false;
     if (!this.#stopping.signal.aborted) this.#save();

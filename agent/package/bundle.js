@@ -122,8 +122,6 @@ const bundles = await Promise.all([
 ]);
 // esbuild keeps the mode of the file that the compiler has written.
 await chmod('dist/agent/cli/main.js', 0o755);
-// An agent of 1.5 that reloads after an upgrade starts this file, and then says that it needs a restart.
-await writeFile('dist/agent/programs/config-loader.js', "import './config-loader.cjs';\n");
 await writeOpenApiDocument();
 await writeBundledPackages(bundles.flatMap(({ metafile }) => Object.keys(metafile.inputs)));
 

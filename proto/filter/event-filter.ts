@@ -105,7 +105,7 @@ export function compileFirstMatch(
     if (matches(event)) return 'event';
     const evidence = problemEvidenceOf(event);
     if (evidence === undefined || !hasKind(event)) return undefined;
-    // Stored alerts from before release 1.2 have only the names of services.
+    // Stored events never change, and some alerts in them have only the names of services.
     if (evidence.Affects === undefined)
       return evidence.Services?.some((ServiceName) => matches({ ...event, ServiceName }))
         ? 'event'

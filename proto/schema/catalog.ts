@@ -23,7 +23,7 @@ export const agentSettings = z.object({
   missingAfterMs: z.number().nonnegative().nullable().optional(),
   pendingStatus: z.enum(['passing', 'warning']).optional(),
   /**
-   * The highest command level that the agent supports, which says which fleet checks it can run. Default: 1.
+   * The highest command level that the agent supports, which says which fleet checks it can run.
    */
   level: z.int().positive().optional(),
   /**
@@ -164,10 +164,7 @@ export const checkRow = z.object({
    * describes what it holds for an agent's own checks.
    */
   definition: catalogDefinition,
-  /**
-   * For a critical check of a target: whether the target has answered. Written from command level 7 on, and
-   * missing if an agent before release 1.6 has run the check.
-   */
+  /** For a critical check of a target: whether the target has answered. */
   hasAnswered: z.boolean().optional(),
   createIndex: index,
   modifyIndex: index,

@@ -40,26 +40,25 @@ export type AutopilotConfig = z.infer<typeof autopilotConfig>;
  * otherwise it must exist.
  */
 export const aclCommand = z.discriminatedUnion('kind', [
-  z.object({ kind: z.literal('acl.token.put'), v: z.literal(1), token: tokenInput, create: z.boolean() }),
-  z.object({ kind: z.literal('acl.token.delete'), v: z.literal(1), accessorId: z.string().max(64) }),
-  z.object({ kind: z.literal('acl.policy.put'), v: z.literal(1), policy: policyInput, create: z.boolean() }),
-  z.object({ kind: z.literal('acl.policy.delete'), v: z.literal(1), id: z.string().max(64) }),
-  z.object({ kind: z.literal('acl.role.put'), v: z.literal(1), role: roleInput, create: z.boolean() }),
-  z.object({ kind: z.literal('acl.role.delete'), v: z.literal(1), id: z.string().max(64) }),
-  z.object({ kind: z.literal('acl.authMethod.put'), v: z.literal(1), method: authMethodInput }),
-  z.object({ kind: z.literal('acl.authMethod.delete'), v: z.literal(1), name: z.string().max(1_024) }),
+  z.object({ kind: z.literal('acl.token.put'), token: tokenInput, create: z.boolean() }),
+  z.object({ kind: z.literal('acl.token.delete'), accessorId: z.string().max(64) }),
+  z.object({ kind: z.literal('acl.policy.put'), policy: policyInput, create: z.boolean() }),
+  z.object({ kind: z.literal('acl.policy.delete'), id: z.string().max(64) }),
+  z.object({ kind: z.literal('acl.role.put'), role: roleInput, create: z.boolean() }),
+  z.object({ kind: z.literal('acl.role.delete'), id: z.string().max(64) }),
+  z.object({ kind: z.literal('acl.authMethod.put'), method: authMethodInput }),
+  z.object({ kind: z.literal('acl.authMethod.delete'), name: z.string().max(1_024) }),
   z.object({
     kind: z.literal('acl.bindingRule.put'),
-    v: z.literal(1),
     rule: bindingRuleInput,
     create: z.boolean(),
   }),
-  z.object({ kind: z.literal('acl.bindingRule.delete'), v: z.literal(1), id: z.string().max(64) }),
+  z.object({ kind: z.literal('acl.bindingRule.delete'), id: z.string().max(64) }),
   /**
    * Bootstraps the ACL system. This is allowed only once, unless `resetIndex` equals the index of the last
    * bootstrap.
    */
-  z.object({ kind: z.literal('acl.bootstrap'), v: z.literal(1), token: tokenInput, resetIndex: count }),
+  z.object({ kind: z.literal('acl.bootstrap'), token: tokenInput, resetIndex: count }),
 ]);
 export type AclCommand = z.infer<typeof aclCommand>;
 
@@ -67,7 +66,6 @@ export type AclCommand = z.infer<typeof aclCommand>;
 export const catalogCommand = z.discriminatedUnion('kind', [
   z.object({
     kind: z.literal('node.left'),
-    v: z.literal(1),
     node: boundedName,
     life: count,
     cause: z.enum(['leave', 'operator']),
@@ -76,11 +74,10 @@ export const catalogCommand = z.discriminatedUnion('kind', [
     /** When the node was seen to leave, in Unix milliseconds. */
     observedWallMs: unixMs.optional(),
   }),
-  z.object({ kind: z.literal('node.reap'), v: z.literal(1), node: boundedName, life: count }),
+  z.object({ kind: z.literal('node.reap'), node: boundedName, life: count }),
   /** Consul's catalog/register, for external nodes. */
   z.object({
     kind: z.literal('catalog.register'),
-    v: z.literal(1),
     node: nodeRow
       .pick({ name: true, id: true, address: true, datacenter: true, taggedAddresses: true, meta: true })
       .extend({ skipUpdate: z.boolean() }),
@@ -91,7 +88,6 @@ export const catalogCommand = z.discriminatedUnion('kind', [
   }),
   z.object({
     kind: z.literal('catalog.deregister'),
-    v: z.literal(1),
     node: boundedName,
     serviceId: boundedName,
     checkId: boundedCheckId,

@@ -46,7 +46,7 @@ export function parseCron(expression: string, timezone: string): ParsedCron {
   return parseStoredCron(expression, timezone);
 }
 
-/** Like `parseCron`, but accepts a date, because a silence that release 1.2 has stored may have one. */
+/** Like `parseCron`, but accepts a date, because a stored silence or cron job may have one. */
 export function parseStoredCron(expression: string, timezone: string): ParsedCron {
   const zone = TimeZone.named(timezone);
   if (zone === null)

@@ -28,11 +28,8 @@ export function isFailureEvidence(evidence: unknown): evidence is FailureEvidenc
   return isRecord(evidence) && Object.keys(noEvidence).every((key) => key in evidence);
 }
 
-/**
- * For example: `web-3 got no answer from 10.0.0.5:8301, and neither did web-2.` The state machine passes its
- * command `level`, because all servers must write the same event.
- */
-export function failureSentence(evidence: FailureEvidence, level = 7): string {
+/** For example: `web-3 got no answer from 10.0.0.5:8301, and neither did web-2.` */
+export function failureSentence(evidence: FailureEvidence): string {
   if (evidence.Site !== undefined) return remoteSentence(evidence);
   const { Reason, Detail, Address, DeclaredBy, Witnesses } = evidence;
   const witnesses = joinNames(Witnesses);
@@ -42,7 +39,7 @@ export function failureSentence(evidence: FailureEvidence, level = 7): string {
     case 'timeout': {
       if (DeclaredBy === '') return `${witnesses} got no answer from ${Address}.`;
       if (Address === '') return `The agent did not refute a suspicion in time (seen by ${DeclaredBy}).`;
-      const isOnlyOther = level >= 7 && evidence.Gossip !== null && evidence.Gossip.Members <= 2;
+      const isOnlyOther = evidence.Gossip !== null && evidence.Gossip.Members <= 2;
       const unconfirmed = isOnlyOther ? '' : '; no other agent confirmed it';
       const others = witnesses === '' ? unconfirmed : `, and neither did ${witnesses}`;
       return `${DeclaredBy} got no answer from ${Address}${others}.`;

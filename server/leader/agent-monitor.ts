@@ -273,7 +273,7 @@ export class AgentMonitor {
     const node = { name, id, address, datacenter, taggedAddresses, meta, skipUpdate: true };
     const checks = [{ ...check, node: name, serviceName: '', serviceTags: [] }];
     try {
-      await propose({ kind: 'catalog.register', v: 1, node, service: null, checks });
+      await propose({ kind: 'catalog.register', node, service: null, checks });
       logger.warn(`agent ${name} (${address}) is alive but ${problem}`);
     } catch (error) {
       if (!isExpected(error)) throw error;

@@ -28,14 +28,14 @@ export function monitorClock(
     // uptime.
     if (pause !== null && pause.untilMs > Math.max(recordedUntilMs, otherLeaderMs)) {
       const ageMs = clock.nowMs() - Math.max(pause.fromMs, otherLeaderMs);
-      await propose({ kind: 'availability.gap', v: 1, ageMs: Math.round(ageMs) });
+      await propose({ kind: 'availability.gap', ageMs: Math.round(ageMs) });
       recordedUntilMs = pause.untilMs;
     }
     // `leader.elected` names a time on the clock as it was before the step, so that command must come first.
     if (state().electedTerm !== raftNode.softState.term) return;
     const stepMs = raftNode.wallClock.neededStepMs();
     if (stepMs === 0) return;
-    await propose({ kind: 'clock.step', v: 1, stepMs });
+    await propose({ kind: 'clock.step', stepMs });
     const size = durationText(Math.abs(stepMs));
     logger.warn(
       `the clocks of most servers were set ${stepMs > 0 ? 'forward' : 'back'} by ${size}; silences, tokens and cron jobs keep their remaining time`,

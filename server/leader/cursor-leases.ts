@@ -197,7 +197,7 @@ export class CursorLeases {
   async begin(name: string, start: number, opens = false): Promise<number> {
     const known = this.#ports.state().cursors.get(name);
     if (opens || known?.pendingProblems === 0) return known?.offset ?? start;
-    await this.#ports.propose({ kind: 'cursor.put', v: 1, name, offset: start });
+    await this.#ports.propose({ kind: 'cursor.put', name, offset: start });
     return start;
   }
 
@@ -217,7 +217,7 @@ export class CursorLeases {
     // only shows that the subscriber is alive.
     if (!movesCursor(state().cursors.get(cursor), offset, pendingProblems)) return;
     if (pendingProblems > 0) {
-      await this.#ports.propose({ kind: 'cursor.put', v: 1, name: cursor, offset, pendingProblems });
+      await this.#ports.propose({ kind: 'cursor.put', name: cursor, offset, pendingProblems });
       return;
     }
     const waiting = this.#pendingWrites.get(cursor);
@@ -240,11 +240,11 @@ export class CursorLeases {
    */
   async configure(name: string, warnAfterMs: number | null): Promise<void> {
     if (this.#ports.state().cursors.get(name)?.warnAfterMs === warnAfterMs) return;
-    await this.#ports.propose({ kind: 'cursor.configure', v: 1, name, warnAfterMs });
+    await this.#ports.propose({ kind: 'cursor.configure', name, warnAfterMs });
   }
 
   async remove(name: string): Promise<void> {
-    await this.#ports.propose({ kind: 'cursor.remove', v: 1, name });
+    await this.#ports.propose({ kind: 'cursor.remove', name });
     for (const byName of [this.#progress, this.#writtenMs, this.#reservedUntilMs]) byName.delete(name);
   }
 
@@ -278,6 +278,6 @@ export class CursorLeases {
     const { offset } = this.#pendingWrites.get(cursor)!;
     this.#pendingWrites.delete(cursor);
     this.#writtenMs.set(cursor, this.#ports.clock.nowMs());
-    await this.#ports.propose({ kind: 'cursor.put', v: 1, name: cursor, offset });
+    await this.#ports.propose({ kind: 'cursor.put', name: cursor, offset });
   }
 }

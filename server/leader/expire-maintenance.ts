@@ -20,6 +20,6 @@ export function expireMaintenance(
     const nowWallMs = clock.wallMs();
     // Planned maintenance comes first, so that there is no break where two plans meet.
     await Promise.all(plannedMaintenanceCommands(state(), nowWallMs).map((command) => propose(command)));
-    if (dueLimits(state(), nowWallMs).length > 0) await propose({ kind: 'maintenance.expire', v: 1 });
+    if (dueLimits(state(), nowWallMs).length > 0) await propose({ kind: 'maintenance.expire' });
   });
 }

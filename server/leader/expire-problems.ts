@@ -26,6 +26,6 @@ export function expireProblems(
   const idle = { forMs: () => (isDue(aheadMs) ? 0 : aheadMs), onChange };
   return every({ clock, signal, firstMs, intervalMs: 1_000, idle }, async () => {
     for (let commands = 0; commands < commandsMax && !signal.aborted && isDue(); commands++)
-      await propose({ kind: 'problems.expire', v: 1 });
+      await propose({ kind: 'problems.expire' });
   });
 }

@@ -7,11 +7,13 @@
  * day. "All servers" are all voters and learners of the Raft configuration, even failed ones, which may
  * return with the old version.
  */
+
 import { ExpectedError, isExpected } from '../../proto/errors.ts';
 import type { Membership, ServerId } from '../../proto/raft/raft.ts';
 import { retryUntilDone } from '../../proto/runtime/tasks/tasks.ts';
-import { programVersion } from '../../proto/version.ts';
+import { commandLevels, programVersion } from '../../proto/version.ts';
 import type { State } from '../state/fsm/state.ts';
+import { oldClusterText } from '../state/upgrade/old-levels.ts';
 import type { LeaderContext } from './context.ts';
 
 /** How long all servers must have run the new version before the upgrade is finalized automatically. */
@@ -47,7 +49,7 @@ export function finalizeAfterWait(leader: LeaderContext, signal: AbortSignal): P
     if (signal.aborted) return true;
     const level = Math.max(state().level, lowestLevel(servers));
     if (level !== (state().upgraded?.level ?? state().level)) {
-      await propose({ kind: 'level.supported', v: 1, level });
+      await propose({ kind: 'level.supported', level });
       logger.info(
         level > state().level
           ? 'all servers are upgraded: the upgrade will be finalized in 24 hours, or by `rollcall operator finalize-upgrade`'
@@ -76,8 +78,50 @@ export async function finalizeNow(leader: LeaderContext): Promise<boolean> {
   );
 }
 
+/**
+ * Migrates data from before the previous release, for which the leader's tasks have no rules. Resolves with
+ * true if they may start. It does not wait for servers that are down: those learn of it when they return.
+ */
+export async function migrateOldData(leader: LeaderContext, signal: AbortSignal): Promise<boolean> {
+  const { clock, logger, state, propose } = leader;
+  const isMigrated = () => state().level >= commandLevels.previous;
+  await retryUntilDone({ clock, signal, intervalMs, firstMs: 0 }, async () => {
+    const old = (await askServers(leader)).find(({ level }) => level > 0 && level < leader.commandLevel);
+    if (old !== undefined) leader.halt(oldClusterError(state(), old));
+    else if (!signal.aborted) await propose({ kind: 'level.raise', level: commandLevels.previous });
+    return true;
+  });
+  if (isMigrated()) logger.info('migrated the data of an earlier release, which can no longer open it');
+  return isMigrated();
+}
+
+/** Stops a follower whose leader runs an earlier version, in a cluster below the previous command level. */
+export function refuseOldLeader(
+  server: LeaderContext,
+  leaderId: () => ServerId | null,
+  signal: AbortSignal,
+): Promise<void> {
+  const { clock, state } = server;
+  return retryUntilDone({ clock, signal, intervalMs: 200 }, async () => {
+    if (state().level >= commandLevels.previous) return true;
+    const id = leaderId();
+    if (id === null || id === server.id) return false;
+    const { level = 0, term } = await server.rpc(id).call('status', {}, { timeoutMs: callTimeoutMs });
+    // Before it has logged its election, a leader may still be applying the entries of its predecessors.
+    if (level >= commandLevels.previous || term !== state().electedTerm) return false;
+    const leader = await askServer(server, id);
+    if (leader.level === 0 || leader.level >= server.commandLevel || signal.aborted) return false;
+    server.halt(oldClusterError(state(), leader));
+    return true;
+  });
+}
+
+function oldClusterError({ catalog }: Readonly<State>, { id, version }: ServerVersion): ExpectedError {
+  return new ExpectedError('VERSION_TOO_OLD', oldClusterText(catalog.nodeById(id)?.name ?? id, version));
+}
+
 async function raise(leader: LeaderContext, level: number): Promise<void> {
-  await leader.propose({ kind: 'level.raise', v: 1, level });
+  await leader.propose({ kind: 'level.raise', level });
   leader.logger.info('the upgrade is finalized: servers can no longer go back to the previous version');
 }
 
@@ -86,7 +130,7 @@ function lowestLevel(servers: readonly ServerVersion[]): number {
 }
 
 /**
- * Names the servers that keep the cluster at its level, as in `s2 runs rollcall 1.0.0, s3 does not respond`.
+ * Names the servers that keep the cluster at its level, as in `s2 runs rollcall VERSION, s3 does not respond`.
  */
 function obstacles({ state }: LeaderContext, servers: readonly ServerVersion[]): string {
   return servers

@@ -12,7 +12,7 @@ export async function writeInitialEnrollment(leader: LeaderContext, signal: Abor
   await retryUntilDone({ clock, signal, intervalMs: 1_000, firstMs: 0 }, async () => {
     if (state().caFingerprint !== '') return true;
     const accessorIds = makeAccessorIds(random);
-    await propose({ kind: 'enrollment.init', v: 1, ...initialEnrollment, accessorIds, datacenter });
+    await propose({ kind: 'enrollment.init', ...initialEnrollment, accessorIds, datacenter });
     return true;
   });
 }

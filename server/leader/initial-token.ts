@@ -30,8 +30,8 @@ export async function createInitialToken(leader: LeaderContext, signal: AbortSig
       local: false,
       expiresInMs: null,
     };
-    if (bootstrapIndex === 0) await propose({ kind: 'acl.bootstrap', v: 1, token, resetIndex: 0 });
-    else await propose({ kind: 'acl.token.put', v: 1, token, create: true });
+    if (bootstrapIndex === 0) await propose({ kind: 'acl.bootstrap', token, resetIndex: 0 });
+    else await propose({ kind: 'acl.token.put', token, create: true });
     logger.info('created the management token from acl.tokens.initial_management');
     return true;
   });

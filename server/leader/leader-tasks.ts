@@ -13,6 +13,7 @@ import { isRemoteHost } from '../../proto/schema/catalog.ts';
 import type { AgentIdentity } from '../../proto/schema/journal.ts';
 import { storeBytesDefault } from '../../proto/schema/kv.ts';
 import { type NodeLimits, nodeLimitsDefault } from '../../proto/schema/node-limits.ts';
+import { commandLevels } from '../../proto/version.ts';
 import { NotifyTask } from '../notify/leader-task.ts';
 import type { Consensus } from '../raft/consensus/consensus.ts';
 import { transferLeadership } from '../raft/consensus/transfer-leadership.ts';
@@ -27,7 +28,7 @@ import type { EnrollmentConfig, LeaderContext, LeaderTask, RetentionLimits } fro
 import { CursorLeases } from './cursor-leases.ts';
 import { expireMaintenance } from './expire-maintenance.ts';
 import { expireProblems } from './expire-problems.ts';
-import { finalizeAfterWait, finalizeNow } from './finalize-upgrade.ts';
+import { finalizeAfterWait, finalizeNow, migrateOldData, refuseOldLeader } from './finalize-upgrade.ts';
 import { writeInitialEnrollment } from './initial-enrollment.ts';
 import { createInitialToken } from './initial-token.ts';
 import { createLinkKey } from './link-key.ts';
@@ -81,6 +82,7 @@ export interface LeaderTasksOptions
     | 'gossip'
     | 'notify'
     | 'commandLevel'
+    | 'halt'
     | 'probeSelf'
     | 'rpc'
     | 'pingAgent'
@@ -280,6 +282,11 @@ export class LeaderTasks {
     await ((isRemote && this.#remote) || this.liveness()).ensureNode(identity, accessorId);
   }
 
+  /** Runs on every server, until the cluster has reached the previous command level. */
+  refuseOldLeader(signal: AbortSignal): Promise<void> {
+    return refuseOldLeader(this.#leader, () => this.#options.consensus.raftNode.softState.leader, signal);
+  }
+
   /** Finalizes an upgrade for an operator; see `finalizeNow`. */
   finalizeUpgrade(): Promise<boolean> {
     return finalizeNow(this.#leader);
@@ -341,7 +348,7 @@ export class LeaderTasks {
     const { logger, propose, raftStatus } = this.#leader;
     // In a new cluster, the log has only the empty entry of this leader.
     if (!this.#options.mayHaveLostEntries() || raftStatus().lastIndex <= 1) return;
-    const skip = () => propose({ kind: 'indexes.skip', v: 1 });
+    const skip = () => propose({ kind: 'indexes.skip' });
     skip()
       // The command is refused if the log has a step of the clock that this server had not applied yet.
       .catch((error: unknown) => (isExpected(error, 'BUSY') ? skip() : Promise.reject(error)))
@@ -358,6 +365,11 @@ export class LeaderTasks {
     this.#skipIndexesAfterRestart();
     try {
       await confirmLeader();
+      if (
+        this.#leader.state().level < commandLevels.previous &&
+        !(await migrateOldData(this.#leader, signal))
+      )
+        return;
       if (signal.aborted) return;
       // Find when the period without a leader began, or 0 if that is unknown. If this server has restarted
       // since then, use the latest time at which a leader is known to have existed: the time saved on disk,
@@ -398,7 +410,7 @@ export class LeaderTasks {
    */
   async #logElection(term: number, lostWallMs: number, signal: AbortSignal): Promise<void> {
     const { id, clock, propose } = this.#leader;
-    const election = { kind: 'leader.elected', v: 1, node: this.#options.name, nodeId: id, term } as const;
+    const election = { kind: 'leader.elected', node: this.#options.name, nodeId: id, term } as const;
     const attempt = async () => {
       await propose(lostWallMs > 0 ? { ...election, leaderlessSinceWallMs: lostWallMs } : election);
       return true;

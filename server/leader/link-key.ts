@@ -9,7 +9,7 @@ export function createLinkKey(leader: LeaderContext, signal: AbortSignal): Promi
   return retryUntilDone({ clock, signal, intervalMs }, async () => {
     if (state().linkKey !== '') return true;
     const key = Buffer.from(random.bytes(32)).toString('hex');
-    await propose({ kind: 'notify.linkKey', v: 1, key });
+    await propose({ kind: 'notify.linkKey', key });
     return true;
   });
 }

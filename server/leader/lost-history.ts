@@ -110,7 +110,7 @@ export class LostHistory {
     const cause = 'has seen changes that the cluster does not have, probably because a disk was restored';
     // The reason does not name the agent, because a subscriber may not be allowed to read that node.
     const reason = `a host or a subscriber ${cause}: read the catalog again`;
-    await propose({ kind: 'events.skip', v: 1, to: this.#gapEnd(seenIndex), reason });
+    await propose({ kind: 'events.skip', to: this.#gapEnd(seenIndex), reason });
     logger.warn(`${witness} ${cause}. Subscribers get a gap; see docs/how-to/repair-the-servers.md`);
   }
 

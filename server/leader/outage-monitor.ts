@@ -85,12 +85,11 @@ async function write(
   { withinMs }: OutageSettings,
 ): Promise<void> {
   for (const { scope, failing, total } of ended) {
-    await propose({ kind: 'outage.end', v: 1, scope, failing, total });
+    await propose({ kind: 'outage.end', scope, failing, total });
   }
   for (const { scope, members, total } of begun) {
     await propose({
       kind: 'outage.begin',
-      v: 1,
       scope,
       members: members.slice(0, membersMax),
       failing: members.length,

@@ -62,9 +62,9 @@ export function plannedMaintenanceCommands(state: Readonly<State>, nowWallMs: nu
       catalog.check(node, nodeMaintenance) === undefined ? 0 : (endOf(nodeMaintenance) ?? Infinity);
     // Maintenance that an operator has started is only ever extended.
     const isDue = isClosed(state, node) ? Math.abs(untilWallMs - endWallMs) >= 1 : untilWallMs > endWallMs;
-    if (isDue) commands.push({ kind: 'site.closed', v: 1, site: node, reason, untilWallMs });
+    if (isDue) commands.push({ kind: 'site.closed', site: node, reason, untilWallMs });
   }
   if (nodes.length > 0)
-    commands.push({ kind: 'maintenance.setPlanned', v: 1, nodes: nodes.slice(0, nodesPerCommandMax) });
+    commands.push({ kind: 'maintenance.setPlanned', nodes: nodes.slice(0, nodesPerCommandMax) });
   return commands;
 }

@@ -251,7 +251,7 @@ export class RateLimits {
     const ended = [...warned].filter((node) => mayEnd && !wanted.has(node));
     await Promise.all(
       [...begun, ...ended].map((node) =>
-        propose({ kind: 'node.rateWarning', v: 1, node, output: wanted.get(node) ?? '' }),
+        propose({ kind: 'node.rateWarning', node, output: wanted.get(node) ?? '' }),
       ),
     );
   }

@@ -27,7 +27,7 @@ export function forgetRemovedNodes(
       const row = catalog.node(node);
       const goneMs = clusterMs() - (nodeExits.get(node)?.clusterMs ?? 0);
       if (row?.remote?.sleeps && row.state === 'left' && goneMs >= returnMs)
-        await propose({ kind: 'node.forget', v: 1, node, life: row.life });
+        await propose({ kind: 'node.forget', node, life: row.life });
     }
   });
 }

@@ -24,7 +24,7 @@ export function trimEvents(
   return every({ clock, signal, intervalMs }, async () => {
     const { events } = state();
     const firstKept = Math.max(firstByCount(events, eventsMax), firstByAge(events, clusterMs() - ageMs));
-    if (firstKept > events.first) await propose({ kind: 'events.trim', v: 1, firstKept });
+    if (firstKept > events.first) await propose({ kind: 'events.trim', firstKept });
   });
 }
 

@@ -102,7 +102,7 @@ export class SessionExpiry {
 
   #propose(ids: readonly string[]): Promise<unknown> {
     const { state, propose } = this.#leader;
-    return propose({ kind: 'session.expire', v: 1, ids, appliedIndex: clientIndex(state()) });
+    return propose({ kind: 'session.expire', ids, appliedIndex: clientIndex(state()) });
   }
 
   *#findExpired(): Work<SessionRow[]> {

@@ -211,7 +211,6 @@ export class Dispatcher {
       try {
         await this.#ports.propose({
           kind: 'notify.save',
-          v: 1,
           ...batch,
           put: this.#forPresentState(batch.put),
         });

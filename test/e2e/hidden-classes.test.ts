@@ -26,7 +26,6 @@ test('stored rows do not each have their own hidden class, which makes reading t
     const node = { id: '', address: '10.0.0.1', datacenter: 'dc1', taggedAddresses: null, meta: null };
     cluster.apply({
       kind: 'catalog.register',
-      v: 1,
       node: { name: `external-${at}`, skipUpdate: false, ...node },
       service: null,
       checks: [],

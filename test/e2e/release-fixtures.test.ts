@@ -8,8 +8,7 @@ import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { issueNodeCertificate } from '../../agent/link/enrollment/x509.ts';
-import { commandLevels, programVersion } from '../../proto/version.ts';
-import { parseDescription } from '../formats/describe.ts';
+import { programVersion } from '../../proto/version.ts';
 import { contentOf, type Expected, eventsOf, request } from '../formats/fixture-cluster.ts';
 import { ownRelease, pathIn, releasesWith } from '../formats/releases.ts';
 import { firstPort } from '../ports.ts';
@@ -88,6 +87,10 @@ describe.each(releases)('the files of release %s', (release) => {
       'disk-2': {},
     });
     expect(`${server.log()}\n${client.log()}`).not.toMatch(/corrupt|damaged|unreadable/);
+
+    await server.runInProcess('operator', 'finalize-upgrade');
+    await expect.poll(() => request(server, 'GET', 'status/upgrade')).toEqual({ Finalized: true });
+    expect(await contentOf(server)).toMatchObject(expected.content);
   });
 
   test('a new host restores the backup', async () => {
@@ -95,14 +98,7 @@ describe.each(releases)('the files of release %s', (release) => {
     expect(await server.run('restore', pathIn(release, 'server.backup'), ...server.flags)).toMatch(/^0 /);
     server.start();
     await expect.poll(() => contentOf(server)).toMatchObject(expected.content);
-
-    // The cluster has the command level of the backup until the upgrade is finalized.
-    const formats = readFileSync(pathIn(release.replace(/-.*/, ''), 'formats.txt'), 'utf8');
-    const savedLevel = parseDescription(formats).get('command level');
-    const upgrade = () => request(server, 'GET', 'status/upgrade');
-    await expect.poll(upgrade).toMatchObject({ Finalized: Number(savedLevel) === commandLevels.supported });
-    expect(await server.runInProcess('operator', 'finalize-upgrade')).toMatch(/^0 /);
-    await expect.poll(upgrade).toEqual({ Finalized: true });
+    await expect.poll(() => request(server, 'GET', 'status/upgrade')).toEqual({ Finalized: true });
   });
 
   test('a new cluster restores the snapshot', async () => {

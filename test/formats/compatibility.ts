@@ -43,7 +43,7 @@ export function incompatibilities(
     if (format === 'command level') return newLevel < oldLevel ? 'the command level must not fall' : null;
     const level = /^level = (\d+)$/.exec(line)?.[1];
     // Every supported cluster has the oldest level, so the levels up to it mean the same.
-    if (Number(level) <= commandLevels.oldest && before.has(format) && after.has(format)) return null;
+    if (Number(level) <= commandLevels.previous && before.has(format) && after.has(format)) return null;
     if (!isAdded) return 'the previous release still writes or expects this: keep it';
     const oldLines = before.get(format);
     if (format.startsWith('Raft ') && format !== 'Raft message') {

@@ -19,7 +19,7 @@ export async function describeFormats(): Promise<Description> {
   const formats = linesOfInterface(`${folder}/tsconfig.json`, `${folder}/types.ts`, 'Formats');
   formats.set('command level', [`${commandLevels.supported}`]);
   for (const [kind, { level = 0 }] of tables.flatMap(({ commands }) => Object.entries(commands)))
-    formats.get(`Raft command ${kind}`)!.unshift(`level = ${Math.max(level, commandLevels.oldest)}`);
+    formats.get(`Raft command ${kind}`)!.unshift(`level = ${Math.max(level, commandLevels.previous)}`);
   for (const [name, { kind }] of Object.entries(methods))
     formats.get(`RPC method ${name}`)!.unshift(`kind = ${kind}`);
   for (const [kind, { definition }] of recordKinds)

@@ -67,8 +67,8 @@ const bugs: readonly Mutant[] = [
     name: 'hand-over-omits-warning',
     bug: 'a new default receiver does not hear of a broken one',
     file: 'server/leader/self-monitoring/leader-monitor.ts',
-    from: 'state().level >= 7',
-    to: 'false',
+    from: "else if (current.output !== '')",
+    to: 'else if (false)',
   },
   {
     name: 'late-message-looks-new',

@@ -32,7 +32,7 @@ export function withoutProblems(events: readonly HealthEvent[]): HealthEvent[] {
 }
 
 export class FsmHarness {
-  readonly fsm = new Fsm({ logId: 'log-1', membership: membershipOf(['id-s1']) });
+  readonly fsm: Fsm;
   /** All events. */
   readonly log: HealthEvent[] = [];
   /** The events without `problem.*` and `alert.*`. */
@@ -41,6 +41,10 @@ export class FsmHarness {
   clusterMs = 0;
   #term = 1;
   readonly #listeners = new Set<() => void>();
+
+  constructor(level?: number) {
+    this.fsm = new Fsm({ logId: 'log-1', membership: membershipOf(['id-s1']), level });
+  }
 
   /** For the leader's tasks. Calls `listener` after each entry. */
   readonly onChange = (listener: () => void) => {
@@ -55,7 +59,7 @@ export class FsmHarness {
     this.wallMs += 1000;
     this.clusterMs += 1000;
     const { wallMs, clusterMs } = this;
-    const data = encodeCommand({ wallMs, clusterMs, idempotencyKey, body });
+    const data = encodeCommand({ wallMs, clusterMs, idempotencyKey, body }, this.fsm.state.level);
     return this.#append('command', data) as CommandResultOf<Body['kind']>;
   }
 
@@ -79,23 +83,22 @@ export class FsmHarness {
   }
 
   alive(node: string, nodeId = `id-${node}`): CommandResult {
-    return this.commit({ kind: 'node.alive', v: 1, identity: identityOf(node, nodeId), incarnation: 1 });
+    return this.commit({ kind: 'node.alive', identity: identityOf(node, nodeId), incarnation: 1 });
   }
 
   failed(node: string, life = 1): CommandResult {
-    return this.commit({ kind: 'node.failed', v: 1, node, life, evidence: declaredBy('web-2') });
+    return this.commit({ kind: 'node.failed', node, life, evidence: declaredBy('web-2') });
   }
 
   journal(node: string, records: JournalRecord[], journalId = `journal-${node}`): CommandResultOf<'journal'> {
-    return this.commit({ kind: 'journal', v: 1, identity: identityOf(node), journalId, records });
+    return this.commit({ kind: 'journal', identity: identityOf(node), journalId, records });
   }
 
   /** As `rollcall apply`. Throws what the leader would refuse before it proposes. */
-  define(definitions: Definitions, prune = false): CommandResultOf<'fleet.put'> {
+  define(definitions: Definitions, prune = false): CommandResultOf<'definitions.store'> {
     const plan = runAtOnce(planApply(this.fsm.state, sourcesOf(definitions), prune));
     return this.commit({
-      kind: 'fleet.put',
-      v: 1,
+      kind: 'definitions.store',
       ...commandOf(plan, { by: 'ann', token: '' }, 'dc1'),
     });
   }

@@ -82,7 +82,7 @@ describe.each([0, 1, 6, 7])('when the first leader dies before it logs its elect
     await cluster.settle(600_000);
     const { raftNode, snapshotter, snapshots } = leader.consensus;
     for (let n = 0; n < 200; n++)
-      await until(cluster, raftNode.propose({ kind: 'server.ban', v: 1, id: `other-${n}`, banned: false }));
+      await until(cluster, raftNode.propose({ kind: 'server.ban', id: `other-${n}`, banned: false }));
     await cluster.settle(500);
     void snapshotter.take();
     await cluster.settle(1_000);

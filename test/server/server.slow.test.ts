@@ -8,7 +8,6 @@ function register(node: string, status = 'passing'): CatalogCommand {
   const check = { ...checkOf('up', { status }), node, serviceName: '', serviceTags: [] };
   return {
     kind: 'catalog.register',
-    v: 1,
     node: { name: node, ...host, skipUpdate: false },
     service: null,
     checks: [check],
@@ -182,8 +181,8 @@ test('invalid commands are rejected before they reach the Raft log', async () =>
   const cluster = new TestCluster('garbage');
   const server = await cluster.grow(1);
   const send = (body: unknown) => write(cluster, server, body as CatalogCommand);
-  await expect(send({ kind: 'leader.elected', v: 1 })).rejects.toMatchObject({ code: 'BAD_REQUEST' });
-  await expect(send({ kind: 'node.failed', v: 1, node: 's1', life: 1, evidence: null })).rejects.toThrow(
+  await expect(send({ kind: 'leader.elected' })).rejects.toMatchObject({ code: 'BAD_REQUEST' });
+  await expect(send({ kind: 'node.failed', node: 's1', life: 1, evidence: null })).rejects.toThrow(
     /^body.kind: /,
   );
   await expect(send({ ...register('db'), v: 2 })).rejects.toMatchObject({ code: 'BAD_REQUEST' });

@@ -1,11 +1,12 @@
 /** Loads a snapshot into memory, which verifies all of it. */
+
 import { Readable } from 'node:stream';
 import { messageOf } from '../../../proto/errors.ts';
 import { type ArchiveHandler, readArchive } from '../../../proto/runtime/store/snapshot-archive.ts';
 import type { SnapshotHeader } from '../../../proto/runtime/store/snapshot-file.ts';
-import { commandLevels, oldDataText } from '../../../proto/version.ts';
 import type { SavedCluster } from '../../../server/raft/consensus/restore-cluster.ts';
 import { StateBuilder } from '../../../server/state/fsm/snapshot.ts';
+import { isTooOld, oldDataText } from '../../../server/state/upgrade/old-levels.ts';
 import type { Api } from '../http-api.ts';
 import { Exit, exitFailed } from '../terminal.ts';
 
@@ -59,6 +60,5 @@ export function loadArchive(name: string, archive: Uint8Array | Readable): Promi
 
 /** Throws `Exit` if the snapshot in `file` has a command level whose rules this version lacks. */
 export function requireRestorable(file: string, { state }: LoadedSnapshot): void {
-  if (state.level < commandLevels.oldest)
-    throw new Exit(exitFailed, `${oldDataText(file)}. Nothing was changed.`);
+  if (isTooOld(state.level)) throw new Exit(exitFailed, `${oldDataText(file)}. Nothing was changed.`);
 }

@@ -41,9 +41,7 @@ const groups: Readonly<Record<string, string>> = {
     tls_prefer_server_cipher_suites token translate_wan_addrs ui ui_config ui_content_path ui_dir unix_sockets
     use_streaming_backend version xds`,
   acl: 'disabled_ttl enable_key_list_policy enable_token_replication msp_disable_bootstrap policy_ttl role_ttl',
-  // Consul has no `config_file_registration`, but release 1.1 suggested that key, and such files must still load.
-  'acl.tokens':
-    'config_file_registration config_file_service_registration managed_service_provider replication',
+  'acl.tokens': 'config_file_service_registration managed_service_provider replication',
   addresses: 'grpc grpc_tls',
   dns_config: 'cache_max_age disable_compression prefer_namespace recursor_strategy use_cache',
   http_config: 'idle_timeout max_header_bytes read_header_timeout read_timeout use_cache write_timeout',

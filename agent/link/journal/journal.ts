@@ -93,7 +93,7 @@ export class Journal {
     this.#log = log;
     this.#state = state;
     this.#damage = log.damage;
-    // Earlier versions saved a number without a signature.
+    // An index without a signature proves nothing to the servers.
     this.seenIndex = Array.isArray(state.head.seenIndex) ? state.head.seenIndex : null;
     this.#openedAt = state.head.last;
     this.#durable = state.head.last;

@@ -6,6 +6,7 @@
  *     it works again, or a new one is better ▶ stop searching, and close the other one
  *     its server advises a move ─────────────▶ try the other servers once, and let its calls finish
  */
+
 import { setMaxListeners } from 'node:events';
 import { ExpectedError, isExpected } from '../../../proto/errors.ts';
 import { isInterruptedRelay } from '../../../proto/rpc/large-answer.ts';
@@ -24,6 +25,7 @@ import type {
 } from '../../../proto/rpc/rpc.ts';
 import type { Clock, Random } from '../../../proto/runtime/host.ts';
 import { Notifier } from '../../../proto/runtime/tasks/notifier.ts';
+import { paramsForAnyServer } from '../../../server/state/upgrade/commands.ts';
 import { isRepeatable, needsConnection, noServersError, paramsAfter, transfers } from './retries.ts';
 import { inRandomOrder, Search } from './search.ts';
 import type {
@@ -172,7 +174,7 @@ export class ServerLink<Connection extends ServerConnection = ServerConnection> 
     const waitMs = Math.round((options?.timeoutMs ?? callTimeoutMsDefault) + this.#source.extraTimeoutMs);
     const timeoutMs = transfers.methods.includes(method) ? transfers.timeoutMs : waitMs;
     const sendOn = ({ connection, monitor }: Current<Connection>) => {
-      const sent = paramsAfter(method, params, clock.nowMs() - calledMs);
+      const sent = paramsForAnyServer(method, paramsAfter(method, params, clock.nowMs() - calledMs));
       const answer = connection.call(method, sent, { ...options, timeoutMs });
       return monitor.observe?.(answer) ?? answer;
     };

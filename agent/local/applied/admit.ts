@@ -25,7 +25,7 @@ import { commandLevels } from '../../../proto/version.ts';
  * `refused` that gives the reason.
  */
 export async function admit(
-  { definition, source, level = 1, isRestricted }: FleetCheckDefinition,
+  { definition, source, level = 0, isRestricted }: FleetCheckDefinition,
   policy: AppliedPolicy,
 ): Promise<CheckDefinition> {
   // Running the check without the keys that this version does not know could report a failing service as

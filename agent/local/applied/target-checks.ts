@@ -246,7 +246,7 @@ export class TargetChecks {
     return true;
   }
 
-  async #send(report: ParamsOf<'targets.report'>): Promise<void> {
+  async #send(report: Omit<ParamsOf<'targets.report'>, 'uptimeMs'>): Promise<void> {
     const { rpc, onIndex, clock } = this.#ports;
     const times = this.#times.next();
     const uptimeMs = Math.round(clock.nowMs() - this.#startedMs);

@@ -36,11 +36,10 @@ import { adaptV8ToWork } from './v8-mode.ts';
  */
 const stopTimeoutMs = 5_000;
 /**
- * Time limit for stopping the agent before it restarts with a new address. It is longer than `stopTimeoutMs`
- * because no member answers the old address, so each step of the shutdown runs into its own timeout. Nobody
- * waits for this stop.
+ * The same for a server that takes its last snapshot, and for an agent that restarts with a new address. No
+ * member answers the old address, so each step of that shutdown runs into its own timeout.
  */
-const restartTimeoutMs = 30_000;
+const longStopTimeoutMs = 30_000;
 
 /** How long the process may stay alive after the agent has stopped. */
 const lingerMsMax = 3_000;
@@ -248,7 +247,7 @@ async function runOnce({
       await signals.interruptible(drainEnd, () => agent.drain(drainEnd.signal));
     const timer = setTimeout(
       () => exitProcess(exitCode),
-      newAddress === null ? stopTimeoutMs : restartTimeoutMs,
+      newAddress !== null || (current.server && failure === null) ? longStopTimeoutMs : stopTimeoutMs,
     );
     await Promise.all([followingEnded, agent.stop(failure)]);
     clearTimeout(timer);

@@ -426,7 +426,12 @@ function buildCheckDefinition(
   const source = textAt(decoded.spelt(at));
   const rights = rightsNeeded(definition.spec, source);
   const level = levelOfKeys('check', raw);
-  return { definition, rights, ...(level > 1 && { level }), ...(hasReference(source) && { source }) };
+  return {
+    definition,
+    rights,
+    ...(level > 0 && { level }),
+    ...(hasReference(source) && { source }),
+  };
 }
 
 function selectorOf(raw: z.output<typeof selectKey>, at: Path, refuse: Refuse): Selector {

@@ -3,27 +3,23 @@
  * lower level could not read the definition, and agents of a lower level would run its checks without the
  * keys that they do not know.
  */
+
 import { isRecord } from '../../encoding/type-guards.ts';
 
 /**
- * The keys and values that were added after release 1.4.0, with the level that has introduced each. `check`
+ * The keys and values that the previous release lacks, with the level that has introduced each. `check`
  * stands for a fleet check or a check of a target. For example:
  *
- *     'check.websocket': 6            a new check type
- *     'check.dns_type=HTTPS': 6       a new value of a key
- *     'check.exclude=number': 6       a new type of a value
- *     'targets.from.zone': 6          a new key inside another one
+ *     'check.websocket': 8            a new check type
+ *     'check.dns_type=HTTPS': 8       a new value of a key
+ *     'check.exclude=number': 8       a new type of a value
+ *     'targets.from.zone': 8          a new key inside another one
  */
-export const keyLevels: Record<string, number> = {
-  'notify.receivers.repeat': 6,
-  'check.listening': 6,
-  'check.listening_uid': 6,
-  'check.cache_bust': 7,
-};
+export const keyLevels: Record<string, number> = {};
 
-/** Returns the level that a decoded check, target, cron job or `notify` block needs for its own keys. */
+/** Returns the level that a decoded check, target, cron job or `notify` block needs for its own keys, or 0. */
 export function levelOfKeys(subject: 'check' | 'targets' | 'cron_jobs' | 'notify', decoded: unknown): number {
-  let needed = 1;
+  let needed = 0;
   for (const [entry, level] of Object.entries(keyLevels)) {
     const [path = '', value] = entry.split('=');
     const found = path.split('.').reduce(valuesOfKey, [{ [subject]: decoded }] as unknown[]);

@@ -63,7 +63,7 @@ const targetResult = z.object({
   isConfirmed: z.boolean(),
   /** Set while the check has been critical since its first result on this agent. */
   isFailingSinceStart: z.boolean().optional(),
-  /** With `critical`: whether the target has answered in the run of `output`. Missing before release 1.6. */
+  /** With `critical`: whether the target has answered in the run of `output`. */
   hasAnswered: z.boolean().optional(),
   /** Output of the most recent failed run, or of the run that made the check passing. */
   output: z.string().max(reportedLengthMax),
@@ -248,8 +248,8 @@ export const appliedRpc = {
       ...agent,
       runId: z.string().max(64),
       sequence: count,
-      /** How long ago the agent has started. Missing before release 1.5. */
-      uptimeMs: count.optional(),
+      /** How long ago the agent has started. */
+      uptimeMs: count,
       isComplete: z.boolean(),
       /** Set if the results did not fit into one request, and the next request continues this report. */
       hasMore: z.boolean().optional(),

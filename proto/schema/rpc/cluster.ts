@@ -112,7 +112,7 @@ const clusterIdentity = z.object({
   /** When `rollcall restore` made this cluster from a backup, in Unix milliseconds. */
   restoredWallMs: z.number().optional(),
   /**
-   * The command level at which the cluster began: the highest that all initial voters supported. Default: 1.
+   * The command level at which the cluster began: the highest that all initial voters supported. See `firstLevelOf`.
    */
   level: z.int().positive().optional(),
 });

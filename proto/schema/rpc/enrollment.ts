@@ -61,10 +61,7 @@ export const joinTokenDraft = z.object({
   /** Whether a new host may take the name of a remote host of `site` that is not running. Default: no. */
   mayReplace: z.literal(true).optional(),
 });
-/** The fields of a join token that only `joinToken.createLimited` takes. */
-export const joinTokenLimits = { nodes: true, mayReplace: true } as const;
 export type JoinTokenDraft = z.infer<typeof joinTokenDraft>;
-export type DraftWithoutLimits = Omit<JoinTokenDraft, keyof typeof joinTokenLimits>;
 
 export const joinTokenRow = joinTokenDraft.extend({
   uses: z.int().nonnegative(),
@@ -150,12 +147,12 @@ export const rejoinRequest: z.ZodType<RejoinRequest> = z.object({
 export interface InitialEnrollment {
   readonly host: EnrollingHost;
   readonly caFingerprint: string;
-  readonly joinTokens: readonly DraftWithoutLimits[];
+  readonly joinTokens: readonly JoinTokenDraft[];
 }
 
 const newJoinToken = joinTokenDraft
   .omit({ expiresWallMs: true })
-  .extend({ ttlMs: z.int().positive().max(joinTokenMsMax) });
+  .extend({ ttlMs: z.int().positive().max(joinTokenMsMax).nullable() });
 
 interface CreatedJoinToken {
   readonly token: ApiJoinToken;
@@ -166,26 +163,12 @@ interface CreatedJoinToken {
 export const enrollmentRpc = {
   ...rpcOfRoutes(enrollmentRoutes),
   /**
-   * Creates a join token. Returns the CA fingerprint and the server addresses, which the caller combines with
-   * the secret into the token's text. Rejects with BAD_REQUEST if the cluster does not use enrollment.
+   * Creates a join token, which never expires with `ttlMs: null`. Returns the CA fingerprint and the addresses of
+   * the servers, or for the role `remote` their URLs. The caller combines them with the secret into the token's
+   * text. Rejects with BAD_REQUEST if the cluster does not use enrollment, if no server has such a URL, or if the
+   * site has the name of another node.
    */
-  'joinToken.create': call(
-    newJoinToken.omit({ site: true, ...joinTokenLimits }).extend({ role: role.exclude(['remote']) }),
-  ).returns<CreatedJoinToken>(),
-  /**
-   * Like `joinToken.create`, for the role `remote`. It returns the URLs of the servers' remote ports. Rejects
-   * with BAD_REQUEST if no server has such a URL, or if the site has the name of another node.
-   */
-  'joinToken.createRemote': call(
-    newJoinToken.omit({ role: true, ...joinTokenLimits }),
-  ).returns<CreatedJoinToken>(),
-  /**
-   * Creates a join token of any role. With `ttlMs: null`, it never expires. Only agents of 1.4 still call the
-   * two methods above.
-   */
-  'joinToken.createLimited': call(
-    newJoinToken.extend({ ttlMs: newJoinToken.shape.ttlMs.nullable() }),
-  ).returns<CreatedJoinToken>(),
+  'joinToken.createLimited': call(newJoinToken).returns<CreatedJoinToken>(),
   /** Returns the `remote.advertise_url` of the server that is asked, or null if it has none. */
   'server.remoteUrl': call(z.object({})).returns<{ url: string | null }>(),
   /**

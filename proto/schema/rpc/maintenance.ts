@@ -27,7 +27,7 @@ export interface Announcement {
 export const turnGroup = z.object({
   service: z.string().optional(),
   meta: z.tuple([z.string(), z.string()]).readonly().optional(),
-  /** With `meta` or no service: the site of a remote host, which chooses its own metadata. From command level 7 on. */
+  /** With `meta` or no service: the site of a remote host, which chooses its own metadata. */
   site: z.string().optional(),
 });
 export type TurnGroup = z.infer<typeof turnGroup>;

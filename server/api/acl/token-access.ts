@@ -8,8 +8,8 @@ import { ExpectedError } from '../../../proto/errors.ts';
 import type { ResolvedToken } from '../../../proto/rpc/rpc.ts';
 import type { Clock } from '../../../proto/runtime/host.ts';
 import type { AclToken, PolicyRule } from '../../../proto/schema/acl.ts';
-import type { AclState } from '../../state/fsm/acl/state.ts';
-import { effectivePolicy } from './effective-policy.ts';
+import { type PolicyState, policiesOf } from '../../state/fsm/acl/state.ts';
+import { ruleOf } from '../../state/fsm/former-rules.ts';
 
 /**
  * Maximum number of compiled rule sets in the cache. The least recently used are evicted, and compiled again
@@ -26,7 +26,7 @@ export interface TokenAccessPorts {
   readonly clock: Clock;
   readonly datacenter: string;
   readonly defaultPolicy: DefaultPolicy;
-  state(): AclState;
+  state(): PolicyState;
 }
 
 export class TokenAccess {
@@ -51,7 +51,8 @@ export class TokenAccess {
         expiresInMs: null,
       };
     const { clock, datacenter } = this.#ports;
-    const acl = this.#ports.state();
+    const state = this.#ports.state();
+    const { acl } = state;
     const accessor =
       secret === '' || secret === anonymousSecret ? anonymousId : acl.accessors.get(hashSecret(secret));
     const token = acl.tokens.get(accessor ?? '');
@@ -61,15 +62,14 @@ export class TokenAccess {
     const isHere = (datacenters: readonly string[]) =>
       datacenters.length === 0 || datacenters.includes(datacenter);
     const holders = [token, ...(token.roleIds ?? []).flatMap((id) => acl.roles.get(id) ?? [])];
-    const policies = [...new Set(holders.flatMap(({ policyIds }) => policyIds))]
-      .flatMap((id) => acl.policies.get(id) ?? [])
-      .filter((policy) => isHere(policy.datacenters));
+    const ids = new Set(holders.flatMap(({ policyIds }) => policyIds));
+    const policies = ruleOf(state, policiesOf)(state, ids).filter((policy) => isHere(policy.datacenters));
     const identities = holders.flatMap((holder) => identityRules(holder, isHere));
     const key = [...policies.map(({ id, modifyIndex }) => `${id}@${modifyIndex}`).sort(), ...identities];
     const isRemote = token.enrolled?.isRemote === true;
     return {
       accessorId: token.accessorId,
-      rules: [...policies.flatMap((each) => effectivePolicy(each).parsedRules), ...identities],
+      rules: [...policies.flatMap((each) => each.parsedRules), ...identities],
       rightsKey: JSON.stringify(isRemote ? ['remote', ...key] : key),
       defaultPolicy: isRemote ? 'deny' : this.#ports.defaultPolicy,
       expiresInMs: token.expiresWallMs === null ? null : token.expiresWallMs - clock.wallMs(),
@@ -84,7 +84,7 @@ export class TokenAccess {
     const { clock, state } = this.#ports;
     let known: { access: Access; index: number; expiresMs: number } | null = null;
     return () => {
-      const { index } = state();
+      const { index } = state().acl;
       if (known === null || known.index !== index || known.expiresMs <= clock.nowMs()) {
         const token = this.resolve(secret);
         const expiresMs = clock.nowMs() + (token.expiresInMs ?? Number.POSITIVE_INFINITY);
@@ -108,7 +108,7 @@ export class TokenAccess {
       authorizer = new Authorizer(rules, defaultPolicy);
       if (rules.length > uncachedRulesMax) this.#compiled.set(rightsKey, authorizer);
     }
-    const { enrolled, nodeIdentities } = this.#ports.state().tokens.get(accessorId)!;
+    const { enrolled, nodeIdentities } = this.#ports.state().acl.tokens.get(accessorId)!;
     return new Access(
       authorizer,
       accessorId,

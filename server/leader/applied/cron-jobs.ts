@@ -240,7 +240,7 @@ export function monitorCronJobs(
     try {
       if (hasNoJobs()) return;
       const jobs = await runSliced(clock, deadlines(state(), clock.wallMs(), wait.jobs, awaitsLink));
-      if (jobs.length > 0) await propose({ kind: 'cron.deadlines', v: 1, jobs });
+      if (jobs.length > 0) await propose({ kind: 'cron.deadlines', jobs });
     } finally {
       // Without jobs the task sleeps, which must not look like a pause of this process.
       lastRoundMs = hasNoJobs() ? Infinity : clock.nowMs();

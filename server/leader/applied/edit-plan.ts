@@ -73,7 +73,6 @@ export function editCommand(plan: Plan, { name, revision }: Seen, author: Author
   const { put, remove, event } = commandOf(plan, author, datacenter);
   return {
     kind: 'fleet.edit',
-    v: 1,
     name,
     revision,
     datacenter,

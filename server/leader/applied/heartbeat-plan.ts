@@ -1,9 +1,8 @@
 /** Plans the web page's change of the heartbeat, by the rules for its receivers. */
 import { findAppliedError } from '../../../proto/schema/notify/applied.ts';
 import type { NotifySettings } from '../../../proto/schema/notify/settings.ts';
-import { notFinalizedText } from '../../../proto/version.ts';
 import type { State } from '../../state/fsm/state.ts';
-import { changesOf, heartbeatKey, pageHeartbeatLevel, requireStorable } from './notify-plan.ts';
+import { changesOf, heartbeatKey, requireStorable } from './notify-plan.ts';
 import { withStoredSecrets } from './notify-secrets.ts';
 import {
   type Answers,
@@ -31,7 +30,6 @@ export function planHeartbeat(
   heartbeat: Heartbeat | undefined,
   answers: Answers,
 ): ReceiverPlan {
-  if (state.level < pageHeartbeatLevel) throw invalidAt([], notFinalizedText('this setting'));
   const refusal = whyPageCannotAdd(state, answers, 'the heartbeat');
   if (refusal !== null) throw invalidAt([], refusal);
   const stored = appliedBlock(state);

@@ -22,7 +22,7 @@ export function hostToAdd(
   const row = applied.targets.get(target.name);
   const before = row && parsedOrNull('targets', row);
   if (!before || ownAddressOf(before) === undefined) return through;
-  // Release 1.3 has stored this target, and nobody knows which host was meant.
+  // The stored target names no host, and nobody knows which one was meant.
   if (!hasFrom(JSON.parse(row.source))) return undefined;
   return onlyHostOf(before) ?? through;
 }

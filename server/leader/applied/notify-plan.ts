@@ -32,8 +32,6 @@ export const pageCanEdit = (receiverType: unknown) => receiverType !== 'exec';
 export const pageKeyOf = ({ kind, name }: Pick<AppliedChange, 'kind' | 'name'>) =>
   kind === 'receivers' ? name : `${kind} ${name}`;
 export const heartbeatKey = pageKeyOf({ kind: 'notify', name: 'heartbeat' });
-/** Below this command level, a leader would not know that the page can own the heartbeat. */
-export const pageHeartbeatLevel = 6;
 
 export interface NotifyPlan {
   /** The block to store, or null if the servers are to use their files. */
@@ -95,7 +93,7 @@ export function planNotify(
   const toPage = receivers.flatMap(({ name, type }) => (isForPage && pageCanEdit(type) ? [name] : []));
   const givenOfPage = pageNames.filter((name) => receivers.some((each) => each.name === name));
   if (given.heartbeat && heartbeat) givenOfPage.push(heartbeatKey);
-  if (given.heartbeat && isForPage && state.level >= pageHeartbeatLevel) toPage.push(heartbeatKey);
+  if (given.heartbeat && isForPage) toPage.push(heartbeatKey);
   const taken = givenOfPage.filter((name) => !toPage.includes(name));
   if (taken.length > 0) warnings.push(`${joinNames(taken)}: ${takenOverText}`);
   const changes = changesOf(stored, block, givenOfPage, toPage);

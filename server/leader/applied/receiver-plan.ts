@@ -212,15 +212,13 @@ function receiverChanges(state: Readonly<State>, block: NotifySettings, names: r
   return changesOf(appliedBlock(state), block, ofPage).filter(({ kind }) => kind === 'receivers');
 }
 
-/** Chooses the Raft command for these changes, and says which owners change. */
-export function applyKindFor(changes: readonly AppliedChange[], hasPageDefinitions = false) {
+/** Returns the fields of `definitions.store` that say what moves between the files and the page. */
+export function ownerChanges(changes: readonly AppliedChange[], hasPageDefinitions = false) {
   const ofNotify = changes.filter(({ kind }) => kind === 'receivers' || kind === 'notify');
   const fromPage = ofNotify.filter((each) => each.wasFromPage).map(pageKeyOf);
   const toPage = ofNotify.filter((each) => each.isForPage).map(pageKeyOf);
   const isForPage = hasPageDefinitions || changes.some((each) => each.isForPage);
-  return fromPage.length === 0 && !isForPage
-    ? ({ kind: 'fleet.apply' } as const)
-    : ({ kind: 'fleet.receivers', fromPage, toPage, isForPage } as const);
+  return { fromPage, toPage, isForPage };
 }
 
 /** Returns the Raft command for a plan. */
@@ -234,8 +232,8 @@ export function receiverCommand(
   const { event, ...command } = commandOf(ofDefinitions, author, datacenter, plan);
   const changes = plan.changes.map((each) => ({ ...each, isForPage: each.after !== null }));
   return {
-    ...applyKindFor(changes, given.length > 0),
-    v: 1,
+    kind: 'definitions.store',
+    ...ownerChanges(changes, given.length > 0),
     ...command,
     event: isOnPage ? { ...event, Output: `${event.Output} on the web page` } : event,
     author: storedAuthorOf(ofDefinitions, author),

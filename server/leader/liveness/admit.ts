@@ -10,5 +10,5 @@ export async function admitName(
   node: string,
   accessorId: string,
 ): Promise<void> {
-  if (state().revokedNames.has(node)) await propose({ kind: 'enrollment.admit', v: 1, node, accessorId });
+  if (state().revokedNames.has(node)) await propose({ kind: 'enrollment.admit', node, accessorId });
 }

@@ -26,7 +26,7 @@ export function joinCommand(facts: Facts, member: GossipMember): CommandBody {
   const datacenter = member.datacenter || facts.datacenter;
   const taggedAddresses = { lan: address, wan: address };
   const identity = { node, nodeId, address, datacenter, taggedAddresses, meta: {} };
-  return { kind: 'node.alive', v: 1, identity, incarnation };
+  return { kind: 'node.alive', identity, incarnation };
 }
 
 export function returnCommand({ row, member, observations, hasAccessControl }: RowFacts): CommandBody {
@@ -39,15 +39,15 @@ export function returnCommand({ row, member, observations, hasAccessControl }: R
   // An agent can restart with a lower incarnation. If the catalog kept the higher number, the next failure of
   // the node would look outdated.
   const incarnations = observations.filter(saysUp).map(({ incarnation }) => incarnation);
-  return { kind: 'node.alive', v: 1, identity, incarnation: incarnations[0] ?? 0 };
+  return { kind: 'node.alive', identity, incarnation: incarnations[0] ?? 0 };
 }
 
 export function failCommand({ name: node, life }: NodeRow, evidence: unknown) {
-  return { kind: 'node.failed', v: 1, node, life, evidence: evidence as Json } as const;
+  return { kind: 'node.failed', node, life, evidence: evidence as Json } as const;
 }
 
 export function leaveCommand({ name: node, life }: NodeRow, cause: 'leave' | 'operator') {
-  return { kind: 'node.left', v: 1, node, life, cause } as const;
+  return { kind: 'node.left', node, life, cause } as const;
 }
 
 /**

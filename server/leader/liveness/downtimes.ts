@@ -250,7 +250,7 @@ export function absenceCommand(
   if (isReturnRecorded(log, node, returnedWallMs, slackMs) || isBeforeJoin(log, node, returnedWallMs))
     return null;
   const state = remote?.sleeps || isCordoned(row) ? 'left' : downtime.state;
-  const command = { kind: 'node.absence', v: 1, node, nodeId, state, returnedWallMs } as const;
+  const command = { kind: 'node.absence', node, nodeId, state, returnedWallMs } as const;
   if (isStartCredible(log, node, downtime, returnedWallMs, wallMs))
     return { ...command, goneWallMs, evidence: { ...evidenceOf(downtime) } };
   // The start time of the downtime is unknown, so the downtime may have been a quick restart. A leader would

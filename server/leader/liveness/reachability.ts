@@ -155,7 +155,7 @@ export class Reachability {
     await Promise.all([
       ...changed.slice(0, writesMax).map(([node, others]) => this.#warn(node, others)),
       ...ended.map(async (node) => {
-        await propose({ kind: 'catalog.deregister', v: 1, node, serviceId: '', checkId });
+        await propose({ kind: 'catalog.deregister', node, serviceId: '', checkId });
         this.#warned.delete(node);
       }),
     ]);
@@ -225,7 +225,7 @@ export class Reachability {
     const { id, address, datacenter, taggedAddresses, meta } = row;
     const node = { name, id, address, datacenter, taggedAddresses, meta, skipUpdate: true };
     const checks = [{ ...check, node: name, serviceName: '', serviceTags: [] }];
-    await this.#context.propose({ kind: 'catalog.register', v: 1, node, service: null, checks });
+    await this.#context.propose({ kind: 'catalog.register', node, service: null, checks });
     this.#warned.set(name, others.join('\n'));
   }
 

@@ -88,8 +88,7 @@ const newMemberRules: ReadonlyArray<Rule<Facts & { readonly member: GossipMember
   [
     'an agent that gave up a copied node id has not failed',
     ({ row, member }) => isAliveAgent(row) && member.copyOf === row?.id,
-    (facts) =>
-      write({ kind: 'catalog.deregister', v: 1, node: facts.member.name, serviceId: '', checkId: '' }),
+    (facts) => write({ kind: 'catalog.deregister', node: facts.member.name, serviceId: '', checkId: '' }),
   ],
   [
     'a renamed node waits until its old name has failed or left',
@@ -178,7 +177,6 @@ const absentRules: ReadonlyArray<Rule<RowFacts>> = [
     (facts) =>
       write({
         kind: 'node.evidence',
-        v: 1,
         node: facts.row.name,
         life: facts.row.life,
         evidence: lateEvidence(facts) as Json,
@@ -215,7 +213,7 @@ function decideRevoked(facts: Facts): Decision {
  * link is down.
  */
 function reapIfExpired({ name: node, life, failedWith }: NodeRow, { isExpired }: Facts): Decision {
-  return isExpired && failedWith === undefined ? write({ kind: 'node.reap', v: 1, node, life }) : none();
+  return isExpired && failedWith === undefined ? write({ kind: 'node.reap', node, life }) : none();
 }
 
 function firstOf<Input>(rules: ReadonlyArray<Rule<Input>>, facts: Input): Decision {

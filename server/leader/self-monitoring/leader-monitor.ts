@@ -87,7 +87,7 @@ export function startLeaderMonitor(
     sender.run(ofServers);
     const announcements = warningUpdates(leader.state(), leader.notify.config(), leader.clock.wallMs());
     if (announcements.length > 0)
-      await leader.propose({ kind: 'notify.save', v: 1, put: [], remove: [], announcements });
+      await leader.propose({ kind: 'notify.save', put: [], remove: [], announcements });
   });
   const withFailures = (status: ReceiverStatus) => {
     const { name, waiting } = status;
@@ -109,11 +109,11 @@ async function recordWarnings(leader: LeaderContext, found: readonly WarningDraf
   for (const { kind, subject, offset, output, receivers } of openWarnings(state())) {
     const current = found.find((each) => each.kind === kind && each.subject === subject);
     const isOtherDifference = kind === 'config' && current?.output !== '' && current?.output !== output;
-    if (current === undefined || isOtherDifference) await propose({ kind: 'warning.end', v: 1, offset });
+    if (current === undefined || isOtherDifference) await propose({ kind: 'warning.end', offset });
     // A draft without a text only keeps its warning open, and does not know the receivers.
-    else if (current.output !== '' && state().level >= 7) {
+    else if (current.output !== '') {
       for (const name of current.receivers.filter((name) => receivers.every((each) => each.name !== name)))
-        await propose({ kind: 'warning.sent', v: 1, offset, name, sent: 0 });
+        await propose({ kind: 'warning.sent', offset, name, sent: 0 });
     }
   }
   for (const warning of found) {
@@ -122,7 +122,7 @@ async function recordWarnings(leader: LeaderContext, found: readonly WarningDraf
       plannedForWarning(state(), warning, leader.clock.wallMs()) !== null
     )
       continue;
-    await propose({ kind: 'warning.begin', v: 1, warning });
+    await propose({ kind: 'warning.begin', warning });
     logger.warn(warning.output);
   }
 }

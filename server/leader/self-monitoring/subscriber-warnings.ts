@@ -38,7 +38,7 @@ export async function recordCursorWaits(
     } else if (wait !== null) waits.push({ name, after: null });
     if (waits.length === waitsMax) break;
   }
-  if (waits.length > 0) await propose({ kind: 'cursor.waits', v: 1, waits });
+  if (waits.length > 0) await propose({ kind: 'cursor.waits', waits });
 }
 
 /**

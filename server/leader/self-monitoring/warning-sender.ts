@@ -131,7 +131,7 @@ export class WarningSender {
         );
       if (sent === 1 && isOpen && !isRefreshDue && !hasChanged && !isReminder) continue;
       if (sent === 0 && isTooShort(warning, clock.wallMs())) {
-        if (!isOpen) await propose({ kind: 'warning.sent', v: 1, offset: warning.offset, name, sent: 2 });
+        if (!isOpen) await propose({ kind: 'warning.sent', offset: warning.offset, name, sent: 2 });
         continue;
       }
       // People are not told that something is failing which is over by now.
@@ -152,7 +152,7 @@ export class WarningSender {
         if (result.accepted === undefined) break;
       } else if (result.kind === 'rejected' && isOpen) pauseMs = rejectedRetryMs;
       else if (number > sent && !this.#signal.aborted)
-        await propose({ kind: 'warning.sent', v: 1, offset: warning.offset, name, sent: number });
+        await propose({ kind: 'warning.sent', offset: warning.offset, name, sent: number });
     }
     await sleep(clock, pauseMs, this.#signal);
   }

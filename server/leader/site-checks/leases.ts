@@ -126,7 +126,7 @@ export class SiteLeases {
     if (!hasFailed || isConfirmed) {
       const withOutputs = nowMs - lease.outputsStoredMs >= outputsMs;
       const { put, remove } = changesOf(storedRows(catalog, site, check), report, { node, withOutputs });
-      if (put.length + remove.length > 0) await write({ kind: 'site.checks', v: 1, site, put, remove });
+      if (put.length + remove.length > 0) await write({ kind: 'site.checks', site, put, remove });
       if (withOutputs) lease.outputsStoredMs = nowMs;
     }
     lease.unreportedMs = 0;
@@ -144,7 +144,7 @@ export class SiteLeases {
     const rows = () => storedRows(state().catalog, site, check);
     const row = rows().find(({ id }) => id === check);
     const removeRows = () =>
-      propose({ kind: 'site.checks', v: 1, site, put: [], remove: rows().map(({ id }) => id) });
+      propose({ kind: 'site.checks', site, put: [], remove: rows().map(({ id }) => id) });
     if (row === undefined) {
       // A stolen host could otherwise leave any number of items without a check.
       if (rows().length > 0) await removeRows();
@@ -152,7 +152,7 @@ export class SiteLeases {
       return;
     }
     const mark = (status: string, output: string) =>
-      propose({ kind: 'site.checks', v: 1, site, put: [{ ...row, status, output }], remove: [] });
+      propose({ kind: 'site.checks', site, put: [{ ...row, status, output }], remove: [] });
     if (state().catalog.check(site, serfHealth)?.status !== 'passing') {
       // The site itself is the problem, and `pending` does not add a second one.
       lease.unreportedMs = 0;

@@ -150,18 +150,18 @@ export class TargetMonitor {
   async #round(signal: AbortSignal): Promise<void> {
     const { clock, state, propose } = this.#leader;
     await this.#assign(signal);
-    const starts = state().level >= 6 ? this.#staleStarts().slice(0, updatesMax) : [];
-    if (starts.length > 0) await propose({ kind: 'targets.started', v: 1, checks: starts });
+    const starts = this.#staleStarts().slice(0, updatesMax);
+    if (starts.length > 0) await propose({ kind: 'targets.started', checks: starts });
     const updates: TargetUpdate[] = [];
     const { applied } = state();
     const rows = [...applied.targets.values(), ...applied.cron_jobs.values()];
     await runSliced(clock, this.#statuses.compare(rows, this.#running.nowMs(), updates));
     for (let at = 0; at < updates.length && !signal.aborted; at += updatesMax) {
       const some = updates.slice(at, at + updatesMax);
-      const failing = some.filter(({ status }) => status === 'critical' && state().level >= 6);
+      const failing = some.filter(({ status }) => status === 'critical');
       const checks = failing.flatMap(({ target, check, revision }) => this.#startOf(target, check, revision));
-      if (checks.length > 0) await propose({ kind: 'targets.started', v: 1, checks });
-      await propose({ kind: state().level >= 7 ? 'targets.results' : 'targets.status', v: 1, updates: some });
+      if (checks.length > 0) await propose({ kind: 'targets.started', checks });
+      await propose({ kind: 'targets.results', updates: some });
     }
   }
 
@@ -229,7 +229,7 @@ export class TargetMonitor {
         const count = Math.min(state().targetAgents.get(name)?.length ?? 0, wanted.get(name)!);
         if (nodes.length < count) this.#statuses.noteLoss(name, this.#running.nowMs());
       }
-      await propose({ kind: 'targets.assign', v: 1, moves: some });
+      await propose({ kind: 'targets.assign', moves: some });
       for (const node of starting) this.#reports.assigned(node);
     }
     this.#reports.plannedRefusalChanges = refusalChanges;

@@ -31,7 +31,7 @@ interface Reporter {
   sequence: number;
   silentMs: number;
   /** How long the agent had run at its last report. */
-  uptimeMs?: number | undefined;
+  uptimeMs?: number;
   /** The agent's latest result for each check, keyed by `targetCheckId`. */
   results: Map<string, TargetResult>;
   /** The earlier results, which still count while a complete report arrives in several requests. */

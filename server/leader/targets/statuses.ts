@@ -310,11 +310,12 @@ export class TargetStatuses {
 
   /**
    * Returns whether the target has answered, for each agent that finds the check critical. The first is the
-   * agent whose output is stored. Returns [] while the upgrade to 1.6 is not finalized.
+   * agent whose output is stored.
    */
   #answers(row: AppliedRow, check: string): Array<boolean | undefined> {
-    const results = this.#leader.state().level >= 7 ? this.#results(row, check) : [];
-    return results.flatMap((result) => (result?.status === 'critical' ? [result.hasAnswered] : []));
+    return this.#results(row, check).flatMap((result) =>
+      result?.status === 'critical' ? [result.hasAnswered] : [],
+    );
   }
 
   /** The answer can change without the output, as with `discard_check_output`. It counts as a new reason. */

@@ -52,7 +52,7 @@ export interface QueuedNotification {
   readonly note?: string;
   readonly context?: string;
   readonly open?: Pick<QueuedNotification, 'severity' | 'alerts' | 'total'>;
-  /** True if the receiver must not get the link that acknowledges. Written from command level 6 on. */
+  /** True if the receiver must not get the link that acknowledges. */
   readonly hasNoAckLink?: boolean;
   /** Creation time of the notification, in Unix milliseconds. A summary has that of the oldest one in it. */
   readonly createdWallMs: number;

@@ -43,14 +43,14 @@ const compiled = new Map<string, z.ZodType>();
  * the field.
  */
 export function checkCommand(body: CommandBody): CommandBody | ExpectedError {
-  const { kind, v } = body;
+  const { kind } = body;
   if (!compiled.has(kind)) compiled.set(kind, z.compile(commandSchemas.get(kind)!));
   const { data, error } = compiled.get(kind)!.safeParse(body);
   // Return a `notify.save` command as it was given instead of the parsed copy. Parsing reorders keys, and the
   // next leader must be able to resend a notification with exactly the same bytes. This is safe because only
   // the leader itself creates this command.
   if (error === undefined)
-    return kind === 'notify.save' ? body : (Object.assign({ kind, v }, data) as CommandBody);
+    return kind === 'notify.save' ? body : (Object.assign({ kind }, data) as CommandBody);
   const { path, message } = error.issues[0]!;
   return new ExpectedError(
     'BAD_REQUEST',

@@ -3,6 +3,7 @@
  *
  *     snapshot ──▶ Raft log after the snapshot ──▶ state machine ──▶ event log ──▶ Raft core ──▶ `RaftNode`
  */
+
 import { dirname } from 'node:path';
 import { ExpectedError } from '../../../proto/errors.ts';
 import type { Entry, Membership, ServerId } from '../../../proto/raft/raft.ts';
@@ -10,13 +11,13 @@ import type { ClusterIdentity, Rpc } from '../../../proto/rpc/rpc.ts';
 import type { Disk, Random, RuntimeFolder } from '../../../proto/runtime/host.ts';
 import type { Logger } from '../../../proto/runtime/logger.ts';
 import { writeError } from '../../../proto/runtime/store/disk-errors.ts';
-import { commandLevels } from '../../../proto/version.ts';
 import { EventLog } from '../../events/event-log.ts';
 import { History } from '../../events/history.ts';
 import type { Now } from '../../state/fsm/availability/read.ts';
 import { checkLevel } from '../../state/fsm/command-level.ts';
 import { type Applied, Fsm } from '../../state/fsm/fsm.ts';
 import { IndexNotifier } from '../../state/reads/index-notifier.ts';
+import { firstLevelOf, isTooOld } from '../../state/upgrade/old-levels.ts';
 import { Raft, type RaftConfig } from '../core/raft.ts';
 import { RaftLogStore } from '../storage/raft-log-store.ts';
 import { SnapshotStore } from '../storage/snapshot-store.ts';
@@ -119,7 +120,7 @@ export class Consensus {
       { snapshot: newest?.header.meta ?? null, clock, segmentBytes, trailingEntries },
     );
     // A new server cannot apply the first entries of such a cluster, so it must get the snapshot instead.
-    if (initial.level < commandLevels.oldest) storage.forgetTrailingEntries();
+    if (isTooOld(initial.level)) storage.forgetTrailingEntries();
     const origin = initial.membership;
     const fsm = new Fsm(initial, (index) => ports.skipped.has(index));
     if (newest !== null) fsm.replace(await loadState(snapshots, newest));
@@ -211,21 +212,23 @@ export class Consensus {
     }
   }
 
-  /** Rejects all waiting requests and closes the files. */
+  /**
+   * Rejects all waiting requests, takes a snapshot so that the next start has no log to apply, and closes the
+   * files. After a fault there is no snapshot, because the state may be half changed.
+   */
   async stop(): Promise<void> {
+    const isSound = this.raftNode.halted === null && !this.isDamaged;
     this.raftNode.stop();
     await this.snapshotter.stop();
+    if (isSound) await this.snapshotter.takeLast();
     await this.storage.close();
     await this.events.close();
   }
 }
 
-/**
- * Returns the state before the first log entry. An identity has no level if the cluster began with release
- * 1.0, or with the snapshot of a restore.
- */
+/** Returns the state before the first log entry. */
 export function initialState(identity: ClusterIdentity) {
-  return { logId: identity.logId, level: identity.level ?? 1, membership: firstMembership(identity) };
+  return { logId: identity.logId, level: firstLevelOf(identity), membership: firstMembership(identity) };
 }
 
 /** The membership before the first log entry. All servers start with it, including those that join later. */

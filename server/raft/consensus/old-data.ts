@@ -1,7 +1,8 @@
 /**
- * Refuses the data directory of a server that would have to apply Raft entries below `commandLevels.oldest`.
+ * Refuses the data directory of a server that would have to apply Raft entries whose rules it lacks.
  * The state machine refuses such entries too, but by then the agent has written to the directory.
  */
+
 import { decode } from '../../../proto/encoding/codec.ts';
 import { ExpectedError } from '../../../proto/errors.ts';
 import type { ClusterIdentity } from '../../../proto/rpc/rpc.ts';
@@ -9,8 +10,8 @@ import { MemoryDisk } from '../../../proto/runtime/disk/memory-disk.ts';
 import type { Disk } from '../../../proto/runtime/host.ts';
 import { inspectDataDir } from '../../../proto/runtime/store/data-dir.ts';
 import { SnapshotReader } from '../../../proto/runtime/store/snapshot-file.ts';
-import { commandLevels, oldDataText } from '../../../proto/version.ts';
 import type { StateHead } from '../../state/fsm/core-state.ts';
+import { firstLevelOf, isTooOld, oldDataText } from '../../state/upgrade/old-levels.ts';
 import { RaftLogStore } from '../storage/raft-log-store.ts';
 
 /** Rejects with VERSION_TOO_OLD if the data is too old. Writes nothing. */
@@ -26,10 +27,10 @@ export async function refuseOldData(disk: Disk, dataDir: string): Promise<void> 
 async function hasOldData(disk: Disk, dataDir: string): Promise<boolean> {
   const meta = await inspectDataDir(disk, dataDir);
   const identity = meta?.clusterIdentity as ClusterIdentity | undefined;
-  if (!meta || !identity || (identity.level ?? 1) >= commandLevels.oldest) return false;
+  if (!meta || !identity || !isTooOld(firstLevelOf(identity))) return false;
   const snapshots = (await disk.list(`${dataDir}/snapshots`)).filter((name) => name.endsWith('.snapshot'));
   const newest = snapshots.sort().at(-1);
-  if (newest) return (await levelOfSnapshot(disk, `${dataDir}/snapshots/${newest}`)) < commandLevels.oldest;
+  if (newest) return isTooOld(await levelOfSnapshot(disk, `${dataDir}/snapshots/${newest}`));
   // A server that has just joined has no entries, and may still get a snapshot that it can read.
   const folder = `${dataDir}/raft`;
   const ids = { nodeId: meta.nodeId, clusterId: identity.clusterId };

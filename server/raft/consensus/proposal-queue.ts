@@ -45,15 +45,15 @@ export class ProposalQueue {
   }
 
   /**
-   * Queues a command, and resolves with its result once it is applied. Rejects with BUSY if the queue is
+   * Queues a command for a cluster at this command level, and resolves with its result once it is applied. Rejects with BUSY if the queue is
    * full, or with TOO_LARGE if the command exceeds `bytesMax`.
    */
-  add(command: Command, bytesMax: number = commandBytesMax): Promise<CommandResult> {
+  add(command: Command, level: number, bytesMax: number = commandBytesMax): Promise<CommandResult> {
     if (this.#queue.length + this.#appended.size >= proposalsMax) {
       return Promise.reject(new ExpectedError('BUSY', `${proposalsMax} writes are waiting at the leader`));
     }
     return new Promise((resolve, reject) => {
-      const data = encodeCommand(command, { bytesMax });
+      const data = encodeCommand(command, level, { bytesMax });
       this.#queue.push({ data, resolve, reject });
     });
   }

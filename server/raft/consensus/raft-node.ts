@@ -12,7 +12,7 @@ import type { IdempotencyKey } from '../../../proto/rpc/rpc.ts';
 import type { Clock } from '../../../proto/runtime/host.ts';
 import { withKeys } from '../../../proto/runtime/with-keys.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
-import { notFinalizedText } from '../../../proto/version.ts';
+import { commandLevels, notFinalizedText } from '../../../proto/version.ts';
 import type { EventLog } from '../../events/event-log.ts';
 import { ClusterClock } from '../../state/fsm/cluster-clock.ts';
 import type { Command, CommandBody, CommandResultOf } from '../../state/fsm/command.ts';
@@ -115,6 +115,9 @@ const grace = { msPerNode: 0.2, msMax: 4_000 };
  * it must learn of their commit at once, even if it has no readers.
  */
 const accessCommands = /^(acl\.|enrollment\.|joinToken\.|node\.retire$)/;
+
+/** What a leader proposes before it starts its tasks. */
+const firstCommands: readonly string[] = ['indexes.skip', 'level.raise'];
 
 export class RaftNode {
   readonly wallClock: WallClock;
@@ -316,7 +319,10 @@ export class RaftNode {
     if (this.#halted !== null) return Promise.reject(this.#halted);
     if (!this.isLeader) return Promise.reject(this.#notLeader());
     const { level, silences } = this.#ports.fsm.state;
-    if (levelOf(body.kind) > level)
+    // The leader is still applying an old log, or is about to migrate its state.
+    if (level < commandLevels.previous && !firstCommands.includes(body.kind))
+      return Promise.reject(new ExpectedError('NO_LEADER'));
+    if (levelOf(body.kind) > Math.max(level, commandLevels.previous))
       return Promise.reject(new ExpectedError('BUSY', notFinalizedText(`the command "${body.kind}"`)));
     const checked = checkCommand(body);
     if (checked instanceof ExpectedError) return Promise.reject(checked);
@@ -335,7 +341,7 @@ export class RaftNode {
     const refusal = this.#ports.refusalOf?.(command) ?? null;
     if (refusal !== null) return Promise.reject(refusal);
     if (accessCommands.test(body.kind)) this.#coalescer.announceCommits();
-    const outcome = this.#proposals.add(command, bytesMax);
+    const outcome = this.#proposals.add(command, level, bytesMax);
     const isLargeBatch = this.#proposals.queued >= this.#limits.earlyBatch;
     if (isLargeBatch && this.#writes.count < pendingWritesMax) this.#input(() => this.#appendAll());
     else this.#appendSoon();

@@ -138,7 +138,7 @@ async function prepare(
   const { nodeId } = folder.meta;
   try {
     const seenOffset = await lastOffsetOf(folder, disk, identity, snapshots);
-    const { fsm, entries, committed, offset, wallMs } = await replay(
+    const { fsm, entries, committed, level, offset, wallMs } = await replay(
       folder,
       identity,
       storage,
@@ -153,17 +153,19 @@ async function prepare(
       learners: Object.keys(learners).sort(),
       addresses: { ...learners, [nodeId]: address || (fsm.state.servers.get(nodeId)?.address ?? '') },
     };
-    const skip = encodeCommand({
-      wallMs,
-      clusterMs: fsm.state.clusterMs,
-      idempotencyKey: null,
-      body: {
-        kind: 'events.skip',
-        v: 1,
-        to: afterLostHistory(offset, Math.max(wallMs, nowWallMs)),
-        reason: skipReason,
+    const skip = encodeCommand(
+      {
+        wallMs,
+        clusterMs: fsm.state.clusterMs,
+        idempotencyKey: null,
+        body: {
+          kind: 'events.skip',
+          to: afterLostHistory(offset, Math.max(wallMs, nowWallMs)),
+          reason: skipReason,
+        },
       },
-    });
+      level,
+    );
     const certain = entries.filter(({ index }) => index <= committed);
     const uncertain = entries.filter(({ index }) => index > committed);
     const made: Entry[] = [
@@ -235,8 +237,9 @@ interface Replayed {
   readonly fsm: Fsm;
   /** All entries after the snapshot. */
   readonly entries: readonly Entry[];
-  /** Index of the last entry known to be committed, and the last event offset and time at that point. */
+  /** Index of the last entry known to be committed, and the command level, last offset and time there. */
   readonly committed: number;
+  readonly level: number;
   readonly offset: number;
   readonly wallMs: number;
 }
@@ -262,7 +265,12 @@ async function replay(
   const entries = storage.slice(fsm.state.index + 1, storage.lastIndex() + 1, Number.MAX_SAFE_INTEGER);
   assert(entries !== undefined, 'an undamaged log has all entries after its snapshot');
   const { state } = fsm;
-  const here = () => ({ committed: state.index, offset: state.events.last, wallMs: state.events.wallMs });
+  const here = () => ({
+    committed: state.index,
+    level: state.level,
+    offset: state.events.last,
+    wallMs: state.events.wallMs,
+  });
   let certain = here();
   for (const entry of entries) {
     const isCertain = entry.index <= commit || state.events.last < seenOffset;

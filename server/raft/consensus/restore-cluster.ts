@@ -122,7 +122,6 @@ function restoredState(identity: ClusterIdentity, saved: State, server: NewServe
     servers: fsm.state.servers,
     index: next,
     term: saved.term + 1,
-    level: saved.level,
     clusterMs: Math.max(saved.clusterMs, saved.recordTime?.clusterMs ?? 0),
     caFingerprint: saved.caFingerprint,
     clock: saved.clock,
@@ -141,10 +140,10 @@ function restoredState(identity: ClusterIdentity, saved: State, server: NewServe
   const lostServers = serverNamesOf(saved);
   const records = [...captureState({ ...saved, keys: state.keys }).records];
   state.pendingRestore = { id: 'backup', pieces: 1, clusterMs: state.clusterMs, records, keys: saved.keys };
-  apply({ kind: 'restore.finish', v: 1, id: 'backup', pieces: 1 });
+  apply({ kind: 'restore.finish', id: 'backup', pieces: 1 });
   for (const node of lostServers) {
     keepOperatorToken(state, node, host);
-    apply({ kind: 'node.retire', v: 1, node, isLeaving: false, evenIfAlive: true });
+    apply({ kind: 'node.retire', node, isLeaving: false, evenIfAlive: true });
   }
   const row = { ...host, accessorIds: makeAccessorIds(random), joinTokenId: '', isReplaceable: false };
   putEnrolledNode(new Change(state, state.index, wallMs), row, datacenter);

@@ -1,12 +1,13 @@
 /**
- * Takes snapshots when the log has grown, and fetches one from the leader when this server is too far behind.
+ * Takes a snapshot when the log has grown, when an upgrade is finalized, and when the server stops. Fetches one
+ * from the leader when this server is too far behind.
  *
  * A snapshot is stored only after all earlier events are durable. Otherwise a server that starts from it
  * could lack events.
  */
 
 import { assert } from '../../../proto/assert.ts';
-import { ExpectedError, messageOf } from '../../../proto/errors.ts';
+import { ExpectedError, isExpected, messageOf } from '../../../proto/errors.ts';
 import type { Entry, ServerId, SnapshotMeta } from '../../../proto/raft/raft.ts';
 import type { Rpc } from '../../../proto/rpc/rpc.ts';
 import type { Logger } from '../../../proto/runtime/logger.ts';
@@ -21,7 +22,7 @@ import type { SnapshotStore, StoredSnapshot } from '../storage/snapshot-store.ts
 
 export interface SnapshotterPorts {
   readonly snapshots: SnapshotStore;
-  readonly log: Pick<RaftLogStore, 'compactTo' | 'installSnapshot'>;
+  readonly log: Pick<RaftLogStore, 'compactTo' | 'installSnapshot' | 'write'>;
   readonly events: Pick<EventLog, 'flushed' | 'reset'>;
   readonly fsm: Fsm;
   readonly logger: Logger;
@@ -103,6 +104,20 @@ export class Snapshotter {
     await this.#work;
   }
 
+  /** Takes a snapshot after `stop`, unless the newest has everything. If that fails, the log still has it all. */
+  async takeLast(): Promise<void> {
+    const { fsm, snapshots, log, logger } = this.#ports;
+    if (fsm.state.index <= (snapshots.newest?.header.meta.index ?? 0)) return;
+    try {
+      // A leader applies entries that only its followers have stored yet.
+      await log.write([]);
+      await this.#take();
+    } catch (error) {
+      if (!isExpected(error)) throw error;
+      logger.warn(`cannot take a snapshot, so the next start takes longer: ${messageOf(error)}`);
+    }
+  }
+
   /** Counts the entries that were just applied, and takes a snapshot when a limit is reached. */
   applied(entries: readonly Entry[], results: ReadonlyArray<Pick<Applied, 'result'>> = []): void {
     for (const [at, entry] of entries.entries()) {
@@ -112,6 +127,8 @@ export class Snapshotter {
       this.#membership = { index: entry.index, membership: decodeMembership(entry.data) };
     }
     this.#entries += entries.length;
+    // The migrated state is stored at once, or with the next entry if another snapshot is being taken.
+    if (results.some(({ result }) => result?.kind === 'level.raise')) this.#entries = Infinity;
     if (this.#entries >= this.#limit('entriesMax') || this.#bytes >= this.#limit('bytesMax')) this.take();
   }
 

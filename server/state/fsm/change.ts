@@ -2,10 +2,12 @@
  * The context of one command while it is being applied: its Raft index, the leader's time, and the events
  * that it has emitted so far. Commands change the state only through this class, and never read a clock.
  */
+
 import { assert } from '../../../proto/assert.ts';
 import type { EventDraft, HealthEvent } from '../../../proto/schema/event.ts';
 import { draftEvent } from '../../../proto/schema/event-draft.ts';
 import type { CoreState, StateRecord } from './core-state.ts';
+import { ruleOf } from './former-rules.ts';
 import type { KeyStore } from './kv/key-store.ts';
 import type { Gap } from './offset-gaps.ts';
 
@@ -35,7 +37,7 @@ export class Change<Used = unknown> {
   readonly state: CoreState & Used;
   /**
    * Index of the command as API clients see it; becomes the `modifyIndex` of changed rows. It is the Raft
-   * index plus the skipped indexes, and only `tables/skipped-indexes.ts` changes it.
+   * index plus the skipped indexes, and only `events/skipped-indexes.ts` changes it.
    */
   index: number;
   /** Wall clock of the leader in Unix milliseconds. */
@@ -47,6 +49,8 @@ export class Change<Used = unknown> {
   gap: Gap | null = null;
   /** Set by the last command of a restore: the snapshot's content, which is then merged into all tables. */
   restored: { readonly records: readonly StateRecord[]; readonly keys: KeyStore } | null = null;
+  /** Set by `level.raise`: the command level to which the state is then migrated. */
+  raisedLevel: number | null = null;
   /** Set by `clock.step`: how far the tables must move their wall clock times. */
   clockStep: ClockStep | null = null;
   /**
@@ -99,7 +103,8 @@ export class Change<Used = unknown> {
     events.last += 1;
     if (this.author !== undefined && (fields.Cause === 'operator' || fields.Cause === 'maintenance'))
       fields = { ...fields, Evidence: { ...(fields.Evidence as object | null), ...this.author } };
-    const event = { Schema: 1, Offset: events.last, Time: this.time, ...draftEvent(fields) } as const;
+    const draft = ruleOf(this.state, draftEvent)(fields);
+    const event = { Schema: 1, Offset: events.last, Time: this.time, ...draft } as const;
     const mark = this.#markOf(event);
     this.events.push(mark === null ? event : { ...event, Suppressed: mark });
     return events.last;

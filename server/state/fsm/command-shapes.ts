@@ -36,4 +36,8 @@ export const commandShapes: ReadonlyArray<readonly string[]> = [
   'receiver severity severityOffset atClusterMs isNotified',
   'id receiver kind lane scope hasEnded number notifiedClusterMs members',
   'atClusterMs samples flapping',
+  // The commands `journal`, `sync` and `notify.save` without `v`.
+  'kind identity journalId records limit',
+  'kind identity journalId revision services checks limit',
+  'kind put remove announcements',
 ].map((keys) => keys.split(' '));

@@ -1,15 +1,17 @@
 /**
- * The commands in the Raft log. Each command has a kind and a version. A server that does not know the
- * version stops with an error instead of guessing. The leader writes the wall clock time and the cluster time
- * into each command, because the state machine must not read a clock.
+ * The commands in the Raft log. A server that does not know the kind of a command stops with an error instead
+ * of guessing. The leader writes the wall clock time and the cluster time into each command, because the state
+ * machine must not read a clock.
  */
 
 import { type CodecLimit, CompactCodec, decode } from '../../../proto/encoding/codec.ts';
 import { ExpectedError } from '../../../proto/errors.ts';
 import { commandLevels } from '../../../proto/version.ts';
+import { bodyAtLevel, type StoredBody, todaysBody } from '../upgrade/commands.ts';
 import { type PackedRegister, packRegister, unpackRegister } from './catalog/register-encoding.ts';
 import type { Change, CommandAuthor } from './change.ts';
 import { commandShapes } from './command-shapes.ts';
+import { ruleOf } from './former-rules.ts';
 import { type PackedBatch, packBatch, unpackBatch } from './notify/encoding.ts';
 import { type CommandError, type CommandResult, unchanged } from './outcome.ts';
 import { removeMapPrototypes } from './plain-data.ts';
@@ -20,7 +22,7 @@ export type CommandKind = keyof Commands;
 
 /** The body of one kind of command. */
 export type Body<Kind extends CommandKind> = Kind extends unknown
-  ? { kind: Kind; v: Commands[Kind]['version'] } & Parameters<Commands[Kind]['apply']>[1]
+  ? { kind: Kind } & Parameters<Commands[Kind]['apply']>[1]
   : never;
 
 export type CommandBody = Body<CommandKind>;
@@ -74,7 +76,7 @@ const commands = new Map(
  * use this kind of command.
  */
 export function levelOf(kind: CommandKind): number {
-  return commands.get(kind)?.definition.level ?? commandLevels.oldest;
+  return commands.get(kind)?.definition.level ?? commandLevels.previous;
 }
 
 /**
@@ -87,28 +89,27 @@ export function refusalOf(state: Readonly<State>, body: CommandBody, now: Comman
 /** Applies a command to its table, and returns the result fields that are specific to that command. */
 export function applyBody(change: Change<State>, body: CommandBody): object {
   const { table, definition } = commands.get(body.kind)!;
-  const result = definition.apply(change, body as never);
+  const result = ruleOf(change.state, definition.apply)(change, body as never);
   if (result !== unchanged && !('error' in result)) change.markChanged(table.name);
   return result;
 }
 
 const compactCodec = new CompactCodec(commandShapes);
-/**
- * A compact entry is a list that holds the command, so that its first byte tells it from a plain map, which
- * `rollcall operator recover` of release 1.4 writes.
- */
+/** A compact entry is a list that holds the command, so that its first byte tells it from a plain map. */
 const listOfOne = 0x91;
 
-/** Encodes a command for the Raft log. Throws TOO_LARGE if the result exceeds the limit. */
-export function encodeCommand(command: Command, limit?: CodecLimit): Uint8Array {
-  return compactCodec.encode([withPackedBody(command)], limit);
+/** Encodes a command for the Raft log of a cluster at this command level. Throws TOO_LARGE above the limit. */
+export function encodeCommand(
+  command: Command,
+  level = commandLevels.supported,
+  limit?: CodecLimit,
+): Uint8Array {
+  return compactCodec.encode([{ ...command, body: bodyAtLevel(level, packedBody(command.body)) }], limit);
 }
 
-function withPackedBody(command: Command): object {
-  const { body } = command;
-  if (body.kind === 'catalog.register') return { ...command, body: packRegister(body) };
-  if (body.kind === 'notify.save') return { ...command, body: { ...body, ...packBatch(body) } };
-  return command;
+function packedBody(body: CommandBody): StoredBody {
+  if (body.kind === 'catalog.register') return packRegister(body);
+  return body.kind === 'notify.save' ? { ...body, ...packBatch(body) } : body;
 }
 
 /**
@@ -117,27 +118,27 @@ function withPackedBody(command: Command): object {
  */
 export function readCommand(data: Uint8Array): Command {
   const decoded = data[0] === listOfOne ? (compactCodec.decode(data) as [unknown])[0] : decode(data);
-  const command = decoded as { body: CommandBody | PackedRegister };
-  if (Array.isArray(command.body)) command.body = unpackRegister(command.body as PackedRegister);
+  const command = decoded as { body: StoredBody };
+  command.body = todaysBody(command.body);
+  if (Array.isArray(command.body)) command.body = unpackRegister(command.body as unknown as PackedRegister);
   const { body } = command as Command;
-  if (body?.kind === 'notify.save' && body.v === 1)
-    Object.assign(body, unpackBatch(body as unknown as PackedBatch));
+  if (body.kind === 'notify.save') Object.assign(body, unpackBatch(body as unknown as PackedBatch));
   return command as Command;
 }
 
 /**
- * Decodes a command from the Raft log. Only its kind and version are checked, because commands are validated
+ * Decodes a command from the Raft log. Only its kind is checked, because commands are validated
  * before they enter the log. Throws VERSION_TOO_OLD if a newer server wrote a command that this server does
  * not support, since skipping it would make the servers' catalogs diverge.
  */
 export function decodeCommand(data: Uint8Array, index: number): Command {
   const command = readCommand(data);
   removeMapPrototypes(command.body);
-  const { kind, v } = command.body;
-  if (commands.get(kind)?.definition.version !== v) {
+  const { kind } = command.body;
+  if (!commands.has(kind)) {
     throw new ExpectedError(
       'VERSION_TOO_OLD',
-      `Raft log entry ${index} has the command "${kind}" in version ${v}, which this server does not support: a newer server wrote it. Upgrade this server and start it again. No data is lost.`,
+      `Raft log entry ${index} has the command "${kind}", which this server does not support: a newer server wrote it. Upgrade this server and start it again. No data is lost.`,
     );
   }
   return command;

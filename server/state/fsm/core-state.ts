@@ -2,8 +2,10 @@
  * The part of the replicated state that every table can use: the position in the Raft log, the event offsets
  * and the catalog.
  */
+
 import type { ServerId } from '../../../proto/raft/raft.ts';
 import type { Catalog } from '../catalog/catalog.ts';
+import type { RuledState } from './former-rules.ts';
 import type { Gap } from './offset-gaps.ts';
 
 /** Offsets of the event log. The events themselves are in `server/events/event-log.ts`. */
@@ -63,7 +65,7 @@ export interface CatalogState {
   readonly servers: Map<ServerId, KnownServer>;
 }
 
-export type CoreState = StateHead & CatalogState;
+export type CoreState = StateHead & CatalogState & RuledState;
 
 /** One record of a snapshot. Every kind of record except `head` belongs to one table. */
 export type StateRecord = readonly [kind: string, row: unknown];

@@ -2,12 +2,14 @@
  * The state machine: applies committed Raft entries to the catalog and emits events. It reads no clock, uses
  * no randomness and does no I/O, so all servers compute the same rows and offsets from the same log.
  */
+
 import { assert } from '../../../proto/assert.ts';
 import { decode } from '../../../proto/encoding/codec.ts';
 import { ExpectedError, isExpected } from '../../../proto/errors.ts';
 import type { Entry, Membership } from '../../../proto/raft/raft.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
-import { commandLevels, oldDataText } from '../../../proto/version.ts';
+import { isTooOld, oldDataText } from '../upgrade/old-levels.ts';
+import { upgradeState } from '../upgrade/steps.ts';
 import { applyMembership } from './catalog/servers.ts';
 import type { ClockStep } from './change.ts';
 import { Change } from './change.ts';
@@ -41,7 +43,7 @@ export interface Applied {
 export interface InitialState {
   readonly logId: string;
   readonly membership: Membership;
-  /** The command level with which the cluster was created. Default: `commandLevels.oldest`. */
+  /** The command level with which the cluster was created. Default: the newest. */
   readonly level?: number | undefined;
 }
 
@@ -60,7 +62,8 @@ export class Fsm {
     this.#origin = origin;
     this.#isSkipped = isSkipped;
     this.#state = emptyState(origin.logId);
-    this.#state.level = origin.level ?? commandLevels.oldest;
+    this.#state.level = origin.level ?? this.#state.level;
+    upgradeState(this.#state);
     const { voters, addresses } = origin.membership;
     for (const id of [...voters].sort()) {
       this.#state.servers.set(id, { address: addresses[id] ?? '', voter: true });
@@ -74,7 +77,7 @@ export class Fsm {
 
   /** Replaces the state with that of a snapshot. */
   replace(state: State): void {
-    this.#state = state;
+    this.#state = upgradeState(state);
   }
 
   /** Returns a deep copy of the state machine. This takes as long as saving and loading a snapshot. */
@@ -94,7 +97,7 @@ export class Fsm {
   apply(entry: Entry): Applied {
     const state = this.#state;
     assert(entry.index === state.index + 1, () => `entry ${entry.index} after ${state.index}`);
-    if (state.level < commandLevels.oldest)
+    if (isTooOld(state.level))
       throw new ExpectedError('VERSION_TOO_OLD', oldDataText(`Raft log entry ${entry.index}`));
     // Loading a snapshot leaves entries in the catalog's list of changes. Discard them, because the other
     // servers have not loaded that snapshot, and reacting to those changes would make this server diverge.
@@ -186,9 +189,14 @@ export class Fsm {
     change.informTables = () => informTables(change);
     change.author = command.author;
     const fields = applyBody(change, body);
-    const { restored, clockStep } = change;
+    const { restored, clockStep, raisedLevel } = change;
+    if (raisedLevel !== null) upgradeState(state, raisedLevel);
     if (clockStep !== null) stepTables(change, clockStep);
-    if (restored !== null) restoreSnapshot(change, { ...stateOf(restored.records), keys: restored.keys });
+    if (restored !== null)
+      restoreSnapshot(
+        change,
+        upgradeState({ ...stateOf(restored.records), keys: restored.keys }, state.level),
+      );
     change.informTables();
     const result = {
       kind: body.kind,

@@ -7,7 +7,7 @@ import * as z from 'zod';
 import { decode } from '../../../proto/encoding/codec.ts';
 import { ExpectedError } from '../../../proto/errors.ts';
 import { parseUntrusted } from '../../../proto/schema/parse-untrusted.ts';
-import { commandLevels, oldDataText } from '../../../proto/version.ts';
+import { isTooOld, oldDataText } from '../upgrade/old-levels.ts';
 import type { Change } from './change.ts';
 import { boundedStep } from './cluster/clock.ts';
 import type { StateRecord } from './core-state.ts';
@@ -103,7 +103,7 @@ function headProblem(row: unknown, clusterLevel: number): string | null {
   const { data, error } = parseUntrusted(head, row);
   if (error !== undefined) return z.prettifyError(error);
   const tooNew = `a newer version of rollcall saved it (it needs command level ${data.level}, but the cluster uses level ${clusterLevel}): upgrade all servers first, and run \`rollcall operator finalize-upgrade\``;
-  const tooOld = data.level < commandLevels.oldest ? oldDataText('it') : null;
+  const tooOld = isTooOld(data.level) ? oldDataText('it') : null;
   return formatProblem(data.format) ?? (data.level > clusterLevel ? tooNew : tooOld);
 }
 

@@ -92,9 +92,9 @@ export const restoreTable = defineTable({
   },
   restore: null,
   commands: {
-    'restore.begin': { version: 1, schema: restoreBeginBody, apply: applyRestoreBegin },
-    'restore.piece': { version: 1, schema: restorePieceBody, apply: applyRestorePiece },
-    'restore.finish': { version: 1, schema: restoreFinishBody, apply: applyRestoreFinish },
+    'restore.begin': { schema: restoreBeginBody, apply: applyRestoreBegin },
+    'restore.piece': { schema: restorePieceBody, apply: applyRestorePiece },
+    'restore.finish': { schema: restoreFinishBody, apply: applyRestoreFinish },
   },
 });
 

@@ -2,6 +2,7 @@
 import { commandLevels } from '../../../proto/version.ts';
 import { type Change, tableTopic } from './change.ts';
 import type { StateHead } from './core-state.ts';
+import type { RuledState } from './former-rules.ts';
 import type { CommandDefinition, RecordDefinition, Table } from './table.ts';
 import { tableList } from './tables.ts';
 
@@ -14,7 +15,7 @@ type Intersection<Union> = (Union extends unknown ? (each: Union) => void : neve
   ? All
   : never;
 
-export interface State extends StateHead, Intersection<ReturnType<Listed['empty']>> {}
+export interface State extends StateHead, RuledState, Intersection<ReturnType<Listed['empty']>> {}
 
 /** The definitions of all commands, by kind. */
 export interface Commands extends Intersection<Listed['commands']> {}
@@ -37,8 +38,8 @@ export const tables: ReadonlyArray<
 
 export function emptyState(logId: string): State {
   const events = { logId, first: 1, last: 0, gaps: [], wallMs: 0, hours: [] };
-  const head: StateHead = { index: 0, term: 0, level: commandLevels.oldest, clusterMs: 0, events };
-  return Object.assign(head, ...tables.map((table) => table.empty()));
+  const head: StateHead = { index: 0, term: 0, level: commandLevels.supported, clusterMs: 0, events };
+  return Object.assign(head, { formerRules: new Map() }, ...tables.map((table) => table.empty()));
 }
 
 /** Raft index of the last change of a table. As with Consul's indexes, it can also rise without a change. */

@@ -74,18 +74,10 @@ export interface CommandTime {
 }
 
 export interface CommandDefinition<AnyChange> {
-  /**
-   * The command level (the version of the set of Raft commands) that introduced this command; see
-   * `proto/version.ts`. Every new command needs one. Default: `commandLevels.oldest`.
-   */
+  /** Set for a command that the previous release lacks: the command level that the cluster needs for it. */
   readonly level?: number;
   /**
-   * Version of the command, which is the field `v` of its body. A server stops when it meets a version that
-   * it does not know.
-   */
-  readonly version: number;
-  /**
-   * Validates the body, without `kind` and `v`, before the leader proposes the command, because a committed
+   * Validates the body, without `kind`, before the leader proposes the command, because a committed
    * value that makes `apply` throw would crash all servers. Every string, list and map must have a size
    * limit. Commands that the leader creates itself have generous limits, and their long texts are shortened,
    * so that they are never refused. Only the commands in `SchemaElsewhere` have no schema here.

@@ -45,7 +45,7 @@ export const leaderCommands = [
     'notify.linkKey',
   ],
   ...['outage.begin', 'outage.end', 'warning.begin', 'warning.end', 'warning.sent', 'session.expire'],
-  ...['node.rateWarning', 'problems.expire', 'targets.assign', 'targets.status', 'cron.deadlines'],
+  ...['node.rateWarning', 'problems.expire', 'targets.assign', 'cron.deadlines'],
   ...['targets.started', 'targets.results'],
   'cursor.waits',
   'site.closed',
@@ -147,7 +147,7 @@ function observe(w: World): Request {
 
 const catalogWrite = (w: World, body: object) =>
   request('catalog.write', {
-    body: { v: 1, ...body },
+    body: { ...body },
     idempotencyKey: w.random.chance(0.1) ? { client: 'http', key: uuid(w) } : null,
   });
 const exit = (kind: string) => (w: World) => {
@@ -257,7 +257,8 @@ const siteLease = (fields: object) =>
 
 /** Gives a remote host the lease of a check of its site. Random requests would rarely take all these steps. */
 export const siteSetup: readonly Request[] = [
-  request('joinToken.createRemote', {
+  request('joinToken.createLimited', {
+    role: 'remote',
     secretHash: hashSecret('lisbon'),
     description: '',
     usesMax: null,
@@ -286,7 +287,7 @@ function siteReport(w: World): Request {
   return siteLease({ isRunning: w.random.chance(0.8), report });
 }
 
-const acl = (kind: string, fields: object) => request('acl.write', { command: { kind, v: 1, ...fields } });
+const acl = (kind: string, fields: object) => request('acl.write', { command: { kind, ...fields } });
 const rights = () => ({
   policies: [],
   serviceIdentities: [{ name: 'shop', datacenters: [] }],
@@ -428,6 +429,11 @@ export const generators: Readonly<Record<string, readonly Generator[]>> = {
       }),
   ],
   'enrollment.enroll': [
+    (w) => {
+      const { host } = applicant(`new-${w.random.int(0, 5)}`, 'join', 'remote');
+      const token = w.random.pick([...w.state.joinTokens.values()].filter(({ role }) => role === 'remote'));
+      return request('enrollment.enroll', { host, joinSecretHash: token?.secretHash, clusterId: '' });
+    },
     (w) =>
       request('enrollment.enroll', {
         ...applicant(`new-${w.random.int(0, 3)}`, 'join', 'client', uuid(w)),
@@ -443,24 +449,16 @@ export const generators: Readonly<Record<string, readonly Generator[]>> = {
         issuedWallMs: w.wallMs + w.random.int(-1_000, 1_000),
       }),
   ],
-  'enrollment.enrollRemote': [
-    (w) => {
-      const { host } = applicant(`new-${w.random.int(0, 5)}`, 'join', 'remote');
-      const token = w.random.pick([...w.state.joinTokens.values()].filter(({ role }) => role === 'remote'));
-      return request('enrollment.enroll', { host, joinSecretHash: token?.secretHash, clusterId: '' });
-    },
-  ],
-  'joinToken.createRemote': [
+  'joinToken.create': [
     (w) =>
-      request('joinToken.createRemote', {
+      request('joinToken.createLimited', {
+        role: 'remote',
         secretHash: hashSecret(`remote ${uuid(w)}`),
         description: '',
         usesMax: null,
         ttlMs: 3_600_000,
         site: site(w),
       }),
-  ],
-  'joinToken.createLimited': [
     (w) =>
       request('joinToken.createLimited', {
         secretHash: hashSecret(`limited ${uuid(w)}`),
@@ -470,10 +468,8 @@ export const generators: Readonly<Record<string, readonly Generator[]>> = {
         ttlMs: 60_000,
         nodes: ['web*'],
       }),
-  ],
-  'joinToken.create': [
     (w) =>
-      request('joinToken.create', {
+      request('joinToken.createLimited', {
         secretHash: hashSecret(uuid(w)),
         role: 'client',
         description: '',
@@ -568,15 +564,6 @@ export const generators: Readonly<Record<string, readonly Generator[]>> = {
     },
     (w) => request('PUT /v1/txn', [{ KV: { Verb: 'set', Key: checkId(w), Value: 'YQ==', Flags: 1 } }]),
   ],
-  'fleet.put': [
-    (w) =>
-      request('fleet.remove', {
-        kind: 'cron_jobs',
-        names: [keyOf(w, w.state.cronRuns)],
-        dryRun: false,
-        by: 'ada',
-      }),
-  ],
   'fleet.edit': [
     (w) => {
       const name = w.random.pick(['backup', 'report']);
@@ -587,7 +574,34 @@ export const generators: Readonly<Record<string, readonly Generator[]>> = {
       return request('definition.put', { kind: 'cron_jobs', source, seen, dryRun: false, by: 'ada' });
     },
   ],
-  'fleet.receivers': [
+  'notify.settings': [(w) => request('notify.settings', { timezone: w.random.pick(['', 'Europe/Berlin']) })],
+  'customerNotice.put': [
+    (w) => {
+      const row = w.random.pick([undefined, ...w.state.customerNotices.values()]);
+      const seen = row === undefined ? null : { id: row.id, revision: row.revision };
+      if (seen !== null && w.random.chance(0.3)) return request('customerNotice.remove', { seen, by: 'ada' });
+      const notice = { Title: 'Orders fail', Text: '', Start: 'now', End: w.random.pick(['', 'now']) };
+      return request('customerNotice.put', { notice, seen, by: 'ada' });
+    },
+    (w) => {
+      const notice = { Kind: w.random.pick(['maintenance', 'information']), Title: 'New address' };
+      return request('customerNotice.put', { notice, seen: null, by: 'ada' });
+    },
+  ],
+  'fleet.pause': [
+    (w) =>
+      request('definition.pause', {
+        name: keyOf(w, w.state.cronRuns),
+        enable: w.random.chance(0.6),
+        by: 'ada',
+      }),
+  ],
+  'definitions.store': [
+    (w) => {
+      const groups = [{ name: 'Jobs', services: [{ node: keyOf(w, w.state.cronRuns) }] }];
+      const Values = w.random.pick<object>([{ title: 'Status' }, { title: null }, { groups }]);
+      return request('statusPage.edit', { edit: JSON.stringify({ Values }), by: 'ada' });
+    },
     (w) =>
       request('fleet.put', {
         definitions: [{ kind: 'cron_jobs', source: { name: 'backup', every: '1m', labels: labels(w) } }],
@@ -604,39 +618,13 @@ export const generators: Readonly<Record<string, readonly Generator[]>> = {
       const source = JSON.stringify({ name, type: 'slack', url: 'https://example.com/hook' });
       return request('receiver.put', { source, seen, dryRun: false, by: 'ada' });
     },
-  ],
-  'notify.settings': [(w) => request('notify.settings', { timezone: w.random.pick(['', 'Europe/Berlin']) })],
-  'fleet.publish': [
-    (w) => {
-      const groups = [{ name: 'Jobs', services: [{ node: keyOf(w, w.state.cronRuns) }] }];
-      const Values = w.random.pick<object>([{ title: 'Status' }, { title: null }, { groups }]);
-      return request('statusPage.edit', { edit: JSON.stringify({ Values }), by: 'ada' });
-    },
-  ],
-  'customerNotice.edit': [
-    (w) => {
-      const row = w.random.pick([undefined, ...w.state.customerNotices.values()]);
-      const seen = row === undefined ? null : { id: row.id, revision: row.revision };
-      if (seen !== null && w.random.chance(0.3)) return request('customerNotice.remove', { seen, by: 'ada' });
-      const notice = { Title: 'Orders fail', Text: '', Start: 'now', End: w.random.pick(['', 'now']) };
-      return request('customerNotice.put', { notice, seen, by: 'ada' });
-    },
-  ],
-  'customerNotice.put': [
-    (w) => {
-      const notice = { Kind: w.random.pick(['maintenance', 'information']), Title: 'New address' };
-      return request('customerNotice.put', { notice, seen: null, by: 'ada' });
-    },
-  ],
-  'fleet.pause': [
     (w) =>
-      request('definition.pause', {
-        name: keyOf(w, w.state.cronRuns),
-        enable: w.random.chance(0.6),
+      request('fleet.remove', {
+        kind: 'cron_jobs',
+        names: [keyOf(w, w.state.cronRuns)],
+        dryRun: false,
         by: 'ada',
       }),
-  ],
-  'fleet.apply': [
     apply,
     apply,
     (w) =>

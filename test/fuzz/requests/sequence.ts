@@ -203,7 +203,7 @@ class Sequence {
     await cluster.settle(1_000);
     // Only after a restore does a certificate enroll a host.
     if (this.#seed % 2 === 1) {
-      const restored = { kind: 'events.skip', v: 1, to: 1_000, reason: 'restored' } as const;
+      const restored = { kind: 'events.skip', to: 1_000, reason: 'restored' } as const;
       await Promise.all([this.#server.consensus.raftNode.propose(restored), cluster.settle(1_000)]);
     }
     for (const name of agents) this.#setMember(name, 'alive');

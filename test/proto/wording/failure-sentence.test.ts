@@ -15,12 +15,11 @@ test.each<[Partial<FailureEvidence>, string]>([
 });
 
 test.each([
-  [2, 7, ''],
-  [3, 7, '; no other agent confirmed it'],
-  [2, 6, '; no other agent confirmed it'],
-])('an unconfirmed failure among %i members at the command level %i', (Members, level, end) => {
+  [2, ''],
+  [3, '; no other agent confirmed it'],
+])('an unconfirmed failure among %i members', (Members, end) => {
   const evidence = declaredBy('web-3', { Gossip: { Members } as FailureEvidence['Gossip'] });
-  expect(failureSentence(evidence, level)).toBe(`web-3 got no answer from 10.0.0.1:8301${end}.`);
+  expect(failureSentence(evidence)).toBe(`web-3 got no answer from 10.0.0.1:8301${end}.`);
 });
 
 test.each([

@@ -185,7 +185,7 @@ test('a status from a restored snapshot begins at the restore', async () => {
 
 test('the checks of a node that left are gone', async () => {
   const harness = flapping();
-  harness.commit({ kind: 'node.left', v: 1, node: 'web-1', life: 2, cause: 'leave' });
+  harness.commit({ kind: 'node.left', node: 'web-1', life: 2, cause: 'leave' });
   expect((await historyOf(harness)({ check: 'http' })).spans.at(-1)).toMatchObject({
     status: '',
     toWallMs: null,
@@ -205,7 +205,7 @@ test('a late absence counts at its own time, and periods without a leader are li
   harness.wallMs = startMs + 60_000;
   const server = { node: 's1', nodeId: 'id-s1' };
   const leaderlessSinceWallMs = startMs + 10_000;
-  harness.commit({ kind: 'leader.elected', v: 1, ...server, term: 2, leaderlessSinceWallMs });
+  harness.commit({ kind: 'leader.elected', ...server, term: 2, leaderlessSinceWallMs });
   const absence = {
     node: 'web-1',
     nodeId: 'id-web-1',
@@ -214,8 +214,8 @@ test('a late absence counts at its own time, and periods without a leader are li
     returnedWallMs,
     evidence: null,
   };
-  harness.commit({ kind: 'node.absence', v: 1, ...absence });
-  harness.commit({ kind: 'leader.elected', v: 1, ...server, term: 3, leaderlessSinceWallMs: harness.wallMs });
+  harness.commit({ kind: 'node.absence', ...absence });
+  harness.commit({ kind: 'leader.elected', ...server, term: 3, leaderlessSinceWallMs: harness.wallMs });
   const answer = await historyOf(harness)({});
   expect(answer.spans.map(({ status, fromWallMs }) => [status, fromWallMs]).slice(1)).toEqual([
     ['failed', failedMs],

@@ -26,7 +26,7 @@ test('after lost history, a full comparison confirms the problems of an agent, a
   expect(await alertsAfter(deliver(0))).toBe(1);
   await until(
     cluster,
-    leader.consensus.raftNode.propose({ kind: 'events.skip', v: 1, to: 1_000, reason: 'restored' }),
+    leader.consensus.raftNode.propose({ kind: 'events.skip', to: 1_000, reason: 'restored' }),
   );
   expect(await alertsAfter(deliver(1))).toBe(0);
   expect(

@@ -191,7 +191,7 @@ test('gaps do not count as lag', async () => {
   const acknowledged = leases.acknowledge(pager, 4);
   await clock.settleFor(0);
   await acknowledged;
-  harness.commit({ kind: 'events.skip', v: 1, to: 1_000_000, reason: 'recovered' });
+  harness.commit({ kind: 'events.skip', to: 1_000_000, reason: 'recovered' });
   harness.alive('web-9');
   expect(harness.fsm.state.events.last).toBe(1_000_001);
   expect(leases.list()).toMatchObject([{ offset: 4, lag: 6 }]);

@@ -54,7 +54,7 @@ test('a server that has loaded a snapshot ends the same problems in each command
     const cluster = withFailingChecks(deadlinesPerCommandMax + 50);
     removeChecks(cluster);
     if (loadsSnapshots) cluster.loadOwnSnapshot();
-    cluster.apply({ kind: 'problems.expire', v: 1 });
+    cluster.apply({ kind: 'problems.expire' });
     return cluster.open().map(({ key }) => key);
   });
   expect(leader).toHaveLength(50);

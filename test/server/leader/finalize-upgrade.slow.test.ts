@@ -9,9 +9,9 @@ const hourMs = 3_600_000;
 const oldLevel = commandLevels.supported;
 const newLevel = oldLevel + 1;
 
-// This version poses as the next one, which has added `joinToken.createRemote`.
-const newCommand = enrollmentTable.commands['joinToken.createRemote'];
-const realLevel = levelOf('joinToken.createRemote');
+// This version poses as the next one, which has added `joinToken.create`.
+const newCommand = enrollmentTable.commands['joinToken.create'];
+const realLevel = levelOf('joinToken.create');
 beforeAll(() => {
   Object.assign(commandLevels, { supported: newLevel });
   Object.assign(newCommand, { level: newLevel });
@@ -70,7 +70,7 @@ class Upgrade {
       if (server.isUp) Object.assign(server.consensus.fsm.state, { clusterMs });
     await until(
       this.cluster,
-      raftNode.propose({ kind: 'cursor.remove', v: 1, name: 'none' }).catch(() => {}),
+      raftNode.propose({ kind: 'cursor.remove', name: 'none' }).catch(() => {}),
     );
     await this.cluster.settle(10_000);
   }
@@ -88,14 +88,14 @@ class Upgrade {
       expiresWallMs: 0,
       usesMax: null,
     } as const;
-    return until(this.cluster, raftNode.propose({ kind: 'joinToken.createRemote', v: 1, token }));
+    return until(this.cluster, raftNode.propose({ kind: 'joinToken.create', token }));
   }
 }
 
 test('a new command is refused until an operator finalizes the upgrade, also when all servers are new', async () => {
   const upgrade = await Upgrade.begin('finalize');
   const [s1, s2, s3] = upgrade.cluster.servers;
-  const refusal = /"joinToken.createRemote" is new .* not finalized: .*rollcall operator finalize-upgrade/;
+  const refusal = /"joinToken.create" is new .* not finalized: .*rollcall operator finalize-upgrade/;
   expect(await upgrade.finalize()).toEqual({ isRaised: false });
 
   await upgrade.install(newLevel, [s1!]);

@@ -15,8 +15,8 @@ function restarted() {
   const harness = new FsmHarness();
   harness.alive('web-1');
   const reported: string[] = [];
-  harness.commit({ kind: 'notify.linkKey', v: 1, key: 'key' });
-  harness.commit({ kind: 'indexes.skip', v: 1 });
+  harness.commit({ kind: 'notify.linkKey', key: 'key' });
+  harness.commit({ kind: 'indexes.skip' });
   const lostHistory = new LostHistory({
     clock: withWallClock(new VirtualClock(), () => harness.wallMs),
     logger: { debug() {}, info() {}, warn() {}, error() {} },
@@ -64,7 +64,7 @@ test.each([999, 2 ** 45])(
       const current = lostHistory.signedIndex();
       await lostHistory.checkAgent('web-1', signIndex('key', index));
       harness.wallMs += hourMs;
-      harness.commit({ kind: 'indexes.skip', v: 1 });
+      harness.commit({ kind: 'indexes.skip' });
       await lostHistory.checkAgent('web-1', current);
     }
     expect(state.events.gaps).toHaveLength(1);

@@ -18,7 +18,6 @@ function register(node: string, status: string): CommandBody {
   };
   return {
     kind: 'catalog.register',
-    v: 1,
     node: { ...row, skipUpdate: false },
     service: null,
     checks: [{ ...check, serviceId: '', serviceName: '', serviceTags: [] }],

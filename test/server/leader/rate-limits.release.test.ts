@@ -67,7 +67,7 @@ async function start(nodeLimits: Partial<NodeLimits> = { rowsMax: 100, eventsPer
       serviceName: '',
       serviceTags: [],
     }));
-    const body = { kind: 'catalog.register', v: 1, node, service, checks: rows } as const;
+    const body = { kind: 'catalog.register', node, service, checks: rows } as const;
     return call(token, 'catalog.write', { body, idempotencyKey: null });
   };
   const done = <T>(promise: Promise<T>) => until(cluster, promise);

@@ -40,7 +40,7 @@ test('the oldest events are trimmed when there are too many', async () => {
   const over = run({ first: 1, last: 1_011 }, { eventsMax: 1_000, ageMs: 1e15 }, 0);
   over.lead();
   await over.clock.settleFor(minuteMs);
-  expect(over.proposed).toEqual([{ kind: 'events.trim', v: 1, firstKept: 12 }]);
+  expect(over.proposed).toEqual([{ kind: 'events.trim', firstKept: 12 }]);
 });
 
 test('old events are trimmed', async () => {
@@ -48,7 +48,7 @@ test('old events are trimmed', async () => {
   await start();
   lead();
   await clock.settleFor(minuteMs);
-  expect(proposed).toEqual([{ kind: 'events.trim', v: 1, firstKept: 11 }]);
+  expect(proposed).toEqual([{ kind: 'events.trim', firstKept: 11 }]);
 });
 
 test('a clock that is a year ahead deletes no events, neither after a step nor after a start', async () => {
@@ -66,7 +66,7 @@ test('a clock that is a year ahead deletes no events, neither after a step nor a
     Object.assign(fsm.state, { clusterMs: raftNode.clusterMs + ms });
     await until(
       cluster,
-      raftNode.propose({ kind: 'cursor.remove', v: 1, name: 'none' }).catch(() => {}),
+      raftNode.propose({ kind: 'cursor.remove', name: 'none' }).catch(() => {}),
     );
     await cluster.settle(11_000);
     await restart();

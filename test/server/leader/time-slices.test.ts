@@ -24,7 +24,7 @@ beforeAll(() => {
     harness.alive(node);
     gossip.setMember(node, { isRollcall: true });
     const session = sessionOf(node, { ttl: '10s', ttlMs: 10_000 });
-    harness.commit({ kind: 'session.create', v: 1, id: `session-${number}`, session });
+    harness.commit({ kind: 'session.create', id: `session-${number}`, session });
   }
 });
 
@@ -99,7 +99,7 @@ test('a session that is renewed after the search has found it expired does not e
   const small = new FsmHarness();
   small.alive('web-1');
   const session = sessionOf('web-1', { ttl: '100ms', ttlMs: 100 });
-  for (const id of ['renewed', 'forgotten']) small.commit({ kind: 'session.create', v: 1, id, session });
+  for (const id of ['renewed', 'forgotten']) small.commit({ kind: 'session.create', id, session });
   const expiry = new SessionExpiry({ ...context, state: () => small.fsm.state }, signal);
   await readsPerTurn(200);
   // Renew the first session when the next search reaches the second one, as a request between two slices

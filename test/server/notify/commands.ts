@@ -19,7 +19,6 @@ export function setCheck(
   const host = { id: '', address: '10.1.0.1', datacenter: 'dc1', taggedAddresses: null, meta };
   return {
     kind: 'catalog.register',
-    v: 1,
     node: { name: node, ...host, skipUpdate: false },
     service: null,
     checks: [
@@ -42,10 +41,10 @@ export function silenceNodes(node: string): CommandBody {
 export function silence(id: string, patterns: Partial<SilenceMatch>): CommandBody {
   const match = { node: '', service: '', check: '', tag: '', labels: {}, ...patterns };
   const times = { startWallMs: null, durationMs: 86_400_000, recurring: null };
-  return { kind: 'silence.put', v: 1, silence: { id, by: 'ann', reason: 'upgrade', match, ...times } };
+  return { kind: 'silence.put', silence: { id, by: 'ann', reason: 'upgrade', match, ...times } };
 }
 
 /** By ann. */
 export function acknowledge(target: { incident?: string; node?: string; check?: string }): CommandBody {
-  return { kind: 'notify.acknowledge', v: 1, incident: '', node: '', check: '', ...target, by: 'ann' };
+  return { kind: 'notify.acknowledge', incident: '', node: '', check: '', ...target, by: 'ann' };
 }

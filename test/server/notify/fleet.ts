@@ -69,36 +69,36 @@ export class Fleet {
 
   /** A host that was shut down returns without its services and checks. */
   start(node: string): void {
-    this.#write({ kind: 'node.alive', v: 1, identity: this.#identityOf(node), incarnation: 1 });
+    this.#write({ kind: 'node.alive', identity: this.#identityOf(node), incarnation: 1 });
   }
 
   /** The host fails alone, even if it has a site. */
   fail(node: string): void {
-    this.#write({ kind: 'node.failed', v: 1, ...this.#failureOf(node) });
+    this.#write({ kind: 'node.failed', ...this.#failureOf(node) });
   }
 
   shutDown(node: string): void {
     const { life } = this.#failureOf(node);
-    this.#write({ kind: 'node.left', v: 1, node, life, cause: 'leave' });
+    this.#write({ kind: 'node.left', node, life, cause: 'leave' });
   }
 
   /** All running hosts of the site fail together. */
   failSite(site: string): void {
     const hosts = this.#hostsOf(site, 'alive').map((node) => this.#failureOf(node));
-    this.#write({ kind: 'link.failed', v: 1, link: 'site', hosts });
+    this.#write({ kind: 'link.failed', link: 'site', hosts });
   }
 
   /** The hosts that have failed with the site return, and the problem of the site ends. */
   recoverSite(site: string): void {
     for (const node of this.#hostsOf(site, 'failed'))
       if (this.#state.catalog.node(node)!.failedWith !== undefined) this.start(node);
-    this.#write({ kind: 'site.resolved', v: 1, site });
+    this.#write({ kind: 'site.resolved', site });
   }
 
   record(node: string, record: HostRecord): void {
     const revision = (this.#state.catalog.node(node)?.revision ?? 0) + 1;
     const records = [{ ...record, revision, observedAtWallMs: this.#harness.wallMs }];
-    this.#write({ kind: 'journal', v: 1, identity: this.#identityOf(node), journalId: node, records });
+    this.#write({ kind: 'journal', identity: this.#identityOf(node), journalId: node, records });
   }
 
   /** Registers a service instance, whose id is the name of the service. */
@@ -149,14 +149,14 @@ export class Fleet {
   addTarget(name: string, agents: readonly string[], keys: CheckKeys = {}, meta: Texts = {}): void {
     const checks = [{ id: 'port', tcp: 'example.com:443', interval: '10s', ...keys }];
     this.#apply({ targets: [{ name, meta, checks }] });
-    this.#write({ kind: 'targets.assign', v: 1, moves: [[name, [...agents]]] });
+    this.#write({ kind: 'targets.assign', moves: [[name, [...agents]]] });
     this.setTarget(name, 'passing');
   }
 
   setTarget(target: string, status: Status | 'stale', output = ''): void {
     const { revision } = this.#state.applied.targets.get(target)!;
     const updates = [{ target, revision, check: 'port', status, output, evidence: null }];
-    this.#write({ kind: 'targets.status', v: 1, updates });
+    this.#write({ kind: 'targets.results', updates });
   }
 
   /** Applies a cron job, whose check is `run`. The job reports a success, through `remoteHost` if given. */
@@ -180,8 +180,8 @@ export class Fleet {
     };
     this.#write(
       remoteHost === undefined
-        ? { kind: 'cron.ping', v: 1, ...ping }
-        : { kind: 'cron.remotePing', v: 1, host: remoteHost, ping },
+        ? { kind: 'cron.ping', ...ping }
+        : { kind: 'cron.remotePing', host: remoteHost, ping },
     );
   }
 
@@ -189,7 +189,7 @@ export class Fleet {
   miss(name: string): void {
     const seen = versionOf(this.#state.cronRuns.get(name)!);
     const jobs = [{ name, seen, output: 'The job is late.', lateUntilWallMs: this.#harness.wallMs }];
-    this.#write({ kind: 'cron.deadlines', v: 1, jobs });
+    this.#write({ kind: 'cron.deadlines', jobs });
   }
 
   /** Starts or ends the maintenance of a host, or of its instance of `service`. */
@@ -211,7 +211,6 @@ export class Fleet {
   setAppliedMaintenance(node: string, enable: boolean, durationMs?: number): void {
     this.#write({
       kind: 'fleet.maintenance',
-      v: 1,
       node,
       enable,
       reason: 'upgrade',
@@ -221,7 +220,7 @@ export class Fleet {
 
   /** Pauses or resumes a target or cron job as the web page does. */
   setPaused(node: string, enable: boolean): void {
-    this.#write({ kind: 'fleet.pause', v: 1, node, enable, reason: 'paused' });
+    this.#write({ kind: 'fleet.pause', node, enable, reason: 'paused' });
   }
 
   get #state() {
@@ -231,7 +230,7 @@ export class Fleet {
   /** Stores and removes definitions as `rollcall apply` does. */
   applyFiles(definitions: Definitions, prune = false): void {
     const plan = runAtOnce(planApply(this.#state, sourcesOf(definitions), prune));
-    this.#write({ kind: 'fleet.put', v: 1, ...commandOf(plan, { by: 'ann', token: '' }, 'dc1') });
+    this.#write({ kind: 'definitions.store', ...commandOf(plan, { by: 'ann', token: '' }, 'dc1') });
   }
 
   /** As the web page does, because the page pauses only its own definitions. */
@@ -239,7 +238,7 @@ export class Fleet {
     const plan = runAtOnce(planApply(this.#state, sourcesOf(definitions), false));
     const { after: _, ...body } = commandOf(plan, { by: 'ann', token: '' }, 'dc1');
     const author = { by: 'ann', marks: [] };
-    this.#write({ kind: 'fleet.edit', v: 1, ...body, name: body.put[0]!.name, revision: 0, author });
+    this.#write({ kind: 'fleet.edit', ...body, name: body.put[0]!.name, revision: 0, author });
   }
 
   #enroll(node: string, site: string): void {
@@ -248,10 +247,10 @@ export class Fleet {
       ...joinTokenOf(secret, { services: ['*'], ...(site !== '' && { site }) }),
       role: 'remote',
     } as const;
-    this.#write({ kind: 'joinToken.createRemote', v: 1, token });
+    this.#write({ kind: 'joinToken.create', token });
     const { host, joinSecretHash } = applicant(node, secret);
     const enrolling = { host: { ...host, role: 'remote' as const }, joinSecretHash, ...tokenFields() };
-    this.#write({ kind: 'enrollment.enrollRemote', v: 1, ...enrolling });
+    this.#write({ kind: 'enrollment.enroll', ...enrolling });
   }
 
   #hostsOf(site: string, state: string): string[] {

@@ -25,7 +25,7 @@ export class Scenario extends CoreHarness {
   /** The check `disk` is passing. */
   constructor(...routes: Route[]) {
     super(settingsOf(...routes));
-    this.write({ kind: 'level.raise', v: 1, level: commandLevels.supported });
+    this.write({ kind: 'level.raise', level: commandLevels.supported });
     this.disk('passing');
   }
 

@@ -21,7 +21,7 @@ export class AgentCommands {
   of(action: NodeAction, life: number, observedAtWallMs: number): CommandBody[] {
     const node = this.#node;
     const identity = identityOf(node);
-    const origin = { v: 1, identity, journalId: node } as const;
+    const origin = { identity, journalId: node } as const;
     const next = () => ({ revision: ++this.#revision, observedAtWallMs });
     const journal = (...records: JournalRecord[]): CommandBody => ({ kind: 'journal', ...origin, records });
     switch (action.kind) {
@@ -47,7 +47,7 @@ export class AgentCommands {
         const services = action.checks.flatMap(servicesOf);
         const checks = [...action.checks.map(rowOf), ...(this.#isInMaintenance ? [maintenance] : [])];
         return [
-          { kind: 'node.alive', v: 1, identity, incarnation: life + 1 },
+          { kind: 'node.alive', identity, incarnation: life + 1 },
           journal(
             ...services.map((service) => ({ kind: 'service.put' as const, ...next(), service })),
             ...checks.map((check) => ({ kind: 'check.put' as const, ...next(), check })),
@@ -55,15 +55,15 @@ export class AgentCommands {
         ];
       }
       case 'crash':
-        return [{ kind: 'node.failed', v: 1, node, life, evidence: {} }];
+        return [{ kind: 'node.failed', node, life, evidence: {} }];
       case 'shutdown':
-        return [{ kind: 'node.left', v: 1, node, life, cause: 'leave' }];
+        return [{ kind: 'node.left', node, life, cause: 'leave' }];
       case 'retire':
-        return [{ kind: 'node.retire', v: 1, node, isLeaving: false }];
+        return [{ kind: 'node.retire', node, isLeaving: false }];
       case 'reap':
-        return [{ kind: 'node.reap', v: 1, node, life }];
+        return [{ kind: 'node.reap', node, life }];
       case 'acknowledge':
-        return [{ kind: 'notify.acknowledge', v: 1, incident: '', node, check: action.id, by: 'ann' }];
+        return [{ kind: 'notify.acknowledge', incident: '', node, check: action.id, by: 'ann' }];
     }
   }
 }
@@ -80,7 +80,7 @@ function rowOf({ id, service, status }: Check) {
 export function silenceCommand(id: string, node: string, durationMs: number): CommandBody {
   const match = { node, service: '', check: '', tag: '', labels: {} };
   const silence = { id, by: 'ann', reason: 'upgrade', match, startWallMs: null, durationMs, recurring: null };
-  return { kind: 'silence.put', v: 1, silence };
+  return { kind: 'silence.put', silence };
 }
 
 export function settingsOf({ receivers, routes }: Configuration): NotifySettings {

@@ -242,13 +242,13 @@ export class LongPlay {
       if (id === 'new cluster') {
         this.#term.abort();
         this.#harness.fsm.replace(new Fsm({ logId: 'log-2', membership: membershipOf(['id-s1']) }).state);
-        this.#write({ kind: 'level.raise', v: 1, level: commandLevels.supported });
+        this.#write({ kind: 'level.raise', level: commandLevels.supported });
         this.#subscribers = [new ProblemSubscriber()];
         this.#lead();
       }
-      this.#write({ kind: 'restore.begin', v: 1, id });
-      this.#write({ kind: 'restore.piece', v: 1, id, number: 1, records });
-      this.#write({ kind: 'restore.finish', v: 1, id, pieces: 1 });
+      this.#write({ kind: 'restore.begin', id });
+      this.#write({ kind: 'restore.piece', id, number: 1, records });
+      this.#write({ kind: 'restore.finish', id, pieces: 1 });
       // No agent confirms the problems of the new cluster, so they are opened after 90 s.
       await this.#clock.settleFor(100_000);
       this.#disagree(this.#difference());
@@ -334,7 +334,7 @@ export class LongPlay {
   }
 
   #register(): void {
-    this.#write({ kind: 'level.raise', v: 1, level: commandLevels.supported });
+    this.#write({ kind: 'level.raise', level: commandLevels.supported });
     const ofKind = (kind: Thing['kind']) => this.#things.filter((each) => each.kind === kind);
     const ipOf = (host: Thing) => `192.0.2.${this.#things.indexOf(host) + 1}`;
     const receiversOf = (each: Thing) =>
@@ -378,7 +378,7 @@ export class LongPlay {
       (each) => each.isRetired && each.thing.name === node && each.toS === atS,
     );
     if (isRetired) {
-      if (kind === 'host') this.#write({ kind: 'node.retire', v: 1, node, isLeaving: false });
+      if (kind === 'host') this.#write({ kind: 'node.retire', node, isLeaving: false });
     } else if (kind === 'website')
       fleet.setTarget(
         name,
@@ -416,13 +416,10 @@ export class LongPlay {
     const silence = { id, by: 'ann', reason: 'work', match, startWallMs: null, durationMs, recurring: null };
     if (atS === toS && !isEndedByHand) return;
     if (way === 'silence')
-      this.#write(
-        atS === fromS ? { kind: 'silence.put', v: 1, silence } : { kind: 'silence.remove', v: 1, id },
-      );
+      this.#write(atS === fromS ? { kind: 'silence.put', silence } : { kind: 'silence.remove', id });
     else if (atS === fromS)
-      this.#write({ kind: 'silence.putMaintenance', v: 1, silence, announcement: '', accessorId: '' });
-    else
-      this.#write({ kind: 'silence.endMaintenance', v: 1, id, action: 'ended', by: 'ann', accessorId: '' });
+      this.#write({ kind: 'silence.putMaintenance', silence, announcement: '', accessorId: '' });
+    else this.#write({ kind: 'silence.endMaintenance', id, action: 'ended', by: 'ann', accessorId: '' });
   }
 
   #act(action: Action): void {
@@ -434,7 +431,7 @@ export class LongPlay {
     } else if (action.what === 'all clocks are set a week ahead') {
       const stepMs = 7 * dayS * 1_000;
       this.#clock.steppedMs += stepMs;
-      this.#write({ kind: 'clock.step', v: 1, stepMs });
+      this.#write({ kind: 'clock.step', stepMs });
     } else if (action.what === 'the duty is handed over') {
       this.#config = configOf(this.#history, action.to);
       void this.#task.reload();

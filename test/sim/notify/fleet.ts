@@ -76,7 +76,7 @@ export class Fleet {
     this.#allow('silenced');
     this.#state.isSilenced = !this.#state.isSilenced;
     if (this.#state.isSilenced) await this.#write(silenceNodes(silenced), 'the silence begins');
-    else await this.#write({ kind: 'silence.remove', v: 1, id: silenced }, 'the silence ends');
+    else await this.#write({ kind: 'silence.remove', id: silenced }, 'the silence ends');
   }
 
   /**

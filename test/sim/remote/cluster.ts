@@ -181,7 +181,8 @@ export class RemoteCluster {
       const secretHash = hashSecret(JSON.stringify(token));
       if (!this.#joinSecrets.has(secretHash)) {
         const limits = { usesMax: null, ttlMs: 3_600_000 };
-        await callLeader(system, 'joinToken.createRemote', {
+        await callLeader(system, 'joinToken.createLimited', {
+          role: 'remote',
           ...token,
           ...limits,
           secretHash,

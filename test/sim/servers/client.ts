@@ -221,7 +221,6 @@ export async function readValue(
 export function registration(name: string, value: string): CatalogCommand {
   return {
     kind: 'catalog.register',
-    v: 1,
     node: {
       name,
       id: '',

@@ -328,7 +328,7 @@ test('the last voter sends the alarm before it exits, although gossip says that 
     tell(left(server.name), alive(server.name, tags, incarnationMax));
   }
   host.disk.isFull = true;
-  const body = { kind: 'catalog.deregister', v: 1, node: 'x', serviceId: '', checkId: '' } as const;
+  const body = { kind: 'catalog.deregister', node: 'x', serviceId: '', checkId: '' } as const;
   api!.rpc.call('catalog.write', { body, idempotencyKey: null }).catch(() => {});
   await settle(15_000);
   expect(told()).toEqual(['quorum_lost']);

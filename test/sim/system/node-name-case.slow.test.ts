@@ -20,7 +20,7 @@ test.each(['agent', 'admin'] as const)(
       };
       const answer = system.clients[0]!.api!.rpc.call(
         'catalog.write',
-        { body: { kind: 'catalog.register', v: 1, node, service: null, checks: [] }, idempotencyKey: null },
+        { body: { kind: 'catalog.register', node, service: null, checks: [] }, idempotencyKey: null },
         { token },
       );
       return until({ settle: (ms: number) => system.clock.settleFor(ms) }, answer);

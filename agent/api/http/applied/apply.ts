@@ -197,7 +197,7 @@ async function apply(
  * mistake.
  */
 async function requireLevel(rpc: RouteContext['rpc'], needed: number, subject: string): Promise<void> {
-  if (needed <= commandLevels.oldest) return;
+  if (needed <= commandLevels.previous) return;
   const { level = 0, leaderName } = await rpc.call('status', {});
   if (level >= needed) return;
   throw leaderName === ''

@@ -212,7 +212,7 @@ export async function parsePolicy(request: ApiRequest, random: Random): Promise<
     parsedRules: parseRules(body.rules ?? ''),
     datacenters: body.datacenters ?? [],
   };
-  return { kind: 'acl.policy.put', v: 1, create: request.param === '', policy };
+  return { kind: 'acl.policy.put', create: request.param === '', policy };
 }
 
 /**
@@ -227,7 +227,7 @@ export function parseRole(request: ApiRequest, random: Random): WireBody<'acl.ro
     description: body.description ?? '',
     ...rightsOf(body),
   };
-  return { kind: 'acl.role.put', v: 1, create: request.param === '', role };
+  return { kind: 'acl.role.put', create: request.param === '', role };
 }
 
 export function parseAgentToken(request: ApiRequest): string {

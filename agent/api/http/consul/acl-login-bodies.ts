@@ -68,7 +68,7 @@ export function parseAuthMethod(request: ApiRequest): WireBody<'acl.authMethod.p
     tokenLocality: body.token_locality ?? '',
     config: parseConfig(body.config ?? {}),
   };
-  return { kind: 'acl.authMethod.put', v: 1, method };
+  return { kind: 'acl.authMethod.put', method };
 }
 
 function parseConfig(given: Record<string, unknown>) {
@@ -101,7 +101,7 @@ export function parseBindingRule(request: ApiRequest, random: Random): WireBody<
     bindType,
     bindName: body.bind_name ?? '',
   };
-  return { kind: 'acl.bindingRule.put', v: 1, create: request.param === '', rule };
+  return { kind: 'acl.bindingRule.put', create: request.param === '', rule };
 }
 
 export function parseLogin(request: ApiRequest): ParamsOf<'acl.login'> {

@@ -67,7 +67,7 @@ export const aclLoginRoutes = defineRoutes(() => import('./acl-login-schemas.ts'
     access: 'acl:write',
     answer: 'boolean',
     handler: needsAcls(({ param }, context) =>
-      deleteRow(context, { kind: 'acl.authMethod.delete', v: 1, name: param }),
+      deleteRow(context, { kind: 'acl.authMethod.delete', name: param }),
     ),
   },
   'GET /v1/acl/binding-rules': {
@@ -102,7 +102,7 @@ export const aclLoginRoutes = defineRoutes(() => import('./acl-login-schemas.ts'
     access: 'acl:write',
     answer: 'boolean',
     handler: needsAcls(({ param }, context) =>
-      deleteRow(context, { kind: 'acl.bindingRule.delete', v: 1, id: param }),
+      deleteRow(context, { kind: 'acl.bindingRule.delete', id: param }),
     ),
   },
 });

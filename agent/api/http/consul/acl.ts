@@ -126,9 +126,7 @@ export const aclRoutes = defineRoutes(() => import('./acl-schemas.ts'), {
     summary: 'Deletes a policy.',
     access: 'acl:write',
     answer: 'boolean',
-    handler: needsAcls(({ param }, context) =>
-      deleteRow(context, { kind: 'acl.policy.delete', v: 1, id: param }),
-    ),
+    handler: needsAcls(({ param }, context) => deleteRow(context, { kind: 'acl.policy.delete', id: param })),
   },
   'PUT /v1/agent/token/{kind}': {
     summary: 'Sets a token that the agent uses itself: `agent`, `default`, `dns` or `agent_recovery`.',
@@ -173,9 +171,7 @@ export const aclRoutes = defineRoutes(() => import('./acl-schemas.ts'), {
     summary: 'Deletes a role. Tokens that had the role lose its rights.',
     access: 'acl:write',
     answer: 'boolean',
-    handler: needsAcls(({ param }, context) =>
-      deleteRow(context, { kind: 'acl.role.delete', v: 1, id: param }),
-    ),
+    handler: needsAcls(({ param }, context) => deleteRow(context, { kind: 'acl.role.delete', id: param })),
   },
 });
 
@@ -297,7 +293,7 @@ async function writeToken(
   create: boolean,
   secret: string,
 ): Promise<ApiResponse<Token>> {
-  await write(context, { kind: 'acl.token.put', v: 1, token, create });
+  await write(context, { kind: 'acl.token.put', token, create });
   const { tokens, ...linked } = await read(context, { accessorId: token.accessorId });
   return json(shapeToken(found(tokens[0]), linked, secret));
 }
@@ -333,7 +329,7 @@ async function deleteToken(request: ApiRequest, context: RouteContext): Promise<
   if (accessorId === request.access.accessorId) {
     throw error500("Deletion of the request's authorization token is not permitted");
   }
-  return deleteRow(context, { kind: 'acl.token.delete', v: 1, accessorId });
+  return deleteRow(context, { kind: 'acl.token.delete', accessorId });
 }
 
 /** Returns one policy by id, or by name if the path begins with `/v1/acl/policy/name/`. */

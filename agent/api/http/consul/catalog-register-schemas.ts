@@ -103,7 +103,6 @@ export function parseRegister(request: ApiRequest, context: RouteContext): Regis
   const { check, checks = [] } = input;
   return {
     kind: 'catalog.register',
-    v: 1,
     node: {
       name: node,
       id: input.id ?? '',
@@ -123,7 +122,6 @@ export function parseDeregister(request: ApiRequest, context: RouteContext): Cat
   checkDatacenter(input.datacenter ?? '', context);
   return {
     kind: 'catalog.deregister',
-    v: 1,
     node: required(input.node, 'Must provide node'),
     serviceId: input.service_id ?? '',
     checkId: input.check_id ?? '',

@@ -38,7 +38,7 @@ export const ssoRoutes = defineRoutes(schemas, {
     handler: needsAcls<boolean>(async (_, context) =>
       (await readSettings(context)).Config === null
         ? json(false)
-        : deleteRow(context, { kind: 'acl.authMethod.delete', v: 1, name: ssoMethodName }),
+        : deleteRow(context, { kind: 'acl.authMethod.delete', name: ssoMethodName }),
     ),
   },
   // The login screen uses the next three routes before the person has a token.

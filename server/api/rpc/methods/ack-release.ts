@@ -30,7 +30,6 @@ export async function release(
   for (let at = 0; at < all.length; at += releasedMax)
     await raftNode.propose({
       kind: 'notify.release',
-      v: 1,
       keys: all.slice(at, at + releasedMax),
       by,
       token,

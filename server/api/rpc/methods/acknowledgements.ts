@@ -55,8 +55,7 @@ export const acknowledgementMethods = defineMethods(acknowledgementRpc, {
             'BAD_REQUEST',
             `There is nothing to acknowledge: ${body.node} has no problem`,
           );
-        for (const check of checks)
-          await raftNode.propose({ kind: 'notify.acknowledge', v: 1, ...body, check });
+        for (const check of checks) await raftNode.propose({ kind: 'notify.acknowledge', ...body, check });
         return { by: body.by };
       }
       const problem = open.find(
@@ -83,7 +82,7 @@ export const acknowledgementMethods = defineMethods(acknowledgementRpc, {
       // A link needs no token, so it writes only if there is something new to acknowledge.
       const known = signature === null ? '' : acknowledgedByLink(fsm.state, body.incident);
       if (known !== '') return { by: known };
-      await raftNode.propose({ kind: 'notify.acknowledge', v: 1, ...body });
+      await raftNode.propose({ kind: 'notify.acknowledge', ...body });
       return { by: body.by };
     },
   },

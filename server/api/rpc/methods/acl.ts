@@ -9,10 +9,11 @@ import { aclRpc, type LinkedToken } from '../../../../proto/schema/rpc/acl.ts';
 import { makeSecret } from '../../../../proto/secrets/own-secrets.ts';
 import { requireInitialized } from '../../../authority.ts';
 import type { AclState } from '../../../state/fsm/acl/state.ts';
+import { type PolicyState, policiesOf } from '../../../state/fsm/acl/state.ts';
 import { isPersonal, isSignedIn, userNameOf } from '../../../state/fsm/acl/user-name.ts';
+import { ruleOf } from '../../../state/fsm/former-rules.ts';
 import { bind, checkBindingRule } from '../../acl/binding-rules.ts';
 import { denied } from '../../acl/denied.ts';
-import { effectivePolicy } from '../../acl/effective-policy.ts';
 import type { TokenAccess } from '../../acl/token-access.ts';
 import { secretOn } from '../caller.ts';
 import { defineMethods, leaderRead } from '../method.ts';
@@ -45,7 +46,7 @@ export const aclMethods = defineMethods(aclRpc, {
       const { accessorId } = tokensOf(context).resolve(secret);
       const { acl } = consensus.fsm.state;
       return {
-        ...linkedToken(acl, accessorId),
+        ...linkedToken(consensus.fsm.state, accessorId),
         userName: userNameOf(acl, accessorId),
         isSignedIn: isSignedIn(acl, accessorId),
       };
@@ -64,7 +65,7 @@ export const aclMethods = defineMethods(aclRpc, {
       const wanted = accessorId === undefined ? [...tokens.values()] : [tokens.get(accessorId) ?? []].flat();
       return {
         index,
-        policies: [...policies.values()].map(withoutParsed),
+        policies: shownPolicies(consensus.fsm.state, policies.keys()),
         roles: [...roles.values()],
         tokens: wanted
           .filter(isValid)
@@ -116,13 +117,12 @@ export const aclMethods = defineMethods(aclRpc, {
       const methodIndex = method.modifyIndex;
       await proposeUnlessRefused(consensus, {
         kind: 'acl.login',
-        v: 1,
         token,
         authMethod,
         methodIndex,
         jwtHash,
       });
-      return { ...linkedToken(consensus.fsm.state.acl, token.accessorId), secret };
+      return { ...linkedToken(consensus.fsm.state, token.accessorId), secret };
     },
   },
   'acl.logout': {
@@ -133,7 +133,7 @@ export const aclMethods = defineMethods(aclRpc, {
       if (consensus.fsm.state.acl.tokens.get(accessorId)?.login === undefined) {
         throw denied('this token was not created by a login');
       }
-      await consensus.raftNode.propose({ kind: 'acl.token.delete', v: 1, accessorId });
+      await consensus.raftNode.propose({ kind: 'acl.token.delete', accessorId });
       return {};
     },
   },
@@ -165,7 +165,7 @@ export const aclMethods = defineMethods(aclRpc, {
       tokensOf(context);
       if (context.authority !== null) requireInitialized(consensus.fsm.state);
       const resetIndex = await context.aclReset.read();
-      await proposeUnlessRefused(consensus, { kind: 'acl.bootstrap', v: 1, token, resetIndex });
+      await proposeUnlessRefused(consensus, { kind: 'acl.bootstrap', token, resetIndex });
       if (resetIndex !== 0) await context.aclReset.remove();
       return {};
     },
@@ -199,14 +199,15 @@ function hasToken(context: MethodContext, secret: string): boolean {
 }
 
 /** Returns a token with its policies and roles, without the hash of its secret. Throws TOKEN_UNKNOWN. */
-export function linkedToken({ tokens, policies, roles, index }: AclState, accessorId: string): LinkedToken {
+export function linkedToken(state: PolicyState, accessorId: string): LinkedToken {
+  const { tokens, roles, index } = state.acl;
   const row = tokens.get(accessorId);
   if (row === undefined) throw new ExpectedError('TOKEN_UNKNOWN');
   const { secretHash: _, ...token } = row;
   return {
     index,
     token,
-    policies: token.policyIds.flatMap((id) => policies.get(id) ?? []).map(withoutParsed),
+    policies: shownPolicies(state, token.policyIds),
     roles: (token.roleIds ?? []).flatMap((id) => roles.get(id) ?? []),
   };
 }
@@ -215,7 +216,6 @@ function withoutSecret(method: AclAuthMethod): AclAuthMethod {
   return method.oidc ? { ...method, oidc: { ...method.oidc, clientSecret: '' } } : method;
 }
 
-function withoutParsed(stored: AclPolicy): Omit<AclPolicy, 'parsedRules'> {
-  const { parsedRules: _, ...policy } = effectivePolicy(stored);
-  return policy;
+function shownPolicies(state: PolicyState, ids: Iterable<string>): Array<Omit<AclPolicy, 'parsedRules'>> {
+  return ruleOf(state, policiesOf)(state, ids).map(({ parsedRules: _, ...policy }) => policy);
 }

@@ -127,7 +127,7 @@ export const agentMethods = defineMethods(agentRpc, {
         throw new ExpectedError('BAD_REQUEST', `site ${params.node} is in its closing hours: ${advice}`);
       }
       const { service: _, ...wanted } = signed();
-      await request.consensus.raftNode.propose({ kind: 'fleet.maintenance', v: 1, ...wanted });
+      await request.consensus.raftNode.propose({ kind: 'fleet.maintenance', ...wanted });
       return {};
     },
   },

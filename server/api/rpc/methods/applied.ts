@@ -16,7 +16,7 @@ import { effectsOf } from '../../../leader/applied/effects.ts';
 import { findUnknownNames } from '../../../leader/applied/notify-effects.ts';
 import { exportedNotify } from '../../../leader/applied/notify-secrets.ts';
 import { commandOf, planApply, planRemoval, storedAuthorOf } from '../../../leader/applied/plan.ts';
-import { applyKindFor } from '../../../leader/applied/receiver-plan.ts';
+import { ownerChanges } from '../../../leader/applied/receiver-plan.ts';
 import { planStatusPage, stillPublishedWarnings } from '../../../leader/applied/status-page-plan.ts';
 import {
   replacementWarnings,
@@ -120,27 +120,20 @@ export const appliedMethods = defineMethods(appliedRpc, {
       // A notice is stored at its new place first, so that a failure in between does not take it off the page.
       for (const { id, revision, content } of page.notices)
         if (content !== null)
-          await raftNode.propose({ kind: 'customerNotice.put', v: 1, id, revision, author, content });
+          await raftNode.propose({ kind: 'customerNotice.put', id, revision, author, content });
       const command = commandOf(plan, author, context.datacenter, notify, page.changes);
-      const applyKind = page.changes.some((each) => each.wasFromPage || each.isForPage)
-        ? ({
-            fromPage: [],
-            toPage: [],
-            ...applyKindFor(answer.changes),
-            kind: 'fleet.publish',
-            statusKeys: page.statusKeys,
-          } as const)
-        : applyKindFor(answer.changes);
+      const hasPageKeys = page.changes.some((each) => each.wasFromPage || each.isForPage);
       const { event } = await raftNode.propose({
-        ...applyKind,
-        v: 1,
+        kind: 'definitions.store',
+        ...ownerChanges(answer.changes),
+        ...(hasPageKeys && { statusKeys: page.statusKeys }),
         ...command,
         author: storedAuthorOf(plan, author),
         ...(page.changes.length > 0 && { statusPage: page.source }),
       });
       for (const { id, revision, content } of page.notices)
         if (content === null)
-          await raftNode.propose({ kind: 'customerNotice.edit', v: 1, id, revision, author, content });
+          await raftNode.propose({ kind: 'customerNotice.put', id, revision, author, content });
       return { ...answer, offset: event };
     },
   },
@@ -204,7 +197,7 @@ export const appliedMethods = defineMethods(appliedRpc, {
       const changes = await changesFor(editor, effects.changes, request);
       if (dryRun || changes.length === 0) return { changes, warnings, offset: 0 };
       const command = commandOf(plan, authorOf(request, by), context.datacenter);
-      const { event } = await raftNode.propose({ kind: 'fleet.put', v: 1, ...command });
+      const { event } = await raftNode.propose({ kind: 'definitions.store', ...command });
       return { changes, warnings, offset: event };
     },
   },
@@ -341,8 +334,8 @@ export const appliedMethods = defineMethods(appliedRpc, {
         proposeUnlessRefused(
           consensus,
           isRemoteHost(host)
-            ? { kind: 'cron.remotePing', v: 1, host: host.name, ping }
-            : { kind: 'cron.ping', v: 1, ...ping },
+            ? { kind: 'cron.remotePing', host: host.name, ping }
+            : { kind: 'cron.ping', ...ping },
         ),
       );
       return {};

@@ -64,7 +64,7 @@ export const availabilityMethods = defineMethods(availabilityRpc, {
     access: 'servers',
     ...idempotentWrite,
     handle: async (batch, { consensus }) => {
-      await consensus.raftNode.propose({ kind: 'responseTimes.add', v: 1, ...batch });
+      await consensus.raftNode.propose({ kind: 'responseTimes.add', ...batch });
       return {};
     },
   },

@@ -40,11 +40,8 @@ export const customerNoticeMethods = defineMethods(customerNoticesRpc, {
       if (endWallMs !== null && endWallMs < startWallMs)
         throw invalidFields([{ path: ['End'], message: 'must not be before the start' }]);
       const { id, revision } = seen ?? { id: makeUuid(context.random), revision: 0 };
-      const content = { title, text, startWallMs, endWallMs };
-      const edit = { ...editBy(request, by), id, revision, content };
-      await consensus.raftNode.propose(
-        kind === 'incident' ? edit : { ...edit, kind: 'customerNotice.put', content: { ...content, kind } },
-      );
+      const content = { title, text, startWallMs, endWallMs, ...(kind !== 'incident' && { kind }) };
+      await consensus.raftNode.propose({ ...editBy(request, by), id, revision, content });
       return { id };
     },
   },
@@ -58,7 +55,7 @@ export const customerNoticeMethods = defineMethods(customerNoticesRpc, {
 });
 
 function editBy(request: MethodRequest, by: string) {
-  return { kind: 'customerNotice.edit', v: 1, author: authorOf(request, by) } as const;
+  return { kind: 'customerNotice.put', author: authorOf(request, by) } as const;
 }
 
 /** Returns what visitors may see of a notice, which does not include its author. */

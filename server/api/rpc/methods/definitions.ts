@@ -111,7 +111,7 @@ export const definitionMethods = defineMethods(definitionsRpc, {
       const author = authorOf(request, by).by;
       const action = `${enable ? 'Paused' : 'Resumed'} ${author === '' ? 'on the web page' : `by ${author}`}`;
       const reason = given ? `${action}: ${given}` : action;
-      await proposeAs(request, by, { kind: 'fleet.pause', v: 1, node: name, enable, reason });
+      await proposeAs(request, by, { kind: 'fleet.pause', node: name, enable, reason });
       return {};
     },
   },

@@ -43,21 +43,10 @@ const noUrlText =
 // Managing join tokens needs `acl:write` instead of `operator:write`, because enrolling creates ACL tokens,
 // and a join token for a server grants all permissions.
 export const enrollmentMethods = defineMethods(enrollmentRpc, {
-  'joinToken.create': {
-    access: 'acl:write',
-    ...idempotentWrite,
-    handle: (params, request) => createToken('joinToken.create', params, request),
-  },
-  'joinToken.createRemote': {
-    access: 'acl:write',
-    ...idempotentWrite,
-    handle: (params, request) =>
-      createToken('joinToken.createRemote', { ...params, role: 'remote' }, request),
-  },
   'joinToken.createLimited': {
     access: 'acl:write',
     ...idempotentWrite,
-    handle: (params, request) => createToken('joinToken.createLimited', params, request),
+    handle: createToken,
   },
   'server.remoteUrl': {
     access: 'servers',
@@ -79,7 +68,7 @@ export const enrollmentMethods = defineMethods(enrollmentRpc, {
     ...idempotentWrite,
     handle: async ({ param: id, hosts: withHosts }, { consensus }) => {
       if (id === '') throw new ExpectedError('BAD_REQUEST', 'Missing join token id');
-      const command = { kind: 'joinToken.revoke', v: 1, id, withHosts } as const;
+      const command = { kind: 'joinToken.revoke', id, withHosts } as const;
       const { revoked, revokedCount, servers } = await consensus.raftNode.propose(command);
       return { Revoked: revoked, RevokedCount: revokedCount, Servers: servers };
     },
@@ -108,7 +97,6 @@ export const enrollmentMethods = defineMethods(enrollmentRpc, {
     handle: async ({ param: node, services }, { consensus }) => {
       const { removed } = await consensus.raftNode.propose({
         kind: 'enrollment.services',
-        v: 1,
         node,
         services,
       });
@@ -139,9 +127,8 @@ export const enrollmentMethods = defineMethods(enrollmentRpc, {
         isKnown && isDeepStrictEqual(state.enrolledNodes.get(host.node)?.secretHashes, host.secretHashes);
       const granted = () => ({ refusal: null, ...limitsOf(fsm.state, host.node) });
       if (isSame && isRepetition(state, applicant)) return granted();
-      const body = { v: 1, ...applicant, accessorIds: makeAccessorIds(context.random), datacenter } as const;
-      const kind = host.role === 'remote' ? 'enrollment.enrollRemote' : 'enrollment.enroll';
-      const result = await raftNode.propose({ kind, ...body });
+      const body = { ...applicant, accessorIds: makeAccessorIds(context.random), datacenter } as const;
+      const result = await raftNode.propose({ kind: 'enrollment.enroll', ...body });
       return result.refusal === null ? granted() : { refusal: result.refusal };
     },
   },
@@ -164,7 +151,7 @@ export const enrollmentMethods = defineMethods(enrollmentRpc, {
       const now = { clusterMs: raftNode.clusterMs, wallMs: context.clock.wallMs() };
       if (isReadmissionOpen(fsm.state, host.node, now) && mayReadmit(fsm.state, host)) {
         const accessorIds = makeAccessorIds(context.random);
-        await raftNode.propose({ kind: 'enrollment.readmit', v: 1, ...params, accessorIds, datacenter });
+        await raftNode.propose({ kind: 'enrollment.readmit', ...params, accessorIds, datacenter });
       }
       return { refusal: rejoinRefusalOf(fsm.state, host) };
     },
@@ -181,7 +168,6 @@ export const enrollmentMethods = defineMethods(enrollmentRpc, {
         const accessorIds = makeAccessorIds(context.random);
         await raftNode.propose({
           kind: 'enrollment.readmitRemote',
-          v: 1,
           ...params,
           accessorIds,
           datacenter,
@@ -208,11 +194,7 @@ export const enrollmentMethods = defineMethods(enrollmentRpc, {
   },
 });
 
-async function createToken(
-  kind: 'joinToken.create' | 'joinToken.createRemote' | 'joinToken.createLimited',
-  { ttlMs, ...draft }: ParamsOf<'joinToken.createLimited'>,
-  request: MethodRequest,
-) {
+async function createToken({ ttlMs, ...draft }: ParamsOf<'joinToken.createLimited'>, request: MethodRequest) {
   const { context } = request;
   const { raftNode } = request.consensus;
   const caFingerprint = fingerprintOf(authorityOf(context).ca);
@@ -240,7 +222,7 @@ async function createToken(
       : [context.id, ...context.otherServers()].flatMap((id) => addresses[id] || []);
   const nowWallMs = context.clock.wallMs();
   const token = { ...draft, expiresWallMs: ttlMs === null ? neverWallMs : nowWallMs + ttlMs };
-  await raftNode.propose({ kind, v: 1, token });
+  await raftNode.propose({ kind: 'joinToken.create', token });
   return { token: listedNew(token, nowWallMs), caFingerprint, servers: servers.slice(0, addressesMax) };
 }
 

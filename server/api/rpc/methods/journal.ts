@@ -79,7 +79,7 @@ export const journalMethods = defineMethods(journalRpc, {
       await ensureNode(request, params.identity);
       const current = () => {
         const { identity, journalId, records } = afterWait(params, Math.round(clock.nowMs() - sentMs));
-        return { kind: 'journal', v: 1, identity, journalId, records, limit: sizeLimit } as const;
+        return { kind: 'journal', identity, journalId, records, limit: sizeLimit } as const;
       };
       const { revision } = await proposeForAgent(request, current, params.records.length);
       if (revision >= (params.records[0]?.revision ?? 0)) synced(context, params.identity);
@@ -141,7 +141,7 @@ export const journalMethods = defineMethods(journalRpc, {
         const text = `${identity.node} has left, and gossip does not report it as alive yet`;
         throw new ExpectedError('BUSY', text);
       }
-      const command = { kind: 'sync', v: 1, ...params, limit: leaderTasksOf(context).sizeLimit } as const;
+      const command = { kind: 'sync', ...params, limit: leaderTasksOf(context).sizeLimit } as const;
       const result = await proposeComparison(request, command, sentRows);
       // The state machine ignores a comparison that is older than the last change that it has from this
       // agent.

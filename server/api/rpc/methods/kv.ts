@@ -31,7 +31,6 @@ export const kvMethods = defineMethods(kvRpc, {
       if (!access.allowsAny('key:write')) throw access.denied('key:write', 'any key');
       const command = {
         kind: 'kv.write',
-        v: 1,
         operations,
         bytesMax: leaderTasksOf(context).storeBytesMax,
       } as const;

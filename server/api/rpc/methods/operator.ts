@@ -47,7 +47,7 @@ export const operatorMethods = defineMethods(operatorRpc, {
     runsOn: 'leader',
     idempotency: 'notIdempotent',
     handle: async (params, { consensus }) => {
-      await consensus.raftNode.propose({ kind: 'autopilot.configure', v: 1, ...params });
+      await consensus.raftNode.propose({ kind: 'autopilot.configure', ...params });
       return {};
     },
   },
@@ -57,7 +57,7 @@ export const operatorMethods = defineMethods(operatorRpc, {
     idempotency: 'notIdempotent',
     handle: async (which, { context, consensus }) => {
       const id = serverOf(consensus, which, 'server.remove');
-      const ban = (banned: boolean) => consensus.raftNode.propose({ kind: 'server.ban', v: 1, id, banned });
+      const ban = (banned: boolean) => consensus.raftNode.propose({ kind: 'server.ban', id, banned });
       // Ban the server before removing it, or autopilot could add it again in between.
       await ban(true);
       try {
@@ -76,7 +76,7 @@ export const operatorMethods = defineMethods(operatorRpc, {
     handle: async (which, { context, consensus }) => {
       const id = serverOf(consensus, which, 'server.promote');
       if (consensus.fsm.state.bannedServers.has(id)) {
-        await consensus.raftNode.propose({ kind: 'server.ban', v: 1, id, banned: false });
+        await consensus.raftNode.propose({ kind: 'server.ban', id, banned: false });
         throw new ExpectedError('BUSY', `${id} is allowed to rejoin; it becomes a voter after catching up`);
       }
       await leaderTasksOf(context).autopilot.addVoter(id);

@@ -81,7 +81,6 @@ export const problemMethods = defineMethods(problemsRpc, {
       const isNameRevoked = evenIfUnknown && (await revokeUnenrolledName(request, node));
       const { isRetired, isRevoked } = await proposeAs(request, by, {
         kind: 'node.retire',
-        v: 1,
         node,
         isLeaving: false,
         evenIfAlive,
@@ -94,7 +93,7 @@ export const problemMethods = defineMethods(problemsRpc, {
     access: 'operator:write',
     ...idempotentWrite,
     handle: async ({ name, by = '' }, request) => {
-      const { isRetired } = await proposeAs(request, by, { kind: 'service.retire', v: 1, name });
+      const { isRetired } = await proposeAs(request, by, { kind: 'service.retire', name });
       return { isRetired };
     },
   },
@@ -106,7 +105,7 @@ export const problemMethods = defineMethods(problemsRpc, {
       const hosts = forgettableHosts(fsm.state, node, raftNode.clusterMs).slice(0, 100);
       for (const { name, life, meta } of hosts)
         if (deleted.includes(meta![nodeNameKey]!))
-          await proposeForNode(request, node, { kind: 'node.forget', v: 1, node: name, life }, 2);
+          await proposeForNode(request, node, { kind: 'node.forget', node: name, life }, 2);
       return { names: hosts.map(({ meta }) => meta![nodeNameKey]!) };
     },
   },
@@ -115,7 +114,7 @@ export const problemMethods = defineMethods(problemsRpc, {
     ...idempotentWrite,
     handle: async ({ node, nodeId }, request) => {
       if (request.consensus.fsm.state.catalog.node(node)?.id !== nodeId) return {};
-      await proposeForNode(request, node, { kind: 'node.retire', v: 1, node, isLeaving: true }, 0);
+      await proposeForNode(request, node, { kind: 'node.retire', node, isLeaving: true }, 0);
       return {};
     },
   },
@@ -126,7 +125,7 @@ async function revokeUnenrolledName({ consensus }: MethodRequest, node: string):
   const { state } = consensus.fsm;
   if (!isUnenrolledName(state, node)) return false;
   if (state.revokedNames.has(node)) return true;
-  await consensus.raftNode.propose({ kind: 'enrollment.revokeName', v: 1, node });
+  await consensus.raftNode.propose({ kind: 'enrollment.revokeName', node });
   return true;
 }
 

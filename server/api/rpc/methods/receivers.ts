@@ -125,7 +125,7 @@ export const receiverMethods = defineMethods(receiversRpc, {
       if (timezone !== '' && !isTimezone(timezone))
         throw new ExpectedError('BAD_REQUEST', 'the time zone must be a name such as Europe/Berlin');
       const { by = '' } = given;
-      await proposeAs(request, by, { kind: 'notify.settings', v: 1, pageUrl, timezone });
+      await proposeAs(request, by, { kind: 'notify.settings', pageUrl, timezone });
       context.logger.info(
         `${callerText(request, by)} has set the link in messages to "${pageUrl}", and their time zone to "${timezone}"`,
       );

@@ -22,7 +22,7 @@ export const sessionMethods = defineMethods(sessionRpc, {
     idempotency: 'notIdempotent',
     async handle(session, { consensus, context }) {
       const id = makeUuid(context.random);
-      await proposeUnlessRefused(consensus, { kind: 'session.create', v: 1, id, session });
+      await proposeUnlessRefused(consensus, { kind: 'session.create', id, session });
       return { id };
     },
   },
@@ -42,8 +42,7 @@ export const sessionMethods = defineMethods(sessionRpc, {
     ...leaderRead,
     idempotency: 'idempotent',
     async handle({ id }, request) {
-      if (mayWrite(id, request))
-        await request.consensus.raftNode.propose({ kind: 'session.destroy', v: 1, id });
+      if (mayWrite(id, request)) await request.consensus.raftNode.propose({ kind: 'session.destroy', id });
       return {};
     },
   },

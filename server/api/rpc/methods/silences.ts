@@ -49,7 +49,6 @@ export const silenceMethods = defineMethods(silenceRpc, {
         ? maintenanceCommand(silence, announcement, request)
         : ({
             kind: 'silence.put',
-            v: 1,
             silence: { ...silence, by: authorOf(request, silence.by).by },
           } as const);
       await write(request, silence.by, silence.match.node, command);
@@ -105,7 +104,6 @@ export const silenceMethods = defineMethods(silenceRpc, {
   },
 });
 
-/** Until the upgrade from 1.4 is finalized, a silence has no event, and only the leader's log says who has set it. */
 function log(
   request: MethodRequest,
   by: string,
@@ -131,7 +129,7 @@ function maintenanceCommand(
   request: MethodRequest,
 ): SilenceCommand {
   const { by, token: accessorId } = authorOf(request, silence.by);
-  return { kind: 'silence.putMaintenance', v: 1, silence: { ...silence, by }, announcement, accessorId };
+  return { kind: 'silence.putMaintenance', silence: { ...silence, by }, announcement, accessorId };
 }
 
 function removalCommand(
@@ -142,7 +140,7 @@ function removalCommand(
 ): SilenceCommand {
   const { id, isMaintenance, recurring } = stored;
   if (!isMaintenance) {
-    if (!keepsLater) return { kind: 'silence.remove', v: 1, id };
+    if (!keepsLater) return { kind: 'silence.remove', id };
     throw new ExpectedError('BAD_REQUEST', `Silence "${id}" is no maintenance`);
   }
   const isRunning = activeUntil(stored, request.context.clock.wallMs()) !== null;
@@ -150,7 +148,7 @@ function removalCommand(
   const action =
     recurring === null ? (isRunning ? 'ended' : 'cancelled') : keepsLater ? 'skipped' : 'cancelled';
   const { by, token: accessorId } = authorOf(request, given);
-  return { kind: 'silence.endMaintenance', v: 1, id, action, by, accessorId };
+  return { kind: 'silence.endMaintenance', id, action, by, accessorId };
 }
 
 /**

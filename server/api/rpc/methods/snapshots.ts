@@ -82,12 +82,12 @@ function commandOf(params: ParamsOf<'snapshot.restore'>, level: number): Command
   const { id } = params;
   switch (params.step) {
     case 'begin':
-      return { kind: 'restore.begin', v: 1, id };
+      return { kind: 'restore.begin', id };
     case 'piece': {
       const records = encode(recordsIn(params.number, params.records, level));
-      return { kind: 'restore.piece', v: 1, id, number: params.number, records };
+      return { kind: 'restore.piece', id, number: params.number, records };
     }
     case 'finish':
-      return { kind: 'restore.finish', v: 1, id, pieces: params.pieces };
+      return { kind: 'restore.finish', id, pieces: params.pieces };
   }
 }

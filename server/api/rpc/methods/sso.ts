@@ -44,11 +44,10 @@ export const ssoMethods = defineMethods(ssoRpc, {
       // A sign-in needs this key, which a cluster lacks in its first second.
       if (consensus.fsm.state.linkKey === '') {
         const key = Buffer.from(context.random.bytes(32)).toString('hex');
-        await consensus.raftNode.propose({ kind: 'notify.linkKey', v: 1, key });
+        await consensus.raftNode.propose({ kind: 'notify.linkKey', key });
       }
       const { endedSessions } = await proposeUnlessRefused(consensus, {
         kind: 'acl.sso.put',
-        v: 1,
         ...input,
       });
       return { endedSessions };
@@ -121,9 +120,9 @@ async function createToken(
   if (!consensus.fsm.state.acl.tokens.has(token.accessorId)) {
     // The limit of tokens for one JWT thus applies to each person.
     const login = { token, authMethod: ssoMethodName, methodIndex, jwtHash: subjectHash };
-    await proposeUnlessRefused(consensus, { kind: 'acl.login', v: 1, ...login });
+    await proposeUnlessRefused(consensus, { kind: 'acl.login', ...login });
   }
-  return linkedToken(consensus.fsm.state.acl, token.accessorId);
+  return linkedToken(consensus.fsm.state, token.accessorId);
 }
 
 function setupOf({ context, consensus }: MethodRequest) {

@@ -32,7 +32,7 @@ export const statusSettingsMethods = defineMethods(statusSettingsRpc, {
       const plan = { after: fsm.state.appliedRevision, given: [], changed: [], removed: [] };
       const command = commandOf(plan, author, request.context.datacenter, undefined, changes);
       const owners = { author: { by: author.by, marks: [] }, fromPage: [], toPage: [] };
-      await raftNode.propose({ kind: 'fleet.publish', v: 1, ...command, ...owners, ...page });
+      await raftNode.propose({ kind: 'definitions.store', ...command, ...owners, ...page });
       return {};
     },
   },

@@ -23,8 +23,6 @@ export async function beginTurn(
   const { node, id } = params;
   const { clock } = request.context;
   const state = () => request.consensus.fsm.state;
-  if (state().level < 6)
-    throw new ExpectedError('BAD_REQUEST', 'turns work after `rollcall operator finalize-upgrade`');
   if (state().catalog.node(node) === undefined) throw new ExpectedError('NOT_FOUND', `No node ${node}`);
   const { waitingHosts } = leaderTasksOf(request.context);
   // Waiting writes nothing.
@@ -32,7 +30,6 @@ export async function beginTurn(
   if (blocker === undefined) {
     await write(request, {
       kind: 'maintenance.beginTurn',
-      v: 1,
       ...params,
       durationMs: Math.min(params.durationMs, turnMsMax),
     });
@@ -51,7 +48,7 @@ export async function beginTurn(
 export async function endTurn({ node, id }: ParamsOf<'maintenance.endTurn'>, request: MethodRequest) {
   leaderTasksOf(request.context).waitingHosts.delete(node);
   if (turnOf(request.consensus.fsm.state, node)?.id === id)
-    await write(request, { kind: 'maintenance.endTurn', v: 1, node, id });
+    await write(request, { kind: 'maintenance.endTurn', node, id });
   return {};
 }
 

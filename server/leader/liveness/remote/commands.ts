@@ -38,15 +38,15 @@ export function failureCommands(
       ReachedInSite: reachedInSite,
       ...(link === 'servers' && { AllRemoteLost: true }),
     };
-    const { kind: _, v: __, ...body } = failCommand(row, evidence);
+    const { kind: _, ...body } = failCommand(row, evidence);
     return { ...body, ...(contact && isLastContactKnown && { contactWallMs: contact.wallMs }) };
   };
   const commands = failures
     .filter(({ link }) => link === null)
     .map((failure): CommandBody => {
       const body = bodyOf(failure);
-      if (failure.row.state === 'alive') return { kind: 'node.failed', v: 1, ...body };
-      return { kind: 'node.failedAlone', v: 1, node: body.node, life: body.life, evidence: body.evidence };
+      if (failure.row.state === 'alive') return { kind: 'node.failed', ...body };
+      return { kind: 'node.failedAlone', node: body.node, life: body.life, evidence: body.evidence };
     });
   for (const link of ['site', 'servers'] as const) {
     // The first host of a site gives the site its evidence, so the host with the newest contact comes first.
@@ -55,7 +55,7 @@ export function failureCommands(
       .sort((a, b) => (b.contact?.wallMs ?? 0) - (a.contact?.wallMs ?? 0))
       .map(bodyOf);
     for (let at = 0; at < hosts.length; at += hostsMax)
-      commands.push({ kind: 'link.failed', v: 1, link, hosts: hosts.slice(at, at + hostsMax) });
+      commands.push({ kind: 'link.failed', link, hosts: hosts.slice(at, at + hostsMax) });
   }
   return commands;
 }

@@ -163,7 +163,7 @@ export function recoveryCommands(view: LinkView): CommandBody[] {
     const { site } = row.remote;
     const failure = remoteOutage?.isOpen ? remoteOutage : siteFailures.get(site);
     if (heardAgoMs < clusterMs - (failure?.changedClusterMs ?? 0))
-      heard.set(site, { kind: 'link.recovered', v: 1, node: row.name });
+      heard.set(site, { kind: 'link.recovered', node: row.name });
   }
   const commands = [...heard.values()];
   for (const [site, { returns, changedClusterMs }] of siteFailures) {
@@ -173,7 +173,7 @@ export function recoveryCommands(view: LinkView): CommandBody[] {
       clusterMs - returns.lastClusterMs >= resolveAfter.quietMs &&
       catalog.lookups.siteCounts.of(site).failedWithLink === 0;
     if (isComplete || clusterMs - changedClusterMs >= resolveAfter[isKnown ? 'knownMs' : 'maxMs'])
-      commands.push({ kind: 'site.resolved', v: 1, site });
+      commands.push({ kind: 'site.resolved', site });
   }
   return commands;
 }

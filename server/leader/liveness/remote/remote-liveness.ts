@@ -253,7 +253,7 @@ export class RemoteLiveness implements Presence {
       const isChanged = silentMs < savedMs || isWorthSaving(tracker.row, silentMs, savedMs);
       return state === 'alive' && isChanged ? [{ node, life, silentMs }] : [];
     });
-    return inBatches(hosts).map((batch) => ({ kind: 'node.silent', v: 1, hosts: batch }));
+    return inBatches(hosts).map((batch) => ({ kind: 'node.silent', hosts: batch }));
   }
 
   /**

@@ -57,7 +57,6 @@ export class RemoteReturns {
     if (state().catalog.node(node)?.state === 'left') chargeNode(node, costOf(identity, 2));
     await propose({
       kind: 'node.alive',
-      v: 1,
       identity,
       incarnation: 0,
       ...(evidence && { evidence: { ...evidence } }),

@@ -229,7 +229,7 @@ export function contentWithCauses(
       }),
     ...(scope !== '' && { note: scope }),
     ...(context !== '' && { context }),
-    ...(state.level >= 6 && alerts.some(isForOthers) && { hasNoAckLink: true }),
+    ...(alerts.some(isForOthers) && { hasNoAckLink: true }),
   };
 }
 

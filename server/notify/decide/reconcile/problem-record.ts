@@ -47,8 +47,7 @@ export function recordOf(pass: Pass, problem: Problem): ProblemRecord | null {
   // The reason of a parent's maintenance is not meant for this problem's receivers, who may be customers.
   const ownReason = isHeld && suppression?.kind === 'maintenance' ? suppression.reason : undefined;
   const reason = root?.isInMaintenance ? root.name : ownReason;
-  const maintenance =
-    reason && pass.input.state.level >= 6 ? withoutEnd(reason, reasonLengthMax) : same?.maintenance;
+  const maintenance = reason ? withoutEnd(reason, reasonLengthMax) : same?.maintenance;
   const failedParent = root?.isInMaintenance ? undefined : root?.name;
   return {
     severity: isOpen ? problem.severity : null,

@@ -17,6 +17,7 @@ import type {
 } from '../../../../proto/schema/acl.ts';
 import { shareFields } from '../../catalog/shared-values.ts';
 import type { Change } from '../change.ts';
+import type { RuledState } from '../former-rules.ts';
 
 export interface AclState {
   /** The tokens, by accessor id. */
@@ -42,6 +43,13 @@ export interface AclState {
 }
 
 export type AclChange = Change<{ acl: AclState }>;
+
+export type PolicyState = RuledState & { readonly acl: AclState };
+
+/** Returns the policies with these ids that exist. */
+export function policiesOf({ acl }: PolicyState, ids: Iterable<string>): AclPolicy[] {
+  return [...ids].flatMap((id) => acl.policies.get(id) ?? []);
+}
 
 export const managementPolicyId = '00000000-0000-0000-0000-000000000001';
 

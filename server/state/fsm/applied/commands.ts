@@ -102,10 +102,21 @@ export const storedAuthor = z.object({
   marks: commandList(z.tuple([boundedName, editorMarks]).readonly()),
 });
 
-export const filesBody = definitionsBody.extend({
-  author: storedAuthor,
+export const statusKeys = z.array(boundedName).max(64).readonly();
+
+export const storeBody = definitionsBody.extend({
+  /** Missing in a command that only removes. */
+  author: storedAuthor.exactOptional(),
   /** The new value of `appliedStatusPage`, if it changes. */
   statusPage: z.string().max(appliedPageLengthMax).exactOptional(),
+  /** The new value of `statusKeysOfPage`, if it changes. */
+  statusKeys: statusKeys.exactOptional(),
+  /** The receivers that the page no longer has, because they are removed or a file takes them over. */
+  fromPage: commandList(boundedName).exactOptional(),
+  /** The receivers that this command stores for the page. */
+  toPage: commandList(boundedName).exactOptional(),
+  /** Whether the targets and cron jobs in `put` belong to the page. */
+  isForPage: z.boolean().exactOptional(),
 });
 
 type Origin = (definition: Named) => Pick<AppliedRow, 'isFromPage' | 'isRestricted' | 'creator' | 'changed'>;
@@ -136,11 +147,21 @@ const byOperator: EventMeta = { Cause: 'operator' };
  */
 export function applyDefinitions(
   change: Change<AppliedState & EnrollmentState & SilencesState>,
-  body: Definitions,
+  body: z.infer<typeof storeBody>,
 ): ApplyResult<{ event: number }> {
-  return change.state.appliedRevision === body.after
-    ? storeDefinitions(change, body, () => ({}))
-    : changedMeanwhile;
+  const { state, index: revision, wallMs } = change;
+  const { author, fromPage = [], toPage = [], isForPage = false } = body;
+  if (state.appliedRevision !== body.after) return changedMeanwhile;
+  const result = storeDefinitions(
+    change,
+    body,
+    author ? authorFields(author, wallMs, isForPage) : () => ({}),
+  );
+  if (!('event' in result) || author === undefined) return result;
+  const changed = { by: author.by, atWallMs: wallMs };
+  for (const name of fromPage) state.pageReceivers.delete(name);
+  for (const name of toPage) state.pageReceivers.set(name, { name, revision, changed });
+  return result;
 }
 
 /** Stores and removes definitions. The caller has verified that they are the ones that the leader has seen. */
@@ -159,7 +180,7 @@ export function storeDefinitions(
     if (kind === 'fleet_checks') continue;
     setAgents(state, name, []);
     setCronRun(state, name, null);
-    if (state.level >= 6) removePlansOf(change, name);
+    removePlansOf(change, name);
     deleteNode(change, catalog.node(name)!, 'operator');
   }
   for (const definition of body.put) {
@@ -187,17 +208,6 @@ export function storeDefinitions(
   if ([...body.put, ...body.remove].some(({ kind }) => kind === 'fleet_checks'))
     dropRemovedFleetChecks(change);
   return { event };
-}
-
-/** Like `applyDefinitions`, but also stores the author and the status page. */
-export function applyFiles(
-  change: Change<AppliedState & EnrollmentState & SilencesState>,
-  body: z.infer<typeof filesBody>,
-  isForPage = false,
-): ApplyResult<{ event: number }> {
-  const { state, wallMs } = change;
-  if (state.appliedRevision !== body.after) return changedMeanwhile;
-  return storeDefinitions(change, body, authorFields(body.author, wallMs, isForPage));
 }
 
 /** Takes removed nodes off the status page, unless a file owns its entries. */
@@ -328,22 +338,13 @@ const targetUpdate = z.object({
   status: boundedName,
   output: shortenedText,
   evidence: eventEvidence,
+  hasAnswered: z.boolean().optional(),
 });
-const targetResult = targetUpdate.extend({ hasAnswered: z.boolean().optional() });
-export type TargetUpdate = z.infer<typeof targetResult>;
+export type TargetUpdate = z.infer<typeof targetUpdate>;
 
 const targetChecks = [builtInChecks.disagreement, builtInChecks.nameConflict];
 
-export const targetStatusesBody = z.object({ updates: commandList(targetUpdate) });
-/** Replaces `targetStatusesBody` from command level 7 on. */
-export const targetResultsBody = z.object({ updates: commandList(targetResult) });
-
-export function applyTargetStatuses(
-  change: AppliedChange,
-  body: z.infer<typeof targetStatusesBody>,
-): ApplyResult {
-  return applyTargetResults(change, body);
-}
+export const targetResultsBody = z.object({ updates: commandList(targetUpdate) });
 
 export function applyTargetResults(
   change: AppliedChange,

@@ -34,7 +34,7 @@ export function agentNodes({ catalog }: Readonly<State>): NodeRow[] {
 
 /** Returns why the node's agent would refuse one of the checks, or null if it would run them all. */
 export function refusalOn({ settings }: NodeRow, checks: readonly FleetCheckDefinition[]): string | null {
-  if (checks.some(({ level = 1 }) => level > (settings?.level ?? 1))) return tooOldText;
+  if (checks.some(({ level = 0 }) => level > (settings?.level ?? 0))) return tooOldText;
   const rights = new Set(checks.flatMap((check) => check.rights));
   return refusalOf(settings?.appliedChecks ?? defaultAppliedPolicy, [...rights]);
 }

@@ -9,13 +9,11 @@ import type { EnrollmentState } from '../enrollment/state.ts';
 import { type ApplyResult, reject, unchanged } from '../outcome.ts';
 import { hasEndlessMaintenance } from '../silences/maintenance.ts';
 import type { SilencesState } from '../silences/table.ts';
-import { commandList, count } from '../table.ts';
+import { count } from '../table.ts';
 import {
-  applyFiles,
   applyMaintenance,
   authorFields,
   definitionsBody,
-  filesBody,
   type MaintenanceState,
   storeDefinitions,
   storedAuthor,
@@ -64,33 +62,6 @@ export function applyEdit(
   const conflict = editConflict(change.state, body.name, body.revision);
   if (conflict !== null) return reject('INDEX_CHANGED', conflict);
   return storeDefinitions(change, body, authorFields(body.author, change.wallMs, true));
-}
-
-export const receiversBody = filesBody.extend({
-  /** The receivers that the page no longer has, because they are removed or a file takes them over. */
-  fromPage: commandList(boundedName),
-  /** The receivers that this command stores for the page. */
-  toPage: commandList(boundedName),
-  /** Whether the targets and cron jobs in `put` belong to the page. */
-  isForPage: z.boolean().exactOptional(),
-});
-
-export const statusKeys = z.array(boundedName).max(64).readonly();
-/** `statusKeys` is the new value of `statusKeysOfPage`. */
-export const publishBody = receiversBody.extend({ statusKeys });
-
-/** Like `applyFiles`, but also records which definitions belong to the page. */
-export function applyReceivers(
-  change: Change<AppliedState & EnrollmentState & SilencesState>,
-  body: z.infer<typeof receiversBody>,
-): ApplyResult<{ event: number }> {
-  const result = applyFiles(change, body, body.isForPage);
-  if (!('event' in result)) return result;
-  const { state, index: revision, wallMs } = change;
-  const changed = { by: body.author.by, atWallMs: wallMs };
-  for (const name of body.fromPage) state.pageReceivers.delete(name);
-  for (const name of body.toPage) state.pageReceivers.set(name, { name, revision, changed });
-  return result;
 }
 
 /** A pause is maintenance mode without a time limit. In addition, no run of a paused cron job is expected. */

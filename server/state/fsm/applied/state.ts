@@ -54,7 +54,7 @@ export const appliedRow = definitionSource.extend({
   /** Set if the definition belongs to the web page. Otherwise it belongs to a file. */
   isFromPage: z.literal(true).exactOptional(),
   ...editorMarks.shape,
-  /** Missing if the definition was stored before release 1.2. */
+  /** Missing if nobody knows the author. */
   changed: lastChange.exactOptional(),
 });
 export type AppliedRow = Readonly<z.infer<typeof appliedRow>>;

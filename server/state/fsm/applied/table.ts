@@ -12,21 +12,18 @@ import type { EnrollmentState } from '../enrollment/state.ts';
 import { count, defineTable } from '../table.ts';
 import {
   applyDefinitions,
-  applyFiles,
   applyMaintenance,
   applySiteClosed,
   applyTargetAgents,
   applyTargetResults,
   applyTargetStarts,
-  applyTargetStatuses,
-  definitionsBody,
-  filesBody,
   maintenanceBody,
   siteClosedBody,
+  statusKeys,
+  storeBody,
   targetAgentsBody,
   targetResultsBody,
   targetStartsBody,
-  targetStatusesBody,
 } from './commands.ts';
 import {
   afterClockStep,
@@ -39,16 +36,7 @@ import {
   cronRemotePingBody,
   cronRemotePingRefusal,
 } from './cron-commands.ts';
-import {
-  applyEdit,
-  applyPause,
-  applyReceivers,
-  editBody,
-  pauseBody,
-  publishBody,
-  receiversBody,
-  statusKeys,
-} from './edit-commands.ts';
+import { applyEdit, applyPause, editBody, pauseBody } from './edit-commands.ts';
 import { restoreApplied } from './restore.ts';
 import {
   type AppliedState,
@@ -136,25 +124,20 @@ export const appliedTable = defineTable({
     return false;
   },
   commands: {
-    'fleet.put': { version: 1, schema: definitionsBody, apply: applyDefinitions },
-    'fleet.apply': { version: 1, schema: filesBody, apply: applyFiles },
-    'fleet.edit': { version: 1, schema: editBody, apply: applyEdit },
-    'fleet.pause': { version: 1, schema: pauseBody, apply: applyPause },
-    'fleet.receivers': { version: 1, schema: receiversBody, apply: applyReceivers },
-    'fleet.publish': { version: 1, schema: publishBody, apply: applyReceivers },
-    'fleet.maintenance': { version: 1, schema: maintenanceBody, apply: applyMaintenance },
-    'site.closed': { version: 1, schema: siteClosedBody, apply: applySiteClosed },
-    'targets.assign': { version: 1, schema: targetAgentsBody, apply: applyTargetAgents },
-    'targets.status': { version: 1, schema: targetStatusesBody, apply: applyTargetStatuses },
-    'targets.results': { level: 7, version: 1, schema: targetResultsBody, apply: applyTargetResults },
-    'targets.started': { level: 6, version: 1, schema: targetStartsBody, apply: applyTargetStarts },
-    'cron.ping': { version: 1, schema: cronPingBody, refusal: cronPingRefusal, apply: applyCronPing },
+    'definitions.store': { schema: storeBody, apply: applyDefinitions },
+    'fleet.edit': { schema: editBody, apply: applyEdit },
+    'fleet.pause': { schema: pauseBody, apply: applyPause },
+    'fleet.maintenance': { schema: maintenanceBody, apply: applyMaintenance },
+    'site.closed': { schema: siteClosedBody, apply: applySiteClosed },
+    'targets.assign': { schema: targetAgentsBody, apply: applyTargetAgents },
+    'targets.results': { schema: targetResultsBody, apply: applyTargetResults },
+    'targets.started': { schema: targetStartsBody, apply: applyTargetStarts },
+    'cron.ping': { schema: cronPingBody, refusal: cronPingRefusal, apply: applyCronPing },
     'cron.remotePing': {
-      version: 1,
       schema: cronRemotePingBody,
       refusal: cronRemotePingRefusal,
       apply: applyCronRemotePing,
     },
-    'cron.deadlines': { version: 1, schema: cronDeadlinesBody, apply: applyCronDeadlines },
+    'cron.deadlines': { schema: cronDeadlinesBody, apply: applyCronDeadlines },
   },
 });

@@ -10,7 +10,7 @@
  */
 
 import { isReservedCheckId } from '../../../../proto/schema/built-in-checks.ts';
-import { isSite } from '../../../../proto/schema/catalog.ts';
+import { type CheckRow, isSite } from '../../../../proto/schema/catalog.ts';
 import { affectsDiscovery } from '../../../../proto/schema/check-labels.ts';
 import type { CatalogChanges } from '../../catalog/catalog.ts';
 import { hasParent } from '../causes/declared.ts';
@@ -19,6 +19,7 @@ import { membersOf } from '../causes/member.ts';
 import type { CauseState, Failure } from '../causes/parent-kind.ts';
 import { failedWallMsOf, hasOutlived } from '../causes/same-failure.ts';
 import type { CoreState } from '../core-state.ts';
+import { ruleOf } from '../former-rules.ts';
 import type { SubscriberUpdatesState } from '../notify/subscriber-updates.ts';
 import { noChanges } from '../problems/change-feed.ts';
 import { maintenanceReason } from '../silences/maintenance.ts';
@@ -60,8 +61,7 @@ export function healthGivenParents(
     .map(({ id }) => ({ node, check: id }));
   if (failures.length === 0)
     return { health, correctsDownTime: recorded === 'down' && isRecovering, dependent: null };
-  const isWithoutMembers = state.level < 7;
-  const hasHost = (failure: Failure) => !isWithoutMembers && membersOf({ state }, failure).length > 0;
+  const hasHost = (failure: Failure) => ruleOf(state, membersOf)({ state }, failure).length > 0;
   if (!failures.every((failure) => hasParent(catalog, failure) || hasHost(failure)))
     return { health, correctsDownTime: false, dependent: null };
 
@@ -70,9 +70,9 @@ export function healthGivenParents(
   // A host writes its own `depends_on`, and must not decide how much each server searches and stores for each
   // target.
   const isTarget = (name: string) => catalog.node(name)?.appliedAs === 'targets';
-  const options = { inputs, isFollowed: isTarget, isWithoutMembers };
+  const options = { inputs, isFollowed: isTarget };
   const causes = failures
-    .flatMap((failure) => obstacleOf(state, failure, options) ?? [])
+    .flatMap((failure) => ruleOf(state, obstacleOf)(state, failure, options) ?? [])
     .filter((cause) => cause.node !== node);
   const shortestMs = (checks: readonly Failure[], key: keyof typeof defaultDetection) =>
     Math.min(...checks.map((check) => detectionOf(state, check)[key]));
@@ -80,7 +80,7 @@ export function healthGivenParents(
   const hasFailedFirst = before !== undefined && downMs <= shortestMs(causes, 'failureMs');
   let isParentDown = causes.length === failures.length;
   let ofParent: Health = 'unknown';
-  if (state.level >= 7 && isParentDown && causes.every((cause) => isInMaintenance(state, cause))) {
+  if (isParentDown && ruleOf(state, areAllInMaintenance)(state, causes)) {
     // Maintenance is known at once. Only a target between the two can notice it later than this one.
     const isNew = recorded !== 'down' || isRecovering || (hasFailedFirst && causes.every(({ via }) => via));
     isParentDown = isNew && !failures.some((failure) => isTold(state, failure));
@@ -97,29 +97,28 @@ export function healthGivenParents(
   };
 }
 
-/**
- * Only for results without `hasAnswered`. Matches the output with which release 1.5 reports that it has reached
- * a target: an HTTP status, a refused connection, a bad certificate, a missing DNS record, or the status of gRPC
- * or SNMP. A name server that refuses is no such answer.
- */
-const oldAnswer =
-  /^(?!.*\blookup )(?:HTTP [A-Z]+ \S+: \d{3} |SNMP \S+: (?!no response)|DNS .*(?:; missing: |: no records)|gRPC check \S+: [A-Z_]+$|.*(?:: connection refused|(?:the|verify|no) certificate))/m;
-
 /** Returns the parent because of which nobody knows whether the failing target works, or null. */
-function obstacleOf(state: State, failure: Failure, options: RootOptions): Root | null {
+export function obstacleOf(state: State, failure: Failure, options: RootOptions): Root | null {
   const { catalog } = state;
   const root = rootOf(state, failure, options);
-  if (root === null || state.level < 6 || isInMaintenance(state, root)) return root;
-  const row = catalog.check(failure.node, failure.check)!;
-  const hasAnswered = row.hasAnswered ?? oldAnswer.test(row.output);
+  if (root === null || isInMaintenance(state, root)) return root;
+  const { hasAnswered } = ruleOf(state, resultOf)(state, failure);
   const hasAgent = (name: string) => !catalog.node(name)?.external && !isSite(catalog.node(name));
   const problem = state.problems.get(failure.node)?.get(failure.check);
   const isOpen = problem?.ended === null && problem.status === 'critical';
   const failed = { ...failure, failedWallMs: isOpen ? failedWallMsOf(problem) : state.events.wallMs };
-  const isOld = (parent: Failure) => state.level >= 7 && hasOutlived(state, failed, parent);
+  const isOld = (parent: Failure) => ruleOf(state, hasOutlived)(state, failed, parent);
   const isIgnored = (parent: Failure) =>
     (hasAnswered || hasAgent(parent.node) || isOld(parent)) && !isInMaintenance(state, parent);
   return rootOf(state, failure, { ...options, isIgnored });
+}
+
+export function resultOf({ catalog }: State, { node, check }: Failure): CheckRow {
+  return catalog.check(node, check)!;
+}
+
+export function areAllInMaintenance(state: State, parents: readonly Failure[]): boolean {
+  return parents.every((parent) => isInMaintenance(state, parent));
 }
 
 function isInMaintenance(state: State, { node, check, maintenance }: Failure): boolean {

@@ -2,6 +2,7 @@
  * Records the availability of nodes and services as a side effect of the commands that change the catalog.
  * Availability has no Raft command of its own.
  */
+
 import type { AbsenceEvidence } from '../../../../proto/schema/absence.ts';
 import { isRemoteHost, isSite } from '../../../../proto/schema/catalog.ts';
 import { recheckMs } from '../../../../proto/schema/constants.ts';
@@ -9,6 +10,7 @@ import type { HealthEvent } from '../../../../proto/schema/event.ts';
 import type { CatalogChanges } from '../../catalog/catalog.ts';
 import { forgetCauses } from '../causes/declared.ts';
 import type { Change } from '../change.ts';
+import { ruleOf } from '../former-rules.ts';
 import { isDownAfterRemoval, registeredCount } from '../problems/removed-instances.ts';
 import type { AbsentNode, ProblemsState } from '../problems/state.ts';
 import { isAbsentInMaintenance, runningPlan, siteMaintenanceReason } from '../silences/maintenance.ts';
@@ -88,7 +90,7 @@ function recordNodes(
   }
   const dependents = affectedDependents(change.state, { nodes: [...nodes, ...outsideCatalog], services });
   // These events say whether the maintenance of a parent still holds the message back.
-  for (const { Kind, Node } of change.state.level < 7 ? [] : change.events)
+  for (const { Kind, Node } of change.events)
     if (Kind.startsWith('problem.') && isBehindMaintenance(change.state, Node))
       recordNode(change, Node, change.wallMs);
   for (const node of new Set([...nodes, ...dependents])) {
@@ -213,11 +215,15 @@ function recordParents(change: RecordChange, node: string, ofChecks: Health): He
   if (correctsDownTime) {
     const known = state.countedNodes.get(node)!;
     const part = known.parts[0]!;
-    const isPlanned = state.level >= 7 && [health, part.changes.at(-2)?.[1]].includes('maintenance');
-    const corrected = correctLast(change, node, part, isPlanned ? 'maintenance' : 'unknown');
+    const corrected = correctLast(change, node, part, ruleOf(state, correctedHealth)(part, health));
     state.countedNodes.set(node, { ...known, parts: known.parts.with(0, corrected) });
   }
   return health;
+}
+
+/** What down time becomes that a parent has caused. `next` is the health that follows it. */
+export function correctedHealth({ changes }: Part, next: Health): 'maintenance' | 'unknown' {
+  return [next, changes.at(-2)?.[1]].includes('maintenance') ? 'maintenance' : 'unknown';
 }
 
 /** Whether a target fails, and counts as in maintenance because its parent is. */

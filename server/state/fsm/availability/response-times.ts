@@ -79,7 +79,7 @@ export const responseTimesTable = defineTable({
     forgetOldest(state);
   },
   commands: {
-    'responseTimes.add': { version: 1, schema: timesBatch, apply: applyBatch },
+    'responseTimes.add': { schema: timesBatch, apply: applyBatch },
   },
 });
 

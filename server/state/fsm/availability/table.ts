@@ -79,7 +79,6 @@ export const availabilityTable = defineTable({
      * Records that no leader has run for the last `ageMs`, because the processes of the servers were paused.
      */
     'availability.gap': {
-      version: 1,
       schema: unrecordedBody,
       apply(change: TableChange, { ageMs }: z.infer<typeof unrecordedBody>) {
         recordLeaderless(change, change.wallMs - ageMs);

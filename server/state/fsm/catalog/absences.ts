@@ -44,7 +44,7 @@ export function applyNodeAbsence(
     To: state,
     Cause: 'late',
     // No agent or server saw this failure, so it has no evidence of its own.
-    ...(state === 'failed' && failureFields(change.state, null)),
+    ...(state === 'failed' && failureFields(null)),
     Life: life,
   });
   recordExit(change, row, offset, { state, goneWallMs: body.goneWallMs });

@@ -75,8 +75,7 @@ function isSame(before: CheckRow, row: CheckRow): boolean {
  */
 export function putCheck(change: Change, input: CheckInput, meta: EventMeta, output: OutputPolicy): boolean {
   const before = change.catalog.check(input.node, input.id);
-  // A change may have waited in the journal. Other nodes than remote hosts get the time of the delivery,
-  // which only a new command level could change.
+  // A change may have waited in the journal. Other nodes than remote hosts get the time of the delivery.
   const observedAt = change.catalog.node(input.node)?.remote && meta.ObservedAt;
   const isDifferent = writeCheck(change, input, output, observedAt || '');
   if (before === undefined || before.status !== input.status) {

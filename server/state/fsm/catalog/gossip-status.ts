@@ -9,6 +9,7 @@ import type { NodeRow } from '../../../../proto/schema/catalog.ts';
 import type { WireBody } from '../../../../proto/schema/command.ts';
 import { agentIdentity } from '../../../../proto/schema/journal.ts';
 import type { Change } from '../change.ts';
+import { ruleOf } from '../former-rules.ts';
 import { type ApplyResult, unchanged } from '../outcome.ts';
 import { expectBack, unconfirmedLeaveText } from '../problems/nodes.ts';
 import type { ProblemsState } from '../problems/state.ts';
@@ -82,7 +83,7 @@ export function applyNodeFailed(
   change.catalog.putNode({ ...row, state: 'failed', modifyIndex: change.index });
   updateSerfHealth(change, row.name, 'critical', failedOutput);
   const { observedWallMs, contactWallMs } = body;
-  const fields = failureFields(change.state, body.evidence, row.remote !== undefined);
+  const fields = failureFields(body.evidence, row.remote !== undefined);
   const offset = change.emit({
     Kind: 'node.failed',
     ...(observedWallMs !== undefined && { ObservedAt: new Date(observedWallMs).toISOString() }),
@@ -131,7 +132,13 @@ export function applyNodeLeft(
     Life: row.life,
   });
   const { services } = change.state.absentNodes.get(row.name) ?? {};
-  recordExit(change, row, offset, { state: 'left', goneWallMs: observedWallMs ?? change.wallMs }, services);
+  ruleOf(change.state, recordExit)(
+    change,
+    row,
+    offset,
+    { state: 'left', goneWallMs: observedWallMs ?? change.wallMs },
+    services,
+  );
   return {};
 }
 

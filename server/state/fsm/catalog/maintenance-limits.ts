@@ -75,8 +75,8 @@ export const maintenanceLimitsTable = defineTable({
   onEvent: ({ state }, { Kind, Node }) =>
     (Kind === 'node.reaped' || Kind === 'node.retired') && forgetIfGone(state, Node),
   commands: {
-    'maintenance.expire': { version: 1, schema: z.object({}), apply: applyExpire },
-    'maintenance.setPlanned': { version: 1, schema: plannedNodesBody, apply: applyPlannedNodes },
+    'maintenance.expire': { schema: z.object({}), apply: applyExpire },
+    'maintenance.setPlanned': { schema: plannedNodesBody, apply: applyPlannedNodes },
   },
 });
 

@@ -11,12 +11,11 @@ import { failureSentence, noEvidence } from '../../../../proto/wording/failure-s
  * always written.
  */
 export function failureFields(
-  { level }: { readonly level: number },
   evidence: unknown,
   isRemote = false,
 ): { Output: string; Evidence: FailureEvidence } {
   const Evidence = (isRemote ? failureEvidence : gossipEvidence).safeParse(evidence).data ?? noEvidence;
-  return { Output: failureSentence(Evidence, level), Evidence };
+  return { Output: failureSentence(Evidence), Evidence };
 }
 
 /**

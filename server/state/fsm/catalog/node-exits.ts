@@ -72,7 +72,7 @@ export const nodeExitsTable = defineTable({
   },
   onClockStep: ({ nodeExits }, { stepOf }) => moveTimes(nodeExits, stepOf),
   commands: {
-    'node.evidence': { version: 1, schema: nodeEvidenceBody, apply: applyNodeEvidence },
+    'node.evidence': { schema: nodeEvidenceBody, apply: applyNodeEvidence },
   },
   onEvent({ state, wallMs }: TableChange, { Kind, Node, Cause, ObservedAt }) {
     const { nodeExits, absentNodes, catalog } = state;
@@ -134,7 +134,7 @@ export function recordExit(
   const { nodeExits, clusterMs } = change.state;
   const earlier = nodeExits.get(name);
   const current = (stateBefore === 'failed' && earlier?.current) || absence;
-  const lost = change.state.level >= 6 && services.length > 0 && { services };
+  const lost = services.length > 0 && { services };
   nodeExits.set(name, { life, offset, clusterMs, current, past: earlier?.past ?? [], ...lost });
   change.markChanged(nodeExitsTable.name);
 }
@@ -149,7 +149,7 @@ function applyNodeEvidence(
   change.emit({
     Kind: 'node.evidence',
     Node: body.node,
-    ...failureFields(change.state, body.evidence),
+    ...failureFields(body.evidence),
     Ref: exit.offset,
     Life: body.life,
   });

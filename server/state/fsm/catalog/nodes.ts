@@ -139,7 +139,7 @@ export function rejoinNode(
 /** Removes a node with its services and checks. Emits one event. */
 export function deleteNode(change: Change, row: NodeRow, cause: EventCause): void {
   change.catalog.removeNode(row.name, change.index);
-  const titled = change.state.level >= 7 && row.title !== undefined && { Evidence: { Title: row.title } };
+  const titled = row.title !== undefined && { Evidence: { Title: row.title } };
   change.emit({
     Kind: 'node.reaped',
     Node: row.name,

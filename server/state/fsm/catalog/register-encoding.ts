@@ -3,9 +3,8 @@
  * send this command thousands of times a second, and the keys would be more than half of what each server
  * decodes and stores.
  *
- * The first value is the version of the command, and other lists need a new version. `unpackRegister` writes
- * the keys in the order of the command's schema, because `repetitionKey` compares a proposed command with a
- * decoded one byte by byte.
+ * `unpackRegister` writes the keys in the order of the command's schema, because `repetitionKey` compares a
+ * proposed command with a decoded one byte by byte.
  */
 import type { OwnService } from '../../../../proto/schema/catalog.ts';
 import type { WireBody } from '../../../../proto/schema/command.ts';
@@ -16,9 +15,8 @@ type Check = Register['checks'][number];
 
 export type PackedRegister = ReturnType<typeof packRegister>;
 
-export function packRegister({ v, node, service, checks, limit }: Register) {
+export function packRegister({ node, service, checks, limit }: Register) {
   return [
-    v,
     [node.name, node.id, node.address, node.datacenter, node.taggedAddresses, node.meta, node.skipUpdate],
     service && packService(service),
     checks.map(packCheck),
@@ -26,16 +24,10 @@ export function packRegister({ v, node, service, checks, limit }: Register) {
   ] as const;
 }
 
-/**
- * For an unknown version, returns only the kind and the version, so that `decodeCommand` can name them in its
- * error.
- */
-export function unpackRegister([v, node, service, checks, limit]: PackedRegister): Register {
-  if (v !== 1) return { kind: 'catalog.register', v: v as number } as Register;
+export function unpackRegister([node, service, checks, limit]: PackedRegister): Register {
   const [name, id, address, datacenter, taggedAddresses, meta, skipUpdate] = node;
   const body: Register = {
     kind: 'catalog.register',
-    v,
     node: { name, id, address, datacenter, taggedAddresses, meta, skipUpdate },
     service: service && unpackService(service),
     checks: checks.map(unpackCheck),

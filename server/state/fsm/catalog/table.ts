@@ -76,16 +76,16 @@ export const catalogTable = defineTable({
     for (const id of change.state.servers.keys()) putConsulService(change, id);
   },
   commands: {
-    'node.alive': { version: 1, schema: nodeAliveBody, apply: applyNodeAlive },
-    'node.failed': { version: 1, schema: nodeFailedBody, apply: applyNodeFailed },
-    'node.left': { version: 1, apply: applyNodeLeft },
-    'node.reap': { version: 1, apply: applyNodeReap },
-    'node.absence': { version: 1, schema: nodeAbsenceBody, apply: applyNodeAbsence },
-    'node.rateWarning': { version: 1, schema: rateWarningBody, apply: applyRateWarning },
-    journal: { version: 1, schema: journalBody, refusal: identityRefusal, apply: applyJournal },
-    sync: { version: 1, schema: syncBody, refusal: identityRefusal, apply: applySync },
-    'catalog.register': { version: 1, refusal: registerRefusal, apply: applyRegister },
-    'catalog.deregister': { version: 1, refusal: deregisterRefusal, apply: applyDeregister },
+    'node.alive': { schema: nodeAliveBody, apply: applyNodeAlive },
+    'node.failed': { schema: nodeFailedBody, apply: applyNodeFailed },
+    'node.left': { apply: applyNodeLeft },
+    'node.reap': { apply: applyNodeReap },
+    'node.absence': { schema: nodeAbsenceBody, apply: applyNodeAbsence },
+    'node.rateWarning': { schema: rateWarningBody, apply: applyRateWarning },
+    journal: { schema: journalBody, refusal: identityRefusal, apply: applyJournal },
+    sync: { schema: syncBody, refusal: identityRefusal, apply: applySync },
+    'catalog.register': { refusal: registerRefusal, apply: applyRegister },
+    'catalog.deregister': { refusal: deregisterRefusal, apply: applyDeregister },
   },
 });
 

@@ -6,9 +6,10 @@
  * itself. The state machine admits the host, so that two hosts are never admitted together, even by two
  * leaders.
  */
+
 import type { z } from 'zod';
 import { isMaintenanceId, isReservedServiceId } from '../../../../proto/schema/built-in-checks.ts';
-import type { CheckRow } from '../../../../proto/schema/catalog.ts';
+import type { CheckRow, NodeRow } from '../../../../proto/schema/catalog.ts';
 import { affectsDiscovery, labelsOf } from '../../../../proto/schema/check-labels.ts';
 import { consulServiceName } from '../../../../proto/schema/constants.ts';
 import { discoveryStatus } from '../../../../proto/schema/consul-status.ts';
@@ -18,6 +19,7 @@ import { deleteIn, setIn } from '../../catalog/by-node.ts';
 import { metaPair } from '../../catalog/lookups.ts';
 import type { Change } from '../change.ts';
 import type { CoreState } from '../core-state.ts';
+import { ruleOf } from '../former-rules.ts';
 import { type ApplyResult, unchanged } from '../outcome.ts';
 import type { ProblemsState } from '../problems/state.ts';
 import { plannedReason, turnLimit } from '../silences/maintenance.ts';
@@ -64,8 +66,8 @@ export const turnsTable = defineTable({
   records: {},
   restore() {},
   commands: {
-    'maintenance.beginTurn': { version: 1, level: 6, schema: turnRequest, apply: applyBeginTurn },
-    'maintenance.endTurn': { version: 1, level: 6, schema: endTurnBody, apply: applyEndTurn },
+    'maintenance.beginTurn': { schema: turnRequest, apply: applyBeginTurn },
+    'maintenance.endTurn': { schema: endTurnBody, apply: applyEndTurn },
   },
 });
 
@@ -87,7 +89,7 @@ export function blockerOf(
 ): Blocker | undefined {
   const state = hostsAt(stored, nowWallMs);
   const { node, id } = request;
-  const groups = groupsOf(state, request);
+  const groups = ruleOf(state, groupsOf)(state, request);
   for (const other of state.maintenanceLimits.keys()) {
     const turn = turnOf(state, other);
     if (turn === undefined || (other === node && turn.id === id)) continue;
@@ -120,13 +122,13 @@ export function isAlone(stored: State, request: TurnRequest, nowWallMs: number):
 }
 
 /** The servers are the hosts of the service `consul`. */
-function groupsOf(state: Hosts, { node, onePer }: TurnRequest): TurnGroup[] {
+export function groupsOf(state: Hosts, { node, onePer }: TurnRequest): TurnGroup[] {
   const { meta, remote } = state.catalog.node(node) ?? {};
   const value = meta?.[onePer];
-  const inSite = remote && state.level >= 7 && { site: remote.site };
+  const inSite = remote && { site: remote.site };
   const ofMeta = typeof value === 'string' ? [{ meta: [onePer, value] as const, ...inSite }] : [];
   const ofServices = [...new Set(servicesOf(state, node))].map((service) => ({ service }));
-  const ofNone = state.level >= 7 && ofServices.length === 0 ? [{ service: '', ...inSite }] : [];
+  const ofNone = ofServices.length === 0 ? [{ service: '', ...inSite }] : [];
   return [...ofServices, ...ofNone, ...ofMeta];
 }
 
@@ -151,10 +153,14 @@ function hostsAt(state: State, nowWallMs: number): Hosts {
 function isIn(state: Hosts, node: string, { service, meta, site }: TurnGroup): boolean {
   if (service) return servicesOf(state, node).includes(service);
   const [row, absent] = [state.catalog.node(node), state.absentNodes.get(node)];
-  if (state.level >= 7 && (site === '' || row?.remote?.site !== site)) return false;
+  if (!ruleOf(state, isOfSite)(row, site)) return false;
   const isGone = row?.external || (row?.state === 'left' && absent === undefined);
   if (meta === undefined) return !isGone && servicesOf(state, node).length === 0;
   return !isGone && (row ?? absent?.subject)?.meta?.[meta[0]] === meta[1];
+}
+
+export function isOfSite(row: NodeRow | undefined, site: string | undefined): boolean {
+  return site !== '' && row?.remote?.site === site;
 }
 
 /** Includes the hosts that are expected back, and a server that is still in Raft. */
@@ -175,10 +181,11 @@ function troubleOf(state: Hosts, node: string, waiter: string, endOf: EndOf): Bl
   if (row?.remote && (row.remote.sleeps || isClosed(state, row.remote.site))) return undefined;
   if (row?.state !== 'alive' || state.returning.has(node)) return 'is down';
   // After a reboot, the check for a failed upgrade is registered later than the services.
-  const isLacking = (check: CheckRow) => blocksAlways(check) && !state.catalog.check(node, check.id);
-  if (state.level >= 7 && state.justBack.has(node) && state.catalog.checksOf(waiter).some(isLacking))
+  const isLacking = (check: CheckRow) =>
+    ruleOf(state, blocksAlways)(check) && !state.catalog.check(node, check.id);
+  if (state.justBack.has(node) && state.catalog.checksOf(waiter).some(isLacking))
     return 'has a check without a result';
-  const checks = state.level >= 7 ? blockingChecks(state, node, waiter, endOf) : failingChecks(state, node);
+  const checks = ruleOf(state, blockingChecks)(state, node, waiter, endOf);
   if (checks.some(({ id }) => isMaintenanceId(id))) return 'is in maintenance';
   if (checks.some(({ status }) => status === 'critical')) return 'has a critical check';
   if (checks.length > 0) return 'has a check without a result';
@@ -188,31 +195,33 @@ function troubleOf(state: Hosts, node: string, waiter: string, endOf: EndOf): Bl
 }
 
 /** Returns the checks that are critical, or lack a result that matters. Maintenance is a critical check. */
-function failingChecks(state: State, node: string): CheckRow[] {
+export function failingChecks(state: State, node: string): CheckRow[] {
   const pending = state.catalog.node(node)?.settings?.pendingStatus ?? 'critical';
   return state.catalog.checksOf(node).filter((check) => {
-    if (state.level >= 7 && blocksAlways(check)) return !['passing', 'warning'].includes(check.status);
+    if (ruleOf(state, blocksAlways)(check)) return !['passing', 'warning'].includes(check.status);
     return check.status === 'critical' || discoveryStatus(check, pending) === 'critical';
   });
 }
 
 /** The guide to patching gives this label to the check that reports a failed upgrade. */
-function blocksAlways(check: CheckRow): boolean {
+export function blocksAlways(check: CheckRow): boolean {
   return labelsOf(check).blocks_turns === 'always';
 }
 
 /** Whether an upgrade has failed on `node`, and none on `other`. */
 function hasOnlyFailedUpgrade(state: State, node: string, other: string): boolean {
   const hasFailed = (host: string) =>
-    state.catalog.checksOf(host).some((check) => check.status === 'critical' && blocksAlways(check));
-  return state.level >= 7 && hasFailed(node) && !hasFailed(other);
+    state.catalog
+      .checksOf(host)
+      .some((check) => check.status === 'critical' && ruleOf(state, blocksAlways)(check));
+  return hasFailed(node) && !hasFailed(other);
 }
 
 /**
  * Returns the checks of `node` for which `waiter` must wait. Of two hosts that would wait for each other, the
  * one with a failed upgrade, or else with the newer failure, goes first: its work may be the repair, and a bad update stays where it is.
  */
-function blockingChecks(state: State, node: string, waiter: string, endOf: EndOf): CheckRow[] {
+export function blockingChecks(state: State, node: string, waiter: string, endOf: EndOf): CheckRow[] {
   const against = (host: string, other: string) =>
     failingChecks(state, host).filter((check) => {
       if (affectsDiscovery(check) || blocksAlways(check)) return true;
@@ -272,7 +281,7 @@ function applyBeginTurn(change: Change<State>, request: TurnRequest): ApplyResul
   const turn = { node, check: turnLimit, id, startWallMs, durationMs, isOver: false };
   setIn(state.maintenanceLimits, node, turnLimit, {
     ...turn,
-    groups: groupsOf(hostsAt(state, startWallMs), request),
+    groups: ruleOf(state, groupsOf)(hostsAt(state, startWallMs), request),
   });
   change.markChanged('maintenanceLimits');
   return {};

@@ -2,9 +2,11 @@
  * The host of a target without `depends_on`: the gossip member whose IP address all its checks use, or the only
  * host that checks it at `localhost`.
  */
+
 import { groupBy } from '../../../../proto/runtime/group-by.ts';
 import { isReservedCheckId } from '../../../../proto/schema/built-in-checks.ts';
 import { nodeDependenciesKey } from '../../catalog/dependents.ts';
+import { ruleOf } from '../former-rules.ts';
 import { parsedOrNull } from '../parsed-rows.ts';
 import { nodeFailures } from './declared.ts';
 import { checksOf, targetsOf } from './link.ts';
@@ -19,7 +21,7 @@ import {
 } from './parent-kind.ts';
 
 export const member: ParentKind = {
-  parents: (walk, child) => (walk.isWithoutMembers ? [] : membersOf(walk, child).map(onNode)),
+  parents: (walk, child) => ruleOf(walk.state, membersOf)(walk, child).map(onNode),
   failuresOf(walk, { node }, child) {
     const found = nodeFailures(walk, node);
     return found.length === 0 && stoppedHostOf(walk, child) ? [{ node, check: '' }] : found;

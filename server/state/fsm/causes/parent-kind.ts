@@ -31,7 +31,7 @@ interface CronRuns {
 export interface CauseState
   extends MemberState,
     GoneNodes,
-    Pick<CoreState, 'index'>,
+    Pick<CoreState, 'index' | 'formerRules'>,
     Pick<ProblemsState, 'absentNodes' | 'problems'> {
   readonly applied: {
     readonly targets: ReadonlyMap<string, SourceRow & { readonly detection?: readonly DetectionTime[] }>;
@@ -60,8 +60,6 @@ export interface Walk {
   readonly state: CauseState;
   /** Collects the nodes and services on which the result depends. */
   readonly inputs?: Inputs | undefined;
-  /** Set by the state machine below command level 7, where the parents of `member.ts` hold back only messages. */
-  readonly isWithoutMembers?: boolean;
 }
 
 export interface ParentKind {

@@ -30,7 +30,7 @@ export const autopilotTable = defineTable({
     if (autopilot !== null) state.autopilot = { ...autopilot, createIndex: index, modifyIndex: index };
   },
   commands: {
-    'autopilot.configure': { version: 1, schema: autopilotConfigBody, apply: applyAutopilotConfig },
+    'autopilot.configure': { schema: autopilotConfigBody, apply: applyAutopilotConfig },
   },
 });
 

@@ -70,7 +70,7 @@ export const clockTable = defineTable({
   },
   // The cluster keeps its own record. `restoreSnapshot` reads that of the snapshot to find the steps since.
   restore() {},
-  commands: { 'clock.step': { version: 1, schema: clockStepBody, apply: applyClockStep } },
+  commands: { 'clock.step': { schema: clockStepBody, apply: applyClockStep } },
 });
 
 /**

@@ -77,9 +77,9 @@ export const serverWarningsTable = defineTable({
   restore: null,
   onClockStep: ({ serverWarnings }, { stepOf }) => moveTimes(serverWarnings, stepOf),
   commands: {
-    'warning.begin': { version: 1, schema: beginBody, apply: applyBegin },
-    'warning.end': { version: 1, schema: endBody, apply: applyEnd },
-    'warning.sent': { version: 1, schema: sentBody, apply: applySent },
+    'warning.begin': { schema: beginBody, apply: applyBegin },
+    'warning.end': { schema: endBody, apply: applyEnd },
+    'warning.sent': { schema: sentBody, apply: applySent },
   },
 });
 
@@ -121,7 +121,7 @@ function applyEnd(change: Change<ServerWarningsState>, { offset }: z.infer<typeo
   return put(change, { ...row, endedWallMs: change.wallMs });
 }
 
-function applySent(
+export function applySent(
   change: Change<ServerWarningsState>,
   { offset, name, sent }: z.infer<typeof sentBody>,
 ): ApplyResult {
@@ -129,8 +129,7 @@ function applySent(
   if (row === undefined) return unchanged;
   const receivers = row.receivers.map((each) => (each.name === name ? { name, sent } : each));
   // A receiver that was added while the warning is open, as when somebody takes over the duty.
-  if (change.state.level >= 7 && !receivers.some((each) => each.name === name))
-    receivers.push({ name, sent });
+  if (!receivers.some((each) => each.name === name)) receivers.push({ name, sent });
   return put(change, { ...row, receivers });
 }
 

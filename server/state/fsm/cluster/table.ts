@@ -96,10 +96,10 @@ export const clusterTable = defineTable({
     state.leaderless = state.leaderless.map(([from, until]) => [from + stepOf(from), until + stepOf(until)]);
   },
   commands: {
-    'leader.elected': { version: 1, schema: leaderElectedBody, apply: applyLeaderElected },
-    'server.ban': { version: 1, schema: banBody, apply: applyBan },
-    'level.supported': { version: 1, schema: levelSupportedBody, apply: applyLevelSupported },
-    'level.raise': { version: 1, schema: levelRaiseBody, apply: applyLevelRaise },
+    'leader.elected': { schema: leaderElectedBody, apply: applyLeaderElected },
+    'server.ban': { schema: banBody, apply: applyBan },
+    'level.supported': { schema: levelSupportedBody, apply: applyLevelSupported },
+    'level.raise': { schema: levelRaiseBody, apply: applyLevelRaise },
   },
 });
 
@@ -168,11 +168,11 @@ function applyLevelSupported(
  * commands may be used.
  */
 function applyLevelRaise(
-  { state, index }: Change<ClusterState>,
+  change: Change<ClusterState>,
   { level }: z.infer<typeof levelRaiseBody>,
 ): ApplyResult {
-  checkLevel(level, `Raft log entry ${index}`);
-  state.level = Math.max(state.level, level);
-  state.upgraded = null;
+  checkLevel(level, `Raft log entry ${change.index}`);
+  change.raisedLevel = level;
+  change.state.upgraded = null;
   return {};
 }

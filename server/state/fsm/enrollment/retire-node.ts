@@ -69,7 +69,7 @@ export function applyRetire(
   // The agent of a revoked node can no longer report its checks, so its services must not stay in service
   // discovery.
   if (row?.state === 'failed' || (isRevoked && row?.state === 'alive')) {
-    applyNodeLeft(change, { kind: 'node.left', v: 1, node, life: row.life, cause: 'operator' });
+    applyNodeLeft(change, { kind: 'node.left', node, life: row.life, cause: 'operator' });
     change.markChanged('catalog');
     return { isRetired: true, isRevoked };
   }
@@ -114,7 +114,7 @@ export function applyForget(
   const { state, catalog } = change;
   const row = catalog.node(node);
   if (row?.remote === undefined || row.life !== life || row.state === 'alive') return unchanged;
-  applyNodeLeft(change, { kind: 'node.left', v: 1, node, life, cause: 'operator' });
+  applyNodeLeft(change, { kind: 'node.left', node, life, cause: 'operator' });
   retireAbsent(change, node, 'leave');
   deleteNode(change, catalog.node(node)!, 'leave');
   const enrolled = state.enrolledNodes.get(node);

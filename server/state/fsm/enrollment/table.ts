@@ -11,14 +11,12 @@ import { listedHostsMax } from '../../../../proto/schema/api/join-tokens.ts';
 import { boundedName } from '../../../../proto/schema/bounded.ts';
 import type { HealthEvent } from '../../../../proto/schema/event.ts';
 import {
-  type DraftWithoutLimits,
   type EnrolledNode,
   enrolledNode,
   enrollingHost,
   type InitialEnrollment,
   type JoinTokenDraft,
   joinTokenDraft,
-  joinTokenLimits,
   joinTokenRow,
   type RevokedHosts,
   siteName,
@@ -70,20 +68,15 @@ const tokenFields = z.object({ accessorIds: enrolledNode.shape.accessorIds, data
 type TokenFields = z.infer<typeof tokenFields>;
 type Readmission = TokenFields & Pick<Applicant, 'host'> & Pick<EnrolledNode, 'services' | 'site'>;
 
-// The commands for hosts that gossip know neither the role `remote` nor sites.
-const gossipRole = { role: z.enum(['client', 'server']) };
-const gossipHost = enrollingHost.extend(gossipRole);
-const gossipToken = joinTokenDraft.omit({ site: true, ...joinTokenLimits }).extend(gossipRole);
-const remoteRole = { role: z.literal('remote') };
-const remoteHost = enrollingHost.extend(remoteRole);
+const gossipHost = enrollingHost.extend({ role: z.enum(['client', 'server']) });
+const remoteHost = enrollingHost.extend({ role: z.literal('remote') });
 
 const initBody = tokenFields.extend({
   host: gossipHost,
   caFingerprint: boundedName,
-  joinTokens: commandList(gossipToken),
+  joinTokens: commandList(joinTokenDraft),
 });
-const enrollBody = tokenFields.extend({ host: gossipHost, joinSecretHash: boundedName });
-const enrollRemoteBody = enrollBody.extend({ host: remoteHost });
+const enrollBody = tokenFields.extend({ host: enrollingHost, joinSecretHash: boundedName });
 const readmitBody = tokenFields.extend({ host: gossipHost, services: enrolledNode.shape.services });
 const readmitRemoteBody = tokenFields.extend({
   host: remoteHost,
@@ -97,9 +90,7 @@ const admitBody = z.object({
   /** The token with which the agent has called, or '' for a caller that needs none, such as a server. */
   accessorId: boundedName,
 });
-const tokenCreateBody = z.object({ token: gossipToken });
-const remoteTokenCreateBody = z.object({ token: joinTokenDraft.omit(joinTokenLimits).extend(remoteRole) });
-const limitedTokenCreateBody = z.object({ token: joinTokenDraft });
+const tokenCreateBody = z.object({ token: joinTokenDraft });
 const tokenRevokeBody = z.object({ id: boundedName, withHosts: z.boolean().optional() });
 
 export const enrollmentTable = defineTable({
@@ -149,20 +140,17 @@ export const enrollmentTable = defineTable({
       );
   },
   commands: {
-    'node.retire': { version: 1, schema: retireBody, apply: applyRetire },
-    'node.forget': { version: 1, schema: forgetBody, apply: applyForget },
-    'enrollment.init': { version: 1, schema: initBody, apply: applyInit },
-    'enrollment.enroll': { version: 1, schema: enrollBody, apply: applyEnroll },
-    'enrollment.readmit': { version: 1, schema: readmitBody, apply: applyReadmit },
-    'enrollment.admit': { version: 1, schema: admitBody, apply: applyAdmit },
-    'enrollment.services': { version: 1, schema: servicesBody, apply: applyServices },
-    'joinToken.create': { version: 1, schema: tokenCreateBody, apply: applyTokenCreate },
-    'joinToken.revoke': { version: 1, schema: tokenRevokeBody, apply: applyTokenRevoke },
-    'joinToken.createRemote': { version: 1, schema: remoteTokenCreateBody, apply: applyTokenCreate },
-    'joinToken.createLimited': { version: 1, schema: limitedTokenCreateBody, apply: applyLimitedTokenCreate },
-    'enrollment.revokeName': { version: 1, schema: revokeNameBody, apply: applyRevokeName },
-    'enrollment.enrollRemote': { version: 1, schema: enrollRemoteBody, apply: applyEnroll },
-    'enrollment.readmitRemote': { version: 1, schema: readmitRemoteBody, apply: applyReadmitRemote },
+    'node.retire': { schema: retireBody, apply: applyRetire },
+    'node.forget': { schema: forgetBody, apply: applyForget },
+    'enrollment.init': { schema: initBody, apply: applyInit },
+    'enrollment.enroll': { schema: enrollBody, apply: applyEnroll },
+    'enrollment.readmit': { schema: readmitBody, apply: applyReadmit },
+    'enrollment.admit': { schema: admitBody, apply: applyAdmit },
+    'enrollment.services': { schema: servicesBody, apply: applyServices },
+    'joinToken.create': { schema: tokenCreateBody, apply: applyTokenCreate },
+    'joinToken.revoke': { schema: tokenRevokeBody, apply: applyTokenRevoke },
+    'enrollment.revokeName': { schema: revokeNameBody, apply: applyRevokeName },
+    'enrollment.readmitRemote': { schema: readmitRemoteBody, apply: applyReadmitRemote },
   },
   onEvent: onNodeEvent,
 });
@@ -286,12 +274,7 @@ function readmit(change: TableChange, body: Readmission): ApplyResult {
   return {};
 }
 
-/** The type of `body` is the format of the commands without limits, which must not change. */
-function applyTokenCreate(change: TableChange, body: { token: DraftWithoutLimits }): ApplyResult {
-  return applyLimitedTokenCreate(change, body);
-}
-
-function applyLimitedTokenCreate(change: TableChange, { token }: { token: JoinTokenDraft }): ApplyResult {
+function applyTokenCreate(change: TableChange, { token }: { token: JoinTokenDraft }): ApplyResult {
   const { joinTokens, enrolledNodes } = change.state;
   const id = joinTokenId(token.secretHash);
   if (joinTokens.has(id)) return unchanged;

@@ -69,10 +69,10 @@ export const cursorsTable = defineTable({
     }
   },
   commands: {
-    'cursor.put': { version: 1, schema: cursorPutBody, apply: applyCursorPut },
-    'cursor.configure': { version: 1, schema: cursorConfigureBody, apply: applyCursorConfigure },
-    'cursor.waits': { version: 1, schema: cursorWaitsBody, apply: applyCursorWaits },
-    'cursor.remove': { version: 1, schema: cursorRemoveBody, apply: applyCursorRemove },
+    'cursor.put': { schema: cursorPutBody, apply: applyCursorPut },
+    'cursor.configure': { schema: cursorConfigureBody, apply: applyCursorConfigure },
+    'cursor.waits': { schema: cursorWaitsBody, apply: applyCursorWaits },
+    'cursor.remove': { schema: cursorRemoveBody, apply: applyCursorRemove },
   },
 });
 

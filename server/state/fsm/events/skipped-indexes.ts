@@ -63,7 +63,7 @@ export const skippedIndexesTable = defineTable({
   },
   restore: null,
   commands: {
-    'indexes.skip': { version: 1, schema: z.object({}), apply: applyIndexesSkip },
+    'indexes.skip': { schema: z.object({}), apply: applyIndexesSkip },
   },
 });
 

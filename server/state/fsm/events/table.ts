@@ -20,8 +20,8 @@ export const eventsTable = defineTable({
   records: {},
   restore: null,
   commands: {
-    'events.trim': { version: 1, schema: trimBody, apply: applyTrim },
-    'events.skip': { version: 1, schema: skipBody, apply: applySkip },
+    'events.trim': { schema: trimBody, apply: applyTrim },
+    'events.skip': { schema: skipBody, apply: applySkip },
   },
 });
 

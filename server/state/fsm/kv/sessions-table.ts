@@ -62,9 +62,9 @@ export const sessionsTable = defineTable({
     for (const session of saved.sessions.values()) addSession(state, { ...session, createIndex: index });
   },
   commands: {
-    'session.create': { version: 1, schema: createBody, refusal: createRefusal, apply: applyCreate },
-    'session.destroy': { version: 1, schema: destroyBody, apply: applyDestroy },
-    'session.expire': { version: 1, schema: expireBody, apply: applyExpire },
+    'session.create': { schema: createBody, refusal: createRefusal, apply: applyCreate },
+    'session.destroy': { schema: destroyBody, apply: applyDestroy },
+    'session.expire': { schema: expireBody, apply: applyExpire },
   },
   onEvent(change: SessionChange, event) {
     onSessionEvent(change, event);

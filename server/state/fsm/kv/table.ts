@@ -40,6 +40,6 @@ export const keysTable = defineTable({
     state.keys = saved.keys;
   },
   commands: {
-    'kv.write': { version: 1, schema: transactionBody, apply: applyTransaction },
+    'kv.write': { schema: transactionBody, apply: applyTransaction },
   },
 });

@@ -30,7 +30,7 @@ export const lostContactTable = defineTable({
     },
   },
   restore: null,
-  commands: { 'node.silent': { version: 1, schema: body, apply: applySilent } },
+  commands: { 'node.silent': { schema: body, apply: applySilent } },
   onEvent: ({ state }: Change<LostContactState>, { Kind, Node }) =>
     endingKinds.has(Kind) && state.remoteSilentMs.delete(Node),
 });

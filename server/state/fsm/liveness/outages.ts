@@ -53,8 +53,8 @@ export const outagesTable = defineTable({
   restore: null,
   onClockStep: ({ outages }, { stepOf }) => moveTimes(outages, stepOf),
   commands: {
-    'outage.begin': { version: 1, schema: outageBeginBody, apply: applyOutageBegin },
-    'outage.end': { version: 1, schema: outageEndBody, apply: applyOutageEnd },
+    'outage.begin': { schema: outageBeginBody, apply: applyOutageBegin },
+    'outage.end': { schema: outageEndBody, apply: applyOutageEnd },
   },
 });
 

@@ -11,9 +11,9 @@ const content = z.object({
   text: z.string().max(customerNoticeLimits.textLength),
   startWallMs: unixMs,
   endWallMs: unixMs.nullable(),
+  kind: z.enum(noticeKinds).optional(),
 });
-const contentWithKind = content.extend({ kind: z.enum(noticeKinds).optional() });
-const row = contentWithKind.extend({
+const row = content.extend({
   id: boundedName,
   revision: count,
   updatedWallMs: unixMs,
@@ -28,8 +28,6 @@ const editBody = z.object({
   content: content.nullable(),
   author: z.object({ by: boundedName, token: boundedName, isEditor: z.boolean() }),
 });
-
-const putBody = editBody.extend({ content: contentWithKind });
 
 export interface CustomerNoticesState {
   customerNotices: Map<string, CustomerNotice>;
@@ -52,8 +50,7 @@ export const customerNoticesTable = defineTable({
       state.customerNotices.delete(firstToEnd(state).id);
   },
   commands: {
-    'customerNotice.edit': { version: 1, schema: editBody, apply: applyEdit },
-    'customerNotice.put': { version: 1, schema: putBody, apply: applyEdit },
+    'customerNotice.put': { schema: editBody, apply: applyEdit },
   },
 });
 

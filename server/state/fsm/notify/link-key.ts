@@ -28,7 +28,7 @@ export const linkKeyTable = defineTable({
     state.linkKey ||= saved.linkKey;
   },
   commands: {
-    'notify.linkKey': { version: 1, schema: linkKeyBody, apply: applyLinkKey },
+    'notify.linkKey': { schema: linkKeyBody, apply: applyLinkKey },
   },
 });
 

@@ -30,17 +30,20 @@ export const messageSettingsTable = defineTable({
   restore({ state }, saved) {
     state.messageSettings = saved.messageSettings ?? state.messageSettings;
   },
-  commands: { 'notify.settings': { version: 1, schema: settings, apply } },
+  commands: { 'notify.settings': { schema: settings, apply: applySettings } },
 });
 
-function apply(change: Change<MessageSettingsState>, { pageUrl, timezone }: MessageSettings): ApplyResult {
-  const { level, messageSettings: before } = change.state;
+export function applySettings(
+  change: Change<MessageSettingsState>,
+  { pageUrl, timezone }: MessageSettings,
+): ApplyResult {
+  const before = change.state.messageSettings;
   change.state.messageSettings = { pageUrl, timezone };
   const set = (what: string, value: string, old = '') =>
-    level >= 7 && value === old ? '' : `${what} to ${value || 'the default'}`;
+    value === old ? '' : `${what} to ${value || 'the default'}`;
   const link = set('the link in messages', pageUrl, before?.pageUrl);
   const zone = set(link ? 'their time zone' : 'the time zone of messages', timezone, before?.timezone);
   const Output = `${change.author?.By || 'The operator'} set ${[link, zone].filter(Boolean).join(', and ')}`;
-  if (level >= 6 && (link || zone)) change.emit({ Kind: 'definitions.applied', Cause: 'operator', Output });
+  if (link || zone) change.emit({ Kind: 'definitions.applied', Cause: 'operator', Output });
   return {};
 }

@@ -113,7 +113,7 @@ function withAddedEntries(
   return { ...evidence, Affects: [...Affects, ...added.map((entry) => ({ ...entry, Added }))] };
 }
 
-/** False for an alert from before release 1.2 that subscribers have selected by its `Services`. */
+/** False for an alert whose first event has only `Services`, by which subscribers have selected it. */
 export function canGrow({ Affects, Services }: ProblemEvidence): boolean {
   return Affects !== undefined || Services === undefined;
 }

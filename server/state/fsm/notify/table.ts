@@ -186,7 +186,7 @@ export const notifyTable = defineTable({
     state.notify = new Map(withMovedRecords([...state.notify], stepOf));
   },
   commands: {
-    'notify.save': { version: 1, apply: applyNotifySave },
+    'notify.save': { apply: applyNotifySave },
   },
 });
 

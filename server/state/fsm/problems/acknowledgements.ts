@@ -78,8 +78,8 @@ export const acknowledgementsTable = defineTable({
   },
   onClockStep: ({ acknowledgements }, { stepOf }) => moveTimes(acknowledgements, stepOf),
   commands: {
-    'notify.acknowledge': { version: 1, schema: acknowledgeBody, apply: applyAcknowledge },
-    'notify.release': { version: 1, schema: releaseBody, apply: applyRelease },
+    'notify.acknowledge': { schema: acknowledgeBody, apply: applyAcknowledge },
+    'notify.release': { schema: releaseBody, apply: applyRelease },
   },
 });
 

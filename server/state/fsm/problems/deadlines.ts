@@ -37,7 +37,7 @@ export function dueCommand(state: ProblemsState, { clusterMs }: { readonly clust
     removedRows(state, clusterMs).length > 0 ||
     oldRows(state, clusterMs - deleteSlackMs).length > 0 ||
     [...state.retiringNodes.values()].some((untilMs) => untilMs <= clusterMs);
-  return isDue ? ({ kind: 'problems.expire', v: 1 } as const) : null;
+  return isDue ? ({ kind: 'problems.expire' } as const) : null;
 }
 
 /**

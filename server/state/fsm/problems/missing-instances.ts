@@ -6,6 +6,7 @@
  */
 
 import type { CoreState } from '../core-state.ts';
+import { ruleOf } from '../former-rules.ts';
 import { isAbsentInMaintenance, siteMaintenanceReason } from '../silences/maintenance.ts';
 import {
   type AbsentNode,
@@ -40,7 +41,7 @@ export function missingInstances(state: State, name: string): MissingInstance[] 
       if (instance.subject.serviceName === name && !isAbsentInMaintenance(absent, instance.id))
         found.push(instance);
   }
-  return found.concat(stoppedInstances(state, name));
+  return found.concat(ruleOf(state, stoppedInstances)(state, name));
 }
 
 /**
@@ -48,10 +49,10 @@ export function missingInstances(state: State, name: string): MissingInstance[] 
  * hosts and has no instance left. The reboot of a service's only host is expected, but not that of all at
  * once.
  */
-function stoppedInstances(state: State, name: string): MissingInstance[] {
-  const { catalog, absentNodes, problems, level } = state;
+export function stoppedInstances(state: State, name: string): MissingInstance[] {
+  const { catalog, absentNodes, problems } = state;
   const registered = catalog.discovery.of(name);
-  if (level < 6 || (registered !== undefined && registered.up.size + registered.down.size > 0)) return [];
+  if (registered !== undefined && registered.up.size + registered.down.size > 0) return [];
   const hosts = new Set(Array.from(registered?.maintenance ?? [], ({ row }) => row.node));
   const found: MissingInstance[] = [];
   for (const [node, absent] of absentNodes) {
@@ -90,7 +91,13 @@ export function servicesOfMissingNodes({ state, events }: ProblemChange): string
   );
   // When a node returns or is retired, its list of services is deleted before this code runs. So update every
   // failing service, since any of them may have had an instance on that node.
-  const mayHaveStopped = ({ causes }: ProblemRow) => state.level >= 6 && causes.length === 0;
-  const failing = rowsOf(state, '').filter((row) => isFailing(row) && (hasEnded || mayHaveStopped(row)));
+  const failing = rowsOf(state, '').filter(
+    (row) => isFailing(row) && (hasEnded || ruleOf(state, mayHaveStopped)(row)),
+  );
   return [...lost, ...failing.map(({ subject }) => subject.serviceName)].sort();
+}
+
+/** Whether a service may be down only because its hosts were shut down. */
+export function mayHaveStopped({ causes }: ProblemRow): boolean {
+  return causes.length === 0;
 }

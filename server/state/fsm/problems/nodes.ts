@@ -15,8 +15,9 @@ import { missingAfterDefaultMs } from '../../../../proto/schema/constants.ts';
 import type { HealthEvent } from '../../../../proto/schema/event.ts';
 import type { FailureEvidence } from '../../../../proto/schema/failure.ts';
 import { isCordoned } from '../../../../proto/schema/kubernetes-nodes.ts';
-import { durationText, formatDuration } from '../../../../proto/time/duration.ts';
+import { durationText } from '../../../../proto/time/duration.ts';
 import type { Change } from '../change.ts';
+import { ruleOf } from '../former-rules.ts';
 import { siteMaintenanceReason } from '../silences/maintenance.ts';
 import { resumeChecks } from './checks.ts';
 import { end, fail, momentOf, pause, put, storedOutput } from './lifecycle.ts';
@@ -92,7 +93,7 @@ export function reportMissing(change: ProblemChange, absent: AbsentNode): void {
   const { node } = absent.subject;
   change.state.absentNodes.set(node, { ...absent, missingClusterMs: null });
   const { missingAfterMs: ms } = absent;
-  const limit = change.state.level >= 6 ? durationText(ms, 'exact') : formatDuration(ms);
+  const limit = ruleOf(change.state, durationText)(ms, 'exact');
   const notBack = `has not returned within ${limit}. To retire it, run \`rollcall force-leave ${node}\`.`;
   change.emit({
     Kind: 'node.missing',
@@ -103,6 +104,10 @@ export function reportMissing(change: ProblemChange, absent: AbsentNode): void {
     Cause: 'leave',
     Life: change.catalog.node(node)?.life ?? 0,
   });
+}
+
+export function goneSince({ nodeExits }: GoneNodes, node: string): number {
+  return nodeExits.get(node)?.current?.goneWallMs ?? Infinity;
 }
 
 /** The part of `NodeExitsState` that says since when each node is gone. */
@@ -130,8 +135,8 @@ export function onNodeEvent(change: Change<ProblemsState & GoneNodes>, event: He
         at,
       );
       // A missing host has been gone since its shutdown. The delays of routes still count from now.
-      const goneWallMs = state.nodeExits.get(node)?.current?.goneWallMs ?? Infinity;
-      if (state.level >= 6 && event.Kind === 'node.missing' && goneWallMs < row.sinceWallMs)
+      const goneWallMs = ruleOf(state, goneSince)(state, node);
+      if (event.Kind === 'node.missing' && goneWallMs < row.sinceWallMs)
         put(change, { ...row, sinceWallMs: goneWallMs });
       return;
     }

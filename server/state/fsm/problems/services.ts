@@ -9,6 +9,7 @@ import { serfHealth } from '../../../../proto/schema/constants.ts';
 import { isInReboot } from '../../../../proto/schema/consul-status.ts';
 import { shownCheckName } from '../../../../proto/wording/plain-words.ts';
 import type { Instance, ServiceInstances } from '../../catalog/discovery.ts';
+import { ruleOf } from '../former-rules.ts';
 import { end, momentOf, pause, put } from './lifecycle.ts';
 import type { MissingInstance } from './missing-instances.ts';
 import { hasEnoughInstances, type Instances, instancesOf, neededOf, problemOf } from './service-instances.ts';
@@ -29,6 +30,14 @@ const causesMax = 100;
 const namedCausesMax = 3;
 /** Maximum number of instances for which the problem of a service lists their nodes. */
 const nodesMax = 100;
+
+/**
+ * An instance that is out of service discovery only because of a reboot has neither failed nor recovered.
+ * Otherwise its service would be notified before its check has reached `failures_before_critical`.
+ */
+export function isRebooting({ blockers }: Instance): boolean {
+  return blockers.every(isInReboot);
+}
 
 /**
  * Begins, updates or ends the problem of the service with this name. Call this function after the problems of
@@ -54,10 +63,7 @@ export function updateService(change: ProblemChange, name: string): void {
   }
   const { up, down, missing, maintenance, minimums } = instances;
   const needed = neededOf(instances);
-  // An instance that is out of service discovery only because of a reboot has neither failed nor recovered.
-  // Otherwise its service would be notified before its check has reached `failures_before_critical`.
-  const isRebooting = ({ blockers }: Instance) => state.level >= 6 && blockers.every(isInReboot);
-  const rebooting = up.size < needed ? [...down].filter(isRebooting).length : 0;
+  const rebooting = up.size < needed ? [...down].filter(ruleOf(state, isRebooting)).length : 0;
   const lacking = needed - up.size - rebooting;
   // A service is no problem if it lacks instances only because they are in maintenance.
   const isBad = lacking > 0 && (down.size + missing.length > rebooting || maintenance.size < lacking);

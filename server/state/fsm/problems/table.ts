@@ -109,8 +109,8 @@ export const problemsTable = defineTable({
     for (const row of state.earlierProblems.values()) storeEarlierRow(state, withMovedTimes(row, stepOf));
   },
   commands: {
-    'problems.expire': { version: 1, schema: z.object({}), apply: applyExpire },
-    'service.retire': { version: 1, schema: retireServiceBody, apply: applyRetireService },
+    'problems.expire': { schema: z.object({}), apply: applyExpire },
+    'service.retire': { schema: retireServiceBody, apply: applyRetireService },
   },
   onEvent(change, event) {
     const { Kind } = event;

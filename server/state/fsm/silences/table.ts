@@ -18,6 +18,7 @@ import { durationText } from '../../../../proto/time/duration.ts';
 import { isoTime } from '../../../../proto/time/iso-time.ts';
 import { silenceMatchText } from '../../../../proto/wording/silence-match.ts';
 import type { Change } from '../change.ts';
+import { ruleOf } from '../former-rules.ts';
 import { type ApplyResult, reject, unchanged } from '../outcome.ts';
 import { sharedLimits, tooMany } from '../shared-limits.ts';
 import { type CommandTime, defineTable } from '../table.ts';
@@ -71,15 +72,14 @@ export const silencesTable = defineTable({
     state.silences = new Map(Array.from(state.silences, ([id, row]) => [id, moved(row)]));
   },
   commands: {
-    'silence.put': { version: 1, schema: silencePutBody, refusal: putRefusal, apply: applySilencePut },
+    'silence.put': { schema: silencePutBody, refusal: putRefusal, apply: applySilencePut },
     'silence.putMaintenance': {
-      version: 1,
       schema: maintenancePutBody,
       refusal: putRefusal,
       apply: applyMaintenancePut,
     },
-    'silence.endMaintenance': { version: 1, schema: maintenanceEndBody, apply: applyMaintenanceEnd },
-    'silence.remove': { version: 1, schema: silenceRemoveBody, apply: applySilenceRemove },
+    'silence.endMaintenance': { schema: maintenanceEndBody, apply: applyMaintenanceEnd },
+    'silence.remove': { schema: silenceRemoveBody, apply: applySilenceRemove },
   },
 });
 
@@ -102,10 +102,15 @@ export function removePlansOf(change: Change<SilencesState>, node: string): void
   for (const row of change.state.silences.values()) {
     const { id, isMaintenance, match } = row;
     if (!isMaintenance || match.node.toLowerCase() !== node.toLowerCase()) continue;
-    if (change.state.level >= 7 && lastEnd(row) <= change.wallMs) continue;
+    if (!ruleOf(change.state, endsWithNode)(row, change.wallMs)) continue;
     applyMaintenanceEnd(change, { id, action: 'cancelled', by: '', accessorId: '' });
     change.markChanged('silences');
   }
+}
+
+/** Past maintenance stays, because nothing is left to cancel. */
+export function endsWithNode(plan: Silence, wallMs: number): boolean {
+  return lastEnd(plan) > wallMs;
 }
 
 type PutBody = z.infer<typeof silencePutBody>;
@@ -159,12 +164,15 @@ function applySilencePut(
   });
   const action = change.state.silences.has(silence.id) ? 'changed' : 'added';
   change.state.silences = silences;
-  if (!more.isMaintenance) emitSilenceChange(change, silence, action);
+  if (!more.isMaintenance) ruleOf(change.state, emitSilenceChange)(change, silence, action);
   return {};
 }
 
-function emitSilenceChange(change: Change, row: SilenceDraft, Action: 'added' | 'changed' | 'removed'): void {
-  if (change.state.level < 6) return;
+export function emitSilenceChange(
+  change: Change,
+  row: SilenceDraft,
+  Action: 'added' | 'changed' | 'removed',
+): void {
   const [{ node }, what] = [row.match, silenceMatchText(row.match)];
   const Start = Action === 'removed' ? '' : isoTime(row.startWallMs);
   const when = `${row.recurring ? ` at "${row.recurring.cron}"` : ''}${Start && ` from ${Start}`}`;
@@ -244,7 +252,7 @@ function applySilenceRemove(
   if (row === undefined || (host !== undefined && row.host !== host)) return unchanged;
   silences.delete(id);
   change.state.silences = silences;
-  emitSilenceChange(change, row, 'removed');
+  ruleOf(change.state, emitSilenceChange)(change, row, 'removed');
   return {};
 }
 

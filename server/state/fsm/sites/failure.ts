@@ -55,7 +55,7 @@ function failSite(change: SiteChange, site: NodeRow, link: LinkFailedBody['link'
   // A failed site changes only if the servers are reachable again, and the site is not.
   if (site.state === 'failed' && (link === 'servers' || site.failedWith === undefined)) return;
   const hosts = hostsOfSite(catalog, name).filter(isExpectedToAnswer);
-  const { ReachedInSite: _, ...ofHost } = failureFields(change.state, evidence, true).Evidence;
+  const { ReachedInSite: _, ...ofHost } = failureFields(evidence, true).Evidence;
   const Evidence = { ...ofHost, Address: name };
   const fields = { Node: name, Output: siteFailureText(name, hosts, link), Evidence, Life: life };
   if (site.state === 'failed') {
@@ -151,7 +151,7 @@ function emitEvidence(change: Change<NodeExitsState>, { name, life }: RemoteRow,
   change.emit({
     Kind: 'node.evidence',
     Node: name,
-    ...failureFields(change.state, evidence, true),
+    ...failureFields(evidence, true),
     Ref,
     Life: life,
   });

@@ -48,11 +48,11 @@ export const sitesTable = defineTable({
     }
   },
   commands: {
-    'link.failed': { version: 1, schema: linkFailedBody, apply: applyLinkFailed },
-    'link.recovered': { version: 1, schema: linkRecoveredBody, apply: applyLinkRecovered },
-    'node.failedAlone': { version: 1, schema: failedAloneBody, apply: applyFailedAlone },
-    'site.checks': { version: 1, schema: siteChecksBody, apply: applySiteChecks },
-    'site.resolved': { version: 1, schema: siteResolvedBody, apply: applySiteResolved },
+    'link.failed': { schema: linkFailedBody, apply: applyLinkFailed },
+    'link.recovered': { schema: linkRecoveredBody, apply: applyLinkRecovered },
+    'node.failedAlone': { schema: failedAloneBody, apply: applyFailedAlone },
+    'site.checks': { schema: siteChecksBody, apply: applySiteChecks },
+    'site.resolved': { schema: siteResolvedBody, apply: applySiteResolved },
   },
   onEvent(change: SiteChange, event) {
     const { catalog, state, index } = change;

@@ -1,7 +1,9 @@
 /** Every route that changes who is told, or when, writes an event that names the person and the token. */
+
 import { randomUUID } from 'node:crypto';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { allRoutes } from '../../../../agent/api/http/routes.ts';
+import { rolePolicy } from '../../../../proto/acl/roles.ts';
 import type { HealthEvent } from '../../../../proto/schema/event.ts';
 import { AgentHarness } from '../../agent-harness.ts';
 import { rollcall } from '../../cli/harness.ts';
@@ -28,17 +30,8 @@ const revisionOf = async (name: string) =>
 const untilListed = (path: string, text: string) =>
   vi.waitFor(async () => expect((await asRoot('GET', path)).text).toContain(text), patience);
 
-/** The policy as 1.5.0 has stored it. Ann has only this, so the steps also show what an Operator may do. */
-const operatorOf15 = {
-  Name: 'operator',
-  Description: 'Created for --operator',
-  Rules: `service_prefix "" { policy = "read" }
-agent_prefix "" { policy = "read" }
-cursor_prefix "" { policy = "read" }
-oncall = "write"
-operator = "write"
-node_prefix "" { policy = "write" }`,
-};
+/** Ann has only this policy, so the steps also show what an Operator may do. */
+const operator = rolePolicy('operator');
 
 beforeAll(async () => {
   harness.write(`acl: {enabled: true, default_policy: deny, tokens: {initial_management: ${root}}}
@@ -46,7 +39,7 @@ services: [{name: shop}]
 checks: [{id: disk, ttl: 1h, status: critical, start_period: 0s}, {id: port, tcp: '127.0.0.1:9', interval: 1h}]`);
   await harness.start();
   await untilListed('/v1/problems', 'disk');
-  await asRoot('PUT', '/v1/acl/policy', operatorOf15);
+  await asRoot('PUT', '/v1/acl/policy', operator);
   await asRoot('PUT', '/v1/acl/token', { ...ann, Policies: [{ Name: 'operator' }] });
 });
 
@@ -165,7 +158,7 @@ test('a silence cannot replace planned maintenance', async () => {
   );
 });
 
-test('an Operator runs checks, but registers none, also with the policy of 1.5', async () => {
+test('an Operator runs checks, but registers none', async () => {
   const env = { ROLLCALL_HTTP_ADDR: harness.url, ROLLCALL_HTTP_TOKEN: root };
   const created = await rollcall(['acl', 'token', 'create', '--operator', '--format', 'json'], env);
   expect(created).toMatchObject({ code: 0 });
@@ -177,7 +170,7 @@ test('an Operator runs checks, but registers none, also with the policy of 1.5',
 
   // An administrator can still grant the right on purpose.
   const { ID } = (await asRoot('GET', '/v1/acl/policy/name/operator')).json<{ ID: string }>();
-  await asRoot('PUT', `/v1/acl/policy/${ID}`, { ...operatorOf15, Description: 'Ours' });
+  await asRoot('PUT', `/v1/acl/policy/${ID}`, rolePolicy('operator', ['oncall', 'operator', 'node']));
   await expect
     .poll(async () => (await attempt('PUT', '/v1/agent/check/register', check)).status, patience)
     .toBe(200);

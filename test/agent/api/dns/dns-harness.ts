@@ -103,7 +103,7 @@ export class DnsHarness {
       ...{ serviceName: fields.name ?? '', serviceTags: [] },
     };
     this.fsmHarness.commit({
-      ...{ kind: 'catalog.register', v: 1 },
+      ...{ kind: 'catalog.register' },
       node: {
         ...{ name, id: '', address, meta },
         datacenter: 'dc1',

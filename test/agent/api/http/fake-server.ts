@@ -92,7 +92,7 @@ export class FakeServer implements Rpc {
       taggedAddresses: { lan: address, lan_ipv4: address, wan: address, wan_ipv4: address },
       meta: { 'consul-network-segment': '', ...meta },
     };
-    this.apply({ kind: 'node.alive', v: 1, identity, incarnation: 1 });
+    this.apply({ kind: 'node.alive', identity, incarnation: 1 });
     return identity;
   }
 
@@ -102,7 +102,6 @@ export class FakeServer implements Rpc {
       const check = { node, id: 'flap', name: 'flap', notes: '', output: '', serviceId: '', serviceName: '' };
       this.apply({
         kind: 'catalog.register',
-        v: 1,
         node: {
           name: node,
           id: '',
@@ -122,7 +121,7 @@ export class FakeServer implements Rpc {
 
   /** Skips the offsets up to `to`, as a restored snapshot does. */
   skip(to: number): void {
-    this.apply({ kind: 'events.skip', v: 1, to, reason: 'a snapshot was restored' });
+    this.apply({ kind: 'events.skip', to, reason: 'a snapshot was restored' });
   }
 
   get lastOffset(): number {

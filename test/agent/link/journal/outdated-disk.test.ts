@@ -78,7 +78,7 @@ class Host {
     if (method === 'journal.digest') return { same: false };
     const { sentAtWallMs: _, ...body } = params;
     const kind = method === 'journal.deliver' ? 'journal' : 'sync';
-    const response = this.servers.commit({ kind, v: 1, ...body } as never);
+    const response = this.servers.commit({ kind, ...body } as never);
     if (this.network === 'loses responses') throw new ExpectedError('CONNECTION_LOST');
     return response;
   }

@@ -52,7 +52,7 @@ function randomWrite(random: SeededRandom): CatalogCommand {
   const checkId = random.pick(['disk', 'http']);
   if (random.unit() < 0.2) {
     const target = random.pick([{}, { serviceId: id }, { checkId }]);
-    return { kind: 'catalog.deregister', v: 1, node, serviceId: '', checkId: '', ...target };
+    return { kind: 'catalog.deregister', node, serviceId: '', checkId: '', ...target };
   }
   const name = random.pick(isRare ? ['Shop', 'shop'] : ['shop', 'shop', 'payroll']);
   const meta = { rack: random.pick(['a', 'a', 'b']) };
@@ -60,7 +60,6 @@ function randomWrite(random: SeededRandom): CatalogCommand {
   const serviceId = random.pick(['', id]);
   return {
     kind: 'catalog.register',
-    v: 1,
     node: {
       name: node,
       id: '',

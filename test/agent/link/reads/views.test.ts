@@ -52,7 +52,6 @@ test('after a deployment, the list of services gets only the name that has chang
   const register = (name: string, tag: string) =>
     server.apply({
       kind: 'catalog.register',
-      v: 1,
       node: { name: 'a', skipUpdate: false, ...node },
       service: serviceOf(name, { name, tags: [tag] }),
       checks: [],
@@ -74,7 +73,7 @@ test('after a deployment, the list of services gets only the name that has chang
   await read();
   register('shop-7', 'v2');
   expect(await read()).toEqual([{ name: 'shop-7', tags: ['v2'] }]);
-  server.apply({ kind: 'catalog.deregister', v: 1, node: 'a', serviceId: 'shop-8', checkId: '' });
+  server.apply({ kind: 'catalog.deregister', node: 'a', serviceId: 'shop-8', checkId: '' });
   expect(await read()).toEqual([]);
 });
 

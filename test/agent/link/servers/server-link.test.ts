@@ -85,7 +85,7 @@ test('a write without an idempotency key is not sent twice', async () => {
     writes += 1;
     throw new ExpectedError('CONNECTION_LOST');
   };
-  const body = { kind: 'catalog.deregister', v: 1, node: 'x', serviceId: '', checkId: '' } as const;
+  const body = { kind: 'catalog.deregister', node: 'x', serviceId: '', checkId: '' } as const;
   expect(await fails(link.call('catalog.write', { body, idempotencyKey: null }))).toBe('CONNECTION_LOST');
   expect(writes).toBe(1);
 });

@@ -70,7 +70,7 @@ export function roleOf(name: string) {
 export function loginOf(acl: AclState, secret: string, fields: Partial<TokenInput> = {}) {
   const token = { ...tokenOf(secret), policies: [], ...fields };
   const methodIndex = acl.authMethods.get('ci')!.modifyIndex;
-  return { kind: 'acl.login', v: 1, token, authMethod: 'ci', methodIndex, jwtHash: 'jwt' } as const;
+  return { kind: 'acl.login', token, authMethod: 'ci', methodIndex, jwtHash: 'jwt' } as const;
 }
 
 export function portsOf(clock: Clock, request: HttpRequester, warn = (_: string) => {}): SigningKeysPorts {

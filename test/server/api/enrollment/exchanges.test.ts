@@ -14,10 +14,9 @@ import { hostOf, joinTokenOf, tokenFields } from './fixtures.ts';
 function start() {
   const clock = new VirtualClock();
   const harness = new FsmHarness();
-  harness.commit({ kind: 'joinToken.create', v: 1, token: joinTokenOf('join') });
+  harness.commit({ kind: 'joinToken.create', token: joinTokenOf('join') });
   harness.commit({
-    kind: 'joinToken.createRemote',
-    v: 1,
+    kind: 'joinToken.create',
     token: { ...joinTokenOf('remote'), role: 'remote' },
   });
   const seen = { leaderCalls: 0, warnings: [] as string[] };
@@ -39,7 +38,6 @@ function start() {
         seen.leaderCalls += 1;
         return harness.commit({
           kind: 'enrollment.enroll',
-          v: 1,
           ...(params as object),
           ...tokenFields(),
         } as never) as never;

@@ -12,7 +12,7 @@ test.each([
   '%d days of cluster time and %d of the wall clock after a restore, a certificate enrolls: %s',
   (clusterDays, wallDays, isOpen) => {
     const harness = new FsmHarness();
-    harness.commit({ kind: 'events.skip', v: 1, to: 1_000, reason: 'restored' });
+    harness.commit({ kind: 'events.skip', to: 1_000, reason: 'restored' });
     const { state } = harness.fsm;
     const now = {
       clusterMs: state.clusterMs + clusterDays * dayMs,

@@ -9,10 +9,10 @@ import { applicant, hostOf, joinTokenOf, tokenFields } from './fixtures.ts';
 /** The state after web-1 has enrolled, and with `isRemoved` after its removal. */
 function stateOf(isRemoved = false) {
   const harness = new FsmHarness();
-  harness.commit({ kind: 'joinToken.create', v: 1, token: joinTokenOf('join') });
-  harness.commit({ kind: 'enrollment.enroll', v: 1, ...applicant('web-1'), ...tokenFields() });
+  harness.commit({ kind: 'joinToken.create', token: joinTokenOf('join') });
+  harness.commit({ kind: 'enrollment.enroll', ...applicant('web-1'), ...tokenFields() });
   const [id] = harness.fsm.state.joinTokens.keys();
-  if (isRemoved) harness.commit({ kind: 'joinToken.revoke', v: 1, id: id!, withHosts: true });
+  if (isRemoved) harness.commit({ kind: 'joinToken.revoke', id: id!, withHosts: true });
   return harness.fsm.state;
 }
 

@@ -25,7 +25,6 @@ function cluster() {
     const node = { name, id: '', address: `10.0.0.${n}`, datacenter: 'dc1', taggedAddresses: null };
     harness.commit({
       kind: 'catalog.register',
-      v: 1,
       node: { ...node, meta: { rack: `r${n % 2}` }, skipUpdate: false },
       service: serviceOf('shop', { tags: [`v${n % 3}`] }),
       checks: checks.map((check) => ({ ...check, node: name, serviceName: '', serviceTags: [] })),
@@ -175,25 +174,25 @@ test('hosts, targets and cron jobs are told apart, and `kind` lists and counts o
 test('a host that was shut down is listed with its metadata until it is retired, also after its row is reaped', () => {
   const { harness, read } = cluster();
   const identity = { ...identityOf('db-1'), meta: { rack: 'r9' } };
-  harness.commit({ kind: 'node.alive', v: 1, identity, incarnation: 1 });
-  harness.commit({ kind: 'node.left', v: 1, node: 'db-1', life: 1, cause: 'leave' });
+  harness.commit({ kind: 'node.alive', identity, incarnation: 1 });
+  harness.commit({ kind: 'node.left', node: 'db-1', life: 1, cause: 'leave' });
   const Since = new Date(harness.wallMs).toISOString();
   const ExpectedBy = new Date(harness.wallMs + 600_000).toISOString();
   const rows = () => read(listNodes, { label: 'rack=r9' }).Rows;
   expect(rows()).toMatchObject([{ Name: 'db-1', Kind: 'host', Status: 'shutdown', Since, ExpectedBy }]);
   harness.clusterMs += 600_000;
-  harness.commit({ kind: 'problems.expire', v: 1 });
-  harness.commit({ kind: 'node.reap', v: 1, node: 'db-1', life: 1 });
+  harness.commit({ kind: 'problems.expire' });
+  harness.commit({ kind: 'node.reap', node: 'db-1', life: 1 });
   expect(harness.fsm.state.catalog.node('db-1')).toBeUndefined();
   expect(rows()).toMatchObject([{ Name: 'db-1', Status: 'missing', Since, ExpectedBy: '' }]);
-  harness.commit({ kind: 'node.retire', v: 1, node: 'db-1', isLeaving: false });
+  harness.commit({ kind: 'node.retire', node: 'db-1', isLeaving: false });
   expect(rows()).toEqual([]);
 });
 
 test.each([true, undefined])('the list says whether a shutdown is unconfirmed (%s)', (isUnconfirmed) => {
   const { harness, read } = cluster();
   harness.alive('db-1');
-  harness.commit({ kind: 'node.left', v: 1, node: 'db-1', life: 1, cause: 'leave', isUnconfirmed });
+  harness.commit({ kind: 'node.left', node: 'db-1', life: 1, cause: 'leave', isUnconfirmed });
   expect(read(listNodes, { node: 'db-1' }).Rows[0]!.ShutdownUnconfirmed).toBe(isUnconfirmed);
 });
 
@@ -204,10 +203,9 @@ function addHost(
   service: string,
   ...checks: OwnCheck[]
 ) {
-  harness.commit({ kind: 'node.alive', v: 1, identity: identityOf(name), incarnation: 1 });
+  harness.commit({ kind: 'node.alive', identity: identityOf(name), incarnation: 1 });
   harness.commit({
     kind: 'catalog.register',
-    v: 1,
     node: {
       name,
       id: '',
@@ -220,7 +218,7 @@ function addHost(
     service: serviceOf(service),
     checks: checks.map((check) => ({ ...check, node: name, serviceName: '', serviceTags: [] })),
   });
-  return { shutDown: () => harness.commit({ kind: 'node.left', v: 1, node: name, life: 1, cause: 'leave' }) };
+  return { shutDown: () => harness.commit({ kind: 'node.left', node: name, life: 1, cause: 'leave' }) };
 }
 
 test('the nodes of a service include its hosts that were shut down', () => {

@@ -14,7 +14,6 @@ function list(query: Partial<LockQuery>, rules?: string) {
     harness.alive(node);
     harness.commit({
       kind: 'session.create',
-      v: 1,
       id: `id-${node}`,
       session: sessionOf(node, { name: `job-${node}` }),
     });
@@ -22,9 +21,9 @@ function list(query: Partial<LockQuery>, rules?: string) {
       operationOf('lock', `${node}/leader`, { session: `id-${node}` }),
       operationOf('set', node),
     ];
-    harness.commit({ kind: 'kv.write', v: 1, operations, bytesMax: 1e6 });
+    harness.commit({ kind: 'kv.write', operations, bytesMax: 1e6 });
   }
-  harness.commit({ kind: 'session.destroy', v: 1, id: 'id-c' });
+  harness.commit({ kind: 'session.destroy', id: 'id-c' });
   const { state } = harness.fsm;
   state.restarts.set('b', { durationMs: 1, index: 1, term: 1, endClusterMs: 1, nodeId: '', offset: 1 });
   const access =

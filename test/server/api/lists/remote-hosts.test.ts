@@ -15,7 +15,7 @@ function cluster() {
     enrollRemote(harness, name, site);
   const client = { ...identityOf('web-1'), meta: { site: 'lisbon' } };
   for (const identity of [client, ...['till-1', 'till-2', 'home'].map((name) => remoteIdentityOf(name))])
-    harness.commit({ kind: 'journal', v: 1, identity, journalId: 'journal', records: [] });
+    harness.commit({ kind: 'journal', identity, journalId: 'journal', records: [] });
   const list = (selection: { remote?: boolean; site?: string }) => {
     const query = listQuery({ kind: 'host' });
     const hosts = hostsOf(harness.fsm.state, { ...query, ...selection }, fullAccess);
@@ -39,7 +39,7 @@ test('the list of nodes selects remote hosts by their enrollment, and not by met
 
 test('the metrics count remote hosts by site and state', () => {
   const { harness, counts } = cluster();
-  harness.commit({ kind: 'node.failed', v: 1, node: 'till-2', life: 1, evidence: null });
+  harness.commit({ kind: 'node.failed', node: 'till-2', life: 1, evidence: null });
   expect(counts()).toEqual({
     '': { alive: 1, failed: 0, left: 0 },
     lisbon: { alive: 1, failed: 1, left: 0 },
@@ -48,9 +48,9 @@ test('the metrics count remote hosts by site and state', () => {
 
 test('the metrics count a remote host that was stopped as left, and do not count a removed one', () => {
   const { harness, counts } = cluster();
-  harness.commit({ kind: 'node.left', v: 1, node: 'till-1', life: 1, cause: 'leave' });
-  harness.commit({ kind: 'node.failed', v: 1, node: 'till-2', life: 1, evidence: null });
-  harness.commit({ kind: 'node.retire', v: 1, node: 'till-2', isLeaving: false });
+  harness.commit({ kind: 'node.left', node: 'till-1', life: 1, cause: 'leave' });
+  harness.commit({ kind: 'node.failed', node: 'till-2', life: 1, evidence: null });
+  harness.commit({ kind: 'node.retire', node: 'till-2', isLeaving: false });
   expect(counts().lisbon).toEqual({
     alive: 0,
     failed: 0,

@@ -67,7 +67,7 @@ const config = {
   minQuorum: 0,
   serverStabilizationTimeMs: 0,
 };
-const deregister = { kind: 'catalog.deregister', v: 1, node, serviceId: '', checkId: 'x' } as const;
+const deregister = { kind: 'catalog.deregister', node, serviceId: '', checkId: 'x' } as const;
 const allKeys = { of: 'tree', key: '', separator: '' } as const;
 const allSessions = { of: 'all', name: '' } as const;
 const claim = { ...member, address: '', instance: '', runningMs: 0, atWallMs: 0 };
@@ -81,7 +81,7 @@ const table: { [M in RpcMethod]: [allowed: Who[], params: ParamsOf<M>] } = {
   'acl.logout': [anyone, { secret: 'reader' }],
   'acl.resolve': [anyone, { secret: 'reader' }],
   'acl.self': [anyone, { secret: 'reader' }],
-  'acl.write': [managers, { command: { kind: 'acl.policy.delete', v: 1, id: 'x' } }],
+  'acl.write': [managers, { command: { kind: 'acl.policy.delete', id: 'x' } }],
   'sso.authUrl': [anyone, { clientNonce: randomUUID() }],
   'sso.callback': [anyone, { clientNonce: randomUUID(), query: '' }],
   'sso.createToken': [servers, { token: tokenOf('signed-in'), methodIndex: 0, subjectHash: 'x' }],
@@ -137,7 +137,10 @@ const table: { [M in RpcMethod]: [allowed: Who[], params: ParamsOf<M>] } = {
   'GET /v1/targets/{target}': [validTokens, forwarded('', 'x')],
   'targets.test': [operators, { source: '{}' }],
   'site.lease': [ownNode, { ...member, check: 'c', isRunning: false }],
-  'targets.report': [ownNode, { ...member, runId: 's', sequence: 1, isComplete: true, results: [] }],
+  'targets.report': [
+    ownNode,
+    { ...member, runId: 's', sequence: 1, uptimeMs: 0, isComplete: true, results: [] },
+  ],
   'autopilot.config': [readers, {}],
   'autopilot.configure': [operators, { config, ifIndex: null }],
   'availability.read': [managers, { kind: 'service', name: 'shop', sinceWallMs: 0, dayStartsWallMs: [] }],
@@ -174,9 +177,7 @@ const table: { [M in RpcMethod]: [allowed: Who[], params: ParamsOf<M>] } = {
     [...readers, 'agent', 'otherAgent', 'posingAgent'],
     { filter, text: '', after: 0, before: null, limit: 1 },
   ],
-  'joinToken.create': [managers, { ...joinTokenOf('join'), role: 'client', ttlMs: 1_000 }],
   'joinToken.createLimited': [managers, { ...joinTokenOf('join'), ttlMs: 1_000, nodes: ['web-*'] }],
-  'joinToken.createRemote': [managers, { ...joinTokenOf('join'), ttlMs: 1_000 }],
   'server.remoteUrl': [servers, {}],
   // Only a caller at the remote port may ping.
   'remote.ping': [[], { urls: 0 }],
@@ -426,7 +427,7 @@ test('a registration that changes nothing needs a right too', async () => {
     skipUpdate: true,
   };
   const write = leader.handlers!.calls['catalog.write'](
-    { body: { kind: 'catalog.register', v: 1, node: row, service: null, checks: [] }, idempotencyKey: null },
+    { body: { kind: 'catalog.register', node: row, service: null, checks: [] }, idempotencyKey: null },
     peers.anonymous,
   );
   await expect(until(cluster, write)).rejects.toThrow("lacks permission 'node:write'");
@@ -498,7 +499,7 @@ test('the list of problems names no node or service that the token may not read'
     service: serviceOf('shop'),
   } as const;
   const records = [service, put(2, checkOf('disk', { status: 'critical' }))];
-  await until(cluster, leader.consensus.raftNode.propose({ kind: 'journal', v: 1, ...journal, records }));
+  await until(cluster, leader.consensus.raftNode.propose({ kind: 'journal', ...journal, records }));
   await until(
     cluster,
     putToken(leader.rpc, 'shop', [{ ...operatorRule('read'), resource: 'service', name: 'shop' }]),
@@ -519,20 +520,17 @@ async function startWithRemoteHost() {
   const { cluster, leader } = started;
   const { raftNode } = leader.consensus;
   const token = { ...joinTokenOf('remote'), role: 'remote' } as const;
-  await until(cluster, raftNode.propose({ kind: 'joinToken.createRemote', v: 1, token }));
+  await until(cluster, raftNode.propose({ kind: 'joinToken.create', token }));
   const enroll = { ...applicant(node, 'remote', 'remote'), ...tokenFields() };
-  const { refusal } = await until(
-    cluster,
-    raftNode.propose({ kind: 'enrollment.enrollRemote', v: 1, ...enroll }),
-  );
+  const { refusal } = await until(cluster, raftNode.propose({ kind: 'enrollment.enroll', ...enroll }));
   expect(refusal).toBeNull();
-  await until(cluster, raftNode.propose({ kind: 'journal', v: 1, ...journal, records: [] }));
+  await until(cluster, raftNode.propose({ kind: 'journal', ...journal, records: [] }));
   const records = [
     { kind: 'service.put', revision: 1, observedAtWallMs: 0, service: serviceOf('ledger') } as const,
     put(2, checkOf('disk', { status: 'critical' })),
   ];
   const identity = identityOf('db-1', 'id-db-1');
-  await until(cluster, raftNode.propose({ kind: 'journal', v: 1, ...journal, identity, records }));
+  await until(cluster, raftNode.propose({ kind: 'journal', ...journal, identity, records }));
   const fields = { key: 'a', value: 'ledger', flags: '0', index: 0, session: '' };
   await until(cluster, leader.rpc.call('kv.write', { operations: [{ ...fields, verb: 'set' }] }));
   await cluster.settle(2_000);

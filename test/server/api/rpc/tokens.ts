@@ -31,12 +31,12 @@ export async function putToken(rpc: Rpc, secret: string, parsedRules: PolicyRule
   const token = tokenOf(secret);
   const id = token.accessorId;
   const policy = { id, name: id, description: '', rules: '', parsedRules, datacenters: [] };
-  await rpc.call('acl.write', { command: { kind: 'acl.policy.put', v: 1, create: true, policy } });
-  await rpc.call('acl.write', { command: { kind: 'acl.token.put', v: 1, create: true, token } });
+  await rpc.call('acl.write', { command: { kind: 'acl.policy.put', create: true, policy } });
+  await rpc.call('acl.write', { command: { kind: 'acl.token.put', create: true, token } });
   return id;
 }
 
 export async function deleteToken(rpc: Rpc, secret: string): Promise<void> {
   const { accessorId } = tokenOf(secret);
-  await rpc.call('acl.write', { command: { kind: 'acl.token.delete', v: 1, accessorId } });
+  await rpc.call('acl.write', { command: { kind: 'acl.token.delete', accessorId } });
 }

@@ -44,7 +44,7 @@ async function started(job: object = {}) {
     wallMs = Date.parse(`2026-11-${time.replace(' ', 'T')}Z`);
     const ping =
       signal === undefined ? null : pingCommand(state(), cronReport(secret(), { signal, ...more }), wallMs);
-    if (ping !== null) commit({ kind: 'cron.ping', v: 1, ...ping });
+    if (ping !== null) commit({ kind: 'cron.ping', ...ping });
     await virtual.settleFor(2_500);
     const { status, output } = state().catalog.check('backup', 'run')!;
     return `${status} ${output}`.trim();
@@ -253,9 +253,9 @@ test.each([
     jobs.set('backup', { ...jobs.get('backup')!, isFromPage: true });
     await at('22 12:30:00', 'success');
     await at('22 12:40:00', 'start');
-    commit({ kind: 'fleet.pause', v: 1, node: 'backup', enable: true, reason: '' });
+    commit({ kind: 'fleet.pause', node: 'backup', enable: true, reason: '' });
     expect(await at('26 12:00:00')).toMatch(/^passing/);
-    commit({ kind, v: 1, node: 'backup', enable: false, reason: '' });
+    commit({ kind, node: 'backup', enable: false, reason: '' });
     expect(await at(before)).toMatch(/^passing/);
     expect(await at(late)).toMatch(/^critical The job was due/);
   },
@@ -271,12 +271,10 @@ test.each([
   // The maintenance ends by itself, has no end, or is ended early.
   for (const durationMs of [lengthMs, undefined, 2 * lengthMs]) {
     const { at, commit } = await started(job);
-    const maintenance = { kind: 'fleet.maintenance', v: 1, node: 'backup', reason: '' } as const;
+    const maintenance = { kind: 'fleet.maintenance', node: 'backup', reason: '' } as const;
     commit({ ...maintenance, enable: true, ...(durationMs && { durationMs }) });
     expect(await at(end)).toBe('pending');
-    commit(
-      durationMs === lengthMs ? { kind: 'maintenance.expire', v: 1 } : { ...maintenance, enable: false },
-    );
+    commit(durationMs === lengthMs ? { kind: 'maintenance.expire' } : { ...maintenance, enable: false });
     expect(await at(inTime)).toBe('pending');
     expect(await at(late)).toMatch(/^critical The job was due/);
   }
@@ -286,11 +284,11 @@ test.each([300_000, undefined])(
   'a maintenance (for %s ms) that begins after a run was due only gives that run its grace time again',
   async (durationMs) => {
     const { at, commit } = await started({ cron: '0 3 * * *' });
-    const maintenance = { kind: 'fleet.maintenance', v: 1, node: 'backup', reason: '' } as const;
+    const maintenance = { kind: 'fleet.maintenance', node: 'backup', reason: '' } as const;
     await at('23 03:30:00');
     commit({ ...maintenance, enable: true, ...(durationMs && { durationMs }) });
     await at('23 03:35:00');
-    commit(durationMs ? { kind: 'maintenance.expire', v: 1 } : { ...maintenance, enable: false });
+    commit(durationMs ? { kind: 'maintenance.expire' } : { ...maintenance, enable: false });
     expect(await at('23 04:34:59')).toBe('pending');
     expect(await at('23 04:35:01')).toMatch(/^critical The job was due/);
   },

@@ -28,11 +28,11 @@ const commands = {
       eve,
       'dc1',
     ),
-  pause: () => ({ kind: 'fleet.pause', v: 1, node: 'backup', enable: true, reason: '' }) as const,
+  pause: () => ({ kind: 'fleet.pause', node: 'backup', enable: true, reason: '' }) as const,
   takeover(harness: FsmHarness) {
     const plan = finish(planApply(harness.fsm.state, sourcesOf({ cron_jobs: [backup] }), false));
     const author = { by: 'ann', marks: [] };
-    return { kind: 'fleet.apply', v: 1, ...commandOf(plan, { ...eve, ...author }, 'dc1'), author } as const;
+    return { kind: 'definitions.store', ...commandOf(plan, { ...eve, ...author }, 'dc1'), author } as const;
   },
 };
 
@@ -89,9 +89,9 @@ test('a restore keeps the owner, the author, the restriction and the pause', () 
   old.commit(commands.pause());
   const records = encode(recordsIn(1, encode(viewState(old.fsm.state).records), commandLevels.supported));
   const harness = new FsmHarness();
-  harness.commit({ kind: 'restore.begin', v: 1, id: 'r' });
-  harness.commit({ kind: 'restore.piece', v: 1, id: 'r', number: 1, records });
-  harness.commit({ kind: 'restore.finish', v: 1, id: 'r', pieces: 1 });
+  harness.commit({ kind: 'restore.begin', id: 'r' });
+  harness.commit({ kind: 'restore.piece', id: 'r', number: 1, records });
+  harness.commit({ kind: 'restore.finish', id: 'r', pieces: 1 });
   expect(rowOf(harness)).toMatchObject({ isFromPage: true, isRestricted: true, changed: { by: 'eve' } });
   expect(harness.fsm.state.cronRuns.get('backup')!.isPaused).toBe(true);
 });

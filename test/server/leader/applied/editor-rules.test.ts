@@ -24,8 +24,7 @@ function clusterWith(...stored: object[]) {
     const plan = finish(planApply(state, sourcesOf({ targets }), prune, editor));
     const author = { by: '', token: '' };
     harness.commit({
-      kind: 'fleet.apply',
-      v: 1,
+      kind: 'definitions.store',
       ...commandOf(plan, author, 'dc1'),
       author: storedAuthorOf(plan, author),
     });

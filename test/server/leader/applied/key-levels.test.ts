@@ -34,11 +34,10 @@ const http = { id: 'web', http: 'http://localhost/', interval: '10s' };
 
 /** A cluster at this level with the hosts `old`, whose agent supports only `oldLevel`, and `new`. */
 function warningsAt(level: number, kind: DefinitionKind, definition: object): string[] {
-  const harness = new FsmHarness();
-  harness.commit({ kind: 'level.raise', v: 1, level });
+  const harness = new FsmHarness(level);
   for (const [node, level] of Object.entries({ old: oldLevel, new: newLevel })) {
     const identity = { ...identityOf(node), settings: { level } };
-    harness.commit({ kind: 'sync', v: 1, identity, journalId: 'j', revision: 0, services: [], checks: [] });
+    harness.commit({ kind: 'sync', identity, journalId: 'j', revision: 0, services: [], checks: [] });
   }
   const { state } = harness.fsm;
   const plan = finish(planApply(state, [{ kind, source: JSON.stringify(definition) }], false));
@@ -46,15 +45,15 @@ function warningsAt(level: number, kind: DefinitionKind, definition: object): st
 }
 
 test.each([
-  ['fleet_checks', http, 1],
-  ['fleet_checks', { ...http, labels: { udp: 'yes' }, method: 'POST' }, 1],
+  ['fleet_checks', http, 0],
+  ['fleet_checks', { ...http, labels: { udp: 'yes' }, method: 'POST' }, 0],
   ['fleet_checks', udp, newLevel],
   ['fleet_checks', { ID: 'syslog', UDP: 'localhost:514', Interval: '10s' }, newLevel],
   ['fleet_checks', { ...http, method: 'PATCH' }, newLevel],
-  ['targets', { name: 't', checks: [http], from: { agents: 1 } }, 1],
+  ['targets', { name: 't', checks: [http], from: { agents: 1 } }, 0],
   ['targets', { name: 't', checks: [http, udp] }, newLevel],
   ['targets', { name: 't', checks: [http], from: { spread: 'zone' } }, newLevel],
-  ['cron_jobs', { name: 'backup', every: '1d' }, 1],
+  ['cron_jobs', { name: 'backup', every: '1d' }, 0],
   ['cron_jobs', { name: 'backup', every: '1d', receivers: 'mail' }, newLevel],
   ['cron_jobs', { name: 'backup', every: '1d', receivers: [] }, newLevel],
 ] as const)('%s %j needs level %i', (kind, definition, level) => {

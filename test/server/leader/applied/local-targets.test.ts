@@ -21,7 +21,7 @@ function cluster() {
     const { state } = harness.fsm;
     const plan = finish(planApply(state, sourcesOf({ targets: [definition] }), false, null, false, through));
     const { warnings } = finish(effectsOf(state, plan));
-    harness.commit({ kind: 'fleet.put', v: 1, ...commandOf(plan, { by: '', token: '' }, 'dc1') });
+    harness.commit({ kind: 'definitions.store', ...commandOf(plan, { by: '', token: '' }, 'dc1') });
     const stored = JSON.parse(state.applied.targets.get('grafana')!.source);
     return { stored, from: stored.from, isChanged: plan.changed.length > 0, warning: warnings[0] };
   };

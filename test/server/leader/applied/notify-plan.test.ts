@@ -28,7 +28,7 @@ const stored = {
   heartbeat: { url },
 };
 const plan = (given: unknown, prune = false, appliedNotify = JSON.stringify(stored)) =>
-  planNotify({ appliedNotify, pageReceivers: new Map(), level: 6 }, JSON.stringify(given), {
+  planNotify({ appliedNotify, pageReceivers: new Map(), level: 8 }, JSON.stringify(given), {
     prune,
     datacenter: 'dc1',
   });

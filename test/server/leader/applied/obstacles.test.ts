@@ -12,7 +12,7 @@ function warningsOf(definitions: Parameters<typeof sourcesOf>[0], failed: string
     const settings = { limits, appliedChecks: { enabled: true, allow: ['programs', 'env'] } };
     const identity = { ...identityOf(name), settings };
     const checks = name === 'able' ? [checkOf('host-disks', { definition: { HasDefault: true } })] : [];
-    harness.commit({ kind: 'sync', v: 1, identity, journalId: 'j', revision: 0, services: [], checks });
+    harness.commit({ kind: 'sync', identity, journalId: 'j', revision: 0, services: [], checks });
   }
   for (const name of failed) harness.failed(name);
   const { state } = harness.fsm;

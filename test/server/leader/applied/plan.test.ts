@@ -23,7 +23,7 @@ function withFailingBlog(): FsmHarness {
     output: '500',
     evidence: null,
   };
-  harness.commit({ kind: 'targets.status', v: 1, updates: [update] });
+  harness.commit({ kind: 'targets.results', updates: [update] });
   harness.newEvents();
   return harness;
 }
@@ -40,7 +40,7 @@ test('a changed target keeps the status of its checks, and results for its old d
     output: '',
     evidence: null,
   }));
-  harness.commit({ kind: 'targets.status', v: 1, updates });
+  harness.commit({ kind: 'targets.results', updates });
   expect(harness.newEvents()).toEqual(['definitions.applied >', 'check.removed pending>']);
   expect(harness.fsm.state.catalog.checksOf('blog')).toMatchObject([
     { id: 'home', status: 'critical', output: '500' },
@@ -106,9 +106,9 @@ test('neither the catalog API nor an agent can change a target', () => {
     skipUpdate: true,
   };
   const results = [
-    harness.commit({ kind: 'catalog.register', v: 1, node, service: null, checks: [] }),
-    harness.commit({ kind: 'catalog.deregister', v: 1, node: 'blog', serviceId: '', checkId: 'home' }),
-    harness.commit({ kind: 'catalog.deregister', v: 1, node: 'blog', serviceId: '', checkId: '' }),
+    harness.commit({ kind: 'catalog.register', node, service: null, checks: [] }),
+    harness.commit({ kind: 'catalog.deregister', node: 'blog', serviceId: '', checkId: 'home' }),
+    harness.commit({ kind: 'catalog.deregister', node: 'blog', serviceId: '', checkId: '' }),
     harness.alive('blog'),
     harness.journal('blog', []),
   ];
@@ -131,11 +131,11 @@ test('a restore brings back the definitions, and keeps the newer statuses, probl
   harness.define({ cron_jobs: [...definitions.cron_jobs, { name: 'later', every: '1h' }] });
   const { secret } = harness.fsm.state.cronRuns.get('backup')!;
   const ping = pingCommand(harness.fsm.state, cronReport(secret, { signal: 'fail' }), harness.wallMs)!;
-  harness.commit({ kind: 'cron.ping', v: 1, ...ping });
+  harness.commit({ kind: 'cron.ping', ...ping });
   const { expectedWallMs } = harness.fsm.state.cronRuns.get('backup')!;
-  harness.commit({ kind: 'restore.begin', v: 1, id: 'r' });
-  harness.commit({ kind: 'restore.piece', v: 1, id: 'r', number: 1, records });
-  harness.commit({ kind: 'restore.finish', v: 1, id: 'r', pieces: 1 });
+  harness.commit({ kind: 'restore.begin', id: 'r' });
+  harness.commit({ kind: 'restore.piece', id: 'r', number: 1, records });
+  harness.commit({ kind: 'restore.finish', id: 'r', pieces: 1 });
   const { catalog, problems, cronRuns } = harness.fsm.state;
   const rows = ['blog', 'backup', 'later'].flatMap((node) => catalog.checksOf(node));
   expect(rows.map(({ node, id, status }) => `${node}/${id} ${status}`)).toEqual([

@@ -44,7 +44,7 @@ class Cluster {
 
   setHeartbeat(url: string) {
     const heartbeat = url === '' ? undefined : parseHeartbeat(this.state, url);
-    return this.#commit(planHeartbeat({ ...this.state, level: 6 }, heartbeat, this.answers));
+    return this.#commit(planHeartbeat(this.state, heartbeat, this.answers));
   }
 
   remove(...names: string[]) {
@@ -173,9 +173,9 @@ test('a restore brings back the receivers with their owners, and outdates open f
   const records = encode(recordsIn(1, encode(viewState(cluster.state).records), commandLevels.supported));
   cluster.apply({ receivers: [chat] });
   cluster.save(ops);
-  cluster.harness.commit({ kind: 'restore.begin', v: 1, id: 'r' });
-  cluster.harness.commit({ kind: 'restore.piece', v: 1, id: 'r', number: 1, records });
-  cluster.harness.commit({ kind: 'restore.finish', v: 1, id: 'r', pieces: 1 });
+  cluster.harness.commit({ kind: 'restore.begin', id: 'r' });
+  cluster.harness.commit({ kind: 'restore.piece', id: 'r', number: 1, records });
+  cluster.harness.commit({ kind: 'restore.finish', id: 'r', pieces: 1 });
   expect([cluster.names, [...cluster.state.pageReceivers.keys()]]).toEqual([['chat'], ['chat']]);
   expect(() => cluster.save(chat, seen)).toThrow('in the meantime');
 });
@@ -207,7 +207,6 @@ test('without its heartbeat and its last receiver, the page leaves no applied ru
 test('the page sets no heartbeat that is invalid, that a server refuses, or that switches files off', () => {
   const cluster = new Cluster();
   expect(() => cluster.setHeartbeat('example.com')).toThrow('url: ');
-  expect(() => planHeartbeat({ ...cluster.state, level: 5 }, chat, [])).toThrow('not finalized');
   cluster.answers[1] = ['s2', { ...noFiles, refused: [['the heartbeat', 'it needs a right']] }];
   expect(() => cluster.setHeartbeat(chat.url)).toThrow('s2 cannot use this heartbeat');
   cluster.answers[1] = ['s2', { ...noFiles, hasOwnReceivers: true }];

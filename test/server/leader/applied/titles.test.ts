@@ -48,9 +48,9 @@ test('a restore brings back the titles of its snapshot', () => {
   const old = clusterWith([job('a', 'Old'), job('b'), job('c', 'Gone')]);
   const records = encode(recordsIn(1, encode(viewState(old.fsm.state).records), commandLevels.supported));
   const harness = clusterWith([job('a', 'New'), job('b', 'New')]);
-  harness.commit({ kind: 'restore.begin', v: 1, id: 'r' });
-  harness.commit({ kind: 'restore.piece', v: 1, id: 'r', number: 1, records });
-  harness.commit({ kind: 'restore.finish', v: 1, id: 'r', pieces: 1 });
+  harness.commit({ kind: 'restore.begin', id: 'r' });
+  harness.commit({ kind: 'restore.piece', id: 'r', number: 1, records });
+  harness.commit({ kind: 'restore.finish', id: 'r', pieces: 1 });
   expect(harness.fsm.state.catalog.nodes().map(({ title }) => title)).toEqual(['Old', undefined, 'Gone']);
 });
 

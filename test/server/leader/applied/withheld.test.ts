@@ -15,9 +15,9 @@ class Cluster extends FsmHarness {
   enroll(fields: Partial<JoinTokenDraft>) {
     const secret = JSON.stringify(fields);
     const token = { ...joinTokenOf(secret, fields), role: 'remote' } as const;
-    this.commit({ kind: 'joinToken.createLimited', v: 1, token });
+    this.commit({ kind: 'joinToken.create', token });
     const body = { ...applicant(node, secret, 'remote'), ...tokenFields() };
-    return this.commit({ kind: 'enrollment.enrollRemote', v: 1, ...body }).refusal;
+    return this.commit({ kind: 'enrollment.enroll', ...body }).refusal;
   }
 
   work(digest = 'old') {
@@ -67,7 +67,7 @@ test.each<[Partial<JoinTokenDraft>, object, boolean]>([
     ],
   });
   cluster.define({ targets: [{ name: 'shop', checks: [check], from: { select } }] });
-  cluster.commit({ kind: 'targets.assign', v: 1, moves: [['shop', [node]]] });
+  cluster.commit({ kind: 'targets.assign', moves: [['shop', [node]]] });
   const { checks, targets } = cluster.work().work!;
   expect([checks, targets].map((sent) => JSON.stringify(sent).includes('hunter22'))).toEqual([
     isSent,
@@ -86,7 +86,7 @@ test.each([
   const script = { id: 'db', interval: '10s', ...keys };
   cluster.define({ fleet_checks: [{ ...script, select }] });
   cluster.define({ targets: [{ name: 'shop', checks: [script], from: { select } }] });
-  cluster.commit({ kind: 'targets.assign', v: 1, moves: [['shop', [node]]] });
+  cluster.commit({ kind: 'targets.assign', moves: [['shop', [node]]] });
   const { checks, targets } = cluster.work().work!;
   expect([checks, targets].map((sent) => JSON.stringify(sent).includes('MARKER'))).toEqual([isSent, isSent]);
 });

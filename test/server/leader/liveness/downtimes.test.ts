@@ -31,13 +31,13 @@ function pass(ms: number): void {
 function step(stepMs: number): void {
   if (stepMs === 0) return;
   harness.wallMs += stepMs;
-  harness.commit({ kind: 'clock.step', v: 1, stepMs });
+  harness.commit({ kind: 'clock.step', stepMs });
 }
 
 function electAfter(leaderlessMs: number): void {
   term += 1;
   const leaderlessSinceWallMs = harness.wallMs - leaderlessMs;
-  harness.commit({ kind: 'leader.elected', v: 1, node: 's1', nodeId: 'id-s1', term, leaderlessSinceWallMs });
+  harness.commit({ kind: 'leader.elected', node: 's1', nodeId: 'id-s1', term, leaderlessSinceWallMs });
   harness.newEvents();
 }
 
@@ -134,7 +134,7 @@ test('a data directory from an old backup does not make a host absent since the 
 
 test('a downtime from before the node joined the catalog is not logged', () => {
   harness.failed('web');
-  harness.commit({ kind: 'catalog.deregister', v: 1, node: 'web', serviceId: '', checkId: '' });
+  harness.commit({ kind: 'catalog.deregister', node: 'web', serviceId: '', checkId: '' });
   harness.alive('web');
   expect(report(downtimeOf(60_000, 10_000))).toEqual([]);
 });
@@ -198,7 +198,7 @@ test('an agent that has lost its record does not blame the network', () => {
 });
 
 test('an agent that left, and could not save that, does not say that it crashed', () => {
-  harness.commit({ kind: 'node.left', v: 1, node: 'web', life: 1, cause: 'leave' });
+  harness.commit({ kind: 'node.left', node: 'web', life: 1, cause: 'leave' });
   harness.wallMs += 60_000;
   expect(explain([downtimeOf(70_000, 0)])).toBeNull();
 });
@@ -206,9 +206,9 @@ test('an agent that left, and could not save that, does not say that it crashed'
 test('a node that was reaped still gets its reason, until it is retired', () => {
   harness.failed('web');
   harness.wallMs += 80 * hourMs;
-  harness.commit({ kind: 'node.reap', v: 1, node: 'web', life: 1 });
+  harness.commit({ kind: 'node.reap', node: 'web', life: 1 });
   expect(explain([downtimeOf(80 * hourMs + 9_000, 0)])).toMatchObject({ Absence: 'host_crashed' });
-  harness.commit({ kind: 'node.retire', v: 1, node: 'web', isLeaving: false });
+  harness.commit({ kind: 'node.retire', node: 'web', isLeaving: false });
   expect(harness.fsm.state.nodeExits.size).toBe(0);
 });
 
@@ -227,7 +227,6 @@ test.each([
 ])('a port that was closed %s (uptime %i ms) gives the reason %s', (_, uptimeMs, reason) => {
   harness.commit({
     kind: 'node.failed',
-    v: 1,
     node: 'web',
     life: 1,
     evidence: { ...noEvidence, Reason: 'refused' },
@@ -244,7 +243,7 @@ test.each([0, hourMs, -hourMs])(
   (stepMs) => {
     const { wallMs: contactWallMs, clusterMs } = harness;
     pass(14_000);
-    harness.commit({ kind: 'node.failed', v: 1, node: 'web', life: 1, evidence: null, contactWallMs });
+    harness.commit({ kind: 'node.failed', node: 'web', life: 1, evidence: null, contactWallMs });
     step(stepMs);
     pass(26_000);
     expect(explain([])).toEqual({ Absence: 'unreachable', AbsentMs: harness.clusterMs - clusterMs });

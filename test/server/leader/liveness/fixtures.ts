@@ -51,5 +51,5 @@ export function contextOf(clock: Clock, harness: FsmHarness, gossip = new FakeGo
 /** Adds an enrolled agent without a journal id, as the restore of a snapshot does. */
 export function addEnrolled(harness: FsmHarness, node: string): void {
   const identity = { ...identityOf(node), settings: { gossipPort: 8301 } };
-  harness.commit({ kind: 'node.alive', v: 1, identity, incarnation: 1 });
+  harness.commit({ kind: 'node.alive', identity, incarnation: 1 });
 }

@@ -138,7 +138,6 @@ export class LinkedHosts extends CoreHarness {
   #deliver(node: string, record: JournalRecord): void {
     this.write({
       kind: 'journal',
-      v: 1,
       identity: this.#identityOf(node),
       journalId: node,
       records: [record],

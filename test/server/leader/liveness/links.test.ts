@@ -280,7 +280,7 @@ test('the removal of a host reads no row of the other hosts of its site', async 
   cluster.cutOff(...hosts);
   await cluster.run(70);
   const node = vi.spyOn(cluster.state.catalog, 'node');
-  cluster.fsm.commit({ kind: 'node.retire', v: 1, node: 'lisbon-22', isLeaving: false, evenIfAlive: false });
+  cluster.fsm.commit({ kind: 'node.retire', node: 'lisbon-22', isLeaving: false, evenIfAlive: false });
   expect(new Set(node.mock.calls.flat().filter((name) => hosts.includes(name)))).toEqual(
     new Set(['lisbon-22']),
   );
@@ -309,7 +309,6 @@ test('a site cannot be written, and goes away with its last host', async () => {
   expect(fsm.alive('lisbon').error?.code).toBe('NAME_TAKEN');
   const deregister = {
     kind: 'catalog.deregister',
-    v: 1,
     node: 'lisbon',
     serviceId: '',
     checkId: '',
@@ -318,7 +317,7 @@ test('a site cannot be written, and goes away with its last host', async () => {
   cluster.cutOff(...hosts);
   await cluster.run(70);
   for (const [n, node] of hosts.entries()) {
-    cluster.write({ kind: 'node.retire', v: 1, node, isLeaving: false, evenIfAlive: false });
+    cluster.write({ kind: 'node.retire', node, isLeaving: false, evenIfAlive: false });
     await cluster.run(1);
     expect(cluster.states('lisbon')).toEqual([n === 0 ? 'failed' : undefined]);
   }
@@ -333,7 +332,7 @@ test('the outage of the link of the servers ends when the last of its hosts is r
   await cluster.run(70);
   for (const node of hosts) {
     expect(cluster.state.remoteOutage?.isOpen).toBe(true);
-    cluster.write({ kind: 'node.retire', v: 1, node, isLeaving: false, evenIfAlive: false });
+    cluster.write({ kind: 'node.retire', node, isLeaving: false, evenIfAlive: false });
   }
   expect(cluster.state.remoteOutage?.isOpen).toBe(false);
 });
@@ -346,9 +345,9 @@ test('a restore keeps no failure of a site whose hosts have moved', async () => 
   const records = encode(recordsIn(1, encode(viewState(old.state).records), commandLevels.supported));
   const cluster = new LinkedHosts();
   await cluster.add(hosts[0]!);
-  cluster.write({ kind: 'restore.begin', v: 1, id: 'a' });
-  cluster.write({ kind: 'restore.piece', v: 1, id: 'a', number: 1, records });
-  cluster.write({ kind: 'restore.finish', v: 1, id: 'a', pieces: 1 });
+  cluster.write({ kind: 'restore.begin', id: 'a' });
+  cluster.write({ kind: 'restore.piece', id: 'a', number: 1, records });
+  cluster.write({ kind: 'restore.finish', id: 'a', pieces: 1 });
   expect(cluster.state.lastRestoreId).toBe('a');
   expect([cluster.states('lisbon'), cluster.state.siteFailures.size]).toEqual([[undefined], 0]);
 });

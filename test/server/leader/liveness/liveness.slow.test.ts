@@ -304,7 +304,7 @@ test('a proposal that was rejected, as during a leadership transfer, is repeated
 
 test('an agent is added to the catalog before its journal is applied', async () => {
   harness.journal('web-1', [put(1, checkOf('http'))]);
-  harness.commit({ kind: 'node.left', v: 1, node: 'web-1', life: 1, cause: 'leave' });
+  harness.commit({ kind: 'node.left', node: 'web-1', life: 1, cause: 'leave' });
   gossip.setMember('web-1', { state: 'left' });
   lead();
   await liveness.ensureNode(identityOf('web-1'));
@@ -328,7 +328,7 @@ test.each(['left', 'failed'])(
   async (state) => {
     harness.journal('web-1', [put(1, checkOf('http'))]);
     if (state === 'failed') harness.failed('web-1');
-    else harness.commit({ kind: 'node.left', v: 1, node: 'web-1', life: 1, cause: 'leave' });
+    else harness.commit({ kind: 'node.left', node: 'web-1', life: 1, cause: 'leave' });
     gossip.setMember('web-0', { id: 'id-web-1' });
     lead();
     await clock.settleFor(5_000);
@@ -408,7 +408,7 @@ test('other members report failures that this leader did not see', async () => {
 test.each(['failed', 'left'] as const)(
   'a new leader that missed the return of a %s node probes it and writes no event',
   async (state) => {
-    harness.commit({ kind: 'node.alive', v: 1, identity: identityOf('web-1'), incarnation: 2 });
+    harness.commit({ kind: 'node.alive', identity: identityOf('web-1'), incarnation: 2 });
     gossip.setMember('web-1', { state, incarnation: 1, sinceWallMs: 0 });
     results['web-1'] = ['answered'];
     lead();
@@ -576,21 +576,20 @@ test('gossip does not bring a revoked node back, also after it was reaped, but i
   const enroll = (key: string) =>
     harness.commit({
       kind: 'enrollment.enroll',
-      v: 1,
       ...applicant('web-1', 'join', 'client', key),
       ...tokenFields(),
     });
   const state = () => harness.fsm.state.catalog.node('web-1')?.state;
-  harness.commit({ kind: 'joinToken.create', v: 1, token: joinTokenOf('join') });
+  harness.commit({ kind: 'joinToken.create', token: joinTokenOf('join') });
   enroll('old');
   harness.alive('web-1');
   gossip.setMember('web-1');
   lead();
-  harness.commit({ kind: 'node.retire', v: 1, node: 'web-1', isLeaving: false, evenIfAlive: true });
+  harness.commit({ kind: 'node.retire', node: 'web-1', isLeaving: false, evenIfAlive: true });
   gossip.setMember('web-1', { incarnation: 2 });
   await clock.settleFor(180_000);
   expect(state()).toBe('left');
-  harness.commit({ kind: 'node.reap', v: 1, node: 'web-1', life: 1 });
+  harness.commit({ kind: 'node.reap', node: 'web-1', life: 1 });
   enroll('new');
   await clock.settleFor(180_000);
   expect(proposed).toEqual([]);
@@ -630,7 +629,7 @@ test('with access control, a member that answers pings for a failed node, or tak
   harness.newEvents();
   gossip.setMember('web-1', { state: 'alive', incarnation: 2 });
   await clock.settleFor(10_000);
-  harness.commit({ kind: 'node.reap', v: 1, node: 'web-1', life: 1 });
+  harness.commit({ kind: 'node.reap', node: 'web-1', life: 1 });
   await clock.settleFor(70_000);
   expect(harness.newEvents()).toEqual([expect.stringContaining('node.reaped')]);
 });
@@ -650,7 +649,7 @@ test('with access control, the leave that an agent has reported counts also when
 test('with access control, an agent of Consul joins again after its node was reaped', async () => {
   harness.alive('web-1');
   harness.failed('web-1');
-  harness.commit({ kind: 'node.reap', v: 1, node: 'web-1', life: 1 });
+  harness.commit({ kind: 'node.reap', node: 'web-1', life: 1 });
   gossip.setMember('web-1');
   lead({ hasAccessControl: true });
   await clock.settleFor(1_000);
@@ -679,7 +678,7 @@ test.each([
     const node = { ...identityOf('web-1'), name: 'web-1', id: 'id-web-1', skipUpdate: true };
     const warning = builtInRow(builtInChecks.reachability, 'warning', 's1 cannot reach web-1');
     const checks = [{ ...warning, node: 'web-1', serviceName: '', serviceTags: [] }];
-    harness.commit({ kind: 'catalog.register', v: 1, node, service: null, checks });
+    harness.commit({ kind: 'catalog.register', node, service: null, checks });
     const exits = () => proposed.filter((kind) => kind.startsWith('node.'));
     gossip.setMember('web-1', { state: 'failed' });
     results['web-1'] = ['timeout', 'timeout', 'timeout'];

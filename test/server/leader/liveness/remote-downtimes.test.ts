@@ -27,7 +27,6 @@ function remoteHost(settings = {}) {
       harness.wallMs = wallMsAt(seconds - 1);
       harness.commit({
         kind: 'node.failed',
-        v: 1,
         node: 'r1',
         life: 1,
         evidence: null,

@@ -14,10 +14,10 @@ export function enrollRemote(harness: FsmHarness, node: string, site?: string): 
     ...joinTokenOf(secret, { services: ['till'], ...(site && { site }) }),
     role: 'remote' as const,
   };
-  harness.commit({ kind: 'joinToken.createRemote', v: 1, token });
+  harness.commit({ kind: 'joinToken.create', token });
   const { host, joinSecretHash } = applicant(node, secret);
   const enrolling = { host: { ...host, role: 'remote' as const }, joinSecretHash, ...tokenFields() };
-  harness.commit({ kind: 'enrollment.enrollRemote', v: 1, ...enrolling });
+  harness.commit({ kind: 'enrollment.enroll', ...enrolling });
 }
 
 export function remoteIdentityOf(
@@ -29,5 +29,5 @@ export function remoteIdentityOf(
 
 export function addRemote(harness: FsmHarness, identity: AgentIdentity, site?: string): void {
   enrollRemote(harness, identity.node, site);
-  harness.commit({ kind: 'node.alive', v: 1, identity, incarnation: 0 });
+  harness.commit({ kind: 'node.alive', identity, incarnation: 0 });
 }

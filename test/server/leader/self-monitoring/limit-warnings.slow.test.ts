@@ -155,7 +155,7 @@ test.each([
   const keys = ['other/key', ...numbered(2_500, (n) => key.replace('N', `${n}`))];
   const operations = keys.map((each) => operationOf('set', each, { value: 'x'.repeat(150) }));
   for (let at = 0; at < keys.length; at += 64) {
-    harness.commit({ kind: 'kv.write', v: 1, operations: operations.slice(at, at + 64), bytesMax: 2 ** 20 });
+    harness.commit({ kind: 'kv.write', operations: operations.slice(at, at + 64), bytesMax: 2 ** 20 });
   }
   expect(warningsOf(harness)[0]!.output).toContain(`Largest user: the keys "${prefix}" with 0.9 MiB.`);
 });
@@ -169,7 +169,7 @@ test('the warning about the connections of a server stays while that server does
   expect([warningsOf(harness), warningsOf(harness, at(79))]).toEqual([[], []]);
   const [warning] = warningsOf(harness, at(80));
   expect(warning!.output).toMatch(/80 of at most 100 RPC connections.*the address 10.0.0.7 with 60/);
-  harness.commit({ kind: 'warning.begin', v: 1, warning: warning! });
+  harness.commit({ kind: 'warning.begin', warning: warning! });
   expect([{}, at(70), at(69)].map((each) => warningsOf(harness, each).length)).toEqual([1, 1, 0]);
 });
 

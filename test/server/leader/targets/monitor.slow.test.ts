@@ -68,6 +68,7 @@ async function started(agents: number, check: object = { interval: '1s' }, ...ot
           nodeId: `id-${node}`,
           runId: `${runs++}`,
           sequence: 1,
+          uptimeMs: 3_600_000,
           isComplete: true,
           results,
         });

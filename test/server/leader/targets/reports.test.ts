@@ -5,7 +5,7 @@ import { addRemote, harnessAtLevel2, remoteIdentityOf } from '../liveness/remote
 
 function report(sequence: number, isComplete: boolean, status: TargetResult['status']) {
   const results = [{ target: 'blog', check: 'home', revision: 7, status, isConfirmed: true, output: '' }];
-  return { node: 'a', nodeId: 'id', runId: 's', sequence, isComplete, results };
+  return { node: 'a', nodeId: 'id', runId: 's', sequence, uptimeMs: 0, isComplete, results };
 }
 
 test('changes count only after all earlier reports, and a late report does not replace a newer one', () => {

@@ -21,13 +21,13 @@ function started() {
   harness.wallMs = midnightMs;
   const add = () => {
     harness.define({ targets: [{ name: 'shop', checks }] });
-    harness.apply({ kind: 'targets.assign', v: 1, moves: [['shop', ['a', 'b']]] });
+    harness.apply({ kind: 'targets.assign', moves: [['shop', ['a', 'b']]] });
   };
   for (const agent of ['a', 'b', 'c']) harness.alive(agent);
   add();
   const faults = { losesAnswer: false };
   const call = async (_: string, batch: TimesBatch) => {
-    harness.apply({ kind: 'responseTimes.add', v: 1, ...batch });
+    harness.apply({ kind: 'responseTimes.add', ...batch });
     if (faults.losesAnswer) throw new ExpectedError('OUTCOME_UNKNOWN');
   };
   const clock = { wallMs: () => harness.wallMs, nowMs: () => harness.clusterMs };
@@ -163,7 +163,7 @@ test('the times of a removed target return with it, until they are 400 days old'
   harness.define({ targets: [{ name: 'blog', checks }] }, true);
   const passDays = (days: number) => {
     harness.pass(days * 86_400);
-    harness.apply({ kind: 'responseTimes.add', v: 1, batchId: `after ${days}`, entries: [] });
+    harness.apply({ kind: 'responseTimes.add', batchId: `after ${days}`, entries: [] });
   };
   expect(harness.fsm.state.applied.targets.has('shop')).toBe(false);
   passDays(399);
@@ -182,9 +182,9 @@ test('a restore adds the older times and keeps the newer ones, also if it is rep
   await next.times.save();
   for (const id of ['first', 'second']) {
     const [records] = encodeState(viewState(lost.harness.fsm.state));
-    next.harness.apply({ kind: 'restore.begin', v: 1, id });
-    next.harness.apply({ kind: 'restore.piece', v: 1, id, number: 1, records: records! });
-    next.harness.apply({ kind: 'restore.finish', v: 1, id, pieces: 1 });
+    next.harness.apply({ kind: 'restore.begin', id });
+    next.harness.apply({ kind: 'restore.piece', id, number: 1, records: records! });
+    next.harness.apply({ kind: 'restore.finish', id, pieces: 1 });
     expect((await next.points(dayMs)).map(([, , mean]) => mean)).toEqual([10, 30]);
     expect(next.harness.fsm.state.responseTimes.get('shop/ping')!.days).toHaveLength(20);
   }
@@ -194,7 +194,7 @@ test('the fine values of the present and the earlier agents are combined', async
   const { harness, report, read } = started();
   await expect(read()).rejects.toMatchObject({ code: 'TIMEOUT' });
   report('a', 10);
-  harness.apply({ kind: 'targets.assign', v: 1, moves: [['shop', ['b', 'c']]] });
+  harness.apply({ kind: 'targets.assign', moves: [['shop', ['b', 'c']]] });
   const seriesOf = (last: number, counts: number[]): ValueSeries[] => {
     const points = counts.map((_, at) => [midnightMs + at * 60_000, last, last, last] as const);
     return [

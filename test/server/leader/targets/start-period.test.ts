@@ -133,14 +133,6 @@ test('a target has no period if one of its agents has kept running', async () =>
   expect(await seconds(25)).toEqual([down]);
 });
 
-test('a target has no period before the upgrade is finalized', async () => {
-  const { state, program, start, seconds } = await checkedBy('a');
-  Object.assign(state, { level: 5 });
-  program.isUp = false;
-  start('a');
-  expect(await seconds(25)).toEqual([down]);
-});
-
 /** Each of 30 targets runs every 5 minutes on the agent `a`. */
 function manyTargets(start_period = '1m') {
   const many = Array.from({ length: 30 }, (_, at) =>
@@ -166,19 +158,15 @@ test.each(['1m', '0s'])(
   },
 );
 
-test.each([
-  [7, [true, false]],
-  [6, [undefined, undefined]],
-])('at command level %i, the catalog says whether the target has answered: %j', async (level, expected) => {
+test('the catalog says whether the target has answered', async () => {
   const { state, program, seconds } = await checkedBy('a');
-  Object.assign(state, { level });
   program.isUp = false;
   const stored = [];
   for (program.hasAnswered of [true, false]) {
     await seconds(25);
     stored.push(state.catalog.checksOf('wiki').find(({ status }) => status === 'critical')!.hasAnswered);
   }
-  expect(stored).toEqual(expected);
+  expect(stored).toEqual([true, false]);
 });
 
 test('many targets that are down after a restart are all told at the end of the start period', async () => {

@@ -13,7 +13,7 @@ function routed(route: object = {}): CoreHarness {
 
 function acknowledge(harness: CoreHarness, target: { incident?: string; node?: string; check?: string }) {
   const body = { incident: '', node: '', check: '', ...target, by: 'ann' };
-  harness.fsm.commit({ kind: 'notify.acknowledge', v: 1, ...body });
+  harness.fsm.commit({ kind: 'notify.acknowledge', ...body });
   harness.settle();
 }
 
@@ -84,7 +84,7 @@ test.each([{}, { group: 'datacenter' }])(
 );
 
 function release(harness: CoreHarness, key: string) {
-  harness.fsm.commit({ kind: 'notify.release', v: 1, keys: [key], by: 'ann', token: '' });
+  harness.fsm.commit({ kind: 'notify.release', keys: [key], by: 'ann', token: '' });
   harness.settle();
 }
 

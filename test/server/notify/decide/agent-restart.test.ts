@@ -11,7 +11,7 @@ function leftWith(status: string): CoreHarness {
   harness.fsm.journal('web', [put(1, checkOf('disk', { status }))]);
   harness.pass(120_000);
   harness.take();
-  harness.fsm.commit({ kind: 'node.left', v: 1, node: 'web', life: 1, cause: 'leave' });
+  harness.fsm.commit({ kind: 'node.left', node: 'web', life: 1, cause: 'leave' });
   harness.settle();
   return harness;
 }

@@ -118,7 +118,7 @@ export class CoreHarness {
       for (const batch of changes ?? []) {
         // Throws for a command that Raft would reject.
         encode(batch, { bytesMax: commandBytesMax });
-        this.write({ kind: 'notify.save', v: 1, ...batch });
+        this.write({ kind: 'notify.save', ...batch });
       }
       core.deliveries.saved();
       const attempts = core.deliveries.toSend(this.#now);

@@ -79,7 +79,7 @@ test('a problem that was silenced until its end is not notified', () => {
   harness.set('db', 'critical');
   harness.pass(minuteMs);
   harness.set('web', 'passing');
-  harness.write({ kind: 'silence.remove', v: 1, id: '*' });
+  harness.write({ kind: 'silence.remove', id: '*' });
   harness.pass(10_000);
   expect(harness.take()).toEqual(['ops firing 1: db (1)']);
   harness.write(silenceNodes('*'));
@@ -269,7 +269,7 @@ test('a silenced member does not hold back the end of its group, and is notified
   harness.pass(minuteMs);
   harness.set('web', 'passing');
   expect(harness.take()).toEqual(['ops firing 1: web (1)', 'ops resolved 2: web (1)']);
-  harness.fsm.commit({ kind: 'silence.remove', v: 1, id: 'lab' });
+  harness.fsm.commit({ kind: 'silence.remove', id: 'lab' });
   harness.pass(minuteMs);
   expect(harness.take()).toEqual(['ops firing 1: lab (1)']);
 });

@@ -169,7 +169,7 @@ test('explain lists the receiver of a problem that is young, was silenced, or is
   for (const status of ['passing', 'critical'] as const)
     run.fleet.setCheck('web', 'cart', status, { depends_on: [{ check: 'disk' }] });
   run.seconds(10);
-  run.write({ kind: 'silence.remove', v: 1, id: 'web' });
+  run.write({ kind: 'silence.remove', id: 'web' });
   run.seconds(10);
   expect(explained('disk')).toMatchObject([{ Receiver: 'boss', AfterMs: 600_000 }]);
   run.disk('critical', 10);

@@ -145,7 +145,7 @@ test('a receiver of whole services hears once of a service that takes another on
 test('a filter by site selects a host by its `meta.site`, as a route does', () => {
   const scenario = new Scenario({ receiver: 'ops', match: { site: 'rack' } });
   const identity = { ...identityOf('db'), meta: { site: 'rack' } };
-  scenario.write({ kind: 'journal', v: 1, identity, journalId: 'db', records: [] });
+  scenario.write({ kind: 'journal', identity, journalId: 'db', records: [] });
   scenario.fsm.failed('db');
   scenario.seconds(90);
   expect(scenario.sent).toHaveLength(1);

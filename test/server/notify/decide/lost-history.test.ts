@@ -34,7 +34,7 @@ function restoredCluster() {
   scenario.fsm.fsm.replace(backup.state);
   scenario.restart();
   scenario.settle();
-  scenario.write({ kind: 'events.skip', v: 1, to: gap.To, reason: gap.Reason });
+  scenario.write({ kind: 'events.skip', to: gap.To, reason: gap.Reason });
   scenario.seconds(20);
   const sync = () => {
     set('passing', 'ended');
@@ -118,7 +118,7 @@ test('a message about a group does not list a member that may have recovered in 
   const run = new CoreHarness({ receivers: [webhook('ops')], routes: [{ receiver: 'ops', group: 'check' }] });
   run.set('web', 'critical');
   run.pass(400_000);
-  run.write({ kind: 'events.skip', v: 1, to: gap.To, reason: gap.Reason });
+  run.write({ kind: 'events.skip', to: gap.To, reason: gap.Reason });
   run.set('db', 'critical');
   run.pass(60_000);
   run.hasComparedAll = true;

@@ -29,7 +29,6 @@ function flood(run: Scenario, count: number, fieldsOf: (at: number) => Partial<O
   const services = checks.flatMap(({ serviceId }) => (serviceId === '' ? [] : serviceOf(serviceId)));
   run.write({
     kind: 'sync',
-    v: 1,
     identity: identityOf('app'),
     journalId: 'app',
     revision: 0,

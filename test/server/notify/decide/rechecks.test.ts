@@ -15,7 +15,7 @@ async function secondsUntilTold(...statuses: string[]): Promise<number> {
   const agents = ['a', 'b', 'c'];
   for (const agent of agents) run.fleet.addHost(agent);
   run.fleet.applyFiles({ targets: [target('blog', {}, { timeout: '5s' })] });
-  run.write({ kind: 'targets.assign', v: 1, moves: [['blog', agents]] });
+  run.write({ kind: 'targets.assign', moves: [['blog', agents]] });
   run.fleet.setTarget('blog', 'critical');
   const { state } = run.fsm.fsm;
   const [problem] = listOpenProblems(state, run.fsm);
@@ -51,7 +51,7 @@ test.each([
   const [problem] = listOpenProblems(state, run.fsm);
   expect(canRecheck(state, problem!)).toBe(true);
   const clock = new VirtualClock();
-  clock.after(3_000, () => run.write({ kind: 'targets.assign', v: 1, moves: [['blog', ['web']]] }));
+  clock.after(3_000, () => run.write({ kind: 'targets.assign', moves: [['blog', ['web']]] }));
   const call = async () => ({
     results: [clock.nowMs() < loadedSeconds * 1_000 ? null : { status, isRunning: false, timeoutMs: 5_000 }],
   });

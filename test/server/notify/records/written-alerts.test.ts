@@ -34,7 +34,7 @@ test('a command has only the changed members of an incident, and the servers sto
   const written = new WrittenAlerts();
   const key = 'incident/chat/7';
   const head = { id: '7', receiver: 'chat', lane: '*', kind: 'combined', scope: '', hasEnded: false };
-  const command = { kind: 'notify.save', v: 1 } as const;
+  const command = { kind: 'notify.save' } as const;
   /** Returns the members in the command. */
   const save = (...members: ToldAlert[]) => {
     const incident = { ...head, number: 1, notifiedClusterMs: 1, members };

@@ -12,10 +12,10 @@ test('under steady load, a follower without readers learns of a deleted token be
   expect(created).toHaveLength(2);
   for (const accessorId of created) {
     for (let write = 0; write < 23; write++) {
-      void raftNode.propose({ kind: 'catalog.deregister', v: 1, node: 'db-2', serviceId: '', checkId: '' });
+      void raftNode.propose({ kind: 'catalog.deregister', node: 'db-2', serviceId: '', checkId: '' });
       await cluster.settle(50);
     }
-    void raftNode.propose({ kind: 'acl.token.delete', v: 1, accessorId });
+    void raftNode.propose({ kind: 'acl.token.delete', accessorId });
     await cluster.settle(30);
     const isKnown = cluster.servers.map(({ consensus }) => consensus.fsm.state.acl.tokens.has(accessorId));
     expect(isKnown).toEqual([false, false, false]);

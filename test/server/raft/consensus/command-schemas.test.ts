@@ -135,7 +135,7 @@ test('a proposal is refused for a long name, keeps a shortened output, and store
     };
     return until(
       cluster,
-      consensus.raftNode.propose({ kind: 'catalog.register', v: 1, node, service: null, checks: [check] }),
+      consensus.raftNode.propose({ kind: 'catalog.register', node, service: null, checks: [check] }),
     );
   };
   await expect(register(`${longest}n`)).rejects.toMatchObject({

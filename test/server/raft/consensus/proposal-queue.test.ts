@@ -26,7 +26,7 @@ class Bench {
   readonly batches: Command[][] = [];
 
   add(name: string): void {
-    this.proposals.add(command).then(
+    this.proposals.add(command, 8).then(
       ({ index }) => this.results.push(`${name} at ${index}`),
       (error: { code: string }) => this.results.push(`${name} ${error.code}`),
     );
@@ -88,10 +88,10 @@ test('a batch is rejected when the leader is full or transfers leadership', asyn
 
 test('too many or too large commands are rejected, and later ones are accepted', async () => {
   const bench = new Bench();
-  for (let i = 0; i < proposalsMax; i++) bench.proposals.add(command).catch(() => {});
+  for (let i = 0; i < proposalsMax; i++) bench.proposals.add(command, 8).catch(() => {});
   bench.add('one more');
   expect(await bench.seen()).toEqual(['one more BUSY']);
   const small = new ProposalQueue();
-  await expect(small.add(command, 10)).rejects.toMatchObject({ code: 'TOO_LARGE' });
+  await expect(small.add(command, 8, 10)).rejects.toMatchObject({ code: 'TOO_LARGE' });
   expect(small.queued).toBe(0);
 });

@@ -14,7 +14,6 @@ function register(name: string): CatalogCommand {
   const host = { id: '', address: '10.1.0.1', datacenter: 'dc1', taggedAddresses: null, meta: null };
   return {
     kind: 'catalog.register',
-    v: 1,
     node: { name, ...host, skipUpdate: false },
     service: null,
     checks: [],
@@ -115,7 +114,7 @@ test('slow entries are applied over several turns, so that other work runs in be
   const turns = vi.spyOn(leader.consensus.snapshotter, 'applied');
   const writes = ['a', 'b', 'c', 'd', 'e'].map((key) => {
     const operations = [operationOf('set', key)];
-    return raftNode.propose({ kind: 'kv.write', v: 1, operations, bytesMax: 2 ** 30 });
+    return raftNode.propose({ kind: 'kv.write', operations, bytesMax: 2 ** 30 });
   });
   await until(cluster, Promise.all(writes));
   expect(turns.mock.calls.map(([entries]) => entries.length)).toEqual([2, 2, 1]);
@@ -279,7 +278,7 @@ test('a server stops at a command of a newer version and loses nothing', async (
   const cluster = new TestCluster('newer');
   const leader = await cluster.grow(1);
   const { raftNode } = leader.consensus;
-  const newer = { kind: 'quota.set', v: 1 } as unknown as CatalogCommand;
+  const newer = { kind: 'quota.set' } as unknown as CatalogCommand;
   // The newer server that proposes it has a schema for it.
   vi.spyOn(commandSchemas, 'get').mockReturnValueOnce(z.any());
   await expect(until(cluster, raftNode.propose(newer))).rejects.toMatchObject({ code: 'OUTCOME_UNKNOWN' });

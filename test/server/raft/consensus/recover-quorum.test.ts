@@ -123,7 +123,6 @@ test('offsets of the lost servers are not used again, and uncertain entries come
     const node = { name, id: '', address: '10.1.0.1', datacenter: 'dc1', taggedAddresses: null, meta: null };
     const body = {
       kind: 'catalog.register',
-      v: 1,
       node: { ...node, skipUpdate: false },
       service: null,
     } as const;

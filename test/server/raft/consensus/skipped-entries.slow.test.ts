@@ -16,8 +16,7 @@ import { TestCluster, type TestServer, until } from '../../cluster.ts';
 afterEach(() => void vi.restoreAllMocks());
 
 /** It sets `electedTerm` before it emits the event at which the bug throws. */
-const poison = (term = 1_000) =>
-  ({ kind: 'leader.elected', v: 1, node: 'poison', nodeId: '', term }) as const;
+const poison = (term = 1_000) => ({ kind: 'leader.elected', node: 'poison', nodeId: '', term }) as const;
 
 async function start() {
   const cluster = new TestCluster('skip');

@@ -33,6 +33,7 @@ async function make(fsm: Fsm, from?: Snapshotter, limits = {}) {
     {
       snapshots,
       log: {
+        write: async () => {},
         compactTo: async (meta) => void calls.push(`compact to ${meta.index}`),
         installSnapshot: note('replace the log'),
       },

@@ -54,7 +54,7 @@ test('rows are sorted by node and id', () => {
 
 test('querying everything includes nodes that left', () => {
   const harness = twoHosts();
-  harness.commit({ kind: 'node.left', v: 1, node: 'web-2', life: 1, cause: 'leave' });
+  harness.commit({ kind: 'node.left', node: 'web-2', life: 1, cause: 'leave' });
   const { nodes, services, checks } = ask(harness, { of: 'all' });
   expect([nodes, services]).toEqual([
     ['web-1', 'web-2'],
@@ -166,7 +166,7 @@ test('a change raises the index of the queries that read it, and of no others', 
 test('removing the rows of a query raises its index, also when it uses a node id', () => {
   const harness = twoHosts();
   const remove = (node: string, serviceId = '') =>
-    harness.commit({ kind: 'catalog.deregister', v: 1, node, serviceId, checkId: '' });
+    harness.commit({ kind: 'catalog.deregister', node, serviceId, checkId: '' });
   expect(risenBy(harness, () => remove('web-1', 'shop'))).toEqual([
     'node web-1',
     'node by id',
@@ -178,8 +178,8 @@ test('removing the rows of a query raises its index, also when it uses a node id
     'checks',
   ]);
   const risen = risenBy(harness, () => {
-    harness.commit({ kind: 'node.left', v: 1, node: 'web-1', life: 1, cause: 'leave' });
-    harness.commit({ kind: 'node.reap', v: 1, node: 'web-1', life: 1 });
+    harness.commit({ kind: 'node.left', node: 'web-1', life: 1, cause: 'leave' });
+    harness.commit({ kind: 'node.reap', node: 'web-1', life: 1 });
   });
   expect(risen).toEqual(expect.arrayContaining(['nodes', 'node web-1', 'node by id', 'checks of web-1']));
   expect(risen).not.toContain('health of shop');
@@ -190,7 +190,7 @@ test('the index of an unknown service is 1 and rises when its last instance is r
   const blog = () => ask(harness, { of: 'service', name: 'blog' });
   expect(ask(harness, { of: 'service', name: 'mail' }).index).toBe(1);
   const before = blog().index;
-  harness.commit({ kind: 'catalog.deregister', v: 1, node: 'web-1', serviceId: 'blog', checkId: '' });
+  harness.commit({ kind: 'catalog.deregister', node: 'web-1', serviceId: 'blog', checkId: '' });
   expect(blog()).toMatchObject({ services: [], nodes: [] });
   expect(blog().index).toBeGreaterThan(before);
 });
@@ -206,7 +206,7 @@ test('writing equal rows and advancing a journal change no index', () => {
 test('a node that left without services and checks is not listed but keeps its journal revision', () => {
   const harness = twoHosts();
   const before = ask(harness, { of: 'node', node: 'web-2' }).index;
-  harness.commit({ kind: 'node.left', v: 1, node: 'web-2', life: 1, cause: 'leave' });
+  harness.commit({ kind: 'node.left', node: 'web-2', life: 1, cause: 'leave' });
   expect(ask(harness, { of: 'nodes' }).nodes).toEqual(['web-1']);
   expect(ask(harness, { of: 'node', node: 'web-2' })).toMatchObject({ nodes: [], services: [] });
   expect(ask(harness, { of: 'node', node: 'web-2' }).index).toBeGreaterThan(before);

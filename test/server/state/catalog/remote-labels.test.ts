@@ -11,10 +11,9 @@ import { checkOf, FsmHarness, identityOf, put, serviceOf, startMs } from '../../
 function start() {
   const harness = new FsmHarness();
   const token = { ...joinTokenOf('t', { site: 'lisbon', services: ['till'] }), role: 'remote' } as const;
-  harness.commit({ kind: 'joinToken.createRemote', v: 1, token });
+  harness.commit({ kind: 'joinToken.create', token });
   harness.commit({
-    kind: 'enrollment.enrollRemote',
-    v: 1,
+    kind: 'enrollment.enroll',
     ...applicant('till-1', 't', 'remote'),
     ...tokenFields(),
   });
@@ -27,7 +26,6 @@ function start() {
     ];
     harness.commit({
       kind: 'journal',
-      v: 1,
       identity: { ...identityOf(node), meta },
       journalId: 'j',
       records,

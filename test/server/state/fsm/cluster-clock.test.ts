@@ -10,7 +10,6 @@ function register(name: string): CatalogCommand {
   const host = { id: '', address: '10.1.0.1', datacenter: 'dc1', taggedAddresses: null, meta: null };
   return {
     kind: 'catalog.register',
-    v: 1,
     node: { name, ...host, skipUpdate: false },
     service: null,
     checks: [],

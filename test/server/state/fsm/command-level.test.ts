@@ -9,7 +9,7 @@ test('the command level never falls and is part of a snapshot', () => {
   const { supported } = commandLevels;
   Object.assign(commandLevels, { supported: supported + 1 });
   onTestFinished(() => void Object.assign(commandLevels, { supported }));
-  for (const level of [supported + 1, supported]) harness.commit({ kind: 'level.raise', v: 1, level });
+  for (const level of [supported + 1, supported]) harness.commit({ kind: 'level.raise', level });
   expect(harness.fsm.state.level).toBe(supported + 1);
   const builder = new StateBuilder();
   for (const piece of encodeState(viewState(harness.fsm.state))) builder.addPiece(piece);
@@ -19,7 +19,7 @@ test('the command level never falls and is part of a snapshot', () => {
 test('a log entry or snapshot of a higher command level is rejected with advice to upgrade', () => {
   const harness = new FsmHarness();
   const level = commandLevels.supported + 1;
-  const newer = { kind: 'level.raise', v: 1, level } as const;
+  const newer = { kind: 'level.raise', level } as const;
   expect(() => harness.commit(newer)).toThrow(
     new RegExp(`Raft log entry 1 needs command level ${level}.* upgrade it`),
   );
@@ -30,11 +30,11 @@ test('a log entry or snapshot of a higher command level is rejected with advice 
 
 test('the servers refuse to restore a snapshot from below the oldest level, and name the way', () => {
   const { state } = new FsmHarness().fsm;
-  const [piece] = encodeState(viewState({ ...state, level: commandLevels.oldest - 1 }));
+  const [piece] = encodeState(viewState({ ...state, level: 4 }));
   expect(() => recordsIn(1, piece!, state.level)).toThrow(/too old .* rollcall 1\.4, .* restore that backup/);
 });
 
 test('a snapshot from below the oldest level still loads, because 1.4 may have put one into the Raft log', () => {
-  const level = commandLevels.oldest - 1;
+  const level = 4;
   expect(stateOf(viewState({ ...new FsmHarness().fsm.state, level }).records).level).toBe(level);
 });

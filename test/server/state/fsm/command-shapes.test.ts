@@ -10,7 +10,6 @@ import {
 
 const body = checkCommand({
   kind: 'journal',
-  v: 1,
   identity: {
     ...{ node: 'web-1', nodeId: 'id-1', address: '10.0.0.9', datacenter: 'dc1' },
     ...{ taggedAddresses: {}, meta: { id: 'a', name: 'b' }, settings: {} },

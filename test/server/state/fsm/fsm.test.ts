@@ -7,7 +7,6 @@ import { checkOf, FsmHarness, put, serviceOf, startMs, turned } from '../../fsm-
 
 const register: CommandBody = {
   kind: 'catalog.register',
-  v: 1,
   node: {
     name: 'db',
     id: '',
@@ -38,7 +37,7 @@ test('a retried write is applied once and gets the first result', () => {
   const harness = new FsmHarness();
   const idempotencyKey = { client: 'deploy', key: '42' };
   const first = harness.commit(register, idempotencyKey);
-  harness.commit({ kind: 'catalog.deregister', v: 1, node: 'db', serviceId: '', checkId: '' });
+  harness.commit({ kind: 'catalog.deregister', node: 'db', serviceId: '', checkId: '' });
   expect(harness.commit(register, idempotencyKey)).toEqual(first);
   expect(harness.fsm.state.catalog.names()).toEqual([]);
   harness.clusterMs += 25 * 60 * 60 * 1000;
@@ -49,16 +48,15 @@ test('another kind of write with a used idempotency key is rejected, not reporte
   const harness = new FsmHarness();
   const key = { client: 'deploy', key: '42' };
   const first = harness.commit(register, key);
-  const body = { kind: 'catalog.deregister', v: 1, node: 'db', serviceId: '', checkId: '' } as const;
+  const body = { kind: 'catalog.deregister', node: 'db', serviceId: '', checkId: '' } as const;
   expect(harness.commit(body, key).error?.message).toContain('was used for catalog.register');
   expect(harness.commit(register, key)).toEqual(first);
 });
 
 test('an unknown command is rejected with advice to upgrade and changes nothing', () => {
   const harness = new FsmHarness();
-  const newer = { wallMs: startMs, clusterMs: 0, idempotencyKey: null, body: { kind: 'node.alive', v: 2 } };
-  expect(() => harness.commitRaw(newer)).toThrow(/"node.alive" in version 2.*Upgrade this server/);
-  expect(() => harness.commitRaw({ ...newer, body: { kind: 'quota', v: 1 } })).toThrow(/"quota"/);
+  const newer = { wallMs: startMs, clusterMs: 0, idempotencyKey: null, body: { kind: 'quota' } };
+  expect(() => harness.commitRaw(newer)).toThrow(/"quota".*Upgrade this server/);
   expect(harness.fsm.state.index).toBe(0);
 });
 
@@ -66,7 +64,6 @@ test('each term has one leader.elected event', () => {
   const harness = new FsmHarness();
   const elected = (term: number): CommandBody => ({
     kind: 'leader.elected',
-    v: 1,
     node: 's1',
     nodeId: 'id-s1',
     term,
@@ -81,7 +78,7 @@ test('each term has one leader.elected event', () => {
 test('a trim never moves back or beyond the last event', () => {
   const harness = new FsmHarness();
   for (const node of ['a', 'b', 'c']) harness.alive(node);
-  const trim = (firstKept: number) => harness.commit({ kind: 'events.trim', v: 1, firstKept });
+  const trim = (firstKept: number) => harness.commit({ kind: 'events.trim', firstKept });
   trim(2);
   expect(harness.fsm.state.events).toMatchObject({ first: 2, last: 3 });
   trim(1);
@@ -93,12 +90,12 @@ test('a trim never moves back or beyond the last event', () => {
 test('a cursor never moves back, nor beyond the last event', () => {
   const harness = new FsmHarness();
   harness.alive('web-1');
-  const confirm = (offset: number) => harness.commit({ kind: 'cursor.put', v: 1, name: 'pager', offset });
+  const confirm = (offset: number) => harness.commit({ kind: 'cursor.put', name: 'pager', offset });
   confirm(1);
   confirm(0);
   expect(confirm(2).error?.code).toBe('OFFSET_FUTURE');
   expect([...harness.fsm.state.cursors]).toMatchObject([['pager', { offset: 1 }]]);
-  harness.commit({ kind: 'cursor.remove', v: 1, name: 'pager' });
+  harness.commit({ kind: 'cursor.remove', name: 'pager' });
   expect(harness.fsm.state.cursors.size).toBe(0);
 });
 
@@ -144,10 +141,10 @@ function tell(harness: FsmHarness): void {
   harness.commit(register, { client: 'deploy', key: `${base}` });
   harness.failed('web-1', Math.max(1, life));
   harness.alive('web-1');
-  harness.commit({ kind: 'leader.elected', v: 1, node: 's1', nodeId: 'id-s1', term: base + 1 });
-  harness.commit({ kind: 'cursor.put', v: 1, name: 'pager', offset: 1 });
-  harness.commit({ kind: 'catalog.deregister', v: 1, node: 'db', serviceId: '', checkId: '' });
+  harness.commit({ kind: 'leader.elected', node: 's1', nodeId: 'id-s1', term: base + 1 });
+  harness.commit({ kind: 'cursor.put', name: 'pager', offset: 1 });
+  harness.commit({ kind: 'catalog.deregister', node: 'db', serviceId: '', checkId: '' });
   const autopilot = { cleanupDeadServers: true, lastContactThresholdMs: 200, maxTrailingLogs: 250 };
   const config = { ...autopilot, minQuorum: 0, serverStabilizationTimeMs: base };
-  harness.commit({ kind: 'autopilot.configure', v: 1, config, ifIndex: null });
+  harness.commit({ kind: 'autopilot.configure', config, ifIndex: null });
 }

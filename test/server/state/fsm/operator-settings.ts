@@ -4,7 +4,6 @@ import type { CommandBody } from '../../../../server/state/fsm/command.ts';
 export const operatorSettings: readonly CommandBody[] = [
   {
     kind: 'autopilot.configure',
-    v: 1,
     ifIndex: null,
     config: {
       cleanupDeadServers: true,
@@ -16,7 +15,6 @@ export const operatorSettings: readonly CommandBody[] = [
   },
   {
     kind: 'silence.put',
-    v: 1,
     silence: {
       id: 'a',
       by: 'ann',
@@ -28,17 +26,15 @@ export const operatorSettings: readonly CommandBody[] = [
     },
   },
   {
-    kind: 'customerNotice.edit',
-    v: 1,
+    kind: 'customerNotice.put',
     id: 'a',
     revision: 0,
     content: { title: 'Orders fail', text: '', startWallMs: 0, endWallMs: null },
     author: { by: 'ann', token: '', isEditor: true },
   },
-  { kind: 'notify.acknowledge', v: 1, incident: '1a2b3c4d-7', node: '', check: '', by: 'ann' },
+  { kind: 'notify.acknowledge', incident: '1a2b3c4d-7', node: '', check: '', by: 'ann' },
   {
     kind: 'acl.policy.put',
-    v: 1,
     create: true,
     policy: {
       id: '00000000-0000-4000-8000-000000000001',
@@ -51,7 +47,6 @@ export const operatorSettings: readonly CommandBody[] = [
   },
   {
     kind: 'acl.token.put',
-    v: 1,
     create: true,
     token: {
       accessorId: '00000000-0000-4000-8000-000000000002',

@@ -10,12 +10,12 @@ test('the successor of a removed target is not in its planned maintenance, and o
   const followPlans = () => run.write(...plannedMaintenanceCommands(state, run.fsm.wallMs));
   for (const node of ['switch', 'nas', 'web', 'db-*']) {
     const { silence } = silenceNodes(node) as Extract<CommandBody, { kind: 'silence.put' }>;
-    run.write({ kind: 'silence.putMaintenance', v: 1, silence, announcement: '', accessorId: '' });
+    run.write({ kind: 'silence.putMaintenance', silence, announcement: '', accessorId: '' });
   }
   followPlans();
   run.fleet.applyFiles({ targets: [target('nas')] }, true);
   run.shutDown('web');
-  run.write({ kind: 'node.retire', v: 1, node: 'web', isLeaving: false });
+  run.write({ kind: 'node.retire', node: 'web', isLeaving: false });
   expect([...state.silences.keys()]).toEqual(['nas', 'web', 'db-*']);
   run.fleet.applyFiles({ targets: [target('switch'), target('nas')] });
   followPlans();
@@ -27,7 +27,7 @@ test('the removal of a target cancels no maintenance that is over', () => {
   const run = new Teams([target('switch'), target('nas')]);
   const { silence } = silenceNodes('switch') as Extract<CommandBody, { kind: 'silence.put' }>;
   const short = { ...silence, durationMs: 60_000 };
-  run.write({ kind: 'silence.putMaintenance', v: 1, silence: short, announcement: '', accessorId: '' });
+  run.write({ kind: 'silence.putMaintenance', silence: short, announcement: '', accessorId: '' });
   run.seconds(120);
   run.fleet.applyFiles({ targets: [target('nas')] }, true);
   const plans = run.fsm.events.filter(({ Kind }) => Kind === 'maintenance.planned');

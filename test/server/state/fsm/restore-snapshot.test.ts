@@ -29,11 +29,11 @@ function external(name: string, address = '10.0.0.9'): CommandBody {
     meta: null,
     skipUpdate: false,
   };
-  return { kind: 'catalog.register', v: 1, node, service: null, checks: [] };
+  return { kind: 'catalog.register', node, service: null, checks: [] };
 }
 
 function cursor(name: string, offset: number): CommandBody {
-  return { kind: 'cursor.put', v: 1, name, offset };
+  return { kind: 'cursor.put', name, offset };
 }
 
 const otherCluster = (harness: FsmHarness): State => {
@@ -116,13 +116,13 @@ test('a restored cursor never moves back', () => {
   harness.commit(cursor('gone', 2));
   const taken = copyOf(harness);
   harness.commit(cursor('both', 3));
-  harness.commit({ kind: 'cursor.remove', v: 1, name: 'gone' });
+  harness.commit({ kind: 'cursor.remove', name: 'gone' });
   const foreign = { ...copyOf(harness), cursors: taken.cursors, events: { ...taken.events, logId: 'other' } };
   replace(harness, taken);
   const offsets = () =>
     Object.fromEntries([...harness.fsm.state.cursors].map(([name, { offset }]) => [name, offset]));
   expect(offsets()).toEqual({ both: 3, gone: 2 });
-  harness.commit({ kind: 'cursor.remove', v: 1, name: 'gone' });
+  harness.commit({ kind: 'cursor.remove', name: 'gone' });
   replace(harness, foreign);
   expect(offsets()).toEqual({ both: 3, gone: 4 });
 });

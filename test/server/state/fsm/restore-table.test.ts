@@ -11,21 +11,20 @@ function piecesOf(harness: FsmHarness): Uint8Array[] {
 }
 
 function begin(id: string): CommandBody {
-  return { kind: 'restore.begin', v: 1, id };
+  return { kind: 'restore.begin', id };
 }
 
 function piece(id: string, number: number, records: Uint8Array): CommandBody {
-  return { kind: 'restore.piece', v: 1, id, number, records };
+  return { kind: 'restore.piece', id, number, records };
 }
 
 function finish(id: string, pieces: number): CommandBody {
-  return { kind: 'restore.finish', v: 1, id, pieces };
+  return { kind: 'restore.finish', id, pieces };
 }
 
 function external(node: string): CommandBody {
   return {
     kind: 'catalog.register',
-    v: 1,
     node: {
       name: node,
       id: '',
@@ -48,7 +47,7 @@ test('a restore takes effect with its last step, and steps can be repeated', () 
   const harness = new FsmHarness();
   harness.commit(external('db-1'));
   const pieces = piecesOf(harness);
-  harness.commit({ kind: 'catalog.deregister', v: 1, node: 'db-1', serviceId: '', checkId: '' });
+  harness.commit({ kind: 'catalog.deregister', node: 'db-1', serviceId: '', checkId: '' });
   harness.commit(external('db-2'));
   harness.commit(begin('r'));
   for (const [at, records] of pieces.entries()) {

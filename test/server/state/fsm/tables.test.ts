@@ -35,7 +35,7 @@ function filled(): FsmHarness {
   const harness = new FsmHarness();
   restore(harness, harness.fsm.state);
   harness.commitMembership(membershipOf(['id-s1', 'id-s2']));
-  harness.commit({ kind: 'events.skip', v: 1, to: 100, reason: 'recovered' });
+  harness.commit({ kind: 'events.skip', to: 100, reason: 'recovered' });
   const service = {
     kind: 'service.put',
     revision: 1,
@@ -65,49 +65,46 @@ function filled(): FsmHarness {
     turned(3, 'a', 'critical'),
     put(4, checkOf('b', { status: 'pending' })),
   ]);
-  harness.commit({ kind: 'node.retire', v: 1, node: 'db-1', isLeaving: true });
+  harness.commit({ kind: 'node.retire', node: 'db-1', isLeaving: true });
   harness.alive('db-2');
   for (const id of ['held', 'ended']) {
-    harness.commit({ kind: 'session.create', v: 1, id, session: sessionOf('db-1', { behavior: 'delete' }) });
+    harness.commit({ kind: 'session.create', id, session: sessionOf('db-1', { behavior: 'delete' }) });
     harness.commit({
       kind: 'kv.write',
-      v: 1,
       operations: [operationOf('lock', id, { session: id })],
       bytesMax: 1e6,
     });
   }
-  harness.commit({ kind: 'session.destroy', v: 1, id: 'ended' });
-  harness.commit({ kind: 'node.left', v: 1, node: 'db-2', life: 1, cause: 'leave' });
-  harness.commit({ kind: 'node.reap', v: 1, node: 'db-2', life: 1 });
+  harness.commit({ kind: 'session.destroy', id: 'ended' });
+  harness.commit({ kind: 'node.left', node: 'db-2', life: 1, cause: 'leave' });
+  harness.commit({ kind: 'node.reap', node: 'db-2', life: 1 });
   const initial = {
     host: hostOf('s1', 'server'),
     caFingerprint: 'ca',
     joinTokens: [joinTokenOf('join')],
     ...tokenFields(),
   };
-  harness.commit({ kind: 'enrollment.init', v: 1, ...initial });
-  harness.commit({ kind: 'enrollment.enroll', v: 1, ...applicant('gone'), ...tokenFields() });
-  harness.commit({ kind: 'node.retire', v: 1, node: 'gone', isLeaving: false });
+  harness.commit({ kind: 'enrollment.init', ...initial });
+  harness.commit({ kind: 'enrollment.enroll', ...applicant('gone'), ...tokenFields() });
+  harness.commit({ kind: 'node.retire', node: 'gone', isLeaving: false });
   for (const body of operatorSettings) harness.commit(body);
-  harness.commit({ kind: 'acl.role.put', v: 1, create: true, role: roleOf('web') });
-  harness.commit({ kind: 'acl.authMethod.put', v: 1, method: methodOf({ JWKSURL: 'http://nomad' }) });
-  harness.commit({ kind: 'acl.bindingRule.put', v: 1, create: true, rule: ruleOf('role', 'web') });
+  harness.commit({ kind: 'acl.role.put', create: true, role: roleOf('web') });
+  harness.commit({ kind: 'acl.authMethod.put', method: methodOf({ JWKSURL: 'http://nomad' }) });
+  harness.commit({ kind: 'acl.bindingRule.put', create: true, rule: ruleOf('role', 'web') });
   harness.commit(loginOf(harness.fsm.state.acl, 'secret', { roles: [{ id: '', name: 'web' }] }));
-  harness.commit({ kind: 'cursor.put', v: 1, name: 'pager', offset: 1 }, { client: 'c', key: 'k' });
+  harness.commit({ kind: 'cursor.put', name: 'pager', offset: 1 }, { client: 'c', key: 'k' });
   harness.commit({
     kind: 'leader.elected',
-    v: 1,
     node: 's1',
     nodeId: 'id-s1',
     term: 1,
     leaderlessSinceWallMs: 1,
   });
-  harness.commit({ kind: 'level.supported', v: 1, level: commandLevels.supported + 1 });
-  harness.commit({ kind: 'clock.step', v: 1, stepMs: 0 });
-  harness.commit({ kind: 'server.ban', v: 1, id: 'id-s2', banned: true });
+  harness.commit({ kind: 'level.supported', level: commandLevels.supported + 1 });
+  harness.commit({ kind: 'clock.step', stepMs: 0 });
+  harness.commit({ kind: 'server.ban', id: 'id-s2', banned: true });
   harness.commit({
     kind: 'outage.begin',
-    v: 1,
     scope: 'tag a',
     members: [],
     failing: 5,
@@ -115,11 +112,11 @@ function filled(): FsmHarness {
     withinMs: 1,
   });
   harness.commit(silenceCommand('long', 'x', 3_600_000));
-  harness.commit({ kind: 'indexes.skip', v: 1 });
-  harness.commit({ kind: 'notify.linkKey', v: 1, key: 'key' });
-  harness.commit({ kind: 'notify.settings', v: 1, pageUrl: 'https://a.example', timezone: '' });
+  harness.commit({ kind: 'indexes.skip' });
+  harness.commit({ kind: 'notify.linkKey', key: 'key' });
+  harness.commit({ kind: 'notify.settings', pageUrl: 'https://a.example', timezone: '' });
   const warning = { kind: 'disk', subject: 'id-s1', node: 's1', output: 'full', receivers: ['ops'] } as const;
-  harness.commit({ kind: 'warning.begin', v: 1, warning });
+  harness.commit({ kind: 'warning.begin', warning });
   const incident = {
     id: '1',
     receiver: 'ops',
@@ -136,7 +133,6 @@ function filled(): FsmHarness {
   ];
   harness.commit({
     kind: 'notify.save',
-    v: 1,
     put: [['incident/ops/1', incident]],
     remove: [],
     announcements,
@@ -144,11 +140,10 @@ function filled(): FsmHarness {
   harness.define({ targets: [{ name: 'blog', checks: [{ id: 'port', tcp: 'blog:80', interval: '5s' }] }] });
   harness.define({ cron_jobs: [{ name: 'backup', every: '24h' }] });
   harness.commit({
-    kind: 'fleet.publish',
+    kind: 'definitions.store',
     statusKeys: ['title'],
     fromPage: [],
     toPage: ['ops'],
-    v: 1,
     author: { by: 'ann', marks: [] },
     after: harness.fsm.state.appliedRevision,
     datacenter: 'dc1',
@@ -160,15 +155,14 @@ function filled(): FsmHarness {
   });
   harness.commit({
     kind: 'fleet.maintenance',
-    v: 1,
     node: 'backup',
     enable: true,
     reason: '',
     durationMs: 60_000,
   });
-  harness.commit({ kind: 'targets.assign', v: 1, moves: [['blog', ['db-1']]] });
+  harness.commit({ kind: 'targets.assign', moves: [['blog', ['db-1']]] });
   const times = { atWallMs: 0, count: 1, lowMs: 5, meanMs: 5, highMs: 5, lastMs: 5, agents: ['db-1'] };
-  harness.commit({ kind: 'responseTimes.add', v: 1, batchId: 'b', entries: [{ id: 'blog/port', ...times }] });
+  harness.commit({ kind: 'responseTimes.add', batchId: 'b', entries: [{ id: 'blog/port', ...times }] });
   harness.fsm.state.failingDependents.set('blog', { nodes: ['internet'], services: [], recoveryMs: 20_000 });
   // The session would end in a restore while its node is away.
   harness.fsm.state.restarts.set('db-3', {
@@ -200,9 +194,9 @@ function filled(): FsmHarness {
   Object.assign(harness.fsm.state, { remoteOutage: { isOpen: false, changedClusterMs: 1 } });
   // It would take 10,000 removed nodes.
   harness.fsm.state.tracks.node.forgottenRecordedMs = 1;
-  harness.commit({ kind: 'restore.begin', v: 1, id: 'next' });
+  harness.commit({ kind: 'restore.begin', id: 'next' });
   const staged = { ...emptyState('log'), keys: harness.fsm.state.keys };
-  harness.commit({ kind: 'restore.piece', v: 1, id: 'next', number: 1, records: bytesOf(staged) });
+  harness.commit({ kind: 'restore.piece', id: 'next', number: 1, records: bytesOf(staged) });
   return harness;
 }
 
@@ -211,9 +205,9 @@ const kindsOf = (state: State) => [...new Set(viewState(state).records.map(([kin
 
 function restore(harness: FsmHarness, saved: State): void {
   const records = encode(recordsIn(1, bytesOf(saved), commandLevels.supported));
-  harness.commit({ kind: 'restore.begin', v: 1, id: 'r' });
-  harness.commit({ kind: 'restore.piece', v: 1, id: 'r', number: 1, records });
-  expect(harness.commit({ kind: 'restore.finish', v: 1, id: 'r', pieces: 1 }).error).toBeNull();
+  harness.commit({ kind: 'restore.begin', id: 'r' });
+  harness.commit({ kind: 'restore.piece', id: 'r', number: 1, records });
+  expect(harness.commit({ kind: 'restore.finish', id: 'r', pieces: 1 }).error).toBeNull();
 }
 
 function changedTables({ fsm: { state } }: FsmHarness): TableName[] {
@@ -361,19 +355,19 @@ test('a snapshot can be taken during the restore of 200,000 records', () => {
 
 test('a command raises the indexes of the tables that it changes', () => {
   const harness = filled();
-  harness.commit({ kind: 'silence.remove', v: 1, id: 'a' });
+  harness.commit({ kind: 'silence.remove', id: 'a' });
   expect(changedTables(harness)).toEqual(['silences']);
-  harness.commit({ kind: 'silence.remove', v: 1, id: 'a' });
+  harness.commit({ kind: 'silence.remove', id: 'a' });
   expect(changedTables(harness)).toEqual([]);
-  harness.commit({ kind: 'cursor.put', v: 1, name: 'pager', offset: 999 });
+  harness.commit({ kind: 'cursor.put', name: 'pager', offset: 999 });
   expect(changedTables(harness)).toEqual([]);
   harness.alive('web-2');
   expect(changedTables(harness)).toEqual(['catalog']);
   harness.failed('web-2');
   expect(changedTables(harness)).toEqual(['catalog', 'nodeExits', 'problems']);
-  harness.commit({ kind: 'node.reap', v: 1, node: 'web-2', life: 1 });
+  harness.commit({ kind: 'node.reap', node: 'web-2', life: 1 });
   expect(changedTables(harness)).toEqual(['catalog', 'problems']);
-  harness.commit({ kind: 'node.retire', v: 1, node: 'web-2', isLeaving: false });
+  harness.commit({ kind: 'node.retire', node: 'web-2', isLeaving: false });
   expect(changedTables(harness)).toEqual(expect.arrayContaining(['nodeExits', 'problems']));
   expect([...harness.fsm.state.nodeExits.keys()]).toEqual(['web-1', 'db-2']);
 });

@@ -177,7 +177,6 @@ test('changes name no hidden node, and no node of a hidden service', async () =>
   await wait(
     leader.consensus.raftNode.propose({
       kind: 'catalog.register',
-      v: 1,
       node,
       service: serviceOf(service.id, service),
       checks: [],

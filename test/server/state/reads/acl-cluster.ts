@@ -48,7 +48,7 @@ export async function startAclCluster() {
       parsedRules: parseRules(rules),
       datacenters: [],
     };
-    return writeAcl({ kind: 'acl.policy.put', v: 1, create, policy });
+    return writeAcl({ kind: 'acl.policy.put', create, policy });
   };
   const createToken = async (secret: string, rules: string) => {
     await setRules(secret, rules, true);
@@ -62,16 +62,14 @@ export async function startAclCluster() {
       local: false,
       expiresInMs: null,
     };
-    await writeAcl({ kind: 'acl.token.put', v: 1, create: true, token });
+    await writeAcl({ kind: 'acl.token.put', create: true, token });
     return withToken(rpc, secret);
   };
-  const deleteToken = (secret: string) =>
-    writeAcl({ kind: 'acl.token.delete', v: 1, accessorId: idOf(secret) });
+  const deleteToken = (secret: string) => writeAcl({ kind: 'acl.token.delete', accessorId: idOf(secret) });
   const register = (name: 'shop' | 'payroll', status: string, checkId = `check-${name}`) => {
     const id = name === 'shop' ? 'instance-4' : 'instance-7';
     return write({
       kind: 'catalog.register',
-      v: 1,
       node: {
         name: 'db-1',
         id: '',
@@ -111,7 +109,7 @@ export async function startAclCluster() {
     });
   };
   const deregister = (serviceId: string) =>
-    write({ kind: 'catalog.deregister', v: 1, node: 'db-1', serviceId, checkId: '' });
+    write({ kind: 'catalog.deregister', node: 'db-1', serviceId, checkId: '' });
   await register('shop', 'passing');
   await register('payroll', 'critical');
   return {

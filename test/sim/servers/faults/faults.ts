@@ -208,7 +208,7 @@ export class Faults {
     if (leader !== undefined && this.#random.chance(0.3)) {
       const { raftNode, events } = leader.consensus!;
       const firstKept = Math.max(1, events.last - this.#random.int(0, 50));
-      raftNode.propose({ kind: 'events.trim', v: 1, firstKept }).catch(() => {});
+      raftNode.propose({ kind: 'events.trim', firstKept }).catch(() => {});
       return `events before ${firstKept} are trimmed`;
     }
     const takers = this.#random

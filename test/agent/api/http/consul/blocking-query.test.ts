@@ -192,7 +192,7 @@ test('a change of other rows does not repeat a blocking query', async () => {
   expect(
     server.queries.filter((call) => call.query.of === 'nodeChecks' && call.query.node === 'web-1'),
   ).toHaveLength(2);
-  server.apply({ kind: 'node.failed', v: 1, node: 'web-1', life: 1, evidence: null });
+  server.apply({ kind: 'node.failed', node: 'web-1', life: 1, evidence: null });
   expect((await blocked).rows.checks).toMatchObject([{ status: 'critical' }]);
 });
 

@@ -10,7 +10,6 @@ test('a pending check is found under the status that clients see', async () => {
   api.server.join('a', '10.0.0.1');
   api.server.apply({
     kind: 'catalog.register',
-    v: 1,
     node: {
       ...{ name: 'a', id: 'id-a', address: '10.0.0.1', datacenter: 'dc1', taggedAddresses: null },
       ...{ meta: null, skipUpdate: true },

@@ -23,7 +23,6 @@ async function cluster(outputs: Record<string, string>, timesOutSoon = false, id
     api.server.join(node, '10.0.0.1');
     api.server.apply({
       kind: 'catalog.register',
-      v: 1,
       node: {
         ...{ name: node, id: `id-${node}`, address: '10.0.0.1', datacenter: 'dc1' },
         ...{ taggedAddresses: null, meta: null, skipUpdate: true },

@@ -8,7 +8,7 @@ import { oidcOf, ruleOf } from '../fixtures.ts';
 function bindWith(match: string, claims: Claims, settings: object = {}) {
   const harness = new FsmHarness();
   const rules = [ruleOf('policy', 'on-call', selectorOf(match)!)];
-  harness.commit({ kind: 'acl.sso.put', v: 1, oidc: { ...oidcOf(), ...settings }, rules });
+  harness.commit({ kind: 'acl.sso.put', oidc: { ...oidcOf(), ...settings }, rules });
   const { acl } = harness.fsm.state;
   return bindPerson(acl, acl.authMethods.get('sso')!, { sub: '7', ...claims }, 'dc1');
 }

@@ -69,7 +69,6 @@ test('a registration needs the rights to the node, the service and what it repla
     };
     const body: CommandBody = {
       kind: 'catalog.register',
-      v: 1,
       node: { ...node, taggedAddresses: null, meta: null, skipUpdate: false },
       service,
       checks: [],
@@ -97,7 +96,7 @@ test('a new token works at once on a follower that does not have it yet, and a d
   await expect(call('acl.resolve', { secret: 'new' }, undefined, follower)).resolves.toMatchObject({
     accessorId,
   });
-  await write({ kind: 'acl.token.delete', v: 1, accessorId });
+  await write({ kind: 'acl.token.delete', accessorId });
   await cluster.settle(1_000);
   await expect(call('acl.resolve', { secret: 'new' }, undefined, follower)).rejects.toThrow('ACL not found');
 });

@@ -63,7 +63,7 @@ function waysIntoCatalog({ call, deliver }: Calls, definition: unknown) {
   return {
     register: () =>
       call('catalog.write', {
-        body: { kind: 'catalog.register', v: 1, node, service: null, checks },
+        body: { kind: 'catalog.register', node, service: null, checks },
         idempotencyKey: null,
       }),
     compare: () =>

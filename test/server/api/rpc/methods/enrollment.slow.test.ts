@@ -38,7 +38,7 @@ async function start(...configs: Array<Partial<ServerConfig>>) {
   const loseHistory = () =>
     until(
       cluster,
-      leader.consensus.raftNode.propose({ kind: 'events.skip', v: 1, to: 10 ** 14, reason: 'restored' }),
+      leader.consensus.raftNode.propose({ kind: 'events.skip', to: 10 ** 14, reason: 'restored' }),
     );
   return { cluster, leader, follower, enroll, loseHistory };
 }
@@ -217,7 +217,11 @@ test.each([
   ['what to configure', [], /advertise_url/],
 ])('the answer to a request for a remote join token has %s', async (_, configs, wanted) => {
   const { cluster, follower } = await start(...configs);
-  const created = follower.rpc.call('joinToken.createRemote', { ...joinTokenOf('remote'), ttlMs: 1_000 });
+  const created = follower.rpc.call('joinToken.createLimited', {
+    ...joinTokenOf('remote'),
+    role: 'remote',
+    ttlMs: 1_000,
+  });
   expect(
     await until(
       cluster,

@@ -59,7 +59,7 @@ test('a different row, address or revision is a difference', async () => {
 
 test('a removed row is a difference', async () => {
   const { cluster, leader, ask } = await setUp();
-  const body = { kind: 'catalog.deregister', v: 1, node: 'web-1', serviceId: '', checkId: 'door' } as const;
+  const body = { kind: 'catalog.deregister', node: 'web-1', serviceId: '', checkId: 'door' } as const;
   await until(cluster, leader.rpc.call('catalog.write', { body, idempotencyKey: null }));
   expect(await ask()).toBe(false);
 });
@@ -71,7 +71,6 @@ test('the leader compares the rows only after its read barrier, which may apply 
   vi.spyOn(raftNode, 'readBarrier').mockImplementationOnce(async (mode) => {
     await raftNode.propose({
       kind: 'catalog.deregister',
-      v: 1,
       node: 'web-1',
       serviceId: '',
       checkId: 'door',

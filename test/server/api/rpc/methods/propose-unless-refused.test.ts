@@ -41,12 +41,12 @@ function register(serviceId: string, length = 1) {
     serviceTags: [],
   }));
   return call('catalog.write', {
-    body: { kind: 'catalog.register', v: 1, node, service: null, checks },
+    body: { kind: 'catalog.register', node, service: null, checks },
     idempotencyKey: null,
   });
 }
 
-const deregister = { kind: 'catalog.deregister', v: 1, node: 'job', serviceId: '', checkId: '' } as const;
+const deregister = { kind: 'catalog.deregister', node: 'job', serviceId: '', checkId: '' } as const;
 
 test.each<[string, string, () => Promise<unknown>]>([
   ['a delivery under a taken name', 'is used by', () => call('journal.deliver', { ...journal, records: [] })],

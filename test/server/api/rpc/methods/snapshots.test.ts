@@ -8,7 +8,7 @@ import { operatorSettings } from '../../../state/fsm/operator-settings.ts';
 
 function external(name: string): CatalogCommand {
   const node = { name, id: '', address: '10.0.0.9', datacenter: 'dc1', taggedAddresses: null, meta: null };
-  return { kind: 'catalog.register', v: 1, node: { ...node, skipUpdate: false }, service: null, checks: [] };
+  return { kind: 'catalog.register', node: { ...node, skipUpdate: false }, service: null, checks: [] };
 }
 
 async function write(cluster: TestCluster, at: TestServer, body: CatalogCommand): Promise<void> {
@@ -52,7 +52,6 @@ test('a restore continues at the next leader, reaches all servers and leaves a g
   const pieces = await savedAt(cluster, leader);
   const again: CatalogCommand = {
     kind: 'catalog.deregister',
-    v: 1,
     node: 'db-1',
     serviceId: '',
     checkId: '',

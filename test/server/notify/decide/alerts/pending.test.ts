@@ -116,7 +116,7 @@ test('a silenced failure that no leader has seen is not notified after the silen
   run.write(silenceNodes('web'));
   run.check('disk', { status: 'critical' });
   run.withoutLeader(20);
-  run.write({ kind: 'silence.remove', v: 1, id: 'web' });
+  run.write({ kind: 'silence.remove', id: 'web' });
   run.disk('passing', 60);
   expect(run.titles()).toEqual([]);
 });
@@ -158,7 +158,7 @@ function withStoppedParent(parent: object, isInMaintenance: boolean, isUnconfirm
   run.record({ kind: 'service.put', service: serviceOf('postgres') }, 'db');
   run.check('tcp', {}, 'db');
   if (isInMaintenance) run.check('_node_maintenance', { status: 'critical', type: 'maintenance' }, 'db');
-  run.write({ kind: 'node.left', v: 1, node: 'db', life: 1, cause: 'leave', isUnconfirmed });
+  run.write({ kind: 'node.left', node: 'db', life: 1, cause: 'leave', isUnconfirmed });
   run.check('app', { definition, status: 'critical' });
   run.seconds(isInMaintenance ? 1_200 : 10);
   return run;

@@ -59,7 +59,7 @@ test('the time of a warning that was told or silenced does not count for the nex
   expect(run.titles()).toHaveLength(2);
   run.write(silenceNodes('web'));
   runEachMinute(run, 22, (minute) => minute < 20);
-  run.write({ kind: 'silence.remove', v: 1, id: 'web' });
+  run.write({ kind: 'silence.remove', id: 'web' });
   runEachMinute(run, 30, (minute) => minute < 5);
   expect(run.titles()).toEqual([]);
 });

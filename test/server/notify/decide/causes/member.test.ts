@@ -111,7 +111,7 @@ const atLocalhost = targetOf([{ http: 'http://localhost:3000/' }]);
 function withAgents(target: ReturnType<typeof targetOf>, agents = ['db']) {
   const run = started(target);
   run.fleet.addHost('other');
-  run.write({ kind: 'targets.assign', v: 1, moves: [['ping', agents]] });
+  run.write({ kind: 'targets.assign', moves: [['ping', agents]] });
   return run;
 }
 

@@ -51,7 +51,7 @@ test.each(seeds)('a problem is behind its root: seed %i', (seed) => {
     // No notifications are needed here.
     run.fsm.clusterMs += 120_000;
     run.fsm.wallMs += 120_000;
-    run.write({ kind: 'problems.expire', v: 1 });
+    run.write({ kind: 'problems.expire' });
     expectNone(missedByBehind(run), run);
   }
 });

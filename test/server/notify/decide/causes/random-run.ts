@@ -27,7 +27,7 @@ export class RandomRun extends CoreHarness {
     super({ receivers: receivers.map(webhook) });
     this.#name = `seed ${seed}, variant ${variant}`;
     this.#random = new SeededRandom(`run ${seed}`);
-    this.write({ kind: 'level.raise', v: 1, level: commandLevels.supported });
+    this.write({ kind: 'level.raise', level: commandLevels.supported });
     this.world = new World(this, seed, variant);
     const owned = this.#random.shuffle(this.world.withSeveralParents()).slice(0, owners.length);
     this.#routes = [

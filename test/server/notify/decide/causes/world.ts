@@ -376,7 +376,7 @@ export class World implements Model {
     ] as const);
     if (this.silences.delete(id)) {
       this.tell(`${id} ends`);
-      this.#cluster.write({ kind: 'silence.remove', v: 1, id });
+      this.#cluster.write({ kind: 'silence.remove', id });
       return;
     }
     this.tell(`${id} covers the ${key} ${name}`);

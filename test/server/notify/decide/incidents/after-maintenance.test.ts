@@ -43,7 +43,7 @@ test.each([true, false])(
   (hasEnd) => {
     const run = new Teams([target('blog', { depends_on: [{ node: 'web' }] })]);
     const plan = { node: 'web', reason: 'patch day', by: 'ann', untilWallMs: run.fsm.wallMs + 600_000 };
-    if (hasEnd) run.write({ kind: 'maintenance.setPlanned', v: 1, nodes: [plan] });
+    if (hasEnd) run.write({ kind: 'maintenance.setPlanned', nodes: [plan] });
     else run.fleet.setMaintenance('web', true);
     run.shutDown();
     run.turn('blog', 'critical', 60);

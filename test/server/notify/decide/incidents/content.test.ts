@@ -50,7 +50,7 @@ function outageWithFailedHost(...routes: Route[]): Scenario {
   for (const node of nodes) run.check('srv', {}, node);
   for (const node of nodes) run.check('srv', { status: 'critical' }, node);
   const counts = { total: 7, failing: 6, withinMs: 60_000 };
-  run.write({ kind: 'outage.begin', v: 1, scope: 'datacenter dc1', members: nodes, ...counts });
+  run.write({ kind: 'outage.begin', scope: 'datacenter dc1', members: nodes, ...counts });
   run.settle();
   run.fsm.failed('s3');
   run.settle();
@@ -117,7 +117,7 @@ test('the title does not make 30 failed hosts look like three when a check fails
   const nodes = Array.from({ length: 30 }, (_, n) => `s${n}`);
   for (const node of nodes) run.check('srv', {}, node);
   run.disk('critical');
-  for (const node of nodes) run.write({ kind: 'node.failed', v: 1, node, life: 1, evidence: {} });
+  for (const node of nodes) run.write({ kind: 'node.failed', node, life: 1, evidence: {} });
   run.seconds(30);
   expect(run.titles()).toEqual(['ops s0, s1, s2 and other hosts have failed, 31 problems in all']);
 });
@@ -144,7 +144,7 @@ const sixHosts = ['s1', 's2', 's3', 's4', 's5', 's6'];
 
 function beginOutage(run: Scenario): void {
   const counts = { total: 7, failing: 6, withinMs: 60_000 };
-  run.write({ kind: 'outage.begin', v: 1, scope: 'datacenter dc1', members: sixHosts, ...counts });
+  run.write({ kind: 'outage.begin', scope: 'datacenter dc1', members: sixHosts, ...counts });
 }
 
 test.each<[string, (run: Scenario, node: string) => void]>([

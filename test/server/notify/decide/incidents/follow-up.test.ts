@@ -164,7 +164,7 @@ test.each([
       output: '2 days are left',
       evidence: null,
     };
-    run.write({ kind: 'targets.status', v: 1, updates: [update] });
+    run.write({ kind: 'targets.results', updates: [update] });
     run.seconds(120);
     for (const queued of run.sent) expect(run.render(queued).text).not.toContain('This result is up to');
     return run.titles();
@@ -244,7 +244,7 @@ test('a group is only partly recovered while a host is down, and says what is op
 
 test('a group with a retired host is not called recovered', () => {
   const run = groupOfTwoNodes();
-  run.write({ kind: 'node.left', v: 1, node: 'db', life: 1, cause: 'operator' });
+  run.write({ kind: 'node.left', node: 'db', life: 1, cause: 'operator' });
   run.settle();
   const { title, text } = run.render(run.sent[1]!);
   expect(title).toMatch(/^db and web: 2 problems have ended after/);
@@ -318,13 +318,11 @@ test('the recovery of a host says why it was gone, alone and in a group, and cla
     const run = new Scenario({ receiver: 'ops', group: 'datacenter' });
     const nodes = Object.keys(reasons);
     for (const node of nodes) run.check('up', {}, node);
-    for (const node of nodes)
-      run.write({ kind: 'node.failed', v: 1, node, life: 1, evidence: declaredBy('s1') });
+    for (const node of nodes) run.write({ kind: 'node.failed', node, life: 1, evidence: declaredBy('s1') });
     run.seconds(120);
     for (const node of nodes)
       run.write({
         kind: 'node.alive',
-        v: 1,
         identity: identityOf(node),
         incarnation: 2,
         evidence: { ...reasons[node] },
@@ -346,7 +344,6 @@ test.each([2, 3])(
     for (let n = 0; n < crashes; n++) {
       run.write({
         kind: 'node.failed',
-        v: 1,
         node: 'web',
         life: run.fsm.fsm.state.catalog.node('web')!.life,
         evidence: {},
@@ -371,7 +368,7 @@ test('a flapping check that has failed throughout a silence is told as failing, 
   run.titles();
   run.write(silenceNodes('web'));
   run.disk('critical', 240);
-  run.write({ kind: 'silence.remove', v: 1, id: 'web' });
+  run.write({ kind: 'silence.remove', id: 'web' });
   run.seconds(120);
   run.disk('passing');
   expect(run.titles()).toEqual([critical, 'ops disk on web has recovered after 6 min']);

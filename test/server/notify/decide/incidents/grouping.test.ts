@@ -10,7 +10,6 @@ function detectOutages(run: Scenario): void {
   for (const { scope, total, members } of step.value.begun) {
     run.write({
       kind: 'outage.begin',
-      v: 1,
       scope,
       total,
       members: [],
@@ -25,7 +24,7 @@ function fleetOf(names: readonly string[], kind: string, ...routes: Route[]) {
   for (const node of names) run.check('up', {}, node);
   const fail = (node: string) => {
     if (kind === 'checks') run.check('up', { status: 'critical' }, node);
-    else run.write({ kind: 'node.failed', v: 1, node, life: 1, evidence: {} });
+    else run.write({ kind: 'node.failed', node, life: 1, evidence: {} });
   };
   return { run, fail };
 }
@@ -34,7 +33,7 @@ function fleetOf(names: readonly string[], kind: string, ...routes: Route[]) {
 function reportAbsence(run: Scenario, node: string, goneWallMs: number): void {
   const nodeId = run.fsm.fsm.state.catalog.node(node)!.id;
   const times = { goneWallMs, returnedWallMs: run.fsm.wallMs };
-  run.write({ kind: 'node.absence', v: 1, node, nodeId, state: 'failed', ...times, evidence: null });
+  run.write({ kind: 'node.absence', node, nodeId, state: 'failed', ...times, evidence: null });
 }
 
 const namesOf = (prefix: string, length: number) => Array.from({ length }, (_, n) => `${prefix}-${n}`);

@@ -10,7 +10,7 @@ function fleetOf(length: number, checkOf = (_node: string) => 'up', ...routes: R
   return {
     run,
     nodes,
-    kill: (node: string) => run.write({ kind: 'node.failed', v: 1, node, life: 1, evidence: {} }),
+    kill: (node: string) => run.write({ kind: 'node.failed', node, life: 1, evidence: {} }),
     fail: (node: string) => run.check(checkOf(node), { status: 'critical' }, node),
     totals: () => run.sent.splice(0).map(({ total }) => total),
   };

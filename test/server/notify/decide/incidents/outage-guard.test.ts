@@ -44,9 +44,9 @@ class Fleet extends FsmHarness {
     const found = this.report();
     for (const { scope, total, members } of found.begun) {
       const counts = { failing: members.length, total, withinMs: outageDefaults.withinMs };
-      this.commit({ kind: 'outage.begin', v: 1, scope, members: [...members], ...counts });
+      this.commit({ kind: 'outage.begin', scope, members: [...members], ...counts });
     }
-    for (const end of found.ended) this.commit({ kind: 'outage.end', v: 1, ...end });
+    for (const end of found.ended) this.commit({ kind: 'outage.end', ...end });
     return {
       begun: found.begun.map(({ scope, total, members }) => `${scope} ${members.length}/${total}`),
       ended: found.ended.map(({ scope }) => scope),
@@ -185,6 +185,6 @@ test('the critical checks of remote hosts are an outage of their own', () => {
   for (const node of names(10, 20)) addRemote(fleet, remoteIdentityOf(node));
   const records = [{ ...put(1, checkOf('disk', { status: 'critical' })), observedAtWallMs: fleet.wallMs }];
   for (const node of names(10, 15))
-    fleet.commit({ kind: 'journal', v: 1, identity: remoteIdentityOf(node), journalId: node, records });
+    fleet.commit({ kind: 'journal', identity: remoteIdentityOf(node), journalId: node, records });
   expect(fleet.survey().begun).toEqual(['remote hosts 5/10']);
 });

@@ -9,7 +9,6 @@ test('an outage that is too small for a receiver does not make its held-back pro
   const members = ['router', 'webshop', ...sites(6)];
   run.write({
     kind: 'outage.begin',
-    v: 1,
     scope: 'targets',
     members,
     total: 8,

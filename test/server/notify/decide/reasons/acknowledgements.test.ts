@@ -20,7 +20,7 @@ function who(harness: FsmHarness): string | null {
 
 function acknowledge(harness: FsmHarness, fields: { incident?: string; node?: string; check?: string }) {
   const target = { incident: '', node: '', check: '', ...fields };
-  return harness.commit({ kind: 'notify.acknowledge', v: 1, ...target, by: 'ann' });
+  return harness.commit({ kind: 'notify.acknowledge', ...target, by: 'ann' });
 }
 
 test('an acknowledgement applies to the failure of its time, and not to the next one', () => {

@@ -15,7 +15,7 @@ interface Story {
   readonly sent: readonly string[];
 }
 
-const endSilence = { kind: 'silence.remove', v: 1, id: 'web' } as const;
+const endSilence = { kind: 'silence.remove', id: 'web' } as const;
 const escalating: Route = { receiver: 'ops', escalate_after: '5m', escalate_to: 'boss' };
 
 /** `cart` depends on `disk`. */
@@ -33,7 +33,7 @@ const stories: Record<string, Story> = {
   unconfirmed: {
     play(run) {
       run.disk('critical', 10);
-      run.write({ kind: 'events.skip', v: 1, to: 1_000, reason: 'restored' });
+      run.write({ kind: 'events.skip', to: 1_000, reason: 'restored' });
     },
     says: 'unconfirmed: the servers have lost recent changes, and wait for a current result',
     sent: ['ops after 90 s'],

@@ -31,7 +31,7 @@ test.each([
 ])('web-1 reboots during the planned maintenance of %s', (node, titles) => {
   const run = shopOn({ 'web-1': {}, 'web-2': {} });
   const plan = { node, by: 'ann', reason: 'patches', untilWallMs: run.fsm.wallMs + 3_600_000 };
-  run.write({ kind: 'maintenance.setPlanned', v: 1, nodes: [plan] });
+  run.write({ kind: 'maintenance.setPlanned', nodes: [plan] });
   run.shutDown('web-1');
   run.seconds(60);
   // The host joins first, and registers its service later.

@@ -43,7 +43,6 @@ test('a silence applies to the failures that match, and to the node itself', () 
   const silence = { id: 'a', by: 'ann', reason: 'new disks', startWallMs: null, durationMs: 60_000 };
   fleet.commit({
     kind: 'silence.put',
-    v: 1,
     silence: { ...silence, recurring: null, match: { ...any, node: 'db-*' } },
   });
   expect(fleet.why('db-1', 'disk')).toBe('silence: new disks (ann)');
@@ -72,7 +71,6 @@ test('failures are marked in the event log while they are suppressed, but their 
   const silence = { id: 'a', by: 'ann', reason: 'new disks', startWallMs: null, durationMs: 60_000 };
   fleet.commit({
     kind: 'silence.put',
-    v: 1,
     silence: { ...silence, recurring: null, match: { ...any, node: 'db-*' } },
   });
   fleet.alive('db-1');
@@ -155,8 +153,8 @@ test('the metadata depends_on of a node applies to the node and its checks', () 
   const fleet = new Fleet();
   for (const node of ['router-1', 'router-2']) fleet.alive(node);
   const identity = { ...identityOf('web-1'), meta: { depends_on: 'router-1, router-2' } };
-  fleet.commit({ kind: 'node.alive', v: 1, identity, incarnation: 1 });
-  fleet.commit({ kind: 'journal', v: 1, identity, journalId: 'web-1', records: [put(1, checkOf('http'))] });
+  fleet.commit({ kind: 'node.alive', identity, incarnation: 1 });
+  fleet.commit({ kind: 'journal', identity, journalId: 'web-1', records: [put(1, checkOf('http'))] });
   expect(fleet.why('web-1')).toBeNull();
   fleet.failed('router-2');
   const expected = 'parent: router-2 is down';
@@ -174,7 +172,6 @@ test.each([
     const check = { ...checkOf('ping', { status: 'critical', definition }), node: 'switch-1' };
     fleet.commit({
       kind: 'catalog.register',
-      v: 1,
       node: { ...row, meta: null, skipUpdate: false },
       service: null,
       checks: [{ ...check, serviceName: '', serviceTags: [] }],

@@ -46,7 +46,7 @@ export function compareOnHistory(seed: number): Set<string> {
     harness.commit(body);
   };
   const hasWorld = seed % 3 !== 0;
-  if (hasWorld) commit({ kind: 'level.raise', v: 1, level: commandLevels.supported });
+  if (hasWorld) commit({ kind: 'level.raise', level: commandLevels.supported });
   const world = hasWorld && new World({ fleet: new Fleet(harness), fsm: harness, write: commit }, seed);
   /** The lanes with undelivered notifications, by receiver. */
   const queued = new Map(config.receivers.map(({ name }) => [name, new Set<string>()]));
@@ -163,7 +163,7 @@ function randomCommands(random: SeededRandom, incidents: readonly string[]): Com
   // The nodes from host-10 on depend on host-0.
   const set = (name: string) =>
     setCheck(name, status, { meta: name.length > 6 ? { depends_on: 'host-0' } : {} });
-  const outage = { v: 1, scope: 'datacenter dc1', total: nodes.length, failing: 0 } as const;
+  const outage = { scope: 'datacenter dc1', total: nodes.length, failing: 0 } as const;
   const choices: CommandBody[][] = [
     [set(node)],
     [set(node)],
@@ -181,7 +181,7 @@ function randomCommands(random: SeededRandom, incidents: readonly string[]): Com
           : { node, check: 'up' },
       ),
     ],
-    [random.chance(0.7) ? silenceCommand(node, node, 40_000) : { kind: 'silence.remove', v: 1, id: node }],
+    [random.chance(0.7) ? silenceCommand(node, node, 40_000) : { kind: 'silence.remove', id: node }],
     [
       random.chance(0.5)
         ? { kind: 'outage.begin', ...outage, members: nodes, withinMs: 60_000 }
@@ -215,7 +215,7 @@ function setInstance(random: SeededRandom, status: string): CommandBody {
 function setMaintenance(random: SeededRandom): CommandBody {
   const node = random.pick(instanceNodes);
   if (random.chance(0.6))
-    return { kind: 'catalog.deregister', v: 1, node, serviceId: '', checkId: nodeMaintenance };
+    return { kind: 'catalog.deregister', node, serviceId: '', checkId: nodeMaintenance };
   const check = checkOf(nodeMaintenance, { status: 'critical', type: 'maintenance' });
   return { ...setCheck(node, 'passing'), checks: [{ ...check, node, serviceName: '', serviceTags: [] }] };
 }
@@ -225,7 +225,6 @@ function deregister(random: SeededRandom): CommandBody {
   const part = random.pick([{}, { serviceId: 'db' }, { checkId: 'ready' }]);
   return {
     kind: 'catalog.deregister',
-    v: 1,
     node: random.pick(instanceNodes),
     serviceId: '',
     checkId: '',

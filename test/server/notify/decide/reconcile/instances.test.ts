@@ -15,7 +15,7 @@ test.each([{ service: 'shop' }, forServices.match])(
     expect(run.titles()).toEqual([]);
     run.seconds(650);
     expect(run.titles()).toEqual(serviceDown);
-    for (const node of ['web', 'other']) run.write({ kind: 'node.retire', v: 1, node, isLeaving: false });
+    for (const node of ['web', 'other']) run.write({ kind: 'node.retire', node, isLeaving: false });
     run.seconds(1);
     expect(run.titles()).toEqual([expect.stringContaining('was removed')]);
   },

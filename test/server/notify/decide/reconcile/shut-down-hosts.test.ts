@@ -84,7 +84,6 @@ test.each<[string, (run: Teams, host: string) => void]>([
     (run, node) =>
       run.write({
         kind: 'maintenance.setPlanned',
-        v: 1,
         nodes: [{ node, reason: 'patches', by: 'ann', untilWallMs: run.fsm.wallMs + 3_600_000 }],
       }),
   ],
@@ -101,7 +100,6 @@ test('the closing hours of a site hold the service back', () => {
   const run = started({ w1: { site: 'lisbon' }, w2: { site: 'lisbon' } });
   run.write({
     kind: 'site.closed',
-    v: 1,
     site: 'lisbon',
     reason: 'closed',
     untilWallMs: run.fsm.wallMs + 3_600_000,

@@ -101,7 +101,7 @@ test('the built-in check of a target has its receivers', () => {
       evidence: null,
     },
   }));
-  s.write({ kind: 'targets.status', v: 1, updates });
+  s.write({ kind: 'targets.results', updates });
   expect(told(s)).toEqual(['chat firing blog', 'mail firing shop']);
 });
 

@@ -32,10 +32,9 @@ export class JudgedCluster extends ProblemsHarness {
     };
     const core = new Decider(options, this);
     while (core.passClusterMs() <= this.clusterMs)
-      for (const batch of core.run(this) ?? []) super.apply({ kind: 'notify.save', v: 1, ...batch });
+      for (const batch of core.run(this) ?? []) super.apply({ kind: 'notify.save', ...batch });
     super.apply({
       kind: 'notify.save',
-      v: 1,
       put: [],
       remove: [],
       announcements: warningUpdates(state, null, this.wallMs),

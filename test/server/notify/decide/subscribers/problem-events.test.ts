@@ -133,7 +133,7 @@ test('a reboot is not heard, but a host that stays off is', () => {
   expect(heard()).toEqual([]);
   cluster.wait(1);
   expect(heard()).toEqual(['opened web-1/ critical']);
-  cluster.apply({ kind: 'node.retire', v: 1, node: 'web-1', isLeaving: false });
+  cluster.apply({ kind: 'node.retire', node: 'web-1', isLeaving: false });
   expect(heard()).toEqual(['resolved web-1/ passing']);
 });
 
@@ -190,7 +190,7 @@ test('a replaced silence changes the problems of its old and its new pattern', (
   }
   cluster.apply(silenceCommand('s', 'web-*', 60_000));
   cluster.apply(silenceCommand('s', 'db-*', 60_000));
-  cluster.apply({ kind: 'silence.remove', v: 1, id: 's' });
+  cluster.apply({ kind: 'silence.remove', id: 's' });
   expect(heard().slice(3)).toEqual([
     'changed web-1/disk critical silence: upgrade (ann)',
     'changed web-1/disk critical',
@@ -214,8 +214,8 @@ test('a service is suppressed while all of its causes are', () => {
 test('a warning of the servers is a problem', () => {
   const { cluster, heard } = clusterOf('s1');
   const warning = { kind: 'disk', subject: 'id-s1', node: 's1', output: '3 % free', receivers: [] } as const;
-  cluster.apply({ kind: 'warning.begin', v: 1, warning });
-  cluster.apply({ kind: 'warning.end', v: 1, offset: [...cluster.fsm.state.serverWarnings.keys()][0]! });
+  cluster.apply({ kind: 'warning.begin', warning });
+  cluster.apply({ kind: 'warning.end', offset: [...cluster.fsm.state.serverWarnings.keys()][0]! });
   expect(heard()).toEqual(['opened s1/_server_disk warning', 'resolved s1/_server_disk passing']);
 });
 

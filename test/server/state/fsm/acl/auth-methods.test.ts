@@ -11,7 +11,7 @@ import { FsmHarness } from '../../../fsm-harness.ts';
 let harness: FsmHarness;
 const acl = () => harness.fsm.state.acl;
 const putMethod = (name: string) =>
-  harness.commit({ kind: 'acl.authMethod.put', v: 1, method: methodOf({}, name) });
+  harness.commit({ kind: 'acl.authMethod.put', method: methodOf({}, name) });
 const login = (secret: string, fields: Partial<TokenInput> = {}, jwtHash = 'jwt') =>
   harness.commit({ ...loginOf(acl(), secret, fields), jwtHash }).error?.message;
 
@@ -22,19 +22,18 @@ beforeEach(() => {
 
 test('deleting an auth method deletes its rules and tokens, also changed ones, and no others', () => {
   login('a');
-  harness.commit({ kind: 'acl.token.put', v: 1, create: false, token: { ...tokenOf('a'), policies: [] } });
+  harness.commit({ kind: 'acl.token.put', create: false, token: { ...tokenOf('a'), policies: [] } });
   const methodIndex = putMethod('other').index;
   harness.commit({ ...loginOf(acl(), 'b'), authMethod: 'other', methodIndex });
   for (const authMethod of ['ci', 'other']) {
     harness.commit({
       kind: 'acl.bindingRule.put',
-      v: 1,
       create: true,
       rule: { ...ruleOf('service', 'a'), authMethod },
     });
   }
   expect([acl().tokens.size, acl().bindingRules.size]).toEqual([3, 2]);
-  harness.commit({ kind: 'acl.authMethod.delete', v: 1, name: 'ci' });
+  harness.commit({ kind: 'acl.authMethod.delete', name: 'ci' });
   expect([...acl().tokens.keys()]).toEqual([anonymousId, tokenOf('b').accessorId]);
   expect([...acl().bindingRules.values()]).toMatchObject([{ authMethod: 'other' }]);
 });
@@ -68,13 +67,13 @@ test('when logins have 50,000 tokens, an operator can still create one', () => {
   for (let n = 1; n < 50_000; n++) putToken(acl(), { ...row, accessorId: `${n}` });
   expect(login('b', {}, 'another JWT')).toMatch(/too many tokens from logins/);
   const token = { ...tokenOf('c'), policies: [] };
-  expect(harness.commit({ kind: 'acl.token.put', v: 1, create: true, token }).error).toBeNull();
+  expect(harness.commit({ kind: 'acl.token.put', create: true, token }).error).toBeNull();
 });
 
 test('a server that loads a snapshot counts the same logins as one that applied the commands', () => {
   for (const secret of ['a', 'b', 'c']) login(secret, { expiresInMs: 60_000 }, secret);
-  harness.commit({ kind: 'acl.token.put', v: 1, create: false, token: { ...tokenOf('a'), policies: [] } });
-  harness.commit({ kind: 'acl.token.delete', v: 1, accessorId: tokenOf('b').accessorId });
+  harness.commit({ kind: 'acl.token.put', create: false, token: { ...tokenOf('a'), policies: [] } });
+  harness.commit({ kind: 'acl.token.delete', accessorId: tokenOf('b').accessorId });
   const builder = new StateBuilder();
   for (const piece of encodeState(viewState(harness.fsm.state))) builder.addPiece(piece);
   expect(builder.finish().acl).toEqual(acl());

@@ -28,19 +28,19 @@ function tokenOf(n: number, fields: Partial<TokenInput> = {}): TokenInput {
 }
 
 function putToken(n: number, fields: Partial<TokenInput> = {}, create = true) {
-  const body = { kind: 'acl.token.put', v: 1, create, token: tokenOf(n, fields) } as const;
+  const body = { kind: 'acl.token.put', create, token: tokenOf(n, fields) } as const;
   return harness.commit(body).error?.message;
 }
 
 function putPolicy(n: number, name: string, create = true) {
   const policy = { id: idOf(n), name, description: '', rules: '', parsedRules: [], datacenters: [] };
-  return harness.commit({ kind: 'acl.policy.put', v: 1, create, policy }).error?.message;
+  return harness.commit({ kind: 'acl.policy.put', create, policy }).error?.message;
 }
 
 function bootstrap(n: number, resetIndex = 0) {
   const policies = [{ id: managementPolicyId, name: '' }];
   const token = tokenOf(n, { policies });
-  return harness.commit({ kind: 'acl.bootstrap', v: 1, token, resetIndex }).error?.message;
+  return harness.commit({ kind: 'acl.bootstrap', token, resetIndex }).error?.message;
 }
 
 test('a token can name its policies, and loses one that is deleted', () => {
@@ -48,7 +48,7 @@ test('a token can name its policies, and loses one that is deleted', () => {
   expect(putToken(2, { policies: [{ id: '', name: 'web' }] })).toBeUndefined();
   const policiesOf = () => harness.fsm.state.acl.tokens.get(idOf(2))?.policyIds;
   expect(policiesOf()).toEqual([idOf(1)]);
-  harness.commit({ kind: 'acl.policy.delete', v: 1, id: idOf(1) });
+  harness.commit({ kind: 'acl.policy.delete', id: idOf(1) });
   expect(policiesOf()).toEqual([]);
 });
 
@@ -65,7 +65,7 @@ test('invalid changes are rejected with the messages of Consul', () => {
   );
   expect(putToken(3, { policies: [{ id: '', name: 'nope' }] })).toBe('No such ACL policy with name "nope"');
   expect(putToken(3, {}, false)).toBe(`Cannot find token "${idOf(3)}"`);
-  const remove = harness.commit({ kind: 'acl.token.delete', v: 1, accessorId: anonymousId });
+  const remove = harness.commit({ kind: 'acl.token.delete', accessorId: anonymousId });
   expect(remove.error?.message).toBe('Delete operation not permitted on the anonymous token');
 });
 

@@ -7,9 +7,8 @@ import { AvailabilityHarness } from './harness.ts';
  * The target `blog` and its parent. `internet` notices a failure within 28 s, and `blog` a recovery within
  * 40 s.
  */
-function started(parent: object = { node: 'internet' }, output = '', level = 6, answer = {}) {
-  const harness = new AvailabilityHarness();
-  if (level > 5) harness.apply({ kind: 'level.raise', v: 1, level });
+function started(parent: object = { node: 'internet' }, output = '', level = 8, answer = {}) {
+  const harness = new AvailabilityHarness(level);
   const check = { id: 'port', tcp: 'example.com:443', timeout: '5s' };
   const checks = [
     { ...check, interval: '30s', depends_on: [parent] },
@@ -34,8 +33,7 @@ function started(parent: object = { node: 'internet' }, output = '', level = 6, 
       if (status === undefined) harness.pass(Number(step));
       else
         harness.apply({
-          kind: level < 7 ? 'targets.status' : 'targets.results',
-          v: 1,
+          kind: 'targets.results',
           updates: [{ target, revision, check, status, output, ...answer, evidence: null }],
         });
       harness.loadOwnSnapshot();
@@ -105,6 +103,17 @@ test.each([
     );
 });
 
+test('the finalization stores what the output of an agent of 1.5 says, and later outputs decide nothing', () => {
+  const { harness, play } = started(undefined, serverError, 7);
+  play('blog critical, 10');
+  harness.apply({ kind: 'level.raise', level: 8 });
+  expect(harness.fsm.state.catalog.check('blog', 'port')!.hasAnswered).toBe(true);
+  expect(play('internet critical, 300')).toBe('critical 310');
+  expect(started(undefined, serverError, 8).play('internet critical, blog critical, 300')).toBe(
+    'unknown 300',
+  );
+});
+
 test.each([
   [true, 'any wording', 'critical'],
   [false, serverError, 'unknown'],
@@ -117,8 +126,8 @@ test.each([
 );
 
 test('below level 7, an error is unknown time while the parent is in maintenance', () => {
-  const { harness, play } = started(undefined, serverError);
-  harness.apply({ kind: 'fleet.maintenance', v: 1, node: 'internet', enable: true, reason: 'new firmware' });
+  const { harness, play } = started(undefined, serverError, 6);
+  harness.apply({ kind: 'fleet.maintenance', node: 'internet', enable: true, reason: 'new firmware' });
   expect(play('internet critical, blog critical, 300')).toBe('unknown 300');
 });
 

@@ -25,7 +25,6 @@ export class AvailabilityHarness extends ProblemsHarness {
   fail(node: string): void {
     this.apply({
       kind: 'node.failed',
-      v: 1,
       node,
       life: this.fsm.state.catalog.node(node)!.life,
       evidence: null,
@@ -36,7 +35,6 @@ export class AvailabilityHarness extends ProblemsHarness {
     this.#term += 1;
     this.apply({
       kind: 'leader.elected',
-      v: 1,
       node: 's1',
       nodeId: 'id-s1',
       term: this.#term,
@@ -51,7 +49,6 @@ export class AvailabilityHarness extends ProblemsHarness {
     const checks = [{ ...check, node: name, serviceName: '', serviceTags: [] }];
     this.apply({
       kind: 'catalog.register',
-      v: 1,
       node: { ...node, skipUpdate: false },
       service: null,
       checks,
@@ -64,15 +61,14 @@ export class AvailabilityHarness extends ProblemsHarness {
 
   restore(snapshot: Uint8Array): void {
     const id = `restore-${this.fsm.state.index}`;
-    this.apply({ kind: 'restore.begin', v: 1, id });
+    this.apply({ kind: 'restore.begin', id });
     this.apply({
       kind: 'restore.piece',
-      v: 1,
       id,
       number: 1,
       records: encode(recordsIn(1, snapshot, commandLevels.supported)),
     });
-    this.apply({ kind: 'restore.finish', v: 1, id, pieces: 1 });
+    this.apply({ kind: 'restore.finish', id, pieces: 1 });
   }
 
   read(name = 'shop', kind: SubjectKind = 'service', now = this.now) {

@@ -92,7 +92,7 @@ function run(random: SeededRandom, days: number, rate: number) {
         (host.isFailed || random.unit() < 0.1)
       ) {
         if (host.isFailed)
-          cluster.apply({ kind: 'node.alive', v: 1, identity: identityOf(host.name), incarnation: 1 });
+          cluster.apply({ kind: 'node.alive', identity: identityOf(host.name), incarnation: 1 });
         else cluster.fail(host.name);
         host.isFailed = !host.isFailed;
       } else if (isChanged && !host.isFailed) {
@@ -107,7 +107,7 @@ function run(random: SeededRandom, days: number, rate: number) {
       cluster.send(host.name, ...(drafts as JournalDraft[]));
     }
     if (isExpectedBack && random.unit() < 0.05) {
-      cluster.apply({ kind: 'service.retire', v: 1, name: 'shop' });
+      cluster.apply({ kind: 'service.retire', name: 'shop' });
       isExpectedBack = false;
     }
     // After a time without a leader, the order of the hosts' reports would decide the down time of a removed

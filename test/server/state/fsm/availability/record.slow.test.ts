@@ -50,7 +50,7 @@ test('a host that was shut down and its instances are down until it is retired, 
   const cluster = shop();
   cluster.shutDown('web-1');
   cluster.pass(30);
-  cluster.apply({ kind: 'node.retire', v: 1, node: 'web-1', isLeaving: false });
+  cluster.apply({ kind: 'node.retire', node: 'web-1', isLeaving: false });
   cluster.pass(day);
   const figures = { upMs: 60_000, downMs: 30_000, unknownMs: 0, recovered: 0, isOngoing: false };
   expect(cluster.report({ withIncidents: true }).rows).toMatchObject([
@@ -102,14 +102,13 @@ test('an applied target and a cron job are in the report, with their maintenance
   const update = { target: 'blog', revision, output: '', evidence: null };
   cluster.pass(10);
   cluster.apply({
-    kind: 'targets.status',
-    v: 1,
+    kind: 'targets.results',
     updates: [
       { ...update, check: 'port', status: 'passing' },
       { ...update, check: '_agent_disagreement', status: 'critical' },
     ],
   });
-  cluster.apply({ kind: 'fleet.maintenance', v: 1, node: 'backup', enable: true, reason: '' });
+  cluster.apply({ kind: 'fleet.maintenance', node: 'backup', enable: true, reason: '' });
   cluster.pass(20);
   expect(cluster.report().rows).toMatchObject([
     { kind: 'target', name: 'blog', figures: { unknownMs: 10_000, upMs: 20_000, downMs: 0 } },
@@ -126,8 +125,7 @@ test('a check of a target that has not run yet does not hide the up time of its 
   const { index: revision } = cluster.define({ targets: [{ name: 'blog', checks }] });
   for (const status of ['passing', 'critical', 'passing']) {
     cluster.apply({
-      kind: 'targets.status',
-      v: 1,
+      kind: 'targets.results',
       updates: [{ target: 'blog', revision, check: 'port', status, output: '', evidence: null }],
     });
     cluster.pass(10);
@@ -166,7 +164,6 @@ test('an absence that is logged late is down time, and the rest of the time with
   const absence = { node: 'web-1', nodeId: 'id-web-1', state: 'failed', evidence: null } as const;
   cluster.apply({
     kind: 'node.absence',
-    v: 1,
     ...absence,
     goneWallMs: lostMs + 100_000,
     returnedWallMs: lostMs + 250_000,
@@ -244,7 +241,7 @@ test('a new cluster gets the past from snapshots in any order, and keeps its own
   for (let n = 0; n < 20; n++) outage(old, 100);
   old.target('gone', 'critical');
   outage(old, 15);
-  old.apply({ kind: 'catalog.deregister', v: 1, node: 'gone', serviceId: '', checkId: '' });
+  old.apply({ kind: 'catalog.deregister', node: 'gone', serviceId: '', checkId: '' });
   const older = old.save();
   outage(old, 20);
   old.target('blog', 'passing');
@@ -286,13 +283,13 @@ test.each([
     if (state === 'left') seen.shutDown('web-1');
     else seen.fail('web-1');
     seen.pass(seconds);
-    seen.apply({ kind: 'node.alive', v: 1, identity: identityOf('web-1'), incarnation: 2, evidence });
+    seen.apply({ kind: 'node.alive', identity: identityOf('web-1'), incarnation: 2, evidence });
     seen.register('web-1', 'a', 'passing');
     const loggedLate = shop();
     const goneWallMs = loggedLate.wallMs;
     loggedLate.pass(seconds);
     const absence = { node: 'web-1', nodeId: 'id-web-1', state, evidence, goneWallMs };
-    loggedLate.apply({ kind: 'node.absence', v: 1, ...absence, returnedWallMs: loggedLate.wallMs });
+    loggedLate.apply({ kind: 'node.absence', ...absence, returnedWallMs: loggedLate.wallMs });
     for (const cluster of [seen, loggedLate]) {
       cluster.pass(5);
       for (const spans of [cluster.spans(), cluster.spans('web-1', 'node')])

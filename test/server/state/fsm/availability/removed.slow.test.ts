@@ -11,7 +11,7 @@ test('a report says when removed nodes were forgotten, and they do not displace 
   for (let n = 0; n <= removedMax; n++) {
     cluster.target(`job-${n}`, 'passing');
     cluster.pass(1);
-    cluster.apply({ kind: 'catalog.deregister', v: 1, node: `job-${n}`, serviceId: '', checkId: '' });
+    cluster.apply({ kind: 'catalog.deregister', node: `job-${n}`, serviceId: '', checkId: '' });
   }
   cluster.loadOwnSnapshot();
   expect(cluster.report({ names: ['shop', 'job-0', 'job-1'] })).toMatchObject({
@@ -19,7 +19,7 @@ test('a report says when removed nodes were forgotten, and they do not displace 
     forgottenUntilWallMs: startMs + 61_000,
   });
   cluster.pass(402 * 86_400);
-  cluster.apply({ kind: 'node.retire', v: 1, node: 'web-1', isLeaving: true });
+  cluster.apply({ kind: 'node.retire', node: 'web-1', isLeaving: true });
   cluster.shutDown('web-1');
   expect([...cluster.fsm.state.tracks.node.removed.keys()]).toEqual(['web-1']);
 });

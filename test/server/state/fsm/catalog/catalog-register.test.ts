@@ -7,7 +7,7 @@ type Fields = Partial<Omit<Body<'catalog.register'>, 'kind' | 'v' | 'node'>>;
 function register(name: string, fields: Fields = {}, id = ''): Body<'catalog.register'> {
   const host = { address: '10.1.0.1', datacenter: 'dc1', taggedAddresses: null, meta: null };
   const node = { name, id, ...host, skipUpdate: false };
-  return { kind: 'catalog.register', v: 1, node, service: null, checks: [], ...fields };
+  return { kind: 'catalog.register', node, service: null, checks: [], ...fields };
 }
 
 function externalCheck(id: string, status: string, serviceId = '') {
@@ -80,7 +80,7 @@ test('deregister removes a check, a service or a node; unknown ids are ignored',
   harness.commit(register('db', { service: serviceOf('pg'), checks }));
   harness.newEvents();
   const deregister = (serviceId: string, checkId: string) =>
-    harness.commit({ kind: 'catalog.deregister', v: 1, node: 'db', serviceId, checkId });
+    harness.commit({ kind: 'catalog.deregister', node: 'db', serviceId, checkId });
   deregister('', 'disk');
   deregister('pg', '');
   deregister('', '');
@@ -97,7 +97,7 @@ test('gossip does not change external nodes', () => {
   harness.commit(register('db'));
   harness.newEvents();
   harness.failed('db');
-  harness.commit({ kind: 'node.left', v: 1, node: 'db', life: 1, cause: 'operator' });
+  harness.commit({ kind: 'node.left', node: 'db', life: 1, cause: 'operator' });
   harness.commitMembership(membershipOf(['id-s1']));
   expect(harness.newEvents()).toEqual([]);
 });
@@ -111,7 +111,7 @@ test.each([
   const harness = new FsmHarness();
   if (state !== 'unknown') harness.alive('db');
   if (state === 'failed') harness.failed('db');
-  if (state === 'left') harness.commit({ kind: 'node.left', v: 1, node: 'db', life: 1, cause: 'leave' });
+  if (state === 'left') harness.commit({ kind: 'node.left', node: 'db', life: 1, cause: 'leave' });
   harness.newEvents();
   harness.commit(register('db', { checks: [externalCheck(id, 'warning')] }, 'id-db'));
   expect(harness.newEvents()).toEqual(events);

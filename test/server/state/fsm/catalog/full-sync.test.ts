@@ -79,7 +79,7 @@ test('at the limit of rows, no service is left without a check, and fleet checks
     revision: 1,
   });
   checks.push(checkOf('disk', { definition: { FleetCheck: true } }));
-  const head = { kind: 'sync', v: 1, identity: identityOf('web-1'), journalId: 'j', revision: 0 } as const;
+  const head = { kind: 'sync', identity: identityOf('web-1'), journalId: 'j', revision: 0 } as const;
   const limit = { rowsMax: 100, bytesMax: 10_000_000, servicesMax: 100 };
   harness.commit({ ...head, services, checks, limit });
   const { catalog } = harness.fsm.state;

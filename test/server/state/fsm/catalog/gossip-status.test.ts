@@ -25,7 +25,7 @@ test('a node that leaves loses its checks and keeps its journal revision', () =>
   const harness = new FsmHarness();
   harness.journal('web-1', [put(1, checkOf('http')), put(2, checkOf('disk'))]);
   harness.newEvents();
-  harness.commit({ kind: 'node.left', v: 1, node: 'web-1', life: 1, cause: 'leave' });
+  harness.commit({ kind: 'node.left', node: 'web-1', life: 1, cause: 'leave' });
   expect(harness.newEvents()).toEqual(['node.left alive>left']);
   expect(harness.fsm.state.catalog.checksOf('web-1')).toEqual([]);
   harness.alive('web-1');
@@ -38,7 +38,7 @@ test('a server that leaves keeps its services and checks', () => {
   const harness = new FsmHarness();
   harness.alive('s1');
   harness.journal('s1', [put(1, checkOf('disk'))]);
-  harness.commit({ kind: 'node.left', v: 1, node: 's1', life: 1, cause: 'leave' });
+  harness.commit({ kind: 'node.left', node: 's1', life: 1, cause: 'leave' });
   const { catalog } = harness.fsm.state;
   expect(catalog.checksOf('s1').map((check) => [check.id, check.status])).toEqual([
     ['disk', 'passing'],
@@ -51,8 +51,8 @@ test('late evidence refers to the failure', () => {
   const harness = new FsmHarness();
   harness.alive('web-1');
   harness.failed('web-1');
-  harness.commit({ kind: 'node.evidence', v: 1, node: 'web-1', life: 1, evidence: declaredBy('web-3') });
-  harness.commit({ kind: 'node.evidence', v: 1, node: 'web-1', life: 9, evidence: declaredBy('web-3') });
+  harness.commit({ kind: 'node.evidence', node: 'web-1', life: 1, evidence: declaredBy('web-3') });
+  harness.commit({ kind: 'node.evidence', node: 'web-1', life: 9, evidence: declaredBy('web-3') });
   expect(harness.events.slice(1)).toMatchObject([
     { Kind: 'node.failed', Offset: 2, Evidence: declaredBy('web-2'), Cause: 'probe' },
     { Kind: 'node.evidence', Ref: 2, Evidence: declaredBy('web-3') },
@@ -64,9 +64,9 @@ test('reaping removes a failed node but no running node and no server', () => {
   const harness = new FsmHarness();
   for (const node of ['web-1', 's1']) {
     harness.alive(node);
-    harness.commit({ kind: 'node.reap', v: 1, node, life: 1 });
+    harness.commit({ kind: 'node.reap', node, life: 1 });
     harness.failed(node);
-    harness.commit({ kind: 'node.reap', v: 1, node, life: 1 });
+    harness.commit({ kind: 'node.reap', node, life: 1 });
   }
   expect(harness.fsm.state.catalog.names()).toEqual(['s1']);
   expect(harness.events.filter((event) => event.Kind === 'node.reaped')).toMatchObject([
@@ -105,7 +105,7 @@ test('a changed address emits no event', () => {
   harness.alive('web-1');
   harness.newEvents();
   const identity = { ...identityOf('web-1'), address: '10.0.0.9' };
-  harness.commit({ kind: 'node.alive', v: 1, identity, incarnation: 4 });
+  harness.commit({ kind: 'node.alive', identity, incarnation: 4 });
   expect(harness.newEvents()).toEqual([]);
   expect(harness.fsm.state.catalog.node('web-1')).toMatchObject({
     address: '10.0.0.9',
@@ -131,7 +131,7 @@ test('membership changes emit events with node names', () => {
 test('removing a server that left also removes its services and checks', () => {
   const remove = (harness: FsmHarness) => harness.commitMembership(membershipOf(['id-s1']));
   const leave = (harness: FsmHarness) =>
-    harness.commit({ kind: 'node.left', v: 1, node: 's2', life: 1, cause: 'leave' });
+    harness.commit({ kind: 'node.left', node: 's2', life: 1, cause: 'leave' });
   for (const steps of [
     [leave, remove],
     [remove, leave],
@@ -151,7 +151,7 @@ test('removing a server that left also removes its services and checks', () => {
 test('node.alive after the first journal of an agent keeps its node metadata', () => {
   const harness = new FsmHarness();
   const identity = { ...identityOf('web-1'), meta: { rack: '4' } };
-  harness.commit({ kind: 'journal', v: 1, identity, journalId: 'j', records: [] });
+  harness.commit({ kind: 'journal', identity, journalId: 'j', records: [] });
   harness.alive('web-1');
   expect(harness.fsm.state.catalog.node('web-1')?.meta).toEqual({ rack: '4' });
 });
@@ -161,7 +161,7 @@ test('a failure has its sentence and one shape of evidence, whatever an agent ha
   const sent = { a: declaredBy('web-2'), b: null, c: { Reason: 'refused', Gossip: 7 } };
   for (const [node, evidence] of Object.entries(sent)) {
     harness.alive(node);
-    harness.commit({ kind: 'node.failed', v: 1, node, life: 1, evidence });
+    harness.commit({ kind: 'node.failed', node, life: 1, evidence });
   }
   const unknown = { Output: 'The agent did not run, or could not be reached.', Evidence: noEvidence };
   expect(harness.events.filter(({ Kind }) => Kind === 'node.failed')).toMatchObject([

@@ -5,7 +5,7 @@ import { type FsmHarness, identityOf, serviceOf } from '../../../fsm-harness.ts'
 import { enrollRemote, harnessAtLevel2, remoteIdentityOf } from '../../../leader/liveness/remote-fixtures.ts';
 
 function rowAfter(harness: FsmHarness, identity: AgentIdentity) {
-  harness.commit({ kind: 'journal', v: 1, identity, journalId: 'journal', records: [] });
+  harness.commit({ kind: 'journal', identity, journalId: 'journal', records: [] });
   return harness.fsm.state.catalog.node(identity.node)!;
 }
 
@@ -14,7 +14,7 @@ test('a client agent that claims to be remote gains nothing', () => {
   const row = rowAfter(harness, remoteIdentityOf('web-1'));
   expect([row.remote, row.settings, row.address]).toEqual([undefined, {}, '10.0.0.1']);
   const evidence = { ...noEvidence, Site: 'call this number' };
-  harness.commit({ kind: 'node.failed', v: 1, node: 'web-1', life: 1, evidence });
+  harness.commit({ kind: 'node.failed', node: 'web-1', life: 1, evidence });
   expect(harness.events.at(-1)!.Evidence).toEqual(noEvidence);
 });
 

@@ -154,12 +154,12 @@ test('an agent cannot write rows of the leader', () => {
 test('a status change of a removed check is still an event', () => {
   const harness = new FsmHarness();
   harness.journal('web-1', [put(1, checkOf('http'))]);
-  harness.commit({ kind: 'catalog.deregister', v: 1, node: 'web-1', serviceId: '', checkId: 'http' });
+  harness.commit({ kind: 'catalog.deregister', node: 'web-1', serviceId: '', checkId: 'http' });
   harness.newEvents();
   harness.journal('web-1', [turned(2, 'http', 'critical')]);
   expect(harness.newEvents()).toEqual(['check.added >critical']);
 
-  harness.commit({ kind: 'node.left', v: 1, node: 'web-1', life: 1, cause: 'leave' });
+  harness.commit({ kind: 'node.left', node: 'web-1', life: 1, cause: 'leave' });
   harness.journal('web-1', [turned(3, 'http', 'passing'), put(4, checkOf('late'))]);
   expect(harness.newEvents()).toEqual(['node.left alive>left', 'check.changed >passing']);
   expect(harness.fsm.state.catalog.checksOf('web-1')).toEqual([]);
@@ -223,7 +223,7 @@ test('a check that fails right after its agent returns keeps its labels and star
   });
   agent.putCheck({ ...checkOf('http'), status: 'passing', definition });
   harness.journal('web-1', records);
-  harness.commit({ kind: 'node.left', v: 1, node: 'web-1', life: 1, cause: 'leave' });
+  harness.commit({ kind: 'node.left', node: 'web-1', life: 1, cause: 'leave' });
   harness.alive('web-1');
 
   agent.changeStatus('http', 'critical', 'refused', 'check');
@@ -259,7 +259,7 @@ test('a new output reaches the problem without an event, unless it is for anothe
 test('maintenance keeps its length if it begins before a host with a wrong clock has rejoined', () => {
   const harness = new FsmHarness();
   harness.journal('web-1', [put(1, checkOf('http'))]);
-  harness.commit({ kind: 'node.left', v: 1, node: 'web-1', life: 1, cause: 'leave' });
+  harness.commit({ kind: 'node.left', node: 'web-1', life: 1, cause: 'leave' });
   const TimeLimit = { ID: 1, DurationMs: 60_000, UntilMs: 60_000 };
   const check = { ...checkOf('_node_maintenance'), type: 'maintenance', status: 'critical' } as const;
   const record = put(2, { ...check, definition: { TimeLimit } });

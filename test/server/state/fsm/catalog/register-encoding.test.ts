@@ -1,6 +1,5 @@
 import { expect, test } from 'vitest';
 import type { z } from 'zod';
-import { encode } from '../../../../../proto/encoding/codec.ts';
 import { checkCommand, commandSchemas } from '../../../../../server/raft/consensus/command-schemas.ts';
 import { type CommandBody, decodeCommand, encodeCommand } from '../../../../../server/state/fsm/command.ts';
 import { EntryFailure, repetitionKey } from '../../../../../server/state/fsm/entry-failure.ts';
@@ -8,7 +7,6 @@ import { EntryFailure, repetitionKey } from '../../../../../server/state/fsm/ent
 /** Every field has another value, so that the test finds two fields that have changed places. */
 const complete = {
   kind: 'catalog.register',
-  v: 1,
   node: {
     name: 'db-1',
     id: 'id-1',
@@ -86,12 +84,4 @@ test.each<[string, CommandBody]>([
   expect(decodeCommand(data, 1)).toEqual(command);
   const failure = new EntryFailure({ index: 1, term: 1, kind: 'command', data }, 0, new Error());
   expect(repetitionKey(failure.body!)).toBe(repetitionKey(body));
-});
-
-test('a registration in a newer version stops the server instead of being read as version 1', () => {
-  const command = { wallMs: 2, clusterMs: 1, idempotencyKey: null };
-  const sameLists = encodeCommand({ ...command, body: { ...complete, v: 2 as never } });
-  const otherLists = encode({ ...command, body: [2, null] });
-  for (const data of [sameLists, otherLists])
-    expect(() => decodeCommand(data, 7)).toThrow('entry 7 has the command "catalog.register" in version 2,');
 });

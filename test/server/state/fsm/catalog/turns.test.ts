@@ -20,14 +20,14 @@ class Hosts extends Scenario {
   /** Asks for a turn, and returns `admitted` or what the host waits for. */
   ask(node: string, onePer = '', id = 1): string {
     const request = { node, id, durationMs: 600_000, onePer };
-    this.write({ kind: 'maintenance.beginTurn', v: 1, ...request });
+    this.write({ kind: 'maintenance.beginTurn', ...request });
     if (turnOf(this.fsm.fsm.state, node)?.id === id) return 'admitted';
     const blocker = blockerOf(this.fsm.fsm.state, request, this.fsm.wallMs)!;
     return `${blocker.node} ${blocker.reason}`;
   }
 
   endTurn(node: string): void {
-    this.write({ kind: 'maintenance.endTurn', v: 1, node, id: 1 });
+    this.write({ kind: 'maintenance.endTurn', node, id: 1 });
   }
 
   makeServers(...nodes: string[]): void {
@@ -43,7 +43,7 @@ class Hosts extends Scenario {
       by: 'ann',
       untilWallMs: this.fsm.wallMs + 60_000,
     }));
-    this.write({ kind: 'maintenance.setPlanned', v: 1, nodes: plans });
+    this.write({ kind: 'maintenance.setPlanned', nodes: plans });
   }
 }
 
@@ -148,7 +148,7 @@ test.each([
 test('hosts without a service take turns among themselves, also around a reboot', () => {
   const run = new Hosts();
   run.fleet.shutDown('web');
-  run.write({ kind: 'node.retire', v: 1, node: 'web', isLeaving: false });
+  run.write({ kind: 'node.retire', node: 'web', isLeaving: false });
   for (const node of ['n1', 'n2']) run.fleet.addHost(node);
   run.fleet.addHost('r1', { site: 'lyon' });
   expect(['n1', 'n2', 'w1', 'r1'].map((node) => run.ask(node))).toEqual([
@@ -173,9 +173,9 @@ test('a host that does not return blocks the others after its turn has run out, 
   run.fleet.shutDown('w2');
   expect(run.ask('w1')).toBe('w2 has its turn');
   run.seconds(601);
-  run.write({ kind: 'maintenance.expire', v: 1 });
+  run.write({ kind: 'maintenance.expire' });
   expect(run.ask('w1')).toBe('w2 is down');
-  run.write({ kind: 'node.retire', v: 1, node: 'w2', isLeaving: false });
+  run.write({ kind: 'node.retire', node: 'w2', isLeaving: false });
   expect(run.ask('w1')).toBe('admitted');
 });
 
@@ -196,7 +196,7 @@ test('retiring a host after a power cut ends its turn', () => {
   const run = new Hosts();
   run.ask('w2');
   run.fleet.fail('w2');
-  run.write({ kind: 'node.retire', v: 1, node: 'w2', isLeaving: false });
+  run.write({ kind: 'node.retire', node: 'w2', isLeaving: false });
   expect(run.ask('w1')).toBe('admitted');
 });
 
@@ -214,7 +214,6 @@ test('a host that sleeps, or whose site is closed, blocks nobody', () => {
   expect(run.ask('w1')).toBe('w3 is down');
   run.write({
     kind: 'site.closed',
-    v: 1,
     site: 'lyon',
     reason: 'night',
     untilWallMs: run.fsm.wallMs + 60_000,

@@ -18,16 +18,16 @@ function started(): FsmHarness {
   const harness = new FsmHarness();
   const rights = { policies: [], serviceIdentities: [], nodeIdentities: [], local: false };
   const token = { accessorId, secretHash: hashSecret('s'), description: '', ...rights, expiresInMs: hourMs };
-  harness.commit({ kind: 'acl.token.put', v: 1, create: true, token });
+  harness.commit({ kind: 'acl.token.put', create: true, token });
   const expiresWallMs = harness.wallMs + hourMs;
-  harness.commit({ kind: 'joinToken.create', v: 1, token: joinTokenOf('join', { expiresWallMs }) });
-  harness.commit({ kind: 'silence.put', v: 1, silence: { ...silence, id: 'now', startWallMs: null } });
+  harness.commit({ kind: 'joinToken.create', token: joinTokenOf('join', { expiresWallMs }) });
+  harness.commit({ kind: 'silence.put', silence: { ...silence, id: 'now', startWallMs: null } });
   return harness;
 }
 
 function step(harness: FsmHarness, stepMs: number): void {
   harness.wallMs += stepMs;
-  harness.commit({ kind: 'clock.step', v: 1, stepMs });
+  harness.commit({ kind: 'clock.step', stepMs });
 }
 
 function minutesLeft({ fsm: { state }, wallMs }: FsmHarness): number[] {
@@ -55,7 +55,7 @@ test.each([hourMs, 5.5 * hourMs, yearMs, -hourMs])(
   (stepMs) => {
     const harness = started();
     const startWallMs = startMs + 5 * hourMs;
-    harness.commit({ kind: 'silence.put', v: 1, silence: { ...silence, id: 'later', startWallMs } });
+    harness.commit({ kind: 'silence.put', silence: { ...silence, id: 'later', startWallMs } });
     for (const ms of [stepMs, -stepMs]) {
       step(harness, ms);
       expect(harness.fsm.state.silences.get('later')!.startWallMs).toBe(startWallMs);
@@ -68,7 +68,7 @@ test.each([yearMs, -yearMs])(
   (stepMs) => {
     const harness = started();
     const startWallMs = harness.wallMs - hourMs / 2;
-    harness.commit({ kind: 'silence.put', v: 1, silence: { ...silence, id: 'now', startWallMs } });
+    harness.commit({ kind: 'silence.put', silence: { ...silence, id: 'now', startWallMs } });
     for (const ms of [stepMs, -stepMs]) {
       step(harness, ms);
       expect(minutesLeft(harness)).toEqual([60, 60, 30]);
@@ -109,10 +109,10 @@ test('a snapshot that was taken while the clock was wrong extends nothing', () =
   step(harness, yearMs);
   const records = encode(recordsIn(1, encode(viewState(harness.fsm.state).records), commandLevels.supported));
   step(harness, -yearMs);
-  harness.commit({ kind: 'silence.remove', v: 1, id: 'now' });
-  harness.commit({ kind: 'restore.begin', v: 1, id: 'r' });
-  harness.commit({ kind: 'restore.piece', v: 1, id: 'r', number: 1, records });
-  expect(harness.commit({ kind: 'restore.finish', v: 1, id: 'r', pieces: 1 }).error).toBeNull();
+  harness.commit({ kind: 'silence.remove', id: 'now' });
+  harness.commit({ kind: 'restore.begin', id: 'r' });
+  harness.commit({ kind: 'restore.piece', id: 'r', number: 1, records });
+  expect(harness.commit({ kind: 'restore.finish', id: 'r', pieces: 1 }).error).toBeNull();
   expect(minutesLeft(harness)).toEqual([60, 60, 60]);
 });
 
@@ -120,7 +120,7 @@ test('a command with the time from before a step is not applied after it', () =>
   const harness = started();
   const { wallMs, clusterMs } = harness;
   step(harness, yearMs);
-  const body = { kind: 'silence.put', v: 1, silence: { ...silence, id: 'late', startWallMs: null } };
+  const body = { kind: 'silence.put', silence: { ...silence, id: 'late', startWallMs: null } };
   harness.commitRaw({ wallMs, clusterMs, clockSteps: 0, idempotencyKey: null, body });
   const { silences, events } = harness.fsm.state;
   expect([silences.has('late'), events.wallMs]).toEqual([false, harness.wallMs]);
@@ -130,7 +130,7 @@ test('a new leader skips indexes although it had not applied a step yet', () => 
   const harness = started();
   const { wallMs, clusterMs } = harness;
   step(harness, yearMs);
-  const body = { kind: 'indexes.skip', v: 1 };
+  const body = { kind: 'indexes.skip' };
   harness.commitRaw({ wallMs, clusterMs, clockSteps: 0, idempotencyKey: null, body });
   expect(harness.fsm.state.events.wallMs).toBe(harness.wallMs);
   expect(harness.alive('web-9').index).toBeGreaterThan((wallMs + yearMs) * 10);
@@ -138,7 +138,7 @@ test('a new leader skips indexes although it had not applied a step yet', () => 
 
 /** Records a period without a leader that ends now. */
 function electAfter(harness: FsmHarness, leaderlessSinceWallMs: number): void {
-  harness.commit({ kind: 'leader.elected', v: 1, node: 's1', nodeId: '', term: 9, leaderlessSinceWallMs });
+  harness.commit({ kind: 'leader.elected', node: 's1', nodeId: '', term: 9, leaderlessSinceWallMs });
 }
 
 test.each([hourMs, -hourMs])('a period without a leader moves with a step of %i ms', (stepMs) => {

@@ -26,31 +26,28 @@ class Cluster extends FsmHarness {
   constructor() {
     super();
     const initial = { host: hostOf('s1', 'server'), caFingerprint: 'ca', joinTokens: [] };
-    this.commit({ kind: 'enrollment.init', v: 1, ...initial, ...tokenFields() });
+    this.commit({ kind: 'enrollment.init', ...initial, ...tokenFields() });
     for (const [secret, fields] of Object.entries(tokens))
       this.commit({
-        kind: 'joinToken.createLimited',
-        v: 1,
+        kind: 'joinToken.create',
         token: joinTokenOf(secret, { role: 'remote', ...fields }),
       });
     for (const [node, secret] of Object.entries(hosts)) this.enroll(node, secret, node);
     for (const node of [...Object.keys(hosts), 'manual-1']) {
       this.startAgent(node);
-      this.commit({ kind: 'node.left', v: 1, node, life: 1, cause: 'leave' });
+      this.commit({ kind: 'node.left', node, life: 1, cause: 'leave' });
     }
   }
 
   startAgent(node: string, nodeId = `id-${node}`): void {
     const identity = { ...identityOf(node), nodeId, settings: { missingAfterMs: null } };
-    this.commit({ kind: 'node.alive', v: 1, identity, incarnation: 0 });
+    this.commit({ kind: 'node.alive', identity, incarnation: 0 });
   }
 
   enroll(node: string, secret: string, key = `new ${node}`): boolean {
     const role = tokens[secret]!.role ?? 'remote';
-    const kind = role === 'remote' ? 'enrollment.enrollRemote' : 'enrollment.enroll';
-    return (
-      this.commit({ kind, v: 1, ...applicant(node, secret, role, key), ...tokenFields() }).refusal === null
-    );
+    const kind = 'enrollment.enroll';
+    return this.commit({ kind, ...applicant(node, secret, role, key), ...tokenFields() }).refusal === null;
   }
 }
 
@@ -83,8 +80,8 @@ test('a rebuilt host gets its node, and nobody replaces it while it runs', () =>
 
 test('the name of a removed host is free', () => {
   const cluster = new Cluster();
-  cluster.commit({ kind: 'node.retire', v: 1, node: 'web-1', isLeaving: false });
-  cluster.commit({ kind: 'enrollment.revokeName', v: 1, node: 'manual-1' });
+  cluster.commit({ kind: 'node.retire', node: 'web-1', isLeaving: false });
+  cluster.commit({ kind: 'enrollment.revokeName', node: 'manual-1' });
   expect([cluster.enroll('web-1', 'remote'), cluster.enroll('manual-1', 'remote')]).toEqual([true, true]);
 });
 
@@ -105,8 +102,8 @@ test('a host that an operator has removed enrolls by itself only with a later to
       mayReturn(state, applicant(node, secret, 'remote')),
     );
   cluster.enroll('till-1', 'replace lisbon');
-  cluster.commit({ kind: 'node.retire', v: 1, node: 'laptop-1', isLeaving: false, evenIfAlive: true });
-  cluster.commit({ kind: 'joinToken.createLimited', v: 1, token: joinTokenOf('later', { role: 'remote' }) });
+  cluster.commit({ kind: 'node.retire', node: 'laptop-1', isLeaving: false, evenIfAlive: true });
+  cluster.commit({ kind: 'joinToken.create', token: joinTokenOf('later', { role: 'remote' }) });
   expect(returning('remote')).toEqual(['forgotten-1']);
   expect(returning('later')).toEqual(['laptop-1', 'forgotten-1']);
 });

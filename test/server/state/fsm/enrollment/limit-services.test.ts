@@ -12,7 +12,6 @@ class Cluster extends ProblemsHarness {
     const joinTokens = [joinTokenOf('any'), joinTokenOf('limited', { services: ['blog-*', '!blog-db'] })];
     this.apply({
       kind: 'enrollment.init',
-      v: 1,
       host: hostOf('s1', 'server'),
       caFingerprint: 'ca',
       joinTokens,
@@ -24,15 +23,15 @@ class Cluster extends ProblemsHarness {
   }
 
   enroll(secret: string): void {
-    this.apply({ kind: 'enrollment.enroll', v: 1, ...applicant('app', secret), ...tokenFields() });
+    this.apply({ kind: 'enrollment.enroll', ...applicant('app', secret), ...tokenFields() });
   }
 
   allow(...services: string[]): void {
-    this.apply({ kind: 'enrollment.services', v: 1, node: 'app', services });
+    this.apply({ kind: 'enrollment.services', node: 'app', services });
   }
 
   revoke(): void {
-    this.apply({ kind: 'node.retire', v: 1, node: 'app', isLeaving: false, evenIfAlive: true });
+    this.apply({ kind: 'node.retire', node: 'app', isLeaving: false, evenIfAlive: true });
   }
 
   sync(...names: string[]): void {
@@ -40,7 +39,6 @@ class Cluster extends ProblemsHarness {
     const checks = names.map((name) => checkOf(name, { serviceId: name }));
     this.apply({
       kind: 'sync',
-      v: 1,
       identity: identityOf('app'),
       journalId: 'j',
       revision: 100,
@@ -189,8 +187,8 @@ test.each(remedies)(
 );
 
 test.each<[string, CommandBody]>([
-  ['deregistered itself', { kind: 'catalog.deregister', v: 1, node: 'app', serviceId: '', checkId: '' }],
-  ['left', { kind: 'node.left', v: 1, node: 'app', life: 1, cause: 'leave' }],
+  ['deregistered itself', { kind: 'catalog.deregister', node: 'app', serviceId: '', checkId: '' }],
+  ['left', { kind: 'node.left', node: 'app', life: 1, cause: 'leave' }],
 ])('a host that has %s keeps no check beyond its revocation', (_, exit) => {
   const run = new Cluster('any');
   const write = setCheck('app', 'critical');
@@ -208,7 +206,6 @@ test('only a token that still exists allows the name of a revoked host again', (
   const admit = () =>
     ({
       kind: 'enrollment.admit',
-      v: 1,
       node: 'app',
       accessorId: enrolledNodes.get('app')!.accessorIds.agent,
     }) as const;
@@ -218,7 +215,6 @@ test('only a token that still exists allows the name of a revoked host again', (
   expect(revokedNames.has('app')).toBe(true);
   run.apply({
     kind: 'enrollment.enroll',
-    v: 1,
     ...applicant('app', 'any', 'client', 'new'),
     ...tokenFields(),
   });
@@ -235,14 +231,14 @@ test.each(['host', 'join token'])(
     run.register('app', 'b', 'critical');
     run.wait(70);
     run.deregister('app', 'b');
-    run.apply({ kind: 'node.retire', v: 1, node: 'app', isLeaving: true });
+    run.apply({ kind: 'node.retire', node: 'app', isLeaving: true });
     run.shutDown('app');
     run.loadOwnSnapshot();
-    run.apply({ kind: 'joinToken.revoke', v: 1, id: other!, withHosts: true });
-    run.apply({ kind: 'joinToken.revoke', v: 1, id: own! });
+    run.apply({ kind: 'joinToken.revoke', id: other!, withHosts: true });
+    run.apply({ kind: 'joinToken.revoke', id: own! });
     expect(run.down).toEqual(['shop']);
     if (revoked === 'host') run.revoke();
-    else run.apply({ kind: 'joinToken.revoke', v: 1, id: own!, withHosts: true });
+    else run.apply({ kind: 'joinToken.revoke', id: own!, withHosts: true });
     expect(run.down).toEqual([]);
   },
 );
@@ -251,7 +247,7 @@ test('a refused service does not keep the size warning', () => {
   const run = new Cluster('limited');
   const isWarnedAfter = (...names: string[]) => {
     run.apply({
-      ...{ kind: 'sync', v: 1, identity: identityOf('app'), journalId: 'j', revision: 100 },
+      ...{ kind: 'sync', identity: identityOf('app'), journalId: 'j', revision: 100 },
       services: names.map((name) => serviceOf(name)),
       checks: names.map((name) => checkOf(name, { serviceId: name })),
       limit: { rowsMax: 100, bytesMax: 1e6, servicesMax: 1 },

@@ -21,7 +21,7 @@ class Cluster extends FsmHarness {
       caFingerprint: 'ca',
       joinTokens: [joinTokenOf('client')],
     };
-    this.commit({ kind: 'enrollment.init', v: 1, ...initial, ...tokenFields() });
+    this.commit({ kind: 'enrollment.init', ...initial, ...tokenFields() });
     this.addToken('remote', {});
     this.addToken('lisbon', { site: 'lisbon', services: ['pos'] });
     this.addToken('porto', { site: 'porto' });
@@ -31,20 +31,20 @@ class Cluster extends FsmHarness {
 
   addToken(secret: string, fields: Partial<JoinTokenDraft>): void {
     const token = { ...joinTokenOf(secret, fields), role: 'remote' } as const;
-    this.commit({ kind: 'joinToken.createRemote', v: 1, token });
+    this.commit({ kind: 'joinToken.create', token });
   }
 
   /** Returns the reason of a refusal, or `enrolled`. */
   enroll(node: string, secret: string, role: Role = secret === 'client' ? 'client' : 'remote'): string {
-    const kind = role === 'remote' ? 'enrollment.enrollRemote' : 'enrollment.enroll';
-    const { refusal } = this.commit({ kind, v: 1, ...applicant(node, secret, role), ...tokenFields() });
+    const kind = 'enrollment.enroll';
+    const { refusal } = this.commit({ kind, ...applicant(node, secret, role), ...tokenFields() });
     return refusal === null ? 'enrolled' : refusal.outcome === 'refused' ? refusal.message : refusal.outcome;
   }
 
   readmit(node: string, site: string, issuedWallMs: number): void {
     const host = { ...hostOf(node), role: 'remote' } as const;
     const stated = { services: ['pos'], site, issuedWallMs };
-    this.commit({ kind: 'enrollment.readmitRemote', v: 1, host, ...stated, ...tokenFields() });
+    this.commit({ kind: 'enrollment.readmitRemote', host, ...stated, ...tokenFields() });
   }
 
   limits(node: string) {
@@ -85,14 +85,9 @@ test('the join token decides the site and the services of a remote host, which a
   expect(cluster.enroll('thief', 'lisbon', 'client')).toBe('this join token is for the role remote');
 });
 
-test('the commands of level 1 refuse the role remote, and drop a site', () => {
-  const enroll = { v: 1, ...applicant('till-1', 'lisbon', 'remote'), ...tokenFields() } as const;
-  expect(checkCommand({ kind: 'enrollment.enroll', ...enroll })).toBeInstanceOf(Error);
+test('a remote host cannot be enrolled again without the site and services of its certificate', () => {
+  const enroll = { ...applicant('till-1', 'lisbon', 'remote'), ...tokenFields() } as const;
   expect(checkCommand({ kind: 'enrollment.readmit', ...enroll })).toBeInstanceOf(Error);
-  const create = (fields: Partial<JoinTokenDraft>) =>
-    checkCommand({ kind: 'joinToken.create', v: 1, token: joinTokenOf('x', fields) });
-  expect(create({ role: 'remote' })).toBeInstanceOf(Error);
-  expect(create({ site: 'lisbon' })).toEqual(create({}));
 });
 
 test('a host changes its role or site with a join token, and only its newest certificate works', () => {
@@ -126,7 +121,7 @@ test('the certificate of a remote host works for a year after its expiry, but on
     ['remote'],
     [],
   ]);
-  cluster.commit({ kind: 'node.retire', v: 1, node: 'probe', isLeaving: false });
+  cluster.commit({ kind: 'node.retire', node: 'probe', isLeaving: false });
   cluster.readmit('probe', 'lisbon', 2 * startMs);
   expect([cluster.ports('probe', ''), cluster.ports('probe', 'lisbon')]).toEqual([[], []]);
 });

@@ -16,7 +16,6 @@ import { checkOf, FsmHarness, identityOf, membershipOf, put, startMs } from '../
 
 const initial = {
   kind: 'enrollment.init',
-  v: 1,
   host: hostOf('s1', 'server'),
   caFingerprint: 'ca',
   joinTokens: [joinTokenOf('join')],
@@ -36,26 +35,26 @@ class Cluster extends FsmHarness {
   }
 
   addToken(secret: string, fields: Partial<JoinTokenDraft>): void {
-    this.commit({ kind: 'joinToken.create', v: 1, token: joinTokenOf(secret, fields) });
+    this.commit({ kind: 'joinToken.create', token: joinTokenOf(secret, fields) });
   }
 
   /** The reason of a refusal, or `enrolled`. */
   enroll(node: string, { secret = 'join', role = 'client' as Role, key = node } = {}): string {
     const body = { ...applicant(node, secret, role, key), ...tokenFields() };
-    const { refusal } = this.commit({ kind: 'enrollment.enroll', v: 1, ...body });
+    const { refusal } = this.commit({ kind: 'enrollment.enroll', ...body });
     return refusal === null ? 'enrolled' : refusal.outcome === 'refused' ? refusal.message : refusal.outcome;
   }
 
   left(node: string, cause: 'leave' | 'operator' = 'leave'): void {
-    this.commit({ kind: 'node.left', v: 1, node, life: this.fsm.state.catalog.node(node)!.life, cause });
+    this.commit({ kind: 'node.left', node, life: this.fsm.state.catalog.node(node)!.life, cause });
   }
 
   retire(node: string, fields = {}) {
-    return this.commit({ kind: 'node.retire', v: 1, node, isLeaving: false, ...fields });
+    return this.commit({ kind: 'node.retire', node, isLeaving: false, ...fields });
   }
 
   access(secret: string) {
-    const state = () => this.fsm.state.acl;
+    const state = () => this.fsm.state;
     return new TokenAccess({
       clock: new VirtualClock(),
       datacenter: 'dc1',
@@ -94,9 +93,9 @@ class Cluster extends FsmHarness {
   }
 
   restore(records: Uint8Array): void {
-    this.commit({ kind: 'restore.begin', v: 1, id: 'r' });
-    this.commit({ kind: 'restore.piece', v: 1, id: 'r', number: 1, records });
-    expect(this.commit({ kind: 'restore.finish', v: 1, id: 'r', pieces: 1 }).error).toBeNull();
+    this.commit({ kind: 'restore.begin', id: 'r' });
+    this.commit({ kind: 'restore.piece', id: 'r', number: 1, records });
+    expect(this.commit({ kind: 'restore.finish', id: 'r', pieces: 1 }).error).toBeNull();
   }
 }
 
@@ -127,9 +126,9 @@ test('the tokens of a client host write only its own node, and that of DNS nothi
 
 test('after init nobody can bootstrap access control, and a second init brings no revoked token back', () => {
   const cluster = new Cluster();
-  const bootstrap = cluster.commit({ kind: 'acl.bootstrap', v: 1, token: tokenOf('thief'), resetIndex: 0 });
+  const bootstrap = cluster.commit({ kind: 'acl.bootstrap', token: tokenOf('thief'), resetIndex: 0 });
   expect(bootstrap.error?.code).toBe('PERMISSION_DENIED');
-  cluster.commit({ kind: 'joinToken.revoke', v: 1, id: joinTokenId(hashSecret('join')) });
+  cluster.commit({ kind: 'joinToken.revoke', id: joinTokenId(hashSecret('join')) });
   cluster.commit({ ...initial, ...tokenFields() });
   expect(cluster.enroll('web-1')).toContain('was revoked');
 });
@@ -161,7 +160,7 @@ const notRetired: Record<string, (cluster: Cluster) => unknown> = {
   'has left according to gossip': (cluster) => cluster.left('web-1', 'operator'),
   'was reaped': (cluster) => {
     cluster.failed('web-1');
-    cluster.commit({ kind: 'node.reap', v: 1, node: 'web-1', life: 1 });
+    cluster.commit({ kind: 'node.reap', node: 'web-1', life: 1 });
   },
   'was named in force-leave while it was alive': (cluster) => cluster.retire('web-1'),
 };
@@ -193,7 +192,7 @@ test('one key gets one name and one role, and no host replaces the token of anot
   const { host, joinSecretHash } = applicant('web-2');
   const secretHashes = { ...host.secretHashes, dns: hashSecret('s1-admin') };
   const body = { host: { ...host, secretHashes }, joinSecretHash, ...tokenFields() };
-  expect(cluster.commit({ kind: 'enrollment.enroll', v: 1, ...body }).refusal).not.toBeNull();
+  expect(cluster.commit({ kind: 'enrollment.enroll', ...body }).refusal).not.toBeNull();
   expect(cluster.access('s1-admin').allows('acl:write', '')).toBe(true);
 });
 
@@ -230,7 +229,7 @@ test('a removed host is told to make new secrets, also if one of its tokens now 
   cluster.retire('web-1', { evenIfAlive: true });
   const { secretHashes } = hostOf('web-1');
   const other = { ...applicant('web-2'), ...tokenFields() };
-  cluster.commit({ kind: 'enrollment.enroll', v: 1, ...other, host: { ...other.host, secretHashes } });
+  cluster.commit({ kind: 'enrollment.enroll', ...other, host: { ...other.host, secretHashes } });
   expect(cluster.enroll('web-1')).toBe('keyRevoked');
 });
 
@@ -246,7 +245,7 @@ test('with missing_after: never a host can reboot, and its name is free only whi
   const cluster = new Cluster();
   cluster.enroll('web-1');
   const identity = { ...identityOf('web-1'), settings: { missingAfterMs: null } };
-  const start = () => cluster.commit({ kind: 'node.alive', v: 1, identity, incarnation: 1 });
+  const start = () => cluster.commit({ kind: 'node.alive', identity, incarnation: 1 });
   start();
   cluster.left('web-1');
   expect(cluster.working('web-1')).toEqual(everything);
@@ -261,8 +260,8 @@ test('an unconfirmed leave does not free the name of a host with missing_after: 
   const cluster = new Cluster();
   cluster.enroll('web-1');
   const identity = { ...identityOf('web-1'), settings: { missingAfterMs: null } };
-  cluster.commit({ kind: 'node.alive', v: 1, identity, incarnation: 1 });
-  cluster.commit({ kind: 'node.left', v: 1, node: 'web-1', life: 1, cause: 'leave', isUnconfirmed: true });
+  cluster.commit({ kind: 'node.alive', identity, incarnation: 1 });
+  cluster.commit({ kind: 'node.left', node: 'web-1', life: 1, cause: 'leave', isUnconfirmed: true });
   expect(cluster.fsm.state.catalog.node('web-1')?.state).toBe('left');
   expect(cluster.enroll('web-1', { key: 'new' })).toContain('is taken');
   expect(cluster.working('web-1')).toEqual(everything);
@@ -273,7 +272,7 @@ test('a restore locks out no newer host, and lets no removed host or revoked tok
   const snapshot = cluster.save();
   cluster.enroll('new');
   cluster.retire('old', { evenIfAlive: true });
-  cluster.commit({ kind: 'joinToken.revoke', v: 1, id: joinTokenId(hashSecret('join')) });
+  cluster.commit({ kind: 'joinToken.revoke', id: joinTokenId(hashSecret('join')) });
   cluster.restore(snapshot);
   expect(cluster.working('new')).toEqual(everything);
   expect(cluster.working('s1')).toEqual(everything);
@@ -322,7 +321,7 @@ test('revoking a join token with its hosts removes also those that never started
   cluster.alive('s2');
   cluster.commitMembership(membershipOf(['id-s1', 'id-s2']));
   const revoke = (id: string, withHosts: boolean) =>
-    cluster.commit({ kind: 'joinToken.revoke', v: 1, id, withHosts });
+    cluster.commit({ kind: 'joinToken.revoke', id, withHosts });
   revoke(id, false);
   expect(cluster.working('hidden')).toEqual(everything);
   expect(revoke(id, true)).toMatchObject({ revoked: ['web-1', 'hidden'], servers: [] });

@@ -24,7 +24,7 @@ export class KvHarness extends FsmHarness {
   }
 
   write(...operations: KeyOperation[]) {
-    return this.commit({ kind: 'kv.write', v: 1, operations, bytesMax: this.bytesMax });
+    return this.commit({ kind: 'kv.write', operations, bytesMax: this.bytesMax });
   }
 
   set(key: string, value = 'x') {
@@ -32,7 +32,7 @@ export class KvHarness extends FsmHarness {
   }
 
   create(id: string, fields: Partial<SessionDraft> = {}) {
-    return this.commit({ kind: 'session.create', v: 1, id, session: sessionOf('db-1', fields) });
+    return this.commit({ kind: 'session.create', id, session: sessionOf('db-1', fields) });
   }
 
   acquire(key: string, session: string): boolean {
@@ -52,7 +52,7 @@ export class KvHarness extends FsmHarness {
   }
 
   expire(ids: string[], appliedIndex = this.fsm.state.index): void {
-    this.commit({ kind: 'session.expire', v: 1, ids, appliedIndex });
+    this.commit({ kind: 'session.expire', ids, appliedIndex });
   }
 
   sessions(): string[] {
@@ -75,10 +75,10 @@ export class KvHarness extends FsmHarness {
     const pieces = [...encodeState({ ...view, records: view.records.filter(isRestored) })];
     return () => {
       const id = `restore-${++this.#restores}`;
-      this.commit({ kind: 'restore.begin', v: 1, id });
+      this.commit({ kind: 'restore.begin', id });
       for (const [at, records] of pieces.entries())
-        this.commit({ kind: 'restore.piece', v: 1, id, number: at + 1, records });
-      this.commit({ kind: 'restore.finish', v: 1, id, pieces: pieces.length });
+        this.commit({ kind: 'restore.piece', id, number: at + 1, records });
+      this.commit({ kind: 'restore.finish', id, pieces: pieces.length });
     };
   }
 }

@@ -71,7 +71,7 @@ test('a snapshot has keys, locks and lock delays, also with more large values th
   const harness = new KvHarness();
   harness.hold('A');
   harness.hold('B');
-  harness.commit({ kind: 'session.destroy', v: 1, id: 'B' });
+  harness.commit({ kind: 'session.destroy', id: 'B' });
   const large = op('set', '', { value: 'x'.repeat(512 * 1024) });
   for (let n = 0; n < 100; n++) harness.write({ ...large, key: `large/${n}` });
   const { keys, sessions, sessionsOfNode, lockDelays } = reloaded(harness);
@@ -85,7 +85,7 @@ test('a restore brings back keys and locks, with higher indexes than any that a 
   harness.hold('old', { lockDelayNs: 0 });
   harness.set('k', 'saved');
   const restore = harness.save();
-  harness.commit({ kind: 'session.destroy', v: 1, id: 'old' });
+  harness.commit({ kind: 'session.destroy', id: 'old' });
   harness.hold('new');
   const { index } = harness.set('k', 'later');
   restore();
@@ -138,7 +138,7 @@ test.each<[string, (harness: KvHarness) => unknown]>([
     harness.acquire('A', 'B');
     restore();
     act(harness);
-    harness.commit({ kind: 'session.destroy', v: 1, id: 'A' });
+    harness.commit({ kind: 'session.destroy', id: 'A' });
     harness.wait(1);
     expect(harness.acquire('A', 'C')).toBe(false);
     harness.wait(60);

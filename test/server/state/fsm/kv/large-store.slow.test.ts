@@ -92,14 +92,14 @@ test('the last command of a restore loads no keys, also at a server that has sta
   const harness = filled(1_200);
   const pieces = [...encodeState(captureState(harness.fsm.state))];
   harness.write(op('delete-tree', ''));
-  harness.commit({ kind: 'restore.begin', v: 1, id: 'r' });
+  harness.commit({ kind: 'restore.begin', id: 'r' });
   for (const [at, records] of pieces.entries()) {
-    harness.commit({ kind: 'restore.piece', v: 1, id: 'r', number: at + 1, records });
+    harness.commit({ kind: 'restore.piece', id: 'r', number: at + 1, records });
     harness.fsm.replace(stateOf(structuredClone(viewState(harness.fsm.state).records)));
   }
   expect(harness.keys.rows.size).toBe(0);
   const load = vi.spyOn(KeyStore.prototype, 'load');
-  const { index } = harness.commit({ kind: 'restore.finish', v: 1, id: 'r', pieces: pieces.length });
+  const { index } = harness.commit({ kind: 'restore.finish', id: 'r', pieces: pieces.length });
   expect(load).not.toHaveBeenCalled();
   load.mockRestore();
   expect(harness.keys.rows.size).toBe(1_200);

@@ -14,11 +14,11 @@ function started() {
 
 function leave(harness: KvHarness, cause: 'leave' | 'operator' = 'leave') {
   const { life } = harness.fsm.state.catalog.node('db-1')!;
-  harness.commit({ kind: 'node.left', v: 1, node: 'db-1', life, cause });
+  harness.commit({ kind: 'node.left', node: 'db-1', life, cause });
 }
 
 function deregister(harness: KvHarness, fields: { serviceId?: string; checkId?: string } = {}) {
-  harness.commit({ kind: 'catalog.deregister', v: 1, node: 'db-1', serviceId: '', checkId: '', ...fields });
+  harness.commit({ kind: 'catalog.deregister', node: 'db-1', serviceId: '', checkId: '', ...fields });
 }
 
 const all = (end: string) => ['serf', 'disk', 'none'].map((id) => `${id} ${end}`);
@@ -63,14 +63,14 @@ test.each<[string, (harness: KvHarness) => unknown, string[]]>([
   ['force-leave', (h) => leave(h, 'operator'), all('leave (node.left)')],
   [
     '`rollcall leave`',
-    (h) => [h.commit({ kind: 'node.retire', v: 1, node: 'db-1', isLeaving: true }), leave(h)],
+    (h) => [h.commit({ kind: 'node.retire', node: 'db-1', isLeaving: true }), leave(h)],
     all('leave (node.left)'),
   ],
   ['a shutdown of 14 s', (h) => [leave(h), h.wait(14)], []],
   ['a shutdown of 15 s', (h) => [leave(h), h.wait(15)], all('leave (node.left)')],
   [
     'force-leave after a shutdown',
-    (h) => [leave(h), h.commit({ kind: 'node.retire', v: 1, node: 'db-1', isLeaving: false })],
+    (h) => [leave(h), h.commit({ kind: 'node.retire', node: 'db-1', isLeaving: false })],
     all('leave (node.retired)'),
   ],
   [
@@ -92,11 +92,7 @@ test.each<[string, (harness: KvHarness) => unknown, string[]]>([
     ['disk check (check.added)'],
   ],
   ['another agent with the name', (h) => [leave(h), h.alive('db-1', 'id-other')], all('leave (node.left)')],
-  [
-    'a destroyed session',
-    (h) => h.commit({ kind: 'session.destroy', v: 1, id: 'serf' }),
-    ['serf operator ()'],
-  ],
+  ['a destroyed session', (h) => h.commit({ kind: 'session.destroy', id: 'serf' }), ['serf operator ()']],
   [
     'an expired TTL after a failure',
     (h) => [h.failed('db-1'), h.expire(['serf', 'none'])],
@@ -117,7 +113,7 @@ test('a shutdown does not end a session with only a TTL before that, but `force-
   leave(harness);
   harness.wait(20);
   expect(harness.sessions()).toEqual(['patroni']);
-  harness.commit({ kind: 'node.retire', v: 1, node: 'db-1', isLeaving: false });
+  harness.commit({ kind: 'node.retire', node: 'db-1', isLeaving: false });
   expect(harness.sessions()).toEqual([]);
 });
 
@@ -140,7 +136,6 @@ test('a failure that is written late ends only the sessions from before it', () 
   const { node, nodeId } = identityOf('db-1');
   harness.commit({
     kind: 'node.absence',
-    v: 1,
     node,
     nodeId,
     state: 'failed',
@@ -188,7 +183,7 @@ test.each([
     const harness = new KvHarness();
     harness.hold('A', { behavior, lockDelayNs });
     harness.create('B');
-    const { index } = harness.commit({ kind: 'session.destroy', v: 1, id: 'A' });
+    const { index } = harness.commit({ kind: 'session.destroy', id: 'A' });
     expect(harness.keys.rows.get('A')).toEqual(row && expect.objectContaining(row));
     expect(harness.keys.indexOfKey('A')).toBe(index);
     harness.wait(1);
@@ -203,7 +198,7 @@ test('a lock delay is not shortened by the time that the end of its session took
   const harness = new KvHarness();
   harness.hold('A', { lockDelayNs: 5e9 });
   harness.create('B');
-  const { index } = harness.commit({ kind: 'session.destroy', v: 1, id: 'A' });
+  const { index } = harness.commit({ kind: 'session.destroy', id: 'A' });
   // The leader proposed this one before it had applied the end.
   harness.expire([], index - 1);
   harness.wait(60);
@@ -216,7 +211,7 @@ test('a new leader does not repeat a lock delay after which the key was acquired
   const harness = new KvHarness();
   harness.hold('A', { lockDelayNs: 1e9 });
   harness.create('B');
-  harness.commit({ kind: 'session.destroy', v: 1, id: 'A' });
+  harness.commit({ kind: 'session.destroy', id: 'A' });
   harness.wait(1);
   expect(harness.acquire('A', 'B')).toBe(true);
   harness.beginTerm();
@@ -228,14 +223,14 @@ test('a release has no lock delay', () => {
   harness.hold('A');
   harness.create('B');
   harness.write(operationOf('unlock', 'A', { session: 'A' }));
-  harness.commit({ kind: 'session.destroy', v: 1, id: 'A' });
+  harness.commit({ kind: 'session.destroy', id: 'A' });
   expect([harness.acquire('A', 'B'), harness.ends()]).toEqual([true, []]);
 });
 
 test('a new leader whose time of the cluster is ahead shortens neither a lock delay nor the wait for a restart', () => {
   const harness = started();
   harness.create('B', { node: 'db-2' });
-  harness.commit({ kind: 'session.destroy', v: 1, id: 'serf' });
+  harness.commit({ kind: 'session.destroy', id: 'serf' });
   leave(harness);
   harness.beginTerm();
   harness.clusterMs += 3_600_000;

@@ -6,7 +6,7 @@ import { FsmHarness } from '../../../fsm-harness.ts';
 function put(harness: FsmHarness, id: string, revision: number, endWallMs: number | null = null) {
   const content = { title: id, text: '', startWallMs: 0, endWallMs };
   const author = { by: 'Ada', token: '', isEditor: true };
-  return harness.commit({ kind: 'customerNotice.edit', v: 1, id, revision, content, author }).error?.message;
+  return harness.commit({ kind: 'customerNotice.put', id, revision, content, author }).error?.message;
 }
 
 function withNotices(count: number): FsmHarness {

@@ -73,7 +73,6 @@ test('notify.save is read from the Raft log as it was written, with and without 
     idempotencyKey: null,
     body: {
       kind: 'notify.save',
-      v: 1,
       put: [
         ['position', { offset: 3, sequence: 1 }],
         ['incident/chat/7', { id: '7', members: [told, 0, fullTold] }],

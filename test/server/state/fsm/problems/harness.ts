@@ -28,7 +28,7 @@ export class ProblemsHarness extends FsmHarness {
       observedAtWallMs: this.wallMs - (draft.ageMs ?? 0),
     }));
     const identity = { ...identityOf(node), ...(this.settings && { settings: this.settings }) };
-    this.apply({ kind: 'journal', v: 1, identity, journalId: 'j', records });
+    this.apply({ kind: 'journal', identity, journalId: 'j', records });
   }
 
   addCheck(node: string, id: string, fields: Partial<OwnCheck> = {}): void {
@@ -55,7 +55,6 @@ export class ProblemsHarness extends FsmHarness {
   shutDown(node: string): void {
     this.apply({
       kind: 'node.left',
-      v: 1,
       node,
       life: this.fsm.state.catalog.node(node)?.life ?? 0,
       cause: 'leave',
@@ -66,7 +65,7 @@ export class ProblemsHarness extends FsmHarness {
     for (let second = 0; second < seconds; second++) {
       this.wallMs += 1_000;
       this.clusterMs += 1_000;
-      if (dueCommand(this.fsm.state, this) !== null) this.apply({ kind: 'problems.expire', v: 1 });
+      if (dueCommand(this.fsm.state, this) !== null) this.apply({ kind: 'problems.expire' });
     }
   }
 

@@ -11,7 +11,7 @@ const meta = { ...Object.fromEntries(ids(22).map((id) => [id, 'x'.repeat(4_096)]
 function failChecks(run: ProblemsHarness, checkIds: string[]): void {
   const checks = checkIds.map((id) => checkOf(id, { status: 'critical' }));
   const identity = { ...identityOf('app'), meta };
-  run.apply({ kind: 'sync', v: 1, identity, journalId: 'j', revision: 0, services: [], checks });
+  run.apply({ kind: 'sync', identity, journalId: 'j', revision: 0, services: [], checks });
 }
 
 test('the problems of a node with many checks keep only the shorter metadata', () => {

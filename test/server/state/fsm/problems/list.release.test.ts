@@ -30,8 +30,8 @@ function randomStep(cluster: ProblemsHarness, step: number): void {
     pick([
       () => cluster.failed(node, life),
       () => cluster.shutDown(node),
-      () => cluster.apply({ kind: 'node.reap', v: 1, node, life }),
-      () => cluster.apply({ kind: 'node.retire', v: 1, node, isLeaving: false }),
+      () => cluster.apply({ kind: 'node.reap', node, life }),
+      () => cluster.apply({ kind: 'node.retire', node, isLeaving: false }),
     ]),
   ])();
 }
@@ -101,7 +101,6 @@ test('a receiver that cannot be reached is a critical problem of the servers', (
   const cluster = new ProblemsHarness();
   cluster.apply({
     kind: 'warning.begin',
-    v: 1,
     warning: { kind: 'delivery', subject: 'ops', node: 's1', output: '', receivers: [] },
   });
   expect(cluster.open('server')).toMatchObject([{ check: '_server_delivery', severity: 'critical' }]);

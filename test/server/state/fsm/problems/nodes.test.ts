@@ -18,11 +18,11 @@ test('a host that never returns keeps its problems and is missing until it is re
   expect(serviceCounts(cluster.fsm.state)).toEqual([{ name: 'shop', healthy: 0, expected: 1, stopped: 1 }]);
   cluster.wait(1);
   expect(cluster.open('node')).toMatchObject([{ status: 'missing', severity: 'critical' }]);
-  cluster.apply({ kind: 'node.reap', v: 1, node: 'web', life: 1 });
+  cluster.apply({ kind: 'node.reap', node: 'web', life: 1 });
   cluster.wait(900);
   expect(cluster.open()).toHaveLength(3);
   expect(cluster.events.filter(({ Kind }) => Kind === 'node.missing')).toHaveLength(1);
-  cluster.apply({ kind: 'node.retire', v: 1, node: 'web', isLeaving: false });
+  cluster.apply({ kind: 'node.retire', node: 'web', isLeaving: false });
   cluster.wait(1);
   expect(cluster.open()).toEqual([]);
 });
@@ -30,7 +30,7 @@ test('a host that never returns keeps its problems and is missing until it is re
 test('reconnect_timeout does not end the problem of a failed node', () => {
   const cluster = failing();
   cluster.failed('web');
-  cluster.apply({ kind: 'node.reap', v: 1, node: 'web', life: 1 });
+  cluster.apply({ kind: 'node.reap', node: 'web', life: 1 });
   cluster.wait(900);
   expect(cluster.open('node')).toMatchObject([{ status: 'failed' }]);
   cluster.alive('web');
@@ -41,7 +41,7 @@ test('reconnect_timeout does not end the problem of a failed node', () => {
 test.each(['leave', 'missing_after: never'])('%s retires the node', (way) => {
   const cluster = failing('web', way === 'leave' ? undefined : { missingAfterMs: null });
   cluster.alive('web');
-  if (way === 'leave') cluster.apply({ kind: 'node.retire', v: 1, node: 'web', isLeaving: true });
+  if (way === 'leave') cluster.apply({ kind: 'node.retire', node: 'web', isLeaving: true });
   cluster.shutDown('web');
   expect(cluster.open()).toEqual([]);
   cluster.wait(700);

@@ -84,7 +84,7 @@ test.each([
 test('retiring the service ends its problem and its down time', () => {
   const cluster = removed();
   cluster.newEvents();
-  for (let times = 0; times < 2; times++) cluster.apply({ kind: 'service.retire', v: 1, name: 'shop' });
+  for (let times = 0; times < 2; times++) cluster.apply({ kind: 'service.retire', name: 'shop' });
   expect(cluster.newEvents()).toEqual([expect.stringContaining('service.retired')]);
   cluster.wait(100);
   expect([cluster.open(), serviceCounts(cluster.fsm.state)]).toEqual([[], []]);

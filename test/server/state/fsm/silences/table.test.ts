@@ -16,7 +16,6 @@ function put(harness: FsmHarness, id: string, fields: Partial<SilenceDraft> = {}
   };
   return harness.commit({
     kind: 'silence.put',
-    v: 1,
     silence: { ...silence, ...fields },
     ...(host && { host }),
   });
@@ -26,7 +25,7 @@ test('a silence without a start begins at the time of its command, and is part o
   const harness = new FsmHarness();
   put(harness, 'a');
   put(harness, 'b', { startWallMs: 5 });
-  harness.commit({ kind: 'silence.remove', v: 1, id: 'b' });
+  harness.commit({ kind: 'silence.remove', id: 'b' });
   const builder = new StateBuilder();
   for (const piece of encodeState(viewState(harness.fsm.state))) builder.addPiece(piece);
   expect([...builder.finish().silences.values()]).toEqual([
