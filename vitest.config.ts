@@ -91,7 +91,7 @@ export default defineConfig({
         },
       },
       { extends: true, test: { name: 'simulations', include: [simulations], ...inSharedWorkers } },
-      { extends: true, test: { name: 'npm-git', include: [npmGit] } },
+      { extends: true, test: { name: 'npm-git', include: [npmGit], testTimeout: 600_000 } },
       {
         extends: true,
         test: {
