@@ -1,6 +1,8 @@
 import type { Severity } from '../../../proto/schema/notify/settings.ts';
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
 import type { SubscriberUpdate } from '../../state/fsm/notify/subscriber-updates.ts';
+import { entriesOf, type SavedRecords } from '../../state/fsm/notify/table.ts';
+import { eventLogReceiver } from '../notification.ts';
 
 /** What the leader stores about each problem between two passes. Times are cluster time in milliseconds. */
 
@@ -81,28 +83,52 @@ export interface PendingRecord {
 }
 
 /**
- * The flap detection state of one check or node. It is small, because it is stored for every check that has
- * changed in the last 20 minutes.
+ * The recent periods of one check, node or service: its failures (see `decide/alerts/flapping.ts`), or the
+ * warnings that one receiver has not been told of (see `decide/alerts/warnings.ts`).
  */
 export interface Flap {
-  /** Time of the newest sample, in milliseconds. */
+  /** When the record was written. */
   readonly atClusterMs: number;
-  /**
-   * The recent history as a bit field with one bit per sample, the newest in the lowest bit. A 1 is a status
-   * change, and a 0 is a minute without a change.
-   */
+  /** Unused, but a part of the stored format. */
   readonly samples: number;
+  /** Whether it was flapping at its last change. */
   readonly flapping: boolean;
-  /**
-   * The recent periods of a warning that the receiver has not been told of, oldest first. Such a record has a
-   * name of its own, and no samples. See `decide/alerts/warnings.ts`.
-   */
-  readonly periods?: readonly WarningPeriod[] | undefined;
+  /** Oldest first. A record without periods has expired. */
+  readonly periods?: readonly Period[] | undefined;
 }
 
-export interface WarningPeriod {
+export interface Period {
   readonly fromClusterMs: number;
+  /** `never` for a failure that has not ended. */
   readonly lengthMs: number;
   /** When the period stops counting. */
   readonly expiresClusterMs: number;
+}
+
+/** Returns the name of the record with the failures of a key. No configured receiver has such a name. */
+export function flapName(key: string, severity: Severity): string {
+  return `${eventLogReceiver}/${severity === 'warning' ? warningPrefix : ''}${key}`;
+}
+
+const warningPrefix = 'warning ';
+
+/** Returns the records that `flapName` names. */
+export function flapsOfProblems(
+  records: SavedRecords,
+): Array<{ key: string; severity: Severity; flap: Flap }> {
+  return entriesOf<Flap>(records, `flap/${eventLogReceiver}`).map(([name, flap]) =>
+    name.startsWith(warningPrefix)
+      ? { key: name.slice(warningPrefix.length), severity: 'warning', flap }
+      : { key: name, severity: 'critical', flap },
+  );
+}
+
+/** Returns the name of the record with the periods of a warning that the receiver has not been told of. */
+export function untoldName(receiver: string, key: string): string {
+  return `${receiver}/periods ${key}`;
+}
+
+/** Whether all periods are too old to count, so that the record can be deleted. */
+export function hasExpired({ periods }: Flap, nowClusterMs: number): boolean {
+  return (periods?.at(-1)?.expiresClusterMs ?? 0) <= nowClusterMs;
 }

@@ -8,7 +8,7 @@
  * | `position` | `Position` |
  * | `incident/RECEIVER/ID` | `Incident` |
  * | `progress/PROBLEM` | `ProblemRecord` |
- * | `flap/RECEIVER/KEY` | `Flap`; see `flapName` for warnings |
+ * | `flap/NAME` | `Flap`; see `flapName` and `untoldName` |
  * | `notice/SEQUENCE` | `QueuedNotification` that was not delivered yet |
  * | `failed/SEQUENCE` | `FailedNotification`, until it is sent again |
  * | `recent/0` … `recent/99` | `RecentNotification`, the newest in place of the oldest |

@@ -40,7 +40,7 @@ export const acknowledgementMethods = defineMethods(acknowledgementRpc, {
       const failing = findOpenProblems(fsm.state, raftNode, ({ id, subject }) =>
         body.incident === '' ? subject.node === body.node : id === body.incident,
       );
-      const open = withFlapping(request, failing).filter(
+      const open = withFlapping(fsm.state, raftNode, failing).filter(
         (each) => !each.isFlapping || body.incident !== '' || each.node === body.node,
       );
       // A node that was defined with `rollcall apply` (a cron job, or a host or URL that other agents check)

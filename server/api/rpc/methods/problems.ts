@@ -202,7 +202,7 @@ export async function readProblems(
     services: serviceCounts(state).filter(({ name }) => access.readsWhole('service', name)),
   };
   function* steps(): Work<ListedProblem[]> {
-    const all = keepsFlapping ? withFlapping(request, yield* listing) : yield* listing;
+    const all = keepsFlapping ? withFlapping(state, now, yield* listing) : yield* listing;
     const open = yield* filterSliced(all, (problem) => problem.ended === null && isWanted(problem));
     if (open.length === 0) return [];
     const notifications = yield* notificationsOf(state, all, context.notify.config(), now, access.readsAll);

@@ -16,7 +16,7 @@ export function acknowledgedBy(
   { acknowledgements, lostHistory }: Readonly<State>,
   problem: Problem,
   entries: ReadonlyArray<{ readonly incident: Pick<Incident, 'id'>; readonly told: ToldAlert }>,
-  isLasting: (told: ToldAlert) => boolean,
+  isFlapping: (told: ToldAlert) => boolean,
 ): string | null {
   if (acknowledgements.size === 0) return null;
   const flapping = entries.filter(
@@ -24,7 +24,7 @@ export function acknowledgedBy(
       told.flapping !== 'no' &&
       // Acknowledging a flapping check covers its further short failures, but not a later failure that
       // persists.
-      !isLasting(told) &&
+      isFlapping(told) &&
       (told.severity === 'critical' || problem.severity === 'warning'),
   );
   const warnings = entries.filter(({ told }) => told.warning && problem.severity === 'warning');
@@ -41,6 +41,10 @@ export function acknowledgedBy(
   const endedOffset = Math.max(
     lostHistory.offset,
     releasedOffset({ acknowledgements }, problem.key),
+    // One receiver has been told again of a failure that lasted, while the group of another may still wait.
+    ...flapping.map(({ told }) =>
+      told.flapping === 'lasting' && !told.isAcknowledged ? told.notifiedOffset : 0,
+    ),
     ...warnings.map(({ told }) => (told.warning!.addedClusterMs === null ? 0 : told.notifiedOffset)),
   );
   const by = (key: string, afterOffset = 0) => {

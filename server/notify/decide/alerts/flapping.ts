@@ -1,44 +1,68 @@
 /**
- * Detects checks and nodes that fail and recover too often: the third failure within about 15 minutes counts
- * as flapping. A status changes only after `failures_before_critical` results, so short failures do not
- * count.
+ * Says whether a check, node or service is flapping: from its third failure within 15 minutes, which
+ * `failure-count.ts` notes, until its status has not changed for 5 minutes. All receivers, the events
+ * `alert.*` and the lists of problems read this one state.
  */
-import type { Flap } from '../../records/problem-records.ts';
+import type { ToldAlert } from '../../../state/fsm/notify/table.ts';
+import { type Now, never } from '../../now.ts';
+import type { Flap, Period } from '../../records/problem-records.ts';
 
-/** Returns the name of a record. Warnings are counted apart, so that they make no critical problem flap. */
-export function flapName(receiver: string, key: string, subject: 'critical' | 'warning' | 'periods'): string {
-  return subject === 'critical' ? `${receiver}/${key}` : `${receiver}/${subject} ${key}`;
-}
-
-/** Three failures and the two recoveries between them. */
-const changesMin = 5;
-/** These changes, and 15 minutes between them. */
-const samplesMax = changesMin + 15;
-const sampleMs = 60_000;
-/**
- * Once a flapping check has been failing for this long without interruption, the receivers are told that the
- * check is failing instead of flapping.
- */
+export const windowMs = 15 * 60_000;
+const steadyMs = 300_000;
+/** A failure of a flapping check is told as an ordinary one when it has lasted this long without a break. */
 export const lastingMs = 60_000;
 
-/** Adds a failure or a recovery at `nowClusterMs`. A check's first result does not count as a change. */
-export function withChange(before: Flap | undefined, nowClusterMs: number): Flap {
-  const earlier = before === undefined ? 0 : samplesAt(before, nowClusterMs);
-  const samples = shift(earlier, 1) | 1;
-  const changes = samples.toString(2).replaceAll('0', '').length;
-  return { atClusterMs: nowClusterMs, samples, flapping: changes >= changesMin };
+/** `lasting` means that the check is still flapping, but its current failure has lasted for a minute. */
+export type FlapPhase = ToldAlert['flapping'];
+
+/** Warnings are counted apart, so that they make no critical problem flap. */
+export type FlapSubject = Pick<ToldAlert, 'key' | 'severity'>;
+
+/** The recent failures of a subject, oldest first. There is at least one. */
+export interface Failures extends Pick<Flap, 'flapping'> {
+  readonly periods: readonly Period[];
 }
 
-/** Whether all changes are too old to count, so that the state can be deleted. */
-export function hasExpired(flap: Flap, nowClusterMs: number): boolean {
-  return samplesAt(flap, nowClusterMs) === 0 && (flap.periods?.at(-1)?.expiresClusterMs ?? 0) <= nowClusterMs;
+/** `hasReached` says whether a cluster time has come. */
+export function phaseOf(
+  failures: Failures | undefined,
+  hasReached: (atClusterMs: number) => boolean,
+): FlapPhase {
+  if (!failures?.flapping || hasReached(changedClusterMsOf(failures) + steadyMs)) return 'no';
+  return isFailing(failures) && hasReached(lastingClusterMsOf(failures)) ? 'lasting' : 'yes';
 }
 
-function samplesAt({ atClusterMs, samples }: Flap, nowClusterMs: number): number {
-  return shift(samples, Math.max(0, Math.round((nowClusterMs - atClusterMs) / sampleMs)));
+/** Returns from when the current failure is not one of the short failures of a flapping check. */
+export function lastingClusterMsOf(failures: Failures | undefined): number {
+  return failures?.flapping ? changedClusterMsOf(failures) + lastingMs : -never;
 }
 
-/** Appends `count` samples that represent no change. */
-function shift(samples: number, count: number): number {
-  return count >= samplesMax ? 0 : (samples << count) & ((1 << samplesMax) - 1);
+export function isFailing(failures: Failures | undefined): boolean {
+  return failures?.periods.at(-1)?.lengthMs === never;
+}
+
+export function failuresInRecord(record: Flap | undefined): Failures | undefined {
+  return record?.periods && { flapping: record.flapping, periods: record.periods };
+}
+
+/**
+ * Returns what the open `alerts` of a subject say about its newest failure. They take the place of its
+ * record, which expires during a long failure, and is not restored from a backup.
+ */
+export function failuresInAlerts(alerts: readonly ToldAlert[], now: Now): Failures | undefined {
+  const fails = ({ severity, current }: ToldAlert) => current === severity || current === 'critical';
+  const told = alerts.find(({ flapping }) => flapping !== 'no') ?? alerts.find(fails);
+  if (told === undefined) return undefined;
+  const periods = [periodOf(now, told.changedClusterMs, fails(told) ? never : 0)];
+  return { flapping: told.flapping !== 'no', periods };
+}
+
+export function periodOf(now: Now, fromClusterMs: number, lengthMs: number): Period {
+  return { fromClusterMs, lengthMs, expiresClusterMs: now.clusterMs + windowMs };
+}
+
+/** Returns when the newest failure ended, or else began. */
+function changedClusterMsOf(failures: Failures): number {
+  const { fromClusterMs, lengthMs } = failures.periods.at(-1)!;
+  return fromClusterMs + (isFailing(failures) ? 0 : lengthMs);
 }

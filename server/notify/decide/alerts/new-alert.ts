@@ -2,7 +2,6 @@
  * Turns a pending alert into one that the receiver is told of. See `states.ts` for what happens to it then.
  */
 
-import type { Severity } from '../../../../proto/schema/notify/settings.ts';
 import { severitySinceWallMs } from '../../../../proto/schema/problem-json.ts';
 import type { Problem } from '../../../../proto/schema/rpc/problems.ts';
 import type { Incident, ToldAlert } from '../../../state/fsm/notify/table.ts';
@@ -10,7 +9,8 @@ import { hostOfProblem, sharedLabels, shortOutput } from '../../alert-list.ts';
 import type { Alert } from '../../notification.ts';
 import type { Pass } from '../reconcile/pass.ts';
 import type { ReceiverInput } from '../reconcile/types.ts';
-import { flapName, lastingMs } from './flapping.ts';
+import { waitMsOf } from '../routing/routing.ts';
+import { hasEarlierFailure } from './failure-count.ts';
 import type { PendingAlert } from './pending.ts';
 import { isNew } from './pending.ts';
 import { toldWarning, untoldOf } from './warnings.ts';
@@ -21,7 +21,7 @@ import { toldWarning, untoldOf } from './warnings.ts';
 export function newAlert(
   pass: Pass,
   receiver: ReceiverInput,
-  { kind }: Pick<Incident, 'kind'>,
+  { kind, scope }: Pick<Incident, 'kind' | 'scope'>,
   pending: PendingAlert,
 ): ToldAlert {
   const { problem, severity, recipient } = pending;
@@ -31,27 +31,13 @@ export function newAlert(
     each.receiver === receiver.name ? { ...each, isNotified: true } : each,
   );
   pass.changedRecords.set(problem.id, { ...record, due });
-  const isFlapping =
-    known === undefined ? pass.countChange(receiver.name, problem.key, severity) : known.flapping !== 'no';
   const warning = severity === 'warning' ? toldWarning(pass, problem, receiver.name, known) : undefined;
-  // Flap detection is off for warnings whose end waits, for Alertmanager, for mass failures and for missing
-  // hosts.
+  // Alertmanager needs every change, the end of some warnings waits anyway, and an outage must end in time
+  // for the next one to be announced.
   const mayFlap =
-    recipient.route.flapping &&
-    !warning?.endsAfterMs &&
-    receiver.refreshMs === null &&
-    kind !== 'combined' &&
-    problem.status !== 'missing';
-  // The end of a flapping check waits, so the receiver must have read that it flaps. A failure that has
-  // lasted a minute or outlasted its start period is an ordinary one, unless the check has flapped before it.
-  const lastedMs = pass.unchangedMs(problem.id);
-  const isLasting = lastedMs >= lastingMs;
-  const hasFlapped = pass.before.flap.get(flapName(receiver.name, problem.key, severity))?.flapping;
-  const wasStarting = severitySinceWallMs(problem, severity) < (problem.startPeriodUntilWallMs ?? -Infinity);
-  const isOrdinary = known === undefined && !hasFlapped && (isLasting || wasStarting);
-  const phase = known !== undefined && isLasting ? 'lasting' : 'yes';
-  const flapping = isFlapping && mayFlap && !isOrdinary ? phase : 'no';
-  const { earlierHealthyMs, ...start } = alertStart(pass, receiver.name, problem, severity, known);
+    recipient.route.flapping && receiver.refreshMs === null && !warning?.endsAfterMs && scope === '';
+  const flapping = mayFlap ? pass.flapPhase({ key: problem.key, severity }) : 'no';
+  const { earlierHealthyMs, ...start } = alertStart(pass, pending, known);
   const alert = {
     ...alertOf(recipient.instance ? { ...problem, ...recipient.instance } : problem, kind),
     ...start,
@@ -63,7 +49,7 @@ export function newAlert(
     ...(earlierHealthyMs !== 0 && { earlierHealthyMs }),
     severity,
     current: severity,
-    changedClusterMs: pass.now.clusterMs - (flapping === 'lasting' ? lastedMs : 0),
+    changedClusterMs: pass.now.clusterMs - (flapping === 'lasting' ? pass.unchangedMs(problem.id) : 0),
     notifiedClusterMs: pass.now.clusterMs,
     notifiedOffset: pass.offset,
     isAcknowledged: recipient.isInherited === true && pass.acknowledgedBy(problem) !== null,
@@ -116,17 +102,15 @@ export function alertOf(problem: Problem, kind: Incident['kind']): Alert {
  */
 function alertStart(
   pass: Pass,
-  receiver: string,
-  problem: Problem,
-  severity: Severity,
+  { problem, severity, recipient }: PendingAlert,
   known: ToldAlert | undefined,
 ): { sinceWallMs: number; healthyMs: number; earlierHealthyMs: number } {
-  const { before, now } = pass;
-  const { id, key, reopenedWallMs, healthyMs = 0 } = problem;
+  const { now } = pass;
+  const { id, reopenedWallMs, healthyMs = 0 } = problem;
   const sinceWallMs = severitySinceWallMs(problem, severity);
   const from = (wallMs: number) => ({ sinceWallMs: wallMs, healthyMs: 0, earlierHealthyMs: -healthyMs });
   const whole = { sinceWallMs, healthyMs, earlierHealthyMs: 0 };
-  const { presentMs, sinceMs } = untoldOf(pass, problem, receiver);
+  const { presentMs, sinceMs } = untoldOf(pass, problem, recipient.receiver);
   if (severity === 'warning' && known === undefined && presentMs > problem.failingMs) {
     const goodMs = sinceMs - presentMs;
     return { sinceWallMs: now.wallMs - sinceMs, healthyMs: goodMs, earlierHealthyMs: goodMs - healthyMs };
@@ -137,10 +121,8 @@ function alertStart(
     const { earlierHealthyMs = 0, alert } = known;
     return { sinceWallMs: alert.sinceWallMs, healthyMs: healthyMs + earlierHealthyMs, earlierHealthyMs };
   }
-  // Flap detection has the time of the last failure or recovery that concerned this receiver.
-  const wasNotified = (['critical', severity] as const).some((each) => {
-    const flap = before.flap.get(flapName(receiver, key, each));
-    return flap !== undefined && now.clusterMs - flap.atClusterMs <= now.wallMs - sinceWallMs;
-  });
+  const wasNotified =
+    reopenedWallMs - sinceWallMs - healthyMs >= waitMsOf(recipient) + recipient.route.groupWaitMs &&
+    (hasEarlierFailure(pass, problem, 'critical') || hasEarlierFailure(pass, problem, severity));
   return wasNotified ? from(reopenedWallMs) : whole;
 }

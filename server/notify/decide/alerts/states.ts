@@ -13,8 +13,8 @@
  * | `recovered` | The problem has ended. | its end, unless it fails again while that end waits |
  * | `replaced` | Another incident has taken the problem over. | for a program, the end of this alert |
  *
- * The end waits 5 minutes if the check has flapped, and 15 minutes after a warning of the default route. See
- * `incidents/follow-up-times.ts`.
+ * The end of a flapping alert waits until its problem is steady, and that of a warning of the default route
+ * waits 15 minutes. See `incidents/follow-up-times.ts`.
  */
 
 import type { Severity } from '../../../../proto/schema/notify/settings.ts';
@@ -32,7 +32,6 @@ export type AlertState =
   | 'recovered'
   | 'replaced';
 
-/** The state is not stored under its name, because the records must stay readable for release 1.4. */
 export function stateOf({ key, severity, current, flapping, isAcknowledged }: ToldAlert): AlertState {
   if (key === '') return 'replaced';
   if (current === null) return 'recovered';
@@ -58,9 +57,6 @@ export type AlertChange =
 /** What notifications show of an alert, and the problem that it follows. These fields decide no state. */
 export type AlertDetails = Pick<ToldAlert, 'problem' | 'alert' | 'earlierHealthyMs'>;
 
-/** A check or node stops flapping when its status has not changed for this long. */
-export const steadyMs = 300_000;
-
 /**
  * Returns the alert after a change. No other function changes the state of an alert. If a problem must be
  * told again, as after an acknowledgement has ended, a new pending alert takes the place of this one.
@@ -70,14 +66,9 @@ export function nextAlert(pass: Pass, receiver: string, told: ToldAlert, change:
   switch (change.kind) {
     case 'problem changed': {
       const next = { ...told, ...change.details, current: change.current };
-      // A check or host that was removed or retired cannot flap any more, and a missing host has been off for
-      // long.
-      const isGone =
-        next.alert.status === '' || next.alert.status === 'left' || told.alert.status === 'missing';
-      if (isGone || clusterMs - told.changedClusterMs >= steadyMs) next.flapping = 'no';
-      if (isOver(next) === isOver(told)) return next;
-      pass.countChange(receiver, told.key, told.severity);
-      return { ...next, changedClusterMs: clusterMs };
+      // An alert that fails again keeps its mark, because its receiver must still hear that it keeps failing.
+      if (told.flapping !== 'no' && isOver(next) && pass.flapPhase(told) === 'no') next.flapping = 'no';
+      return isOver(next) === isOver(told) ? next : { ...next, changedClusterMs: clusterMs };
     }
     case 'moved':
       // A chat would show the end of the warning in green, right after the critical message. So only programs
@@ -93,8 +84,8 @@ export function nextAlert(pass: Pass, receiver: string, told: ToldAlert, change:
       const problem = problemOf(pass, told);
       const warning = { ...toldWarning(pass, problem, receiver), improvedClusterMs: told.changedClusterMs };
       const next = { ...told, severity: 'warning', flapping: 'no', warning } as const;
-      // The acknowledgement was about the critical problem. If that improved before the upgrade to 1.4, the
-      // offset is unknown, and the acknowledgement lasts until the problem ends.
+      // The acknowledgement was about the critical problem. It can end only if the problem says when it has
+      // improved, which is optional in the stored row.
       if (problem.improvedOffset === undefined) return next;
       return { ...next, isAcknowledged: false, notifiedOffset: problem.improvedOffset };
     }

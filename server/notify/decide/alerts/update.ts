@@ -10,7 +10,7 @@ import type { IndexedAlert } from '../reconcile/incident-index.ts';
 import type { Pass } from '../reconcile/pass.ts';
 import type { ReceiverInput } from '../reconcile/types.ts';
 import { currentDetails } from './details.ts';
-import { continuesWithNextProblem, isOpen, nextAlert, problemOf, steadyMs } from './states.ts';
+import { continuesWithNextProblem, isOpen, nextAlert, problemOf } from './states.ts';
 import { toldWarning } from './warnings.ts';
 
 /** Returns the same object if nothing has changed. */
@@ -70,9 +70,8 @@ function currentSeverity(
   // For example, a receiver that gets only critical problems takes a warning for a recovery.
   if (!pass.recipients(problem).some(({ receiver }) => receiver === incident.receiver)) return null;
   if (severity === 'critical' || told.flapping === 'no') return severity;
-  // A check that flaps between critical and a warning is told as a warning only when it has been one for 5
-  // minutes.
-  return told.current !== 'critical' && pass.hasReached(told.changedClusterMs + steadyMs) ? severity : null;
+  // A check that flaps between critical and a warning is told as a warning only when it is steady.
+  return pass.flapPhase(told) === 'no' ? severity : null;
 }
 
 /** Whether the receiver has got this warning as a critical problem in another incident. */

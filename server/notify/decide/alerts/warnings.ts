@@ -15,10 +15,10 @@ import type { Problem } from '../../../../proto/schema/rpc/problems.ts';
 import { findingsOf } from '../../../../proto/wording/findings.ts';
 import type { ToldAlert } from '../../../state/fsm/notify/table.ts';
 import { never } from '../../now.ts';
-import type { ProblemRecord, WarningPeriod } from '../../records/problem-records.ts';
+import { type Period, type ProblemRecord, untoldName } from '../../records/problem-records.ts';
 import type { Pass } from '../reconcile/pass.ts';
 import { type Recipient, waitMsOf } from '../routing/routing.ts';
-import { flapName } from './flapping.ts';
+import { hasEarlierFailure } from './failure-count.ts';
 
 /** A period counts for this many times the wait of its route: for an hour, if the route waits 15 minutes. */
 const waitsPerWindow = 4;
@@ -79,7 +79,7 @@ function toldAlertOf(pass: Pass, problem: Problem, receiver: string): ToldAlert 
  */
 function periodsOf(pass: Pass, problem: Problem, receiver: string) {
   const { clusterMs } = pass.now;
-  const stored = pass.before.flap.get(flapName(receiver, problem.key, 'periods'))?.periods ?? [];
+  const stored = pass.before.flap.get(untoldName(receiver, problem.key))?.periods ?? [];
   const warning = pass.before.progress.get(problem.id)?.warning;
   const told = warning && toldAlertOf(pass, problem, receiver);
   const isUntold = (!told && !warning?.acknowledgedFindings) || hasFurtherFinding(warning, told);
@@ -117,8 +117,8 @@ export function countedMsMax(pass: Pass, problem: Problem, { route, receiver }: 
   // The end of an acknowledgement or of the start period is a release too, but their time counts.
   const wasAcknowledged = (warning?.sinceClusterMs ?? never) < (releasedClusterMs ?? -never);
   const wasStarting = pass.now.wallMs - releasedMs < (problem.startPeriodUntilWallMs ?? -never) + lateMs;
-  // A recovery deletes the record, so an outage before it counts only if the receiver has heard of it.
-  const wasTold = pass.before.flap.has(flapName(receiver, problem.key, 'critical'));
+  // A recovery deletes the record, so an outage before it counts only if it was an alert.
+  const wasTold = hasEarlierFailure(pass, problem, 'critical');
   const reopenedMs = wasTold ? never : pass.now.wallMs - (problem.reopenedWallMs ?? -never);
   return Math.min(wasAcknowledged || wasStarting ? never : Math.max(0, releasedMs), reopenedMs);
 }
@@ -132,9 +132,9 @@ export function notePeriod(pass: Pass, problem: Problem, receiver: string): void
   if (windowMs > 0) storePeriods(pass, problem, receiver, [...earlier, period].slice(-periodsMax));
 }
 
-function storePeriods(pass: Pass, { key }: Problem, receiver: string, periods: WarningPeriod[]): void {
+function storePeriods(pass: Pass, { key }: Problem, receiver: string, periods: Period[]): void {
   const record = { atClusterMs: pass.now.clusterMs, samples: 0, flapping: false, periods };
-  pass.changedFlaps.set(flapName(receiver, key, 'periods'), record);
+  pass.changedFlaps.set(untoldName(receiver, key), record);
 }
 
 /**
@@ -162,7 +162,7 @@ export function toldWarning(
   receiver: string,
   known?: ToldAlert,
 ): NonNullable<ToldAlert['warning']> {
-  const name = flapName(receiver, problem.key, 'periods');
+  const name = untoldName(receiver, problem.key);
   if (pass.before.flap.has(name) || pass.changedFlaps.has(name)) storePeriods(pass, problem, receiver, []);
   const isFurther = hasFurtherFinding(pass.record(problem.id)?.warning, known);
   const findings = new Set([...(known?.warning?.findings ?? []), ...hashedFindings(pass, problem)]);

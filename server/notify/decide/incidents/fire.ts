@@ -8,7 +8,6 @@ import { eventLogReceiver } from '../../notification.ts';
 import { overText } from '../../word/context-text.ts';
 import { isAboutNode } from '../../word/message-text.ts';
 import { withCause } from '../../word/summary.ts';
-import { flapName, withChange } from '../alerts/flapping.ts';
 import { newAlert } from '../alerts/new-alert.ts';
 import { isNew, type PendingAlert } from '../alerts/pending.ts';
 import { isOpen, nextAlert, problemOf } from '../alerts/states.ts';
@@ -42,7 +41,7 @@ export function fire(pass: Pass, receiver: ReceiverInput, group: AlertGroup): In
     0,
     Math.max(0, incidentAlertsMax - keys.size),
   );
-  // This comes first, because each new alert counts toward flapping.
+  // This comes first, because each new alert marks its problem as told.
   if (pending.length === 0 && kept.filter(isOpen).length + rest.length < pass.input.config.outage.min)
     return [];
   const others = fittingAlerts(pass, receiver, group, rest, [...added, ...kept]);
@@ -66,11 +65,14 @@ export function fire(pass: Pass, receiver: ReceiverInput, group: AlertGroup): In
     receiver.name === eventLogReceiver
       ? contentOf('firing', failing)
       : failingContent(pass, incident, failing);
-  const isFlapping = content.kind === 'firing' && failing.every(({ flapping }) => flapping === 'yes');
-  if (!isFlapping || !pending.every(isNew)) return [notify(pass, incident, content)];
+  // The end of a flapping alert waits, so its first message says that, also if this failure has lasted.
+  const isFlapping =
+    content.kind === 'firing' && pending.every(isNew) && failing.every(({ flapping }) => flapping !== 'no');
+  if (!isFlapping) return [notify(pass, incident, content)];
+  const kind = failing.every(({ flapping }) => flapping === 'yes') ? 'flapping' : 'firing';
   const context = [flappingText, content.context ?? []].flat().join('\n');
   const text = receiver.name !== eventLogReceiver && { context };
-  return [notify(pass, incident, { ...content, kind: 'flapping', ...text })];
+  return [notify(pass, incident, { ...content, kind, ...text })];
 }
 
 const flappingText =
@@ -89,10 +91,6 @@ function isOverAlready(pass: Pass, { incident, pending }: AlertGroup): boolean {
 function tellAsOver(pass: Pass, receiver: ReceiverInput, incident: Incident): Incident[] {
   const members = incident.members.map((told) => {
     const next = updatedAlert(pass, receiver, incident, told);
-    // `countChange` counts once in a step, but here the failure and its end are in the same step.
-    const name = flapName(receiver.name, told.key, told.severity);
-    if (incident.lane !== returnedLane)
-      pass.changedFlaps.set(name, withChange(pass.changedFlaps.get(name), pass.now.clusterMs));
     return { ...next, alert: withCause(next.alert, told.alert) };
   });
   const nodes = members.length === 1 ? 'This node was down, and was' : 'These nodes were down, and were';

@@ -4,12 +4,11 @@ import { isRemoteHost } from '../../../../proto/schema/catalog.ts';
 import type { IncidentHead, ToldAlert } from '../../../state/fsm/notify/table.ts';
 import { alertBytes } from '../../alert-list.ts';
 import { never } from '../../now.ts';
-import { lastingMs } from '../alerts/flapping.ts';
-import { isOpen, problemOf, stateOf, steadyMs } from '../alerts/states.ts';
+import { lastingClusterMsOf } from '../alerts/flapping.ts';
+import { isOpen, problemOf, stateOf } from '../alerts/states.ts';
 import { needsAttention } from '../alerts/update.ts';
 import type { AlertSummary } from '../reconcile/alert-summary.ts';
 import { groupingFactsOf, noAlerts } from '../reconcile/alert-summary.ts';
-import { inputOf } from '../reconcile/inputs.ts';
 import type { Pass } from '../reconcile/pass.ts';
 import { activeRecipients, reminderMsOf, soonestOf } from '../routing/routing.ts';
 
@@ -68,7 +67,7 @@ function mayTellEnd(pass: Pass, told: ToldAlert): boolean {
   return (
     hasLasted(endWaitMs(told)) &&
     (!isRemoteReturn(pass, told.alert) || hasLasted(journalMs)) &&
-    (told.flapping === 'no' || isDeregistered(pass, told.alert) || hasLasted(steadyMs))
+    (told.flapping === 'no' || pass.flapPhase(told) === 'no')
   );
 }
 
@@ -86,18 +85,6 @@ export function isRemoteReturn({ input }: Pass, { node, status }: ToldAlert['ale
   return status === 'alive' && isRemoteHost(input.state.catalog.node(node));
 }
 
-/**
- * The end of a flapping check does not wait if its instance was deregistered. Five minutes later, the message
- * would seem to be about the instance that has replaced it.
- */
-function isDeregistered({ input, inputs }: Pass, { node, service }: ToldAlert['alert']): boolean {
-  if (node !== '') inputs.add(inputOf('nodeSettings', node));
-  const { catalog } = input.state;
-  return (
-    service !== '' && catalog.node(node)?.state === 'alive' && catalog.service(node, service) === undefined
-  );
-}
-
 /** Returns from when on the last notification must be corrected; `never` if it is still true. */
 function outdatedClusterMsOf(pass: Pass, { receiver }: IncidentHead, told: ToldAlert): number {
   const state = stateOf(told);
@@ -106,5 +93,5 @@ function outdatedClusterMsOf(pass: Pass, { receiver }: IncidentHead, told: ToldA
   const problem = problemOf(pass, told);
   const hasRoute = pass.recipients(problem).some((each) => each.receiver === receiver);
   const isOutsideHours = hasRoute && pass.recipient(problem, receiver) === undefined;
-  return isOutsideHours || !needsAttention(pass, told) ? never : told.changedClusterMs + lastingMs;
+  return isOutsideHours || !needsAttention(pass, told) ? never : lastingClusterMsOf(pass.failures(told));
 }

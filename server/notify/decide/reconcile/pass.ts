@@ -4,10 +4,17 @@ import type { ToldAlert } from '../../../state/fsm/notify/table.ts';
 import { type Inputs, inputKinds } from '../../../state/fsm/problems/change-feed.ts';
 import { endClusterMsOf } from '../../../state/fsm/problems/start-period.ts';
 import { earliest, type Now, never } from '../../now.ts';
-import type { Flap, ProblemRecord } from '../../records/problem-records.ts';
+import { type Flap, flapName, type ProblemRecord } from '../../records/problem-records.ts';
 import type { NewNotification } from '../../records/records.ts';
 import { acknowledgedBy } from '../alerts/acknowledgement.ts';
-import { flapName, lastingMs, withChange } from '../alerts/flapping.ts';
+import {
+  type Failures,
+  type FlapPhase,
+  type FlapSubject,
+  failuresInAlerts,
+  failuresInRecord,
+  phaseOf,
+} from '../alerts/flapping.ts';
 import type { Suppression } from '../reasons/reason.ts';
 import { formerSubjects } from '../routing/instance-subjects.ts';
 import { forRoutes, namedReceivers } from '../routing/named-receivers.ts';
@@ -252,22 +259,25 @@ export class Pass {
   acknowledgedBy(problem: Problem): string | null {
     const causes = this.causes(problem);
     if (this.input.state.acknowledgements.size === 0) return null;
-    const isLasting = ({ current, changedClusterMs }: ToldAlert) =>
-      current !== null && this.hasReached(changedClusterMs + lastingMs);
-    const by = (each: Problem) => acknowledgedBy(this.input.state, each, this.alertsOf(each), isLasting);
+    const isFlapping = (told: ToldAlert) => this.flapPhase(told) === 'yes';
+    const by = (each: Problem) => acknowledgedBy(this.input.state, each, this.alertsOf(each), isFlapping);
     // In lists, a check or node has its root as a cause, but is not acknowledged with that root.
     const inherited = problem.kind === 'service' ? causes.map(by) : [];
     return by(problem) ?? (inherited.includes(null) ? null : (inherited[0] ?? null));
   }
 
-  /**
-   * Records a failure or recovery for flap detection, at most once per step. Returns whether the node,
-   * check or service is now flapping for this receiver.
-   */
-  countChange(receiver: string, key: string, severity: Severity): boolean {
-    const name = flapName(receiver, key, severity);
-    const flap = withChange(this.before.flap.get(name), this.now.clusterMs);
-    this.changedFlaps.set(name, flap);
-    return flap.flapping;
+  failures({ key, severity }: FlapSubject): Failures | undefined {
+    const name = flapName(key, severity);
+    const stored = failuresInRecord(this.changedFlaps.get(name) ?? this.before.flap.get(name));
+    if (stored !== undefined) return stored;
+    const alerts = this.before.incidents.alertsOf(key).map(({ told }) => told);
+    return failuresInAlerts(
+      alerts.filter((told) => told.severity === severity),
+      this.now,
+    );
+  }
+
+  flapPhase(subject: FlapSubject): FlapPhase {
+    return phaseOf(this.failures(subject), (atClusterMs) => this.hasReached(atClusterMs));
   }
 }

@@ -25,8 +25,8 @@ import { allRows, rowWithKey } from '../../../state/fsm/problems/state.ts';
 import { type State, tableIndex } from '../../../state/fsm/state.ts';
 import { eventLogReceiver } from '../../notification.ts';
 import { never } from '../../now.ts';
-import type { Flap, ProblemRecord } from '../../records/problem-records.ts';
-import { hasExpired } from '../alerts/flapping.ts';
+import { type Flap, hasExpired, type ProblemRecord } from '../../records/problem-records.ts';
+import { countFailure, noteChanges } from '../alerts/failure-count.ts';
 import { type FoundAlerts, findPending, receiversOf } from '../alerts/pending.ts';
 import { updatedAlert } from '../alerts/update.ts';
 import { fire } from '../incidents/fire.ts';
@@ -77,10 +77,7 @@ export class Reconciler {
   readonly #problems = new KnownProblems();
   readonly #incidents = new IncidentIndex();
   readonly #records = new Map<string, ProblemRecord>();
-  /**
-   * The flap detection states, in the order of their last change. That is also the order in which they
-   * expire.
-   */
+  /** In the order of their last change, which is also the order in which they are deleted. */
   readonly #flap = new Map<string, Flap>();
   /** What each key has added to the queues of the receivers. */
   readonly #found = new Map<string, ReadonlyArray<readonly [PendingQueue, FoundAlerts]>>();
@@ -365,6 +362,7 @@ export class Reconciler {
    */
   #evaluate(pass: Pass, key: string): Array<[IndexedAlert, ToldAlert]> {
     pass.begin(this.#seenOffsets.get(key));
+    noteChanges(pass, key);
     const problems = pass.problemsWithKey(key).filter((problem) => {
       const record = recordOf(pass, problem);
       if (record !== null)
@@ -382,6 +380,7 @@ export class Reconciler {
         .map(([{ indexed, incident }, told]) => ({ indexed, incident, told }));
       return [[receiver.queue, findPending(pass, receiver, problems, known)] as const];
     });
+    for (const problem of problems) countFailure(pass, problem);
     if (alerts.length > 0) this.#alertKeys.add(key);
     for (const standIn of problems.flatMap((problem) => standInOf(pass, problem) ?? [])) {
       pass.inputs.add(inputOf('heldBy', standIn));

@@ -51,11 +51,7 @@ export interface Notified {
   readonly incident: ReadonlyMap<string, Incident>;
   /** The notification state of each problem, by problem id. */
   readonly progress: ReadonlyMap<string, ProblemRecord>;
-  /**
-   * The flap detection state, keyed by `flapName`.
-   * Flapping is detected separately for each receiver, counting only the status changes that are routed to
-   * that receiver.
-   */
+  /** The recent failures and untold warnings, keyed by `flapName` and `untoldName`. */
   readonly flap: ReadonlyMap<string, Flap>;
 }
 

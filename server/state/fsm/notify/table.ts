@@ -84,9 +84,8 @@ const toldAlert = z.object({
   /** Whether the receiver was told that someone has acknowledged the problem. */
   isAcknowledged: z.boolean(),
   /**
-   * Whether the node, check or service is flapping, in which case short recoveries are not notified.
-   * `lasting` means that it was flapping, then kept failing, and the receiver has been told about that
-   * continuous failure.
+   * What the receiver was told: that the problem is flapping, or with `lasting`, that it keeps failing. In both
+   * cases, short recoveries are not told while the problem flaps.
    */
   flapping: z.enum(['no', 'yes', 'lasting']),
   /**

@@ -67,14 +67,21 @@ test.each([0, 20])('a third failure, %i s after a reboot, is ordinary, and ends 
   expect(run.titles()).toEqual([critical, 'ops disk on web has recovered after 2 min']);
 });
 
-test('failures that outlast a long `delay` are told as flapping from the fourth on', () => {
+test('failures that outlast a long `delay` are one alert from the third on, which says that it waits', () => {
   const run = new Scenario({ receiver: 'ops', delay: '70s' });
   for (let n = 0; n < 6; n++) {
     run.disk('critical', 80);
     run.disk('passing', 70);
   }
   const ordinary = [critical, 'ops disk on web has recovered after 1 min'];
-  expect(run.titles().slice(0, 7)).toEqual([...ordinary, ...ordinary, ...ordinary, `${critical} (flapping)`]);
+  expect(run.sent[4]!.context).toMatch(/^Further short failures and recoveries are not notified until/);
+  run.seconds(230);
+  expect(run.titles()).toEqual([
+    ...ordinary,
+    ...ordinary,
+    critical,
+    expect.stringContaining('has recovered'),
+  ]);
 });
 
 test.each([2, 90])(
@@ -88,7 +95,8 @@ test.each([2, 90])(
       }
     };
     flap();
-    expect(run.titles()).toEqual(expect.arrayContaining([reminder, escalated]));
+    const titles = run.titles().map((title) => title.replace(' (flapping)', ''));
+    expect(titles).toEqual(expect.arrayContaining([reminder, escalated]));
     run.write(acknowledge(disk));
     run.settle();
     flap();

@@ -57,7 +57,7 @@ test('rare critical moments of a lasting warning do not add up to the delay', ()
   expect(run.titles()).toEqual([]);
   run.disk('warning', 10);
   run.disk('critical', 40);
-  expect(run.titles()).toEqual(['ops disk on web is critical']);
+  expect(run.titles()).toEqual(['ops disk on web is critical (flapping)']);
 });
 
 test('when an acknowledged warning turns critical, there is time to acknowledge it before it escalates', () => {
