@@ -307,6 +307,13 @@ class Judge {
       .some((each) => severity === 'warning' || isCritical(each));
   }
 
+  /** A receiver with a long `delay` or an escalation may have heard of none of these failures. */
+  #hasFailedOften(name: string): boolean {
+    const thing = thingOf(this.#things, name);
+    const failures = thing ? this.#truth.causesOf(thing, 15 * 60 + steadyS, name.startsWith('service ')) : [];
+    return failures.length >= 3;
+  }
+
   #receive(told: Told): void {
     const { receiver, name, kind, title } = told;
     // A server that is killed may really be down for a moment.
@@ -326,7 +333,8 @@ class Judge {
     };
     const isNews = saysDown(told) && (before === undefined || !saysDown(before));
     if (kind === 'repeat' && isNews) check(rules.isTrue, `but was never told that ${name} is critical`);
-    if (kind === 'flapping' && before === undefined) check(rules.told, 'as the first message');
+    if (kind === 'flapping' && before === undefined && !this.#hasFailedOften(name))
+      check(rules.told, 'as the first message, without three failures');
     if (kind === 'flapping' && this.#programOf(receiver)?.hearsEveryChange)
       check(rules.told, 'instead of each change');
     const refusal = this.#refusalOf(receiver, retryS + toldWithinS);

@@ -53,9 +53,10 @@ function withChange(
     return fails ? failures : failures.with(-1, periodOf(pass.now, fromClusterMs, clusterMs - fromClusterMs));
   }
   if (!isFlapping || problem === undefined || problem.isStarting) return failures;
+  if (fails) return [...failures, periodOf(pass.now, clusterMs - pass.unchangedMs(problem.id), never)];
   // A failure can begin and end between two passes, for example while there is no leader.
   const wasMissed = problem.severity === severity && problem.severityOffset > pass.seenOffset;
-  return fails || wasMissed ? [...failures, periodOf(pass.now, clusterMs, fails ? never : 0)] : failures;
+  return wasMissed ? [...failures, periodOf(pass.now, clusterMs, 0)] : failures;
 }
 
 /** Counts the failure of `problem` if its first alert has just become due. Call it after `findPending`. */

@@ -143,6 +143,17 @@ test('a failure while there is no leader keeps a check flapping', () => {
   expect([kinds(run), list(run)]).toEqual(['', [flapping]]);
 });
 
+test('a flapping check that fails throughout its start period is told as failing when that ends', () => {
+  const run = flap(new Scenario(), 3);
+  run.titles();
+  run.shutDown();
+  run.fleet.start('web');
+  run.disk('critical', 55);
+  expect(run.titles()).toEqual([]);
+  run.seconds(10);
+  expect([list(run), run.titles()]).toEqual([[critical], [`ops ${critical}`]]);
+});
+
 /** `db` keeps the group open, and `disk` has joined it as flapping. */
 function flappingInGroup(): Scenario {
   const run = flap(new Scenario({ receiver: 'ops', group: 'datacenter', group_interval: '6m' }), 3);
