@@ -7,6 +7,8 @@ import type { AclPolicy } from '../../../proto/schema/acl.ts';
 import type { CheckRow } from '../../../proto/schema/catalog.ts';
 import { policiesOf } from '../fsm/acl/state.ts';
 import { resultOf } from '../fsm/availability/failed-parents.ts';
+import { entriesOf, findings, type Incident, type ToldAlert } from '../fsm/notify/table.ts';
+import type { State } from '../fsm/state.ts';
 import { type Step, was } from './step.ts';
 
 export const level8: Step = {
@@ -15,11 +17,13 @@ export const level8: Step = {
     was(policiesOf, (state, ids) => policiesOf(state, ids).map(withoutNodeWrite)),
     was(resultOf, (state, failure) => withAnswer(resultOf(state, failure))),
   ],
-  migrate({ acl, applied, catalog }) {
+  migrate(state) {
+    const { acl, applied, catalog } = state;
     for (const [id, policy] of acl.policies) acl.policies.set(id, withoutNodeWrite(policy));
     for (const target of applied.targets.keys())
       for (const row of catalog.checksOf(target))
         if (withAnswer(row) !== row) catalog.putCheck(withAnswer(row));
+    completeToldWarnings(state);
   },
 };
 
@@ -50,4 +54,28 @@ const answer =
 function withAnswer(row: CheckRow): CheckRow {
   const hasAnswered = row.status === 'critical' && row.hasAnswered === undefined && answer.test(row.output);
   return hasAnswered ? { ...row, hasAnswered } : row;
+}
+
+/**
+ * A warning that was told before the upgrade to 1.4 lacks `warning`, so no further finding of it would be told.
+ * Its current findings count as known, and its end is told at once, as in the release that told it.
+ */
+function completeToldWarnings(state: State): void {
+  const isIncomplete = ({ severity, warning }: ToldAlert) => severity === 'warning' && warning === undefined;
+  const completed = (told: ToldAlert): ToldAlert => {
+    // Only the incidents of a backup are validated.
+    const record = state.notify.get(`progress/${told.problem}`) as
+      | { warning?: { findings?: unknown } }
+      | undefined;
+    const known = findings.safeParse(record?.warning?.findings).data ?? [];
+    return { ...told, warning: { endsAfterMs: 0, findings: known, addedClusterMs: null } };
+  };
+  const changed = entriesOf<Incident>(state.notify, 'incident')
+    .filter(([, { members }]) => members.some(isIncomplete))
+    .map(([name, incident]): [string, Incident] => [
+      `incident/${name}`,
+      { ...incident, members: incident.members.map((told) => (isIncomplete(told) ? completed(told) : told)) },
+    ]);
+  // A new map makes the leader load the records again.
+  if (changed.length > 0) state.notify = new Map([...state.notify, ...changed]);
 }

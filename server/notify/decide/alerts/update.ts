@@ -11,7 +11,6 @@ import type { Pass } from '../reconcile/pass.ts';
 import type { ReceiverInput } from '../reconcile/types.ts';
 import { currentDetails } from './details.ts';
 import { continuesWithNextProblem, isOpen, nextAlert, problemOf } from './states.ts';
-import { toldWarning } from './warnings.ts';
 
 /** Returns the same object if nothing has changed. */
 export function updatedAlert(
@@ -30,9 +29,6 @@ export function updatedAlert(
   if (!isSame || current !== told.current || isMoved)
     next = nextAlert(pass, name, next, { kind: 'problem changed', current, details });
   if (isMoved) next = nextAlert(pass, name, next, { kind: 'moved', isForPeople });
-  // A backup of 1.4 can hold a warning that was told before the upgrade to 1.4, and lacks this field.
-  if (next.severity === 'warning' && next.current === 'warning' && !next.warning)
-    next = { ...next, warning: toldWarning(pass, problemOf(pass, next), name) };
   if (staysAcknowledged && next.isAcknowledged && isOpen(next) && needsAttention(pass, next))
     next = nextAlert(pass, name, next, { kind: 'must page again' });
   return next;

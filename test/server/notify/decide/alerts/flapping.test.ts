@@ -121,7 +121,7 @@ test('failures during a silence do not make the next failure flap', () => {
   const run = new Scenario();
   run.write(silenceNodes('web'));
   expect(list(flap(run, 4, 20, 70))).toEqual([]);
-  run.write({ kind: 'silence.remove', v: 1, id: 'web' });
+  run.write({ kind: 'silence.remove', id: 'web' });
   expect(kinds(flap(run, 1))).toBe('firing resolved');
 });
 
@@ -208,7 +208,7 @@ test.each([
 ] as const)('alerts that flap continue without the record of their check, which stays %s', (status, kind) => {
   const run = flap(new Scenario(), 3);
   run.sent.length = 0;
-  run.write({ kind: 'notify.save', v: 1, put: [], remove: flapRecords(run), announcements: [] });
+  run.write({ kind: 'notify.save', put: [], remove: flapRecords(run), announcements: [] });
   run.restart();
   run.seconds(1);
   expect(list(run)).toEqual([flapping]);

@@ -1,6 +1,7 @@
 /** A lasting warning is told once, with what is wrong now. */
 import { expect, test } from 'vitest';
 import { type Incident, incidentKey, recordsOf } from '../../../../../server/state/fsm/notify/table.ts';
+import { level8 } from '../../../../../server/state/upgrade/level-8.ts';
 import { SeededRandom } from '../../../../sim/machine/random.ts';
 import { acknowledge, silenceNodes } from '../../commands.ts';
 import { Scenario } from '../../scenario.ts';
@@ -178,22 +179,22 @@ test.each([1, 16])('an acknowledgement after %i minutes does not cover another k
   expect(outputs()).toEqual(['firing', 'repeat'].map((kind) => `${kind} ${expiring('9 more days')}`));
 });
 
-test('the end of a warning that was told before the upgrade to 1.4 waits for 15 minutes too', () => {
-  const run = new Scenario();
-  run.disk('warning', 16 * minutes);
-  run.take();
+test('after the step to level 8, a warning that was stored without findings tells only a further one', () => {
+  const { run, say, outputs } = warningOf('http', busy());
+  run.seconds(16 * minutes);
+  outputs();
   const { notify } = run.fsm.fsm.state;
   for (const incident of recordsOf<Incident>(notify, 'incident/ops'))
     notify.set(incidentKey(incident), {
       ...incident,
       members: incident.members.map(({ warning, ...old }) => old),
     });
+  level8.migrate!(run.fsm.fsm.state);
   run.restart();
-  run.seconds(1);
-  run.disk('passing', 14 * minutes);
-  expect(run.take()).toEqual([]);
-  run.seconds(2 * minutes);
-  expect(run.take()).toEqual(['ops resolved 2: web (1)']);
+  run.seconds(30 * minutes);
+  expect(outputs()).toEqual([]);
+  say(expiring('9 more days'), 17 * minutes);
+  expect(outputs()).toEqual([`firing ${expiring('9 more days')}`]);
 });
 
 /** `disk` is critical for 29 minutes of maintenance, and a warning in the last one. */
