@@ -5,7 +5,7 @@
 import { draftEvent } from '../../../proto/schema/event-draft.ts';
 import { failureSentence, isFailureEvidence } from '../../../proto/wording/failure-sentence.ts';
 import { areAllInMaintenance } from '../fsm/availability/failed-parents.ts';
-import { correctedHealth } from '../fsm/availability/record.ts';
+import { correctedHealth, isBehindMaintenance } from '../fsm/availability/record.ts';
 import { blockingChecks, blocksAlways, failingChecks, groupsOf, isOfSite } from '../fsm/catalog/turns.ts';
 import { membersOf } from '../fsm/causes/member.ts';
 import { hasOutlived } from '../fsm/causes/same-failure.ts';
@@ -28,6 +28,7 @@ export const level7: Step = {
     was(membersOf, () => []),
     was(areAllInMaintenance, () => false),
     was(correctedHealth, () => 'unknown' as const),
+    was(isBehindMaintenance, () => false),
     was(hasOutlived, () => false),
     // Removing a target also cancelled its past maintenance.
     was(endsWithNode, () => true),

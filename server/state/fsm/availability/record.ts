@@ -91,7 +91,7 @@ function recordNodes(
   const dependents = affectedDependents(change.state, { nodes: [...nodes, ...outsideCatalog], services });
   // These events say whether the maintenance of a parent still holds the message back.
   for (const { Kind, Node } of change.events)
-    if (Kind.startsWith('problem.') && isBehindMaintenance(change.state, Node))
+    if (Kind.startsWith('problem.') && ruleOf(change.state, isBehindMaintenance)(change.state, Node))
       recordNode(change, Node, change.wallMs);
   for (const node of new Set([...nodes, ...dependents])) {
     const event = newest.get(node);
