@@ -42,13 +42,12 @@ export function incompatibilities(
   function adviceFor({ format, line, isAdded }: Difference): string | null {
     if (format === 'command level') return newLevel < oldLevel ? 'the command level must not fall' : null;
     const level = /^level = (\d+)$/.exec(line)?.[1];
-    // Every supported cluster has the oldest level, so the levels up to it mean the same.
+    // Every supported cluster has the previous level, so the levels up to it mean the same.
     if (Number(level) <= commandLevels.previous && before.has(format) && after.has(format)) return null;
     if (!isAdded) return 'the previous release still writes or expects this: keep it';
     const oldLines = before.get(format);
-    if (format.startsWith('Raft ') && format !== 'Raft message') {
-      if (oldLines !== undefined)
-        return 'old servers would apply this entry differently: add a new command instead';
+    const isEntry = format.startsWith('Raft ') && format !== 'Raft message';
+    if (isEntry && oldLines === undefined) {
       return level === undefined || isNewLevel(Number(level))
         ? null
         : `give it level ${oldLevel + 1}, and raise commandLevels.supported`;
@@ -58,7 +57,7 @@ export function incompatibilities(
       if (!names.some((name) => isNewLevel(keyLevels[name] ?? 0)))
         return `add it to keyLevels with level ${oldLevel + 1}, and raise commandLevels.supported`;
     }
-    if (format.startsWith('snapshot record ') && newLevel === oldLevel)
+    if ((isEntry || format.startsWith('snapshot record ')) && newLevel === oldLevel)
       return 'old servers could not read it: raise commandLevels.supported, and write it only at that level';
     return isNewRequiredKey(line, oldLines ?? [])
       ? 'the previous release does not write this key: make it optional'

@@ -11,10 +11,18 @@ import { type Description, describeFormats, parseDescription } from './describe.
 import { ownRelease, pathIn, releasesWith } from './releases.ts';
 
 /**
- * Changes since the previous release that break a rule and are still safe, each as the failing test prints
- * it, without the advice in parentheses. Give the reason in a comment. Empty this list after a release.
+ * Changes since the previous release that break a rule and are still safe. Each pattern matches lines that the
+ * failing test prints. Give the reason in a comment. Empty this list after a release.
  */
-const acceptedChanges: readonly string[] = [];
+const acceptedChanges: readonly RegExp[] = [
+  // `server/state/upgrade/commands.ts` adds the version and chooses the twins for servers of 1.6.
+  /^(Raft command \S+|RPC method (acl|catalog)\.write): - \S*\.v: 1 /,
+  /^Raft command (customerNotice\.edit|enrollment\.enrollRemote|fleet\.(apply|publish|put|receivers)|joinToken\.create(Limited|Remote)|targets\.status): - /,
+  /^Raft command (definitions\.store|customerNotice\.put|enrollment\.enroll|joinToken\.create): \+ /,
+  // Only agents before 1.6 call these methods, and leave out this field.
+  /^RPC method joinToken\.create(Remote)?: - /,
+  /^RPC method targets\.report: . \.params\.uptimeMs/,
+];
 
 const releases = releasesWith('formats.txt');
 const descriptionOf = (release: string) =>
@@ -33,8 +41,8 @@ test('the previous release can run in one cluster with this one, and read its da
   // The first release has no previous one.
   const previous = releases.findLast((release) => release !== ownRelease) ?? ownRelease;
   const found = incompatibilities(descriptionOf(previous), current, keyLevels);
-  const accepted = acceptedChanges.map((change) => expect.stringContaining(`${change} (`));
-  expect(found).toEqual(accepted);
+  expect(found.filter((line) => !acceptedChanges.some((change) => change.test(line)))).toEqual([]);
+  expect(acceptedChanges.filter((change) => !found.some((line) => change.test(line)))).toEqual([]);
 });
 
 test('each value that an agent keeps in the folder local/ is described', () => {
@@ -76,6 +84,7 @@ describe('the rules', () => {
 
   test.each([
     ['Raft command note.put', ['+ level = NEXT', '+ : object', '+ .text: string'], true],
+    ['Raft command kv.write', ['+ .ttlMs?: number'], true],
     ['snapshot record note', ['+ : string'], true],
     ['RPC method note.put', ['+ : object', '+ .params: object'], false],
     ['RPC method status', ['+ .result.disk?: object', '+ .result.disk?.free: number'], false],
@@ -87,8 +96,8 @@ describe('the rules', () => {
   test.each([
     ['Raft command note.put', ['+ level = SAME'], true, 'give it level'],
     ['Raft command note.put', ['+ level = NEXT'], false, 'raise commandLevels.supported'],
-    ['Raft command kv.write', ['+ .ttlMs?: number'], true, 'add a new command instead'],
-    ['Raft command kv.write', ['- .v: 1', '+ .v: 2'], true, 'keep it'],
+    ['Raft command kv.write', ['+ .ttlMs?: number'], false, 'raise commandLevels.supported'],
+    ['Raft command kv.write', ['+ .ttlMs: number'], true, 'make it optional'],
     ['snapshot record note', ['+ : string'], false, 'raise commandLevels.supported'],
     ['RPC method status', ['- .result.leader: string'], true, 'keep it'],
     ['RPC method status', ['+ .result.disk: string'], true, 'make it optional'],

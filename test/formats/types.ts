@@ -48,7 +48,8 @@ type RpcMethods = {
 export interface Formats extends RaftCommands, RpcMethods {
   'Raft entry command': Omit<Command, 'body'>;
   'Raft entry membership': Membership;
-  'Raft entry packed catalog.register': PackedRegister;
+  /** As at level 7. Later levels leave out the first value. */
+  'Raft entry packed catalog.register': readonly [1, ...PackedRegister];
   'Raft entry packed notify.save': PackedBatch;
   'Raft entry packed member of an incident': PackedAlert;
   'Raft message': RaftMessage;

@@ -1,6 +1,6 @@
 /**
  * An operator follows the upgrade guide while the cluster is under load: from the previous release to this
- * version, back, up again, and the finalization, which `cache_bust` needs. The operator then follows
+ * version, back, up again, and the finalization, which `allow_incomplete_body` needs. The operator then follows
  * the guide to hosts behind NAT. A client agent and a remote agent stay on the previous release. At the end
  * all servers are lost, and the remote agents return to a restored server.
  */
@@ -198,7 +198,7 @@ step(
         .toMatchObject({ serfHealth: 'passing', new: 'passing' });
     }
     expect(await Promise.all([till1, till2].map(agentPid))).toEqual(pids);
-    expect(await newServer.run('rollcall export')).toContain('cache_bust: true');
+    expect(await newServer.run('rollcall export')).toContain('allow_incomplete_body: true');
     expect(await get(newServer, '/v1/catalog/nodes?node-meta=site:lisbon')).toMatchObject([
       { Node: 'lisbon' },
       { Node: 'till-1' },
@@ -250,7 +250,7 @@ function finalize(): Promise<Outcome> {
 /** Uses a feature that needs the command level of this version. */
 async function applyNewKey(): Promise<Outcome> {
   const check =
-    '{id: home, select: {node: none}, http: "http://example.com/", interval: 1m, cache_bust: true}';
+    '{id: home, select: {node: none}, http: "http://example.com/", interval: 1m, allow_incomplete_body: true}';
   await server1.write('/root/default.yaml', `fleet_checks: [${check}]\n`);
   return server1.attempt('rollcall apply /root/default.yaml');
 }
