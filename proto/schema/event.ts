@@ -175,7 +175,7 @@ export const healthEvent = z.strictObject({
     .string()
     .optional()
     .describe(
-      'Only in the `alert.*` events: one line for a person, such as "Shop is down: 502 Bad Gateway". It is the title that a receiver gets for the same step, without `notify..',
+      'Only in the `alert.*` events: one line for a person, such as "Shop is down: 502 Bad Gateway". It is the title that a receiver gets for the same step, without `notify.templates`. Old stored events may lack it.',
     ),
 });
 export type HealthEvent = z.infer<typeof healthEvent>;
