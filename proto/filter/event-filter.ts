@@ -8,30 +8,25 @@ import type { EventFilter } from '../rpc/rpc.ts';
 import { hasNoNames } from '../schema/affected.ts';
 import { eventKinds, isAboutProblem } from '../schema/constants.ts';
 import type { Affected, HealthEvent, ProblemEvidence } from '../schema/event.ts';
+import { healthEventFields, type TypeName } from '../schema/event-fields.ts';
 import type { Fields } from './filter.ts';
 import { canMatch, parseFilter } from './filter.ts';
 import { RegexEffort } from './regex.ts';
 
-/** The event fields that a filter expression may use. */
-export const eventFields: Fields = {
-  Offset: 'number',
-  Time: 'string',
-  ObservedAt: 'string',
-  Kind: 'string',
-  Node: 'string',
-  Service: 'string',
-  ServiceName: 'string',
-  Check: 'string',
-  From: 'string',
-  To: 'string',
-  Output: 'string',
-  Cause: 'string',
-  Ref: 'number',
-  Life: 'number',
-  Revision: 'number',
-  Suppressed: 'string',
-  Title: 'string',
+const filterTypes: { readonly [Name in TypeName]?: 'string' | 'number' } = {
+  string: 'string',
+  timestamp: 'string',
+  count: 'number',
+  offset: 'number',
 };
+
+/** The event fields that a filter expression may use. */
+export const eventFields: Fields = Object.fromEntries(
+  Object.entries(healthEventFields).flatMap(([name, { type }]) => {
+    const filterType = typeof type === 'string' ? filterTypes[type] : 'oneOf' in type && 'string';
+    return filterType ? [[name, filterType]] : [];
+  }),
+);
 
 export const everyEvent: EventFilter = {
   kinds: [],

@@ -20,17 +20,6 @@ export const absenceReasons = [
 ] as const;
 export type AbsenceReason = (typeof absenceReasons)[number];
 
-/** The `Evidence` of a host that returns. A key is missing when its value is not known for sure. */
-export interface AbsenceEvidence {
-  Absence?: AbsenceReason;
-  /** How long the host was really gone, in milliseconds. The time between the two events is often shorter. */
-  AbsentMs?: number;
-  /** The signal that ended the process, such as `SIGKILL`. Only with `agent_killed`. */
-  Signal?: string;
-  /** True if the process was killed because memory ran out. Only with `agent_killed`. */
-  OutOfMemory?: boolean;
-}
-
 /** What the service manager knows about a process of the agent that was killed. */
 export interface ProcessKill {
   /** The name of the signal, such as `SIGKILL`. */

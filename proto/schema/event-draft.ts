@@ -1,5 +1,5 @@
 /** Builds events without loading the schema library. */
-import type { EventDraft } from './event.ts';
+import type { EventDraft } from './event-fields.ts';
 
 /**
  * Builds an event that has no offset and time yet; the event log adds those. Fields that are not given are

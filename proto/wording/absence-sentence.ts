@@ -3,7 +3,8 @@
  * `Output` of the event of the return. From there it reaches `rollcall why`, the lists of events, the web
  * page and the notification of the recovery.
  */
-import type { AbsenceEvidence, AbsenceReason } from '../schema/absence.ts';
+import type { AbsenceReason } from '../schema/absence.ts';
+import type { AbsenceEvidence } from '../schema/event-fields.ts';
 import { durationText } from '../time/duration.ts';
 
 /**

@@ -1,26 +1,14 @@
-/**
- * The types of events, for programs that use the client. They repeat the schemas of `proto/schema/`, because
- * the client is published without zod. A test keeps both equal. docs/reference/events.md explains each field.
- */
-import type { eventCauses, eventKinds } from '../../../proto/schema/constants.ts';
+/** The types of events, for programs that use the client. docs/reference/events.md explains each field. */
+import type {
+  AbsenceEvidence,
+  HealthEvent as AnyEvent,
+  EventCause,
+  EventKind,
+  Json,
+  ProblemEvidence,
+} from '../../../proto/schema/event-fields.ts';
 
-export type EventKind = (typeof eventKinds)[number];
-export type EventCause = (typeof eventCauses)[number];
-type Json = string | number | boolean | null | Json[] | { [key: string]: Json };
-type Names = { Node: string; Service: string; ServiceName: string; Check: string };
-type Marks = { Tags: string[]; Labels: Record<string, string> };
-
-export type ProblemEvidence = Marks & {
-  /** The same in the beginning, the changes and the end of a problem. */
-  ID: string;
-  Kind: 'check' | 'node' | 'service' | 'server';
-  Since: string;
-  Services?: string[];
-  Site?: string;
-  /** What else an alert stands for, such as the services of a failed host. */
-  Affects?: (Names & Marks & { Site: string; Added?: number })[];
-  Earlier?: { To: string; Suppressed: string }[];
-};
+export type { AbsenceEvidence, EventCause, EventKind, ProblemEvidence };
 
 /** Why a host was declared failed. */
 export type FailureEvidence = { [key: string]: Json } & {
@@ -31,9 +19,6 @@ export type FailureEvidence = { [key: string]: Json } & {
   Witnesses: string[];
 };
 
-/** Why a host was gone, and for how many milliseconds. */
-export type AbsenceEvidence = { Absence?: string; AbsentMs?: number; Signal?: string; OutOfMemory?: boolean };
-
 type EvidenceOf<Kind> = Kind extends `${'alert' | 'problem'}.${string}`
   ? ProblemEvidence
   : Kind extends 'node.failed' | 'node.evidence'
@@ -42,24 +27,7 @@ type EvidenceOf<Kind> = Kind extends `${'alert' | 'problem'}.${string}`
       ? AbsenceEvidence | null
       : Json;
 
-type Fields = Names & {
-  Schema: 1;
-  /** When the servers wrote the event, in RFC 3339. */
-  Time: string;
-  ObservedAt: string;
-  From: string;
-  /** The new status. For an alert, `warning` or `critical`, and `passing` at its end. */
-  To: string;
-  Output: string;
-  Cause: EventCause;
-  /** The offset of an earlier event to which this event belongs, or 0. */
-  Ref: number;
-  Life: number;
-  Revision: number;
-  Suppressed?: string;
-  /** Only in alerts: one line for a person, such as "Shop is down: 502 Bad Gateway". */
-  Title?: string;
-};
+type Fields = Omit<AnyEvent, 'Offset' | 'Kind' | 'Evidence'>;
 
 /** An event of the log. Comparing `Kind` narrows the type of `Evidence`. */
 export type HealthEvent<Kind extends EventKind = EventKind> = Kind extends EventKind

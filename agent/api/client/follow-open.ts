@@ -3,6 +3,7 @@
  * takeover of the cursor and after a gap, it passes on the difference between what the subscriber has
  * received and what the servers list. `Client.alerts` and `rollcall events --open --follow` both use it.
  */
+import { draftEvent } from '../../../proto/schema/event-draft.ts';
 import type { Cursor } from './cursor.ts';
 import type { ProblemEvent } from './event-types.ts';
 import { retried } from './follow.ts';
@@ -140,9 +141,9 @@ function idsOf(events: readonly ProblemEvent[]): Set<string> {
 /** Stands for an alert of which only the program knows, and only the id. */
 function alertOfId(ID: string): ProblemEvent {
   return {
-    ...{ Schema: 1, Offset: 0, Time: '', ObservedAt: '', Kind: 'alert.opened', Title: `alert ${ID}` },
-    ...{ Node: '', Service: '', ServiceName: '', Check: '', From: '', To: '', Output: '', Cause: '' },
-    ...{ Ref: 0, Life: 0, Revision: 0, Suppressed: '' },
+    ...{ Schema: 1, Offset: 0, Time: '' },
+    ...draftEvent({ Kind: 'alert.opened', Suppressed: '', Title: `alert ${ID}` }),
+    Kind: 'alert.opened',
     Evidence: { ID, Kind: 'check', Since: '', Tags: [], Labels: {} },
   };
 }

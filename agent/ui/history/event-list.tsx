@@ -6,9 +6,9 @@
 import type { ComponentChild } from 'preact';
 import { useState } from 'preact/hooks';
 import { ownValue } from '../../../proto/encoding/type-guards.ts';
-import type { AbsenceEvidence } from '../../../proto/schema/absence.ts';
 import { builtInChecks } from '../../../proto/schema/built-in-checks.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
+import type { AbsenceEvidence } from '../../../proto/schema/event-fields.ts';
 import { durationText } from '../../../proto/time/duration.ts';
 import { isFailureEvidence } from '../../../proto/wording/failure-sentence.ts';
 import { editedName } from '../../../proto/wording/node-title.ts';

@@ -3,9 +3,10 @@
  * its own record (`agent/link/servers/run-history.ts`). A downtime either explains an absence that a leader
  * has logged, or is logged as a new absence if no leader has noticed that the agent was gone.
  */
-import type { AbsenceEvidence } from '../../../proto/schema/absence.ts';
+
 import type { NodeRow } from '../../../proto/schema/catalog.ts';
 import { serfHealth } from '../../../proto/schema/constants.ts';
+import type { AbsenceEvidence } from '../../../proto/schema/event-fields.ts';
 import { isCordoned } from '../../../proto/schema/kubernetes-nodes.ts';
 import type { Downtime, RunReport } from '../../../proto/schema/rpc/liveness.ts';
 import { diskSaveMsMax } from '../../raft/consensus/last-leader.ts';

@@ -1,6 +1,8 @@
 /** The page about events. A kind or cause without a line here is a compile error. */
+
 import { schemaOf } from '../../../agent/cli/commands/schema.ts';
-import { type EventCause, type EventKind, eventCause, eventKind } from '../../../proto/schema/event.ts';
+import { eventCauses, eventKinds } from '../../../proto/schema/constants.ts';
+import type { EventCause, EventKind } from '../../../proto/schema/event.ts';
 import { code, page, table } from './markdown.ts';
 import { keysOf, keyTable, type Schema } from './schema-keys.ts';
 
@@ -118,7 +120,7 @@ export function eventsPage(): string {
     '## Kinds',
     table(
       ['kind', 'meaning'],
-      eventKind.options.map((kind) => [code(kind), kinds[kind]]),
+      eventKinds.map((kind) => [code(kind), kinds[kind]]),
     ),
     '## Fields',
     keyTable(keysOf(event)),
@@ -134,7 +136,7 @@ export function eventsPage(): string {
     '## Causes',
     table(
       ['cause', 'meaning'],
-      eventCause.options.map((cause) => [code(cause), causes[cause]]),
+      eventCauses.map((cause) => [code(cause), causes[cause]]),
     ),
     '## Other records in a stream',
     'Besides events, an event stream contains three other kinds of records: `Gap` reports missing events, `Position` reports how far the stream has read the log, and `Error` reports why the stream has ended. To distinguish events from these records, test for the key `Offset`, which only events have.',

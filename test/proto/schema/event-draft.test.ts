@@ -1,9 +1,10 @@
 import { expect, test } from 'vitest';
-import { healthEvent } from '../../../proto/schema/event.ts';
 import { draftEvent } from '../../../proto/schema/event-draft.ts';
+import { type EventDraft, healthEventFields } from '../../../proto/schema/event-fields.ts';
 
-test('a draft with offset and time is a valid event', () => {
-  const draft = draftEvent({ Kind: 'node.failed', Node: 'web-1' });
-  const event = { Schema: 1, Offset: 1, Time: '2026-11-22T03:12:00.000Z', ...draft };
-  expect(healthEvent.parse(event)).toEqual(event);
+// The compiler notices neither a missing optional field nor a wrong order.
+test('a draft keeps every field, in the order of the table', () => {
+  const names = Object.keys(healthEventFields).filter((name) => !['Schema', 'Offset', 'Time'].includes(name));
+  const given = Object.fromEntries(names.toReversed().map((name) => [name, name])) as unknown as EventDraft;
+  expect(Object.entries(draftEvent(given))).toEqual(names.map((name) => [name, name]));
 });

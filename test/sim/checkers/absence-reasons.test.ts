@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import type { AbsenceEvidence } from '../../../proto/schema/absence.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
+import type { AbsenceEvidence } from '../../../proto/schema/event-fields.ts';
 import { wallStartMs } from '../machine/clock.ts';
 import { wrongReason } from './absence-reasons.ts';
 import { NodeHistory } from './node-history.ts';

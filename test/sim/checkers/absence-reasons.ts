@@ -4,8 +4,9 @@
  */
 
 import { keepaliveMs } from '../../../proto/rpc/keepalive.ts';
-import type { AbsenceEvidence, AbsenceReason } from '../../../proto/schema/absence.ts';
+import type { AbsenceReason } from '../../../proto/schema/absence.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
+import type { AbsenceEvidence } from '../../../proto/schema/event-fields.ts';
 import {
   type Absence,
   earlyMsOf,

@@ -7,8 +7,8 @@
  * "What the log may leave out".
  */
 import { keepaliveMs } from '../../../proto/rpc/keepalive.ts';
-import type { AbsenceEvidence } from '../../../proto/schema/absence.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
+import type { AbsenceEvidence } from '../../../proto/schema/event-fields.ts';
 import { wallStartMs } from '../machine/clock.ts';
 import { type Period, Periods } from './periods.ts';
 

@@ -2,8 +2,9 @@
  * Compares the events of remote hosts and sites with the truth. Each rule returns its violations. README.md
  * lists what they allow.
  */
-import type { AbsenceEvidence } from '../../../proto/schema/absence.ts';
+
 import type { HealthEvent } from '../../../proto/schema/event.ts';
+import type { AbsenceEvidence } from '../../../proto/schema/event-fields.ts';
 import { trueReason } from '../checkers/absence-reasons.ts';
 import { explains, isNodeState, timeOf, timesOf } from '../checkers/node-history.ts';
 import type { Period, Periods } from '../checkers/periods.ts';

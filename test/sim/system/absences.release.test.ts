@@ -4,7 +4,7 @@
  */
 import { expect, test } from 'vitest';
 import { ExpectedError } from '../../../proto/errors.ts';
-import type { AbsenceEvidence } from '../../../proto/schema/absence.ts';
+import type { AbsenceEvidence } from '../../../proto/schema/event-fields.ts';
 import { wallStartMs } from '../machine/clock.ts';
 import { WholeSystem } from './cluster.ts';
 

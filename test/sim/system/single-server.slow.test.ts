@@ -1,6 +1,6 @@
 /** A single server spares its disk, and still says truly when it was gone. */
 import { expect, test } from 'vitest';
-import type { AbsenceEvidence } from '../../../proto/schema/absence.ts';
+import type { AbsenceEvidence } from '../../../proto/schema/event-fields.ts';
 import { WholeSystem } from './cluster.ts';
 
 /** Starts a server and a client agent, and lets both be idle for `idleMs`. */

@@ -1,7 +1,7 @@
 /** Logs that a remote host has joined or returned, with the reason for its absence. */
 import { ExpectedError, isExpected } from '../../../../proto/errors.ts';
 import { sleep } from '../../../../proto/runtime/tasks/notifier.ts';
-import type { AbsenceEvidence } from '../../../../proto/schema/absence.ts';
+import type { AbsenceEvidence } from '../../../../proto/schema/event-fields.ts';
 import type { AgentIdentity } from '../../../../proto/schema/journal.ts';
 import type { RunReport } from '../../../../proto/schema/rpc/liveness.ts';
 import { costOf } from '../../rate-limits.ts';

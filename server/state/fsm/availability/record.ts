@@ -3,10 +3,10 @@
  * Availability has no Raft command of its own.
  */
 
-import type { AbsenceEvidence } from '../../../../proto/schema/absence.ts';
 import { isRemoteHost, isSite } from '../../../../proto/schema/catalog.ts';
 import { recheckMs } from '../../../../proto/schema/constants.ts';
 import type { HealthEvent } from '../../../../proto/schema/event.ts';
+import type { AbsenceEvidence } from '../../../../proto/schema/event-fields.ts';
 import type { CatalogChanges } from '../../catalog/catalog.ts';
 import { forgetCauses } from '../causes/declared.ts';
 import type { Change } from '../change.ts';

@@ -4,7 +4,6 @@
  * retired, for example with `rollcall force-leave`.
  */
 
-import type { AbsenceEvidence } from '../../../../proto/schema/absence.ts';
 import {
   isAboutSecondAgent,
   isMaintenanceId,
@@ -13,6 +12,7 @@ import {
 import { isSite, type NodeRow } from '../../../../proto/schema/catalog.ts';
 import { missingAfterDefaultMs } from '../../../../proto/schema/constants.ts';
 import type { HealthEvent } from '../../../../proto/schema/event.ts';
+import type { AbsenceEvidence } from '../../../../proto/schema/event-fields.ts';
 import type { FailureEvidence } from '../../../../proto/schema/failure.ts';
 import { isCordoned } from '../../../../proto/schema/kubernetes-nodes.ts';
 import { durationText } from '../../../../proto/time/duration.ts';

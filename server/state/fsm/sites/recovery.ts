@@ -4,10 +4,11 @@
  */
 
 import * as z from 'zod';
-import type { AbsenceEvidence, AbsenceReason } from '../../../../proto/schema/absence.ts';
+import type { AbsenceReason } from '../../../../proto/schema/absence.ts';
 import { boundedName } from '../../../../proto/schema/bounded.ts';
 import { isRemoteHost, isSite, type RemoteRow } from '../../../../proto/schema/catalog.ts';
 import type { HealthEvent } from '../../../../proto/schema/event.ts';
+import type { AbsenceEvidence } from '../../../../proto/schema/event-fields.ts';
 import { serversLinkSentence } from '../../../../proto/wording/failure-sentence.ts';
 import { type ApplyResult, unchanged } from '../outcome.ts';
 import { end, momentOf } from '../problems/lifecycle.ts';

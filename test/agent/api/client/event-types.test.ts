@@ -1,7 +1,6 @@
 /** CI compiles these tests of types with `test/tsconfig.type-tests.json`. */
 import { expectTypeOf, test } from 'vitest';
 import type * as client from '../../../../agent/api/client/index.ts';
-import type { AbsenceEvidence } from '../../../../proto/schema/absence.ts';
 import type * as schema from '../../../../proto/schema/event.ts';
 import type { gossipEvidence } from '../../../../proto/schema/failure.ts';
 import type { LocalEvent } from '../../../../proto/schema/local-event.ts';
@@ -11,10 +10,7 @@ type Fields<Type, Except extends string = never> = { [Key in keyof Type as Exclu
 
 test('the types of the client are those of the schemas', () => {
   type Rest = 'Kind' | 'Evidence';
-  expectTypeOf<Fields<client.HealthEvent, Rest>>().toEqualTypeOf<Fields<schema.HealthEvent, Rest>>();
   expectTypeOf<Fields<client.LocalEvent, Rest>>().toEqualTypeOf<Fields<LocalEvent, Rest>>();
-  expectTypeOf<client.ProblemEvidence>().branded.toEqualTypeOf<schema.ProblemEvidence>();
-  expectTypeOf<keyof client.AbsenceEvidence>().toEqualTypeOf<keyof AbsenceEvidence>();
   expectTypeOf<(typeof gossipEvidence)['_output']>().toExtend<client.FailureEvidence>();
   expectTypeOf<client.GapRecord | client.PositionRecord>().toExtend<schema.StreamMessage>();
 });

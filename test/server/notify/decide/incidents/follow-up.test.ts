@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { AbsenceEvidence } from '../../../../../proto/schema/absence.ts';
+import type { AbsenceEvidence } from '../../../../../proto/schema/event-fields.ts';
 import { shortOutput } from '../../../../../server/notify/alert-list.ts';
 import { alertLines } from '../../../../../server/notify/word/message-text.ts';
 import { declaredBy } from '../../../../proto/failures.ts';
