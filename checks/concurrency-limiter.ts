@@ -3,9 +3,11 @@
  * mostly uses. The runs of a class start in the order in which they were requested, and never delay the runs of
  * another class.
  */
-import type { LightAbortSignal } from '../proto/runtime/tasks/light-abort.ts';
 
-export type RunClass = 'process' | 'ping' | 'network' | 'host';
+import type { LightAbortSignal } from '../proto/runtime/tasks/light-abort.ts';
+import type { RunClass } from '../proto/schema/check-type-table.ts';
+
+export type { RunClass };
 
 export type ConcurrencyLimits = Readonly<Record<RunClass, number>>;
 

@@ -3,15 +3,15 @@
  * Another reason is sent soon: an unhealthy container can be exited after a reboot, and a website that was slow
  * can have a certificate that expires. Another number, or another text of a script, is sent every 15 minutes.
  */
+
 import type { CheckRunner } from '../../checks/runner.ts';
 import type { Clock } from '../../proto/runtime/host.ts';
+import { factsOf } from '../../proto/schema/check-type-table.ts';
 import { outputAgeMsMax } from '../../proto/schema/constants.ts';
 import type { CheckDefinition } from '../../proto/schema/definitions.ts';
 import { findingsOf } from '../../proto/wording/findings.ts';
 import type { LocalState } from './local-state.ts';
 
-/** The types whose whole output is a reason. */
-const checkTypes: ReadonlySet<string> = new Set(['disk', 'os_service', 'container', 'kubernetes', 'bond']);
 /**
  * The pause between two new reasons of one failure doubles, because the output of a crash loop can change in
  * every run.
@@ -43,7 +43,7 @@ export class FailureOutputs {
     const view = this.#runner.view(row.id);
     if (view?.result !== row.status || view.output === row.output) return;
     const reasonIn = (output: string) => {
-      if (checkTypes.has(row.type)) return output.replaceAll(/[\d.]+/g, '');
+      if (factsOf(row.type).isOutputReason) return output.replaceAll(/[\d.]+/g, '');
       return row.status === 'warning' ? findingsOf(row.type, output).join() : '';
     };
     const isNewReason = reasonIn(view.output) !== reasonIn(row.output);

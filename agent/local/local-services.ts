@@ -10,7 +10,7 @@ import { ExpectedError } from '../../proto/errors.ts';
 import { isMaintenanceId, isReservedCheckId, reservedIdText } from '../../proto/schema/built-in-checks.ts';
 import type { OwnCheck, OwnService } from '../../proto/schema/catalog.ts';
 import { withLabels } from '../../proto/schema/check-labels.ts';
-import { isRestrictedInApi } from '../../proto/schema/definitions/runs-programs.ts';
+import { isRestrictedInApi } from '../../proto/schema/check-type-table.ts';
 import type { CheckDefinition, ServiceDefinition } from '../../proto/schema/definitions.ts';
 import type { RecheckResult } from '../../proto/schema/rpc/agents.ts';
 import type { CatalogStatus } from '../../proto/schema/rpc/journal.ts';

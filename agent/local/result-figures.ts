@@ -1,8 +1,8 @@
 /** Takes the figures that the web page shows from the newest run of a check. */
 import type { CheckView, RunReport } from '../../checks/reports.ts';
 import { dayMs } from '../../checks/types/certificate-expiry.ts';
+import { requestTypes } from '../../proto/schema/check-type-table.ts';
 import { unixMsMax } from '../../proto/schema/limits.ts';
-import { requestTypes } from '../../proto/schema/network-checks.ts';
 import type { NewestResult } from '../../proto/schema/rpc/agents.ts';
 
 type Figures = Omit<NewestResult, 'id' | 'status' | 'output' | 'atWallMs'>;

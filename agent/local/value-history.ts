@@ -10,7 +10,7 @@ import type { RunReport } from '../../checks/reports.ts';
 import { violatesRange } from '../../proto/parse/nagios-range.ts';
 import type { ValueSeries } from '../../proto/rpc/rpc.ts';
 import type { Clock } from '../../proto/runtime/host.ts';
-import { networkTypes } from '../../proto/schema/network-checks.ts';
+import { networkTypes } from '../../proto/schema/check-type-table.ts';
 import { hasFailed, responseMsOf } from './result-figures.ts';
 
 /**

@@ -1,10 +1,10 @@
-/** All check types. Each is loaded when a check first uses it. */
+/** Loads the code of a check type when a check first uses it. */
 
 import type { Dialer, HostFacts, Http2Client, HttpClient, Resolver } from '../../proto/runtime/check-host.ts';
 import type { Clock } from '../../proto/runtime/host.ts';
 import { lazyImport } from '../../proto/runtime/lazy-import.ts';
+import { factsOf } from '../../proto/schema/check-type-table.ts';
 import type { CheckSpec, CheckTypeName, SpecOf } from '../../proto/schema/definitions.ts';
-import type { RunClass } from '../concurrency-limiter.ts';
 import type { KubernetesHost } from '../kubernetes/api.ts';
 import type { Sandbox } from '../script/sandbox.ts';
 import type { AliasSource } from './alias.ts';
@@ -52,69 +52,50 @@ export type HostCheckAdapter = (
   ports: CheckHost,
 ) => Promise<CheckType<CheckSpec>>;
 
-/** The check types that examine the host itself. */
-const hostTypes: readonly CheckTypeName[] = [
-  'disk',
-  'file_age',
-  'memory',
-  'load',
-  'bond',
-  'listeners',
-  'listening',
-  'process',
-  'os_service',
-  'container',
-  'docker',
-];
-
 /** The check types that the agent runs. TTL checks are not run; API clients update them. */
 type RunnableName = Exclude<CheckTypeName, 'ttl'>;
 
-interface Entry<Spec extends CheckSpec> {
-  readonly runClass: RunClass;
-  create(host: CheckHost): Promise<CheckType<Spec>>;
-}
+type Loader<Spec extends CheckSpec> = (host: CheckHost) => Promise<CheckType<Spec>>;
 
 /**
- * Builds the table entry of a check type. The imported module is cached, because `create` is called many
- * times: every check distributed with `rollcall apply` creates its own instance of the check type.
+ * The imported module is cached, because a loader is called many times: every check distributed with
+ * `rollcall apply` creates its own instance of the check type.
  */
-function entry<Module, Spec extends CheckSpec>(
-  runClass: RunClass,
+function loader<Module, Spec extends CheckSpec>(
   load: () => Promise<Module>,
   create: (module: Module, host: CheckHost) => CheckType<Spec>,
-): Entry<Spec> {
+): Loader<Spec> {
   const module = lazyImport(load);
-  return { runClass, create: async (host) => create(await module(), host) };
+  return async (host) => create(await module(), host);
 }
 
 // biome-ignore format: one line for each type
-const entries: { readonly [Name in RunnableName]: Entry<SpecOf<Name>> } = {
-  script: entry('process', () => import('./script.ts'), (m, host) => m.scriptCheck(host.sandbox)),
-  docker: entry('network', () => import('./docker.ts'), (m, host) => m.dockerCheck(host.http, host.clock, host.dockerSocket, m.showWithSystemctl(host.sandbox))),
-  container: entry('network', () => import('./container.ts'), (m, host) => m.containerCheck(host.http, host.clock, [host.dockerSocket, m.ownPodmanSocket, m.podmanSocket], m.showWithSystemctl(host.sandbox))),
-  os_service: entry('process', () => import('./os-service.ts'), (m, host) => m.osServiceCheck(host.sandbox, host.clock, host.facts)),
-  kubernetes: entry('network', () => import('./kubernetes.ts'), (m, host) => m.kubernetesCheck(host)),
-  http: entry('network', () => import('./http.ts'), (m, host) => m.httpCheck(host.http, host.clock)),
-  tcp: entry('network', () => import('./tcp.ts'), (m, host) => m.tcpCheck(host.dialer)),
-  udp: entry('network', () => import('./udp.ts'), (m, host) => m.udpCheck(host.dialer)),
-  grpc: entry('network', () => import('./grpc.ts'), (m, host) => m.grpcCheck(host.http2)),
-  h2ping: entry('network', () => import('./h2ping.ts'), (m, host) => m.h2pingCheck(host.http2)),
-  dns: entry('network', () => import('./dns.ts'), (m, host) => m.dnsCheck(host.resolver)),
-  tls: entry('network', () => import('./tls.ts'), (m, host) => m.tlsCheck(host.dialer, host.clock)),
-  icmp: entry('ping', () => import('./icmp.ts'), (m, host) => m.icmpCheck(host.sandbox, host.clock, host.pingService)),
-  snmp: entry('network', () => import('./snmp.ts'), (m, host) => m.snmpCheck(host.dialer, host.clock)),
-  alias: entry('network', () => import('./alias.ts'), (m, host) => m.aliasCheck(host.aliases)),
-  disk: entry('host', () => import('./disk.ts'), (m, host) => m.diskCheck(host)),
-  memory: entry('host', () => import('./memory.ts'), (m, host) => m.memoryCheck(host.facts, host.clock)),
-  load: entry('host', () => import('./load.ts'), (m, host) => m.loadCheck(host.facts)),
-  bond: entry('host', () => import('./bond.ts'), (m, host) => m.bondCheck(host.facts)),
-  listeners: entry('host', () => import('./listeners.ts'), (m, host) => m.listenersCheck(host)),
-  listening: entry('host', () => import('./listening.ts'), (m, host) => m.listeningCheck(host.facts)),
-  process: entry('host', () => import('./process.ts'), (m, host) => m.processCheck(host.facts, host.clock)),
-  file_age: entry('host', () => import('./file-age.ts'), (m, host) => m.fileAgeCheck(host.facts, host.clock)),
-  clock: entry('network', () => import('./clock.ts'), (m, host) => m.clockCheck(host.leaderClock)),
-  refused: { runClass: 'host', create: async () => refusedCheck },
+const loaders: { readonly [Name in RunnableName]: Loader<SpecOf<Name>> } = {
+  script: loader(() => import('./script.ts'), (m, host) => m.scriptCheck(host.sandbox)),
+  docker: loader(() => import('./docker.ts'), (m, host) => m.dockerCheck(host.http, host.clock, host.dockerSocket, m.showWithSystemctl(host.sandbox))),
+  container: loader(() => import('./container.ts'), (m, host) => m.containerCheck(host.http, host.clock, [host.dockerSocket, m.ownPodmanSocket, m.podmanSocket], m.showWithSystemctl(host.sandbox))),
+  os_service: loader(() => import('./os-service.ts'), (m, host) => m.osServiceCheck(host.sandbox, host.clock, host.facts)),
+  kubernetes: loader(() => import('./kubernetes.ts'), (m, host) => m.kubernetesCheck(host)),
+  http: loader(() => import('./http.ts'), (m, host) => m.httpCheck(host.http, host.clock)),
+  tcp: loader(() => import('./tcp.ts'), (m, host) => m.tcpCheck(host.dialer)),
+  udp: loader(() => import('./udp.ts'), (m, host) => m.udpCheck(host.dialer)),
+  grpc: loader(() => import('./grpc.ts'), (m, host) => m.grpcCheck(host.http2)),
+  h2ping: loader(() => import('./h2ping.ts'), (m, host) => m.h2pingCheck(host.http2)),
+  dns: loader(() => import('./dns.ts'), (m, host) => m.dnsCheck(host.resolver)),
+  tls: loader(() => import('./tls.ts'), (m, host) => m.tlsCheck(host.dialer, host.clock)),
+  icmp: loader(() => import('./icmp.ts'), (m, host) => m.icmpCheck(host.sandbox, host.clock, host.pingService)),
+  snmp: loader(() => import('./snmp.ts'), (m, host) => m.snmpCheck(host.dialer, host.clock)),
+  alias: loader(() => import('./alias.ts'), (m, host) => m.aliasCheck(host.aliases)),
+  disk: loader(() => import('./disk.ts'), (m, host) => m.diskCheck(host)),
+  memory: loader(() => import('./memory.ts'), (m, host) => m.memoryCheck(host.facts, host.clock)),
+  load: loader(() => import('./load.ts'), (m, host) => m.loadCheck(host.facts)),
+  bond: loader(() => import('./bond.ts'), (m, host) => m.bondCheck(host.facts)),
+  listeners: loader(() => import('./listeners.ts'), (m, host) => m.listenersCheck(host)),
+  listening: loader(() => import('./listening.ts'), (m, host) => m.listeningCheck(host.facts)),
+  process: loader(() => import('./process.ts'), (m, host) => m.processCheck(host.facts, host.clock)),
+  file_age: loader(() => import('./file-age.ts'), (m, host) => m.fileAgeCheck(host.facts, host.clock)),
+  clock: loader(() => import('./clock.ts'), (m, host) => m.clockCheck(host.leaderClock)),
+  refused: async () => refusedCheck,
 };
 
 /**
@@ -122,21 +103,21 @@ const entries: { readonly [Name in RunnableName]: Entry<SpecOf<Name>> } = {
  * unknown type.
  */
 export function isKnownType(name: string): boolean {
-  return name === 'ttl' || Object.hasOwn(entries, name);
+  return name === 'ttl' || Object.hasOwn(loaders, name);
 }
 
 export function checkTypes(ports: CheckHost): CheckTypes {
   const cache = new Map<CheckTypeName, Promise<CheckType<CheckSpec>>>();
   return {
-    classOf: (name) => (name === 'ttl' ? 'host' : entries[name].runClass),
+    classOf: (name) => factsOf(name).runClass,
     load(name) {
       if (name === 'ttl') return Promise.reject(new Error('the agent does not run TTL checks'));
       const cached = cache.get(name);
       if (cached !== undefined) return cached;
-      // The cast is needed because each entry only accepts the spec of its own check type, which the type of
+      // The cast is needed because each loader only accepts the spec of its own check type, which the type of
       // the whole table cannot express.
-      const { create } = entries[name] as Entry<CheckSpec>;
-      const adapt = hostTypes.includes(name) ? ports.adaptHostCheck : undefined;
+      const create = loaders[name] as Loader<CheckSpec>;
+      const adapt = factsOf(name).examines === 'host' ? ports.adaptHostCheck : undefined;
       const created = adapt ? adapt(create, ports) : create(ports);
       const loading = ports.lacksLinux ? created.then(withoutLinux) : created;
       cache.set(name, loading);

@@ -1,15 +1,7 @@
 /** Decides which checks need Linux. On another system, they would pass or fail without having seen anything. */
-import type { CheckSpec, CheckTypeName } from '../../proto/schema/definitions.ts';
+import { factsOf } from '../../proto/schema/check-type-table.ts';
+import type { CheckSpec } from '../../proto/schema/definitions.ts';
 import { type CheckType, warning } from './check-type.ts';
-
-const linuxTypes: readonly CheckTypeName[] = [
-  'memory',
-  'process',
-  'bond',
-  'listeners',
-  'listening',
-  'os_service',
-];
 
 /**
  * Returns the check type for a system without the /proc of Linux. A check that needs Linux is not run there.
@@ -19,7 +11,8 @@ export function withoutLinux(type: CheckType<CheckSpec>): CheckType<CheckSpec> {
   return {
     async run(spec, context) {
       const isDiskPattern = spec.type === 'disk' && spec.pattern !== undefined;
-      if (!isDiskPattern && !linuxTypes.includes(spec.type)) return type.run(spec, context);
+      const facts = factsOf(spec.type);
+      if (!isDiskPattern && !(facts.examines === 'host' && facts.needsLinux)) return type.run(spec, context);
       const subject = isDiskPattern ? 'a disk check with a pattern' : `the check type ${spec.type}`;
       return warning(`This check is not run: ${subject} needs Linux, with /proc mounted.`, {
         cannotCheck: true,

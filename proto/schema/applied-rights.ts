@@ -3,6 +3,7 @@
  * The agent enforces these rights. The servers use them only to choose the agents for a check and to print
  * warnings. This file does not import the schema library, because every agent loads it.
  */
+import { factsOf } from './check-type-table.ts';
 import type { CheckSpec } from './definitions.ts';
 
 /** The possible values of `applied_checks.allow`, each with a description of the action that it permits. */
@@ -45,12 +46,10 @@ export const defaultAppliedPolicy: AppliedPolicy = { enabled: true, allow: [] };
  * the check's text before references to files and variables are resolved.
  */
 export function rightsNeeded(spec: CheckSpec, source: string): AppliedRight[] {
+  const { right } = factsOf(spec.type);
   return [
-    ...(spec.type === 'script' ? (['programs'] as const) : []),
-    ...(spec.type === 'docker' ? (['docker'] as const) : []),
-    ...(spec.type === 'container' ? (['containers'] as const) : []),
-    // Without a kubeconfig, a `kubernetes` check reads the token of the agent's pod.
-    ...(namesFile(spec) || spec.type === 'kubernetes' ? (['key_files'] as const) : []),
+    ...(right === undefined ? [] : [right]),
+    ...(right !== 'key_files' && namesFile(spec) ? (['key_files'] as const) : []),
     ...referencesIn(source),
   ];
 }

@@ -4,7 +4,7 @@
  * references to services and the settings for script checks.
  */
 
-import { runsPrograms } from '../../../proto/schema/definitions/runs-programs.ts';
+import { runsPrograms } from '../../../proto/schema/check-type-table.ts';
 import {
   type CheckDefinition,
   type DefinitionProblem,

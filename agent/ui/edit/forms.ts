@@ -1,6 +1,8 @@
 /** The fields of the forms for websites, devices and cron jobs. The servers validate the values. */
+
 import { isRecord } from '../../../proto/encoding/type-guards.ts';
 import type { EditableKind } from '../../../proto/schema/api/definitions.ts';
+import { addressTypes } from '../../../proto/schema/check-type-table.ts';
 import type { ListedNode } from '../../../proto/schema/lists.ts';
 import { parseDuration } from '../../../proto/time/duration.ts';
 import { authorization, type Compound, jsonAssertion, parentNodes } from './compounds.ts';
@@ -346,14 +348,11 @@ export const forms: ReadonlyMap<string, Form> = new Map([
 export const otherTarget: Form = { ...device, fields: [title, groupField, interval, ...targetFields] };
 
 /** For those of the other types that have an address. */
-export const addressForms = Object.entries({
-  dns: 'DNS name',
-  tls: 'TLS address',
-  grpc: 'gRPC address',
-  snmp: 'SNMP address',
-}).map(
-  ([type, label]): Form => ({
-    ...otherTarget,
-    fields: [{ label, keys: [`checks.0.${type}`], isRequired: true }, ...otherTarget.fields],
-  }),
-);
+export const addressForms = addressTypes
+  .filter(({ type }) => !['http', 'tcp', 'icmp'].includes(type))
+  .map(
+    ({ type, label }): Form => ({
+      ...otherTarget,
+      fields: [{ label, keys: [`checks.0.${type}`], isRequired: true }, ...otherTarget.fields],
+    }),
+  );

@@ -1,8 +1,8 @@
 /** Charts of what a check has measured: the time of its runs, and the values in its output. */
 
 import { useState } from 'preact/hooks';
+import { requestTypes } from '../../../proto/schema/check-type-table.ts';
 import type { ListedCheck } from '../../../proto/schema/lists.ts';
-import { requestTypes } from '../../../proto/schema/network-checks.ts';
 import type { ApiHistory } from '../../api/http/events/history-schemas.ts';
 import type { ApiValue, CheckValues } from '../../api/http/ui/check-values-schemas.ts';
 import { hasRuns } from '../data/lists.ts';

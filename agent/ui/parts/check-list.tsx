@@ -1,7 +1,7 @@
 /** Lists checks of one node, each with its newest result and a bar of its recent history. */
 import type { ComponentChildren } from 'preact';
+import { networkTypes } from '../../../proto/schema/check-type-table.ts';
 import type { ListedCheck } from '../../../proto/schema/lists.ts';
-import { networkTypes } from '../../../proto/schema/network-checks.ts';
 import { causeOf, nothingFound, outputText, readOutput } from '../../../proto/wording/check-output.ts';
 import { useCheckFigures, useCheckHistories } from '../data/lists.ts';
 import { RecentBar } from '../history/recent-bar.tsx';

@@ -1,8 +1,8 @@
 /** The panels of the overview. Each loads the worst rows of one list, with their figures. */
 import type { ComponentChildren } from 'preact';
+import { networkTypes } from '../../../proto/schema/check-type-table.ts';
 import { consulServiceName } from '../../../proto/schema/constants.ts';
 import type { ListPage } from '../../../proto/schema/lists.ts';
-import { networkTypes } from '../../../proto/schema/network-checks.ts';
 import type { NodeKind } from '../../../proto/schema/node-kind.ts';
 import { useCheckHistories, useList } from '../data/lists.ts';
 import { AddLinks } from '../edit/links.tsx';

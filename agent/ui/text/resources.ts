@@ -1,8 +1,8 @@
 /** Selects the checks and values that describe the disks, memory and load of a host. */
 
 import { violatesRange } from '../../../proto/parse/nagios-range.ts';
+import { networkTypes } from '../../../proto/schema/check-type-table.ts';
 import type { ListedCheck } from '../../../proto/schema/lists.ts';
-import { networkTypes } from '../../../proto/schema/network-checks.ts';
 import type { ApiValue } from '../../api/http/ui/check-values-schemas.ts';
 
 /** The title for each type of check, in the order in which the page shows them. */

@@ -2,8 +2,10 @@
  * Points the checks of the host at the host when the agent runs in a container. A check that cannot see the
  * host is a warning without items, so that its items keep their status.
  */
+
 import { stat } from 'node:fs/promises';
 import { posix } from 'node:path';
+import { factsOf } from '../../../proto/schema/check-type-table.ts';
 import type { CheckSpec } from '../../../proto/schema/definitions.ts';
 import { innermost } from '../../mount-points.ts';
 import { type CheckResult, type CheckType, type RunContext, warning } from '../../types/check-type.ts';
@@ -21,9 +23,11 @@ export function hostCheckAdapter(root: string): HostCheckAdapter {
     const type = await create({ ...ports, facts: host.facts, http: host.withSockets(ports.http) });
     return {
       async run(spec, context) {
+        const facts = factsOf(spec.type);
+        const needs = facts.examines === 'host' ? facts.needsOfHost : undefined;
         const missing =
-          (await host.missingMount(spec.type === 'disk' || spec.type === 'file_age')) ??
-          (['os_service', 'container', 'docker'].includes(spec.type) ? await host.missingSystemd() : null);
+          (await host.missingMount(needs === 'mounts')) ??
+          (needs === 'systemd' ? await host.missingSystemd() : null);
         if (missing !== null) return cannotSeeHost(missing);
         const result = await type.run(spec, context);
         const reason =

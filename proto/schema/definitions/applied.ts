@@ -11,9 +11,9 @@ import { findTitleError, titleLengthMax } from '../../wording/node-title.ts';
 import { type AppliedRight, referencesIn, rightsNeeded } from '../applied-rights.ts';
 import { boundedName } from '../bounded.ts';
 import type { Labelled } from '../check-labels.ts';
+import { factsOf, networkTypes } from '../check-type-table.ts';
 import type { definitionKinds } from '../constants.ts';
 import { defaultCheckIds, isDefaultCheckId } from '../default-checks.ts';
-import { networkTypes } from '../network-checks.ts';
 import { nodeMeta, nodeNamePattern, nodeNameRule } from '../node-meta.ts';
 import { buildCheck, type CheckDefinition, type CheckInput, checkInput, type Finding } from './check.ts';
 import { type Decoded, decode } from './decode.ts';
@@ -46,16 +46,6 @@ export const checksOfTargetMax = 100;
 const patternsMax = 64;
 /** Default time by which a cron job may be late. It is one hour, as in Healthchecks.io. */
 const graceMsDefault = 3_600_000;
-
-/**
- * Check types that cannot be used for a target (a node without an agent, checked by other agents), because
- * they would measure the host of the checking agent instead.
- */
-const hostTypes: ReadonlySet<string> = new Set(
-  'alias bond clock container disk docker file_age kubernetes listeners listening load memory os_service process ttl'.split(
-    ' ',
-  ),
-);
 
 const siteKey = textOrList.optional().describe('Sites of remote hosts, with the same patterns as `node`.');
 
@@ -318,7 +308,7 @@ function buildTarget(raw: Raw<'targets'>, parsing: Parsing): Target {
     const { id, spec, serviceId } = check.definition;
     if (ids.has(id)) refuse(at, `the check id "${id}" is taken in this target; give it another id`);
     ids.add(id);
-    if (hostTypes.has(spec.type)) {
+    if (['host', 'agent'].includes(factsOf(spec.type).examines)) {
       refuse(at, `a check of type ${spec.type} says nothing about a target: put it into fleet_checks`);
     }
     if (serviceId !== '') refuse([...at, 'service_id'], 'cannot be used: a target has no services');

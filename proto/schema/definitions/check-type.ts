@@ -2,7 +2,9 @@
  * Describes one check type: its configuration keys, and how they are converted to the spec, that is, the
  * validated settings with which a check of this type runs.
  */
+
 import type { z } from 'zod';
+import type { DefinedTypeName } from '../check-type-table.ts';
 import type { Refuse } from './fields.ts';
 
 export interface CheckTypeSchema<Name extends string, Shape extends z.ZodRawShape, Spec> {
@@ -11,6 +13,11 @@ export interface CheckTypeSchema<Name extends string, Shape extends z.ZodRawShap
   readonly chosenBy: ReadonlyArray<keyof Shape & string>;
   /** Schemas of the keys that this type accepts in addition to the keys common to all checks. */
   readonly keys: Shape;
+  /**
+   * The keys that an editor may use in the check of a target: those that can contain a secret, and the others.
+   * A key that is not named here is refused and hidden.
+   */
+  readonly editorKeys?: { readonly [Class in 'public' | 'secret']?: ReadonlyArray<keyof Shape & string> };
   /**
    * Whether a check of this type needs a schedule (`interval` or `cron`). It is optional for alias checks,
    * and TTL checks have none.
@@ -26,9 +33,11 @@ export interface CheckTypeSchema<Name extends string, Shape extends z.ZodRawShap
 }
 
 /** Defines a check type. It wraps `spec` so that each spec contains the name of its type. */
-export function checkTypeSchema<Name extends string, Shape extends z.ZodRawShape, Spec extends object>(
-  schema: CheckTypeSchema<Name, Shape, Spec>,
-): CheckTypeSchema<Name, Shape, { type: Name } & Spec> {
+export function checkTypeSchema<
+  Name extends DefinedTypeName,
+  Shape extends z.ZodRawShape,
+  Spec extends object,
+>(schema: CheckTypeSchema<Name, Shape, Spec>): CheckTypeSchema<Name, Shape, { type: Name } & Spec> {
   return { ...schema, spec: (raw, refuse) => ({ type: schema.type, ...schema.spec(raw, refuse) }) };
 }
 

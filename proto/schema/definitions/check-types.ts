@@ -1,44 +1,21 @@
-/**
- * The list of all check types. To add a type, write its schema and an implementation in `checks/types`, and
- * add it both to this list and to the list of implementations.
- */
+/** Finds the schema of each type in `check-type-table.ts` among the exports of the files below. */
+import { type DefinedTypeName, definedTypeNames } from '../check-type-table.ts';
 import * as host from './host-checks.ts';
-import { kubernetes } from './kubernetes-check.ts';
+import * as kubernetes from './kubernetes-check.ts';
 import * as network from './network-checks.ts';
 import * as program from './program-checks.ts';
-import { snmp } from './snmp-check.ts';
+import * as snmp from './snmp-check.ts';
 
-/**
- * The schemas in order of precedence. If a definition has keys of several types, the type that comes first in
- * this list applies, as in Consul.
- */
-export const checkTypeSchemas = [
-  program.docker,
-  program.script,
-  network.grpc,
-  network.http,
-  network.tcp,
-  network.udp,
-  network.h2ping,
-  network.dns,
-  network.tls,
-  network.icmp,
-  snmp,
-  host.ttl,
-  host.alias,
-  program.osService,
-  program.container,
-  kubernetes,
-  host.disk,
-  host.memory,
-  host.load,
-  host.bond,
-  host.listeners,
-  host.listening,
-  host.processes,
-  host.fileAge,
-  host.clock,
-] as const;
+const exported = { ...host, ...kubernetes, ...network, ...program, ...snmp };
+type Schema = Extract<(typeof exported)[keyof typeof exported], { chosenBy: unknown }>;
+
+/** The compiler names a type here that is in the table, and has no schema. */
+const schemas: { [Name in DefinedTypeName]: Schema } = Object.fromEntries(
+  Object.values(exported).flatMap((each) => ('chosenBy' in each ? [[each.type, each]] : [])),
+) as { [Name in Schema['type']]: Schema };
+
+/** The schemas in the order of the table, which is their precedence. */
+export const checkTypeSchemas: readonly Schema[] = definedTypeNames.map((name) => schemas[name]);
 
 /**
  * Placeholder for a check that the agent does not run. Users cannot define a check of this type.

@@ -5,17 +5,24 @@
  */
 
 import { isRecord } from '../../encoding/type-guards.ts';
+import { definedTypeNames, factsOf } from '../check-type-table.ts';
 
 /**
  * The keys and values that the previous release lacks, with the level that has introduced each. `check`
  * stands for a fleet check or a check of a target. For example:
  *
- *     'check.websocket': 8            a new check type
+ *     'check.dns_class': 8            a new key
  *     'check.dns_type=HTTPS': 8       a new value of a key
  *     'check.exclude=number': 8       a new type of a value
  *     'targets.from.zone': 8          a new key inside another one
  */
 export const keyLevels: Record<string, number> = {};
+
+// The key that selects a new check type has the name of the type.
+for (const type of definedTypeNames) {
+  const { level } = factsOf(type);
+  if (level !== undefined) keyLevels[`check.${type}`] = level;
+}
 
 /** Returns the level that a decoded check, target, cron job or `notify` block needs for its own keys, or 0. */
 export function levelOfKeys(subject: 'check' | 'targets' | 'cron_jobs' | 'notify', decoded: unknown): number {

@@ -15,6 +15,7 @@ import {
 import { assertion, assertionOf } from './http-assertion.ts';
 
 const asked = { timetable: 'required', timeoutMs: networkTimeoutMs } as const;
+const publicTlsKeys = ['tls_server_name', 'tls_skip_verify', 'tls_allow_legacy'] as const;
 
 const dnsServerKey = z
   .string()
@@ -24,6 +25,10 @@ const dnsServerKey = z
 export const http = checkTypeSchema({
   type: 'http',
   chosenBy: ['http'],
+  editorKeys: {
+    public: ['method', 'disable_redirects', 'cache_bust', 'dns_server', 'assert', ...publicTlsKeys],
+    secret: ['http', 'header', 'body'],
+  },
   ...asked,
   keys: {
     http: z
@@ -93,6 +98,7 @@ export const http = checkTypeSchema({
 export const tcp = checkTypeSchema({
   type: 'tcp',
   chosenBy: ['tcp'],
+  editorKeys: { public: ['tcp', 'tcp_use_tls', ...publicTlsKeys] },
   ...asked,
   keys: {
     tcp: z.string().optional().describe('HOST:PORT that has to accept a connection.'),
@@ -110,6 +116,7 @@ export const tcp = checkTypeSchema({
 export const udp = checkTypeSchema({
   type: 'udp',
   chosenBy: ['udp'],
+  editorKeys: { public: ['udp'] },
   ...asked,
   keys: {
     udp: z
@@ -127,6 +134,7 @@ export const udp = checkTypeSchema({
 export const grpc = checkTypeSchema({
   type: 'grpc',
   chosenBy: ['grpc'],
+  editorKeys: { public: ['grpc', 'grpc_use_tls', ...publicTlsKeys] },
   ...asked,
   keys: {
     grpc: z.string().optional().describe('HOST:PORT[/SERVICE] that answers the gRPC health protocol.'),
@@ -146,6 +154,7 @@ export const grpc = checkTypeSchema({
 export const h2ping = checkTypeSchema({
   type: 'h2ping',
   chosenBy: ['h2ping'],
+  editorKeys: { public: ['h2ping', 'h2ping_use_tls', ...publicTlsKeys] },
   ...asked,
   keys: {
     h2ping: z.string().optional().describe('HOST:PORT that answers a PING of HTTP/2.'),
@@ -163,6 +172,7 @@ export const h2ping = checkTypeSchema({
 export const dns = checkTypeSchema({
   type: 'dns',
   chosenBy: ['dns'],
+  editorKeys: { public: ['dns', 'dns_type', 'dns_server', 'dns_expect'] },
   ...asked,
   keys: {
     dns: z.string().optional().describe('Name that has to resolve.'),
@@ -202,6 +212,7 @@ const starttlsPorts: Readonly<Record<StarttlsProtocol, number>> = {
 export const tls = checkTypeSchema({
   type: 'tls',
   chosenBy: ['tls'],
+  editorKeys: { public: ['tls', 'starttls', ...publicTlsKeys] },
   ...asked,
   keys: {
     tls: z
@@ -240,6 +251,7 @@ export const tls = checkTypeSchema({
 export const icmp = checkTypeSchema({
   type: 'icmp',
   chosenBy: ['icmp'],
+  editorKeys: { public: ['icmp'] },
   ...asked,
   keys: {
     icmp: z

@@ -124,6 +124,23 @@ const needs = {
 export const snmp = checkTypeSchema({
   type: 'snmp',
   chosenBy: ['snmp'],
+  editorKeys: {
+    public: [
+      'snmp',
+      'snmp_user',
+      'snmp_auth_protocol',
+      'snmp_priv_protocol',
+      'snmp_context',
+      'snmp_oid',
+      'snmp_row',
+      'snmp_expect',
+      'snmp_percent_of',
+      'snmp_rate',
+      'snmp_decimal_comma',
+      'snmp_lower_is_worse',
+    ],
+    secret: ['snmp_community', 'snmp_auth_password', 'snmp_priv_password'],
+  },
   timetable: 'required',
   timeoutMs: networkTimeoutMs,
   keys,

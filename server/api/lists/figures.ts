@@ -5,8 +5,8 @@
 import type { Access } from '../../../proto/acl/access.ts';
 import { runSliced, type Work } from '../../../proto/runtime/slices/scheduler.ts';
 import type { CheckRow } from '../../../proto/schema/catalog.ts';
+import { networkTypes } from '../../../proto/schema/check-type-table.ts';
 import type { ListedCheck, ListedNode, NodeFigures } from '../../../proto/schema/lists.ts';
-import { networkTypes } from '../../../proto/schema/network-checks.ts';
 import type { NewestResult } from '../../../proto/schema/rpc/agents.ts';
 import { isoTime } from '../../../proto/time/iso-time.ts';
 import { shownCheckName } from '../../../proto/wording/plain-words.ts';

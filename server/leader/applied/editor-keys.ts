@@ -1,8 +1,10 @@
 /**
- * The keys of a check that an editor may use. A key that is not listed here is refused and hidden, so a new
- * key or check type is closed to editors until somebody adds it.
+ * The keys of a check that an editor may use: the neutral ones, and the `editorKeys` of the check types. Any
+ * other key is refused and hidden, so a new key is closed to editors until somebody adds it.
  */
+
 import { isRecord } from '../../../proto/encoding/type-guards.ts';
+import { checkTypeSchemas } from '../../../proto/schema/definitions/check-types.ts';
 
 /**
  *     neutral   changes neither the request nor what the result reveals of the response
@@ -11,27 +13,24 @@ import { isRecord } from '../../../proto/encoding/type-guards.ts';
  */
 type KeyClass = 'neutral' | 'public' | 'secret';
 
-const keysByClass: Readonly<Record<KeyClass, string>> = {
-  neutral: `id name notes labels depends_on interval timeout retry_interval recovery_interval
-    recovery_interval_max cron timezone success_before_passing failures_before_warning
-    failures_before_critical stale_after start_period warning critical`,
-  public: `method disable_redirects cache_bust assert tcp tcp_use_tls udp grpc grpc_use_tls h2ping icmp dns
-    h2ping_use_tls dns_type dns_server dns_expect tls starttls tls_server_name tls_skip_verify tls_allow_legacy
-    snmp snmp_user snmp_auth_protocol snmp_priv_protocol snmp_context snmp_oid snmp_row snmp_expect
-    snmp_percent_of snmp_rate snmp_decimal_comma snmp_lower_is_worse`,
-  secret: 'http header body snmp_community snmp_auth_password snmp_priv_password',
-};
+const neutralKeys = `id name notes labels depends_on interval timeout retry_interval recovery_interval
+  recovery_interval_max cron timezone success_before_passing failures_before_warning
+  failures_before_critical stale_after start_period warning critical`.split(/\s+/);
 
 /** Gives all spellings of a key the same form, such as `TLSSkipVerify` and `tls_skip_verify`. */
 export function folded(key: string): string {
   return key.toLowerCase().replaceAll('_', '');
 }
 
-const classes = new Map(
-  Object.entries(keysByClass).flatMap(([name, keys]) =>
-    keys.split(/\s+/).map((key) => [folded(key), name as KeyClass] as const),
+// `secret` is last, so that it applies to a key that two types class differently.
+const classes = new Map<string, KeyClass>([
+  ...neutralKeys.map((key) => [folded(key), 'neutral'] as const),
+  ...(['public', 'secret'] as const).flatMap((name) =>
+    checkTypeSchemas
+      .flatMap(({ editorKeys }): readonly string[] => editorKeys?.[name] ?? [])
+      .map((key) => [folded(key), name] as const),
   ),
-);
+]);
 
 /** Returns undefined if only an operator may use the key with this value. */
 export function classOf(key: string, value: unknown): KeyClass | undefined {

@@ -3,7 +3,7 @@
 import { ExpectedError } from '../../../../proto/errors.ts';
 import { checkFields } from '../../../../proto/filter/catalog-fields.ts';
 import { lazyImport } from '../../../../proto/runtime/lazy-import.ts';
-import { isRestrictedInApi, runsPrograms } from '../../../../proto/schema/definitions/runs-programs.ts';
+import { isRestrictedInApi, runsPrograms } from '../../../../proto/schema/check-type-table.ts';
 import type { CheckDefinition } from '../../../../proto/schema/definitions.ts';
 import { hideOwnSecrets } from '../../../../proto/secrets/redact.ts';
 import { parseBody, parseDefinition } from '../body.ts';
@@ -127,9 +127,7 @@ async function register(request: ApiRequest, context: RouteContext): Promise<Api
 export function rejectRestricted(definitions: readonly CheckDefinition[], context: RouteContext): void {
   const type = definitions.map(({ spec }) => spec.type).find(isRestrictedInApi);
   if (type === undefined || context.config().enableScriptChecks) return;
-  const subject = runsPrograms(type)
-    ? 'Scripts'
-    : `${type === 'kubernetes' ? 'Kubernetes' : 'Container'} checks`;
+  const subject = runsPrograms(type) ? 'Scripts' : `${type.charAt(0).toUpperCase()}${type.slice(1)} checks`;
   throw error500(
     `${subject} are disabled on this agent from remote calls; to enable, configure 'enable_script_checks' to true`,
   );

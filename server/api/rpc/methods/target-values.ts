@@ -2,9 +2,9 @@
 
 import { isExpected } from '../../../../proto/errors.ts';
 import type { ValueSeries } from '../../../../proto/rpc/rpc.ts';
+import { responseSeriesOf } from '../../../../proto/schema/check-type-table.ts';
 import { targetCheckId } from '../../../../proto/schema/constants.ts';
 import { valueSeriesMax } from '../../../../proto/schema/limits.ts';
-import { responseSeriesOf } from '../../../../proto/schema/network-checks.ts';
 import { recentAgents } from '../../../state/fsm/availability/response-times.ts';
 import {
   type Bucket,
