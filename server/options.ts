@@ -18,6 +18,8 @@ import type { Applied, Fsm } from './state/fsm/fsm.ts';
 export interface ServerConfig extends LeaderTasksLimits {
   readonly name: string;
   readonly datacenter: string;
+  /** The time zone of this host, which a new cluster takes from its first leader. Default: none, so UTC holds. */
+  readonly timezone?: string;
   /** The `bootstrap_expect` setting. With 0, this server never creates a cluster. */
   readonly expect: number;
   /** RPC address to advertise to other servers. Default: the address on which this server listens. */

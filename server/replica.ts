@@ -190,6 +190,7 @@ export class Replica {
         logger,
         notify: this.#server.notifyRules,
         commandLevel: this.#server.commandLevel,
+        timezone: config.timezone,
         halt: (error) => this.halt(error),
         initialEnrollment: this.#ports.authority?.initial ?? undefined,
         rpc,

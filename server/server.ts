@@ -100,6 +100,7 @@ export class Server {
     const consensus = () => this.#replica.readable;
     this.notifyRules = new NotifyRules({
       name: config.name,
+      timezone: config.timezone,
       clock,
       disk: ports.disk,
       dataDir: dirname(ports.folder.part('raft')),

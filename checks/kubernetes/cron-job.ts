@@ -48,6 +48,8 @@ export interface CronJobRecord {
   /** The schedule with its time zone, or '' while the CronJob is suspended, and since when it applies. */
   schedule?: string;
   scheduleMs?: number;
+  /** See `zoneOffsets`. */
+  zone?: ZoneOffsets | undefined;
   /** When the check first saw the CronJob. */
   seenMs?: number;
   /** Since when Jobs wait to start. With `concurrencyPolicy: Replace`, no single Job waits for long. */
@@ -69,7 +71,18 @@ interface Failure {
   readonly eventsOf?: string | undefined;
 }
 
-const dayMs = 86_400_000;
+interface ZoneOffsets {
+  /** The last `lastScheduleTime` that has narrowed the offsets down. */
+  readonly scheduledMs: number;
+  readonly offsetsMs: readonly number[];
+}
+
+const hourMs = 3_600_000;
+const dayMs = 24 * hourMs;
+/** The offsets from UTC that time zones have, the smallest first. */
+const allOffsetsMs = Array.from({ length: 105 }, (_, at) => ((at - 48) * hourMs) / 4).sort(
+  (a, b) => Math.abs(a) - Math.abs(b),
+);
 
 export type CronJob = ReturnType<typeof readCronJob>;
 export type Job = ReturnType<typeof readJob>;
@@ -162,9 +175,11 @@ export function judgeCronJob(
       : earlier.schedule === schedule
         ? earlier.scheduleMs!
         : nowMs;
+  const zone = zoneOffsets(cronJob, scheduleMs, earlier.schedule === schedule ? earlier.zone : undefined);
   const record = {
     schedule,
     scheduleMs,
+    zone,
     seenMs: earlier.seenMs ?? nowMs,
     waitingMs,
     crash,
@@ -174,7 +189,12 @@ export function judgeCronJob(
     failure,
   };
   if (failure) return [{ ...critical(`${title} ${failure.text}`), eventsOf: failure.eventsOf }, record];
-  const late = lateness(cronJob, jobs, Math.max(succeededMs, scheduleMs), tookMs ?? 0, timing);
+  const lateAt = (offsetMs: number) =>
+    lateness(cronJob, offsetMs, jobs, Math.max(succeededMs, scheduleMs), tookMs ?? 0, timing);
+  const offsets = zone?.offsetsMs ?? [0];
+  // On the day on which summer time ends, the first Job comes an hour later than the earlier ones suggest.
+  const isLate = offsets.every((ms) => lateAt(ms) && (ms === 0 || lateAt(ms - hourMs)));
+  const late = isLate ? lateAt(offsets[0]!) : null;
   const output = `${title} ${succeededMs === 0 ? 'has not succeeded yet' : `last succeeded at ${timeText(succeededMs)}`}`;
   // A Job may have failed and been removed before this check began, so an open problem keeps its status.
   const isUnknown = succeededMs < Math.min(cronJob.scheduledMs, record.seenMs);
@@ -224,9 +244,29 @@ function removedJob(
   };
 }
 
+/**
+ * Without `timeZone`, a CronJob runs in the zone of the controller manager, which the API does not tell. Returns
+ * the offsets from UTC that fit all Jobs seen so far, or undefined if the zone is named, unknown or of no effect.
+ */
+function zoneOffsets(
+  { schedule, scheduledMs }: CronJob,
+  scheduleMs: number,
+  earlier: ZoneOffsets | undefined,
+): ZoneOffsets | undefined {
+  if (scheduledMs <= Math.max(scheduleMs, earlier?.scheduledMs ?? 0)) return earlier;
+  const next = /^((CRON_)?TZ=|@every |\S+(\s+\*){4}$)/.test(schedule) ? null : parseSchedule(schedule);
+  if (next === null) return undefined;
+  const fits = (ms: number) => next(scheduledMs + ms - 1) === scheduledMs + ms;
+  const narrowed = earlier?.offsetsMs.filter(fits) ?? [];
+  // None is left after a change of the clocks.
+  const offsetsMs = narrowed.length > 0 ? narrowed : allOffsetsMs.filter(fits);
+  return offsetsMs.length > 0 ? { scheduledMs, offsetsMs } : earlier;
+}
+
 /** Fails if the first due time after `sinceMs` lies three periods back, or one period and a day. */
 function lateness(
   { title, uid, schedule }: CronJob,
+  offsetMs: number,
   jobs: readonly Job[],
   sinceMs: number,
   tookMs: number,
@@ -235,7 +275,7 @@ function lateness(
   if (nowMs - sinceMs < limits.lateJobMs) return null;
   const next = parseSchedule(schedule);
   if (next === null) return null;
-  const after = (ms: number) => (ms > nowMs ? ms : (next(ms) ?? Infinity));
+  const after = (ms: number) => (ms > nowMs ? ms : (next(ms + offsetMs) ?? Infinity) - offsetMs);
   const dueMs = after(sinceMs);
   const lateMs = Math.min(
     after(after(after(dueMs))),

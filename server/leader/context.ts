@@ -38,6 +38,8 @@ export interface LeaderContext {
   readonly notify: NotifyPorts;
   /** Highest command level (version of the set of Raft commands) that this server supports. */
   readonly commandLevel: number;
+  /** See `ServerConfig.timezone`. */
+  readonly timezone?: string | undefined;
   /** Stops this server for good, with this error. */
   halt(error: Error): void;
   readonly retention: Partial<RetentionLimits>;

@@ -29,6 +29,7 @@ import { CursorLeases } from './cursor-leases.ts';
 import { expireMaintenance } from './expire-maintenance.ts';
 import { expireProblems } from './expire-problems.ts';
 import { finalizeAfterWait, finalizeNow, migrateOldData, refuseOldLeader } from './finalize-upgrade.ts';
+import { storeFirstTimezone } from './first-timezone.ts';
 import { writeInitialEnrollment } from './initial-enrollment.ts';
 import { createInitialToken } from './initial-token.ts';
 import { createLinkKey } from './link-key.ts';
@@ -83,6 +84,7 @@ export interface LeaderTasksOptions
     | 'notify'
     | 'commandLevel'
     | 'halt'
+    | 'timezone'
     | 'probeSelf'
     | 'rpc'
     | 'pingAgent'
@@ -104,6 +106,7 @@ const tasks: readonly LeaderTask[] = [
   finalizeAfterWait,
   trimEvents,
   createLinkKey,
+  storeFirstTimezone,
   monitorOutages,
   expireProblems,
   expireMaintenance,

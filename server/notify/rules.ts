@@ -46,6 +46,8 @@ export interface AppliedNotifyPorts extends Pick<NotifyPorts, 'ping'> {
 
 interface RulesPorts {
   readonly name: string;
+  /** The time zone of this host. It holds until the cluster has stored one. */
+  readonly timezone?: string | undefined;
   readonly clock: Clock;
   readonly disk: Disk;
   readonly dataDir: string;
@@ -94,6 +96,8 @@ export class NotifyRules implements NotifyPorts {
   #config: NotifyConfig | null = null;
   #findings: NotifyFindings | null = null;
   #ofPage: MessageSettings | null = null;
+  /** The last result of `config`, whose callers keep what they derive from the same object. */
+  #completed: { readonly from: NotifyConfig; readonly to: NotifyConfig } | null = null;
 
   constructor(ports: RulesPorts) {
     this.#ports = ports;
@@ -122,9 +126,19 @@ export class NotifyRules implements NotifyPorts {
     const [applied, own] = [this.#config, this.configInFiles()];
     const config = applied ?? own;
     if (config === null) return null;
-    const { pageUrl, timezone } = this.messageSettings();
-    if (pageUrl === config.pageUrl && timezone === (config.timezone ?? '')) return config;
-    return { ...config, pageUrl, ...(timezone && { timezone }) };
+    const [{ pageUrl }, timezone] = [this.messageSettings(), this.timezone()];
+    if (pageUrl === config.pageUrl && timezone === (config.timezone ?? 'UTC')) return config;
+    const last = this.#completed;
+    if (last?.from !== config || last.to.pageUrl !== pageUrl || last.to.timezone !== timezone)
+      this.#completed = { from: config, to: { ...config, pageUrl, timezone } };
+    return this.#completed!.to;
+  }
+
+  /** Returns the time zone of the cluster, in which every time of day is meant that names none. */
+  timezone(): string {
+    return (
+      this.messageSettings().timezone || this.#state?.().firstTimezone || (this.#ports.timezone ?? 'UTC')
+    );
   }
 
   /** Returns the address and the time zone in use, and the keys for which a file wins over the web page. */

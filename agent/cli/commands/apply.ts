@@ -105,7 +105,7 @@ const signs = { add: '+', change: '~', remove: '-' };
 function linesOf(change: Change): string[] {
   const { Action, Kind, Name, Before, After, Hosts } = change;
   const title = `${signs[Action]} ${definitionKindNames[Kind]} ${Name}${Hosts === null ? '' : `, ${affectedText(Action, Hosts)}`}${ownerText(change)}`;
-  if (Action !== 'change') return [title];
+  if (Action !== 'change') return [`${title}${zoneText(After)}`];
   return [
     title,
     ...differences(
@@ -115,6 +115,13 @@ function linesOf(change: Change): string[] {
       changeHider(change),
     ),
   ];
+}
+
+/** Names the zones of what is added, because the servers give their own to a time that has none. */
+function zoneText(added: unknown): string {
+  const entries = [added, Object(added).checks].flat();
+  const zones = new Set(entries.flatMap((each) => Object(each).timezone ?? []));
+  return zones.size === 0 ? '' : ` (time zone ${[...zones].join(', ')})`;
 }
 
 function ownerText({ Action, FromPage, ForPage }: Change): string {

@@ -55,7 +55,7 @@ export function command(io: Io): Command {
     .option('--by <name>', 'who wants it (default: the name of your personal token, or your user name)')
     .option('--start <time>', 'start, such as 2026-12-24T22:00:00Z (default: now)')
     .option('--cron <expression>', 'start again at these times, such as "0 3 * * 0"')
-    .option('--timezone <name>', 'time zone of --cron, such as Europe/Berlin (default: UTC)')
+    .option('--timezone <name>', 'time zone of --cron, such as Europe/Berlin (default: that of the cluster)')
     .option('--end <time>', 'with --cron: no more silences after this time')
     .option('--maintenance', 'with --node or --site: the time does not lower the uptime; DNS stays as it is')
     .action((options: AddOptions) => add(options, io));
@@ -85,6 +85,7 @@ async function add(options: AddOptions, io: Io): Promise<void> {
   const { label, reason, start, cron, timezone, end } = options;
   const by = options.by ?? (await authorName(api, io));
   const when = { For: options.for, Start: start, Cron: cron, Timezone: timezone, End: end };
+  let zone = 'UTC';
   for (const { site, node, service, check, tag } of selections) {
     const match = { Site: site, Node: node, Service: service, Check: check, Tag: tag, Labels: label };
     const body = JSON.stringify({
@@ -96,16 +97,17 @@ async function add(options: AddOptions, io: Io): Promise<void> {
     });
     const added = parseJson<AddedSilence>(await api.put('/v1/silences', {}, body), api.base);
     const which = selections.length === 1 ? '' : ` for ${matchOf(added)}`;
+    zone = added.Timezone;
     // Print each silence at once, because the servers may refuse the next one.
     await (options.format === 'json'
       ? printJson(io, added)
       : io.print(
-          `Silence ${added.ID}${which} (${stateOf(added, io)}) applies to ${countText(added.Nodes, 'node')} and ${countText(added.Checks, 'check')}.\n`,
+          `Silence ${added.ID}${which} (${stateOf(added, io)}) applies to ${countText(added.Nodes, 'node')} and ${countText(added.Checks, 'check')}.${zone && ` It repeats in the time zone ${zone}.`}\n`,
         ));
   }
   if (cron === undefined) return;
   const { leavesNoGap } = await import('../../../proto/time/cron.ts');
-  if (leavesNoGap(cron, timezone ?? 'UTC', durationMs(options.for), Date.now()))
+  if (leavesNoGap(cron, zone, durationMs(options.for), Date.now()))
     await io.printError(
       `warning: --cron starts it again before --for is over, so nobody is notified ${end === undefined ? 'until you remove it' : 'until --end'}. For 03:00 on each day, write --cron '0 3 * * *'\n`,
     );

@@ -1,11 +1,13 @@
 /**
  * Sends the start and the end of one run of a cron job to an agent, with the job's URL or with an ACL token.
  */
+
 import { randomBytes } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { setTimeout as pause } from 'node:timers/promises';
 import { messageOf } from '../../../proto/errors.ts';
 import { reportDelayMsMax } from '../../../proto/schema/constants.ts';
+import { localTimezone } from '../../../proto/time/period.ts';
 import { type AgentOptions, apiOf, tlsOf } from '../common-options.ts';
 import { Api, HttpError, pathSegment, problemOf, unreachable } from '../http-api.ts';
 import { Exit, exitUsage, type Io } from '../terminal.ts';
@@ -92,8 +94,10 @@ export class JobReports {
     const query = new URLSearchParams({ rid: this.#runId, ...(isJobUrl && { job: this.#name }) });
     if (delayMs > 0) query.set('delay_ms', `${delayMs}`);
     const limits = { signal: AbortSignal.timeout(answerMs), headersTimeoutMs: 0, bodyTimeoutMs: 0 };
+    // Cronie passes its `CRON_TZ` on to the job.
+    const zone = { 'X-Rollcall-Timezone': encodeURI(this.#io.env.CRON_TZ || localTimezone()) };
     const response = await api
-      .send(`${url}/${what}?${query}`, { method: 'POST', headers, body, ...limits })
+      .send(`${url}/${what}?${query}`, { method: 'POST', headers: { ...headers, ...zone }, body, ...limits })
       .catch((error: unknown) => {
         if (error instanceof Exit) throw error;
         if (limits.signal.aborted) throw new Error(`${api.base} does not answer`);

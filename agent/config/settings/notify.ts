@@ -11,6 +11,7 @@ import {
   notifySchema,
 } from '../../../proto/schema/notify/settings.ts';
 import { secretsOf } from '../../../proto/secrets/secrets.ts';
+import { localTimezone } from '../../../proto/time/period.ts';
 import type { Problems } from '../problems.ts';
 import { combined, setting } from '../setting.ts';
 import {
@@ -90,7 +91,12 @@ export function checkNotify(tree: SourceObject, { complete }: Context, problems:
 /** Converts the `notify` block of a validated tree. Returns null if there is no such block. */
 function resolveNotify(tree: SourceObject): NotifyConfig | null {
   const settings = settingsOf(tree);
-  return settings === null ? null : notifyConfigOf(settings);
+  if (settings === null) return null;
+  const { routes, timezone = localTimezone() } = settings;
+  return notifyConfigOf({
+    ...settings,
+    ...(routes && { routes: routes.map((each) => ({ timezone, ...each })) }),
+  });
 }
 
 /** Returns the `notify` block, or null if it is missing or invalid. Its errors have already been reported. */

@@ -18,7 +18,7 @@ import { hasSecretForm } from '../../../proto/secrets/own-secrets.ts';
  */
 export type CronReport = Pick<
   ParamsOf<'cron.ping'>,
-  'secret' | 'job' | 'signal' | 'body' | 'runId' | 'isPost'
+  'secret' | 'job' | 'signal' | 'body' | 'runId' | 'isPost' | 'timezone'
 > & {
   /**
    * The ACL token of a report without the job's secret, or '' for the anonymous token. Only the leader

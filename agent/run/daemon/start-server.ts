@@ -6,6 +6,7 @@ import type { Endpoint } from '../../../proto/runtime/host.ts';
 import { connectionLimit } from '../../../proto/runtime/listeners/connection-limit.ts';
 import { requireFreeSpace } from '../../../proto/runtime/store/free-space.ts';
 import type { PortTester } from '../../../proto/schema/rpc/liveness.ts';
+import { localTimezone } from '../../../proto/time/period.ts';
 import { EnrollmentExchanges } from '../../../server/api/enrollment/exchanges.ts';
 import { RpcTransport } from '../../../server/api/rpc/transport.ts';
 import { checkCertificate } from '../../../server/authority.ts';
@@ -110,6 +111,7 @@ export async function startServer(
     config: {
       name: identity.node,
       datacenter: config.datacenter,
+      timezone: localTimezone(),
       expect: config.bootstrapExpect,
       singleVoterWaitMs,
       consensus: { tickMs: tickMs * config.raftMultiplier },

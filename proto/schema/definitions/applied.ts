@@ -109,7 +109,7 @@ export const appliedInputs = {
     .strictObject({
       ...nodeKeys,
       cron: z.string().optional().describe('When the job starts: "0 3 * * *".'),
-      timezone: z.string().optional().describe('Time zone of cron; default: UTC.'),
+      timezone: z.string().optional().describe('Time zone of cron; default: that of the cluster.'),
       every: duration.optional().describe('Instead of cron: the time from one success to the next.'),
       grace: duration.optional().describe('How late the job may report its success; default: 1h.'),
       post_only: z
@@ -352,6 +352,13 @@ function reachedHostOf(spec: CheckDefinition['spec']): string | undefined {
   return host?.includes(':') ? URL.parse(`http://[${host}]`)?.hostname.slice(1, -1) : host;
 }
 
+/** The leader adds a zone to each new schedule. One that is stored without a zone means UTC on every host. */
+function inStoredZone<Check extends { cron?: string | undefined; timezone?: string | undefined }>(
+  raw: Check,
+): Check {
+  return raw.cron ? { ...raw, timezone: raw.timezone ?? 'UTC' } : raw;
+}
+
 function buildCronJob(raw: Raw<'cron_jobs'>, parsing: Parsing): CronJob {
   const { refuse, decoded } = parsing;
   const { cron, every, timezone = 'UTC', grace = graceMsDefault } = raw;
@@ -402,7 +409,7 @@ function buildCheckDefinition(
   { value, decoded, found }: Parsing,
 ): FleetCheckDefinition | null {
   const own: Finding = { errors: [], warnings: found.warnings };
-  const definition = buildCheck(raw, at, decoded, null, own);
+  const definition = buildCheck(inStoredZone(raw), at, decoded, null, own);
   const textAt = (path: Path) => JSON.stringify(path.reduce((inner, key) => Object(inner)[key], value));
   const ofKnownValues = own.errors.filter(
     ({ path }) => path.length <= at.length || !hasReference(textAt(path)),
@@ -452,7 +459,7 @@ export function parseResolvedCheck(value: unknown): ParsedDefinition<CheckDefini
   const decoded = decode(appliedInputs.fleet_checks, value);
   const found: Finding = { errors: [...decoded.problems], warnings: [] };
   const { select: _, ...raw } = decoded.raw ?? {};
-  const definition = buildCheck(raw, [], decoded, null, found);
+  const definition = buildCheck(inStoredZone(raw), [], decoded, null, found);
   if (definition === null || found.errors.length > 0) return { ok: false, errors: found.errors };
   return { ok: true, definition, warnings: found.warnings };
 }

@@ -2,6 +2,7 @@
 
 import * as z from 'zod';
 import { parseCron } from '../../time/cron.ts';
+import { localTimezone } from '../../time/period.ts';
 import { boundedCheckId, boundedName } from '../bounded.ts';
 import { isReservedCheckId, reservedIdText } from '../built-in-checks.ts';
 import type { Dependency } from '../check-labels.ts';
@@ -75,7 +76,9 @@ const commonKeys = {
   timezone: z
     .string()
     .optional()
-    .describe('Time zone in which the `cron` expression is interpreted; default: UTC.'),
+    .describe(
+      'Time zone of `cron`; default: that of the host, and with `rollcall apply` that of the cluster.',
+    ),
   success_before_passing: z
     .int()
     .nonnegative()
@@ -433,7 +436,7 @@ function timetable(
     return Math.max(intervalMsMin, value);
   };
   const interval = positive('interval');
-  const cron = raw.cron ? { expression: raw.cron, timezone: raw.timezone ?? 'UTC' } : null;
+  const cron = raw.cron ? { expression: raw.cron, timezone: raw.timezone ?? localTimezone() } : null;
   if (cron !== null) {
     const parsed = parseCron(cron.expression, cron.timezone);
     if (!parsed.ok) refuse('cron', parsed.message);

@@ -160,7 +160,7 @@ const route = z.strictObject({
     .describe('Days on which this route applies, such as mon-fri. Default: every day.'),
   timezone: timezone
     .optional()
-    .describe('Time zone in which `hours` and `weekdays` are interpreted. Default: UTC.'),
+    .describe('Time zone in which `hours` and `weekdays` are interpreted. Default: that of the cluster.'),
   match: match
     .optional()
     .describe(
@@ -235,7 +235,7 @@ export const notifySchema = z
         'The default routes send a warning that has lasted this long, except to receivers of the type `pagerduty`, and repeat it every week. `never` turns that off. Default: 15m.',
       ),
     timezone: timezone.describe(
-      'Time zone of the times in titles and texts. It does not apply to the `hours` of routes. Default: UTC.',
+      'Time zone of the cluster: of the times in messages, and of every schedule that names none. Default: that of the first server.',
     ),
     templates: z
       .strictObject({

@@ -312,6 +312,8 @@ export const appliedRpc = {
        */
       runId: z.string().max(64),
       isPost: z.boolean(),
+      /** The time zone of the job's host, which `rollcall cron-jobs run` reports. */
+      timezone: z.string().max(64).optional(),
       /**
        * A random id of the agent's process, and the number of the report in that process. Together they
        * identify the report, so that it can be sent again without being applied twice.

@@ -27,6 +27,8 @@ export interface ServerStatus {
   readonly gaps?: ReadonlyArray<{ readonly from: number; readonly to: number }>;
   /** The cluster's command level (see `proto/version.ts`). Missing while this server is in no cluster. */
   readonly level?: number;
+  /** The time zone of the cluster. Missing while this server is in no cluster. */
+  readonly timezone?: string;
   /** Milliseconds until an upgrade is finalized automatically. Missing unless all servers are upgraded. */
   readonly finalizesInMs?: number;
   /**

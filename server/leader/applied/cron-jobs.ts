@@ -11,6 +11,7 @@ import type { ApiCronJob } from '../../../proto/schema/api/applied.ts';
 import type { NodeRow } from '../../../proto/schema/catalog.ts';
 import { nodeMaintenance } from '../../../proto/schema/constants.ts';
 import type { CronJob } from '../../../proto/schema/definitions/applied.ts';
+import { isTimezone } from '../../../proto/schema/notify/hours.ts';
 import { parseCron } from '../../../proto/time/cron.ts';
 import { durationText } from '../../../proto/time/duration.ts';
 import { isoTime, timeText } from '../../../proto/time/iso-time.ts';
@@ -56,6 +57,8 @@ const pauseMs = 3_000;
 const afterContactMs = 5_000;
 /** The longest time for which a job is not late after the maintenance of its site. */
 const afterMaintenanceMsMax = 4 * 3_600_000;
+/** A run that starts this soon after a time of its schedule was started by that schedule. */
+const punctualMs = 5 * 60_000;
 const intervalMs = 1_000;
 const jobsPerCommandMax = 500;
 /** The end of the year 9999, used as the next run of a schedule that has no further run. */
@@ -75,7 +78,7 @@ function expectedAfter(
 ): number {
   const sinceWallMs = Math.max(run.createdWallMs, endedWallMs ?? 0);
   if ('everyMs' in schedule) return sinceWallMs + schedule.everyMs;
-  const cron = parseCron(schedule.cron, schedule.timezone);
+  const cron = parseCron(schedule.cron, zoneOf(schedule, run));
   const coveredWallMs = endedWallMs === null ? 0 : endedWallMs + Math.min(earlyMsMax, graceMs / 2);
   const nextWallMs = cron.ok
     ? cron.nextInFirstPass(Math.max(run.changedWallMs, coveredWallMs) - shiftMs)
@@ -125,7 +128,7 @@ export function cronJobStatus(state: Readonly<State>, stored: CronRun): ApiCronJ
     Output: output,
     LastRun: isoTime(run.lastEnd?.atWallMs ?? null),
     LateAfter: isoTime(deadlineOf(state, run)),
-    Schedule: job === null ? '' : scheduleText(job),
+    Schedule: job === null ? '' : scheduleText(job, run),
     GraceSeconds: (job?.graceMs ?? 0) / 1_000,
     NextRun: isoTime(run.expectedWallMs),
     RunningSince: isoTime(run.started.findLast(({ isLate }) => !isLate)?.atWallMs ?? null),
@@ -138,10 +141,14 @@ export function cronJobStatus(state: Readonly<State>, stored: CronRun): ApiCronJ
   };
 }
 
-function scheduleText({ schedule }: CronJob): string {
+function zoneOf({ timezone }: { readonly timezone: string }, run: CronRun): string {
+  return run.timezone?.insteadOf === timezone ? run.timezone.name : timezone;
+}
+
+function scheduleText({ schedule }: CronJob, run: CronRun): string {
   return 'everyMs' in schedule
     ? `every ${durationText(schedule.everyMs, 'exact')}`
-    : `${schedule.cron} (${schedule.timezone})`;
+    : `${schedule.cron} (${zoneOf(schedule, run)})`;
 }
 
 /**
@@ -169,8 +176,18 @@ function reportedJob(state: Readonly<State>, secret: string, name: string | unde
  */
 export function pingCommand(
   state: Readonly<State>,
-  { signal, body, isPost, ageMs, job: name, remoteHost: _, ...given }: ParamsOf<'cron.ping'>,
+  {
+    signal,
+    body,
+    isPost,
+    ageMs,
+    job: name,
+    remoteHost: _,
+    timezone: reported,
+    ...given
+  }: ParamsOf<'cron.ping'>,
   nowWallMs: number,
+  clusterZone?: string,
 ): CronPing | null {
   const run = reportedJob(state, given.secret, name);
   const report = { ...given, secret: run.secret };
@@ -194,16 +211,43 @@ export function pingCommand(
   // A job that is late by the time from before a step of the clock has shown that it does not run by that
   // time.
   const shiftMs = atWallMs <= (run.expectedWallMs ?? 0) + job.graceMs ? (run.clockShiftMs ?? 0) : 0;
+  const { schedule } = job;
+  const isMoved =
+    'cron' in schedule &&
+    reported &&
+    state.level >= 8 &&
+    runsIn(reported, job, run, start?.atWallMs ?? atWallMs, clusterZone);
+  const zone = isMoved ? { timezone: { name: reported, insteadOf: schedule.timezone } } : {};
   return {
     ...report,
+    ...zone,
     atWallMs,
     status: isSuccess ? 'passing' : 'critical',
     output: `The job ${isSuccess ? 'succeeded' : failure}${length}.${delay}\n${body}`.trim(),
     ...(typeof signal === 'number' && !isSuccess && { exitCode: signal }),
-    expectedWallMs: expectedAfter(job, run, atWallMs, shiftMs),
+    expectedWallMs: expectedAfter(job, { ...run, ...zone }, atWallMs, shiftMs),
     ...(shiftMs !== 0 && { clockShiftMs: shiftMs }),
     revision: row.revision,
   };
+}
+
+/**
+ * Whether a run that has started at `wallMs` shows that the job follows the clock of another zone. The zone of
+ * its host alone does not, because people also start a job by hand, and a container has UTC whatever starts it.
+ * Only the first run of a job with the cluster's zone needs no fitting time, since it is usually a test on its host.
+ */
+function runsIn(zone: string, job: CronJob, run: CronRun, wallMs: number, clusterZone?: string): boolean {
+  const { schedule, graceMs } = job;
+  if ('everyMs' in schedule || !isTimezone(zone)) return false;
+  const isDueIn = (timezone: string, withinMs: number) => {
+    const cron = parseCron(schedule.cron, timezone);
+    return cron.ok && (cron.next(wallMs - withinMs) ?? Infinity) <= wallMs + earlyMsMax;
+  };
+  const known = zoneOf(schedule, run);
+  // Neighbouring zones are an hour apart, which the default grace time would not tell apart.
+  if (zone === known || isDueIn(known, punctualMs)) return false;
+  if (run.lastEnd === null && known === clusterZone && zone !== 'UTC') return true;
+  return isDueIn(zone, isDueIn(known, graceMs) ? punctualMs : graceMs);
 }
 
 /**

@@ -51,6 +51,7 @@ export function* planEdit(
   seen: Seen | null,
   editor: Editor = null,
   through?: string,
+  timezone?: string,
 ): Work<{ plan: Plan; name: string; warnings: string[] }> {
   const refuseName = (message: string) => invalidFields([{ path: ['name'], message }]);
   const inUse = 'is already in use: choose another name';
@@ -64,7 +65,7 @@ export function* planEdit(
   if (seen !== null && name !== seen.name)
     throw refuseName('cannot be changed, because the history belongs to the name');
   if (takenName(state, { put: [{ kind, name, source }], remove: [] }) !== null) throw refuseName(inUse);
-  const plan = yield* planApply(state, [{ kind, source }], false, editor, false, through);
+  const plan = yield* planApply(state, [{ kind, source }], false, editor, false, through, timezone);
   return { plan, name, warnings: [...parsed.warnings.map(textOf), ...restrictionWarnings(plan)] };
 }
 

@@ -2,6 +2,7 @@
  * Decides what an editor may store and remove. The agents enforce the rules for addresses again with every
  * connection, because only they know where a name or a redirect leads.
  */
+
 import { isDeepStrictEqual } from 'node:util';
 import { editorAddressText, referencesIn } from '../../../proto/schema/applied-rights.ts';
 import {
@@ -24,6 +25,7 @@ import { checksOf, classOf, entriesOf, entryOf } from './editor-keys.ts';
 import { hostToAdd } from './local-targets.ts';
 import { needsOf } from './obstacles.ts';
 import { hasSameRequests, hasVisibleSecret, keepSecrets } from './target-secrets.ts';
+import { definitionWithZones } from './timezones.ts';
 
 /** The id of the author's token or login if the author is only an editor, and null for an operator. */
 export type Editor = string | null;
@@ -39,11 +41,12 @@ export interface Submitted<Kind extends DefinitionKind> {
   readonly marks: EditorMarks;
   /** The host that was added as `from`, because the target has a loopback address. */
   readonly addedHost?: string;
+  readonly keptZone?: string | undefined;
 }
 
 /**
  * Parses a definition, puts its hidden secrets back, and applies the limits of an editor. `through` is the host
- * whose agent has submitted the definition.
+ * whose agent has submitted the definition, and `timezone` that of the cluster.
  */
 export function parseSubmitted<Kind extends DefinitionKind>(
   state: Readonly<State>,
@@ -52,6 +55,7 @@ export function parseSubmitted<Kind extends DefinitionKind>(
   editor: Editor,
   isForPage = false,
   through?: string,
+  timezone?: string,
 ): ParsedDefinition<Submitted<Kind>> {
   const name = entryOf(given, 'name')[1];
   const stored = valueIn(typeof name === 'string' ? state.applied[kind].get(name) : undefined);
@@ -63,10 +67,17 @@ export function parseSubmitted<Kind extends DefinitionKind>(
   const addedHost = kind === 'targets' && hostToAdd(state, definition as Target, value, through);
   if (addedHost) {
     const local = { ...(given as object), [entryOf(given, 'from')[0]]: { select: { node: addedHost } } };
-    const result = parseSubmitted(state, kind, local, editor, isForPage);
+    const result = parseSubmitted(state, kind, local, editor, isForPage, undefined, timezone);
     return result.ok ? { ...result, definition: { ...result.definition, addedHost } } : result;
   }
   const before = state.applied[kind].get(definition.name);
+  const zoned =
+    timezone === undefined ? { value: given } : definitionWithZones(given, valueIn(before), timezone);
+  const { keptZone } = zoned;
+  if (!isDeepStrictEqual(zoned.value, given)) {
+    const result = parseSubmitted(state, kind, zoned.value, editor, isForPage);
+    return result.ok ? { ...result, definition: { ...result.definition, keptZone } } : result;
+  }
   // A secret that an editor writes out always counts as new. Otherwise the answer would confirm a guess.
   const isComparable = before !== undefined && (editor === null || !hasVisibleSecret(given));
   const isUnchanged =
@@ -85,7 +96,15 @@ export function parseSubmitted<Kind extends DefinitionKind>(
     kind === 'targets' && isRestricted ? (restricted(definition as Target) as typeof definition) : definition;
   return {
     ...parsed,
-    definition: { definition: marked, source: JSON.stringify(value), before, isUnchanged, isForPage, marks },
+    definition: {
+      definition: marked,
+      source: JSON.stringify(value),
+      before,
+      isUnchanged,
+      isForPage,
+      marks,
+      keptZone,
+    },
   };
 }
 

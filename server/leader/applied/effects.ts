@@ -21,6 +21,7 @@ import { requirementsKey } from '../targets/assign.ts';
 import { onlyHostOf } from './local-targets.ts';
 import { needsOf, type Obstacle, obstacleFinder } from './obstacles.ts';
 import type { Plan } from './plan.ts';
+import { keptZoneText } from './timezones.ts';
 import { findUnknownNames } from './unknown-names.ts';
 
 const hostNamesMax = 20;
@@ -87,7 +88,8 @@ export function* effectsOf(
   // Group the targets (hosts or URLs to check) by what they require of the agents that check them. Thousands
   // of targets usually have the same requirements, and would otherwise each get the same warning.
   const targets = new Map<string, [first: Target, names: string[]]>();
-  for (const { kind, definition, addedHost } of plan.given) {
+  for (const { kind, definition, addedHost, keptZone } of plan.given) {
+    if (keptZone) warnings.push(`${kind} ${definition.name}: ${keptZoneText(keptZone)}`);
     if (kind === 'fleet_checks') {
       const hosts = hostsOf(definition);
       warnings.push(...definitionWarnings(state, definition, hosts));

@@ -3,6 +3,7 @@
  * and so is each other key, such as `routes`. As with all definitions, only `--prune` removes those that the
  * files lack, except the receivers and the heartbeat of the web page.
  */
+
 import { isDeepStrictEqual } from 'node:util';
 import { isRecord } from '../../../proto/encoding/type-guards.ts';
 import { ExpectedError } from '../../../proto/errors.ts';
@@ -23,6 +24,7 @@ import { joinNames } from '../../../proto/wording/join-names.ts';
 import { formatPath, type Path } from '../../../proto/wording/key-path.ts';
 import type { State } from '../../state/fsm/state.ts';
 import { hideSecrets, withStoredSecrets } from './notify-secrets.ts';
+import { keptZoneText, withZones } from './timezones.ts';
 
 export const takenOverText = 'the web page can no longer change a definition that a file takes over';
 
@@ -42,6 +44,14 @@ export interface NotifyPlan {
   readonly warnings: readonly string[];
 }
 
+interface PlanOptions {
+  readonly prune: boolean;
+  readonly datacenter: string;
+  readonly isForPage?: boolean;
+  /** That of the cluster. */
+  readonly timezone?: string;
+}
+
 /**
  * `source` is the JSON of the submitted block. Throws BAD_REQUEST, with a message that begins with the
  * invalid key.
@@ -49,7 +59,7 @@ export interface NotifyPlan {
 export function planNotify(
   state: Pick<State, 'appliedNotify' | 'pageReceivers' | 'level'>,
   source: string,
-  { prune, datacenter, isForPage = false }: { prune: boolean; datacenter: string; isForPage?: boolean },
+  { prune, datacenter, isForPage = false, timezone = 'UTC' }: PlanOptions,
 ): NotifyPlan {
   requireFitting(source);
   const stored: NotifySettings = JSON.parse(state.appliedNotify || '{}');
@@ -66,14 +76,16 @@ export function planNotify(
     throw invalid([], `"${useFiles}" would stop the heartbeat of the web page: first remove it there`);
   if (submitted === useFiles)
     return { block: null, changes: changesOf(stored, {}), unchanged: 0, warnings: [] };
-  const given = validated(isRecord(submitted) ? withSecrets(submitted, stored) : submitted);
+  const valid = validated(isRecord(submitted) ? withSecrets(submitted, stored) : submitted);
+  const { value: routes, keptZone } = withZones(valid.routes ?? [], stored.routes ?? [], timezone);
+  const given = valid.routes ? validated({ ...valid, routes }) : valid;
   const givenParts = partsOf(given);
   if (givenParts.size === 0)
     throw invalid([], `is empty. To remove the applied rules, write \`notify: ${useFiles}\``);
   const unpruned = { ...(ofPage.length > 0 && { receivers: ofPage }), ...(heartbeat && { heartbeat }) };
   const block = merged(prune ? unpruned : stored, given);
   requireStorable(block, state.level);
-  const warnings: string[] = [];
+  const warnings = keptZone ? [`notify.routes: a route ${keptZoneText(keptZone)}`] : [];
   reportNotifyMistakes(block, { complete: true, datacenter }, (level, path, message, suggestion) => {
     const text = suggestion ? `${message}; did you mean "${suggestion}"?` : message;
     if (level === 'error') throw invalid(path, text);

@@ -62,6 +62,7 @@ export function* planApply(
   editor: Editor = null,
   isForPage = false,
   through?: string,
+  timezone?: string,
 ): Work<Plan> {
   const after = state.appliedRevision;
   const given = new Map<string, Given>();
@@ -69,7 +70,15 @@ export function* planApply(
   for (const { kind, source } of sources) {
     const at = `${kind}[${counts[kind]++}]`;
     const value = tryParseJson(source) ?? null;
-    const result = parseSubmitted(state, kind, value, editor, isForPage && kind !== 'fleet_checks', through);
+    const result = parseSubmitted(
+      state,
+      kind,
+      value,
+      editor,
+      isForPage && kind !== 'fleet_checks',
+      through,
+      timezone,
+    );
     if (!result.ok) {
       const { path, message } = result.errors[0]!;
       throw invalid(`${[at, ...path].join('.')}: ${message}`);
@@ -172,7 +181,7 @@ export interface Author {
   readonly isEditor?: boolean;
 }
 
-/** Returns the `author` of the Raft commands `fleet.apply` and `fleet.edit`. */
+/** Returns the `author` of the Raft commands `definitions.store` and `fleet.edit`. */
 export function storedAuthorOf({ changed }: Plan, { by }: Author) {
   const marked = changed.filter(({ marks }) => Object.keys(marks).length > 0);
   return { by, marks: marked.map(({ definition, marks }) => [definition.name, marks] as const) };

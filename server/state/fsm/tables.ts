@@ -16,6 +16,7 @@ import { clockTable } from './cluster/clock.ts';
 import { idempotencyTable } from './cluster/idempotency.ts';
 import { serverWarningsTable } from './cluster/server-warnings.ts';
 import { clusterTable } from './cluster/table.ts';
+import { timezoneTable } from './cluster/timezone.ts';
 import { enrollmentTable } from './enrollment/table.ts';
 import { cursorsTable } from './events/cursors.ts';
 import { skippedIndexesTable } from './events/skipped-indexes.ts';
@@ -48,6 +49,7 @@ export const tableList = [
   idempotencyTable,
   clusterTable,
   clockTable,
+  timezoneTable,
   autopilotTable,
   aclTable,
   enrollmentTable,

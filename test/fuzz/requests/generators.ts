@@ -43,6 +43,7 @@ export const leaderCommands = [
     'enrollment.admit',
     'notify.save',
     'notify.linkKey',
+    'cluster.timezone',
   ],
   ...['outage.begin', 'outage.end', 'warning.begin', 'warning.end', 'warning.sent', 'session.expire'],
   ...['node.rateWarning', 'problems.expire', 'targets.assign', 'cron.deadlines'],

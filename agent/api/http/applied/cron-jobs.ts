@@ -162,7 +162,11 @@ async function submit(
   // secrets.
   const redact = redactor([report.secret, report.token ?? '', ...secrets()]);
   const body = await endOf(request.stream!, request.query.get('msg') ?? '', redact);
-  const outcome = await cronReports.submit({ ...report, signal, body, runId }, delayMs);
+  const timezone = request.header('x-rollcall-timezone').slice(0, 64);
+  const outcome = await cronReports.submit(
+    { ...report, signal, body, runId, ...(timezone && { timezone }) },
+    delayMs,
+  );
   return outcome === 'recorded'
     ? text(200, 'OK')
     : text(202, 'Accepted: this agent keeps the report until the leader takes it');

@@ -15,7 +15,7 @@ import { parseEventFilter, parseOffset } from './event-request.ts';
 import type { ApiFoundEvents, ApiSnapshot } from './event-routes-schemas.ts';
 import { streamEvents } from './event-stream.ts';
 import { indexTimeoutMs } from './history.ts';
-import { timeOf } from './periods.ts';
+import { clusterTimezone, timeOf } from './periods.ts';
 
 const positionQuery = {
   after: 'Offset of the last event that you have read. The response begins with the next event.',
@@ -90,7 +90,8 @@ async function search(
   { rpc, clock }: RouteContext,
 ): Promise<ApiResponse<ApiFoundEvents>> {
   const offsetOf = (name: string) => parseOffset(request.single(name) || '0', name);
-  const sinceWallMs = timeOf(request, 'since', new Calendar('UTC'), clock.wallMs());
+  const calendar = new Calendar(request.get('since') === '' ? 'UTC' : await clusterTimezone(rpc));
+  const sinceWallMs = timeOf(request, 'since', calendar, clock.wallMs());
   const params = {
     filter: parseEventFilter(request),
     text: request.get('q'),

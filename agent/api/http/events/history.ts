@@ -9,13 +9,13 @@ import { type ApiResponse, json } from '../response.ts';
 import { defineRoutes, type RouteContext } from '../route.ts';
 import { positionHeaders } from './event-request.ts';
 import type { ApiHistory } from './history-schemas.ts';
-import { calendarOf, recordedDays, timeOf } from './periods.ts';
+import { calendarOf, recordedDays, timeOf, timezoneOf } from './periods.ts';
 import { figuresJson } from './report.ts';
 
 const since =
   'Start of the period: a duration before now, such as `24h` (the default) or `30d`, or a day such as `2026-11-01`, or a time.';
 const timezone =
-  'Time zone for days and for times without an offset, such as `Europe/Berlin`. Default: `UTC`.';
+  'Time zone for days and for times without an offset, such as `Europe/Berlin`. Default: that of the cluster.';
 
 export const historyRoutes = defineRoutes(() => import('./history-schemas.ts'), {
   'GET /v1/events/history': {
@@ -66,7 +66,7 @@ async function history(request: ApiRequest, { rpc, clock }: RouteContext): Promi
   const node = request.get('node');
   if (node === '') throw new ExpectedError('BAD_REQUEST', 'Missing node name');
   const check = request.get('check');
-  const sinceWallMs = sinceOf(request, calendarOf(request), clock.wallMs());
+  const sinceWallMs = sinceOf(request, calendarOf(await timezoneOf(request, rpc)), clock.wallMs());
   const found = await rpc.call('events.history', { node, check, sinceWallMs }, { timeoutMs: indexTimeoutMs });
   return json(historyJson(node, check, sinceWallMs, found), positionHeaders(found.logId, found.offset));
 }
@@ -77,7 +77,7 @@ async function availability(
   { rpc, clock }: RouteContext,
 ): Promise<ApiResponse<Availability>> {
   const name = request.required(`Missing ${kind} name`);
-  const calendar = calendarOf(request);
+  const calendar = calendarOf(await timezoneOf(request, rpc));
   const nowWallMs = clock.wallMs();
   const days = daysSince(calendar, sinceOf(request, calendar, nowWallMs), nowWallMs);
   const { title: _, ...found } = await readAvailability(rpc, kind, name, days);

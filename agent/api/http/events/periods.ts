@@ -6,14 +6,20 @@ import { ExpectedError } from '../../../../proto/errors.ts';
 import { availabilityDays } from '../../../../proto/schema/constants.ts';
 import { Calendar } from '../../../../proto/time/period.ts';
 import type { ApiRequest } from '../request.ts';
+import type { RouteContext } from '../route.ts';
 
-export function timezoneOf(request: ApiRequest): string {
-  return request.get('timezone') || 'UTC';
+/** Returns the time zone that the request names, or else that of the cluster. */
+export async function timezoneOf(request: ApiRequest, rpc: RouteContext['rpc']): Promise<string> {
+  return request.get('timezone') || clusterTimezone(rpc);
 }
 
-export function calendarOf(request: ApiRequest): Calendar {
+export async function clusterTimezone(rpc: RouteContext['rpc']): Promise<string> {
+  return (await rpc.call('status', {})).timezone ?? 'UTC';
+}
+
+export function calendarOf(timezone: string): Calendar {
   try {
-    return new Calendar(timezoneOf(request));
+    return new Calendar(timezone);
   } catch {
     throw invalid('timezone', 'a name such as Europe/Berlin or UTC');
   }

@@ -23,7 +23,8 @@ export const reportRoutes = defineRoutes(() => import('../../../../proto/schema/
         'Start of the period: a duration before now, such as `30d` (the default), or a day such as `2026-11-01`, or a time.',
       until:
         'End of the period, in the same forms as `since`. A day stands for the start of that day. Default: now.',
-      timezone: 'Time zone in which days and months begin, such as `Europe/Berlin`. Default: `UTC`.',
+      timezone:
+        'Time zone in which days and months begin, such as `Europe/Berlin`. Default: that of the cluster.',
       kind: 'Report only this kind of row: `service`, `host`, `target` or `job`; default: all kinds.',
       name: 'Only services and nodes with this name. May be repeated.',
       site: 'Only this site and what belongs to it now.',
@@ -47,7 +48,8 @@ const timeoutMs = 25_000;
 
 async function report(request: ApiRequest, { rpc, clock }: RouteContext): Promise<ApiResponse<Report>> {
   const nowWallMs = Math.floor(clock.wallMs());
-  const calendar = calendarOf(request);
+  const timezone = await timezoneOf(request, rpc);
+  const calendar = calendarOf(timezone);
   const [sinceWallMs, untilWallMs] = periodOf(request, calendar, nowWallMs);
   const kind = (['', ...reportKinds] as const).find((each) => each === request.get('kind'));
   if (kind === undefined) throw invalid('kind', 'service, host, target or job');
@@ -71,7 +73,7 @@ async function report(request: ApiRequest, { rpc, clock }: RouteContext): Promis
   return json({
     Since: isoTime(sinceWallMs),
     Until: isoTime(found.untilWallMs),
-    Timezone: timezoneOf(request),
+    Timezone: timezone,
     RecordedSince: isoTime(Math.max(0, found.recordedSinceWallMs)),
     ForgottenUntil:
       forgottenUntilWallMs === null || forgottenUntilWallMs < sinceWallMs

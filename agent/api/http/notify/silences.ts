@@ -13,6 +13,7 @@ import { formatDuration } from '../../../../proto/time/duration.ts';
 import { isoTime } from '../../../../proto/time/iso-time.ts';
 import { authorOf } from '../access/user-name.ts';
 import { parseBody } from '../body.ts';
+import { clusterTimezone } from '../events/periods.ts';
 import type { ApiRequest } from '../request.ts';
 import { type ApiResponse, empty, json } from '../response.ts';
 import { defineRoutes, type RouteContext } from '../route.ts';
@@ -162,7 +163,7 @@ async function parseSilence(request: ApiRequest, context: RouteContext, id: stri
     match: { ...names, labels },
     startWallMs,
     durationMs: Math.round(durationMs),
-    recurring: cron === '' ? null : { cron, timezone: timezone || 'UTC', endWallMs },
+    recurring: cron === '' ? null : { cron, timezone: timezone || (await clusterTimezone(rpc)), endWallMs },
   };
   return {
     silence,

@@ -34,7 +34,7 @@ import { parsedOrNull } from '../../../state/fsm/parsed-rows.ts';
 import { sortedEntries } from '../../../state/fsm/table.ts';
 import { requireOwnNode } from '../caller.ts';
 import { defineMethods, idempotentWrite, leaderRead, localRead, type MethodRequest } from '../method.ts';
-import { prepareNotify } from './apply-notify.ts';
+import { prepareNotify, timezoneAfter } from './apply-notify.ts';
 import { leaderTasksOf, untilStopped } from './context.ts';
 import { publishedNotice } from './customer-notices.ts';
 import { authorOf, lossesOf } from './definitions.ts';
@@ -83,6 +83,7 @@ export const appliedMethods = defineMethods(appliedRpc, {
           editor,
           params.isForPage,
           params.through,
+          timezoneAfter(params, request),
         ),
       );
       const { changes, warnings } = await runSliced(context.clock, effectsOf(fsm.state, plan));
@@ -320,7 +321,12 @@ export const appliedMethods = defineMethods(appliedRpc, {
     handle: async (params, { context, consensus, caller }) => {
       if (params.secret === '' && !caller.access().allows('operator:write'))
         caller.access().require('cron_job:write', params.job);
-      const ping = pingCommand(consensus.fsm.state, params, context.clock.wallMs());
+      const ping = pingCommand(
+        consensus.fsm.state,
+        params,
+        context.clock.wallMs(),
+        context.notify.timezone(),
+      );
       if (ping === null) return {};
       const { cronSecrets, catalog } = consensus.fsm.state;
       const node = cronSecrets.get(ping.secret)!;

@@ -1,11 +1,14 @@
 /** The part of the RPC method `fleet.put` that handles `notify`. */
+
 import { isDeepStrictEqual } from 'node:util';
 import { canReadService } from '../../../../proto/acl/event-access.ts';
 import { isExpected } from '../../../../proto/errors.ts';
+import { tryParseJson } from '../../../../proto/parse/try-parse-json.ts';
 import type { ParamsOf } from '../../../../proto/rpc/rpc.ts';
 import { filterSliced } from '../../../../proto/runtime/slices/lists.ts';
 import { runSliced } from '../../../../proto/runtime/slices/scheduler.ts';
 import { useFiles } from '../../../../proto/schema/notify/applied.ts';
+import { isTimezone } from '../../../../proto/schema/notify/hours.ts';
 import { type NotifySettings, notifyConfigOf } from '../../../../proto/schema/notify/settings.ts';
 import type { Rerouted } from '../../../../proto/schema/rpc/applied.ts';
 import {
@@ -24,6 +27,12 @@ import type { MethodRequest } from '../method.ts';
 import { editorOf } from './editor-access.ts';
 
 const examineTimeoutMs = 3_000;
+
+/** Returns the time zone of the cluster, which the files of this `apply` may set themselves. */
+export function timezoneAfter({ notify = '{}' }: ParamsOf<'fleet.put'>, { context }: MethodRequest): string {
+  const { timezone } = Object(tryParseJson(notify));
+  return typeof timezone === 'string' && isTimezone(timezone) ? timezone : context.notify.timezone();
+}
 
 /**
  * Returns what an `apply` changes in `notify`, and with which effects. Rejects with BAD_REQUEST for invalid
@@ -58,7 +67,12 @@ export async function prepareNotify(
     warnings.push(...(await runSliced(clock, checkReceivers(before))));
     return { block: null, changes: [], unchanged: 0, warnings, rerouted: { count: 0, problems: [] } };
   }
-  const plan = planNotify(state, source, { prune, datacenter, isForPage });
+  const plan = planNotify(state, source, {
+    prune,
+    datacenter,
+    isForPage,
+    timezone: timezoneAfter(params, request),
+  });
   // If the applied receivers all stay as they are, it is not this change that makes them unusable.
   const keepsReceivers =
     notify.isApplied &&

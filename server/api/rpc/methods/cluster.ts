@@ -158,6 +158,7 @@ function status(context: MethodContext): RpcCalls['status']['answer'] {
     lastOffset: events.last,
     gaps: missingOffsets(fsm.state.events),
     level: fsm.state.level,
+    timezone: context.notify.timezone(),
     ...(finalizesInMs !== null && { finalizesInMs }),
   };
 }

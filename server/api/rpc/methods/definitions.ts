@@ -65,7 +65,15 @@ export const definitionMethods = defineMethods(definitionsRpc, {
       const author = authorOf(request, by);
       const edit = await runSliced(
         context.clock,
-        planEdit(state, kind, tryParseJson(source) ?? null, seen, editorOf(request), through),
+        planEdit(
+          state,
+          kind,
+          tryParseJson(source) ?? null,
+          seen,
+          editorOf(request),
+          through,
+          context.notify.timezone(),
+        ),
       );
       const { plan, name } = edit;
       const message = unknownReceiverText(plan.given[0]!.definition, context.notify.config() ?? noRules);

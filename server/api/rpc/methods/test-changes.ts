@@ -36,7 +36,15 @@ export async function* testChanges(
   const { state } = consensus.fsm;
   const { definitions, prune, isForPage, through, by } = params;
   yield asRunningTest(context, async () => {
-    const applying = planApply(state, definitions, prune, editorOf(request), isForPage, through);
+    const applying = planApply(
+      state,
+      definitions,
+      prune,
+      editorOf(request),
+      isForPage,
+      through,
+      request.context.notify.timezone(),
+    );
     const { changed } = await runSliced(context.clock, applying);
     const tests = await runSliced(context.clock, planTests(state, changed));
     if (tests.reduce((sum, { checks }) => sum + checks.length, 0) > checksMax)

@@ -12,6 +12,7 @@ import {
   type CronRun,
   cronCheckId,
   type PastRun,
+  reportedZone,
   type StartedRun,
   setCronRun,
 } from './state.ts';
@@ -111,6 +112,8 @@ export const cronPingBody = z.union([
     expectedWallMs: z.number(),
     /** The new value of `CronRun.clockShiftMs`. */
     clockShiftMs: z.number().optional(),
+    /** The new value of `CronRun.timezone`, if it changes. */
+    timezone: reportedZone.optional(),
     revision: count,
   }),
 ]);
@@ -254,6 +257,7 @@ function applyReport(change: AppliedChange, ping: CronPing, remoteHost: string |
   const expectedWallMs = nextRunOf(state, name, ping);
   setCronRun(state, name, {
     ...withClockShift(run, ping.clockShiftMs ?? 0),
+    ...(ping.timezone && { timezone: ping.timezone }),
     started,
     past: past.slice(-pastMax),
     expectedWallMs,

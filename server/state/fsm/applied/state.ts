@@ -5,7 +5,7 @@
  */
 
 import * as z from 'zod';
-import { boundedCheckId } from '../../../../proto/schema/bounded.ts';
+import { boundedCheckId, boundedName } from '../../../../proto/schema/bounded.ts';
 import type { DefinitionKind } from '../../../../proto/schema/definitions/applied.ts';
 import { definitionSource } from '../../../../proto/schema/rpc/applied.ts';
 import type { AppliedPage } from '../../../../proto/schema/status-page-settings.ts';
@@ -87,6 +87,9 @@ const pastRun = z.object({
 });
 export type PastRun = Readonly<z.infer<typeof pastRun>>;
 
+/** The time zone by which a job really runs. It holds while the job's definition has the zone `insteadOf`. */
+export const reportedZone = z.object({ name: boundedName, insteadOf: boundedName });
+
 /** The state of one cron job. Times are Unix milliseconds. */
 export const cronRun = z.object({
   name: z.string(),
@@ -114,6 +117,7 @@ export const cronRun = z.object({
    * time.
    */
   clockShiftMs: z.number().optional(),
+  timezone: reportedZone.optional(),
   started: z.array(startedRun).readonly(),
   /** The last 10 runs, oldest first. The event log has only the runs that changed the status of the job. */
   past: z.array(pastRun).readonly(),

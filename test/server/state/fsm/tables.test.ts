@@ -101,6 +101,7 @@ function filled(): FsmHarness {
     leaderlessSinceWallMs: 1,
   });
   harness.commit({ kind: 'level.supported', level: commandLevels.supported + 1 });
+  harness.commit({ kind: 'cluster.timezone', timezone: 'Europe/Berlin' });
   harness.commit({ kind: 'clock.step', stepMs: 0 });
   harness.commit({ kind: 'server.ban', id: 'id-s2', banned: true });
   harness.commit({
