@@ -30,13 +30,17 @@ import { networkFailure } from './network-failure.ts';
 const redirectsMax = 10;
 const redirectLengthMax = 200;
 
-export const defaultHeaders = [
-  ['User-Agent', 'Consul Health Check'],
-  ['Accept', 'text/plain, text/*, */*'],
-] as const;
-
+const userAgent = ['User-Agent', 'Consul Health Check'] as const;
+export const defaultHeaders = [userAgent, ['Accept', 'text/plain, text/*, */*']] as const;
+/** An assertion is written for what curl gets. With Consul's `Accept`, many APIs send HTML instead of JSON. */
+const assertingHeaders = [userAgent, ['Accept', '*/*']] as const;
 /** Without this header, a cache such as Squid or Apache keeps answering for a dead application. */
-const targetHeaders = [...defaultHeaders, ['Cache-Control', 'no-cache']] as const;
+const noCache = ['Cache-Control', 'no-cache'] as const;
+
+const streamAdvice = {
+  status: 'critical',
+  text: 'if the body is an endless stream, set allow_incomplete_body: true',
+} as const;
 
 export type HttpSpec = SpecOf<'http'> & {
   /**
@@ -44,12 +48,15 @@ export type HttpSpec = SpecOf<'http'> & {
    * `except` has the servers that a `tls` check covers, as in `URL.host`: `shop.example` or `shop.example:8443`.
    */
   readonly watchesCertificates?: { readonly except: readonly string[] };
-  /**
-   * Set by the agent for a target, whose check sends `Cache-Control: no-cache`, and fails if the part of the
-   * body that is read breaks off or hangs.
-   */
+  /** Set by the agent for a target, whose check sends `Cache-Control: no-cache`. */
   readonly isOfTarget?: true;
 };
+
+/** The URL of the last redirect, and the proxy of the last request. Each is empty if there is none. */
+interface Route {
+  redirect: string;
+  proxy: string;
+}
 
 export function httpCheck(http: HttpClient, clock: Pick<Clock, 'nowMs' | 'wallMs'>): CheckType<HttpSpec> {
   /** The checks that have had a response, and so need no advice about their scheme or client certificate. */
@@ -59,22 +66,29 @@ export function httpCheck(http: HttpClient, clock: Pick<Clock, 'nowMs' | 'wallMs
     async run(spec, context) {
       const { timeoutMs, outputBytesMax, signal } = context;
       const startedAtMs = clock.nowMs();
-      let redirect = '';
+      // Servers refuse a method in lower case.
+      const method = spec.method.toUpperCase();
+      const route: Route = { redirect: '', proxy: '' };
       try {
         const response = await http.request({
-          method: spec.method,
+          method,
           url: spec.bustsCache
             ? withCacheBust(spec.url, `${Math.floor(clock.wallMs())}-${++bustedRuns}`)
             : spec.url,
-          headers: withDefaults(spec.headers, spec.isOfTarget ? targetHeaders : defaultHeaders),
+          headers: headersOf(spec),
           body: spec.body,
           timeoutMs,
           // Read one byte more than the limit, to detect a body that is too long to be checked completely.
           bodyBytesMax: needsBody(spec.assertion) ? bodyAssertedBytesMax + 1 : outputBytesMax,
+          awaitedBytesMax:
+            needsBody(spec.assertion) || spec.allowsIncompleteBody ? undefined : bodyAssertedBytesMax,
           redirectsMax: spec.followRedirects ? redirectsMax : 0,
           staysOnSite: staysOnSite(spec),
           onRedirect: (url) => {
-            redirect = shownUrl(url, context);
+            route.redirect = shownUrl(url, context);
+          },
+          onProxy: (proxy) => {
+            route.proxy = proxy;
           },
           tls: spec.tls,
           proxy: spec.proxy,
@@ -83,20 +97,26 @@ export function httpCheck(http: HttpClient, clock: Pick<Clock, 'nowMs' | 'wallMs
           signal,
         });
         answered.add(spec);
-        return resultOf(spec, response, clock.nowMs() - startedAtMs, clock.wallMs(), context, redirect);
+        return resultOf(spec, response, clock.nowMs() - startedAtMs, clock.wallMs(), context, route);
       } catch (error) {
         if (!(error instanceof NetworkError)) throw error;
         // Go's format: Get "http://…": reason
-        const method = spec.method.charAt(0).toUpperCase() + spec.method.slice(1).toLowerCase();
-        const end = redirect && `\nRedirected to ${redirect}`;
+        const verb = method.charAt(0) + method.slice(1).toLowerCase();
+        const { redirect } = route;
+        const end = `${/^proxy/.test(error.message) ? '' : proxyText(route)}${redirect && `\nRedirected to ${redirect}`}`;
         const needsAdvice = redirect === '' && !answered.has(spec);
         return networkFailure(
           error,
-          (message) => `${method} "${spec.url}": ${explain(spec, error, needsAdvice) ?? message}${end}`,
+          (message) => `${verb} "${spec.url}": ${explain(spec, error, needsAdvice) ?? message}${end}`,
         );
       }
     },
   };
+}
+
+/** A failure names the proxy, because it may be the proxy's own. */
+function proxyText({ proxy }: Route): string {
+  return proxy && ` (through the proxy ${proxy})`;
 }
 
 /** A check that names a site and accepts a redirect is about one server, which DNS may not lead to. */
@@ -147,31 +167,31 @@ function withCacheBust(url: string, value: string): string {
   return parsed.href;
 }
 
-function withDefaults(
-  headers: HttpSpec['headers'],
-  defaults: HttpRequest['headers'],
-): HttpRequest['headers'] {
+function headersOf({ headers, assertion, isOfTarget }: HttpSpec): HttpRequest['headers'] {
+  const common = assertion === null ? defaultHeaders : assertingHeaders;
+  const defaults = isOfTarget ? [...common, noCache] : common;
   if (headers.length === 0) return defaults;
   const given = new Set(headers.map(([name]) => name.toLowerCase()));
   return [...headers, ...defaults.filter(([name]) => !given.has(name.toLowerCase()))];
 }
 
 function resultOf(
-  { method, url, assertion, watchesCertificates, isOfTarget }: HttpSpec,
+  { method, url, assertion, watchesCertificates, allowsIncompleteBody }: HttpSpec,
   response: HttpResponse,
   latencyMs: number,
   wallMs: number,
   { outputBytesMax, redact = (text) => text }: RunContext,
-  redirect: string,
+  route: Route,
 ): CheckResult {
   const { status, statusText, bodyError } = response;
-  const end = redirect && ` (redirected to ${redirect})`;
   const timed = { response, latencyMs, wallMs };
   const failures = assertResponse(assertion, timed);
-  // A stream of events never ends.
-  const isStream = /^text\/event-stream\b/i.test(response.headers['content-type'] ?? '');
-  const failsByBody = bodyError && (needsBody(assertion) || (isOfTarget && !isStream));
-  if (failsByBody && !needsBody(assertion)) failures.push(incompleteBody(bodyError));
+  const failsByBody = bodyError && (needsBody(assertion) || !allowsIncompleteBody);
+  if (failsByBody && !needsBody(assertion)) {
+    failures.push(incompleteBody(bodyError));
+    if (bodyError.code === 'ETIMEDOUT' && response.headers['content-length'] === undefined)
+      failures.push(streamAdvice);
+  }
   const ofStatus = assertion?.statuses == null ? toResultStatus(status) : 'passing';
   const isCritical = ofStatus === 'critical' || failures.some((failure) => failure.status === 'critical');
   // A certificate that is still valid would distract from the cause of an outage.
@@ -179,9 +199,10 @@ function resultOf(
     failures.push(...expiryWarnings(url, watchesCertificates.except, timed));
   const kept = bodyText(response, firstBytes(response.body, outputBytesMax));
   const body = response.body.length >= outputBytesMax ? redact(kept, /$/g) : kept;
+  const end = `${isCritical ? proxyText(route) : ''}${route.redirect && ` (redirected to ${route.redirect})`}`;
   const lines = [
     ...failures.map((failure) => redact(failure.text, /….*/g)),
-    `HTTP ${method} ${url}: ${status} ${statusText || nodeHttp.STATUS_CODES[status] || ''}${end} Output: ${body}`,
+    `HTTP ${method.toUpperCase()} ${url}: ${status} ${statusText || nodeHttp.STATUS_CODES[status] || ''}${end} Output: ${body}`,
     ...(bodyError && !failsByBody ? [`The body is incomplete: ${bodyError.message}`] : []),
   ];
   return {

@@ -62,14 +62,18 @@ export interface HttpRequest {
   readonly body: string | Uint8Array;
   /** Timeout for everything: name resolution, connection, redirects and body. In milliseconds. */
   readonly timeoutMs: number;
-  /** Maximum number of body bytes to keep. The rest is not read. */
+  /** Maximum number of body bytes to keep. */
   readonly bodyBytesMax: number;
+  /** How many bytes of the body, as sent, to read in order to see that it is complete. Default: only those to keep. */
+  readonly awaitedBytesMax?: number | undefined;
   /** Maximum number of redirects to follow; with 0 the redirect is the result. */
   readonly redirectsMax: number;
   /** Follows only redirects within the site, at the address of `url`. Any other redirect is the result. */
   readonly staysOnSite?: boolean;
   /** Receives the URL of each redirect before it is followed. */
   readonly onRedirect?: (url: string) => void;
+  /** Receives the host and port of the proxy, or '', before each connection. */
+  readonly onProxy?: (proxy: string) => void;
   /** TLS settings for https URLs. By default the certificate must be valid for the host of the URL. */
   readonly tls?: TlsSettings;
   /**

@@ -111,8 +111,6 @@ function generalNotes(
       'If you have made Kuma trust your own certificate authority, add its certificate to the CA bundle of each host.',
     checks.some(({ http }) => http) &&
       'rollcall keeps no cookies between redirects, and reads only the first MiB of a page. If a website fails for that reason, check another URL of it.',
-    checks.some(({ http }) => http) &&
-      'Without a keyword or query, rollcall reads only the first 4 KiB of a page, so a page that hangs or breaks off later passes. To notice that, set assert.body to a text from its end.',
     rows.some(({ type, json_path }) => type === 'json-query' && json_path.includes('[0]')) &&
       'Kuma accepts [0] after a value that is not a list. If a check says that such a JSON path is missing, remove the [0].',
     rows.some((row) => row.domain_expiry_notification) &&

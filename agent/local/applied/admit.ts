@@ -49,7 +49,7 @@ export async function admit(
 }
 
 /**
- * Admits all checks of one target, and lets its `http` checks fail for an incomplete body and warn of expiring
+ * Admits all checks of one target, and lets its `http` checks bypass caches and warn of expiring
  * certificates. The agent decides that, because only the agent knows the values of `${env:…}` and `${file:…}`.
  */
 export async function admitTarget(

@@ -2,8 +2,8 @@
 
 import { pipeline, type Transform } from 'node:stream';
 import zlib from 'node:zlib';
-import { type HttpResponse, NetworkError } from '../../../proto/runtime/check-host.ts';
-import type { LightAbortSignal } from '../../../proto/runtime/tasks/light-abort.ts';
+import { type HttpRequest, type HttpResponse, NetworkError } from '../../../proto/runtime/check-host.ts';
+import { LightAbortController, type LightAbortSignal } from '../../../proto/runtime/tasks/light-abort.ts';
 import { unlessAborted } from './deadline.ts';
 
 interface Decompressor {
@@ -58,6 +58,23 @@ export async function readBody(
   // Close the iterator without awaiting it, because `return` would wait for the next chunk.
   iterator.return?.().catch(() => {});
   return { body: Buffer.concat(chunks, Math.min(bytes, bytesMax)), bodyError };
+}
+
+/** Like `readBody`, but also notices an error in the first `awaitedBytesMax` bytes, which it does not decompress. */
+export async function readResponseBody(
+  source: AsyncIterable<Buffer>,
+  encoding: string | undefined,
+  { bodyBytesMax, awaitedBytesMax }: Pick<HttpRequest, 'bodyBytesMax' | 'awaitedBytesMax'>,
+  signal: LightAbortSignal,
+): ReturnType<typeof readBody> {
+  if (awaitedBytesMax === undefined) return readBody(source, encoding, bodyBytesMax, signal);
+  const sent = await readBody(source, undefined, Math.max(awaitedBytesMax, bodyBytesMax), signal);
+  async function* arrived(): AsyncGenerator<Buffer> {
+    yield Buffer.from(sent.body.buffer, sent.body.byteOffset, sent.body.length);
+  }
+  // What has arrived is decompressed also after the timeout.
+  const kept = await readBody(arrived(), encoding, bodyBytesMax, new LightAbortController().signal);
+  return { body: kept.body, bodyError: sent.bodyError ?? kept.bodyError };
 }
 
 /**

@@ -21,7 +21,7 @@ import { lookupAt } from '../dns/lookup-at.ts';
 import { certificateOf, earlierOf, ownCertificateOf } from './certificates.ts';
 import { connectUnix } from './connect.ts';
 import { unlessAborted, withinDeadline } from './deadline.ts';
-import { readBody } from './http-body.ts';
+import { readResponseBody } from './http-body.ts';
 import { connectToUrl, defaultTls, endpointOf } from './http-connect.ts';
 import { type ProxyFor, proxyFromEnvironment } from './http-proxy.ts';
 import { Http1Reader } from './http1-reader.ts';
@@ -117,6 +117,7 @@ function percentEncode(byte: string): string {
 async function send(request: HttpRequest, context: Context): Promise<HttpResponse> {
   const url = new URL(request.url);
   const proxy = proxyOf(request, url, context);
+  request.onProxy?.(proxy?.host ?? '');
   let socket: Socket | undefined;
   try {
     socket = await connect(request, url, proxy, context);
@@ -205,7 +206,7 @@ async function exchangeHttp1(
   const arrived = encoding === undefined ? reader.arrivedBody(head.bodyLength) : null;
   const { body, bodyError } =
     arrived === null
-      ? await readBody(reader.body(head.bodyLength), encoding, request.bodyBytesMax, signal)
+      ? await readResponseBody(reader.body(head.bodyLength), encoding, request, signal)
       : { body: arrived.subarray(0, request.bodyBytesMax), bodyError: null };
   return { status: head.status, statusText: head.statusText, headers: head.headers, body, bodyError };
 }
@@ -241,7 +242,7 @@ async function exchangeHttp2(
     const [received] = await unlessAborted(signal, unlessClosed(session, once(stream, 'response')));
     stream.on('error', () => {});
     const response = joinHeaders(received);
-    const body = await readBody(chunks, response['content-encoding'], request.bodyBytesMax, signal);
+    const body = await readResponseBody(chunks, response['content-encoding'], request, signal);
     return { status: Number(response[':status']), statusText: '', headers: response, ...body };
   });
 }

@@ -35,6 +35,13 @@ type Parsing<Result, Part = never> = Generator<Part | null, Result>;
 const noBytes = Buffer.alloc(0);
 const lineFeed = 0x0a;
 
+const onlyHttp2 = 'the port speaks only HTTP/2: use a check of type h2ping or grpc';
+
+/** A server of HTTP/2 begins with SETTINGS (4) or GOAWAY (7) on stream 0. See RFC 9113, sections 3.4 and 4.1. */
+function isHttp2Frame(bytes: Buffer): boolean {
+  return bytes.length >= 9 && bytes[0] === 0 && [4, 7].includes(bytes[3]!) && bytes.readUInt32BE(5) === 0;
+}
+
 export class Http1Reader {
   readonly #nextChunk: () => Promise<Buffer | null>;
   #chunk: Buffer = noBytes;
@@ -83,6 +90,7 @@ export class Http1Reader {
 
   *#head(method: string): Parsing<Head> {
     if (!(yield* this.#fill())) throw new NetworkError('EOF', 'EOF');
+    if (isHttp2Frame(this.#chunk)) throw new NetworkError('MALFORMED_RESPONSE', onlyHttp2);
     const budget = { bytes: headBytesMax };
     for (let informational = 0; informational <= informationalMax; informational++) {
       const { status, statusText, version } = parseStatusLine(yield* this.#line(budget));

@@ -16,7 +16,9 @@ import { definedTypeNames, factsOf } from '../check-type-table.ts';
  *     'check.exclude=number': 8       a new type of a value
  *     'targets.from.zone': 8          a new key inside another one
  */
-export const keyLevels: Record<string, number> = {};
+export const keyLevels: Record<string, number> = {
+  'check.allow_incomplete_body': 8,
+};
 
 // The key that selects a new check type has the name of the type.
 for (const type of definedTypeNames) {

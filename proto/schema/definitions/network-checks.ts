@@ -26,7 +26,15 @@ export const http = checkTypeSchema({
   type: 'http',
   chosenBy: ['http'],
   editorKeys: {
-    public: ['method', 'disable_redirects', 'cache_bust', 'dns_server', 'assert', ...publicTlsKeys],
+    public: [
+      'method',
+      'disable_redirects',
+      'cache_bust',
+      'allow_incomplete_body',
+      'dns_server',
+      'assert',
+      ...publicTlsKeys,
+    ],
     secret: ['http', 'header', 'body'],
   },
   ...asked,
@@ -43,6 +51,12 @@ export const http = checkTypeSchema({
     body: z.string().optional().describe('Body of the request. To search the response, use `assert.body`.'),
     disable_redirects: z.boolean().optional().describe('Do not follow redirects.'),
     cache_bust: z.boolean().optional().describe('Add a query parameter that changes with each run.'),
+    allow_incomplete_body: z
+      .boolean()
+      .optional()
+      .describe(
+        'Do not fail if the body breaks off or never ends, as with a stream. Has no effect if `assert` examines the body.',
+      ),
     proxy: z
       .string()
       .optional()
@@ -58,14 +72,7 @@ export const http = checkTypeSchema({
       /^(https?:\/\/(?:[^/?#@]*@)?)([^/?#@]*)/i,
       (_, start: string, host: string) => start + checkTarget(host),
     );
-    if (!URL.canParse(url) || !/^https?:$/.test(new URL(url).protocol)) {
-      refuse(
-        'http',
-        /^https?:\/\/.*@/i.test(url)
-          ? 'is no valid URL: in a user or password, characters such as # and / need percent-encoding (%23, %2F)'
-          : 'must be a URL that begins with http:// or https://',
-      );
-    }
+    if (!URL.canParse(url) || !/^https?:$/.test(new URL(url).protocol)) refuse('http', whyNoHttpUrl(url));
     const method = (raw.method ?? '') === '' ? 'GET' : raw.method!;
     if (!/^[!#$%&'*+.^_`|~0-9A-Za-z-]+$/.test(method)) refuse('method', 'is not an HTTP method');
     const headers = Object.entries(raw.header ?? {}).flatMap(([name, values]) =>
@@ -87,6 +94,7 @@ export const http = checkTypeSchema({
       body: raw.body ?? '',
       followRedirects: !(raw.disable_redirects ?? false),
       ...(raw.cache_bust && { bustsCache: true }),
+      ...(raw.allow_incomplete_body && { allowsIncompleteBody: true }),
       ...(proxy !== '' && { proxy: proxy === 'none' ? null : proxy }),
       ...(raw.dns_server && { nameServer: endpointField('dns_server', raw.dns_server, refuse, 53) }),
       tls: tlsSettings(raw, refuse),
@@ -94,6 +102,15 @@ export const http = checkTypeSchema({
     };
   },
 });
+
+function whyNoHttpUrl(url: string): string {
+  if (!/^https?:\/\//i.test(url)) return 'must be a URL that begins with http:// or https://';
+  if (/^[^/]*\/\/([^/]*@)?\[[^\]]*%/.test(url))
+    return 'has an IPv6 address with a zone, which only other checks such as tcp support: use another address of that host';
+  return url.includes('@')
+    ? 'is no valid URL: in a user or password, characters such as # and / need percent-encoding (%23, %2F)'
+    : 'is no valid URL: it needs a valid host, with an IPv6 address in brackets, and a port of at most 65535';
+}
 
 export const tcp = checkTypeSchema({
   type: 'tcp',

@@ -1,9 +1,8 @@
-/** Responses that break off or hang, as the check of a target sees them. */
+/** Responses that break off or hang. */
 import http2 from 'node:http2';
 import type { Socket } from 'node:net';
 import { constants, gzipSync } from 'node:zlib';
 import { afterAll, expect, test } from 'vitest';
-import { admitTarget } from '../../../agent/local/applied/admit.ts';
 import { hostLookup } from '../../../checks/host/dns/lookup.ts';
 import { hostHttp } from '../../../checks/host/network/http.ts';
 import { type HttpSpec, httpCheck } from '../../../checks/types/http.ts';
@@ -68,10 +67,12 @@ const cases: Array<[query: string, keys: object, expected: string]> = [
   ['end=whole&bytes=0', {}, passes],
   ['end=whole&bytes=900000', { assert: { body_not: 'Fatal error' } }, passes],
   ['end=whole&length=500', { method: 'HEAD' }, passes],
-  ['end=hang&bytes=5000', {}, passes],
-  ['end=close&bytes=5000', {}, passes],
-  ['end=close&bytes=5000&gzip=1', {}, passes],
-  ['end=hang&type=text/event-stream;charset=utf-8', {}, passes],
+  ['end=hang&bytes=1100000', {}, passes],
+  ['end=hang&bytes=5000', { allow_incomplete_body: true }, passes],
+  ['end=close', { allow_incomplete_body: true }, passes],
+  ['end=hang&bytes=5000&type=text/event-stream', {}, hung],
+  ['end=close&bytes=50000', {}, brokenOff],
+  ['end=close&bytes=900000&gzip=1', {}, brokenOff],
   ['end=hang', {}, hung],
   ['end=hang&gzip=1', { assert: { status: 200 } }, hung],
   ['end=close', {}, brokenOff],
@@ -87,8 +88,7 @@ test.each(
 )('%s with %s and %j', async (protocol, query, keys, expected) => {
   const http = `https://localhost:${await ports[protocol]}/?${query}`;
   const definition = define({ http, interval: '10s', tls_skip_verify: true, ...keys });
-  const [admitted] = await admitTarget([{ definition, rights: [] }], { enabled: true, allow: [] });
   const timeoutMs = query.includes('hang') ? 1_000 : 10_000;
-  const { status, output } = await checkType.run(admitted!.spec as HttpSpec, context({ timeoutMs }));
+  const { status, output } = await checkType.run(definition.spec as HttpSpec, context({ timeoutMs }));
   expect(`${status}: ${causeOf(output)}`).toBe(expected);
 });

@@ -1,14 +1,23 @@
 import { once } from 'node:events';
+import { createServer as createHttp2Server } from 'node:http2';
 import { type AddressInfo, createServer } from 'node:net';
 import { afterAll, expect, test } from 'vitest';
 import { hostLookup } from '../../../checks/host/dns/lookup.ts';
 import { hostHttp } from '../../../checks/host/network/http.ts';
 import { httpCheck } from '../../../checks/types/http.ts';
 import { hostClock } from '../../../proto/runtime/host-clock.ts';
-import type { SpecOf } from '../../../proto/schema/definitions.ts';
+import { parseCheckDefinition, type SpecOf } from '../../../proto/schema/definitions.ts';
 import { outputText } from '../../../proto/wording/check-output.ts';
 import { define } from '../fakes.ts';
-import { closedPort, closeServers, httpServer, httpsServer, rawServer, tcpServer } from '../host/servers.ts';
+import {
+  closedPort,
+  closeServers,
+  httpServer,
+  httpsServer,
+  listening,
+  rawServer,
+  tcpServer,
+} from '../host/servers.ts';
 import { context } from '../real-host.ts';
 
 const checkType = httpCheck(hostHttp(hostLookup()), hostClock());
@@ -204,14 +213,54 @@ test('assertions check more of the body than the output contains', async () => {
   expect(result.output.length).toBeLessThan(4_200);
 });
 
-test('a truncated body does not change the status, but fails an assertion on the body', async () => {
+test('a truncated body is critical unless it is allowed, and always fails an assertion on the body', async () => {
   const port = await rawServer('HTTP/1.1 200 OK\r\nContent-Length: 100\r\n\r\n{"status":"up"}');
   const url = `http://127.0.0.1:${port}/`;
-  expect(await run(url)).toMatchObject({
+  expect(await run(url)).toMatchObject({ status: 'critical' });
+  expect(await run(url, { allow_incomplete_body: true })).toMatchObject({
     status: 'passing',
     output: `HTTP GET ${url}: 200 OK Output: {"status":"up"}\nThe body is incomplete: unexpected EOF`,
   });
-  const asserted = await run(url, { assert: { json: { status: 'up' } } });
+  const asserted = await run(url, { allow_incomplete_body: true, assert: { json: { status: 'up' } } });
   expect(asserted.status).toBe('critical');
   expect(asserted.output).toContain('the body is incomplete: unexpected EOF\n');
+});
+
+test('a check with an assertion accepts what curl accepts, unless it says otherwise', async () => {
+  const assert = { json: { accept: '*/*' } };
+  expect(await run('/seen', { assert })).toMatchObject({ status: 'passing' });
+  expect(await run('/seen', { assert, header: { accept: 'text/xml' } })).toMatchObject({
+    status: 'critical',
+  });
+});
+
+test('the method is sent in upper case', async () => {
+  expect((await run('/status/200', { method: 'get' })).output).toMatch(/^HTTP GET .*: 200 OK/);
+});
+
+test('a failure names the proxy, without its password', async () => {
+  const proxy = `127.0.0.1:${await httpServer((_request, response) => response.writeHead(503).end())}`;
+  const { output } = await run('http://shop.test/', { proxy: `http://me:secret@${proxy}` });
+  expect(outputText(output)).toBe(
+    `503 Service Unavailable (through the proxy ${proxy})\nGET http://shop.test/`,
+  );
+  const closing = `127.0.0.1:${await rawServer('')}`;
+  expect((await run('http://shop.test/', { proxy: `http://${closing}` })).output).toContain(
+    `proxy ${closing}`,
+  );
+});
+
+test('a port with only HTTP/2 is named as such', async () => {
+  const port = await listening(createHttp2Server().on('sessionError', () => {}));
+  expect((await run(`http://127.0.0.1:${port}/`)).output).toContain('speaks only HTTP/2');
+});
+
+test.each([
+  ['http://[fe80::5%25eth0]:8000/', 'with a zone'],
+  ['http://shop.test:80800/', 'at most 65535'],
+  ['shop.test', 'begins with http://'],
+])('%s is refused with its true reason', (http, reason) => {
+  expect(parseCheckDefinition({ name: 'web', http, interval: '10s' })).toMatchObject({
+    errors: [{ message: expect.stringContaining(reason) }],
+  });
 });
