@@ -8,8 +8,10 @@
  * size of Terraform's state chunks.
  */
 export const kvBytesMax = 512 * 1024;
-/** Maximum number of operations in one transaction, as in Consul 1.8. */
-export const operationsMax = 64;
+/** Maximum number of operations in one transaction, as in Consul since 1.14. */
+export const operationsMax = 128;
+/** Operations in the transactions of our own commands, which also write to older versions of Consul. */
+export const batchOperationsMax = 64;
 /** Default of `limits.kv_max_store_size`. */
 export const storeBytesDefault = 128 * 1024 * 1024;
 

@@ -13,6 +13,7 @@ import { lazyImport } from '../../../proto/runtime/lazy-import.ts';
 import type { BudgetedConnection } from '../../../proto/runtime/listeners/connection-budget.ts';
 import { freeBuffer } from '../../../proto/runtime/listeners/free-buffer.ts';
 import type { ParsedDefinition } from '../../../proto/schema/definitions.ts';
+import { refuseForeignBody } from './consul/foreign-data.ts';
 import { type ApiRequest, noBody } from './request.ts';
 
 /** Maximum size of a request body. Larger bodies are rejected with status 413. */
@@ -145,7 +146,9 @@ export function parseDefinition<Definition>(
   request: ApiRequest,
   parse: (body: Record<string, unknown>, options: { abortEarly: true }) => ParsedDefinition<Definition>,
 ): Definition {
-  const parsed = parse(parseJsonBody(request), { abortEarly: true });
+  const body = parseJsonBody(request);
+  refuseForeignBody(body);
+  const parsed = parse(body, { abortEarly: true });
   if (parsed.ok) return parsed.definition;
   throw new ExpectedError('BAD_REQUEST', parsed.errors[0]!.consul);
 }

@@ -38,6 +38,7 @@ import {
 } from './body.ts';
 import { monitorBody } from './body-timeout.ts';
 import { ConnectionBurst } from './connection-burst.ts';
+import { refuseForeignRequest } from './consul/foreign-data.ts';
 import { openApiRoutes } from './openapi/routes.ts';
 import { PipelinedRequests, stopParsing } from './pipelining.ts';
 import { ApiRequest, decodePath, parseTarget, type RequestParts, type RequestTarget } from './request.ts';
@@ -240,10 +241,7 @@ export class RequestHandler {
       const allow = { Allow: ['OPTIONS', ...methods.keys()].join(',') };
       return method === 'OPTIONS' ? empty(allow) : text(405, `method ${method} not allowed`, allow);
     }
-    if (query.has('ns')) {
-      const reason = '"ns" - Namespaces are a Consul Enterprise feature';
-      throw new ExpectedError('BAD_REQUEST', `Bad request: Invalid query parameter: ${reason}`);
-    }
+    refuseForeignRequest(path, query, request.headers, this.#context.facts.datacenter);
     // Refuse an unclear value before the handler changes anything.
     isPretty(target);
     const makeSignal = () => this.#active.signalOf(response);

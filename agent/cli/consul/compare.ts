@@ -5,7 +5,7 @@ import {
   isReservedServiceId,
 } from '../../../proto/schema/built-in-checks.ts';
 import { isDefaultCheckId } from '../../../proto/schema/default-checks.ts';
-import { type Api, pathSegment } from '../http-api.ts';
+import { type Api, HttpError, pathSegment } from '../http-api.ts';
 import { Exit, exitFailed, type Io } from '../terminal.ts';
 import type { Clusters } from './clusters.ts';
 import { readBoth } from './keys.ts';
@@ -13,12 +13,29 @@ import { readBoth } from './keys.ts';
 /** What a cluster says about each thing, by names such as `instance web on web-1`. */
 type Facts = Map<string, Readonly<Record<string, string | number>>>;
 
+const onlyInConsul = {
+  'prepared query': '/v1/query',
+  peer: '/v1/peerings',
+  namespace: '/v1/namespaces',
+  partition: '/v1/partitions',
+};
+
 /** Prints a line for each difference between the clusters, and then rejects with `Exit` if there is one. */
 export async function compare({ consul, rollcall }: Clusters, io: Io): Promise<void> {
   const [ofConsul, ofRollcall] = await Promise.all([readCatalog(consul), readCatalog(rollcall)]);
   // Lookups of these names would fail after the switch.
-  for (const { ID, Name } of JSON.parse(await consul.get('/v1/query')) ?? [])
-    ofConsul.set(`prepared query ${Name || ID}`, {});
+  for (const [kind, path] of Object.entries(onlyInConsul)) {
+    // The free edition and older versions lack some of these routes.
+    const list = await consul
+      .get(path)
+      .catch((error) =>
+        error instanceof HttpError && (error.status === 404 || /peering must be enabled/.test(error.message))
+          ? '[]'
+          : Promise.reject(error),
+      );
+    for (const { ID, Name } of JSON.parse(list) ?? [])
+      if (kind === 'prepared query' || Name !== 'default') ofConsul.set(`${kind} ${Name || ID}`, {});
+  }
   const { first, second, note, lockedTwice } = await readBoth([consul, rollcall], '');
   for (const [facts, pairs] of [
     [ofConsul, first],
@@ -60,10 +77,13 @@ async function readCatalog(api: Api): Promise<Facts> {
   for (const name of Object.keys(await api.json('/v1/catalog/services'))) {
     if (isReservedServiceId(name)) continue;
     for (const { Node, Service, Checks } of await api.json(`/v1/health/service/${pathSegment(name)}`)) {
+      const { Ports } = Service as { Ports?: Array<{ Name: string; Port: number; Default: boolean }> | null };
+      for (const { Name } of Ports ?? [])
+        facts.set(`named port ${Name} of ${Service.ID} on ${Node.Node}`, {});
       facts.set(`instance ${Service.ID} on ${Node.Node}`, {
         service: Service.Service,
         address: Service.Address || Node.Address,
-        port: Service.Port,
+        port: Ports?.find(({ Default }) => Default)?.Port ?? Service.Port,
         tags: JSON.stringify((Service.Tags ?? []).toSorted()),
         meta: JSON.stringify(Object.fromEntries(Object.entries(Service.Meta ?? {}).sort())),
         weights: `${Service.Weights.Passing}/${Service.Weights.Warning}`,

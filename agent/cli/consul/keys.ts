@@ -1,4 +1,4 @@
-import { operationsMax } from '../../../proto/schema/kv.ts';
+import { batchOperationsMax } from '../../../proto/schema/kv.ts';
 import type { Api } from '../http-api.ts';
 import { importEntries } from '../kv/export-file.ts';
 import { type Pair, readKeys, transact } from '../kv/keys.ts';
@@ -38,8 +38,8 @@ export async function copyKeys(
     .map(({ Key, Value, Flags }) => ({ key: Key, flags: Flags, value: Buffer.from(Value ?? '', 'base64') }));
   await importEntries(to, entries, () => {});
   const others = [...target.keys()].filter((key) => !source.has(key)).map((Key) => ({ Verb: 'delete', Key }));
-  for (let at = 0; options.delete && at < others.length; at += operationsMax) {
-    const { refusal } = await transact(to, others.slice(at, at + operationsMax));
+  for (let at = 0; options.delete && at < others.length; at += batchOperationsMax) {
+    const { refusal } = await transact(to, others.slice(at, at + batchOperationsMax));
     if (refusal !== '') throw new Exit(exitFailed, refusal);
   }
   const rest = `${others.length} ${options.delete ? 'deleted' : 'only there (--delete removes them)'}`;

@@ -1,7 +1,7 @@
 /** The format of `consul kv export`: a JSON list of `key`, `flags` and `value` in base64. */
 import { messageOf } from '../../../proto/errors.ts';
 import { parseUint64, quoteFlags, unquoteFlags } from '../../../proto/parse/flags-json.ts';
-import { fitsUrl, kvBytesMax, operationsMax, urlRule } from '../../../proto/schema/kv.ts';
+import { batchOperationsMax, fitsUrl, kvBytesMax, urlRule } from '../../../proto/schema/kv.ts';
 import { HttpError } from '../http-api.ts';
 import { Exit, exitFailed, stripControlChars } from '../terminal.ts';
 import { decodeBase64, type KeyApi, keyPath, type Pair, transact } from './keys.ts';
@@ -62,7 +62,7 @@ export async function importEntries(
   onWritten: (count: number) => void,
 ): Promise<void> {
   for (let count = 0; count < entries.length; ) {
-    const batch = firstBatch(entries.slice(count, count + operationsMax));
+    const batch = firstBatch(entries.slice(count, count + batchOperationsMax));
     await write(api, batch).catch((error) => {
       const isRefused = error instanceof HttpError && (error.status < 500 || error.status === 507);
       const rest = isRefused ? '' : ` The next ${batch.length} may have been written.`;

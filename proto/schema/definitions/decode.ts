@@ -20,8 +20,8 @@ export interface DecodeOptions {
    * `interval: 10`.
    */
   readonly numericDurations?: 'nanoseconds' | 'refused';
-  /** Set this to ignore unknown keys. By default, they are reported as errors. */
-  readonly unknownKeys?: 'ignored';
+  /** Set this to ignore all unknown keys, or those without a value. By default, they are reported as errors. */
+  readonly unknownKeys?: 'ignored' | 'ignoredIfEmpty';
   /**
    * Set this if only the first problem is needed, as for an HTTP response. Later problems may then be left
    * out.
@@ -122,6 +122,11 @@ export function decode<Schema extends z.ZodType>(
   };
 }
 
+/** Whether a value is what Go sends for a field that is not set. */
+export function isEmpty(value: unknown): boolean {
+  return !value || value === '0s' || (typeof value === 'object' && Object.keys(value).length === 0);
+}
+
 function valueAt(value: unknown, path: Path): unknown {
   return path.reduce<unknown>((at, key) => (at as Record<string, unknown> | undefined)?.[key], value);
 }
@@ -195,7 +200,8 @@ class KeyReader {
     for (const key of Object.keys(value)) {
       const item: unknown = (value as Record<string, unknown>)[key];
       const name = known.get(key) ?? nameOf(shape, key);
-      if (name === undefined && this.#options.unknownKeys === 'ignored') continue;
+      const { unknownKeys } = this.#options;
+      if (name === undefined && unknownKeys && (unknownKeys === 'ignored' || isEmpty(item))) continue;
       if (name === undefined) this.#report(() => this.#unknownKey(key, Object.keys(shape), item));
       else if (Object.hasOwn(out, name)) {
         const former = this.spelling(shape, value, name);

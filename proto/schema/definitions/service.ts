@@ -153,6 +153,10 @@ export function parseServiceDefinition(
   for (const key of ignoredKeys) {
     if (raw[key] !== undefined) found.warnings.push(problem(decoded.spelt([key]), 'has no meaning here'));
   }
+  if (raw.ports?.length) {
+    const message = `has only its default port ${ownPort} in the catalog and in DNS, and no lookup finds a port by its name: define a service for each port`;
+    found.warnings.push(problem(decoded.spelt(['ports']), message));
+  }
   if (raw.weights?.critical !== undefined) {
     found.warnings.push(problem(decoded.spelt(['weights', 'critical']), 'has no meaning here'));
   }

@@ -16,7 +16,7 @@ import { duration } from '../../../../proto/schema/definitions/fields.ts';
 import { makeSecret } from '../../../../proto/secrets/own-secrets.ts';
 import { parseJsonBody } from '../body.ts';
 import { error500 } from '../consul-errors.ts';
-import { decodeBody } from '../decode-body.ts';
+import { decodeBody, ofGoClient } from '../decode-body.ts';
 import type { ApiRequest } from '../request.ts';
 
 export const text = z.string().optional();
@@ -46,6 +46,7 @@ const rightsBody = z.strictObject({
 export const tokenBody = z.strictObject({
   accessor_id: text,
   secret_id: text,
+  name: text.describe('Not stored, but the default of `Description`.'),
   description: text,
   ...rightsBody.shape,
   roles: links,
@@ -94,9 +95,9 @@ export function parse<Schema extends z.ZodType>(
   schema: Schema,
 ): z.output<Schema> {
   try {
-    return decodeBody(schema, request.body.length === 0 ? {} : parseJsonBody(request));
+    return decodeBody(schema, request.body.length === 0 ? {} : parseJsonBody(request), ofGoClient);
   } catch (error) {
-    const reason = messageOf(error).replace('Request decode failed: ', '');
+    const reason = messageOf(error).replace(/^(Request decode failed|Bad request): /, '');
     throw new ExpectedError('BAD_REQUEST', `Bad request: ${what} decoding failed: ${reason}`);
   }
 }
@@ -134,7 +135,7 @@ export function parseToken(
     token: {
       accessorId: accessor.toLowerCase(),
       secretHash: secret === '' ? null : hashSecret(secret),
-      description: body.description ?? '',
+      description: body.description || (body.name ?? ''),
       ...rightsOf(body),
       roles: linksOf(body.roles),
       local: body.local ?? false,

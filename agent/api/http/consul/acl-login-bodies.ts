@@ -9,6 +9,7 @@ import type { ParamsOf } from '../../../../proto/rpc/rpc.ts';
 import type { Random } from '../../../../proto/runtime/host.ts';
 import { authMethodInput, bindTypes, jwtConfig } from '../../../../proto/schema/acl.ts';
 import type { WireBody } from '../../../../proto/schema/command.ts';
+import { isEmpty } from '../../../../proto/schema/definitions/decode.ts';
 import { duration } from '../../../../proto/schema/definitions/fields.ts';
 import { parseUntrusted } from '../../../../proto/schema/parse-untrusted.ts';
 import { error500 } from '../consul-errors.ts';
@@ -21,6 +22,7 @@ export const authMethodBody = z.strictObject({
   display_name: text,
   description: text,
   max_token_ttl: duration.optional(),
+  token_name_format: text.describe('Has no effect, because tokens have no name.'),
   token_locality: authMethodInput.shape.tokenLocality.optional(),
   // `config` is validated later, after `type`, so that an unsupported type is reported as such and not as a
   // wrong `config`.
@@ -72,7 +74,11 @@ export function parseAuthMethod(request: ApiRequest): WireBody<'acl.authMethod.p
 }
 
 function parseConfig(given: Record<string, unknown>) {
-  const { data, error } = parseUntrusted(jwtConfig, given);
+  // The Go client also sends the keys of other types, without values.
+  const set = Object.entries(given).filter(
+    ([key, value]) => (value !== null && key in jwtConfig.shape) || !isEmpty(value),
+  );
+  const { data, error } = parseUntrusted(jwtConfig, Object.fromEntries(set));
   if (data !== undefined) return data;
   const issue = error.issues[0]!;
   const reason =

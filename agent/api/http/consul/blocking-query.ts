@@ -20,7 +20,6 @@ import { Admission } from '../../../../proto/runtime/slices/admission.ts';
 import { runStep } from '../../../../proto/runtime/slices/scheduler.ts';
 import { catalogRows } from '../../../link/reads/catalog-rows.ts';
 import { type Answer, type Blocking, type Query, TableReader } from '../../../link/reads/table-reader.ts';
-import { error500 } from '../consul-errors.ts';
 import type { HttpContext } from '../context.ts';
 import { encodeJson } from '../json/encode-json.ts';
 import type { JsonBody } from '../json/json-body.ts';
@@ -125,7 +124,6 @@ export async function readTable<Table extends ReadTable>(
   digestOf?: Blocking<Answer<Table>>['digestOf'],
 ): Promise<Answer<Table> & { headers: Headers }> {
   const options = readOptions(request);
-  checkDatacenter(request.get('dc'), context);
   const index = blockingIndex(request);
   const answer =
     index === 0n
@@ -138,11 +136,6 @@ export async function readTable<Table extends ReadTable>(
   const headers = readHeaders(answer, options.mode, request);
   if (!answer.isFiltered || request.access.accessorId === anonymousId) return { headers, ...answer };
   return { ...answer, headers: { ...headers, 'X-Consul-Results-Filtered-By-ACLs': 'true' } };
-}
-
-/** Throws if `name` is neither empty nor the name of the agent's datacenter. */
-export function checkDatacenter(name: string, { facts }: Pick<HttpContext, 'facts'>): void {
-  if (name !== '' && name !== facts.datacenter) throw error500('No path to datacenter', 'NOT_FOUND');
 }
 
 /**

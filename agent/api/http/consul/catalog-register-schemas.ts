@@ -10,10 +10,10 @@ import { hideOwnSecrets } from '../../../../proto/secrets/redact.ts';
 import { durationFromNanoseconds, formatDuration } from '../../../../proto/time/duration.ts';
 import { parseJsonBody } from '../body.ts';
 import { error500 } from '../consul-errors.ts';
-import { decodeBody } from '../decode-body.ts';
+import { decodeBody, ofGoClient } from '../decode-body.ts';
 import type { ApiRequest } from '../request.ts';
 import type { RouteContext } from '../route.ts';
-import { checkDatacenter } from './blocking-query.ts';
+import { checkDatacenter } from './foreign-data.ts';
 
 type Register = Extract<CatalogCommand, { kind: 'catalog.register' }>;
 
@@ -95,11 +95,11 @@ export const deregisterInput = z.strictObject({
 });
 
 export function parseRegister(request: ApiRequest, context: RouteContext): Register {
-  const input = decodeBody(compiledRegisterInput, parseJsonBody(request));
+  const input = decodeBody(compiledRegisterInput, parseJsonBody(request), ofGoClient);
   const node = required(input.node, 'Must provide node');
   const skipUpdate = input.skip_node_update ?? false;
   if (!skipUpdate) required(input.address, 'Must provide address if SkipNodeUpdate is not set');
-  checkDatacenter(input.datacenter ?? '', context);
+  checkDatacenter(input.datacenter ?? '', context.facts.datacenter);
   const { check, checks = [] } = input;
   return {
     kind: 'catalog.register',
@@ -118,8 +118,8 @@ export function parseRegister(request: ApiRequest, context: RouteContext): Regis
 }
 
 export function parseDeregister(request: ApiRequest, context: RouteContext): CatalogCommand {
-  const input = decodeBody(deregisterInput, parseJsonBody(request));
-  checkDatacenter(input.datacenter ?? '', context);
+  const input = decodeBody(deregisterInput, parseJsonBody(request), ofGoClient);
+  checkDatacenter(input.datacenter ?? '', context.facts.datacenter);
   return {
     kind: 'catalog.deregister',
     node: required(input.node, 'Must provide node'),

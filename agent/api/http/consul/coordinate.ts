@@ -13,7 +13,6 @@ import type { ApiRequest } from '../request.ts';
 import { type ApiResponse, empty, json } from '../response.ts';
 import { defineRoutes, type RouteContext } from '../route.ts';
 import type { Datacenters } from './coordinate-schemas.ts';
-import { withDatacenterCheck } from './operator.ts';
 import type { NodeCoordinate } from './row-schemas.ts';
 
 const schemas = lazyImport(() => import('./coordinate-schemas.ts'));
@@ -30,21 +29,21 @@ export const coordinateRoutes = defineRoutes(schemas, {
     access: { filtered: ['node:read'] },
     query: blocking,
     answer: 'nodeCoordinate[]',
-    handler: withDatacenterCheck(nodes),
+    handler: nodes,
   },
   'PUT /v1/coordinate/update': {
     summary:
       'Has no effect, because rollcall takes all coordinates from gossip. The endpoint exists for clients of Consul.',
     access: 'node:write',
     body: 'coordinateUpdate',
-    handler: withDatacenterCheck(update),
+    handler: update,
   },
   'GET /v1/coordinate/node/{node}': {
     summary: 'Returns the network coordinate of a node.',
     access: { inHandler: ['node:read'] },
     query: blocking,
     answer: 'nodeCoordinate[]',
-    handler: withDatacenterCheck(node),
+    handler: node,
   },
 });
 

@@ -16,7 +16,7 @@ import type { ApiRequest } from '../request.ts';
 import { requireGossip } from '../require-gossip.ts';
 import { type ApiResponse, json } from '../response.ts';
 import { defineRoutes, type RouteContext } from '../route.ts';
-import { blockingIndex, checkDatacenter } from './blocking-query.ts';
+import { blockingIndex } from './blocking-query.ts';
 import type { ApiUserEvent, SerfEvent } from './event-schemas.ts';
 
 export const userEventRoutes = defineRoutes(() => import('./event-schemas.ts'), {
@@ -56,7 +56,6 @@ export const userEventRoutes = defineRoutes(() => import('./event-schemas.ts'), 
 
 async function fire(request: ApiRequest, context: RouteContext): Promise<ApiResponse<ApiUserEvent>> {
   const name = request.required('Missing name');
-  checkDatacenter(request.get('dc'), context);
   const event: ConsulEvent = {
     id: makeUuid(context.random),
     name,
@@ -89,7 +88,6 @@ async function fire(request: ApiRequest, context: RouteContext): Promise<ApiResp
 async function list(request: ApiRequest, context: RouteContext): Promise<ApiResponse<ApiUserEvent[]>> {
   const { clock } = context;
   const { userEvents } = requireGossip(context);
-  checkDatacenter(request.get('dc'), context);
   const knownIndex = blockingIndex(request);
   const endMs = clock.nowMs() + (knownIndex === 0n ? 0 : request.waitMs());
   for (;;) {

@@ -15,7 +15,7 @@ import { blocking, consistency } from '../openapi/parameters.ts';
 import type { ApiRequest } from '../request.ts';
 import { type ApiResponse, type Headers, json, stream } from '../response.ts';
 import { defineRoutes, type RouteContext } from '../route.ts';
-import { checkDatacenter, readOptions, readTable } from './blocking-query.ts';
+import { readOptions, readTable } from './blocking-query.ts';
 
 /**
  * The request schemas. They are imported only when the first transaction arrives, so that the agent does not
@@ -123,7 +123,7 @@ function put(request: ApiRequest, context: RouteContext): Promise<ApiResponse<bo
   const [condition = '', other] = ['cas', 'acquire', 'release'].filter((name) => request.has(name));
   if (other !== undefined) throw conflictingFlags(request);
   const isLock = condition === 'acquire' || condition === 'release';
-  return write(request, context, {
+  return write(context, {
     verb: { cas: 'cas', acquire: 'lock', release: 'unlock' }[condition] ?? 'set',
     key,
     value: request.body.toString('base64'),
@@ -138,18 +138,13 @@ function remove(request: ApiRequest, context: RouteContext): Promise<ApiResponse
   const verb = request.has('recurse') ? 'delete-tree' : request.has('cas') ? 'delete-cas' : 'delete';
   const key = verb === 'delete-tree' ? request.param : request.required('Missing key name');
   const index = Number(uint64(request, 'cas'));
-  return write(request, context, { verb, key, value: '', flags: '0', index, session: '' });
+  return write(context, { verb, key, value: '', flags: '0', index, session: '' });
 }
 
 const yes = new EncodedJson('true');
 const no = new EncodedJson('false');
 
-async function write(
-  request: ApiRequest,
-  context: RouteContext,
-  operation: KeyOperation,
-): Promise<ApiResponse<boolean>> {
-  checkDatacenter(request.get('dc'), context);
+async function write(context: RouteContext, operation: KeyOperation): Promise<ApiResponse<boolean>> {
   const [error] = (await sendWrite(context, [operation])).errors;
   if (error?.kind === 'denied') throw new ExpectedError('PERMISSION_DENIED', error.what);
   // Leave out Consul's prefix `rpc error making call`, because Patroni (a Consul client for PostgreSQL
@@ -164,7 +159,6 @@ function sendWrite({ rpc, keyWrites }: RouteContext, operations: KeyOperation[])
 
 async function transact(request: ApiRequest, context: RouteContext): Promise<ApiResponse> {
   const { rpc, clock } = context;
-  checkDatacenter(request.get('dc'), context);
   const operations = (await schemas()).parseOperations(request.body);
   const read = operations.some(isWrite)
     ? null

@@ -14,8 +14,7 @@ import { rethrowAs500 } from '../consul-errors.ts';
 import { blocking } from '../openapi/parameters.ts';
 import type { ApiRequest } from '../request.ts';
 import { type ApiResponse, empty, json } from '../response.ts';
-import { defineRoutes, type Handler, type RouteContext } from '../route.ts';
-import { checkDatacenter } from './blocking-query.ts';
+import { defineRoutes, type RouteContext } from '../route.ts';
 import type {
   AutopilotConfiguration,
   AutopilotHealth,
@@ -34,7 +33,7 @@ const transferRoute = {
   access: 'operator:write',
   query: { id: 'Id of the new leader; default: the most up-to-date one.' },
   answer: 'transferResult',
-  handler: withDatacenterCheck(transferLeader),
+  handler: transferLeader,
 } as const;
 
 export const operatorRoutes = defineRoutes(schemas, {
@@ -42,19 +41,19 @@ export const operatorRoutes = defineRoutes(schemas, {
     summary: 'Lists the servers in the Raft configuration.',
     access: 'operator:read',
     answer: 'raftConfiguration',
-    handler: withDatacenterCheck(configuration),
+    handler: configuration,
   },
   'DELETE /v1/operator/raft/peer': {
     summary: 'Removes a server from the Raft configuration.',
     access: 'operator:write',
     query: serverQuery,
-    handler: withDatacenterCheck(removePeer),
+    handler: removePeer,
   },
   'PUT /v1/operator/raft/voter': {
     summary: 'Makes a server a voting member of Raft.',
     access: 'operator:write',
     query: serverQuery,
-    handler: withDatacenterCheck(addVoter),
+    handler: addVoter,
   },
   'PUT /v1/operator/raft/transfer-leader': transferRoute,
   'POST /v1/operator/raft/transfer-leader': transferRoute,
@@ -63,21 +62,20 @@ export const operatorRoutes = defineRoutes(schemas, {
       'Finalizes an upgrade of rollcall, after which the servers can no longer be downgraded to the previous version. In the response, `Changed` is `false` if there was nothing to finalize.',
     access: 'operator:write',
     answer: 'finalization',
-    handler: withDatacenterCheck(async (_request, { rpc }) =>
+    handler: async (_request, { rpc }) =>
       json({ Changed: (await rpc.call('upgrade.finalize', {})).isRaised }),
-    ),
   },
   'GET /v1/operator/autopilot/health': {
     summary: 'Returns the health of each server. The status is 429 if a server is unhealthy.',
     access: 'operator:read',
     answer: 'autopilotHealth',
-    handler: withDatacenterCheck(health),
+    handler: health,
   },
   'GET /v1/operator/autopilot/state': {
     summary: 'Returns the health of each server, in the format of Consul 1.9 and newer.',
     access: 'operator:read',
     answer: 'autopilotState',
-    handler: withDatacenterCheck(autopilotState),
+    handler: autopilotState,
   },
   'GET /v1/operator/usage': {
     summary: 'Counts the nodes, services and service instances.',
@@ -90,7 +88,7 @@ export const operatorRoutes = defineRoutes(schemas, {
     summary: 'Returns the configuration of autopilot.',
     access: 'operator:read',
     answer: 'autopilotConfiguration',
-    handler: withDatacenterCheck(autopilotConfiguration),
+    handler: autopilotConfiguration,
   },
   'PUT /v1/operator/autopilot/configuration': {
     summary: 'Changes the configuration of autopilot.',
@@ -100,17 +98,9 @@ export const operatorRoutes = defineRoutes(schemas, {
     },
     body: 'autopilotConfig',
     answer: 'boolean',
-    handler: withDatacenterCheck(configureAutopilot),
+    handler: configureAutopilot,
   },
 });
-
-/** Wraps a handler so that it rejects requests whose `?dc=` names another datacenter. */
-export function withDatacenterCheck<Body>(handler: Handler<Body>): Handler<Body> {
-  return (request, context) => {
-    checkDatacenter(request.get('dc'), context);
-    return handler(request, context);
-  };
-}
 
 async function configuration(
   request: ApiRequest,

@@ -14,7 +14,7 @@ import { blocking } from '../openapi/parameters.ts';
 import type { ApiRequest } from '../request.ts';
 import { json } from '../response.ts';
 import { defineRoutes, type RouteContext } from '../route.ts';
-import { checkDatacenter, readTable } from './blocking-query.ts';
+import { readTable } from './blocking-query.ts';
 import type { SessionJson } from './session-schemas.ts';
 
 /**
@@ -33,7 +33,6 @@ export const sessionRoutes = defineRoutes(schemas, {
     body: 'sessionInput',
     answer: 'createdSession',
     async handler(request, context) {
-      checkDatacenter(request.get('dc'), context);
       const draft = (await schemas()).parseSession(request, context.facts.node);
       const { id } = await context.rpc.call('session.create', draft).catch(rethrowAs500);
       return json({ ID: id });
@@ -45,7 +44,6 @@ export const sessionRoutes = defineRoutes(schemas, {
     access: writes,
     answer: 'session[]',
     async handler(request, context) {
-      checkDatacenter(request.get('dc'), context);
       const { session } = await context.rpc.call('session.renew', { id: idOf(request) });
       if (session === null) throw new ExpectedError('NOT_FOUND', `Session id '${request.param}' not found`);
       return json([sessionJson(session)]);
@@ -56,7 +54,6 @@ export const sessionRoutes = defineRoutes(schemas, {
     access: writes,
     answer: 'boolean',
     async handler(request, context) {
-      checkDatacenter(request.get('dc'), context);
       await context.rpc.call('session.destroy', { id: idOf(request) });
       return json(true);
     },

@@ -9,7 +9,6 @@ import type { ApiRequest } from '../request.ts';
 import { type ApiResponse, empty, stream } from '../response.ts';
 import { defineRoutes, noSchemas, type RouteContext } from '../route.ts';
 import { readHeaders } from './blocking-query.ts';
-import { withDatacenterCheck } from './operator.ts';
 
 /**
  * Errors after which a restore step is retried. They occur during an election, a server restart or a burst of
@@ -35,13 +34,13 @@ export const snapshotRoutes = defineRoutes(noSchemas, {
     summary: 'Returns a snapshot of the state of the servers.',
     access: 'acl:write',
     answer: 'application/x-gzip',
-    handler: withDatacenterCheck(save),
+    handler: save,
   },
   'PUT /v1/snapshot': {
     summary: 'Replaces the state of the servers with the snapshot in the request body.',
     access: 'acl:write',
     body: 'application/x-gzip',
-    handler: withDatacenterCheck(restore),
+    handler: restore,
     streams: true,
   },
 });

@@ -171,7 +171,7 @@ test.each(['keep-alive', 'close'])(
 );
 
 test.each([
-  [Array(65).fill(kv('set', 'k')), '413 Transaction contains too many operations (65 > 64)'],
+  [Array(129).fill(kv('set', 'k')), '413 Transaction contains too many operations (129 > 128)'],
   [
     [kv('set', 'k'), kv('get', 'x')],
     `409 {"Results":null,"Errors":[{"OpIndex":1,"What":"key \\"x\\" doesn't exist"}]}`,
