@@ -14,6 +14,7 @@ import type { Clock } from '../../proto/runtime/host.ts';
 import { durationText } from '../../proto/time/duration.ts';
 import { textOf } from '../output-buffer.ts';
 import type { RunContext } from '../types/check-type.ts';
+import { versionPrefix } from './api-version.ts';
 import {
   type DockerService,
   type HostState,
@@ -146,6 +147,7 @@ export class Engine {
   readonly #context: RunContext;
   readonly #endsAtMs: number;
   #hostState: Promise<HostState | null> | undefined;
+  #prefix: string | undefined;
 
   constructor(
     { http, clock, show }: { http: HttpClient; clock: Clock; show: ShowProperties },
@@ -222,7 +224,7 @@ export class Engine {
   /** Returns an empty object with Docker. */
   async podmanDetails(id: string): Promise<PodmanDetails> {
     if (!this.isPodman) return {};
-    const response = await this.#get(`/v4.0.0/libpod/containers/${encodeURIComponent(id)}/json`);
+    const response = await this.#request(`/v4.0.0/libpod/containers/${encodeURIComponent(id)}/json`);
     return response.status === 200 ? jsonOf<PodmanDetails>(response) : {};
   }
 
@@ -365,6 +367,11 @@ export class Engine {
   }
 
   async #get(path: string, options: Partial<HttpRequest> = {}): Promise<HttpResponse> {
+    this.#prefix ??= await versionPrefix((ping) => this.#request(ping));
+    return this.#request(this.#prefix + path, options);
+  }
+
+  async #request(path: string, options: Partial<HttpRequest> = {}): Promise<HttpResponse> {
     if (this.dockerService?.startsOnConnection) throw new EngineError('Docker is not running');
     const { timeoutMs = this.remainingMs } = options;
     if (timeoutMs <= 0) throw new NetworkError('ETIMEDOUT', 'the run has timed out');

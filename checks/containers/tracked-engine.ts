@@ -24,6 +24,8 @@ export interface Findings {
   readonly errors: string[];
   /** One text for each Swarm service that this host cannot judge. */
   readonly notes: string[];
+  /** When the containers that a person has stopped have exited, in Unix milliseconds. */
+  readonly stopsWallMs: number[];
 }
 
 export class TrackedEngine {
@@ -51,10 +53,17 @@ export class TrackedEngine {
     const members = await this.#select(run.engine, run.memory);
     const readings = await this.#read(members, run, records);
     const errors = readings.flatMap(({ details, observation }) => (details ? [] : [observation.output]));
-    const findings: Findings = { items: [], errors: errors.sort(), notes: [] };
     const others = readings.filter(({ kind }) => kind !== 'swarm');
     const current = Array.from(groupBy(others, ({ replica }) => replica).values(), currentOf);
-    findings.items.push(...judgeReplicas(current, records));
+    const stopsWallMs = current.flatMap(({ details, observation }) =>
+      observation.state === 'stopped' && details?.Status === 'exited' ? Date.parse(details.FinishedAt) : [],
+    );
+    const findings: Findings = {
+      items: judgeReplicas(current, records),
+      errors: errors.sort(),
+      notes: [],
+      stopsWallMs,
+    };
     const tasks = readings.filter(({ kind }) => kind === 'swarm');
     const needsSwarm = !run.isNamed || others.length === 0;
     const services = needsSwarm ? await this.#judgeSwarm(run, tasks, records, findings) : [];

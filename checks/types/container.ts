@@ -2,12 +2,14 @@
  * Checks one container or service of Docker or Podman by its name, or all that match a pattern. This file
  * chooses the engine and reports its failures. The rules for containers are in `checks/containers/`.
  */
+
 import { type CheckMemory, type HttpClient, NetworkError } from '../../proto/runtime/check-host.ts';
 import type { Clock } from '../../proto/runtime/host.ts';
 import type { SpecOf } from '../../proto/schema/definitions.ts';
 import { Engine } from '../containers/engine.ts';
 import type { ShowProperties } from '../containers/engine-service.ts';
 import { type Findings, TrackedEngine } from '../containers/tracked-engine.ts';
+import { withLongStop } from '../items/long-stop.ts';
 import { ItemRecords } from '../items/records.ts';
 import { truncateOutput } from '../output-buffer.ts';
 import {
@@ -65,7 +67,13 @@ export function containerCheck(
         try {
           const findings = await tracked.judge({ engine, memory, firstRunWallMs, isNamed }, records);
           memory.set(socketKey, engine.socketPath);
-          return shortened(resultOf(spec, findings, engine), context);
+          const result = resultOf(spec, findings, engine);
+          if (!isNamed) return shortened(result, context);
+          const wallMs = clock.wallMs();
+          return shortened(
+            withLongStop(result, stoppedWallMsOf(findings, records, wallMs), wallMs, memory),
+            context,
+          );
         } catch (error) {
           const isMissing = error instanceof NetworkError && error.code === 'ENOENT';
           if (isMissing && index + 1 < paths.length) continue;
@@ -97,6 +105,12 @@ function resultOf(
   if (items[0] === undefined) return critical(`There is no container named ${name} at ${socketPath}`);
   const { name: _name, ...result } = items[0];
   return result;
+}
+
+/** Returns null unless a person has stopped or paused the named container, or one of its replicas. */
+function stoppedWallMsOf({ stopsWallMs }: Findings, records: ItemRecords, wallMs: number): number | null {
+  if (!records.names().some((name) => records.get(name)?.was === 'stopped')) return null;
+  return Math.min(wallMs, ...stopsWallMs);
 }
 
 /**

@@ -2,10 +2,12 @@
  * Runs a program in a container, through the API of the Docker engine. Exit codes have the same meaning as
  * for scripts. The engine cannot kill the program, so it continues to run after a timeout.
  */
+
 import { type HttpClient, type HttpResponse, NetworkError } from '../../proto/runtime/check-host.ts';
 import type { Clock } from '../../proto/runtime/host.ts';
 import type { SpecOf } from '../../proto/schema/definitions.ts';
 import { formatDuration } from '../../proto/time/duration.ts';
+import { versionPrefix } from '../containers/api-version.ts';
 import { readDockerService, type ShowProperties } from '../containers/engine-service.ts';
 import { OutputBuffer, textOf } from '../output-buffer.ts';
 import { parsePerfdata, perfdataBytesMax } from '../perfdata.ts';
@@ -58,10 +60,11 @@ export function dockerCheck(
         return response;
       };
       try {
+        const prefix = await versionPrefix((path) => request('GET', path, {}));
         const createOptions = { AttachStdout: true, AttachStderr: true, Cmd: args };
         const created = await request(
           'POST',
-          `/containers/${encodeURIComponent(container)}/exec`,
+          `${prefix}/containers/${encodeURIComponent(container)}/exec`,
           createOptions,
         );
         if (created.status !== 201) {
@@ -69,11 +72,16 @@ export function dockerCheck(
         }
         const exec = (JSON.parse(textOf(created.body)) as { Id: string }).Id;
         const startOptions = { Detach: false, Tty: false };
-        const started = await request('POST', `/exec/${exec}/start`, startOptions, outputReadBytesMax);
+        const started = await request(
+          'POST',
+          `${prefix}/exec/${exec}/start`,
+          startOptions,
+          outputReadBytesMax,
+        );
         if (started.status !== 200) {
           return critical(`start exec failed for container ${container}: ${errorText(started)}`);
         }
-        const inspected = await request('GET', `/exec/${exec}/json`, {});
+        const inspected = await request('GET', `${prefix}/exec/${exec}/json`, {});
         return resultOf(started.body, inspected, outputBytesMax, warningExitCodes);
       } catch (error) {
         if (!(error instanceof NetworkError)) throw error;

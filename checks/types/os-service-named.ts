@@ -1,10 +1,12 @@
 /**
- * Checks that one systemd unit works, unless a person has stopped it.
+ * Checks that one systemd unit works, unless a person has stopped it a moment ago.
  * When systemctl gives no clear state, the result is a warning. For a pattern such as `*`, see
  * `os-service-pattern.ts`.
  */
+
 import type { Clock } from '../../proto/runtime/host.ts';
 import type { SpecOf } from '../../proto/schema/definitions.ts';
+import { withLongStop } from '../items/long-stop.ts';
 import type { Observation } from '../items/verdict.ts';
 import { truncateOutput } from '../output-buffer.ts';
 import type { Sandbox } from '../script/sandbox.ts';
@@ -18,7 +20,7 @@ import { TrackedUnit } from '../units/tracked-unit.ts';
 import { UnitMemory } from '../units/unit-memory.ts';
 import type { CheckType, RunContext } from './check-type.ts';
 import { restartsInLoopMin } from './restart-history.ts';
-import { namesIn, restartsOf, type ShownUnit, show, waitsForRestart } from './systemctl.ts';
+import { namesIn, restartsOf, type ShownUnit, show, type Unit, waitsForRestart } from './systemctl.ts';
 
 /** States of units that do not run or do not exist. */
 const criticalStates = new Set(['inactive', 'failed', 'deactivating', 'maintenance']);
@@ -58,11 +60,17 @@ export function osServiceNamedCheck(
       const own = asExpected(tracked.get(unit.Id)!.observe(unit, host, history), unit, host, history);
       memory.remember(spec.unit, unit, own, host);
 
+      const stopped = stoppedUnitsOf(
+        unit,
+        host,
+        memory.records.get(spec.unit)?.was === 'stopped' || own.state === 'stopped',
+      );
       const down = parts.flatMap((part) => {
         const { state, output } = tracked
           .get(part.Id)!
           .observe(part, { ...host, timers: [] }, memory.of(part.Id));
         const isExcused = !context.belongsToService && (state === 'stopped' || part.Job !== '');
+        if (state === 'stopped' && isMissingPart(part, unit)) stopped.push(part);
         return state === 'broken' || (isMissingPart(part, unit) && !isExcused)
           ? [`${part.Id} is ${output}`]
           : [];
@@ -74,11 +82,32 @@ export function osServiceNamedCheck(
       if (result.status === 'passing' && stalls.length > 0 && !stalls.includes(null))
         return { status: 'critical', output: `${result.output}; ${timers[0]!.Id} ${stalls[0]}` };
       const status = statusWithoutProblem(unit, host, context);
-      return result.status === 'passing' || status === 'critical'
-        ? { status, output: result.output }
-        : result;
+      const current =
+        result.status === 'passing' || status === 'critical' ? { status, output: result.output } : result;
+      const others = stopped.flatMap(({ Id }) => (Id === unit.Id ? [] : `; ${Id} was stopped`)).join('');
+      const stoppedAtMs =
+        stopped.length === 0
+          ? null
+          : Math.min(
+              ...stopped.map((each) => Number(each.InactiveEnterTimestampMonotonic) / 1_000 || host.nowMs),
+            );
+      return withLongStop(
+        { ...current, output: current.output + others },
+        stoppedAtMs,
+        host.nowMs,
+        memory.entries,
+      );
     },
   };
+}
+
+/** Returns the units whose stop keeps this unit from running: its timers and sockets, or else the unit itself. */
+function stoppedUnitsOf(unit: ShownUnit, { units }: HostState, wasStopped: boolean): Unit[] {
+  const isIdle = ({ ActiveState, Job }: Unit) => ActiveState === 'inactive' && Job === '';
+  if (!isIdle(unit)) return [];
+  const triggers = units.filter(({ Id }) => namesIn(unit.TriggeredBy).includes(Id));
+  if (triggers.length > 0) return triggers.every(isIdle) ? triggers : [];
+  return wasStopped ? [unit] : [];
 }
 
 /** Adjusts an observation for a unit that must work even if it is not enabled and has never run. */

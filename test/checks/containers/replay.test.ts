@@ -17,7 +17,7 @@ import {
 
 test.each(engines)('the recorded answers of %s give the right status in each situation', async (engine) => {
   const recordings: Recording[] = JSON.parse(readFileSync(recordingUrl(engine), 'utf8'));
-  const answers: Recording['answers'] = {};
+  const answers: Recording['answers'] = { '/_ping': [200] };
   const answerTo = (key: string) => answers[key] ?? expect.unreachable(`${key} was not recorded`);
   let wallMs = 0;
   const clock: Clock = {

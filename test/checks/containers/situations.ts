@@ -212,11 +212,11 @@ export const recordingUrl = (engine: EngineName) =>
   new URL(`../../fixtures/containers/${engine}.json`, import.meta.url);
 
 /**
- * Identifies a request in a recording. The times in a request for events differ in a replay, and are left
- * out.
+ * Identifies a request in a recording. The API version and the times in a request for events differ in a
+ * replay, and are left out.
  */
 export function requestKey(url: string): string {
-  const { pathname, searchParams } = new URL(url);
+  const { pathname, searchParams } = new URL(url.replace(/\/v1\.\d+\//, '/'));
   const filters = searchParams.get('filters');
   return filters === null ? pathname : `${pathname}/${JSON.parse(filters).container[0]}`;
 }

@@ -83,12 +83,17 @@ class Host implements HttpClient, Clock {
     const { url, socketPath } = request;
     const code = this.socketErrors[socketPath!];
     if (code !== undefined) throw new NetworkError(code, code);
+    const path = new URL(url).pathname;
+    if (!/^\/(_ping$|v1\.41\/|v4\.0\.0\/libpod\/)/.test(path)) throw new Error(`${path} has no version`);
     const body = Buffer.from(
-      this.#lines(new URL(url))
+      (path === '/_ping' ? [] : this.#lines(new URL(url.replace('/v1.41', ''))))
         .map((line) => JSON.stringify(line))
         .join('\n'),
     );
-    const headers: Record<string, string> = this.isPodman ? { 'libpod-api-version': '5.8.2' } : {};
+    const headers: Record<string, string> = {
+      'api-version': '1.41',
+      ...(this.isPodman && { 'libpod-api-version': '5.8.2' }),
+    };
     return { status: 200, statusText: 'OK', headers, body, certificate: null };
   };
 
@@ -670,7 +675,10 @@ test.each([
   let left = failures;
   // Podman 4.3.1 gave this answer to a listing while a container ended.
   const error = { status: 500, body: Buffer.from('{"message":"read /proc/848/cgroup: no such process"}') };
-  host.request = async (each) => ({ ...(await request(each)), ...(left-- > 0 && error) });
+  host.request = async (each) => ({
+    ...(await request(each)),
+    ...(!each.url.endsWith('/_ping') && left-- > 0 && error),
+  });
   expect((await host.check()()).status).toBe(status);
 });
 
@@ -796,5 +804,47 @@ test.each([
       statuses.push((result.items?.[0] ?? result).status);
     }
     expect(statuses).toEqual(['passing', 'passing', 'passing', status]);
+  },
+);
+
+test.each([
+  [
+    'web',
+    exited(0, [
+      [100, 'kill'],
+      [100, 'die', 0],
+      [100, 'stop'],
+    ]),
+    400,
+    'critical',
+  ],
+  ['web', { state: { Status: 'paused' } }, 500, 'critical'],
+  [
+    '*',
+    exited(0, [
+      [100, 'kill'],
+      [100, 'die', 0],
+      [100, 'stop'],
+    ]),
+    400,
+    'passing',
+  ],
+])(
+  'a stop or pause of 5 minutes fails only a check that names the container: %s, case %#',
+  async (name, scene, seconds, status) => {
+    const [host, memory] = [new Host(), new Map<string, unknown>()];
+    host.containers = { web: scene };
+    const statusAt = async (at: number) => {
+      host.seconds = at;
+      const result = await host.check(name, memory)();
+      return (result.items?.[0] ?? result).status;
+    };
+    expect([await statusAt(200), await statusAt(seconds - 1), await statusAt(seconds)]).toEqual([
+      'passing',
+      'passing',
+      status,
+    ]);
+    host.containers = { web: {} };
+    expect(await statusAt(600)).toBe('passing');
   },
 );

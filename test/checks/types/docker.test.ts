@@ -28,10 +28,11 @@ const engine = http.createServer((request, response) => {
   request.on('data', (chunk) => chunks.push(chunk));
   request.on('end', () => {
     const body = chunks.length === 0 ? {} : JSON.parse(Buffer.concat(chunks).toString());
-    const [, , id, what] = request.url!.split('/');
+    if (request.url === '/_ping') return void response.writeHead(200, { 'api-version': '1.41' }).end('OK');
+    const [, , , id, what] = request.url!.split('/');
     const json = (status: number, value: object) =>
       response.writeHead(status, { 'content-type': 'application/json' }).end(JSON.stringify(value));
-    if (request.url!.startsWith('/containers/')) {
+    if (request.url!.startsWith('/v1.41/containers/')) {
       if (id !== 'web') json(404, { message: `No such container: ${id}` });
       else json(201, { Id: body.Cmd.join('-') });
     } else if (what === 'start') {

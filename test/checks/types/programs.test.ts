@@ -95,6 +95,23 @@ test.each([
   expect(await unitCheck('web.service')()).toEqual({ status, output: `Service web.service: ${text}` });
 });
 
+test.each([
+  ['inactive/dead', 299_000, 'passing'],
+  ['inactive/dead', 300_000, 'critical'],
+  ['active/listening', 300_000, 'passing'],
+])('os_service: a stopped service whose socket is %s, after %i ms, is %s', async (state, afterMs, status) => {
+  const times = { InactiveExitTimestampMonotonic: 1, InactiveEnterTimestampMonotonic: 2_000, Job: '' };
+  setUnit('db.service', 'inactive/dead', { ...times, TriggeredBy: 'db.socket', UnitFileState: 'enabled' });
+  setUnit('db.socket', state, times);
+  const { spec } = define({ os_service: 'db.service', interval: '10s' });
+  const checkType = osServiceCheck(
+    sandbox,
+    { nowMs: () => 2 + afterMs, wallMs: () => 0 } as VirtualClock,
+    facts,
+  );
+  expect(await checkType.run(spec as SpecOf<'os_service'>, context())).toMatchObject({ status });
+});
+
 test('os_service: an error of systemctl is a warning with its text', async () => {
   writeFileSync(path.join(folder, 'lost.unit'), 'System has not been booted with systemd');
   expect(await unitCheck('lost')()).toEqual({
