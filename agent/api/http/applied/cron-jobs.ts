@@ -18,6 +18,7 @@ import { paced } from '../body.ts';
 import type { ApiRequest } from '../request.ts';
 import { type ApiResponse, json, text } from '../response.ts';
 import { defineRoutes, noSchemas, type Route, type RouteContext } from '../route.ts';
+import { followsLink } from './link-previews.ts';
 
 /**
  * Number of bytes that are kept from the end of the body that a cron job sends. Only the last
@@ -29,10 +30,12 @@ const readBytesMax = reportedLengthMax + 8_192;
 const tokenLengthMax = 256;
 const parameters = ['rid', 'job', 'delay_ms', 'status', 'msg', 'ping'];
 
-function pingRoute(isPost: boolean): Route<never> {
+type PingMethod = 'GET' | 'HEAD' | 'POST' | 'PUT';
+
+function pingRoute(method: PingMethod): Route<never> {
   return {
     access: 'anyone',
-    handler: (request, context) => ping(request, context, isPost),
+    handler: (request, context) => ping(request, context, method),
     streams: true,
     signed: true,
     anyHost: true,
@@ -47,10 +50,10 @@ const pingDescription = {
 } as const;
 
 const pingRoutes = {
-  'GET /v1/ping/{secret}': { ...pingDescription, ...pingRoute(false) },
-  'HEAD /v1/ping/{secret}': { ...pingDescription, ...pingRoute(false) },
-  'POST /v1/ping/{secret}': { ...pingDescription, body: 'text/plain', ...pingRoute(true) },
-  'PUT /v1/ping/{secret}': { ...pingDescription, body: 'text/plain', ...pingRoute(false) },
+  'GET /v1/ping/{secret}': { ...pingDescription, ...pingRoute('GET') },
+  'HEAD /v1/ping/{secret}': { ...pingDescription, ...pingRoute('HEAD') },
+  'POST /v1/ping/{secret}': { ...pingDescription, body: 'text/plain', ...pingRoute('POST') },
+  'PUT /v1/ping/{secret}': { ...pingDescription, body: 'text/plain', ...pingRoute('PUT') },
 } as const;
 
 /**
@@ -108,11 +111,16 @@ export const cronJobRoutes = defineRoutes(noSchemas, {
   ...pingRoutes,
 });
 
-async function ping(request: ApiRequest, context: RouteContext, isPost: boolean): Promise<ApiResponse> {
+async function ping(request: ApiRequest, context: RouteContext, method: PingMethod): Promise<ApiResponse> {
+  if ((method === 'GET' || method === 'HEAD') && followsLink(request))
+    return text(
+      403,
+      'nothing was recorded: this request looks like that of a browser or a link preview. Report with curl, or with POST',
+    );
   const [, secret, last = ''] = /^([\w-]{1,64})(?:\/([^/]*))?$/.exec(request.param) ?? [];
   if (secret === undefined) throw new ExpectedError('NOT_FOUND', 'no cron job has this URL');
   const job = jobNameOf(request.query.getAll('job'));
-  return submit(request, context, last, { secret, isPost, ...(job && { job }) });
+  return submit(request, context, last, { secret, isPost: method === 'POST', ...(job && { job }) });
 }
 
 async function reportByName(
