@@ -77,7 +77,7 @@ const loaders: { readonly [Name in RunnableName]: Loader<SpecOf<Name>> } = {
   os_service: loader(() => import('./os-service.ts'), (m, host) => m.osServiceCheck(host.sandbox, host.clock, host.facts)),
   kubernetes: loader(() => import('./kubernetes.ts'), (m, host) => m.kubernetesCheck(host)),
   http: loader(() => import('./http.ts'), (m, host) => m.httpCheck(host.http, host.clock)),
-  tcp: loader(() => import('./tcp.ts'), (m, host) => m.tcpCheck(host.dialer)),
+  tcp: loader(() => import('./tcp.ts'), (m, host) => m.tcpCheck(host.dialer, host.clock)),
   udp: loader(() => import('./udp.ts'), (m, host) => m.udpCheck(host.dialer)),
   grpc: loader(() => import('./grpc.ts'), (m, host) => m.grpcCheck(host.http2)),
   h2ping: loader(() => import('./h2ping.ts'), (m, host) => m.h2pingCheck(host.http2)),

@@ -13,7 +13,7 @@ export function networkFailure(error: unknown, toOutput = (message: string) => m
 
 /** The errors that the other side causes with a packet of its own. A failed lookup has none of these codes. */
 const answerCodes: ReadonlySet<string> = new Set([
-  ...['ECONNREFUSED', 'ECONNRESET', 'EPIPE', 'EOF', 'EPROTO', 'STARTTLS', 'SNMP', 'NO_VALUE'],
+  ...['ECONNREFUSED', 'ECONNRESET', 'EPIPE', 'EOF', 'EPROTO', 'STARTTLS', 'GREETING', 'SNMP', 'NO_VALUE'],
   ...['MALFORMED_RESPONSE', 'TOO_LARGE', 'TOO_MANY_REDIRECTS', 'NO_LOCATION', 'BAD_LOCATION'],
 ]);
 

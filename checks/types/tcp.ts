@@ -1,19 +1,47 @@
 /** Checks that a TCP port accepts connections, and with TLS that the handshake succeeds. */
 
 import { formatAddress } from '../../proto/parse/address.ts';
-import type { Dialer } from '../../proto/runtime/check-host.ts';
+import { type Dialer, NetworkError } from '../../proto/runtime/check-host.ts';
+import type { Clock } from '../../proto/runtime/host.ts';
 import type { SpecOf } from '../../proto/schema/definitions.ts';
 import { type CheckType, passing } from './check-type.ts';
 import { networkFailure } from './network-failure.ts';
 
-export function tcpCheck(dialer: Dialer): CheckType<SpecOf<'tcp'>> {
+const mysqlPort = 3306;
+/** MySQL looks up the name of a new client before it sends its greeting. */
+const mysqlWaitMs = 5_000;
+/**
+ * MySQL may listen on any port, and blocks a host that ignores its greeting 100 times. So some runs wait
+ * briefly for one. If all did, they would keep the only connection of a small device busy.
+ */
+const otherWaitMs = 200;
+const runsBetweenWaits = 10;
+
+export function tcpCheck(dialer: Dialer, clock: Pick<Clock, 'nowMs'>): CheckType<SpecOf<'tcp'>> {
+  const histories = new WeakMap<SpecOf<'tcp'>, { connections: number; isMysql: boolean }>();
   return {
-    async run({ target, tls }, { timeoutMs, signal }) {
+    async run(spec, { timeoutMs, signal }) {
+      const { target, tls } = spec;
+      const history = histories.get(spec) ?? { connections: 0, isMysql: target.port === mysqlPort };
+      histories.set(spec, history);
+      const startedAtMs = clock.nowMs();
+      let latencyMs: number | undefined;
+      const onConnect = () => {
+        latencyMs = clock.nowMs() - startedAtMs;
+        const isDue = history.connections++ % runsBetweenWaits === 0;
+        return Math.min(history.isMysql ? mysqlWaitMs : isDue ? otherWaitMs : 0, (timeoutMs - latencyMs) / 2);
+      };
       try {
-        await dialer.tcp({ target, tls, timeoutMs, signal });
-        return passing(`TCP connect ${formatAddress(target)}: Success`);
+        if ((await dialer.tcp({ target, tls, timeoutMs, signal, onConnect })).isMysql) history.isMysql = true;
+        // The wait for a greeting is no part of the response time.
+        return passing(
+          `TCP connect ${formatAddress(target)}: Success`,
+          latencyMs === undefined ? {} : { details: { latencyMs } },
+        );
       } catch (error) {
-        return networkFailure(error);
+        if (!(error instanceof NetworkError) || error.code !== 'GREETING') return networkFailure(error);
+        history.isMysql = true;
+        return networkFailure(error, (message) => `TCP connect ${formatAddress(target)}: ${message}`);
       }
     },
   };

@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=../config.schema.json
-# Checks that find a server which accepts connections, but does no work. A `tcp` check would pass, and MariaDB would block its host.
+# Checks that find a server which accepts connections, but does no work. A `tcp` check would pass.
 # Log in as an ordinary user, and by the same route as the application.
 # These programs exit with 1 after a failure, so each check needs `warning_exit_codes: []`.
 enable_local_script_checks: true

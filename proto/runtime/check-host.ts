@@ -138,6 +138,14 @@ export interface DialRequest {
   readonly signal?: LightAbortSignal;
 }
 
+export interface TcpRequest extends DialRequest, Pick<HttpRequest, 'needsCertificate'> {
+  /**
+   * Called when a connection without TLS is open. Returns for how many milliseconds to wait for the greeting of
+   * MySQL, in order to answer it. Default: 0.
+   */
+  readonly onConnect?: () => number;
+}
+
 /** A UDP socket that sends to one address. */
 export interface DatagramSocket {
   send(datagram: Uint8Array): void;
@@ -160,8 +168,8 @@ export interface Dialer {
    * expires first.
    */
   tcp(
-    request: DialRequest & Pick<HttpRequest, 'needsCertificate'>,
-  ): Promise<{ readonly certificate: CertificateFacts | null }>;
+    request: TcpRequest,
+  ): Promise<{ readonly certificate: CertificateFacts | null; readonly isMysql?: true }>;
   /** Sends a datagram and waits for a response; false if none arrives. */
   udp(request: Omit<DialRequest, 'tls'>): Promise<boolean>;
   /**

@@ -1,6 +1,6 @@
 /** Converts each type of Kuma's monitors to the keys of a check type. The first key names the type. */
 import { isIPv4 } from 'node:net';
-import { formatAddress, isLoopback } from '../../../proto/parse/address.ts';
+import { formatAddress } from '../../../proto/parse/address.ts';
 import { httpKeys, kumaHeaders } from './http.ts';
 import type { Kuma, Monitor } from './schema.ts';
 import { duration, type Keys, listOf, type Note, Unconvertible, urlOf } from './values.ts';
@@ -98,15 +98,6 @@ function onlyPortKeys(type: string, address: string, note: Note, givenPort = 0):
   const port = givenPort || Number(url.port) || defaultPorts[url.protocol];
   if (!port || !url.hostname)
     throw new Unconvertible(`rollcall cannot tell its host and port. Instead, ${useScript}.`);
-  if (type === 'mysql' && !isLoopback(url.hostname)) {
-    throw new Unconvertible(
-      `rollcall could check only the port, and MySQL and MariaDB block a host after 100 connections without a login. Instead, ${useScript}.`,
-    );
-  }
-  if (type === 'mysql')
-    note(
-      'If Docker publishes this port, set skip_name_resolve in the database. Otherwise the checks make it block all clients.',
-    );
   const tcp = addressOf(url.hostname, port);
   note(
     `Only the port ${tcp} is checked, so it passes even if every request fails. For a full check, ${useScript}.`,

@@ -17,6 +17,7 @@ import { closeTls, connectTcp, nextAddressMs, startTls } from './connect.ts';
 import { exchangeWith } from './datagrams.ts';
 import { withinDeadline } from './deadline.ts';
 import { firstSuccess } from './first-success.ts';
+import { answerMysql } from './mysql-greeting.ts';
 import { isCertificateError, networkError, timeoutError } from './network-error.ts';
 import { quitCommands, requestTls } from './starttls.ts';
 import type { KeyKind } from './tls-context.ts';
@@ -28,8 +29,14 @@ export function hostDialer(lookup: Lookup): Dialer {
       dial(request, 'tcp', async (signal) => {
         const { tls } = request;
         if (tls !== null) return { certificate: await testTls({ ...request, tls }, lookup, signal) };
-        (await connect(request, lookup, signal)).destroy();
-        return { certificate: null };
+        const socket = await connect(request, lookup, signal);
+        try {
+          const waitMs = request.onConnect?.() ?? 0;
+          const isMysql = waitMs > 0 && (await answerMysql(socket, waitMs, signal));
+          return { certificate: null, ...(isMysql && { isMysql }) };
+        } finally {
+          socket.destroy();
+        }
       }),
     udp: (request) => dial(request, 'udp', (signal) => sendEmptyDatagram(request, lookup, signal)),
     exchangeDatagrams: (request, exchange) =>

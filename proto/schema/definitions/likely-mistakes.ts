@@ -1,12 +1,7 @@
 /** Finds settings of a check that are valid, but that hardly do what their author wants. */
-import { isLoopback } from '../../parse/address.ts';
 import { hasUnencodedPassword } from '../../secrets/secrets.ts';
 import type { CheckSpec } from './check-types.ts';
 
-const mysqlPort = 3306;
-const mysqlBlocksHost =
-  'MariaDB blocks all clients of a host after 100 connections in a row without a login (max_connect_errors), and ' +
-  'this check would still pass: use a script that logs in and runs a query';
 const unencodedPassword =
   'has an @ after the host. In a password, write @ as %40, / as %2F, ? as %3F and # as %23. In a path, write @ as %40';
 
@@ -18,8 +13,6 @@ const shellOperator = /^(\||\|\||&&|2?>>?|2>&1)$/;
 
 /** Returns the key and the text of a warning about a check, or null if nothing looks wrong. */
 export function likelyMistake(spec: CheckSpec): readonly [key: string, message: string] | null {
-  if (spec.type === 'tcp' && spec.target.port === mysqlPort && !isLoopback(spec.target.host))
-    return ['tcp', mysqlBlocksHost];
   if (spec.type === 'http' && hasUnencodedPassword(spec.url)) return ['http', unencodedPassword];
   if (spec.type === 'http' && spec.body !== '' && spec.method.toUpperCase() === 'GET')
     return ['body', 'is sent with the GET request: to search the response, use assert.body'];

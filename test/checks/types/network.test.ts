@@ -1,3 +1,4 @@
+import { createServer } from 'node:net';
 import { afterAll, expect, test } from 'vitest';
 import { hostLookup } from '../../../checks/host/dns/lookup.ts';
 import { hostResolver } from '../../../checks/host/dns/resolver.ts';
@@ -8,7 +9,8 @@ import { h2pingCheck } from '../../../checks/types/h2ping.ts';
 import { tcpCheck } from '../../../checks/types/tcp.ts';
 import { tlsCheck } from '../../../checks/types/tls.ts';
 import { udpCheck } from '../../../checks/types/udp.ts';
-import { type CheckTypeName, parseCheckDefinition, type SpecOf } from '../../../proto/schema/definitions.ts';
+import { hostClock } from '../../../proto/runtime/host-clock.ts';
+import type { CheckTypeName, SpecOf } from '../../../proto/schema/definitions.ts';
 import { define } from '../fakes.ts';
 import {
   closedPort,
@@ -16,6 +18,7 @@ import {
   dnsServer,
   http2Server,
   httpsServer,
+  listening,
   tcpServer,
   tlsFile,
   udpServer,
@@ -30,10 +33,10 @@ function spec<Name extends CheckTypeName>(keys: object): SpecOf<Name> {
 }
 
 test("tcp: an open port is passing and a closed one critical, with Consul's texts", async () => {
-  const checkType = tcpCheck(dialer);
+  const checkType = tcpCheck(dialer, hostClock());
   const open = await tcpServer();
   const closed = await closedPort();
-  expect(await checkType.run(spec({ tcp: `127.0.0.1:${open}` }), context())).toEqual({
+  expect(await checkType.run(spec({ tcp: `127.0.0.1:${open}` }), context())).toMatchObject({
     status: 'passing',
     output: `TCP connect 127.0.0.1:${open}: Success`,
   });
@@ -45,7 +48,7 @@ test("tcp: an open port is passing and a closed one critical, with Consul's text
 
 test('tcp with TLS is critical when the server does not speak TLS', async () => {
   const plain = await tcpServer();
-  const result = await tcpCheck(dialer).run(
+  const result = await tcpCheck(dialer, hostClock()).run(
     spec({ tcp: `127.0.0.1:${plain}`, tcp_use_tls: true }),
     context({ timeoutMs: 80 }),
   );
@@ -139,35 +142,36 @@ test.each([
   expect(await checkType.run(spec(keys), context())).toMatchObject({ status });
 });
 
-test.each([
-  ['db.test:3306', 1],
-  ['127.0.0.1:3306', 0],
-  ['db.test:5432', 0],
-])('tcp: %s has %i warnings that MariaDB blocks the host', (tcp, count) => {
-  expect(parseCheckDefinition({ name: 'db', tcp, interval: '10s' })).toMatchObject({
-    warnings: Array(count).fill({ path: ['tcp'], message: expect.stringContaining('MariaDB blocks') }),
+/** A server of MySQL's protocol, which sends these packets in turn, and records the lengths of the answers. */
+async function mysqlServer(...packets: string[]) {
+  const answers: number[] = [];
+  const server = createServer((socket) => {
+    let at = 0;
+    const send = () =>
+      socket.write(`${String.fromCharCode(packets[at]!.length, 0, 0, 2 * at)}${packets[at++]}`, 'latin1');
+    socket.on('error', () => {});
+    socket.on('data', (answer) => answers.push(answer.length - 4) && send());
+    send();
   });
+  return { tcp: `127.0.0.1:${await listening(server)}`, answers };
+}
+
+test('tcp: each run finishes the login at MariaDB, on any port', async () => {
+  const { tcp, answers } = await mysqlServer(
+    '\n5.5.5-10.11\0',
+    '\xfeclient_ed25519\0',
+    '\xff\x15\x04Access denied',
+  );
+  const [checkType, own] = [tcpCheck(dialer, hostClock()), spec<'tcp'>({ tcp })];
+  for (let run = 0; run < 2; run++)
+    expect(await checkType.run(own, context())).toMatchObject({ status: 'passing' });
+  expect(answers).toEqual([74, 64, 74, 64]);
 });
 
-test.each([
-  [{ body: 'Welcome' }, 1],
-  [{ body: 'Welcome', method: 'GET' }, 1],
-  [{ body: 'Welcome', method: 'POST' }, 0],
-  [{ assert: { body: 'Welcome' } }, 0],
-])('http: %j has %i warnings that the body is sent', (keys, count) => {
-  const check = { name: 'home', http: 'http://shop.test/', interval: '10s', ...keys };
-  expect(parseCheckDefinition(check)).toMatchObject({
-    warnings: Array(count).fill({ path: ['body'], message: expect.stringContaining('use assert.body') }),
-  });
-});
-
-test.each([
-  ['https://ann:p@ss/w0rd#1@shop.test/', 1],
-  ['https://ann:123#abc@shop.test/', 1],
-  ['https://ann:p%40ss%2Fw0rd%231@shop.test/', 0],
-  ['https://social.test/@ann?mail=ann@shop.test', 0],
-])('http: %s has %i warnings of a password that is not percent-encoded', (http, count) => {
-  expect(parseCheckDefinition({ name: 'shop', http, interval: '10s' })).toMatchObject({
-    warnings: Array(count).fill({ path: ['http'], message: expect.stringContaining('%40') }),
+test('tcp: a greeting that is an error is critical', async () => {
+  const { tcp } = await mysqlServer('\xff\x10\x04Too many connections');
+  expect(await tcpCheck(dialer, hostClock()).run(spec({ tcp }), context())).toMatchObject({
+    status: 'critical',
+    output: `TCP connect ${tcp}: the database refuses connections with error 1040: Too many connections`,
   });
 });

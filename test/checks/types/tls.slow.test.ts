@@ -35,7 +35,7 @@ afterAll(() => {
 const dialer = hostDialer(hostLookup());
 const types: Record<string, CheckType<CheckSpec>> = {
   tls: tlsCheck(dialer, hostClock()),
-  tcp: tcpCheck(dialer),
+  tcp: tcpCheck(dialer, hostClock()),
   http: httpCheck(hostHttp(hostLookup()), hostClock()),
 };
 

@@ -151,7 +151,6 @@ describe('monitors', () => {
     [{ type: 'push', upside_down: 1 }, 'Upside Down'],
     [{ auth_method: 'oauth2-cc' }, 'OAuth2'],
     [{ type: 'steam' }, 'no check of the type steam'],
-    [{ type: 'mysql', database_connection_string: 'mysql://db.example' }, 'block a host'],
     [{ headers: '{' }, 'not a JSON object'],
     [{ proxy_id: 1 }, 'SOCKS'],
   ])('%o is left out, with the reason', (monitor, reason) => {
