@@ -82,6 +82,8 @@ export class LocalServices {
   readonly #programs: ProgramChecks;
   readonly #failureOutputs: FailureOutputs;
   readonly #shutdown: ShutdownFailures;
+  /** The ids of the checks that `#followPrediction` keeps out of service discovery. */
+  readonly #predicting = new Set<string>();
   /**
    * The fleet checks (checks distributed with `rollcall apply`) that are meant for this host, keyed by id.
    * This includes fleet checks that a local check overrides.
@@ -114,6 +116,7 @@ export class LocalServices {
         this.#items.receive(report);
         this.#programs.receive(report);
         this.#failureOutputs.update(report.definition);
+        this.#followPrediction(report.definition, ports.state.check(report.definition.id)?.status);
       },
     );
     this.#failureOutputs = new FailureOutputs(ports.clock, ports.state, this.runner);
@@ -248,11 +251,24 @@ export class LocalServices {
     return {
       ...withLabels(this.#programs.withDependencies(definition)),
       ...this.#unnoticedTime(id),
+      ...(this.#predicting.has(id) && { AffectsDiscovery: false }),
       ...(source === 'fleet' && { FleetCheck: true }),
       ...(source !== 'api' && this.#defaults.has(definedId) && { HasDefault: true }),
       ...(refusedId !== undefined && { RefusedFleetCheck: refusedId }),
       ...(registrations.isOfAdministrator(id) && this.hasFleetCheck(id) && { OverridesFleetCheck: true }),
     };
+  }
+
+  /** A check only notifies while it is critical with a mere prediction, unless its definition says otherwise. */
+  #followPrediction(definition: CheckDefinition, status: string | undefined): void {
+    const { id, affectsDiscovery } = definition;
+    const result = status === 'critical' ? this.runner.view(id)?.lastResult : undefined;
+    if (result?.status !== 'critical' && status === 'critical') return;
+    const isPredicting = result?.isPrediction === true && affectsDiscovery === undefined;
+    if (isPredicting === this.#predicting.has(id)) return;
+    if (isPredicting) this.#predicting.add(id);
+    else this.#predicting.delete(id);
+    if (status !== undefined) this.#putRow(definition);
   }
 
   /**
@@ -549,6 +565,13 @@ export class LocalServices {
     }
     this.#aliasAccess?.cancel(definition.id);
     this.#aliases.define(definition.id, isLocalAlias ? spec : null);
+    // After a restart, a failing check keeps its effect until its first result.
+    if (
+      known?.status === 'critical' &&
+      known.definition.AffectsDiscovery === false &&
+      definition.affectsDiscovery === undefined
+    )
+      this.#predicting.add(definition.id);
     this.#putRow(definition);
     this.runner.put(definition);
     this.#removals.update(definition, this.runner.view(definition.id));
@@ -569,6 +592,7 @@ export class LocalServices {
   }
 
   #stopCheck(id: string): void {
+    this.#predicting.delete(id);
     this.#shutdown.settle(id);
     this.#items.removeAllOf(id);
     this.#programs.remove(id);
@@ -588,6 +612,8 @@ export class LocalServices {
     // The definition may have been replaced while the change was held back.
     const current = this.runner.view(definition.id)?.definition ?? definition;
     if (to === 'warning' || to === 'critical') this.#programs.beforeFailure(current);
+    // Before the change, so that the instance never leaves DNS.
+    if (to === 'critical') this.#followPrediction(current, to);
     this.#ports.state.changeStatus(definition.id, to, output, cause, sinceRestartMs);
     // Only after the change: a row with the old status `passing` would end a start period on the servers.
     const known = this.#ports.state.check(definition.id)?.definition;

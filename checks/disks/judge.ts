@@ -164,5 +164,8 @@ function combine(results: readonly CheckResult[]): CheckResult {
     results.flatMap((result) => result.metrics ?? []),
     ({ name }) => name,
   ).map(([first]) => first);
-  return { status: 'passing', ...failing[0], output: [...new Set(outputs)].join('. '), metrics };
+  // A broken array counts, although the disk on it is only nearly full.
+  const worst =
+    failing.find(({ status, isPrediction }) => status === 'critical' && !isPrediction) ?? failing[0];
+  return { status: 'passing', ...worst, output: [...new Set(outputs)].join('. '), metrics };
 }

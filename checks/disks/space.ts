@@ -22,7 +22,8 @@ export function observeSpace(
   if (totalInodes !== undefined) metrics.push(metric('inodes', inodes, '%', thresholds));
   const { status } = compareToThresholds(Math.max(bytes, inodes), thresholds, output, metrics);
   if (status === 'passing') return { state: 'working', output, metrics };
-  return { state: 'broken', severity: status === 'warning' ? 'warning' : 'critical', output, metrics };
+  if (status === 'warning') return { state: 'broken', severity: status, output, metrics };
+  return { state: 'broken', output, metrics, isPrediction: Math.max(bytes, inodes) < 100 };
 }
 
 /**

@@ -42,13 +42,18 @@ export class ItemRecords {
   /** Returns the result of an item, and updates its record. */
   judge(name: string, observation: Observation): CheckResult {
     const key = this.#prefix + name;
-    const { metrics, details } = observation;
+    const { metrics, details, isPrediction } = observation;
     // The output of a failure is shortened and saved, so its secrets must be removed first.
     const output = this.#redact?.(observation.output) ?? observation.output;
     const { result, record } = judgeItem({ ...observation, output }, this.get(name));
     if (record === undefined) this.#memory.delete(key);
     else if (this.#memory.size < recordsMax || this.#memory.has(key)) this.#memory.set(key, record);
-    return { ...result, ...(metrics && { metrics }), ...(details && { details }) };
+    return {
+      ...result,
+      ...(metrics && { metrics }),
+      ...(details && { details }),
+      ...(isPrediction && { isPrediction }),
+    };
   }
 
   /** Forgets an item that was removed, which ends its problem. */

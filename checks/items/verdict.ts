@@ -29,7 +29,7 @@ export type ItemState =
   | 'unmeasurable';
 
 /** What one run of a check has found out about an item. */
-export interface Observation extends Pick<CheckResult, 'output' | 'metrics' | 'details'> {
+export interface Observation extends Pick<CheckResult, 'output' | 'metrics' | 'details' | 'isPrediction'> {
   readonly state: ItemState;
   /** The status of a `broken` item. Default: critical. */
   readonly severity?: 'warning' | 'critical';

@@ -42,6 +42,11 @@ export interface CheckResult {
    * connection or a bad certificate. The failure of a router does not explain such a result. Default: false.
    */
   readonly hasAnswered?: boolean;
+  /**
+   * For a critical result: whether only a threshold is passed that predicts a failure, as by a certificate that
+   * is still valid. People are told, but nothing counts as down or leaves DNS. Default: false.
+   */
+  readonly isPrediction?: boolean;
   /** The file or socket that the agent may not access, if that is why the run has failed. */
   readonly deniedPath?: string;
   readonly metrics?: readonly Metric[];

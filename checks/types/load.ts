@@ -2,7 +2,7 @@
 import type { HostFacts } from '../../proto/runtime/check-host.ts';
 import type { SpecOf } from '../../proto/schema/definitions.ts';
 import type { CheckType } from './check-type.ts';
-import { compareToThresholds, metric } from './thresholds.ts';
+import { compareToThresholds, metric, predicting } from './thresholds.ts';
 
 const indexes = { 1: 0, 5: 1, 15: 2 } as const;
 
@@ -18,7 +18,9 @@ export function loadCheck(facts: Pick<HostFacts, 'load'>): CheckType<SpecOf<'loa
       // too.
       const total = (limit: number | null) => (limit === null ? null : Number((limit * cpus).toFixed(6)));
       const totals = { warning: total(warningPerCpu), critical: total(criticalPerCpu) };
-      return compareToThresholds(perCpu, thresholds, output, [metric(`load${minutes}`, average, '', totals)]);
+      return predicting(
+        compareToThresholds(perCpu, thresholds, output, [metric(`load${minutes}`, average, '', totals)]),
+      );
     },
   };
 }

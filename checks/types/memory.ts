@@ -7,7 +7,7 @@ import type { CheckMemory, HostFacts } from '../../proto/runtime/check-host.ts';
 import type { Clock } from '../../proto/runtime/host.ts';
 import type { SpecOf } from '../../proto/schema/definitions.ts';
 import { type CheckType, type ItemResult, passing, warning } from './check-type.ts';
-import { compareToThresholds, metric, sizeText } from './thresholds.ts';
+import { compareToThresholds, metric, predicting, sizeText } from './thresholds.ts';
 
 const oomWarningMs = 3_600_000;
 
@@ -25,9 +25,9 @@ export function memoryCheck(
         ? "Memory of the container's host (the container shows no limit)"
         : 'Memory';
       const output = `${subject}: ${percent.toFixed(1)} % of ${sizeText(totalBytes)} used, ${sizeText(availableBytes)} available`;
-      const result = compareToThresholds(percent, thresholds, output, [
-        metric('used', percent, '%', thresholds),
-      ]);
+      const result = predicting(
+        compareToThresholds(percent, thresholds, output, [metric('used', percent, '%', thresholds)]),
+      );
       if (oomKills === undefined || memory === undefined) return result;
       return { ...result, items: [oomKillItem(oomKills, memory, clock.wallMs())] };
     },

@@ -10,7 +10,7 @@ import { openSession } from '../snmp/session.ts';
 import type { ResultStatus } from '../status-machine.ts';
 import { type CheckResult, type CheckType, critical, passing } from './check-type.ts';
 import { networkFailure } from './network-failure.ts';
-import { metric } from './thresholds.ts';
+import { metric, predicting } from './thresholds.ts';
 
 type Spec = SpecOf<'snmp'>;
 
@@ -165,7 +165,7 @@ function compare({ limits, worse }: Spec, value: number, unit: string, output: s
     const limit = limits[status];
     if (limit === null || (worse === 'lower' ? value > limit : value < limit)) continue;
     const side = worse === 'lower' ? 'less' : 'more';
-    return { status, output: `${output} (${status}: ${limit} or ${side})`, metrics };
+    return predicting({ status, output: `${output} (${status}: ${limit} or ${side})`, metrics });
   }
   return passing(output, { metrics });
 }

@@ -19,6 +19,11 @@ export function compareToThresholds(
   return passing(output, { metrics });
 }
 
+/** Marks a critical result of a resource that is used more than it should be, and still works. */
+export function predicting<Result extends Pick<CheckResult, 'status'>>(result: Result): Result {
+  return result.status === 'critical' ? { ...result, isPrediction: true } : result;
+}
+
 export function metric(name: string, value: number, unit: string, thresholds: ValueThresholds): Metric {
   const [warning, critical] = [String(thresholds.warning ?? ''), String(thresholds.critical ?? '')];
   return { name, value, unit, warning, critical, min: null, max: null };

@@ -31,7 +31,8 @@ export function tlsCheck(dialer: Dialer, clock: Pick<Clock, 'wallMs'>): CheckTyp
         const output = `${title}: the certificate of ${owner} ${validityText(days)}, ${days < 0 ? 'on' : 'until'} ${date}`;
         const range = { warning: `${warningDays}:`, critical: `${criticalDays}:`, min: null, max: null };
         const metrics = [{ name: 'days', value: days, unit: 'd', ...range }];
-        if (days <= criticalDays) return critical(output, { metrics, hasAnswered: true });
+        if (days <= criticalDays)
+          return critical(output, { metrics, hasAnswered: true, isPrediction: days > 0 });
         return days <= warningDays ? warning(output, { metrics }) : passing(output, { metrics });
       } catch (error) {
         return networkFailure(error, (message) => `${title}: ${message}`);

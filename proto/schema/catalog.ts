@@ -166,6 +166,8 @@ export const checkRow = z.object({
   definition: catalogDefinition,
   /** For a critical check of a target: whether the target has answered. */
   hasAnswered: z.boolean().optional(),
+  /** Set for a critical check of a target that still works, and has only passed a threshold. */
+  isPrediction: z.boolean().optional(),
   createIndex: index,
   modifyIndex: index,
 });
@@ -176,6 +178,7 @@ export const ownService = serviceRow.omit({ node: true, createIndex: true, modif
 export type OwnService = z.infer<typeof ownService>;
 export const ownCheck = checkRow.omit({
   hasAnswered: true,
+  isPrediction: true,
   node: true,
   lastChange: true,
   serviceName: true,

@@ -92,7 +92,9 @@ export function dependenciesOf(row: Row | undefined): readonly Dependency[] {
 export function affectsDiscovery({
   id = '',
   definition,
-}: Partial<Pick<CheckRow, 'id' | 'definition'>>): boolean {
+  isPrediction,
+}: Partial<Pick<CheckRow, 'id' | 'definition' | 'isPrediction'>>): boolean {
+  if (isPrediction) return false;
   return isReservedCheckId(id) ? !id.startsWith(agentPrefix) : definition?.AffectsDiscovery !== false;
 }
 

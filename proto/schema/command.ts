@@ -83,7 +83,15 @@ export const catalogCommand = z.discriminatedUnion('kind', [
       .extend({ skipUpdate: z.boolean() }),
     service: serviceRow.omit({ node: true, createIndex: true, modifyIndex: true }).nullable(),
     checks: z
-      .array(checkRow.omit({ hasAnswered: true, lastChange: true, createIndex: true, modifyIndex: true }))
+      .array(
+        checkRow.omit({
+          hasAnswered: true,
+          isPrediction: true,
+          lastChange: true,
+          createIndex: true,
+          modifyIndex: true,
+        }),
+      )
       .max(10_000),
   }),
   z.object({

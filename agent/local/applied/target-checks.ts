@@ -287,7 +287,10 @@ export class TargetChecks {
     const output = isCurrent ? newest.slice(0, reportedLengthMax) : before.output;
     const answer = isCurrent ? view.lastResult : before;
     const hasAnswered = status === 'critical' ? answer?.hasAnswered === true : undefined;
-    if (isSame && output === before.output && hasAnswered === before.hasAnswered) return;
+    const mayPredict = status === 'critical' && definition.affectsDiscovery === undefined;
+    const isPrediction = (mayPredict && answer?.isPrediction) || undefined;
+    const isSameAnswer = hasAnswered === before.hasAnswered && isPrediction === before.isPrediction;
+    if (isSame && output === before.output && isSameAnswer) return;
     const { target, check, revision } = before;
     const isFailingSinceStart =
       status === 'critical' && (before.status === 'pending' || before.isFailingSinceStart);
@@ -299,6 +302,7 @@ export class TargetChecks {
       isConfirmed,
       output,
       ...(hasAnswered !== undefined && { hasAnswered }),
+      ...(isPrediction && { isPrediction }),
       ...(fallbackStatus && { fallbackStatus }),
       ...(isFailingSinceStart && { isFailingSinceStart }),
     });

@@ -65,6 +65,8 @@ const targetResult = z.object({
   isFailingSinceStart: z.boolean().optional(),
   /** With `critical`: whether the target has answered in the run of `output`. */
   hasAnswered: z.boolean().optional(),
+  /** With `critical`: see `CheckResult.isPrediction`. */
+  isPrediction: z.boolean().optional(),
   /** Output of the most recent failed run, or of the run that made the check passing. */
   output: z.string().max(reportedLengthMax),
 });

@@ -165,7 +165,9 @@ export class TargetStatuses {
       const evidence = views && { Agents: views.map(viewJson) };
       const hasAnswered = check.status === 'critical' ? this.#answers(row, check.check)[0] : undefined;
       const answer = hasAnswered !== undefined && { hasAnswered };
-      updates.push({ target: name, revision, ...check, ...answer, evidence });
+      const prediction = check.status === 'critical' &&
+        this.#predicts(row, check.check) && { isPrediction: true };
+      updates.push({ target: name, revision, ...check, ...answer, ...prediction, evidence });
     };
     const target = parsedOrNull('targets', row);
     const { disagreement } = builtInChecks;
@@ -318,11 +320,24 @@ export class TargetStatuses {
     );
   }
 
+  /** Whether all agents that find the check critical only predict a failure. */
+  #predicts(row: AppliedRow, check: string): boolean {
+    const critical = this.#results(row, check).filter((result) => result?.status === 'critical');
+    return (
+      this.#leader.state().level >= 8 && critical.length > 0 && critical.every((each) => each?.isPrediction)
+    );
+  }
+
   /** The answer can change without the output, as with `discard_check_output`. It counts as a new reason. */
-  #hasOtherAnswer(row: AppliedRow, { id, status, hasAnswered }: CheckRow, nowMs: number): boolean {
+  #hasOtherAnswer(
+    row: AppliedRow,
+    { id, status, hasAnswered, isPrediction = false }: CheckRow,
+    nowMs: number,
+  ): boolean {
     const key = targetCheckId(row.name, id);
     const answers = status === 'critical' && !this.#reasonWrittenMs.has(key) ? this.#answers(row, id) : [];
-    if (answers.length === 0 || answers.includes(hasAnswered)) return false;
+    if (answers.length === 0 || (answers.includes(hasAnswered) && isPrediction === this.#predicts(row, id)))
+      return false;
     this.#reasonWrittenMs.set(key, nowMs);
     return true;
   }

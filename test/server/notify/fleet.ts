@@ -153,9 +153,9 @@ export class Fleet {
     this.setTarget(name, 'passing');
   }
 
-  setTarget(target: string, status: Status | 'stale', output = ''): void {
+  setTarget(target: string, status: Status | 'stale', output = '', hasAnswered?: boolean): void {
     const { revision } = this.#state.applied.targets.get(target)!;
-    const updates = [{ target, revision, check: 'port', status, output, evidence: null }];
+    const updates = [{ target, revision, check: 'port', status, output, hasAnswered, evidence: null }];
     this.#write({ kind: 'targets.results', updates });
   }
 

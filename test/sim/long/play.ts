@@ -384,6 +384,7 @@ export class LongPlay {
         name,
         status,
         status === 'critical' ? 'HTTP GET http://example.com/: 502 Bad Gateway' : '',
+        status === 'critical' || undefined,
       );
     else if (kind === 'job') fleet.report(name, how === undefined ? 'passing' : 'critical');
     else if (kind !== 'host') {

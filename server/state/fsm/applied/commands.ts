@@ -285,8 +285,17 @@ export function putNode(
       removeCheck(change, name, id, byOperator);
   }
   for (const check of checks) {
-    const { status = 'pending', output = '', hasAnswered } = catalog.check(name, check.id) ?? {};
-    const row = checkInput(change, name, withKeys(check, { status, output, hasAnswered, serviceId: '' }));
+    const {
+      status = 'pending',
+      output = '',
+      hasAnswered,
+      isPrediction,
+    } = catalog.check(name, check.id) ?? {};
+    const row = checkInput(
+      change,
+      name,
+      withKeys(check, { status, output, hasAnswered, isPrediction, serviceId: '' }),
+    );
     putCheck(change, row, byOperator, 'newest');
   }
 }
@@ -339,6 +348,7 @@ const targetUpdate = z.object({
   output: shortenedText,
   evidence: eventEvidence,
   hasAnswered: z.boolean().optional(),
+  isPrediction: z.boolean().optional(),
 });
 export type TargetUpdate = z.infer<typeof targetUpdate>;
 
@@ -351,13 +361,18 @@ export function applyTargetResults(
   { updates }: z.infer<typeof targetResultsBody>,
 ): ApplyResult {
   const { state, catalog } = change;
-  for (const { target, revision, check, status, output, hasAnswered, evidence } of updates) {
+  for (const { target, revision, check, status, output, hasAnswered, isPrediction, evidence } of updates) {
     if ((state.applied.targets.get(target) ?? state.applied.cron_jobs.get(target))?.revision !== revision)
       continue;
     const meta: EventMeta = { Cause: status === 'stale' ? 'stale' : 'check', Evidence: evidence };
     const builtIn = targetChecks.find(({ id }) => id === check);
     if (builtIn === undefined)
-      putCheck(change, { ...catalog.check(target, check)!, status, output, hasAnswered }, meta, 'newest');
+      putCheck(
+        change,
+        { ...catalog.check(target, check)!, status, output, hasAnswered, isPrediction },
+        meta,
+        'newest',
+      );
     else if (status === '') removeCheck(change, target, check, meta);
     else putCheck(change, checkInput(change, target, builtInRow(builtIn, status, output)), meta, 'newest');
   }

@@ -54,6 +54,8 @@ export function healthOfParts(catalog: Catalog, node: NodeRow): PartHealth[] {
     if (serviceId !== '' && !byService.has(serviceId)) byService.set(serviceId, newFindings());
     const findings = serviceId === '' ? ofNode : byService.get(serviceId)!;
     if (isReservedCheckId(id)) findings.isInMaintenance ||= isMaintenanceId(id);
+    // A prediction comes from an answer, so the target is known to be up.
+    else if (check.isPrediction) ofTarget.checks += 1;
     else if (affectsDiscovery(check)) {
       add(findings, check, node);
       if (node.external && serviceId === '') addToTarget(ofTarget, check);

@@ -58,6 +58,7 @@ export function writeCheck(
     modifyIndex: change.index,
   };
   if (input.hasAnswered !== undefined) row.hasAnswered = input.hasAnswered;
+  if (input.isPrediction) row.isPrediction = true;
   if (before !== undefined && isSame(before, row)) return false;
   change.catalog.putCheck(row);
   return true;
