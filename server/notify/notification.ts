@@ -172,6 +172,11 @@ export const alertsMax = 20;
 
 export type { DeliveryResult };
 
+export interface Peer {
+  readonly host: string;
+  answers(signal: AbortSignal): Promise<boolean>;
+}
+
 export interface Receiver {
   readonly name: string;
   /**
@@ -179,6 +184,8 @@ export interface Receiver {
    * same key. Set for receivers that keep alerts only in memory (Alertmanager).
    */
   readonly refreshMs?: number;
+  /** Returns the server to which the receiver sends, or undefined for a program. */
+  peer?(): Peer | undefined;
   /** How long the `resolved` notification keeps being sent again every `refreshMs`, in milliseconds. */
   readonly refreshResolvedMs?: number;
   /**
@@ -225,4 +232,6 @@ export interface NotifyPorts {
   makeReceiver(config: ReceiverConfig): Promise<Receiver>;
   /** Sends a GET request. Rejects when the answer is not 2xx. */
   ping(url: string): Promise<void>;
+  /** See `NotifyRules.peers`. Default: none. */
+  peers?(): Promise<readonly Peer[]>;
 }

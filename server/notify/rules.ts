@@ -25,7 +25,7 @@ import { redactor } from '../../proto/secrets/redact.ts';
 import { joinNames } from '../../proto/wording/join-names.ts';
 import type { MessageSettings } from '../state/fsm/notify/message-settings.ts';
 import type { State } from '../state/fsm/state.ts';
-import type { NotifyPorts, Receiver } from './notification.ts';
+import type { NotifyPorts, Peer, Receiver } from './notification.ts';
 
 /** A receiver or the heartbeat with its references resolved, or the reason why this server cannot use it. */
 export type Admitted<Destination> =
@@ -281,6 +281,20 @@ export class NotifyRules implements NotifyPorts {
     const admitted = await this.#admitInTime(config);
     if ('reason' in admitted) return admitted;
     return this.#ports.applied.makeReceiver(admitted.resolved, admitted.secrets);
+  }
+
+  /** Returns the servers of the receivers and of the heartbeat that this server can use. */
+  async peers(): Promise<Peer[]> {
+    const { receivers = [], heartbeat } = this.config() ?? {};
+    const ofHeartbeat = heartbeat
+      ? [{ name: 'heartbeat', type: 'webhook', url: heartbeat.url } as const]
+      : [];
+    const made = await Promise.all(
+      [...receivers, ...ofHeartbeat].map((each) =>
+        this.isApplied ? this.makeUnsaved(each) : this.#ports.own.makeReceiver(each),
+      ),
+    );
+    return made.flatMap((each) => ('reason' in each ? [] : (each.peer?.() ?? [])));
   }
 
   /** As `makeUnsaved`, for one request to a heartbeat URL. Returns why it has failed, or null. */

@@ -347,7 +347,7 @@ function buildTarget(raw: Raw<'targets'>, parsing: Parsing): Target {
 }
 
 /** Returns the host that a check connects to. An IPv6 address gets its shortest form, as in the catalog. */
-function reachedHostOf(spec: CheckDefinition['spec']): string | undefined {
+export function reachedHostOf(spec: CheckDefinition['spec']): string | undefined {
   const host = spec.type === 'icmp' ? spec.host : endpointOf(spec)?.host;
   return host?.includes(':') ? URL.parse(`http://[${host}]`)?.hostname.slice(1, -1) : host;
 }

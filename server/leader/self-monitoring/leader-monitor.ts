@@ -54,12 +54,13 @@ export function startLeaderMonitor(
   notifyTask: NotifyTask,
   cursors: CursorLeases,
   signal: AbortSignal,
+  uplink?: MonitorContext['uplink'],
 ): LeaderMonitor {
   const startMs = leader.clock.nowMs();
   const probes = new ProgressProbes(leader);
   const delivery = new Delivery(leader, probes);
   const sender = new WarningSender(leader, delivery, signal);
-  const context = { leader, probes, delivery, notifyTask };
+  const context = { leader, probes, delivery, notifyTask, uplink };
   const inherited = new Set(openWarnings(leader.state()).map(({ output }) => output));
   void probes.run(signal);
   let heartbeatError = '';

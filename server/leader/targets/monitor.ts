@@ -29,6 +29,7 @@ import type { LeaderContext } from '../context.ts';
 import { type Assignment, type AvailableAgent, planMoves } from './assign.ts';
 import { isOutOfReach, Reports } from './reports.ts';
 import { TargetStatuses } from './statuses.ts';
+import { Uplink, type UplinkLeader } from './uplink.ts';
 
 const roundMs = 500;
 /**
@@ -51,13 +52,15 @@ const replanMs = 5_000;
 const movesMax = 2_000;
 const updatesMax = 200;
 
-type Leader = Pick<LeaderContext, 'enrollment' | 'clock' | 'state' | 'onChange' | 'propose' | 'gossip'>;
+type Leader = Pick<LeaderContext, 'enrollment' | 'clock' | 'state' | 'onChange' | 'propose' | 'gossip'> &
+  UplinkLeader;
 
 /**
  * Assigns the targets (hosts or URLs without an agent) to agents, and derives each target's status from the
  * agents' results. One instance serves one term of the leader.
  */
 export class TargetMonitor {
+  readonly uplink: Uplink;
   readonly #leader: Leader;
   readonly #reports = new Reports();
   readonly #statuses: TargetStatuses;
@@ -79,7 +82,8 @@ export class TargetMonitor {
   constructor(leader: Leader, signal: AbortSignal) {
     this.#leader = leader;
     this.#running = new RunningClock(leader.clock, 2 * roundMs);
-    this.#statuses = new TargetStatuses(leader, this.#reports);
+    this.uplink = new Uplink(leader);
+    this.#statuses = new TargetStatuses(leader, this.#reports, this.uplink);
     this.#changes = new Notifier(leader.clock);
     void this.#run(signal);
   }
@@ -155,6 +159,7 @@ export class TargetMonitor {
     const updates: TargetUpdate[] = [];
     const { applied } = state();
     const rows = [...applied.targets.values(), ...applied.cron_jobs.values()];
+    if (applied.targets.size > 0 || this.uplink.isDoubted) this.uplink.beginRound();
     await runSliced(clock, this.#statuses.compare(rows, this.#running.nowMs(), updates));
     for (let at = 0; at < updates.length && !signal.aborted; at += updatesMax) {
       const some = updates.slice(at, at + updatesMax);

@@ -10,7 +10,7 @@ import type { ApiTarget } from '../../../proto/schema/api/applied.ts';
 import { builtInChecks, isReservedCheckId } from '../../../proto/schema/built-in-checks.ts';
 import type { CheckRow } from '../../../proto/schema/catalog.ts';
 import { targetCheckId } from '../../../proto/schema/constants.ts';
-import type { Target } from '../../../proto/schema/definitions/applied.ts';
+import { reachedHostOf, type Target } from '../../../proto/schema/definitions/applied.ts';
 import type { CheckDefinition } from '../../../proto/schema/definitions.ts';
 import { isReachable } from '../../../proto/schema/member-report.ts';
 import type { AgentView } from '../../../proto/schema/rpc/applied.ts';
@@ -21,8 +21,10 @@ import { withheldText } from '../../state/fsm/applied/withheld.ts';
 import { parsedOrNull } from '../../state/fsm/parsed-rows.ts';
 import type { LeaderContext } from '../context.ts';
 import { AwaitedAgents, restartMs } from './awaited.ts';
+import { detectionTimeOf } from './detection-time.ts';
 import { isUsable, type Majority, majorityOf, outputOf, reasonIn, summaryOf, Voters } from './majority.ts';
 import { isOutOfReach, type Reports, reportTimeoutMs } from './reports.ts';
+import type { Uplink } from './uplink.ts';
 
 /**
  * A tie between the agents that run a check, or a lack of any result, is reported after this many check
@@ -45,12 +47,15 @@ const uncheckedMsMax = 60_000;
 const reasonMsMin = 10_000;
 const reasonMsEach = 50;
 
+const noConnectionText = 'Unknown, because the server has no connection to the outside.';
+
 type Leader = Pick<LeaderContext, 'enrollment' | 'clock' | 'state' | 'gossip'>;
 type Check = Pick<TargetUpdate, 'check' | 'status' | 'output'>;
 
 export class TargetStatuses {
   readonly #leader: Leader;
   readonly #reports: Reports;
+  readonly #uplink: Uplink;
   /**
    * The time since which the agents have been tied about a check, or since which no agent has been running
    * it. The keys are `tie TARGET/CHECK`, `unchecked TARGET/CHECK`, and `unreported TARGET/CHECK`, which
@@ -91,8 +96,9 @@ export class TargetStatuses {
    */
   #passing = { inputs: '', rows: new Set<AppliedRow>() };
 
-  constructor(leader: Leader, reports: Reports) {
+  constructor(leader: Leader, reports: Reports, uplink: Uplink) {
     this.#leader = leader;
+    this.#uplink = uplink;
     this.#reports = reports;
   }
 
@@ -110,7 +116,8 @@ export class TargetStatuses {
     const since = new Map<string, number>();
     const lastedMs = (key: string) => nowMs - since.set(key, before.get(key) ?? nowMs).get(key)!;
     const inputs = `${this.#leader.state().index} ${this.#reports.resultChanges}`;
-    if (inputs !== this.#passing.inputs) this.#passing = { inputs, rows: new Set() };
+    if (inputs !== this.#passing.inputs || this.#uplink.isDoubted)
+      this.#passing = { inputs, rows: new Set() };
     yield* forEachSliced(rows, (row) => {
       if (row.kind === 'targets' && !this.#passing.rows.has(row)) {
         const { length } = updates;
@@ -194,7 +201,11 @@ export class TargetStatuses {
       else isOutdated ||= isWarnedOf(id);
       // The title of the warning says which agent sees what.
       if (isLongTie && !isWaiting) isOutdated ||= !warning?.output.includes(summaryOf(this.#views(row, id)));
-      if (status !== current) {
+      const verdict = definition && isChecked ? this.#byUplink(row, definition, current, status) : 'down';
+      if (verdict !== 'down') {
+        if (verdict === 'unknown' && current !== 'pending')
+          update({ check: id, status: 'pending', output: noConnectionText }, this.#views(row, id));
+      } else if (status !== current) {
         const views = this.#views(row, id);
         update({ check: id, status, output: outputOf(status, views) }, views);
       } else {
@@ -224,6 +235,18 @@ export class TargetStatuses {
       update({ check: disagreement.id, status: 'warning', output }, this.#views(row, ties[0]!));
     } else if (warning !== undefined && ties.length === 0)
       update({ check: disagreement.id, status: '', output: '' }, null);
+  }
+
+  /** Says whether the `status` that the agents have found counts ("down" if it does), given the leader's connection. */
+  #byUplink(row: AppliedRow, definition: CheckDefinition, current: string, status: string) {
+    const isNewFailure = status === 'critical' && current !== 'critical';
+    if (!(isNewFailure || this.#uplink.isDoubted) || this.#leader.state().level < 8) return 'down';
+    const host = reachedHostOf(definition.spec);
+    if (host === undefined) return 'down';
+    const { failureMs, recoveryMs } = detectionTimeOf(definition);
+    const hasAnswer = status === 'passing' || this.#answers(row, definition.id).includes(true);
+    if (hasAnswer) this.#uplink.noteAnswer(host, failureMs);
+    return isNewFailure && !hasAnswer ? this.#uplink.verdictOn(host, recoveryMs) : 'down';
   }
 
   #passesEverywhere(row: AppliedRow): boolean {

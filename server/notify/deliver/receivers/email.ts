@@ -16,7 +16,7 @@ import type { MakeReceiver, ReceiverContext } from './host.ts';
 
 const loadNodemailer = lazyImport(() => import('nodemailer'));
 
-const submissionPort = 587;
+export const submissionPort = 587;
 const implicitTlsPort = 465;
 const relayPort = 25;
 /** SMTP reply code for a message that exceeds the server's size limit. */

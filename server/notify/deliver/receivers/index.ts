@@ -1,4 +1,5 @@
 /** Creates receivers from the configuration. */
+
 import { messageOf } from '../../../../proto/errors.ts';
 import type { ReceiverConfig, ReceiverType } from '../../../../proto/schema/notify/receivers.ts';
 import type { DeliveryResult, Receiver } from '../../notification.ts';
@@ -9,6 +10,7 @@ import { exec } from './exec.ts';
 import { type MakeReceiver, type ReceiverContext, type ReceiverHost, receiverContext } from './host.ts';
 import { ntfy } from './ntfy.ts';
 import { pagerduty } from './pagerduty.ts';
+import { peerOf } from './peer.ts';
 import { slack } from './slack.ts';
 import { teams } from './teams.ts';
 import { telegram } from './telegram.ts';
@@ -40,6 +42,7 @@ export function makeReceiver(config: ReceiverConfig, host: ReceiverHost): Receiv
   return {
     ...receiver,
     name: config.name,
+    peer: () => peerOf(config, context),
     async send(notification, signal) {
       try {
         return redacted(await receiver.send(notification, signal), context);

@@ -11,7 +11,7 @@ import { toJson } from './common/notification-json.ts';
 import { truncated } from './common/one-line.ts';
 import type { MakeReceiver } from './host.ts';
 
-const defaultUrl = 'https://events.pagerduty.com/v2/enqueue';
+export const defaultUrl = 'https://events.pagerduty.com/v2/enqueue';
 /** Length limits of PagerDuty's API. */
 const summaryCharsMax = 1_024;
 const keyCharsMax = 255;

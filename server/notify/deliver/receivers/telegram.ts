@@ -12,7 +12,7 @@ import { linksOf } from './common/links.ts';
 import { truncated } from './common/one-line.ts';
 import type { MakeReceiver } from './host.ts';
 
-const defaultUrl = 'https://api.telegram.org';
+export const defaultUrl = 'https://api.telegram.org';
 /** Maximum length of a message in Telegram's API. */
 const messageCharsMax = 4_096;
 const titleCharsMax = 250;

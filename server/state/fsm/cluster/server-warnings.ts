@@ -20,6 +20,7 @@ export const serverWarning = z.object({
     'subscriber',
     'members',
     'remote',
+    'uplink',
     ...limitNames,
   ]),
   /**
