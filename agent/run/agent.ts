@@ -22,7 +22,12 @@ import { type AgentContext, type AgentOptions, agentContext } from './start/cont
 import { startRenewal } from './start/enrolled-host.ts';
 import { openLocal, startChecks, stopChecks } from './start/local.ts';
 import { makeReloader } from './start/reload.ts';
-import { announceRetirement, type ServerConnection, useServers } from './start/server-connection.ts';
+import {
+  announceRestart,
+  announceRetirement,
+  type ServerConnection,
+  useServers,
+} from './start/server-connection.ts';
 import { findUnknownNames, startNameSearch } from './start/unknown-names.ts';
 
 /** An agent needs only one of these two, and saves the memory of the other. */
@@ -43,9 +48,9 @@ export interface Agent {
   drain(cutShort: AbortSignal): Promise<void>;
   /**
    * Stops the agent, after leaving the cluster if `leave_on_terminate` is set. If `failure` is given, the
-   * agent announces that failure instead of leaving.
+   * agent announces that failure instead of leaving. With `mayRestart`, its instances stay in DNS for a while.
    */
-  stop(failure?: Error | null): Promise<void>;
+  stop(failure?: Error | null, mayRestart?: boolean): Promise<void>;
   /**
    * Reads the configuration again. Rejects with its errors, and then nothing changes. Settings that need a
    * restart keep their value and are listed in the result.
@@ -125,9 +130,11 @@ async function startParts(context: AgentContext, autoReload: AutoReload): Promis
       stopChecks(local);
       if (!hasLeft) await cluster.server?.drain(cutShort);
     },
-    stop: async (failure = null) => {
+    stop: async (failure = null, mayRestart = false) => {
       stopChecks(local);
       try {
+        if (mayRestart && !hasLeft && !cluster.nodeId.isInUse && local.local.state.ownServices().length > 0)
+          await announceRestart(context, connection.rpc);
         if (failure === null && current.config.leaveOnTerminate) await leave(false);
       } finally {
         await running.stop(failure);

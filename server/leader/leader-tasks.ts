@@ -28,6 +28,7 @@ import type { EnrollmentConfig, LeaderContext, LeaderTask, RetentionLimits } fro
 import { CursorLeases } from './cursor-leases.ts';
 import { expireMaintenance } from './expire-maintenance.ts';
 import { expireProblems } from './expire-problems.ts';
+import { expireRestarts } from './expire-restarts.ts';
 import { finalizeAfterWait, finalizeNow, migrateOldData, refuseOldLeader } from './finalize-upgrade.ts';
 import { storeFirstTimezone } from './first-timezone.ts';
 import { writeInitialEnrollment } from './initial-enrollment.ts';
@@ -110,6 +111,7 @@ const tasks: readonly LeaderTask[] = [
   monitorOutages,
   expireProblems,
   expireMaintenance,
+  expireRestarts,
   forgetRemovedNodes,
   createInitialToken,
   writeInitialEnrollment,

@@ -66,7 +66,7 @@ export class CatalogReader {
   /** Returns the instances of a service that are not critical, in catalog order. */
   service(name: string): Promise<Read<Instance>> {
     const pending = this.#options.pendingStatus();
-    return this.#cache.read(`service ${pending} ${name}`, { of: 'service', name }, (rows) =>
+    return this.#cache.read(`service ${pending} ${name}`, { of: 'service', name, forDns: true }, (rows) =>
       instancesOf(rows, pending),
     );
   }

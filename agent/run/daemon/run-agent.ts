@@ -184,6 +184,7 @@ async function runOnce({
   const ended = new Promise<Error | null>((resolve) => {
     end = resolve;
   });
+  let mayRestart = false;
   const drainEnd = new AbortController();
   timeBudget.isEnabled = config.server;
   try {
@@ -219,7 +220,9 @@ async function runOnce({
       return startAgent(options);
     });
     logger.info(`agent ${config.nodeName} started`, { nodeId: folder.meta.nodeId, server: config.server });
-    const removeSignalHandlers = handleSignals({ signals, logger, manager }, agent, () => {
+    const removeSignalHandlers = handleSignals({ signals, logger, manager }, agent, (signal) => {
+      // A service manager restarts with SIGTERM. But the first process of a container takes all others with it.
+      mayRestart = signal === 'SIGTERM' && process.pid !== 1;
       newAddress = null;
       end(null);
     });
@@ -249,7 +252,7 @@ async function runOnce({
       () => exitProcess(exitCode),
       newAddress !== null || (current.server && failure === null) ? longStopTimeoutMs : stopTimeoutMs,
     );
-    await Promise.all([followingEnded, agent.stop(failure)]);
+    await Promise.all([followingEnded, agent.stop(failure, mayRestart && failure === null)]);
     clearTimeout(timer);
     removeSignalHandlers();
     return failure ?? (newAddress === null ? normalExitCode : withAddress(current, newAddress));
@@ -266,12 +269,12 @@ async function runOnce({
 function handleSignals(
   { signals, logger, manager }: Pick<Run, 'signals' | 'logger' | 'manager'>,
   agent: Agent,
-  end: () => void,
+  end: (signal: string) => void,
 ): () => void {
   return signals.handle({
     onStop(signal) {
       logger.info(`received ${signal}: the agent is stopping`);
-      end();
+      end(signal);
     },
     onReload() {
       manager.reloading();

@@ -66,6 +66,20 @@ export function useServers(
 }
 
 /**
+ * Tells the servers that this agent may start again at once, unless the host shuts down. Without an answer, the
+ * instances of this host leave DNS with the stop.
+ */
+export async function announceRestart(
+  { identity: { node, nodeId }, host }: AgentContext,
+  rpc: Rpc,
+): Promise<void> {
+  if (host.isShuttingDown !== undefined && (await host.isShuttingDown()) !== false) return;
+  await rpc.call('liveness.restart', { node, nodeId }, { timeoutMs: 1_000 }).catch((error: unknown) => {
+    if (!isExpected(error)) throw error;
+  });
+}
+
+/**
  * Tells the servers not to expect this node back. If they do not answer, it only logs a warning, so that the
  * agent can still leave.
  */

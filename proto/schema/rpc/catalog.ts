@@ -38,7 +38,11 @@ const catalogQuery = z.union([
   anyQuery.extend({ of: z.enum(['nodes', 'services', 'serviceNames', 'checks']) }),
   anyQuery.extend({ of: z.enum(['node', 'nodeChecks']), node: z.string() }),
   withoutSelection.extend({ of: z.literal('address'), address: z.string() }),
-  anyQuery.extend({ of: z.enum(['service', 'instances', 'serviceChecks']), name: z.string() }),
+  anyQuery.extend({
+    of: z.enum(['service', 'instances', 'serviceChecks']),
+    name: z.string(),
+    forDns: z.boolean().optional(),
+  }),
   anyQuery.extend({ of: z.literal('checksInState'), states: z.array(z.string()).max(10).readonly() }),
 ]);
 /**
@@ -46,6 +50,7 @@ const catalogQuery = z.union([
  * ignoring case if no row has the exact name.
  *
  * `service` returns the instances of a service with their nodes and checks, and `instances` omits the checks.
+ * With `forDns`, `service` also has the instances of an agent that restarts.
  * `address` returns the nodes and services with this IP address, for PTR records. `all` returns the complete
  * tables, including nodes that have left. `select` keeps only the matching rows (`applySelection`).
  */

@@ -205,6 +205,8 @@ export const livenessRpc = {
    * for the next leader.
    */
   'liveness.confirmLeave': call(z.object({ node: name, nodeId })).returns<Nothing>(),
+  /** An agent is about to stop, and may start again at once. Its instances stay in DNS for a short time. */
+  'liveness.restart': call(z.object({ node: name, nodeId })).returns<Nothing>(),
   /**
    * The leader asks a server to ping a node. Rejects with BUSY while too many pings are waiting for an
    * answer.

@@ -25,6 +25,7 @@ const methodsByRule: Readonly<Record<RemoteRule, readonly RpcMethod[]>> = {
     'journal.digest',
     'journal.compare',
     'node.leaving',
+    'liveness.restart',
     'node.kubernetesDeleted',
     'liveness.confirmLeave',
     'liveness.reportGaps',

@@ -38,6 +38,8 @@ export class Uplink {
   /** Whether a check waits for the connection, and how far away the farthest target is that answers meanwhile. */
   #round = { isNeeded: false, reach: 0 };
   #lastRound = this.#round;
+  /** `reach` at the start of the last test. An answer of a target may also mean that the connection is just back. */
+  #reachAtTest = 0;
 
   constructor(leader: UplinkLeader) {
     this.#leader = leader;
@@ -79,7 +81,7 @@ export class Uplink {
     const hasWitness = [...this.#known].some((each) => each !== host);
     if (reachOf(host) === 0 || !hasWitness) return 'down';
     if (this.#lostMs !== null) {
-      if (this.#lastRound.reach >= reachOf(host)) return 'down';
+      if (Math.min(this.#lastRound.reach, this.#reachAtTest) >= reachOf(host)) return 'down';
       this.#round.isNeeded = true;
       return 'unknown';
     }
@@ -93,7 +95,7 @@ export class Uplink {
   async #test(): Promise<void> {
     if (this.#isTesting) return;
     const { clock, notify, state } = this.#leader;
-    const [startMs, isFirst] = [clock.nowMs(), this.#learnt === null];
+    const [startMs, isFirst, { reach }] = [clock.nowMs(), this.#learnt === null, this.#lastRound];
     this.#isTesting = true;
     this.#learnt = { config: notify?.config(), atMs: startMs };
     const peers = farthest((await notify?.peers?.()) ?? []);
@@ -104,6 +106,7 @@ export class Uplink {
     if (hasAnswer && this.#lostMs !== null && this.#lastRound.isNeeded) this.#returnedMs = clock.nowMs();
     this.#lostMs = hasAnswer || this.#known.size === 0 ? null : (this.#lostMs ?? startMs);
     this.#testedMs = startMs;
+    this.#reachAtTest = reach;
     this.#isTesting = false;
   }
 

@@ -9,6 +9,7 @@ import { responseTimesTable } from './availability/response-times.ts';
 import { availabilityTable } from './availability/table.ts';
 import { maintenanceLimitsTable } from './catalog/maintenance-limits.ts';
 import { nodeExitsTable } from './catalog/node-exits.ts';
+import { restartsTable } from './catalog/restarts.ts';
 import { catalogTable } from './catalog/table.ts';
 import { turnsTable } from './catalog/turns.ts';
 import { autopilotTable } from './cluster/autopilot.ts';
@@ -39,6 +40,7 @@ import { sitesTable } from './sites/table.ts';
 export const tableList = [
   catalogTable,
   nodeExitsTable,
+  restartsTable,
   lostContactTable,
   // This table adds and removes the rows of sites, so it comes before all other tables that follow the
   // catalog.

@@ -7,7 +7,9 @@ import type { ServiceRow } from '../../../proto/schema/catalog.ts';
 import type { Catalog } from '../catalog/catalog.ts';
 import { nodesOf, rowsOfNodes, selectRows, topicsOf } from '../catalog/query.ts';
 import { type AllowedLabels, RemoteLabels } from '../catalog/remote-labels.ts';
+import type { State } from '../fsm/state.ts';
 import type { Read } from './read.ts';
+import { withRestarting } from './restarting.ts';
 
 const listsByNode = new Set<CatalogQuery['of']>([
   'nodes',
@@ -32,8 +34,11 @@ export function catalogReadWith(allowed: AllowedLabels = { tags: [], meta: [] })
     // Alias checks use these queries, and must not fail because other readers keep the server busy.
     isCheap: (query) => (query.of === 'node' || query.of === 'nodeChecks') && query.select === undefined,
     topics: ({ catalog }, query) => topicsOf(catalog, query),
-    rows: ({ catalog }, query, access) =>
-      readsNothing(access) ? noRows(query) : selectRows(catalog, query, access, remote),
+    rows: (state, query, access) => {
+      if (readsNothing(access)) return noRows(query);
+      const rows = selectRows(state.catalog, query, access, remote);
+      return hasRestarts(state, query) ? withRestarting(state, query.name, rows, remote) : rows;
+    },
     filter: (access, query, found) => {
       const rows = readableRows(access, query, found);
       return { rows, isFiltered: count(rows) < count(found) };
@@ -46,7 +51,9 @@ export function catalogReadWith(allowed: AllowedLabels = { tags: [], meta: [] })
     count,
     onlyService: ({ catalog }, query) =>
       'name' in query && catalog.findServiceName(query.name) === query.name ? query.name : undefined,
-    rowsOfKeys: ({ catalog }, query, access, keys) => {
+    rowsOfKeys: (state, query, access, keys) => {
+      const { catalog } = state;
+      if (hasRestarts(state, query)) return null;
       if (query.of === 'serviceNames' && query.select === undefined) {
         return {
           rows: {
@@ -69,6 +76,13 @@ export function catalogReadWith(allowed: AllowedLabels = { tags: [], meta: [] })
       };
     },
   };
+}
+
+function hasRestarts(
+  { agentRestarts }: State,
+  query: CatalogQuery,
+): query is CatalogQuery & { name: string; forDns: true } {
+  return agentRestarts.size > 0 && 'forDns' in query && query.forDns === true && query.of === 'service';
 }
 
 /**

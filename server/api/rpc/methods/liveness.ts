@@ -12,6 +12,7 @@ import type { AgentConnection } from '../../../host.ts';
 import { needsOwnAgent } from '../../../leader/liveness/facts.ts';
 import { aged, observationOf } from '../../../leader/liveness/observation.ts';
 import { pingNode } from '../../../leader/liveness/ping-node.ts';
+import { levelOf } from '../../../state/fsm/command.ts';
 import { type Caller, requireAgent, requireOwnNode, verifyAgentsOf } from '../caller.ts';
 import { defineMethods, idempotentWrite, localRead } from '../method.ts';
 import { leaderTasksOf, type MethodContext } from './context.ts';
@@ -70,6 +71,16 @@ export const livenessMethods = defineMethods(livenessRpc, {
     idempotency: 'idempotent',
     handle: ({ node, nodeId }, { context }) => {
       context.leaderTasks()?.confirmedLeaves?.confirm(node, nodeId);
+      return {};
+    },
+  },
+  'liveness.restart': {
+    access: (params, { context, caller }) => requireOwnNode(context, caller, params),
+    ...idempotentWrite,
+    handle: async ({ node, nodeId }, request) => {
+      const { catalog, level } = request.consensus.fsm.state;
+      if (catalog.node(node)?.id === nodeId && level >= levelOf('restart.begin'))
+        await proposeForNode(request, node, { kind: 'restart.begin', node }, 0);
       return {};
     },
   },

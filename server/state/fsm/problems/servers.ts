@@ -21,6 +21,7 @@ export function namesOf({ kind, node, subject }: Pick<ServerWarning, 'kind' | 'n
     config: 'Configuration of notifications',
     members: 'Gossip membership',
     remote: 'Link to the remote agents',
+    uplink: 'Connection to the outside',
     subscriber: subject === '' ? 'Subscribers' : `Subscriber ${subject}`,
   };
   const name = isLimitName(kind) ? `Limit of ${sharedLimits[kind].what}` : names[kind];
@@ -32,7 +33,7 @@ export function namesOf({ kind, node, subject }: Pick<ServerWarning, 'kind' | 'n
  * then go unnoticed.
  */
 export function severityOf(warning: ServerWarning): Problem['severity'] {
-  return ['delivery', 'notify', 'remote'].includes(warning.kind) ? 'critical' : 'warning';
+  return ['delivery', 'notify', 'remote', 'uplink'].includes(warning.kind) ? 'critical' : 'warning';
 }
 
 /** Converts an open warning of the servers to a problem, with its durations counted up to `wallMs`. */

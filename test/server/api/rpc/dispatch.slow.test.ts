@@ -230,6 +230,7 @@ const table: { [M in RpcMethod]: [allowed: Who[], params: ParamsOf<M>] } = {
   'outage.list': [agents, {}],
   'node.kubernetesDeleted': [ownNode, { ...member, deleted: [] }],
   'node.leaving': [ownNode, member],
+  'liveness.restart': [ownNode, member],
   'node.retire': [operators, { node }],
   'service.retire': [operators, { name: 'shop' }],
   'problems.list': [[...readers, 'agent', 'otherAgent', 'posingAgent'], {}],
@@ -641,7 +642,7 @@ test('the token of a remote host changes only its own node', async () => {
       'journal.deliver',
       'liveness.confirmLeave',
     ],
-    ...['liveness.reportGaps', 'maintenance.beginTurn', 'maintenance.endTurn'],
+    ...['liveness.reportGaps', 'liveness.restart', 'maintenance.beginTurn', 'maintenance.endTurn'],
     ...['node.kubernetesDeleted', 'node.leaving', 'silence.put'],
     ...['site.lease', 'targets.report'],
   ]);

@@ -43,6 +43,7 @@ function filled(): FsmHarness {
     service: serviceOf('shop'),
   } as const;
   harness.journal('web-1', [service, put(2, checkOf('http'))]);
+  harness.commit({ kind: 'restart.begin', node: 'web-1' });
   harness.failed('web-1');
   const cart = { ...service, service: serviceOf('cart') };
   harness.journal('web-9', [
@@ -275,6 +276,7 @@ test('a restore brings back the rows of every table that is restored, and raises
   const omitted = kindsOf(state).filter((kind) => !kindsOf(harness.fsm.state).includes(kind));
   expect(omitted).toEqual([
     'index',
+    'agentRestart',
     'remoteSilence',
     'remoteOutage',
     'electedTerm',
