@@ -5,6 +5,7 @@ import {
   type AppliedPolicy,
   appliedRights,
   defaultAppliedPolicy,
+  filesNamedIn,
   refusalOf,
   rightsNeeded,
 } from '../../proto/schema/applied-rights.ts';
@@ -117,7 +118,9 @@ function obstacleOf({ spec }: CheckDefinition, source: string): string | null {
   const isMissing = ([, kind, name]: RegExpMatchArray) =>
     spec.type !== 'refused' || (kind === 'env' ? process.env[name!] === undefined : !canRead(name!));
   const [mark] = marks.find(isMissing) ?? [];
-  return mark === undefined ? null : `${mark} has no value on this machine`;
+  if (mark !== undefined) return `${mark} has no value on this machine`;
+  const file = filesNamedIn(spec).find((path) => !canRead(path));
+  return file === undefined ? null : `the file ${file} cannot be read on this machine`;
 }
 
 function canRead(path: string): boolean {

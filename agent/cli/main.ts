@@ -8,10 +8,16 @@ process.exitCode = 1;
 if (process.platform === 'win32') {
   console.error('rollcall does not run on Windows: it needs Linux or WSL 2.');
 } else {
+  if (process.argv[2] === 'agent') process.on('SIGHUP', keepReload);
   const loading = process.argv[2] === 'agent' ? import('./agent-main.ts') : import('./command-main.ts');
   void loading.then(async ({ main }) => {
     // Set the exit code instead of calling `process.exit()`, which could cut off output that a slow pipe has
     // not read yet.
     process.exitCode = await main(process.argv.slice(2));
   });
+}
+
+/** SIGHUP would end an agent that is still starting. So the signal is repeated until the agent listens for it. */
+function keepReload(): void {
+  if (process.listenerCount('SIGHUP') === 1) setTimeout(() => process.emit('SIGHUP', 'SIGHUP'), 200).unref();
 }

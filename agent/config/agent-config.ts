@@ -26,6 +26,8 @@ export interface AgentConfig extends ValuesOf<typeof settings> {
    * the address.
    */
   readonly addressChoice: AddressChoice | null;
+  /** A hash of the value of each key that needs a restart, so that a reload can name the keys that have changed. */
+  readonly keyHashes: Readonly<Record<string, string>>;
   /** The warnings about the files, one line each. */
   readonly warnings: readonly string[];
   /** Describes each setting: whether it is secret, and whether a change needs a restart. */

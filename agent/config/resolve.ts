@@ -2,6 +2,7 @@
  * Converts the merged tree to `AgentConfig`: milliseconds, absolute paths, typed lists. The tree contains all
  * defaults and is valid, so a missing value or a wrong type is a bug.
  */
+import { hash } from 'node:crypto';
 import type { AddressChoice } from './address/choose-address.ts';
 import type { AgentConfig } from './agent-config.ts';
 import { deepFreeze } from './deep-freeze.ts';
@@ -9,7 +10,7 @@ import type { Definitions } from './definitions/definitions.ts';
 import { readAll } from './setting.ts';
 import { settings, settingTable } from './settings/index.ts';
 import { collectSecrets } from './sources/env-and-file-refs.ts';
-import type { SourceObject } from './sources/source-tree.ts';
+import { plainAt, type SourceObject } from './sources/source-tree.ts';
 
 export interface ResolveOptions {
   readonly dev: boolean;
@@ -36,8 +37,16 @@ export function resolveConfig(
     secrets: [...new Set([...collectSecrets(tree), ...marked])].filter((secret) => secret !== ''),
     configPaths: options.configPaths,
     fileHashes: options.fileHashes ?? {},
+    keyHashes: keyHashesOf(tree),
     addressChoice: options.addressChoice ?? null,
     warnings: options.warnings ?? [],
     settingTable,
   });
+}
+
+function keyHashesOf(tree: SourceObject): AgentConfig['keyHashes'] {
+  const keys = settingTable.flatMap(({ reload, fileKeys }) => (reload === 'restart' ? fileKeys : []));
+  const hashOf = (key: string) =>
+    hash('sha256', JSON.stringify(plainAt(tree, key.split('.')) ?? null), 'base64');
+  return Object.fromEntries(keys.map((key) => [key, hashOf(key)]));
 }

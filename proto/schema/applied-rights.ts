@@ -49,7 +49,7 @@ export function rightsNeeded(spec: CheckSpec, source: string): AppliedRight[] {
   const { right } = factsOf(spec.type);
   return [
     ...(right === undefined ? [] : [right]),
-    ...(right !== 'key_files' && namesFile(spec) ? (['key_files'] as const) : []),
+    ...(right !== 'key_files' && filesNamedIn(spec).length > 0 ? (['key_files'] as const) : []),
     ...referencesIn(source),
   ];
 }
@@ -64,13 +64,13 @@ export function referencesIn(text: string): AppliedRight[] {
 }
 
 /**
- * Whether a check's settings name a file to read. Any non-empty field whose name ends in `File` counts, so
- * that the files of future check types are covered too.
+ * Returns the files that a check's settings name to read. Any non-empty field whose name ends in `File` counts,
+ * so that the files of future check types are covered too.
  */
-function namesFile(value: unknown): boolean {
-  if (typeof value !== 'object' || value === null) return false;
-  return Object.entries(value).some(([key, inner]) =>
-    key.endsWith('File') ? inner !== '' : namesFile(inner),
+export function filesNamedIn(value: unknown): string[] {
+  if (typeof value !== 'object' || value === null) return [];
+  return Object.entries(value).flatMap(([key, inner]) =>
+    key.endsWith('File') && inner !== '' ? String(inner) : filesNamedIn(inner),
   );
 }
 

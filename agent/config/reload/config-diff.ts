@@ -32,10 +32,15 @@ export function compareSettings(
   after: AgentConfig,
 ): Pick<ConfigDifference, 'live' | 'restart'> {
   const changed = after.settingTable.filter(({ field }) => !isDeepStrictEqual(before[field], after[field]));
-  const keys = (when: 'live' | 'restart') => [
-    ...new Set(changed.filter(({ reload }) => reload === when).map(({ key }) => key)),
-  ];
-  return { live: keys('live'), restart: keys('restart') };
+  const [live = [], restart = []] = (['live', 'restart'] as const).map((when) =>
+    changed.filter(({ reload }) => reload === when),
+  );
+  const namesOf = (settings: typeof changed) => [...new Set(settings.map(({ key }) => key))];
+  // Several settings depend on one key such as `client_addr`, and one setting on several keys.
+  const edited = restart
+    .flatMap(({ fileKeys }) => fileKeys)
+    .filter((key) => before.keyHashes[key] !== after.keyHashes[key]);
+  return { live: namesOf(live), restart: edited.length > 0 ? [...new Set(edited)] : namesOf(restart) };
 }
 
 /** Registered services and checks; `checks` includes those of services. */
@@ -63,7 +68,12 @@ export function applyReloadable(before: AgentConfig, after: AgentConfig): AgentC
   // restart.
   const keptText = JSON.stringify(Object.values(kept));
   const inUse = before.secrets.filter((secret) => keptText.includes(JSON.stringify(secret).slice(1, -1)));
-  return Object.freeze({ ...after, ...kept, secrets: [...new Set([...after.secrets, ...inUse])] });
+  return Object.freeze({
+    ...after,
+    ...kept,
+    keyHashes: before.keyHashes,
+    secrets: [...new Set([...after.secrets, ...inUse])],
+  });
 }
 
 /** All checks of a configuration, including those of services. */

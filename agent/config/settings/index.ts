@@ -53,6 +53,8 @@ export interface SettingInfo extends ReloadRule {
   readonly field: keyof typeof settings;
   /** Whether the setting's value is or contains a secret. */
   readonly secret: boolean;
+  /** The keys of the files from which the value is built. */
+  readonly fileKeys: readonly string[];
 }
 
 export const settingTable: readonly SettingInfo[] = Object.entries(settings).map(
@@ -61,5 +63,6 @@ export const settingTable: readonly SettingInfo[] = Object.entries(settings).map
     key,
     reload,
     secret: keys.some(({ secret }) => secret !== undefined),
+    fileKeys: keys.flatMap((each) => (each.schema ? each.key : [])),
   }),
 );

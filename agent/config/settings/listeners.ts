@@ -142,13 +142,10 @@ export const listenerSettings = {
     },
     reload: 'restart',
   }),
-  clientHosts: {
-    ...hosts({
-      key: 'addresses.http',
-      description: 'Addresses of the HTTP API; overrides client_addr.',
-    }),
-    key: 'client_addr',
-  },
+  clientHosts: hosts({
+    key: 'addresses.http',
+    description: 'Addresses of the HTTP API; overrides client_addr.',
+  }),
   httpsHosts: hosts({
     key: 'addresses.https',
     description: 'Addresses of the HTTP API over TLS; overrides client_addr.',

@@ -40,6 +40,10 @@ export interface RetryJoinGossip {
 export const joinCluster =
   'Run `rollcall enroll TOKEN`, or `rollcall init` on the first server, and restart the agent. In a cluster that is set up by hand, set retry_join.';
 
+/** Advice for the operator of an agent whose server belongs to another cluster. */
+export const moveToCluster =
+  'If the server was set up anew, stop this agent, empty its data directory, and start it again. Otherwise correct retry_join.';
+
 export class RetryJoin {
   readonly #clock: Clock;
   readonly #reloaded: Notifier;

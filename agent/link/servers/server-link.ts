@@ -63,6 +63,8 @@ export interface LinkStatus {
   readonly disconnectedSinceWallMs: number | null;
   /** Error of the last failed connection attempt; '' while connected. */
   readonly lastFailure: string;
+  /** Whether that error says that a server belongs to another cluster. */
+  readonly isForeign?: true;
 }
 
 interface Current<Connection> {
@@ -85,6 +87,8 @@ export class ServerLink<Connection extends ServerConnection = ServerConnection> 
   /** When the last connection was lost, or the link was created. */
   #lost: { readonly ms: number; readonly wallMs: number };
   #lastFailure = '';
+  /** The address of a server of another cluster. Its refusal explains more than the silence of other addresses. */
+  #foreignAddress: string | undefined;
   /** The number of snapshots in transfer. They could not continue on another server. */
   #snapshots = 0;
 
@@ -160,6 +164,7 @@ export class ServerLink<Connection extends ServerConnection = ServerConnection> 
       used,
       disconnectedSinceWallMs: isUp ? null : lost.wallMs,
       lastFailure: isUp ? '' : this.#lastFailure,
+      ...(!isUp && this.#foreignAddress !== undefined && { isForeign: true }),
     };
   }
 
@@ -269,7 +274,15 @@ export class ServerLink<Connection extends ServerConnection = ServerConnection> 
       isKnown: (address) => this.#source.known().some((server) => server.address === address),
       attempt: (address, signal) => this.#attempt(address, signal),
       onFailure: (address, error) => {
-        this.#lastFailure = error.message;
+        const isForeign = error.code === 'FOREIGN_CLUSTER';
+        if (
+          isForeign ||
+          address === (this.#foreignAddress ?? address) ||
+          !this.#source.known().some((server) => server.address === this.#foreignAddress)
+        ) {
+          this.#foreignAddress = isForeign ? address : undefined;
+          this.#lastFailure = error.message;
+        }
         history?.noteFailure(address, error);
       },
       onAllFailed: () => this.#searched.notify(),
@@ -324,6 +337,7 @@ export class ServerLink<Connection extends ServerConnection = ServerConnection> 
       if (health !== 'good') return void this.#startSearch(0, address);
       this.#stopSearch();
       this.#lastFailure = '';
+      this.#foreignAddress = undefined;
       history?.noteWorking(connection.peer.node, address);
       this.#searched.notify();
     };

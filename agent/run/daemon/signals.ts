@@ -29,7 +29,7 @@ export class Signals {
     this.#logger = logger;
   }
 
-  /** Keeps signals for the next call of `handle`. Before the first call, they have their default effect. */
+  /** Keeps signals for the next call of `handle`. Before the first call, a stop signal ends the process. */
   listen(): void {
     if (!process.listeners('SIGHUP').includes(this.#onReload))
       process.on('SIGTERM', this.#onStop).on('SIGINT', this.#onStop).on('SIGHUP', this.#onReload);

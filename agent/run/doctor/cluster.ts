@@ -21,7 +21,7 @@ import { noReceiver } from '../../api/text/problems.ts';
 import type { AgentConfig } from '../../config/agent-config.ts';
 import type { GossipMembership } from '../../gossip/runtime/gossip-client.ts';
 import { serverAddressFromTags, versionFromTags } from '../../gossip/runtime/member-tags.ts';
-import { joinCluster } from '../../gossip/runtime/retry-join.ts';
+import { joinCluster, moveToCluster } from '../../gossip/runtime/retry-join.ts';
 import { type Lockout, needsRepair } from '../../link/enrollment/ask-to-rejoin.ts';
 import { leaderClock } from '../../link/servers/clock-offset.ts';
 import { otherDatacenterReason } from '../../link/servers/known-servers.ts';
@@ -38,6 +38,8 @@ export interface RunningAgent {
    */
   readonly connectionError: string;
   readonly syncError: string;
+  /** Whether `connectionError` is that of a server of another cluster. Default: false. */
+  readonly isServerForeign?: boolean | undefined;
   /** The servers' message about the services that this host may not register, or ''. */
   readonly serviceRefusal: string;
   /** The secret of the agent's token; undefined without access control. */
@@ -79,6 +81,7 @@ async function examineConnection({
   rpc,
   gossip,
   connectionError,
+  isServerForeign,
   syncError,
   serviceRefusal,
   askToRejoin,
@@ -90,7 +93,7 @@ async function examineConnection({
   if (typeof status === 'string') {
     const reason = otherDatacenterReason(gossip, gossip.self().tags.dc ?? '') || connectionError || status;
     const advice = servers.length > 0 ? restart : askToRejoin === null ? joinCluster : '';
-    return [critical(`No server responds: ${reason}.`, advice)];
+    return [critical(`No server responds: ${reason}.`, isServerForeign ? moveToCluster : advice)];
   }
   if (!status.leaderName) {
     // The other servers may have a leader that this one has not heard from yet.

@@ -70,6 +70,7 @@ function httpContext(context: AgentContext, parts: Parts, cluster: Cluster, agen
       clock,
       rpc,
       connectionError: link?.status().lastFailure ?? '',
+      isServerForeign: link?.status().isForeign,
       syncError: sync.status().lastFailure,
       serviceRefusal: sync.serviceRefusal,
       appliedNotify: server?.appliedNotify() ?? null,

@@ -4,12 +4,14 @@
  */
 
 import { isExpected } from '../../../proto/errors.ts';
+import { formatAddress } from '../../../proto/parse/address.ts';
 import { connectRpc, makeRpcHost } from '../../../proto/rpc/client.ts';
 import type { Rpc } from '../../../proto/rpc/rpc.ts';
 import { compareIntervalMs, scaleFactor } from '../../../proto/rpc/sync-interval.ts';
 import { startTask } from '../../../proto/runtime/tasks/tasks.ts';
 import type { HttpGossip } from '../../api/http/context.ts';
 import { KeyRotation, type SavedRotation } from '../../gossip/runtime/key-rotation.ts';
+import { moveToCluster } from '../../gossip/runtime/retry-join.ts';
 import { ClusterDirectory } from '../../link/servers/cluster-directory.ts';
 import { GossipServers } from '../../link/servers/gossip-servers.ts';
 import { knownServers, otherDatacenterReason } from '../../link/servers/known-servers.ts';
@@ -108,6 +110,7 @@ function connectToServers(
     defer: process.nextTick,
     onBug,
   });
+  let warnsAgainMs = 0;
   const servers: GossipServers = new GossipServers({
     clock,
     random,
@@ -119,7 +122,16 @@ function connectToServers(
     memberCount: () => gossip.members().length,
     noServersReason: () => otherDatacenterReason(gossip, datacenter),
     savedServers: () => savedServers.current(),
-    connect: (address, signal) => connectRpc(address, host, { signal }),
+    connect: (address, signal) =>
+      connectRpc(address, host, { signal }).catch((error: unknown) => {
+        if (isExpected(error, 'FOREIGN_CLUSTER') && clock.nowMs() >= warnsAgainMs) {
+          warnsAgainMs = clock.nowMs() + 60_000;
+          logger.warn(
+            `cannot use the server at ${formatAddress(address)}: ${error.message}. ${moveToCluster}`,
+          );
+        }
+        throw error;
+      }),
     prepare: async (connection) => {
       // Make sure that no other agent has this node id before sending any change to the servers. An agent
       // with a copied data directory would otherwise overwrite the services of the original.

@@ -167,6 +167,7 @@ test('check test takes a file for apply, and hides the values of its references'
   const path = file(`
 fleet_checks:
   - {id: db, tcp: "\${env:ROLLCALL_UNSET}", interval: 1m}
+  - {id: api, http: "https://api.test/", tls_ca_file: /no/such/ca.pem, interval: 1m}
 targets:
   - name: shop
     checks: [{id: home, args: [echo, "\${file:${folder}/secret}"], interval: 1m}]
@@ -175,9 +176,10 @@ cron_jobs: [{name: backup, every: 1h}]
   const { code, out } = await rollcall(['check', 'test', path]);
   expect(withoutTimes(out).split('\n')).toEqual([
     `skipped   db: \${env:ROLLCALL_UNSET} has no value on this machine`,
+    'skipped   api: the file /no/such/ca.pem cannot be read on this machine',
     'passing   shop/home',
     'skipped   backup: a cron job reports by itself',
-    '1 passed, 0 failed, 2 skipped',
+    '1 passed, 0 failed, 3 skipped',
     '',
   ]);
   expect(code).toBe(0);

@@ -69,10 +69,20 @@ test('settings that need a restart are listed and keep their old value', async (
   const young = await config(
     `${before.replace('info', 'debug')}ports: {http: 9999}\nnode_meta: {rack: r2}\n`,
   );
-  expect(compareSettings(old, young)).toEqual({ live: ['log_level'], restart: ['node_meta', 'ports'] });
+  expect(compareSettings(old, young)).toEqual({ live: ['log_level'], restart: ['node_meta', 'ports.http'] });
   expect(applyReloadable(old, young)).toMatchObject({
     logLevel: 'debug',
     ports: { http: 8500 },
     nodeMeta: {},
   });
+});
+
+test.each([
+  ['addresses: {http: 127.0.0.2}', 'addresses.http'],
+  ['client_addr: 127.0.0.2', 'client_addr'],
+  ['ports: {serf_lan: 9301}', 'ports.serf_lan'],
+])('after %s, each reload says that %s needs a restart', async (line, key) => {
+  const [old, young] = [await config(before), await config(`${before}${line}\n`)];
+  expect(compareSettings(old, young).restart).toEqual([key]);
+  expect(compareSettings(applyReloadable(old, young), young).restart).toEqual([key]);
 });

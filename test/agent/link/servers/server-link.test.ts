@@ -301,3 +301,22 @@ test('the times in a batch of changes include the wait for another server', asyn
   await clock.settleFor(1_000);
   expect(servers.calls.at(-1)!.params).toEqual({ records: [{ ageMs: 705 }], sentAtWallMs: 1_700 });
 });
+
+test('a server of another cluster explains the failure, although a former address is tried after it', async () => {
+  const clock = new VirtualClock();
+  const [fresh, former] = new FakeServers().known('a', 'b');
+  const { link } = new GossipServers({
+    clock,
+    random: new SeededRandom('pool'),
+    connect: (address) =>
+      Promise.reject(new ExpectedError(address === fresh!.address ? 'FOREIGN_CLUSTER' : 'CONNECTION_LOST')),
+    servers: () => [fresh!],
+    savedServers: () => [former!],
+  });
+  await expect(link.call('status', {})).rejects.toThrow('another cluster');
+  await new Promise(setImmediate);
+  expect(link.status()).toMatchObject({
+    lastFailure: expect.stringContaining('another cluster'),
+    isForeign: true,
+  });
+});
