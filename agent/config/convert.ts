@@ -9,6 +9,7 @@ import { isDuration, nameOf, unwrap } from '../../proto/schema/definitions/decod
 import { checkInput, serviceInput } from '../../proto/schema/definitions.ts';
 import { durationFromNanoseconds, formatDuration } from '../../proto/time/duration.ts';
 import { localTimezone } from '../../proto/time/period.ts';
+import { withConsulKeys } from './definitions/consul-checks.ts';
 import { convertGatus } from './gatus/convert.ts';
 import { readGatusFiles } from './gatus/files.ts';
 import { convertKuma } from './kuma/convert.ts';
@@ -94,7 +95,7 @@ function nameConflict(previous: ConfigFile, name: string): string | null {
 function convert(file: ConfigFile, problems: Problems): string | undefined {
   const tree = readTree(file, problems);
   if (tree === undefined || /\.ya?ml$/.test(file.path)) return tree && file.text;
-  return yamlOf(tree);
+  return yamlOf(withConsulKeys(tree, [file]));
 }
 
 /** Formats a result of `readTree` as YAML. */

@@ -7,6 +7,7 @@ import { prefixOf } from '../../checks/host/image.ts';
 import { type HostNetwork, hostNetwork } from './address/host-network.ts';
 import type { AgentConfig } from './agent-config.ts';
 import { defaultLayer, devLayer } from './defaults.ts';
+import { withConsulKeys } from './definitions/consul-checks.ts';
 import { type Definitions, readDefinitions } from './definitions/definitions.ts';
 import { expandDefinitions } from './definitions/expand.ts';
 import { isPackagedChecksFile } from './definitions/packaged-checks.ts';
@@ -114,7 +115,7 @@ export async function loadConfig(
   reportConsulKeys(mergeLayers(given.map(consulPart)), problems);
 
   const expanded = await resolveRefs(
-    expandDefinitions(merged, problems),
+    withConsulKeys(expandDefinitions(merged, problems), files),
     (key) => !isSetting(key) && key !== 'templates',
     { ...references, mayLackFile: request.isStarting ? isInCheck : undefined },
     problems,

@@ -11,6 +11,7 @@ import { isMaintenanceId, isReservedCheckId, reservedIdText } from '../../proto/
 import type { OwnCheck, OwnService } from '../../proto/schema/catalog.ts';
 import { withLabels } from '../../proto/schema/check-labels.ts';
 import { isRestrictedInApi } from '../../proto/schema/check-type-table.ts';
+import { withConsulMeaning } from '../../proto/schema/consul-meaning.ts';
 import type { CheckDefinition, ServiceDefinition } from '../../proto/schema/definitions.ts';
 import type { RecheckResult } from '../../proto/schema/rpc/agents.ts';
 import type { CatalogStatus } from '../../proto/schema/rpc/journal.ts';
@@ -342,7 +343,7 @@ export class LocalServices {
     if (definition.oncePerSite)
       throw new ExpectedError('BAD_REQUEST', 'OncePerSite works only in the configuration files of an agent');
     this.#assertIdIsFree(definition);
-    this.#putCheck(definition, 'api', hasNodeWrite);
+    this.#putCheck(withConsulMeaning(definition), 'api', hasNodeWrite);
     this.#runSharedChecks();
   }
 
@@ -442,7 +443,8 @@ export class LocalServices {
           if (!kept.has(id) && this.#ports.registrations.sourceOf(id) !== 'fleet') this.#removeCheck(id);
         }
       }
-      this.#putService(definition, 'api', options.hasNodeWrite);
+      const checks = definition.checks.map(withConsulMeaning);
+      this.#putService({ ...definition, checks }, 'api', options.hasNodeWrite);
       this.#runSharedChecks();
     });
   }

@@ -4,6 +4,7 @@
  */
 
 import type { StoredValue } from '../../proto/runtime/host.ts';
+import { withConsulMeaning } from '../../proto/schema/consul-meaning.ts';
 import type { CheckDefinition, ServiceDefinition } from '../../proto/schema/definitions.ts';
 
 /** `default` is the unchanged `checks.yaml` of the package, and `file` any other configuration file. */
@@ -38,7 +39,8 @@ export class Registrations {
     const { services, checks, byNodeWriter } = stored.read() ?? { services: [], checks: [] };
     this.#byNodeWriter = new Set(byNodeWriter);
     for (const definition of services) this.#services.set(definition.id, { definition, source: 'api' });
-    for (const definition of checks) this.#setCheck(definition, 'api', this.#byNodeWriter.has(definition.id));
+    for (const definition of checks.map(withConsulMeaning))
+      this.#setCheck(definition, 'api', this.#byNodeWriter.has(definition.id));
   }
 
   service(id: string): ServiceDefinition | undefined {

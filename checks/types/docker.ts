@@ -31,7 +31,8 @@ export function dockerCheck(
   show: ShowProperties,
 ): CheckType<SpecOf<'docker'>> {
   return {
-    async run({ container, args, warningExitCodes }, context) {
+    async run(spec, context) {
+      const { container, args } = spec;
       const { timeoutMs, outputBytesMax, signal } = context;
       const endsAtMs = clock.nowMs() + timeoutMs;
       const service = await readDockerService(show, socketPath, context);
@@ -82,7 +83,7 @@ export function dockerCheck(
           return critical(`start exec failed for container ${container}: ${errorText(started)}`);
         }
         const inspected = await request('GET', `${prefix}/exec/${exec}/json`, {});
-        return resultOf(started.body, inspected, outputBytesMax, warningExitCodes);
+        return resultOf(started.body, inspected, outputBytesMax, spec);
       } catch (error) {
         if (!(error instanceof NetworkError)) throw error;
         return critical(
@@ -100,7 +101,7 @@ function resultOf(
   stream: Uint8Array,
   inspected: HttpResponse,
   outputBytesMax: number,
-  warningExitCodes: readonly number[] | undefined,
+  spec: SpecOf<'docker'>,
 ): CheckResult {
   const output = joinFrames(stream, outputBytesMax);
   const { Running, ExitCode } = JSON.parse(textOf(inspected.body)) as {
@@ -110,8 +111,9 @@ function resultOf(
   if (Running === true || typeof ExitCode !== 'number') {
     return critical(`The program in the container wrote more than ${outputReadBytesMax} bytes\n${output}`);
   }
-  const metrics = parsePerfdata(joinFrames(stream, Math.max(outputBytesMax, perfdataBytesMax)));
-  return { status: exitStatus(ExitCode, warningExitCodes), output, metrics, details: { exitCode: ExitCode } };
+  const whole = joinFrames(stream, Math.max(outputBytesMax, perfdataBytesMax));
+  const metrics = parsePerfdata(whole);
+  return { status: exitStatus(ExitCode, whole, spec), output, metrics, details: { exitCode: ExitCode } };
 }
 
 /** Joins the frames in which the Docker engine sends stdout and stderr into one text. */

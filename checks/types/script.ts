@@ -1,7 +1,4 @@
-/**
- * Runs a program. By default, as in Nagios and Consul, exit code 0 is passing, 1 is warning and the rest
- * critical.
- */
+/** Runs a program, and judges it by its exit code. */
 import type { SpawnResult } from '../../proto/runtime/host.ts';
 import type { SpecOf } from '../../proto/schema/definitions.ts';
 import { formatDuration } from '../../proto/time/duration.ts';
@@ -25,12 +22,7 @@ export function scriptCheck(sandbox: Sandbox): CheckType<SpecOf<'script'>> {
       const outputBytesMax = Math.max(context.outputBytesMax, perfdataBytesMax);
       const run = await sandbox.run(spec, { ...context, outputBytesMax });
       if (!run.ok) return cannotCheck(run.reason);
-      return resultOf(
-        run,
-        truncate(run.result, context.outputBytesMax),
-        context.timeoutMs,
-        spec.warningExitCodes,
-      );
+      return resultOf(run, truncate(run.result, context.outputBytesMax), context.timeoutMs, spec);
     },
   };
 }
@@ -46,7 +38,7 @@ function resultOf(
   { result, argv, advice }: Extract<SandboxResult, { ok: true }>,
   output: string,
   timeoutMs: number,
-  warningExitCodes: readonly number[] | undefined,
+  spec: SpecOf<'script'>,
 ): CheckResult {
   const { exitCode, signal, timedOut, startError, durationMs, outputBytes, leftProcesses = false } = result;
   if (startError !== undefined) {
@@ -63,7 +55,7 @@ function resultOf(
   const whole = textOf(result.output);
   const isUnchecked = hasCheckedNothing(exitCode, whole);
   const isOwnFailure = isUnchecked || advice !== '' || reportsOwnFailure(exitCode, whole);
-  const status = isUnchecked ? 'critical' : exitStatus(exitCode, warningExitCodes);
+  const status = isUnchecked ? 'critical' : exitStatus(exitCode, whole, spec);
   return {
     status,
     ...(isOwnFailure && { cannotCheck: true }),
@@ -74,10 +66,25 @@ function resultOf(
   };
 }
 
-/** Maps an exit code to a status. `exitCode` is null if the program was killed by a signal. */
-export function exitStatus(exitCode: number | null, warningExitCodes: readonly number[] = [1]): ResultStatus {
+/** A program in the folder where Debian, Red Hat, SUSE, Arch or Nagios itself installs plugins. */
+const pluginPath = /^\S*\/(?:nagios\/(?:plugins|libexec)|monitoring-plugins)\/\S+$/;
+
+/**
+ * Maps an exit code to a status. `exitCode` is null if the program was killed by a signal. Most programs exit
+ * with 1 when they fail, so that code is a warning only if the program follows the convention of Nagios.
+ */
+export function exitStatus(
+  exitCode: number | null,
+  output: string,
+  { args, warningExitCodes }: Pick<SpecOf<'script' | 'docker'>, 'args' | 'warningExitCodes'>,
+): ResultStatus {
   if (exitCode === 0) return 'passing';
-  return exitCode !== null && warningExitCodes.includes(exitCode) ? 'warning' : 'critical';
+  if (warningExitCodes) return warningExitCodes.some((code) => code === exitCode) ? 'warning' : 'critical';
+  // Some plugins leave out the word, as check_smtp does after a wrong greeting.
+  const isPlugin = /^.*\bWARNING\b/.test(output.trimStart()) || args.some((arg) => pluginPath.test(arg));
+  // Python may have logged a WARNING before it crashed.
+  const hasCrashed = output.includes('Traceback (most recent call last):');
+  return exitCode === 1 && isPlugin && !hasCrashed ? 'warning' : 'critical';
 }
 
 const startErrors: Readonly<Record<string, string>> = {

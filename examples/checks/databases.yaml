@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../config.schema.json
 # Checks that find a server which accepts connections, but does no work. A `tcp` check would pass.
 # Log in as an ordinary user, and by the same route as the application.
-# These programs exit with 1 after a failure, so each check needs `warning_exit_codes: []`.
+# `warning_exit_codes: []` is for programs that can call a failure a warning, or print an unrelated WARNING before it.
 enable_local_script_checks: true
 
 checks:
@@ -27,7 +27,6 @@ checks:
     name: Redis accepts writes
     args: [redis-cli, -e, set, rollcall-check, "1", ex, "60"]
     # env: { REDISCLI_AUTH: "${file:/etc/rollcall/redis.password}" }
-    warning_exit_codes: []
     interval: 30s
     timeout: 10s
 

@@ -31,7 +31,6 @@ checks:
   - id: last-backup
     name: last night's backup was written
     file_age: /var/backups/latest.dump
-    affects_discovery: false # only notifies: the services of this host stay in DNS
     warning: 26h
     critical: 50h
     interval: 10m
@@ -41,7 +40,6 @@ checks:
     http: https://www.example.org/
     interval: 30s
     failures_before_critical: 2
-    affects_discovery: false
 
   - id: certificate
     name: the certificate is renewed in time
@@ -51,4 +49,3 @@ checks:
     recovery_interval: 20s
     failures_before_critical: 2
     depends_on: [{ check: home }] # an outage of the website is notified only once
-    affects_discovery: false

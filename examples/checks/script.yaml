@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=../config.schema.json
-# Script checks. Exit code 0 is passing, 1 is warning, every other one is critical, as in Nagios plugins. Standard output becomes
+# Script checks. Exit code 0 is passing, and every other one is critical, except for the warning of a Nagios plugin. Standard output becomes
 # the output of the check. `args` runs without a shell.
 #
 # Script checks are disabled by default. This enables those in configuration files, but not those of API clients.
@@ -15,5 +15,4 @@ checks:
   - id: backup
     name: last night's backup is there
     args: [/bin/sh, -c, 'find /var/backups -name "*.dump" -mtime -1 | grep -q .']
-    warning_exit_codes: [] # this is no Nagios plugin, so exit code 1 is critical too
     interval: 1h

@@ -24,7 +24,7 @@ services:
       timeout: 500ms
 
 checks:
-  # Exit code 0 is passing, 1 warning, anything else critical; standard output becomes the output of the check.
+  # Exit code 0 is passing, 1 is a warning here, and anything else is critical; standard output becomes the output of the check.
   - id: disk-root
     name: root file system has room
     args:
@@ -34,6 +34,7 @@ checks:
         used=$(df -P / | awk 'NR == 2 { sub("%", "", $5); print $5 }')
         echo "$used % of / is used"
         if [ "$used" -ge 99 ]; then exit 2; elif [ "$used" -ge 97 ]; then exit 1; fi
+    warning_exit_codes: [1]
     interval: 5s
     timeout: 2s
 

@@ -1,22 +1,18 @@
 # Reports what check-hardware.service has found as root. See docs/how-to/monitor-hosts.md#watch-the-hardware.
-# With affects_discovery: false, a fault only notifies, and the services of this host stay in DNS.
 enable_local_script_checks: true
 
 checks:
   - id: thin-pools
     name: LVM thin pools
     args: [/usr/local/bin/check-hardware, show, thin-pools]
-    affects_discovery: false
     interval: 1m
 
   - id: lvm-raid
     name: LVM RAID
     args: [/usr/local/bin/check-hardware, show, lvm-raid]
-    affects_discovery: false
     interval: 1m
 
   - id: smart
     name: health of the disks (SMART)
     args: [/usr/local/bin/check-hardware, show, smart]
-    affects_discovery: false
     interval: 1m

@@ -24,8 +24,6 @@ interface Options extends SharedOptions {
 /** Maximum size of the output of one check run. It equals an agent's default `check_output_max_size`. */
 const outputBytesMax = 4_096;
 const repeatMax = 10_000;
-const exitCodeNote =
-  "note: a script's exit code 1 is only a warning, and 2 is a failure. With warning_exit_codes: [], 1 is a failure too.\n";
 
 export function command(io: Io): Command {
   const check = new Command().usage('test|run …');
@@ -79,15 +77,8 @@ async function test(target: string, options: Options, io: Io): Promise<void> {
     // Stopping the sandbox also kills processes that a script has left behind.
     await ports.sandbox.stop();
   }
-  // Also said of a script that passes, because most programs exit with 1 when they fail.
-  const tested = definition ? [definition] : file.checks.flatMap((check) => check.definition ?? []);
-  if (tested.some(hasDefaultExitCodes)) await io.printError(exitCodeNote);
   if (id === '' && errors.length > 0) throw new Exit(exitFailed, 'only the valid checks were tested');
   if (!hasPassed) throw new Exit(exitFailed);
-}
-
-function hasDefaultExitCodes({ spec }: CheckDefinition): boolean {
-  return (spec.type === 'script' || spec.type === 'docker') && spec.warningExitCodes === undefined;
 }
 
 /**

@@ -3,6 +3,7 @@ import { chmod, rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { messageOf } from '../../../proto/errors.ts';
 import { yamlOf } from '../../config/convert.ts';
+import { withConsulKeys } from '../../config/definitions/consul-checks.ts';
 import { loadConfig, readTree } from '../../config/load.ts';
 import { Problems } from '../../config/problems.ts';
 import { readConfigFiles } from '../../config/sources/files.ts';
@@ -25,7 +26,8 @@ const copiedKeys =
  */
 export async function copyConfig(path: string, configDir: string, io: Io): Promise<void> {
   const problems = new Problems();
-  const trees = (await readConfigFiles([path], problems)).flatMap((file) => readTree(file, problems) ?? []);
+  const files = await readConfigFiles([path], problems);
+  const trees = files.flatMap((file) => readTree(file, problems) ?? []);
   await reportProblems(problems.sorted([]), io);
   const leftOut: string[] = [];
   const copied = (tree: SourceObject, prefix: string): SourceObject =>
@@ -43,7 +45,7 @@ export async function copyConfig(path: string, configDir: string, io: Io): Promi
   const kept = copied(mergeLayers([map([], placeOfSource(path)), ...trees]), '');
   // `init` and `enroll` turn access control on only after they have validated a default token.
   const enabled = fromPlain(kept.entries.has('acl') ? { acl: { enabled: true } } : {}, kept.at);
-  const extra = mergeLayers([kept, enabled as SourceObject]);
+  const extra = mergeLayers([withConsulKeys(kept, files), enabled as SourceObject]);
   await reportProblems((await loadConfig({ paths: [], flags: {}, partial: true, extra })).problems, io);
   const [file, draft] = [join(configDir, 'consul.yaml'), join(configDir, '.consul.yaml')];
   try {

@@ -10,7 +10,6 @@ import { addressesOf, portsOf, type Server } from './servers.ts';
 const tlsPorts = [465, 993, 995];
 /** From here on, the kernel gives out ports to programs that ask for any, so they change at each start. */
 const firstRandomPort = 32_768;
-const scriptKeys = { warning_exit_codes: [], timeout: '10s' };
 const handshakeKeys = { tcp_use_tls: true, tls_skip_verify: true };
 
 /** Returns the id of the program's own check, if it has one. */
@@ -52,7 +51,7 @@ async function proposeAnswer(section: Section, program: Program) {
   const candidates = new Map<CheckKeys, Script>();
   for (const script of allowsScripts ? program.scripts : [])
     for (const values of placesOf(script, server)) {
-      const keysOf = (line: string[]) => ({ args: line.map((arg) => values[arg] ?? arg), ...scriptKeys });
+      const keysOf = (line: string[]) => ({ args: line.map((arg) => values[arg] ?? arg), timeout: '10s' });
       if (script.onlyIf && (await probes.run(keysOf(script.onlyIf))).status !== 'passing') continue;
       candidates.set(keysOf(script.args), script);
     }

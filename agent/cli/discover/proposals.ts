@@ -96,7 +96,6 @@ export class ProposalFile {
       interval,
       ...(parents.length === 0 ? alone : { ...dependent, depends_on: parents.map((check) => ({ check })) }),
       recovery_interval: '20s',
-      affects_discovery: false,
     };
     const above = comments.filter((text) => text !== false).map(comment);
     const lines = [...above, ...toCompactYaml([check]).trimEnd().split('\n')];

@@ -5,6 +5,7 @@
  */
 
 import { runsPrograms } from '../../../proto/schema/check-type-table.ts';
+import type { DecodeOptions } from '../../../proto/schema/definitions/decode.ts';
 import {
   type CheckDefinition,
   type DefinitionProblem,
@@ -50,19 +51,13 @@ export function readDefinitions(
 ): Definitions {
   const read = readList(tree, 'services', parseServiceDefinition, problems);
   const services = onePerId(read, 'service', problems);
-  const alone = withDefaultsMarked(readList(tree, 'checks', parseCheckDefinition, problems), options);
+  const alone = withDefaultsMarked(readList(tree, 'checks', parseHostCheck, problems), options);
   const all = [...alone, ...services.flatMap(checksOf)];
   const checks = onePerId(all, 'check', problems, (one, other) => one.serviceId === other.serviceId);
   const kept = new Map(checks.map((placed) => [placed.definition, runnableDefinition(placed)]));
   if (options.complete) reportUnknownServices(alone, services, problems);
   reportForbiddenScripts(tree, checks, options, problems);
   const definitions = services.map(({ definition }) => definition);
-  // A failing node check takes all services of the host out of DNS, which deserves a warning only if the host
-  // has services. If only some files are validated, the services may be in other files. Assume so for YAML
-  // files, but warn about Consul's files only if a service is known.
-  const mayHideServices = ({ tree }: Placed<CheckDefinition>) =>
-    services.length > 0 || (!options.complete && /\.ya?ml$/.test(tree.at.file));
-  suggestNotifyOnly(alone.filter(mayHideServices), problems);
   reportDependencies(checks, definitions, options.complete, problems);
   return {
     checks: alone.flatMap(({ definition }) => kept.get(definition) ?? []),
@@ -71,6 +66,13 @@ export function readDefinitions(
       checks: definition.checks.flatMap((check) => kept.get(check) ?? []),
     })),
   };
+}
+
+/** A check without a service only notifies by default, because its failure says nothing about the services. */
+function parseHostCheck(value: unknown, options: DecodeOptions): ParsedDefinition<CheckDefinition> {
+  const parsed = parseCheckDefinition(value, options);
+  if (!parsed.ok || parsed.definition.serviceId !== '') return parsed;
+  return { ...parsed, definition: { affectsDiscovery: false, ...parsed.definition } };
 }
 
 /**
@@ -92,10 +94,7 @@ function withDefaultsMarked(
 function readList<Definition>(
   tree: SourceObject,
   key: string,
-  parse: (
-    value: unknown,
-    options: { numericDurations: 'nanoseconds' | 'refused' },
-  ) => ParsedDefinition<Definition>,
+  parse: (value: unknown, options: DecodeOptions) => ParsedDefinition<Definition>,
   problems: Problems,
 ): Placed<Definition>[] {
   const list = valueAt(tree, [key]);
@@ -218,25 +217,5 @@ function reportForbiddenScripts(
     const setting = 'enable_local_script_checks: true';
     if (options.complete) problems.error(tree.at, path, `runs a program, which is off: set ${setting}`);
     else problems.warning(tree.at, path, `runs a program, which an agent refuses unless it has ${setting}`);
-  }
-}
-
-/**
- * Minimum TTL at which a TTL check is assumed to monitor a periodic job. A failure of such a check says
- * little about the host's health.
- */
-const jobTtlMs = 60 * 60_000;
-
-function suggestNotifyOnly(checks: ReadonlyArray<Placed<CheckDefinition>>, problems: Problems): void {
-  for (const { definition, tree, path } of checks) {
-    const { spec, cron, serviceId, affectsDiscovery } = definition;
-    const isJob =
-      cron !== null || spec.type === 'file_age' || (spec.type === 'ttl' && spec.ttlMs >= jobTtlMs);
-    if (!isJob || serviceId !== '' || affectsDiscovery !== undefined) continue;
-    problems.warning(
-      tree.at,
-      path,
-      'can take all services of this host out of DNS: set affects_discovery: false if it should only notify, or true if that is intended',
-    );
   }
 }

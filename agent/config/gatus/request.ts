@@ -141,12 +141,16 @@ function httpKeys(endpoint: Endpoint, skip: Skip): Keys {
   if (graphql) addDefault('Content-Type', 'application/json');
   // As in Consul, an HTTP check asks for text/plain in its `Accept` header by default. Gatus does not, so the
   // check must override that header or it could get a different body.
-  if (conditions.some((text) => /\[BODY\]/i.test(text))) addDefault('Accept', '*/*');
+  const readsBody = conditions.some((text) => /\[BODY\]/i.test(text));
+  if (readsBody) addDefault('Accept', '*/*');
+  const { method = 'GET' } = endpoint;
   return {
     http: url,
-    method: endpoint.method === 'GET' ? undefined : endpoint.method,
+    method: method === 'GET' && !body && !graphql ? undefined : method,
     header: header.size === 0 ? undefined : Object.fromEntries(header),
     body: graphql ? JSON.stringify({ query: body }) : body || undefined,
+    // Gatus reads the body only for a condition on it.
+    allow_incomplete_body: !readsBody || undefined,
     disable_redirects: client['ignore-redirect'] || undefined,
     dns_server: client['dns-resolver']?.replace(/^(?:tcp|udp):\/\//, '') || undefined,
     proxy: client['proxy-url'] || undefined,

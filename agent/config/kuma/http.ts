@@ -36,7 +36,7 @@ export function httpKeys(monitor: Monitor, note: Note, kuma: Kuma): Keys {
     );
   return {
     http: monitor.url.trim(),
-    method: method === 'GET' ? undefined : method,
+    method: method === 'GET' && !hasBody ? undefined : method,
     // The monitor's own headers win, also in another case.
     header: Object.fromEntries(new Map(headers.map((header) => [header[0].toLowerCase(), header])).values()),
     body: hasBody ? bodyOf(monitor) : undefined,

@@ -95,6 +95,11 @@ export function parseConfigText(
   );
 }
 
+/** Whether a file has one of Consul's formats. */
+export function isHclOrJson({ path, text }: { readonly path: string; readonly text: string }): boolean {
+  return /\.(hcl|json)$/.test(path) || looksLikeHcl(text);
+}
+
 function restoreSpelling(document: Document): void {
   visit(document, {
     Scalar(_, node) {

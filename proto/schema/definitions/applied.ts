@@ -86,7 +86,7 @@ export const appliedInputs = {
         .optional()
         .describe('The default check of the package that stops on the hosts that run this check.'),
     })
-    .describe('A check for many hosts. Unlike a local check, it has affects_discovery: false by default.'),
+    .describe('A check for many hosts. It has affects_discovery: false by default, also with a service.'),
   targets: z
     .strictObject({
       ...nodeKeys,

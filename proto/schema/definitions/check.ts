@@ -121,7 +121,7 @@ const commonKeys = {
     .boolean()
     .optional()
     .describe(
-      'With false, a failure of the check still causes a notification, but removes no service from DNS answers or from the results of `?passing`. Default: true, except for a check with a pattern such as `disk: "*"`.',
+      'With true, a failure removes the service of the check, or else all services of its host, from DNS answers and from the results of `?passing`. With false, it only notifies. Default: true for a check of a service or a target, unless it has a pattern such as `disk: "*"`.',
     ),
   once_per_site: z
     .boolean()
@@ -195,8 +195,8 @@ export interface CheckDefinition {
   readonly outputBytesMax: number | null;
   readonly deregisterServiceAfterMs: number | null;
   /**
-   * The values of `start_period` and `affects_discovery`. Each is missing unless the definition sets it,
-   * except that `affectsDiscovery` defaults to false for a check with a pattern.
+   * The values of `start_period` and `affects_discovery`. A missing `affectsDiscovery` means true, so
+   * whatever reads a check that only notifies by default sets it to false.
    */
   readonly startPeriodMs?: number;
   readonly affectsDiscovery?: boolean;

@@ -94,7 +94,7 @@ export const http = checkTypeSchema({
       body: raw.body ?? '',
       followRedirects: !(raw.disable_redirects ?? false),
       ...(raw.cache_bust && { bustsCache: true }),
-      ...(raw.allow_incomplete_body && { allowsIncompleteBody: true }),
+      ...(raw.allow_incomplete_body !== undefined && { allowsIncompleteBody: raw.allow_incomplete_body }),
       ...(proxy !== '' && { proxy: proxy === 'none' ? null : proxy }),
       ...(raw.dns_server && { nameServer: endpointField('dns_server', raw.dns_server, refuse, 53) }),
       tls: tlsSettings(raw, refuse),

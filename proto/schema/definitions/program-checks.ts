@@ -28,7 +28,9 @@ const args = z.array(z.string()).optional().describe('Program and arguments; no 
 const warningExitCodes = z
   .array(z.int().min(1).max(255))
   .optional()
-  .describe('Exit codes that are a warning; default: [1]. With [], every code except 0 is critical.');
+  .describe(
+    'Exit codes that are a warning. Every other code except 0 is critical. Default: 1, if the first line of the output has the word WARNING, or the program is in the folder of the Nagios plugins.',
+  );
 
 export const script = checkTypeSchema({
   type: 'script',

@@ -1,0 +1,32 @@
+/**
+ * The defaults in which Consul differs from rollcall. Consul's users and libraries rely on them, so a check from
+ * an HCL or JSON file of an agent, or from Consul's HTTP API, gets them as explicit settings.
+ */
+import type { CheckDefinition } from './definitions.ts';
+
+/** Returns the keys that give a check Consul's meaning. A key that the check sets itself wins. */
+export function consulKeysFor({ spec, serviceId, affectsDiscovery = true }: CheckDefinition): {
+  warning_exit_codes?: number[];
+  allow_incomplete_body?: true;
+  method?: string;
+  affects_discovery?: true;
+} {
+  return {
+    ...((spec.type === 'script' || spec.type === 'docker') && { warning_exit_codes: [1] }),
+    ...(spec.type === 'http' && !spec.assertion && { allow_incomplete_body: true }),
+    // Consul has no `assert.body`, so `body` is meant to be sent.
+    ...(spec.type === 'http' && spec.body !== '' && { method: spec.method }),
+    ...(serviceId === '' && affectsDiscovery && { affects_discovery: true }),
+  };
+}
+
+/**
+ * Adds these keys to a parsed check of the HTTP API, which may have been saved without them. Parsing has already
+ * given it the values of the other two keys.
+ */
+export function withConsulMeaning(definition: CheckDefinition): CheckDefinition {
+  const { warning_exit_codes: warningExitCodes, allow_incomplete_body: allowsIncompleteBody } =
+    consulKeysFor(definition);
+  const added = warningExitCodes ? { warningExitCodes } : allowsIncompleteBody && { allowsIncompleteBody };
+  return added ? { ...definition, spec: { ...added, ...definition.spec } } : definition;
+}
