@@ -30,6 +30,8 @@ export interface AgentConfig extends ValuesOf<typeof settings> {
   readonly keyHashes: Readonly<Record<string, string>>;
   /** The warnings about the files, one line each. */
   readonly warnings: readonly string[];
+  /** Those warnings that only a start tolerates, and that a reload would refuse. */
+  readonly refusals: readonly string[];
   /** Describes each setting: whether it is secret, and whether a change needs a restart. */
   readonly settingTable: readonly SettingInfo[];
 }

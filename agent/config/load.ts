@@ -58,7 +58,7 @@ export interface LoadRequest {
   readonly addsHostChecks?: boolean;
   /** True if a command is about to add the keys of enrollment, which other keys may then rely on. */
   readonly isEnrolling?: boolean;
-  /** True if an agent starts. A check that cannot read the file of a secret is then a warning, and no error. */
+  /** True if an agent starts. A refused check, or one that cannot read the file of a secret, is then only a warning. */
   readonly isStarting?: boolean;
 }
 
@@ -83,7 +83,7 @@ export async function loadConfig(
   host: HostFacts = thisHost(),
   network: HostNetwork = hostNetwork(),
 ): Promise<LoadResult> {
-  const problems = new Problems();
+  const problems = new Problems({ isStarting: request.isStarting === true });
   const dev = request.flags.dev === true;
 
   const files = await readConfigFiles(request.paths, problems);
@@ -133,6 +133,7 @@ export async function loadConfig(
     dev,
     folder,
     warnings: sorted.map(formatProblem),
+    refusals: sorted.filter(({ isRefused }) => isRefused).map(formatProblem),
     configPaths: request.paths,
     fileHashes: hashesOf(files),
     addressChoice: advertised.choice,

@@ -10,10 +10,23 @@ export interface Problem {
   readonly message: string;
   /** The key that was probably meant, or ''. */
   readonly suggestion: string;
+  /** Set by `Problems.refusal`. */
+  readonly isRefused?: true;
 }
 
 export class Problems {
   readonly #found: Problem[] = [];
+  readonly #isStarting: boolean;
+
+  constructor({ isStarting = false } = {}) {
+    this.#isStarting = isStarting;
+  }
+
+  /** Reports an error in a definition that can run, which is only a warning when an agent starts. */
+  refusal(at: Place, path: Path, message: string): void {
+    const level = this.#isStarting ? 'warning' : 'error';
+    this.#found.push({ level, at, key: formatPath(path), message, suggestion: '', isRefused: true });
+  }
 
   error(at: Place, path: Path, message: string, suggestion = ''): void {
     this.#found.push({ level: 'error', at, key: formatPath(path), message, suggestion });
@@ -24,7 +37,8 @@ export class Problems {
   }
 
   addAll(other: Problems): void {
-    this.#found.push(...other.#found);
+    for (const found of other.#found)
+      this.#found.push(found.isRefused && this.#isStarting ? { ...found, level: 'warning' } : found);
   }
 
   get failed(): boolean {

@@ -21,6 +21,8 @@ export interface ResolveOptions {
   readonly fileHashes?: AgentConfig['fileHashes'];
   /** Warnings about the files, one line each. Default: none. */
   readonly warnings?: readonly string[];
+  /** Default: none. */
+  readonly refusals?: AgentConfig['refusals'];
   /** How the advertised address was chosen. Default: null. */
   readonly addressChoice?: AddressChoice | null;
 }
@@ -40,6 +42,7 @@ export function resolveConfig(
     keyHashes: keyHashesOf(tree),
     addressChoice: options.addressChoice ?? null,
     warnings: options.warnings ?? [],
+    refusals: options.refusals ?? [],
     settingTable,
   });
 }

@@ -38,6 +38,7 @@ export class AgentChecks {
   /** The last report of each built-in check, keyed by check id. */
   readonly #reports = new Map<string, LastReport>();
   readonly #recoveryTimers = new Map<string, Timer>();
+  readonly #configProblems = new Map<string, string>();
 
   constructor(clock: Clock, state: LocalState) {
     this.#clock = clock;
@@ -59,6 +60,13 @@ export class AgentChecks {
     const row = this.#state.check(builtInChecks.nameConflict.id);
     const isFailing = row?.status === 'warning' || row?.status === 'critical';
     return isFailing && isAboutSecondAgent(row.id, labelsOf(row));
+  }
+
+  /** Reports a problem of one part of the configuration, or with null its end. All parts share one check. */
+  reportConfig(part: 'files' | 'watches', problem: string | null): void {
+    if (problem === null) this.#configProblems.delete(part);
+    else this.#configProblems.set(part, problem);
+    this.report('config', [...this.#configProblems.values()].join('\n') || null, 'warning');
   }
 
   /** Reports a problem on a built-in check. Pass null as `problem` when the problem is solved. */

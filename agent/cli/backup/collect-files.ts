@@ -57,7 +57,9 @@ export async function readConfiguration(configDir: string, io: Io): Promise<Serv
     { paths: [configDir], flags: {}, partial: true },
     { ...host, read },
   );
-  const errors = problems.filter(({ level }) => level === 'error').map(formatProblem);
+  const errors = problems
+    .filter(({ level, isRefused }) => level === 'error' && !isRefused)
+    .map(formatProblem);
   return { settings: toPlain(tree) as Record<string, unknown>, errors, references };
 }
 

@@ -149,7 +149,9 @@ async function findReceiver(
     for (const problem of found) await print(problem);
     if (found.length > 0) throw new Exit(exitFailed, 'nothing was sent');
   };
-  const errors = problems.filter(({ key, level }) => level === 'error' && /^(notify|$)/.test(key));
+  const errors = problems.filter(
+    ({ key, level, isRefused }) => level === 'error' && !isRefused && /^(notify|$)/.test(key),
+  );
   // A warning about the same key often has the reason for an error, such as a variable that is not replaced.
   await printAll(problems.filter((each) => errors.some(({ key }) => key === each.key)));
   const settings = (plainAt(tree, ['notify']) ?? {}) as NotifySettings;

@@ -137,7 +137,7 @@ export function report(
   const unknown = found.message.startsWith(unknownKeyText);
   const at = unknown ? placeOfKey(item, found.path) : placeOfValue(item, found.path);
   const key = at.path?.[0] === 'defaults' ? at.path : [...path, ...found.path];
-  problems[level](at, key, found.message, found.suggestion);
+  problems[found.isRefused ? 'refusal' : level](at, key, found.message, found.suggestion);
 }
 
 function checksOf(service: Placed<ServiceDefinition>): Placed<CheckDefinition>[] {

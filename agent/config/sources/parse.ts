@@ -29,6 +29,7 @@ import {
   type SourceObject,
   scalar,
 } from './source-tree.ts';
+import { reportYamlMistakes } from './yaml-mistakes.ts';
 
 /**
  * Limits for nesting and for the number of nodes after aliases are expanded. They stop files that expand to a
@@ -69,6 +70,11 @@ export function parseConfigText(
     return { file, line, column: col };
   };
   if (isJson && !checkJson(file, text, placeAt, problems)) return undefined;
+  const pasted = findPastedText(text, document);
+  if (pasted !== null) {
+    problems.error(placeAt(pasted.position), [], pasted.message);
+    return undefined;
+  }
   for (const error of document.errors) {
     const advice = indentationAdvice(error);
     problems.error(placeAt(error.pos[0]), [], syntaxMessage(error.code, advice ?? error.message));
@@ -87,6 +93,7 @@ export function parseConfigText(
     return undefined;
   }
   if (keepSpelling) restoreSpelling(document);
+  else if (!isJson) reportYamlMistakes(document, text, placeAt, problems);
   return new Walk(document, placeAt, problems).map(
     document.contents,
     placeAt(document.contents.range?.[0] ?? 0),
@@ -115,6 +122,27 @@ function restoreSpelling(document: Document): void {
 function looksLikeHcl(text: string): boolean {
   const first = text.split(/\r?\n/).find((line) => !/^\s*((#|\/\/).*)?$/.test(line));
   return first !== undefined && /^\s*"?[A-Za-z_][\w-]*"?\s*(=\s*\S|("[^"]*"\s*)?\{)/.test(first);
+}
+
+/** Finds what a copy from a web page or a chat has brought along. The parser would blame the indentation. */
+function findPastedText(text: string, document: Document): { position: number; message: string } | null {
+  const hasErrors = document.errors.length > 0 || !isMap(document.contents);
+  const fence = /^(?:```|~~~)/m.exec(text);
+  if (fence !== null && hasErrors)
+    return { position: fence.index, message: 'this line is a code fence of Markdown: delete it' };
+  const space = /(?:^ *(?:-|(?:- +)?[\w-]+:)?|[{,] *[\w-]+:)[\u00a0\u2007\u202f]/m.exec(text);
+  if (space === null) return null;
+  // Without a syntax error, the space may be a part of a text, or else has made a key of more than a word.
+  let isInKey = false;
+  visit(document, {
+    Scalar(role, { value, type }) {
+      const start = role === 'key' ? /^\u00a0|:\u00a0/ : /^\w+:\u00a0/;
+      isInKey ||= type === 'PLAIN' && start.test(String(value));
+    },
+  });
+  if (!hasErrors && !isInKey) return null;
+  const message = 'this is a no-break space, which YAML reads as a letter: replace each with a normal space';
+  return { position: space.index + space[0].length - 1, message };
 }
 
 function syntaxMessage(code: string, message: string): string {

@@ -129,9 +129,15 @@ export function startChecks(
   slowLink?: SlowLink,
 ): void {
   local.start(current.config, fleet.fleetChecks);
+  local.services.agentChecks.reportConfig('files', refusalsText(current.config));
   fleet.start(slowLink);
   void siteChecks.run();
   host.onDiskProblem?.((problem) => local.services.agentChecks.report('disk', problem));
+}
+
+function refusalsText({ refusals }: AgentContext['config']): string | null {
+  if (refusals.length === 0) return null;
+  return `${refusals.join('\n')}\nThe checks run as they are written. Correct them, and run \`sudo rollcall reload\`.`;
 }
 
 /**

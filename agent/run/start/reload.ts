@@ -36,6 +36,6 @@ export function makeReloader(
       return { items, ...difference, live, ...(warnings.length > 0 && { warnings }) };
     },
     // Nothing has stopped working, because the agent continues with its last valid configuration.
-    report: (problem) => local.services.agentChecks.report('config', problem, 'warning'),
+    report: (problem) => local.services.agentChecks.reportConfig('files', problem),
   });
 }

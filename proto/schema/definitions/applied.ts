@@ -7,6 +7,7 @@ import * as z from 'zod';
 import { isHost } from '../../parse/address.ts';
 import { hasLiteralSecret } from '../../secrets/literal-secrets.ts';
 import { parseCron } from '../../time/cron.ts';
+import { formatPath } from '../../wording/key-path.ts';
 import { findTitleError, titleLengthMax } from '../../wording/node-title.ts';
 import { type AppliedRight, referencesIn, rightsNeeded } from '../applied-rights.ts';
 import { boundedName } from '../bounded.ts';
@@ -151,16 +152,21 @@ export interface Distributed {
   readonly hasSecret?: true;
 }
 
+interface WithRefusal {
+  /** The first reason why the definition cannot be submitted, although it can run. See `isRefused`. */
+  readonly refusal?: string;
+}
+
 interface WithReceivers {
   /** Names of receivers that are told, and `!NAME` for default receivers that are not. Missing if empty. */
   readonly receivers?: readonly string[];
 }
 
-export interface FleetCheck extends FleetCheckDefinition, Distributed, WithReceivers {
+export interface FleetCheck extends FleetCheckDefinition, Distributed, WithReceivers, WithRefusal {
   readonly name: string;
 }
 
-interface AppliedNode extends WithReceivers {
+interface AppliedNode extends WithReceivers, WithRefusal {
   readonly name: string;
   readonly title?: string;
   readonly meta: Readonly<Record<string, string>>;
@@ -231,9 +237,11 @@ export function parseAppliedDefinition<Kind extends DefinitionKind>(
   if (found.errors.length > 0) return { ok: false, errors: found.errors };
   // Only a valid definition is searched, because an invalid one can be nested to any depth.
   const hasSecret = kind !== 'cron_jobs' && (hasLiteralSecret(value) || hasArguments(definition!));
+  const refused = found.warnings.find(({ isRefused }) => isRefused);
+  const refusal = refused && `${formatPath(refused.path)} ${refused.message}`;
   return {
     ok: true,
-    definition: { ...definition!, ...(hasSecret && { hasSecret }) },
+    definition: { ...definition!, ...(hasSecret && { hasSecret }), ...(refusal && { refusal }) },
     warnings: found.warnings,
   };
 }

@@ -283,8 +283,11 @@ export function buildCheck(
   for (const [key, message] of unusedKeys(spec, isGiven(raw.cron))) {
     if (isGiven(raw[key as keyof CheckInput])) refuse(key, message);
   }
-  const mistake = found.errors.length === errorsBefore ? likelyMistake(spec) : null;
-  if (mistake !== null) found.warnings.push(problem(place(mistake[0]), mistake[1]));
+  const mistake = found.errors.length === errorsBefore ? likelyMistake(spec, isGiven(raw.method)) : null;
+  if (mistake !== null) {
+    const { key, message, isRefused } = mistake;
+    found.warnings.push({ ...problem(place(key), message), ...(isRefused && { isRefused }) });
+  }
   const failuresBeforeCritical = Math.max(1, raw.failures_before_critical ?? 1);
   const failuresBeforeWarning = Math.max(1, raw.failures_before_warning ?? failuresBeforeCritical);
   if (failuresBeforeWarning > failuresBeforeCritical) {

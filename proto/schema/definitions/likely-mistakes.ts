@@ -1,6 +1,8 @@
 /** Finds settings of a check that are valid, but that hardly do what their author wants. */
 import { hasUnencodedPassword } from '../../secrets/secrets.ts';
 import type { CheckSpec } from './check-types.ts';
+import { commandMistake } from './command-mistakes.ts';
+import type { Path } from './problem.ts';
 
 const unencodedPassword =
   'has an @ after the host. In a password, write @ as %40, / as %2F, ? as %3F and # as %23. In a path, write @ as %40';
@@ -11,28 +13,41 @@ const unencodedPassword =
 const freePercentMax = 30;
 const shellOperator = /^(\||\|\||&&|2?>>?|2>&1)$/;
 
-/** Returns the key and the text of a warning about a check, or null if nothing looks wrong. */
-export function likelyMistake(spec: CheckSpec): readonly [key: string, message: string] | null {
-  if (spec.type === 'http' && hasUnencodedPassword(spec.url)) return ['http', unencodedPassword];
-  if (spec.type === 'http' && spec.body !== '' && spec.method.toUpperCase() === 'GET')
-    return ['body', 'is sent with the GET request: to search the response, use assert.body'];
+export interface Mistake {
+  readonly key: string | Path;
+  readonly message: string;
+  /** Set if the check could pass for ever, and its author can say what was meant. See `DefinitionProblem`. */
+  readonly isRefused?: boolean;
+}
+
+/** Returns null if nothing looks wrong. `hasMethod` tells whether the definition has the key `method`. */
+export function likelyMistake(spec: CheckSpec, hasMethod: boolean): Mistake | null {
+  if (spec.type === 'http' && spec.body !== '' && spec.method.toUpperCase() === 'GET') {
+    const message = 'is sent with the GET request: to search the response, use assert.body';
+    if (hasMethod) return { key: 'body', message };
+    return { key: 'body', message: `${message}. To send it, set method`, isRefused: true };
+  }
+  if (spec.type === 'http' && hasUnencodedPassword(spec.url))
+    return { key: 'http', message: unencodedPassword };
   if (spec.type === 'disk' || spec.type === 'memory') {
     const key = spec.criticalPercent <= freePercentMax ? 'critical' : 'warning';
     const percent = spec[`${key}Percent`];
     if (percent > freePercentMax) return null;
-    return [
+    return {
       key,
-      `is reached when ${percent} % is used: for "less than ${percent} % free", write ${100 - percent}%`,
-    ];
+      message: `is reached when ${percent} % is used: for "less than ${percent} % free", write ${100 - percent}%`,
+    };
   }
   if (spec.type !== 'script' && spec.type !== 'docker') return null;
+  const ofCommand = commandMistake(spec);
+  if (ofCommand !== null) return ofCommand;
   const [program = '', script = ''] = spec.args;
   if (isCommandLine(program) || spec.args.some((arg) => shellOperator.test(arg)))
-    return ['args', `looks like a command line, but no shell reads it: ${argsAdvice}`];
+    return { key: 'args', message: `looks like a command line, but no shell reads it: ${argsAdvice}` };
   // Scripts are never stored in `/`, so a check with a relative path would always be critical.
   const relative = /^[^/$]+\//.test(program) ? program : /^\.\.?\//.test(script) ? script : undefined;
   if (spec.type !== 'script' || spec.cwd !== '/' || relative === undefined) return null;
-  return ['args', `${relative} is relative to /: use the absolute path, or set cwd`];
+  return { key: 'args', message: `${relative} is relative to /: use the absolute path, or set cwd` };
 }
 
 /** How to write `args`, for someone who has written a whole command line. */

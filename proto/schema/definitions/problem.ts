@@ -16,6 +16,12 @@ export interface DefinitionProblem {
   readonly suggestion?: string;
   /** Response body of Consul for this error, or our own message if Consul has none. */
   readonly consul: string;
+  /**
+   * Makes a warning an error for whoever submits the definition: `validate`, `reload`, `apply` and the form. At a
+   * start and in stored data the definition still runs, and is reported as a problem. Use it for every new
+   * reason to refuse what was valid before, so that an upgrade stops no monitoring.
+   */
+  readonly isRefused?: boolean;
 }
 
 export type ParsedDefinition<Definition> =

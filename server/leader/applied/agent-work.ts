@@ -17,6 +17,7 @@ import { parsed } from '../../state/fsm/applied/definitions.ts';
 import { workTopics } from '../../state/fsm/applied/state.ts';
 import { isWithheld, withheldReason } from '../../state/fsm/applied/withheld.ts';
 import { isSelected } from '../../state/fsm/applied-selection.ts';
+import { parsedOrNull } from '../../state/fsm/parsed-rows.ts';
 import type { State } from '../../state/fsm/state.ts';
 
 /**
@@ -30,7 +31,7 @@ export function workIndex({ catalog }: Readonly<State>, node: string): number {
 /**
  * Returns the checks that the servers assign to this agent (`work`), and their digest. `work` is null if the
  * digest equals `known`, the digest that the agent already has. The digest is '' if there are no checks.
- * Throws PROTOCOL if this server cannot parse a definition.
+ * A definition that this server cannot parse is left out, and is reported as a problem elsewhere.
  */
 export function* workOf(
   state: Readonly<State>,
@@ -39,7 +40,9 @@ export function* workOf(
 ): Work<{ index: number; digest: string; work: AgentWork | null }> {
   // Read all rows before the first `yield`, because the state can change while this generator is paused.
   const index = workIndex(state, host.name);
-  const appliedRows = [...state.applied.fleet_checks.values()];
+  const appliedRows = [...state.applied.fleet_checks.values()].filter((row) =>
+    parsedOrNull('fleet_checks', row),
+  );
   const assignedRows = [...(state.agentTargets.get(host.name) ?? [])]
     .sort()
     .map((name) => state.applied.targets.get(name)!);
@@ -49,7 +52,8 @@ export function* workOf(
   );
   // A changed target keeps its former agents until the leader has planned again.
   const mayRead = yield* mapSliced(assignedRows, (row) => {
-    const target = parsed('targets', row);
+    const target = parsedOrNull('targets', row);
+    if (target === null) return false;
     return !target.hasSecret || (isSelected(target.select, host) && !isWithheld(state, target, host.name));
   });
   const targetRows = assignedRows.filter((_, at) => mayRead[at]);
@@ -75,7 +79,14 @@ export function* workOf(
 
 /** Returns what an agent gets of a fleet check. */
 export function distributedPartOf(whole: FleetCheck): FleetCheckDefinition {
-  const { name: _name, select: _select, hasSecret: _hasSecret, receivers: _receivers, ...check } = whole;
+  const {
+    name: _name,
+    select: _select,
+    hasSecret: _hasSecret,
+    receivers: _receivers,
+    refusal: _refusal,
+    ...check
+  } = whole;
   return check;
 }
 

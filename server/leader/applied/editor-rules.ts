@@ -63,6 +63,8 @@ export function parseSubmitted<Kind extends DefinitionKind>(
   if (errors.length > 0) return { ok: false, errors };
   const parsed = parseAppliedDefinition(kind, value);
   if (!parsed.ok) return parsed;
+  const refusals = parsed.warnings.filter(({ isRefused }) => isRefused);
+  if (refusals.length > 0) return { ok: false, errors: refusals };
   const { definition } = parsed;
   const addedHost = kind === 'targets' && hostToAdd(state, definition as Target, value, through);
   if (addedHost) {

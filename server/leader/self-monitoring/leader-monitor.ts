@@ -22,6 +22,7 @@ import { findWarnings, type MonitorContext } from './find-warnings.ts';
 import { sendHeartbeats } from './heartbeat.ts';
 import { findLimitWarnings } from './limit-warnings.ts';
 import { ProgressProbes } from './progress-probes.ts';
+import { findDefinitionWarnings } from './refused-definitions.ts';
 import { findSubscriberWarnings, recordCursorWaits } from './subscriber-warnings.ts';
 import { findMemberWarning } from './unknown-members.ts';
 import { plannedForWarning, warningUpdates } from './warning-events.ts';
@@ -74,6 +75,7 @@ export function startLeaderMonitor(
     if (!probes.hasProgress) return;
     forgetOldFailures(context);
     const ofLimits = await runSliced(leader.clock, findLimitWarnings(leader, probes.results));
+    const ofDefinitions = await runSliced(leader.clock, findDefinitionWarnings(leader));
     if (signal.aborted) return;
     await recordCursorWaits(leader, cursors);
     const ofSubscribers = findSubscriberWarnings(leader, cursors, leader.clock.nowMs() - startMs);
@@ -84,7 +86,13 @@ export function startLeaderMonitor(
     for (const { kind, output } of ofServers) {
       if (kind === 'config' && inherited.delete(output)) leader.logger.warn(output);
     }
-    await recordWarnings(leader, [...ofServers, ...ofLimits, ...ofSubscribers, ...ofMembers]);
+    await recordWarnings(leader, [
+      ...ofServers,
+      ...ofLimits,
+      ...ofSubscribers,
+      ...ofMembers,
+      ...ofDefinitions,
+    ]);
     sender.run(ofServers);
     const announcements = warningUpdates(leader.state(), leader.notify.config(), leader.clock.wallMs());
     if (announcements.length > 0)

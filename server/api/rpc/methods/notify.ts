@@ -102,7 +102,7 @@ export const notifyMethods = defineMethods(notifyRpc, {
         Configured: receivers.length > 0,
         Applied: context.notify.isApplied,
         Warnings: openWarnings(consensus.fsm.state)
-          .filter(({ kind }) => kind === 'config')
+          .filter(({ kind, subject }) => kind === 'config' && subject !== 'definitions')
           .map(({ output }) => output),
         Unnotified: [
           ...(unrouted.length === 0

@@ -18,7 +18,7 @@ export function namesOf({ kind, node, subject }: Pick<ServerWarning, 'kind' | 'n
     disk: 'Free space of data_dir',
     delivery: `Delivery to ${subject}`,
     notify: 'Notifications',
-    config: 'Configuration of notifications',
+    config: subject === 'definitions' ? 'Applied definitions' : 'Configuration of notifications',
     members: 'Gossip membership',
     remote: 'Link to the remote agents',
     uplink: 'Connection to the outside',

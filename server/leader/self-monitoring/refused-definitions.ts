@@ -1,0 +1,30 @@
+/** Warns of stored definitions that `rollcall apply` would refuse today, or that the leader cannot parse. */
+import { mapSliced } from '../../../proto/runtime/slices/lists.ts';
+import type { Work } from '../../../proto/runtime/slices/scheduler.ts';
+import { shortenedText } from '../../../proto/schema/bounded.ts';
+import { definitionKindNames, definitionKinds } from '../../../proto/schema/constants.ts';
+import { unreadableText } from '../../state/fsm/applied/definitions.ts';
+import type { AppliedRow } from '../../state/fsm/applied/state.ts';
+import type { WarningDraft } from '../../state/fsm/cluster/server-warnings.ts';
+import { parsedOrNull } from '../../state/fsm/parsed-rows.ts';
+import type { LeaderContext } from '../context.ts';
+import { draftOf } from './find-warnings.ts';
+
+export function* findDefinitionWarnings(leader: LeaderContext): Work<WarningDraft[]> {
+  const rows = definitionKinds.flatMap((kind) => [...leader.state().applied[kind].values()]);
+  const texts = (yield* mapSliced(rows, mistakeOf)).filter((text) => text !== '');
+  if (texts.length === 0) return [];
+  const { isOpen: _, ...draft } = draftOf(leader, 'config', 'definitions', leader.id);
+  // Every leader must arrive at the same text, because another text is a new warning.
+  return [{ ...draft, output: shortenedText.parse(texts.sort().join('\n')) }];
+}
+
+function mistakeOf(row: AppliedRow): string {
+  const definition = parsedOrNull(row.kind, row);
+  // An unreadable target or cron job already has a problem of its own.
+  if (definition === null) return row.kind === 'fleet_checks' ? unreadableText(row) : '';
+  const { refusal } = definition;
+  return refusal
+    ? `The ${definitionKindNames[row.kind]} "${row.name}" runs, but has an error: ${refusal}.`
+    : '';
+}
