@@ -166,7 +166,13 @@ async function load(): ReturnType<HostFacts['load']> {
 async function user(name: string): ReturnType<HostFacts['user']> {
   const isNumber = /^\d+$/.test(name);
   const entry = await findEntry('/etc/passwd', isNumber ? 2 : 0, name);
-  if (entry !== undefined) return { uid: Number(entry[2]), gid: Number(entry[3]), home: entry[5] ?? '/' };
+  if (entry !== undefined) {
+    const memberships = (await readEntries('/etc/group')).filter((each) =>
+      each[3]?.split(',').includes(entry[0]!),
+    );
+    const groups = memberships.map((each) => Number(each[2]));
+    return { uid: Number(entry[2]), gid: Number(entry[3]), home: entry[5] ?? '/', groups };
+  }
   return isNumber ? { uid: Number(name), gid: Number(name), home: '/' } : null;
 }
 
@@ -181,7 +187,10 @@ async function group(name: string): Promise<number | null> {
  * columns of that line.
  */
 async function findEntry(path: string, field: number, value: string): Promise<string[] | undefined> {
+  return (await readEntries(path)).find((fields) => fields[field] === value);
+}
+
+async function readEntries(path: string): Promise<string[][]> {
   const text = await readFile(path, 'utf8').catch(unlessOutOfFiles(''));
-  const entries = text.split('\n').map((line) => line.split(':'));
-  return entries.find((fields) => fields[field] === value);
+  return text.split('\n').map((line) => line.split(':'));
 }

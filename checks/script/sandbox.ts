@@ -14,6 +14,7 @@ import {
   defaultPath,
   interpreterOf,
   nullIfUnusable,
+  setprivPath,
   type VerifiedProgram,
   verifyProgram,
 } from './verify-program.ts';
@@ -90,6 +91,7 @@ type ExaminedProgram =
 interface Identity {
   readonly uid: number;
   readonly gid: number;
+  readonly groups: readonly number[];
   /** The user name, or '' if the definition only sets a group. */
   readonly name: string;
   readonly home: string;
@@ -142,6 +144,7 @@ export class Sandbox {
       outputBytesMax: context.outputBytesMax,
       signal: context.signal,
       ...(identity === null ? {} : { uid: identity.uid, gid: identity.gid }),
+      ...(identity?.groups.length ? { groups: identity.groups } : {}),
       ...(request.input === undefined ? {} : { input: request.input }),
       ...(request.nice === undefined ? {} : { nice: request.nice }),
       ...(request.limits === undefined ? {} : { limits: request.limits }),
@@ -254,7 +257,11 @@ export class Sandbox {
     if (user !== '' && account === null) return `there is no user "${user}" on this host`;
     const gid = group === '' ? account!.gid : await facts.group(group);
     if (gid === null) return `there is no group "${group}" on this host`;
-    return { uid: account?.uid ?? this.#options.uid, gid, name: user, home: account?.home ?? '' };
+    // An agent that is not root can only stay its own user, and keeps its groups.
+    const groups = (this.#options.uid === 0 && account?.uid !== 0 && account?.groups) || [];
+    if (groups.length > 0 && (await facts.file(setprivPath).catch(nullIfUnusable)) === null)
+      return `the groups of the user "${user}" need ${setprivPath}: install util-linux`;
+    return { uid: account?.uid ?? this.#options.uid, gid, groups, name: user, home: account?.home ?? '' };
   }
 
   #environment(

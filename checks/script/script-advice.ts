@@ -18,6 +18,8 @@ const notRun = [126, notFound];
 const shellError = 2;
 const sudoRefusal =
   /^sudo: .*(?:no new privileges|is required|command not found|must have a tty|effective uid is not 0|unable to execute)|^Sorry, user \S+ (?:is not allowed to execute|may not run sudo)|^\S+ is not in the sudoers file/m;
+const journalRefusal =
+  /^(?:No journal files were opened due to insufficient permissions|Hint: You are currently not seeing messages from other users and the system)\./m;
 
 /**
  * Returns a one-line explanation of why a script did not run, or '' if there is nothing to explain. It may
@@ -66,10 +68,11 @@ async function exists(path: string, facts: AdviceFacts): Promise<boolean> {
 
 /**
  * Whether the script failed before it checked anything, although its exit code looks like a normal result.
- * `sudo` exits with 1 (warning) when it refuses to run a command, and check_log 2.3.3 exits with 0 when it
- * cannot write.
+ * `sudo` exits with 1 when it refuses to run a command, and check_log 2.3.3 exits with 0 when it cannot
+ * write. A search of the journal finds no errors if it may not read the journal.
  */
 export function hasCheckedNothing(exitCode: number | null, output: string): boolean {
+  if (journalRefusal.test(output)) return true;
   if (exitCode === 1) return sudoRefusal.test(output);
   return exitCode === 0 && /check_log: .{1,4096}: (?:Read-only file system|Permission denied)$/m.test(output);
 }
@@ -102,6 +105,8 @@ export function reportsUnknown(exitCode: number | null, output: string): boolean
  * the script, or '' otherwise.
  */
 export function restrictionAdvice(output: string): string {
+  if (journalRefusal.test(output))
+    return "journalctl needs the group systemd-journal: for rollcall's systemd service, run `sudo systemctl edit rollcall` and add SupplementaryGroups=systemd-journal";
   if (output.includes('"no new privileges"')) {
     return "rollcall's systemd service does not allow sudo without a drop-in (docs/how-to/install.md, Scripts with sudo)";
   }

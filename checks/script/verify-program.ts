@@ -131,3 +131,6 @@ export function nullIfUnusable(error: NodeJS.ErrnoException): null {
 export function interpreterOf(firstLine: string): string | undefined {
   return /^#!\s*(\S+)/.exec(firstLine)?.[1];
 }
+
+/** The program of util-linux that starts a script with the supplementary groups of its user. */
+export const setprivPath = '/usr/bin/setpriv';

@@ -164,6 +164,8 @@ export interface SpawnRequest {
   readonly outputBytesMax: number;
   readonly uid?: number;
   readonly gid?: number;
+  /** Supplementary groups, of which there is at least one. They need `uid`, `gid` and `setpriv`. */
+  readonly groups?: readonly number[];
   readonly nice?: number;
   readonly limits?: SpawnLimits;
   /**

@@ -54,6 +54,11 @@ export class OutputPipe {
     }, windowMs);
   }
 
+  /** Waits until no process has the pipe open and all output is read. Returns false if that takes too long. */
+  async ended(waitMs = drainMs): Promise<boolean> {
+    return (await orNullAfter(clock, waitMs, this.#ended)) ?? false;
+  }
+
   /**
    * Reads the remaining output and closes the pipe. Returns false if another process still has the pipe open.
    */
@@ -61,7 +66,7 @@ export class OutputPipe {
     this.#closing = true;
     if (this.#pause !== null) clearTimeout(this.#pause);
     this.#stream.resume();
-    const closed = (await orNullAfter(clock, drainMs, this.#ended)) ?? false;
+    const closed = await this.ended();
     this.#stream.destroy();
     return closed;
   }

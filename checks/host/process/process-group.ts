@@ -11,6 +11,8 @@ import type { OutputPipe } from './output-pipe.ts';
  * kernel.
  */
 const killTimeoutMs = 5_000;
+/** How long a child may take to pass on the program's last output, as after `exec > >(tee FILE)`. */
+const filterMsMax = 1_000;
 /** Maximum time to wait for killed processes to disappear. */
 const disappearMsMax = 100;
 const disappearStepMs = 2;
@@ -55,8 +57,12 @@ export class ProcessGroup {
     this.signal(signal);
   }
 
-  /** Kills the rest of the group and closes its pipes. Returns whether any process was left behind. */
-  async cleanUp(pipes: readonly OutputPipe[]): Promise<boolean> {
+  /**
+   * Kills the rest of the group and closes its pipes. Returns whether any process was left behind. `hasExited`
+   * tells that the program has ended by itself.
+   */
+  async cleanUp(pipes: readonly OutputPipe[], hasExited: boolean): Promise<boolean> {
+    if (hasExited) await Promise.all(pipes.map((pipe) => pipe.ended(filterMsMax)));
     const leftInGroup = this.signal('SIGKILL');
     const closed = await Promise.all(pipes.map((pipe) => pipe.close()));
     if (leftInGroup) await this.#disappear();

@@ -7,7 +7,7 @@
  * | 0 | the code. In the shell's arguments, a check such as `pgrep -f worker` would find itself, and always pass |
  * | 1 and 2 | `startMark`, the shell's message if a signal killed the script, and then `endMark` |
  * | 3 | the input of the script, if it has any |
- * | 4 | all output of the script. The shell gets it as descriptor 1, and moves it |
+ * | 4 | all output of the script. The shell gets it as descriptor 1, and moves it. A shell for many scripts has only the reading end, so that the pipe ends with each script that leaves no writer behind |
  */
 import { constants } from 'node:os';
 import { posix } from 'node:path';
@@ -65,6 +65,7 @@ export function sharedShellCode(request: SpawnRequest, steps: readonly string[])
   const preparation = [
     'kill -0 $!',
     ...(request.mayHang ? [] : [changeFolder(request.cwd ?? '.')]),
+    ...(request.isSystemTool ? [] : ['exec 4>/proc/self/fd/4']),
     'unset PWD OLDPWD',
     ...Object.entries(request.env).map(([name, value]) => `export ${name}=${quote(value)}`),
   ];

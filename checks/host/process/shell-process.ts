@@ -3,15 +3,15 @@
  * agent itself keeps the time and sends the signals, so a shell that dies or hangs affects one run at most.
  */
 import type { ChildProcess } from 'node:child_process';
-import { constants } from 'node:fs';
+import { closeSync } from 'node:fs';
 import type { Socket } from 'node:net';
 import { hostClock } from '../../../proto/runtime/host-clock.ts';
 import { afterRunning } from '../../../proto/runtime/tasks/running-time.ts';
 import type { OutputBuffer } from '../../output-buffer.ts';
 import { orNullAfter } from '../../types/timeout.ts';
 import { afterPoll } from '../after-poll.ts';
-import { readKernelNumber } from '../read-kernel-file.ts';
 import { OutputPipe } from './output-pipe.ts';
+import { openOutput, type PooledPipe } from './pipe-pool.ts';
 import { type Exit, ProcessGroup } from './process-group.ts';
 import { endMark, exitOfScript, firstCode, startMark } from './script-shell.ts';
 
@@ -33,14 +33,18 @@ interface Run {
 export interface ProgramStreams {
   readonly input?: Socket | undefined;
   readonly output?: Socket | undefined;
+  /** Takes the place of `output` in a shell for many scripts, each of which opens this pipe anew. */
+  readonly shared?: PooledPipe;
 }
 
 export class ShellProcess {
   readonly group: ProcessGroup;
   readonly #child: ChildProcess;
-  readonly #output: Socket;
+  readonly #shared: PooledPipe | undefined;
   readonly #sockets: ReadonlyArray<Socket | null | undefined>;
-  readonly #pipe: OutputPipe;
+  #pipe: OutputPipe | null;
+  /** Whether the last script has ended by itself. */
+  #hasExited = false;
   /** Resolves when the shell has ended, with whether any process was left behind. */
   readonly #ended: Promise<boolean>;
   #cleanedUp: Promise<boolean> | null = null;
@@ -55,9 +59,10 @@ export class ShellProcess {
   ) {
     this.#child = child;
     this.group = new ProcessGroup(child.pid);
-    this.#output = streams.output ?? (child.stdout as Socket);
+    this.#shared = streams.shared;
+    const output = streams.output ?? child.stdout;
     this.#sockets = [...(child.stdio as Array<Socket | null>), streams.input, streams.output];
-    this.#pipe = new OutputPipe(this.#output, { push: (chunk) => this.#run?.output.push(chunk) });
+    this.#pipe = output && new OutputPipe(output, { push: (chunk) => this.#run?.output.push(chunk) });
     child.stderr!.on('data', (chunk: Buffer) => this.#receive(chunk.toString('latin1')));
     this.#ended = new Promise((resolve) => {
       child.once('exit', (exitCode, signal) => {
@@ -77,12 +82,14 @@ export class ShellProcess {
 
   /** Sends the code for a script. Resolves when the script starts or cannot start, or after a second. */
   run(code: string, output: OutputBuffer): Promise<{ hasStarted: boolean; exited: Promise<Exit> }> {
-    if (this.#cleanedUp !== null)
+    const opened = this.#shared && this.#cleanedUp === null ? openOutput(this.#shared.reader) : undefined;
+    if (opened) this.#pipe = new OutputPipe(opened.stream, output);
+    if (this.#cleanedUp !== null || opened === null)
       return Promise.resolve({
         hasStarted: false,
         exited: Promise.resolve({ exitCode: null, signal: 'SIGKILL' }),
       });
-    return new Promise((resolve) => {
+    const started = new Promise<{ hasStarted: boolean; exited: Promise<Exit> }>((resolve) => {
       const settle = (hasStarted: boolean) => {
         timer.cancel();
         resolve({ hasStarted, exited });
@@ -94,6 +101,8 @@ export class ShellProcess {
       void exited.then(() => settle(false));
       this.#child.stdin!.write(code);
     });
+    // Until the script has opened the pipe, this writer keeps the stream from ending.
+    return opened ? started.finally(() => closeSync(opened.descriptor)) : started;
   }
 
   #receive(text: string): void {
@@ -109,24 +118,21 @@ export class ShellProcess {
    * Reads the remaining output of a script whose processes have all ended. Returns false if the shell cannot
    * run another script. The output is then complete only after `close`.
    */
-  async finishRun(mayChangeOutput: boolean): Promise<boolean> {
-    if (this.#pipe.isPaused) return false;
+  async finishRun(): Promise<boolean> {
+    const pipe = this.#pipe!;
+    // A script may have passed its output to an older process, such as a shared SSH connection.
+    if (this.#shared) return pipe.ended();
+    if (pipe.isPaused) return false;
     // Between these two steps, the event loop reads every pipe that has data.
     await afterPoll().then(afterPoll);
-    if (this.#pipe.isPaused || this.#run!.output.totalBytes >= bytesPerRead) return false;
-    // The next script would inherit an output that this one has shut down or made non-blocking.
-    if (!this.#output.readable || (mayChangeOutput && !this.#hasBlockingOutput())) return false;
+    if (pipe.isPaused || this.#run!.output.totalBytes >= bytesPerRead) return false;
     this.#run = null;
     return true;
   }
 
-  #hasBlockingOutput(): boolean {
-    const flags = readKernelNumber(`/proc/${this.#child.pid}/fdinfo/4`, /^flags:\s+(\d+)/m, 8);
-    return flags !== null && (flags & constants.O_NONBLOCK) === 0;
-  }
-
   /** Lets the watchdog and the shell exit, and kills the rest. Returns whether any process was left behind. */
-  async close(): Promise<boolean> {
+  async close(hasExited = false): Promise<boolean> {
+    this.#hasExited = hasExited;
     (this.#child.stderr as Socket).write('\n');
     this.#child.stdin!.end('wait\n');
     return (await orNullAfter(clock, responseMsMax, this.#ended)) ?? this.kill();
@@ -134,9 +140,13 @@ export class ShellProcess {
 
   /** Kills the process group. It does so only once, because the kernel may reuse the id afterwards. */
   kill(): Promise<boolean> {
-    this.#cleanedUp ??= this.group.cleanUp([this.#pipe]).finally(() => {
-      for (const socket of this.#sockets) socket?.destroy();
-    });
+    this.#cleanedUp ??= this.group
+      .cleanUp(this.#pipe ? [this.#pipe] : [], this.#hasExited)
+      .then((hasLeftAny) => {
+        for (const socket of this.#sockets) socket?.destroy();
+        this.#shared?.release(!hasLeftAny);
+        return hasLeftAny;
+      });
     return this.#cleanedUp;
   }
 }

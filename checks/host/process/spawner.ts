@@ -11,7 +11,7 @@ import type { Spawner, SpawnLimits, SpawnRequest, SpawnResult } from '../../../p
 import { lazyImport } from '../../../proto/runtime/lazy-import.ts';
 import { LightAbortController } from '../../../proto/runtime/tasks/light-abort.ts';
 import { OutputBuffer, textOf } from '../../output-buffer.ts';
-import { defaultPath, interpreterOf } from '../../script/verify-program.ts';
+import { defaultPath, interpreterOf, setprivPath } from '../../script/verify-program.ts';
 import { firstLine, isDirectlyAccessible } from '../path-access.ts';
 import { lastPid, mayHaveOrphansAfter } from './new-orphans.ts';
 import { OutputPipe } from './output-pipe.ts';
@@ -81,7 +81,7 @@ async function runWithoutShell(request: SpawnRequest, pipes: PipePool): Promise<
   });
   const end = await waitForEnd(request, group, exited, performance.now());
   stdin?.destroy();
-  return resultOf(end, output, await group.cleanUp(outputs));
+  return resultOf(end, output, await group.cleanUp(outputs, hasExited(end)));
 }
 
 async function runInOwnShell(request: SpawnRequest, pipes: PipePool): Promise<SpawnResult> {
@@ -91,7 +91,7 @@ async function runInOwnShell(request: SpawnRequest, pipes: PipePool): Promise<Sp
   const startedAtMs = performance.now();
   const { exited } = await shell.run(ownShellCode(request, setupSteps(request)), output);
   const end = await waitForEnd(request, shell.group, exited, startedAtMs);
-  return resultOf(end, output, await shell.close());
+  return resultOf(end, output, await shell.close(hasExited(end)));
 }
 
 /**
@@ -108,9 +108,8 @@ async function runInSharedShell(
   const pidBefore = isTool ? 0 : lastPid();
   if (pidBefore === null) return null;
   // A shell cannot change these for its child. The shell of a system tool has a socket for the output.
-  const kind = `${request.uid}:${request.gid}:${request.nice}:${isTool}`;
-  const shell =
-    pool.take(kind) ?? (await startShell({ ...request, cwd: '/', mayHang: false, env: {} }, pipes));
+  const kind = `${request.uid}:${request.gid}:${request.groups}:${request.nice}:${isTool}`;
+  const shell = pool.take(kind) ?? (await startSharedShell(request, pipes));
   if (shell instanceof Error) return null;
   const output = outputOf(request, shell.group);
   const startedAtMs = performance.now();
@@ -120,14 +119,17 @@ async function runInSharedShell(
     return null;
   }
   const end = await waitForEnd(request, shell.group, exited, startedAtMs);
-  // A process that the script has left behind could write into the output of the next script, and SIGKILL
-  // for its group also ends the shell.
-  const isClean = isTool || (end.exitCode !== null && !end.timedOut && !mayHaveOrphansAfter(pidBefore));
-  const isKept = isClean && (await shell.finishRun(!isTool)) && pool.keep(kind, shell);
-  return resultOf(end, output, !isKept && (await shell.close()));
+  // SIGKILL for a process that the script has left behind also ends the shell, which is in the same group.
+  const isClean = isTool || (hasExited(end) && !mayHaveOrphansAfter(pidBefore));
+  const isKept = isClean && (await shell.finishRun()) && pool.keep(kind, shell);
+  return resultOf(end, output, !isKept && (await shell.close(hasExited(end))));
 }
 
 type End = Exit & Pick<SpawnResult, 'timedOut' | 'durationMs'>;
+
+function hasExited({ exitCode, timedOut }: End): boolean {
+  return exitCode !== null && !timedOut;
+}
 
 async function waitForEnd(
   request: SpawnRequest,
@@ -151,9 +153,23 @@ function resultOf(end: End, output: OutputBuffer, leftProcesses: boolean): Spawn
 
 async function startShell(request: SpawnRequest, pipes: PipePool): Promise<ShellProcess | Error> {
   const { child, error, streams } = await startWithPipes(request, pipes, (input, output) =>
-    start(['/bin/sh', '-s'], request, { argv0: shellName, stdio: ['pipe', output, 'pipe', input] }),
+    startSh(request, input, output),
   );
   return child === null ? error : new ShellProcess(child, request.input, streams);
+}
+
+async function startSharedShell(first: SpawnRequest, pipes: PipePool): Promise<ShellProcess | Error> {
+  const request = { ...first, cwd: '/', mayHang: false, env: {} };
+  if (request.isSystemTool) return startShell(request, pipes);
+  const shared = await pipes.borrow(request.uid);
+  if (shared === null) return new Error('no pipe can be created');
+  const { child, error } = await startSh(request, 'ignore', shared.reader);
+  if (child === null) shared.release(true);
+  return child === null ? error : new ShellProcess(child, undefined, { shared });
+}
+
+function startSh(request: SpawnRequest, input: Stdio, output: Stdio): Promise<Started<ChildProcess>> {
+  return start(['/bin/sh', '-s'], request, { argv0: shellName, stdio: ['pipe', output, 'pipe', input] });
 }
 
 /** A file descriptor, or a socket that Node.js creates (`pipe`), or nothing. */
@@ -186,16 +202,19 @@ async function startWithPipes(
 
 /** Starts a process in a new session. Resolves with the reason if the process could not be started. */
 async function start(
-  [program, ...args]: readonly string[],
+  argv: readonly string[],
   request: SpawnRequest,
   more: { argv0?: string; stdio: Stdio[] },
 ): Promise<Started<ChildProcess>> {
+  const { uid, gid, groups } = request;
+  const { command, env } = groups ? withSetpriv(argv, request) : { command: argv, env: request.env };
+  const [program, ...args] = command;
   const options = {
     ...(request.cwd === undefined || request.mayHang ? {} : { cwd: request.cwd }),
-    ...(request.uid === undefined ? {} : { uid: request.uid }),
-    ...(request.gid === undefined ? {} : { gid: request.gid }),
+    ...(uid === undefined || groups ? {} : { uid }),
+    ...(gid === undefined || groups ? {} : { gid }),
     ...more,
-    env: request.env,
+    env,
     detached: true,
   };
   try {
@@ -215,6 +234,23 @@ async function start(
   } catch (error) {
     return { child: null, error: error as Error };
   }
+}
+
+/** Changes the user with `setpriv`, because Node.js would drop all supplementary groups. */
+function withSetpriv(
+  argv: readonly string[],
+  { uid, gid, groups, env }: SpawnRequest,
+): { command: string[]; env: SpawnRequest['env'] } {
+  // `setpriv` starts as root, so it must not load code from a folder that the user can write to.
+  const isForLoader = ([name]: [string, string]) => /^(?:LD_|GCONV_PATH$|LOCPATH$|NLSPATH$)/.test(name);
+  const later = Object.entries(env)
+    .filter(isForLoader)
+    .map((entry) => entry.join('='));
+  const setUser = [setprivPath, `--reuid=${uid}`, `--regid=${gid}`, `--groups=${groups}`, '--'];
+  return {
+    command: [...setUser, '/usr/bin/env', ...later, ...argv],
+    env: Object.fromEntries(Object.entries(env).filter((entry) => !isForLoader(entry))),
+  };
 }
 
 /** Node.js reports common errors, such as a missing program, as an event, and throws the others. */

@@ -44,7 +44,7 @@ export const script = checkTypeSchema({
     user: z
       .string()
       .optional()
-      .describe('User to run as, by name or number; needs an agent that runs as root.'),
+      .describe('User to run as, by name or number, with all its groups; needs an agent that runs as root.'),
     group: z.string().optional().describe("Group to run as; default: the user's."),
     nice: z.int().min(-20).max(19).optional().describe('Scheduling priority, from -20 (highest) to 19.'),
     env: z.record(z.string(), z.string()).optional().describe('Variables to set.'),

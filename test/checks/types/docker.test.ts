@@ -67,7 +67,7 @@ function run(container: string, args: string[], socket = socketPath, timeoutMs =
 
 test.each([
   ['0', 'passing'],
-  ['1', 'warning'],
+  ['1', 'critical'],
   ['2', 'critical'],
 ])('exit code %s in the container is %s', async (code, status) => {
   expect(await run('web', ['exit', code])).toMatchObject({

@@ -2,6 +2,7 @@ import { chmodSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import { afterAll, expect, test } from 'vitest';
+import { exitStatus } from '../../../checks/types/script.ts';
 import { context, realSandbox, script, shell } from '../real-host.ts';
 
 const { checkType, sandbox } = realSandbox();
@@ -12,7 +13,11 @@ const run = (text: string, keys: object = {}, more: object = {}) =>
 
 test.each([
   ['echo out; exit 0', 'passing', 'out\n'],
-  ['echo warned; exit 1', 'warning', 'warned\n'],
+  ['echo failed; exit 1', 'critical', 'failed\n'],
+  ['echo DISK WARNING - full; exit 1', 'warning', 'DISK WARNING - full\n'],
+  ['echo failed; echo WARNING; exit 1', 'critical', 'failed\nWARNING\n'],
+  ['echo WARNING; exit 2', 'critical', 'WARNING\n'],
+  ['{ sleep 0.05; echo late; } & exit 2', 'critical', 'late\n'],
   ['echo broken; exit 2', 'critical', 'broken\n'],
   ['echo unknown; exit 3', 'critical', 'unknown\n'],
   ['exit 127', 'critical', ''],
@@ -73,6 +78,7 @@ test('a program that other users can modify is not run', async () => {
 test.each([
   [0, [], 'passing'],
   [1, [], 'critical'],
+  [1, [1], 'warning'],
   [3, [1, 3], 'warning'],
 ])('exit code %i with warning_exit_codes %j is %s', async (code, codes, status) => {
   expect(await run(`exit ${code}`, { warning_exit_codes: codes })).toMatchObject({ status });
@@ -81,12 +87,28 @@ test.each([
 test.each([
   ['sudo: a password is required', 'critical', 'password'],
   ['sudo: The "no new privileges" flag is set', 'critical', 'drop-in'],
-  ['sudo: unable to resolve host web-1', 'warning', 'web-1'],
-  ['touch: /srv/x: Read-only file system', 'warning', 'ReadWritePaths'],
+  ['sudo: unable to resolve host web-1', 'critical', 'web-1'],
+  ['touch: /srv/x: Read-only file system', 'critical', 'ReadWritePaths'],
 ])('exit code 1 with the message %s (sudo 1.9.13, coreutils 9.1) is %s', async (message, status, text) => {
   expect(await run(`echo '${message}' >&2; exit 1`)).toMatchObject({
     status,
     output: expect.stringContaining(text),
+  });
+});
+
+test.each([
+  ['/usr/lib/nagios/plugins/check_smtp', 'Invalid SMTP response received from host: hello', 'warning'],
+  ['/usr/local/bin/check_smtp', 'Invalid SMTP response received from host: hello', 'critical'],
+  ['/opt/check.py', 'WARNING:root:slow\nTraceback (most recent call last):', 'critical'],
+])('exit code 1 of %s with the output %j is %s', (program, output, status) => {
+  expect(exitStatus(1, output, { args: [program] })).toBe(status);
+});
+
+test('a search of the journal does not pass without access to it (systemd 252)', async () => {
+  const message = 'No journal files were opened due to insufficient permissions.';
+  expect(await run(`echo '${message}' >&2`)).toMatchObject({
+    status: 'critical',
+    output: expect.stringContaining('SupplementaryGroups=systemd-journal'),
   });
 });
 

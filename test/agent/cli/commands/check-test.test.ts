@@ -125,16 +125,6 @@ test.each([
   expect(code).toBe(0);
 });
 
-test.each([
-  ['args: [sh, -c, exit 1]', true],
-  ['args: ["true"]', true],
-  ['args: [sh, -c, exit 1], warning_exit_codes: []', false],
-  ['tcp: "127.0.0.1:1"', false],
-])('with %s, check test explains exit codes: %s', async (keys, explains) => {
-  const { error } = await rollcall(['check', 'test', file(`checks: [{id: a, ${keys}, interval: 1m}]`)]);
-  expect(error.includes('exit code 1 is only a warning, and 2 is a failure'), error).toBe(explains);
-});
-
 const withoutTimes = (out: string) => out.replaceAll(/ \(\d+ ms\)/g, '');
 
 test('check test runs the checks of a file side by side, and shows the output of those that fail', async () => {

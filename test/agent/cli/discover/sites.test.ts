@@ -53,7 +53,7 @@ test('a site gets a check if its application answers below 500, and the others a
   expect(checks.map(({ labels }) => labels?.covers).filter(Boolean)).toEqual([`${port}`]);
   expect(checks[1]).toMatchObject({ dependsOn: [{ check: 'nginx' }] });
   for (const check of checks) expect(check.failuresBeforeCritical).toBeGreaterThan(1);
-  expect(text.match(/affects_discovery: false/g)).toHaveLength(5);
+  expect(checks.map(({ affectsDiscovery }) => affectsDiscovery)).toEqual(Array(5).fill(false));
   expect(text).toMatch(/www:\d+: only redirects.*broken:\d+: fails now.*502.*nginx itself.*on purpose/s);
   expect(text).not.toContain('enable_local_script_checks');
   expect(summary[1]).toBe(`Not checked (the comments say why): http://broken:${port}, http://files:${port}`);

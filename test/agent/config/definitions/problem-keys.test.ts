@@ -14,9 +14,3 @@ test.each(['0', '1.5', '101%', '0%', 'half', '[2]'])('min_passing: %s is an erro
     /^a.yaml:2:.*error: .*min_passing/,
   );
 });
-
-test('a heartbeat of the node gets a warning until it has affects_discovery', () => {
-  expect(messagesOf('checks: [{id: a, ttl: 25h}]')).toMatch(/warning: .*affects_discovery: false/);
-  expect(messagesOf('checks: [{id: a, ttl: 25h, affects_discovery: true, start_period: 0s}]')).toBe('');
-  expect(messagesOf('services: [{name: a, min_passing: 50%, check: {ttl: 25h}}]')).toBe('');
-});

@@ -1,5 +1,7 @@
 import { spawn } from 'node:child_process';
-import { existsSync, readFileSync } from 'node:fs';
+import { constants, existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { ShellPool } from '../../../../checks/host/process/shell-pool.ts';
 import { ShellProcess } from '../../../../checks/host/process/shell-process.ts';
@@ -185,10 +187,38 @@ test('a shell is not used again if a daemon has its output open', async () => {
   expect(exists(shell!)).toBe(false);
 });
 
-test('a shell is not used again if a script has made its output non-blocking', async () => {
-  const { text } = await sharedShells().sh('echo $PPID | dd oflag=nonblock status=none');
-  expect(text).toMatch(/^\d+\n$/);
-  expect(exists(Number(text))).toBe(false);
+test('the next script does not inherit a non-blocking output', async () => {
+  const { sh } = sharedShells();
+  await sh('echo | dd oflag=nonblock status=none');
+  const flags = Number.parseInt((await sh('grep flags /proc/self/fdinfo/1')).text.split('\t')[1]!, 8);
+  expect(flags & (constants.O_NONBLOCK | constants.O_WRONLY)).toBe(constants.O_WRONLY);
+});
+
+test('a shell is not used again if a script has passed its output to an older process', async () => {
+  const older = spawn('/bin/sh', ['-c', 'read -r pid; exec 3>/proc/$pid/fd/1; kill -USR1 $pid; read -r _']);
+  onTestFinished(() => void older.kill());
+  const code = `trap 'exit 0' USR1; echo $PPID; echo $$ >&3; while :; do sleep 0.01; done`;
+  const pidFile = join(mkdtempSync(join(tmpdir(), 'shell-')), 'pid');
+  onTestFinished(() => rmSync(dirname(pidFile), { recursive: true }));
+  const result = sharedShells().sh(`exec 3>${pidFile}; ${code}`);
+  await until(() => existsSync(pidFile) && readFileSync(pidFile, 'utf8').endsWith('\n'));
+  older.stdin.write(readFileSync(pidFile));
+  const { text, exitCode } = await result;
+  expect([exitCode, exists(Number(text))]).toEqual([0, false]);
+});
+
+test('the output that a filter passes on after the exit is kept', async () => {
+  const argv = ['bash', '-c', 'exec > >(sleep 0.1; cat) 2>&1; echo last; exit 2'];
+  expect(await sharedShells().sh('', { argv })).toMatchObject({ exitCode: 2, text: 'last\n' });
+});
+
+test.runIf(process.getuid?.() === 0)('a script has its supplementary groups and its variables', async () => {
+  const env = { ...defaults.env, LD_LIBRARY_PATH: '/opt/lib' };
+  const user = { uid: 65_534, gid: 65_534, groups: [4, 50], env };
+  const code = 'id -u; id -G; echo $LD_LIBRARY_PATH';
+  const alone = await hostSpawner().run({ ...defaults, ...user, argv: ['/bin/sh', '-c', code] });
+  const shared = await sharedShells().sh(code, user);
+  expect([textOf(alone.output), shared.text]).toEqual(Array(2).fill('65534\n65534 4 50\n/opt/lib\n'));
 });
 
 test('SIGKILL for the agent ends its scripts, also under `timeout`', async () => {
