@@ -5,6 +5,7 @@
 import type { AddressChoice } from './address/choose-address.ts';
 import type { ValuesOf } from './setting.ts';
 import type { SettingInfo, settings } from './settings/index.ts';
+import type { ConfigFile } from './sources/files.ts';
 
 export type { HttpsConfig, TlsConfig } from './settings/tls.ts';
 export type { WatchConfig, WatchHandler } from './settings/watches.ts';
@@ -17,6 +18,11 @@ export interface AgentConfig extends ValuesOf<typeof settings> {
    * output.
    */
   readonly secrets: readonly string[];
+  /**
+   * The files of `${file:…}`, or null if there are none. `namedIn` has the configuration as it was loaded, so that
+   * a new secret takes effect without the edits that nobody has reloaded yet.
+   */
+  readonly secretFiles: { readonly paths: readonly string[]; readonly namedIn: readonly ConfigFile[] } | null;
   /** Files and folders to read again on reload, in order. */
   readonly configPaths: readonly string[];
   /** The SHA-256 of each file that was loaded, by its path. */

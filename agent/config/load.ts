@@ -27,7 +27,7 @@ import { resolveAddressTemplates } from './sources/address-templates.ts';
 import { normalized } from './sources/consul-spelling.ts';
 import { withoutEmptySettings } from './sources/empty-settings.ts';
 import { resolveRefs } from './sources/env-and-file-refs.ts';
-import { type ConfigFile, readConfigFiles } from './sources/files.ts';
+import { type ConfigFile, type ReadText, readConfigFiles, readText } from './sources/files.ts';
 import { type AgentFlags, flagLayer } from './sources/flags.ts';
 import { describeForeignFile, isForeignText } from './sources/foreign-file.ts';
 import { reportForeignVariables } from './sources/foreign-variables.ts';
@@ -41,6 +41,8 @@ import { validateSettings } from './validate.ts';
 export interface LoadRequest {
   /** Files and folders; later ones override earlier ones. */
   readonly paths: readonly string[];
+  /** The files of `paths` as they were read earlier. Default: they are read now. */
+  readonly files?: readonly ConfigFile[] | undefined;
   readonly flags: AgentFlags;
   /**
    * Extra settings that a CLI command supplies and for which the agent has no flag. They override all other
@@ -86,7 +88,7 @@ export async function loadConfig(
   const problems = new Problems({ isStarting: request.isStarting === true });
   const dev = request.flags.dev === true;
 
-  const files = await readConfigFiles(request.paths, problems);
+  const files = request.files ?? (await readConfigFiles(request.paths, problems));
   await reportSkippedFiles(request.paths, files, problems);
   const readable = !problems.failed;
   const parsed = files.flatMap((file) => readTree(file, problems) ?? []).map(withoutEmptySettings);
@@ -94,8 +96,24 @@ export async function loadConfig(
   // Report missing settings only if all files could be read, because a setting that seems to be missing may
   // be in an unreadable file.
   const complete = request.partial !== true && readable && parsed.length === files.length;
-  const references = { env: host.env, read: host.read, complete };
-  const filled = await Promise.all(parsed.map((file) => resolveRefs(file, isSetting, references, problems)));
+  const secretFiles = new Set<string>();
+  const read: ReadText = (path) => {
+    secretFiles.add(path);
+    return (host.read ?? readText)(path);
+  };
+  const references = { env: host.env, read, complete };
+  const filled = await Promise.all(
+    parsed.map((file) => {
+      // `rollcall enroll` replaces the secrets of its file together, and says when they take effect.
+      const isEnrollment = file.entries.has('enrollment');
+      return resolveRefs(
+        file,
+        isSetting,
+        isEnrollment ? { ...references, read: host.read } : references,
+        problems,
+      );
+    }),
+  );
   const given = [
     ...hostRootLayers(host),
     ...filled,
@@ -136,6 +154,7 @@ export async function loadConfig(
     refusals: sorted.filter(({ isRefused }) => isRefused).map(formatProblem),
     configPaths: request.paths,
     fileHashes: hashesOf(files),
+    secretFiles: secretFiles.size === 0 ? null : { paths: [...secretFiles], namedIn: files },
     addressChoice: advertised.choice,
   };
   return {

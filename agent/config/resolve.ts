@@ -23,6 +23,8 @@ export interface ResolveOptions {
   readonly warnings?: readonly string[];
   /** Default: none. */
   readonly refusals?: AgentConfig['refusals'];
+  /** Default: null. */
+  readonly secretFiles?: AgentConfig['secretFiles'];
   /** How the advertised address was chosen. Default: null. */
   readonly addressChoice?: AddressChoice | null;
 }
@@ -43,6 +45,7 @@ export function resolveConfig(
     addressChoice: options.addressChoice ?? null,
     warnings: options.warnings ?? [],
     refusals: options.refusals ?? [],
+    secretFiles: options.secretFiles ?? null,
     settingTable,
   });
 }

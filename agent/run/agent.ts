@@ -14,7 +14,7 @@ import { lazyImport } from '../../proto/runtime/lazy-import.ts';
 import { startTask } from '../../proto/runtime/tasks/tasks.ts';
 import { AutoReload } from '../config/reload/auto-reload.ts';
 import type { ConfigDifference } from '../config/reload/config-diff.ts';
-import { lateSecretsAreReadable } from '../config/reload/late-secrets.ts';
+import { filesNamedIn, watchSecretFiles } from '../config/reload/secret-files.ts';
 import { ownApi } from '../local/watches/own-api.ts';
 import { Watches } from '../local/watches/watches.ts';
 import { startApi } from './start/api.ts';
@@ -113,6 +113,7 @@ async function startParts(context: AgentContext, autoReload: AutoReload): Promis
     sandbox: host.checkHost.sandbox,
     logger,
     api: ownApi(config, host.httpsCertificates),
+    report: (problem) => local.local.services.agentChecks.reportConfig('watches', problem),
   });
   const reloader = makeReloader(context, local, cluster, watches, autoReload);
   let hasLeft = false;
@@ -161,16 +162,19 @@ async function startParts(context: AgentContext, autoReload: AutoReload): Promis
 
   await startApi(context, parts, cluster, agent);
   running.onStop(() => watches.stop());
-  watches.configure(current.config.watches);
   startChecks(context, local, cluster.slowLink);
+  watches.configure(current.config.watches);
   cluster.startJoining();
   startRenewal(context, local, cluster);
   startNameSearch(context, parts);
-  const stopWaiting = startTask(async (signal) => {
-    // The reloader logs its errors.
-    if (await lateSecretsAreReadable(() => current.config, host.clock, signal))
-      agent.reload().catch(() => {});
-  });
+  const secretFiles = () => [
+    ...(current.config.secretFiles?.paths ?? []),
+    ...local.fleet.secretFiles,
+    ...filesNamedIn(cluster.server?.appliedNotifySource() ?? ''),
+  ];
+  const stopWaiting = startTask((signal) =>
+    watchSecretFiles(secretFiles, () => reloader.refreshSecrets(), host.clock, signal),
+  );
   // Do not wait for a file system that hangs.
   running.onStop(() => void stopWaiting());
   return agent;

@@ -63,7 +63,7 @@ export const builtInChecks = {
     id: '_agent_config',
     name: 'Agent configuration',
     notes:
-      'Warning while the configuration files have errors. The agent continues with the last valid configuration.',
+      'Warning while the configuration files have errors, or a watch fails. The agent keeps running its checks.',
     type: 'config',
     writers: ['agent'],
   },

@@ -109,6 +109,11 @@ export class NotifyRules implements NotifyPorts {
     return this.#config !== null;
   }
 
+  /** The JSON of the applied rules, or ''. */
+  get source(): string {
+    return this.#current.source;
+  }
+
   /** The secrets of the applied rules, which the agent hides in its output. */
   get secrets(): readonly string[] {
     return this.#secrets;

@@ -11,8 +11,10 @@ import type { ConfigDifference } from './config-diff.ts';
 export interface ReloaderPorts {
   /** Loads the configuration files. Rejects with all their errors. */
   read(): Promise<AgentConfig>;
-  /** Applies a valid configuration. Must not fail. */
-  apply(next: AgentConfig): ConfigDifference;
+  /** Loads the current configuration with the present content of its secret files. Null if that is the same. */
+  readSecrets(): Promise<AgentConfig | null>;
+  /** Applies a valid configuration, or with null only the secrets of applied definitions. Must not fail. */
+  apply(next: AgentConfig | null): Promise<ConfigDifference>;
   /** Called after each reload with its error message, or with null if it succeeded. */
   report(problem: string | null): void;
   readonly logger: Logger;
@@ -20,7 +22,7 @@ export interface ReloaderPorts {
 
 export class Reloader {
   readonly #ports: ReloaderPorts;
-  #running: Promise<ConfigDifference> | null = null;
+  #running: Promise<unknown> | null = null;
   /**
    * The reload that is queued behind the running reload. A second reload is needed because the files may have
    * changed since the running reload read them.
@@ -37,10 +39,7 @@ export class Reloader {
    */
   reload(): Promise<ConfigDifference> {
     if (this.#running === null) {
-      this.#running = this.#reload().finally(() => {
-        this.#running = null;
-      });
-      return this.#running;
+      return this.#run(this.#reload());
     }
     const again = () => {
       this.#next = null;
@@ -48,6 +47,27 @@ export class Reloader {
     };
     this.#next ??= this.#running.then(again, again);
     return this.#next;
+  }
+
+  /** Reads the files of `${file:…}` again, and no other file. Logs the changes, or the error. */
+  async refreshSecrets(): Promise<void> {
+    const { readSecrets, apply, logger } = this.#ports;
+    while (this.#running !== null) await this.#running.catch(() => {});
+    try {
+      const { items, live } = await this.#run(readSecrets().then(apply));
+      const changed = [...items.map(({ item, id }) => `${item} ${id}`), ...live];
+      if (changed.length > 0) logger.info(`using a changed secret file for ${changed.join(', ')}`);
+    } catch (error) {
+      logger.error(`cannot use a changed secret file: ${messageOf(error)}`);
+    }
+  }
+
+  #run(work: Promise<ConfigDifference>): Promise<ConfigDifference> {
+    const running = work.finally(() => {
+      this.#running = null;
+    });
+    this.#running = running;
+    return running;
   }
 
   async #reload(): Promise<ConfigDifference> {
@@ -60,7 +80,7 @@ export class Reloader {
       logger.error(`reload refused, nothing has changed: ${messageOf(error)}`);
       throw error;
     }
-    const difference = apply(next);
+    const difference = await apply(next);
     report(null);
     const { items, live, restart } = difference;
     logger.info('configuration reloaded', { items: items.length, live, restart });

@@ -94,6 +94,8 @@ export interface EmbeddedServer {
   leadsAlone(): boolean;
   /** Returns the notification rules of `rollcall apply`, or null if the server uses its files. */
   appliedNotify(): AgentConfig['notify'];
+  /** Returns these rules as JSON with their `${…}` references, or ''. */
+  appliedNotifySource(): string;
   /** Returns the secrets of the applied notification rules. */
   secrets(): readonly string[];
   /** Tells the server that `currentConfig` has changed. */

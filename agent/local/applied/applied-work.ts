@@ -16,10 +16,13 @@ import type { Logger } from '../../../proto/runtime/logger.ts';
 import { Notifier, sleep } from '../../../proto/runtime/tasks/notifier.ts';
 import { Backoff } from '../../../proto/runtime/tasks/tasks.ts';
 import type { AppliedPolicy } from '../../../proto/schema/applied-rights.ts';
+import { targetCheckId } from '../../../proto/schema/constants.ts';
 import type { CheckDefinition } from '../../../proto/schema/definitions.ts';
 import type { AgentIdentity } from '../../../proto/schema/journal.ts';
 import type { RecheckResult, TestedCheck, TestResult } from '../../../proto/schema/rpc/agents.ts';
 import type { AgentWork } from '../../../proto/schema/rpc/applied.ts';
+import { type DefinitionChange, diffDefinitions } from '../../config/reload/config-diff.ts';
+import { filesNamedIn } from '../../config/reload/secret-files.ts';
 import { admit, admitTarget } from './admit.ts';
 import { type SlowLink, type TargetCheck, TargetChecks } from './target-checks.ts';
 import { testChecks } from './test-runs.ts';
@@ -61,6 +64,7 @@ export interface AppliedWorkPorts {
 interface Admitted {
   readonly checks: readonly CheckDefinition[];
   readonly targets: readonly TargetCheck[];
+  readonly secretFiles: readonly string[];
 }
 
 const noWork: StoredWork = { digest: '', checks: [], targets: [] };
@@ -83,7 +87,8 @@ export class AppliedWork {
   #index = 0;
   #hasMoved = false;
   #mustFetch = false;
-  #mustAdmit = false;
+  /** Counts the calls of `#admit`, so that a slow one does not replace the result of a later one. */
+  #admissions = 0;
 
   private constructor(ports: AppliedWorkPorts, admitted: Admitted) {
     const { identity, clock, random } = ports;
@@ -141,10 +146,26 @@ export class AppliedWork {
     this.#stream.abort();
   }
 
-  /** Resolves the `${…}` references in the checks again, after a reload of the configuration. */
-  reload(): void {
-    this.#mustAdmit = true;
-    this.#wanted.notify();
+  /** The files that the checks refer to. */
+  get secretFiles(): readonly string[] {
+    return this.#admitted.secretFiles;
+  }
+
+  /** Resolves the `${…}` references in the checks again, and returns the checks that this has changed. */
+  async reload(): Promise<DefinitionChange[]> {
+    const listed = ({ checks, targets }: Admitted) => ({
+      services: [],
+      checks: [
+        ...checks,
+        ...targets.map(({ target, definition }) => ({
+          ...definition,
+          id: targetCheckId(target, definition.id),
+        })),
+      ],
+    });
+    const before = this.#admitted;
+    await this.#admit();
+    return diffDefinitions(listed(before), listed(this.#admitted));
   }
 
   async stop(): Promise<void> {
@@ -182,8 +203,7 @@ export class AppliedWork {
     const { logger } = this.#ports;
     const backoff = this.#newBackoff();
     while (!signal.aborted) {
-      if (this.#mustAdmit) await this.#admit();
-      else if (!this.#mustFetch) await this.#waitForChange(signal);
+      if (!this.#mustFetch) await this.#waitForChange(signal);
       else {
         try {
           await this.#fetch();
@@ -202,7 +222,7 @@ export class AppliedWork {
 
   async #waitForChange(signal: AbortSignal): Promise<void> {
     await this.#wanted.wait(refreshMs, signal);
-    this.#mustFetch ||= !this.#mustAdmit;
+    this.#mustFetch = true;
   }
 
   async #fetch(): Promise<void> {
@@ -217,14 +237,15 @@ export class AppliedWork {
     logger.info(
       `this agent now has ${work.checks.length} fleet check(s) and ${work.targets.length} target(s)`,
     );
-    this.#mustAdmit = true;
+    await this.#admit();
   }
 
   async #admit(): Promise<void> {
     const { stored, policy, setFleetChecks, outputLimits } = this.#ports;
-    this.#mustAdmit = false;
-    this.#admitted = await admitAll(stored.read() ?? noWork, policy);
-    if (this.#stopping.signal.aborted) return;
+    const admission = ++this.#admissions;
+    const admitted = await admitAll(stored.read() ?? noWork, policy);
+    if (this.#stopping.signal.aborted || admission !== this.#admissions) return;
+    this.#admitted = admitted;
     setFleetChecks(this.#admitted.checks);
     this.#targets.set(this.#admitted.targets, outputLimits());
   }
@@ -241,5 +262,8 @@ async function admitAll(work: AgentWork, policy: AppliedPolicy): Promise<Admitte
   for (const { name: target, revision, checks: own } of work.targets) {
     for (const definition of await admitTarget(own, policy)) targets.push({ target, revision, definition });
   }
-  return { checks, targets };
+  const sources = [...work.checks, ...work.targets.flatMap((target) => target.checks)].map(
+    ({ source }) => source,
+  );
+  return { checks, targets, secretFiles: policy.allow.includes('file') ? filesNamedIn(sources.join()) : [] };
 }

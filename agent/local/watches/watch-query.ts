@@ -15,8 +15,12 @@ export interface WatchResponse {
 export interface WatchQueryOptions {
   readonly signal: AbortSignal;
   readonly onError: (message: string) => void;
+  /** Called with the error if the API refuses the query, and with null if it answers. An outage is neither. */
+  readonly onAnswer?: (refusal: string | null) => void;
   readonly pause: (delayMs: number, value: undefined, options: { signal: AbortSignal }) => Promise<unknown>;
 }
+
+class RefusedQuery extends Error {}
 
 export const loadUndici = lazyImport(() => import('undici'));
 /** Base of the retry delay. As in Consul, it is multiplied by the square of the number of failures. */
@@ -30,7 +34,7 @@ const retryMsMax = 180_000;
 export async function* changedResponses(
   { type, path, token }: Pick<WatchConfig, 'type' | 'path' | 'token'>,
   api: OwnApi,
-  { signal, onError, pause }: WatchQueryOptions,
+  { signal, onError, onAnswer, pause }: WatchQueryOptions,
 ): AsyncGenerator<WatchResponse> {
   let index = '';
   let before: string | null = null;
@@ -41,10 +45,12 @@ export async function* changedResponses(
     try {
       response = await query(api, `${path}&index=${index}`, token, signal);
       failures = 0;
+      onAnswer?.(null);
     } catch (error) {
       if (signal.aborted) return;
       failures++;
       onError(messageOf(error));
+      if (error instanceof RefusedQuery) onAnswer?.(error.message);
       await pause(Math.min(retryMsMax, retryMs * failures ** 2), undefined, { signal }).catch(() => {});
       continue;
     }
@@ -104,7 +110,8 @@ async function query(
     const index = String(headers['x-consul-index'] ?? '');
     // A 404 with an index means that no key matches, which is a valid empty result.
     if (statusCode === 404 && index !== '') return { index, body: '[]\n' };
-    if (statusCode !== 200) throw new Error(`status ${statusCode}: ${text.slice(0, 200).trim()}`);
+    const Failure = statusCode === 400 || statusCode === 403 ? RefusedQuery : Error;
+    if (statusCode !== 200) throw new Failure(`status ${statusCode}: ${text.slice(0, 200).trim()}`);
     return { index, body: `${text.trimEnd()}\n` };
   } finally {
     await dispatcher?.destroy();

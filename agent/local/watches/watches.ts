@@ -27,11 +27,15 @@ export interface WatchPorts {
    * Returns the secrets of the current configuration, so that they can be hidden in the errors of handlers.
    */
   readonly secrets: () => readonly string[];
+  /** Called with one line for each watch that fails, or with null if none does. */
+  readonly report: (problem: string | null) => void;
 }
 
 interface RunningWatch {
   readonly config: WatchConfig;
   readonly removed: AbortController;
+  /** Why the last query was refused, and why the last run of the handler failed or got no data. */
+  readonly problems: Record<'query' | 'handler', string | null>;
 }
 
 export class Watches {
@@ -52,10 +56,10 @@ export class Watches {
   configure(configs: readonly WatchConfig[]): void {
     const { api, logger } = this.#ports;
     if (api === null) {
-      if (configs.length > 0)
-        logger.error(
-          'watches do not run: they need the HTTP API on a fixed port (ports.http or ports.https)',
-        );
+      const problem =
+        'watches do not run: they need the HTTP API on a fixed port (ports.http or ports.https)';
+      if (configs.length > 0) logger.error(problem);
+      this.#report(configs.length > 0 ? problem : null);
       return;
     }
     const unmatched = [...this.#running];
@@ -64,48 +68,67 @@ export class Watches {
       return index === -1 ? this.#start(config, api) : unmatched.splice(index, 1)[0]!;
     });
     for (const watch of unmatched) watch.removed.abort();
+    this.#report();
+  }
+
+  #report(ofAll: string | null = null): void {
+    const lines = this.#running.flatMap(({ config, problems: { query, handler } }) =>
+      query || handler ? `The watch ${config.path} fails: ${query ?? handler}` : [],
+    );
+    if (!this.#stopped.signal.aborted) this.#ports.report(ofAll ?? (lines.join('\n') || null));
   }
 
   /** Stops all watches, and aborts any running handlers. */
   async stop(): Promise<void> {
-    this.configure([]);
     this.#stopped.abort();
+    this.configure([]);
     await Promise.all(this.#loops);
   }
 
   #start(config: WatchConfig, api: OwnApi): RunningWatch {
-    const removed = new AbortController();
-    const loop = this.#follow(config, api, removed.signal).finally(() => this.#loops.delete(loop));
+    const watch = { config, removed: new AbortController(), problems: { query: null, handler: null } };
+    const loop = this.#follow(watch, api).finally(() => this.#loops.delete(loop));
     this.#loops.add(loop);
-    return { config, removed };
+    return watch;
   }
 
   /** As in Consul, the API leaves out what a token may not read, so a watch without rights gets no error. */
-  async #requireRights({ token, needs }: WatchConfig): Promise<void> {
+  async #missingRights({ token, needs }: WatchConfig): Promise<string | null> {
     const access = await this.#ports.acl?.accessOf(token);
     if (
       !access ||
       needs.every(([right, name]) => (name ? access.allows(right, name) : access.allowsAny(right)))
     )
-      return;
+      return null;
     const rights = needs.map(([right, name]) => (name ? `${right} for "${name}"` : right)).join(' and ');
-    throw new Error(
-      `this watch may read nothing, so its handler gets no changes: give it a \`token\` with ${rights}`,
-    );
+    return `this watch may read nothing, so its handler gets no changes: give it a \`token\` with ${rights}`;
   }
 
-  async #follow(config: WatchConfig, api: OwnApi, signal: AbortSignal): Promise<void> {
+  async #follow({ config, removed: { signal }, problems }: RunningWatch, api: OwnApi): Promise<void> {
     const stopped = this.#stopped.signal;
     const { sandbox, logger, secrets } = this.#ports;
     const onError = (message: string) => logger.warn(`watch ${config.path}: ${message}`);
+    const note = (part: keyof typeof problems, problem: string | null) => {
+      if (problems[part] === problem) return;
+      problems[part] = problem;
+      this.#report();
+    };
+    const onAnswer = (refusal: string | null) => note('query', refusal);
     try {
-      for await (const response of changedResponses(config, api, { signal, onError, pause })) {
-        this.#requireRights(config).catch((error: unknown) => onError(messageOf(error)));
-        const problem = await runHandler(config.handler, response, sandbox, stopped);
-        if (problem !== null && !stopped.aborted) onError(redactor(secrets())(problem, cutLine));
+      for await (const response of changedResponses(config, api, { signal, onError, onAnswer, pause })) {
+        const rights = this.#missingRights(config).catch((error: unknown) => void onError(messageOf(error)));
+        const failure = await runHandler(config.handler, response, sandbox, stopped);
+        if (stopped.aborted) return;
+        const found = [await rights, failure && redactor(secrets())(failure, cutLine)].flatMap(
+          (text) => text || [],
+        );
+        for (const problem of found) onError(problem);
+        note('handler', found[0] ?? null);
       }
     } catch (error) {
-      if (!signal.aborted) logger.error(`watch ${config.path} has stopped: ${messageOf(error)}`);
+      if (signal.aborted) return;
+      logger.error(`watch ${config.path} has stopped: ${messageOf(error)}`);
+      note('query', messageOf(error));
     }
   }
 }

@@ -12,7 +12,7 @@ import type { AgentConfig } from '../../config/agent-config.ts';
 import type { LoadedConfig } from '../../config/load-in-child.ts';
 import { formatProblem } from '../../config/problems.ts';
 import { applyReloadable } from '../../config/reload/config-diff.ts';
-import { signatureOf } from '../../config/sources/files.ts';
+import { type ConfigFile, signatureOf } from '../../config/sources/files.ts';
 import { startThreadEarly } from '../../gossip/runtime/new-thread.ts';
 import type { OwnCertificate } from '../../link/enrollment/renewal.ts';
 import { type AgentLogger, makeLogger } from '../../logger.ts';
@@ -51,7 +51,7 @@ const lingerMsMax = 3_000;
  */
 export async function runAgent(
   config: AgentConfig,
-  reload: () => Promise<LoadedConfig>,
+  reload: (files?: readonly ConfigFile[]) => Promise<LoadedConfig>,
   enrollAgain?: () => Promise<unknown>,
 ): Promise<{ reason: string; exitCode: number }> {
   if (config.remote === null) startThreadEarly();
@@ -149,7 +149,7 @@ interface Run {
   readonly host: AgentHost;
   readonly folder: DataFolder;
   readonly config: AgentConfig;
-  readonly reload: () => Promise<LoadedConfig>;
+  readonly reload: (files?: readonly ConfigFile[]) => Promise<LoadedConfig>;
   readonly logger: AgentLogger;
   readonly tls: TlsReloader;
   readonly certificate: OwnCertificate | undefined;
@@ -198,8 +198,8 @@ async function runOnce({
       keys: config.encrypt === null ? [] : [config.encrypt],
       certificate,
       endsIfRemoved,
-      readConfig: async () => {
-        const loaded = configOrThrow(await reload(), logger);
+      readConfig: async (files) => {
+        const loaded = configOrThrow(await reload(files), logger);
         await tls.use(loaded);
         // Keep an automatically chosen address during a reload. The agent follows network changes by itself,
         // so the reload must not report that a restart is needed.

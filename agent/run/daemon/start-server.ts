@@ -261,6 +261,7 @@ function embeddedServer(server: Server, address: Endpoint): EmbeddedServer {
     leave: () => server.leave(),
     reportExit: () => server.reportExit(),
     appliedNotify: () => (server.notifyRules.isApplied ? server.notifyRules.config() : null),
+    appliedNotifySource: () => server.notifyRules.source,
     secrets: () => server.notifyRules.secrets,
     reload: () => void server.reload(),
   };

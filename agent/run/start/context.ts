@@ -14,6 +14,7 @@ import type { HttpsOptions } from '../../api/http/https.ts';
 import type { startHttp } from '../../api/http/server.ts';
 import type { AgentConfig } from '../../config/agent-config.ts';
 import { CurrentConfig } from '../../config/reload/current-config.ts';
+import type { ConfigFile } from '../../config/sources/files.ts';
 import type { startGossip } from '../../gossip/runtime/gossip-client.ts';
 import type { EnrollmentDialer } from '../../link/enrollment/connect-remote.ts';
 import type { OwnCertificate } from '../../link/enrollment/renewal.ts';
@@ -93,8 +94,8 @@ export interface AgentOptions {
   readonly keys: readonly string[];
   /** The renewable certificate of an enrolled host. Undefined if the host is not enrolled. */
   readonly certificate?: OwnCertificate | undefined;
-  /** Reads the configuration again; rejects with all its errors. */
-  readonly readConfig: () => Promise<AgentConfig>;
+  /** Reads the configuration again, or only the secrets that `files` name. Rejects with all errors. */
+  readonly readConfig: (files?: readonly ConfigFile[]) => Promise<AgentConfig>;
   /** Returns a fingerprint of the configuration files, which changes whenever the files change. */
   readonly configSignature: () => Promise<string>;
   /** Called when the agent has to stop. `failure` is null after a `leave` request over the HTTP API. */

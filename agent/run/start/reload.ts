@@ -1,5 +1,6 @@
 /** Passes a reloaded configuration to the parts that use it. */
 
+import { isDeepStrictEqual } from 'node:util';
 import type { AutoReload } from '../../config/reload/auto-reload.ts';
 import { Reloader } from '../../config/reload/reloader.ts';
 import type { Watches } from '../../local/watches/watches.ts';
@@ -17,10 +18,14 @@ export function makeReloader(
   return new Reloader({
     logger,
     read: readConfig,
-    apply: (next) => {
-      const difference = current.update(next);
-      const items = local.apply(current.config);
-      fleet.reload();
+    readSecrets: async () => {
+      const { secretFiles, secrets } = current.config;
+      const next = secretFiles && (await readConfig(secretFiles.namedIn));
+      return isDeepStrictEqual(next?.secrets, secrets) ? null : next;
+    },
+    apply: async (next) => {
+      const difference = current.update(next ?? current.config);
+      const own = next === null ? [] : local.apply(current.config);
       configure(current.config);
       watches.configure(current.config.watches);
       logger.setLevel(current.config.logLevel);
@@ -31,7 +36,8 @@ export function makeReloader(
       const ignored = (isApplied ? current.config.notifyFiles : []).map(
         (file) => `${file}: warning: notify: is ignored, because the rules of \`rollcall apply\` win`,
       );
-      const warnings = [...next.warnings, ...ignored];
+      const items = [...own, ...(await fleet.reload())];
+      const warnings = [...current.config.warnings, ...ignored];
       const live = difference.live.filter((key) => !isApplied || key !== 'notify');
       return { items, ...difference, live, ...(warnings.length > 0 && { warnings }) };
     },

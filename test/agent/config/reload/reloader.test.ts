@@ -20,7 +20,8 @@ function setUp() {
       new Promise((resolve, reject) => {
         reads.push({ resolve: () => resolve({} as AgentConfig), reject });
       }),
-    apply: () => {
+    readSecrets: async () => null,
+    apply: async () => {
       applied++;
       return difference;
     },

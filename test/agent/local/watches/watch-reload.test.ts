@@ -32,6 +32,7 @@ test('a reload neither repeats unchanged watches nor kills running handlers', as
     },
     logger: {} as Logger,
     secrets: () => [],
+    report() {},
   });
   const started = () => runs.map(({ program }) => program).sort();
   watches.configure([watch('kept'), watch('removed')]);
