@@ -417,9 +417,7 @@ export interface HostFacts {
    * Looks up a user; null if there is no such user. `group` does the same for groups. A numeric name is taken
    * as the id.
    */
-  user(
-    name: string,
-  ): Promise<{
+  user(name: string): Promise<{
     readonly uid: number;
     readonly gid: number;
     readonly home: string;

@@ -63,8 +63,6 @@ export function parseSubmitted<Kind extends DefinitionKind>(
   if (errors.length > 0) return { ok: false, errors };
   const parsed = parseAppliedDefinition(kind, value);
   if (!parsed.ok) return parsed;
-  const refusals = parsed.warnings.filter(({ isRefused }) => isRefused);
-  if (refusals.length > 0) return { ok: false, errors: refusals };
   const { definition } = parsed;
   const addedHost = kind === 'targets' && hostToAdd(state, definition as Target, value, through);
   if (addedHost) {
@@ -90,6 +88,8 @@ export function parseSubmitted<Kind extends DefinitionKind>(
     if (reason) refused.push(problem([], reason));
     if (refused.length > 0) return { ok: false, errors: refused };
   }
+  const refusals = parsed.warnings.filter(({ isRefused }) => isRefused);
+  if (refusals.length > 0) return { ok: false, errors: refusals };
   // The restriction follows whoever chose the requests, so it stays when an operator applies an export.
   const isRestricted = isComparable && hasSameRequests(stored, value) ? before.isRestricted : editor !== null;
   const creator = editor && (before === undefined ? editor : before.creator);

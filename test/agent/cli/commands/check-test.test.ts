@@ -94,11 +94,11 @@ test('check test rejects an ambiguous, unknown, TTL or invalid check', async () 
 
 test.each([
   [
-    'checks: [{id: a, http: "http://127.0.0.1:1/", body: Hi, interval: 1m}]',
+    'checks: [{id: a, http: "http://127.0.0.1:1/", method: GET, body: Hi, interval: 1m}]',
     /warning: checks\[0].body: is sent/,
   ],
   [
-    'fleet_checks: [{id: a, http: "http://127.0.0.1:1/", body: Hi, interval: 1m}]',
+    'fleet_checks: [{id: a, http: "http://127.0.0.1:1/", method: GET, body: Hi, interval: 1m}]',
     /warning: .*body: is sent/,
   ],
   ['checks: [{id: a, script: "true", interval: 1m}]', /warning: checks\[0].script: is deprecated/],

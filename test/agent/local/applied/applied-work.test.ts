@@ -28,6 +28,7 @@ test.each([
       clock,
       random: hostRandom(),
       identity: { node: 'web-1', nodeId: 'id' },
+      policy: { allow: [] },
       stored: { read: () => undefined },
       rpc: () => rpc,
       outputLimits: () => ({ bytesMax: 4_096, discard: false }),
