@@ -22,6 +22,8 @@ const acceptedChanges: readonly RegExp[] = [
   // Only agents before 1.6 call these methods, and leave out this field.
   /^RPC method joinToken\.create(Remote)?: - /,
   /^RPC method targets\.report: . \.params\.uptimeMs/,
+  // The same values, of which the description of 1.6 says only `any`.
+  /^RPC method (events\.read|events\.search|problems\.opened): - \S*\.Evidence\??: any /,
 ];
 
 const releases = releasesWith('formats.txt');

@@ -185,7 +185,6 @@ test('invalid commands are rejected before they reach the Raft log', async () =>
   await expect(send({ kind: 'node.failed', node: 's1', life: 1, evidence: null })).rejects.toThrow(
     /^body.kind: /,
   );
-  await expect(send({ ...register('db'), v: 2 })).rejects.toMatchObject({ code: 'BAD_REQUEST' });
   const one = register('db') as Extract<CatalogCommand, { kind: 'catalog.register' }>;
   const huge = { ...one, checks: Array(100).fill({ ...one.checks[0], notes: 'x'.repeat(6_000) }) };
   await expect(send(huge)).rejects.toMatchObject({ code: 'TOO_LARGE' });

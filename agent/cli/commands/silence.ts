@@ -98,11 +98,12 @@ async function add(options: AddOptions, io: Io): Promise<void> {
     const added = parseJson<AddedSilence>(await api.put('/v1/silences', {}, body), api.base);
     const which = selections.length === 1 ? '' : ` for ${matchOf(added)}`;
     zone = added.Timezone;
+    const repeats = cron === undefined ? '' : ` It repeats in the time zone ${zone}.`;
     // Print each silence at once, because the servers may refuse the next one.
     await (options.format === 'json'
       ? printJson(io, added)
       : io.print(
-          `Silence ${added.ID}${which} (${stateOf(added, io)}) applies to ${countText(added.Nodes, 'node')} and ${countText(added.Checks, 'check')}.${zone && ` It repeats in the time zone ${zone}.`}\n`,
+          `Silence ${added.ID}${which} (${stateOf(added, io)}) applies to ${countText(added.Nodes, 'node')} and ${countText(added.Checks, 'check')}.${repeats}\n`,
         ));
   }
   if (cron === undefined) return;

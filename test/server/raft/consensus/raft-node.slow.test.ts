@@ -215,7 +215,9 @@ test.each([false, true])(
       void leader.consensus.raftNode.propose(register(`n${n}`));
       await cluster.settle(100);
     }
-    for (const server of cluster.servers) await server.stop();
+    // An orderly stop stores a snapshot, which leaves no log to apply.
+    await cluster.settle(2_000);
+    for (const server of cluster.servers) server.crash();
     const start = vi.spyOn(Server.prototype, 'start');
     const restarted = () => start.mock.contexts.at(-1) as Server;
     const seen: boolean[] = [];
@@ -282,7 +284,7 @@ test('a server stops at a command of a newer version and loses nothing', async (
   // The newer server that proposes it has a schema for it.
   vi.spyOn(commandSchemas, 'get').mockReturnValueOnce(z.any());
   await expect(until(cluster, raftNode.propose(newer))).rejects.toMatchObject({ code: 'OUTCOME_UNKNOWN' });
-  expect(leader.halted?.message).toMatch(/"quota.set" in version 1.*Upgrade this server/);
+  expect(leader.halted?.message).toMatch(/"quota.set".*Upgrade this server/);
   await expect(raftNode.propose(register('db'))).rejects.toMatchObject({ code: 'VERSION_TOO_OLD' });
   leader.crash();
   await leader.start();

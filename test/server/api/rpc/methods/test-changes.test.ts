@@ -36,6 +36,7 @@ function cluster(count: number, { callMs = 10, status = 'passing' } = {}) {
     clock,
     stopping,
     logger: { info() {} },
+    notify: { timezone: () => 'UTC' },
     consensus: () => ({ fsm: harness.fsm, raftNode: { softState: { leader: 'a' } } }),
     agents: (nodeId: string) => [{ node: nodeId.slice('id-'.length), call }],
   } as unknown as MethodContext;
