@@ -36,6 +36,14 @@ export class Problems {
     this.#found.push({ level: 'warning', at, key: formatPath(path), message, suggestion: '' });
   }
 
+  /** Adds the id of its check to each refusal. */
+  nameRefusals(checkAt: (at: Place) => string | undefined): void {
+    for (const [index, found] of this.#found.entries()) {
+      const id = found.isRefused && checkAt(found.at);
+      if (id) this.#found[index] = { ...found, message: `${found.message} (check "${id}")` };
+    }
+  }
+
   addAll(other: Problems): void {
     for (const found of other.#found)
       this.#found.push(found.isRefused && this.#isStarting ? { ...found, level: 'warning' } : found);

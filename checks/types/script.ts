@@ -66,8 +66,8 @@ function resultOf(
   };
 }
 
-/** A program in the folder where Debian, Red Hat, SUSE, Arch or Nagios itself installs plugins. */
-const pluginPath = /^\S*\/(?:nagios\/(?:plugins|libexec)|monitoring-plugins)\/\S+$/;
+/** A program, or a single command of a shell, in the folder where Debian, Red Hat, SUSE, Arch or Nagios itself installs plugins. */
+const pluginPath = /^\S*\/(?:nagios\/(?:plugins|libexec)|monitoring-plugins)\/[^;&|\n]+$/;
 
 /**
  * Maps an exit code to a status. `exitCode` is null if the program was killed by a signal. Most programs exit

@@ -44,7 +44,7 @@ export const badScripts: readonly BadScript[] = [
     name: 'a process that left the group and ignores signals',
     script: (sleep) =>
       `trap '' HUP INT TERM; ${inOwnSession(`sleep ${sleep} >/dev/null 2>&1 </dev/null`)}; exit 1`,
-    status: 'warning',
+    status: 'critical',
     output: /^$/,
   },
   {

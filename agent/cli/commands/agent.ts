@@ -40,10 +40,11 @@ export function command(io: Io): Command {
       // A removed server needs an operator, because its copy of the cluster's data is outdated.
       const enrollAgain =
         hasTokenFile && !config.server ? () => setUpInChild({ ...setup, isRemoved: true }) : undefined;
-      // Files that are already in effect must load as they did at the start.
-      const load = (files?: LoadRequest['files']) =>
-        loadConfigInChild({ ...request, files, isStarting: files !== undefined });
-      const { exitCode, reason } = await runAgent(config, load, enrollAgain);
+      const { exitCode, reason } = await runAgent(
+        config,
+        (more) => loadConfigInChild({ ...request, ...more }),
+        enrollAgain,
+      );
       if (exitCode !== 0) throw new Exit(exitCode, reason);
     });
 }

@@ -20,12 +20,14 @@ import {
   formatPlace,
   map,
   type Path,
+  type Place,
   pathInFile,
   placeOfKey,
   placeOfValue,
   plainAt,
   type SourceNode,
   type SourceObject,
+  scalarsIn,
   toPlain,
   valueAt,
 } from '../sources/source-tree.ts';
@@ -58,6 +60,7 @@ export function readDefinitions(
   if (options.complete) reportUnknownServices(alone, services, problems);
   reportForbiddenScripts(tree, checks, options, problems);
   const definitions = services.map(({ definition }) => definition);
+  problems.nameRefusals((at) => checkAt(checks, at));
   reportDependencies(checks, definitions, options.complete, problems);
   return {
     checks: alone.flatMap(({ definition }) => kept.get(definition) ?? []),
@@ -66,6 +69,14 @@ export function readDefinitions(
       checks: definition.checks.flatMap((check) => kept.get(check) ?? []),
     })),
   };
+}
+
+/** Returns the id of the check with the last value that begins at or before the line. */
+function checkAt(checks: ReadonlyArray<Placed<CheckDefinition>>, { file, line }: Place): string | undefined {
+  const values = checks.flatMap(({ definition: { id }, tree }) =>
+    scalarsIn(tree).map(({ at }) => ({ id, ...at })),
+  );
+  return values.filter((at) => at.file === file && at.line <= line).sort((a, b) => b.line - a.line)[0]?.id;
 }
 
 /** A check without a service only notifies by default, because its failure says nothing about the services. */

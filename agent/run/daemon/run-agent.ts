@@ -9,10 +9,11 @@ import type { DataFolder } from '../../../proto/runtime/store/data-dir.ts';
 import { startTask } from '../../../proto/runtime/tasks/tasks.ts';
 import type { AddressChoice } from '../../config/address/choose-address.ts';
 import type { AgentConfig } from '../../config/agent-config.ts';
+import type { LoadRequest } from '../../config/load.ts';
 import type { LoadedConfig } from '../../config/load-in-child.ts';
 import { formatProblem } from '../../config/problems.ts';
 import { applyReloadable } from '../../config/reload/config-diff.ts';
-import { type ConfigFile, signatureOf } from '../../config/sources/files.ts';
+import { signatureOf } from '../../config/sources/files.ts';
 import { startThreadEarly } from '../../gossip/runtime/new-thread.ts';
 import type { OwnCertificate } from '../../link/enrollment/renewal.ts';
 import { type AgentLogger, makeLogger } from '../../logger.ts';
@@ -29,6 +30,8 @@ import { type ServiceManager, serviceManager } from './service-manager.ts';
 import { Signals } from './signals.ts';
 import { TlsReloader } from './tls-reloader.ts';
 import { adaptV8ToWork } from './v8-mode.ts';
+
+type Reload = (options: Pick<LoadRequest, 'files' | 'isStarting'>) => Promise<LoadedConfig>;
 
 /**
  * If stopping the agent takes longer than this, the process exits anyway. That is safe because the files on
@@ -51,7 +54,7 @@ const lingerMsMax = 3_000;
  */
 export async function runAgent(
   config: AgentConfig,
-  reload: (files?: readonly ConfigFile[]) => Promise<LoadedConfig>,
+  reload: Reload,
   enrollAgain?: () => Promise<unknown>,
 ): Promise<{ reason: string; exitCode: number }> {
   if (config.remote === null) startThreadEarly();
@@ -96,7 +99,7 @@ export async function runAgent(
       else if (enrollAgain && isExpected(end, 'NODE_REMOVED')) {
         signals.close();
         await enrollAgain();
-        run = { ...run, config: configOrThrow(await reload(), logger) };
+        run = { ...run, config: configOrThrow(await reload({ isStarting: true }), logger) };
         await tls.use(run.config);
       } else if (end instanceof Error) return failWith(end);
       else run = { ...run, config: end };
@@ -149,7 +152,7 @@ interface Run {
   readonly host: AgentHost;
   readonly folder: DataFolder;
   readonly config: AgentConfig;
-  readonly reload: (files?: readonly ConfigFile[]) => Promise<LoadedConfig>;
+  readonly reload: Reload;
   readonly logger: AgentLogger;
   readonly tls: TlsReloader;
   readonly certificate: OwnCertificate | undefined;
@@ -199,7 +202,8 @@ async function runOnce({
       certificate,
       endsIfRemoved,
       readConfig: async (files) => {
-        const loaded = configOrThrow(await reload(files), logger);
+        // Files that are already in effect must load as they did at the start.
+        const loaded = configOrThrow(await reload({ files, isStarting: files !== undefined }), logger);
         await tls.use(loaded);
         // Keep an automatically chosen address during a reload. The agent follows network changes by itself,
         // so the reload must not report that a restart is needed.

@@ -42,7 +42,7 @@ describeWithNamespace('the token of an editor', [], () => {
       ),
     );
     const applied = await ask(root, 'PUT', 'apply', {
-      fleet_checks: [{ id: 'own', interval: '1h', http, body: 'SEKRET' }],
+      fleet_checks: [{ id: 'own', interval: '1h', http, method: 'POST', body: 'SEKRET' }],
       targets: [shop('SEKRET-CODE'), { name: 'db', checks: [{ id: 'c', interval: '1h', args: ['SEKRET'] }] }],
       cron_jobs: [{ name: 'backup', every: '1h' }],
       status_page: { title: 'Status' },

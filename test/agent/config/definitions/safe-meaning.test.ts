@@ -86,7 +86,7 @@ test.each([
   ['http: http://a/\nbody: Welcome', 'assert.body'],
 ])('%j is refused, but runs at a start', async (keys, advice) => {
   const { messages } = await load('a.yaml', checkWith(keys));
-  expect(messages).toMatch(/^a.yaml:\d+:\d+: error: [^\n]*$/);
+  expect(messages).toMatch(/^a.yaml:\d+:\d+: error: [^\n]* \(check "a"\)$/);
   expect(messages).toContain(advice);
   const started = await load('a.yaml', checkWith(keys), true);
   expect(started).toMatchObject({ checks: [{ id: 'a' }], messages: messages.replace('error', 'warning') });
