@@ -15,7 +15,7 @@ const program = `
   const results = [];
   const run = async () => {
     const { exitCode, startError } = await hostSpawner().run(request);
-    const module = await loadSafely(() => import('${built('proto/text/cron.js')}')).then(() => 'loaded', ({ code }) => code);
+    const module = await loadSafely(() => import('${built('proto/time/cron.js')}')).then(() => 'loaded', ({ code }) => code);
     const processes = await hostProcesses().list().then(() => 'listed', ({ code }) => code);
     results.push([exitCode, startError ?? null, module, processes]);
   };
