@@ -186,7 +186,10 @@ function resultOf(
   const { status, statusText, bodyError } = response;
   const timed = { response, latencyMs, wallMs };
   const failures = assertResponse(assertion, timed);
-  const failsByBody = bodyError && (needsBody(assertion) || !allowsIncompleteBody);
+  // A stream of events says that it never ends.
+  const isStream =
+    bodyError?.code === 'ETIMEDOUT' && /^text\/event-stream\b/i.test(response.headers['content-type'] ?? '');
+  const failsByBody = bodyError && (needsBody(assertion) || !(allowsIncompleteBody || isStream));
   if (failsByBody && !needsBody(assertion)) {
     failures.push(incompleteBody(bodyError));
     if (bodyError.code === 'ETIMEDOUT' && response.headers['content-length'] === undefined)

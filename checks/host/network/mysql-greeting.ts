@@ -20,6 +20,9 @@ const login = Buffer.concat([
   Buffer.from('rollcall-tcp-check\0\0mysql_native_password\0'),
 ]);
 
+/** A working server greets with this error every host for which it has no account, as a monitoring host may be. */
+const hostWithoutAccount = 1130;
+
 /**
  * Waits up to `waitMs` for a greeting, and returns whether it is that of MySQL. Rejects if it is an error, such
  * as "Too many connections". Sends nothing to other servers.
@@ -55,9 +58,8 @@ export async function answerMysql(
   const timedOut = () => new NetworkError('ETIMEDOUT', 'no greeting');
   await withinDeadline({ timeoutMs: waitMs, signal }, timedOut, exchange).catch(() => {});
   if (greeting?.[headerBytes] !== error) return greeting !== undefined;
+  const code = greeting.readUInt16LE(headerBytes + 1);
+  if (code === hostWithoutAccount) return true;
   const text = greeting.toString('utf8', headerBytes + 3, 300).replace(/^#\w{5}/, '');
-  throw new NetworkError(
-    'GREETING',
-    `the database refuses connections with error ${greeting.readUInt16LE(headerBytes + 1)}: ${text}`,
-  );
+  throw new NetworkError('GREETING', `the database refuses connections with error ${code}: ${text}`);
 }

@@ -168,6 +168,11 @@ test('tcp: each run finishes the login at MariaDB, on any port', async () => {
   expect(answers).toEqual([74, 64, 74, 64]);
 });
 
+test('tcp: a database works although it has no account for the checking host', async () => {
+  const { tcp } = await mysqlServer("\xff\x6a\x04Host '10.0.0.9' is not allowed to connect");
+  expect((await tcpCheck(dialer, hostClock()).run(spec({ tcp }), context())).status).toBe('passing');
+});
+
 test('tcp: a greeting that is an error is critical', async () => {
   const { tcp } = await mysqlServer('\xff\x10\x04Too many connections');
   expect(await tcpCheck(dialer, hostClock()).run(spec({ tcp }), context())).toMatchObject({
