@@ -138,8 +138,8 @@ function remoteWarning({ leader }: MonitorContext): WarningDraft | null {
 }
 
 function uplinkWarning({ leader, uplink }: MonitorContext): WarningDraft | null {
-  if (!uplink?.isLost) return null;
-  const { isOpen: _, ...draft } = draftOf(leader, 'uplink', '', leader.id);
+  const { isOpen, ...draft } = draftOf(leader, 'uplink', '', leader.id);
+  if (!uplink?.isLost) return isOpen && uplink?.isUnsure ? { ...draft, output: '' } : null;
   const output = `The server ${draft.node} has no connection to the outside: neither targets nor receivers answer. Those targets count as unknown until the connection is back.`;
   return { ...draft, output };
 }

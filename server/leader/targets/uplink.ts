@@ -22,6 +22,8 @@ const freshMs = 2_000;
 const learnMs = 10 * 60_000;
 /** Receivers need this long after the connection is back to deliver what waits. */
 const catchUpMs = 90_000;
+/** One silent receiver and one silent target may also be one dead machine, so they excuse only this long. */
+const pairMsMax = 5 * 60_000;
 /** More add nothing, and a large installation has thousands. */
 const peersMax = 8;
 
@@ -35,8 +37,7 @@ export class Uplink {
   #testedMs = -Infinity;
   #lostMs: number | null = null;
   #returnedMs = -Infinity;
-  /** Whether a check waits for the connection, and how far away the farthest target is that answers meanwhile. */
-  #round = { isNeeded: false, reach: 0 };
+  #round = newRound();
   #lastRound = this.#round;
   /** `reach` at the start of the last test. An answer of a target may also mean that the connection is just back. */
   #reachAtTest = 0;
@@ -50,6 +51,12 @@ export class Uplink {
     return this.#lostMs !== null && this.#lastRound.isNeeded;
   }
 
+  /** Whether this leader has yet to find out if the connection is back that an earlier leader had lost. */
+  get isUnsure(): boolean {
+    const nowMs = this.#leader.clock.nowMs();
+    return this.#testedMs === -Infinity || (this.#lostMs !== null && nowMs < this.#lostMs + catchUpMs);
+  }
+
   /** Whether the lost connection explains why receivers get no messages. */
   get explainsDeliveries(): boolean {
     return this.isLost || this.#leader.clock.nowMs() < this.#returnedMs + catchUpMs;
@@ -58,7 +65,7 @@ export class Uplink {
   /** Call this before each comparison of all targets. */
   beginRound(): void {
     const { clock, notify } = this.#leader;
-    [this.#lastRound, this.#round] = [this.#round, { isNeeded: false, reach: 0 }];
+    [this.#lastRound, this.#round] = [this.#round, newRound()];
     const [config, nowMs] = [notify?.config(), clock.nowMs()];
     const mustLearn = config !== this.#learnt?.config || nowMs >= (this.#learnt?.atMs ?? 0) + learnMs;
     if (this.#lostMs === null ? mustLearn : nowMs >= this.#testedMs + timeoutMs + freshMs) void this.#test();
@@ -82,6 +89,9 @@ export class Uplink {
     if (reachOf(host) === 0 || !hasWitness) return 'down';
     if (this.#lostMs !== null) {
       if (Math.min(this.#lastRound.reach, this.#reachAtTest) >= reachOf(host)) return 'down';
+      this.#round.silent.add(host);
+      const isPair = new Set([...this.#known, ...this.#lastRound.silent, host]).size <= 2;
+      if (isPair && nowMs >= this.#lostMs + pairMsMax) return 'down';
       this.#round.isNeeded = true;
       return 'unknown';
     }
@@ -104,6 +114,9 @@ export class Uplink {
     this.#known = new Set(peers.flatMap(({ host }) => (isWarned || this.#known.has(host) ? host : [])));
     const hasAnswer = await this.#askAll(peers);
     if (hasAnswer && this.#lostMs !== null && this.#lastRound.isNeeded) this.#returnedMs = clock.nowMs();
+    // Targets as far away have answered during two tests, so these receivers are dead and prove nothing.
+    if (!hasAnswer && peers.every(({ host }) => reachOf(host) <= Math.min(reach, this.#reachAtTest)))
+      this.#known.clear();
     this.#lostMs = hasAnswer || this.#known.size === 0 ? null : (this.#lostMs ?? startMs);
     this.#testedMs = startMs;
     this.#reachAtTest = reach;
@@ -126,6 +139,11 @@ export class Uplink {
       });
     });
   }
+}
+
+/** Whether a check waits for the connection, which hosts are silent, and how far away the farthest is that answers. */
+function newRound(): { isNeeded: boolean; silent: Set<string>; reach: number } {
+  return { isNeeded: false, silent: new Set(), reach: 0 };
 }
 
 /** 0 for this host, 1 for the local network as far as the name or address shows it, and otherwise 2. */

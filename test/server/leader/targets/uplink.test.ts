@@ -99,6 +99,26 @@ test.each([
   expect([await seconds(100), uplink.isLost]).toEqual([healths, false]);
 });
 
+test('one website and one receiver, which may be one machine, are unknown only for minutes', async () => {
+  const { seconds, silence } = await checked([shop]);
+  silence(shop, chat);
+  expect([await seconds(100), await seconds(250)]).toEqual([['unknown'], ['down']]);
+});
+
+test('several silent websites stay unknown as long as the receiver is silent too', async () => {
+  const { seconds, silence } = await checked([shop, blog]);
+  silence(shop, blog, chat);
+  expect(await seconds(400)).toEqual(['unknown', 'unknown']);
+});
+
+test('a receiver that died while websites answered excuses nothing', async () => {
+  const { seconds, silence } = await checked([shop, blog]);
+  silence(chat);
+  await seconds(750);
+  silence(shop, blog, chat);
+  expect(await seconds(60)).toEqual(['down', 'down']);
+});
+
 test('a receiver that has never answered excuses nothing', async () => {
   const { seconds, silence } = await checked([shop], [chat], new Set([chat]));
   silence(shop, chat);
