@@ -14,6 +14,7 @@ import type { ClusterIdentity } from '../../../proto/rpc/rpc.ts';
 import type { Disk, Random } from '../../../proto/runtime/host.ts';
 import type { SnapshotHeader } from '../../../proto/runtime/store/snapshot-file.ts';
 import type { EnrollingHost } from '../../../proto/schema/rpc/enrollment.ts';
+import { commandLevels } from '../../../proto/version.ts';
 import { makeAccessorIds } from '../../authority.ts';
 import type { ServerFolder } from '../../host.ts';
 import { putToken, removeToken } from '../../state/fsm/acl/state.ts';
@@ -25,6 +26,7 @@ import { Fsm } from '../../state/fsm/fsm.ts';
 import { afterLostHistory } from '../../state/fsm/offset-gaps.ts';
 import { captureState, encodeState } from '../../state/fsm/snapshot.ts';
 import { emptyState, type State } from '../../state/fsm/state.ts';
+import { upgradeState } from '../../state/upgrade/steps.ts';
 import { RaftLogStore } from '../storage/raft-log-store.ts';
 import { SnapshotStore } from '../storage/snapshot-store.ts';
 import { Consensus, firstMembership } from './consensus.ts';
@@ -112,6 +114,7 @@ export async function restoreCluster(
 /** Merges the snapshot into an empty state, retires the lost servers and enrolls the new one. */
 function restoredState(identity: ClusterIdentity, saved: State, server: NewServer, random: Random): State {
   const { host, datacenter, wallMs } = server;
+  upgradeState(saved, commandLevels.supported);
   const fsm = new Fsm({ logId: identity.logId, membership: firstMembership(identity) });
   const next = afterLostHistory(
     Math.max(clientIndex(saved), saved.events.last),
