@@ -132,10 +132,14 @@ export class NotifyRules implements NotifyPorts {
     const config = applied ?? own;
     if (config === null) return null;
     const [{ pageUrl }, timezone] = [this.messageSettings(), this.timezone()];
-    if (pageUrl === config.pageUrl && timezone === (config.timezone ?? 'UTC')) return config;
+    if (pageUrl === config.pageUrl && timezone === 'UTC' && config.timezone === undefined) return config;
     const last = this.#completed;
-    if (last?.from !== config || last.to.pageUrl !== pageUrl || last.to.timezone !== timezone)
-      this.#completed = { from: config, to: { ...config, pageUrl, timezone } };
+    if (last?.from !== config || last.to.pageUrl !== pageUrl || last.to.timezone !== timezone) {
+      const routes = config.routes.map((route) =>
+        route.hours?.isInClusterZone ? { ...route, hours: { ...route.hours, timezone } } : route,
+      );
+      this.#completed = { from: config, to: { ...config, routes, pageUrl, timezone } };
+    }
     return this.#completed!.to;
   }
 

@@ -11,7 +11,6 @@ import {
   notifySchema,
 } from '../../../proto/schema/notify/settings.ts';
 import { secretsOf } from '../../../proto/secrets/secrets.ts';
-import { localTimezone } from '../../../proto/time/period.ts';
 import type { Problems } from '../problems.ts';
 import { combined, setting } from '../setting.ts';
 import {
@@ -92,11 +91,13 @@ export function checkNotify(tree: SourceObject, { complete }: Context, problems:
 function resolveNotify(tree: SourceObject): NotifyConfig | null {
   const settings = settingsOf(tree);
   if (settings === null) return null;
-  const { routes, timezone = localTimezone() } = settings;
-  return notifyConfigOf({
-    ...settings,
-    ...(routes && { routes: routes.map((each) => ({ timezone, ...each })) }),
-  });
+  const config = notifyConfigOf(settings);
+  const routes = config.routes.map((route, at) =>
+    route.hours === null || settings.routes?.[at]?.timezone !== undefined
+      ? route
+      : { ...route, hours: { ...route.hours, isInClusterZone: true as const } },
+  );
+  return { ...config, routes };
 }
 
 /** Returns the `notify` block, or null if it is missing or invalid. Its errors have already been reported. */

@@ -212,12 +212,11 @@ export function pingCommand(
   // time.
   const shiftMs = atWallMs <= (run.expectedWallMs ?? 0) + job.graceMs ? (run.clockShiftMs ?? 0) : 0;
   const { schedule } = job;
-  const isMoved =
-    'cron' in schedule &&
-    reported &&
-    state.level >= 8 &&
-    runsIn(reported, job, run, start?.atWallMs ?? atWallMs, clusterZone);
-  const zone = isMoved ? { timezone: { name: reported, insteadOf: schedule.timezone } } : {};
+  const defined = 'cron' in schedule ? schedule.timezone : '';
+  // A punctual report without a zone undoes the move by a test from another host.
+  const shown = reported || defined;
+  const isMoved = state.level >= 8 && runsIn(shown, job, run, start?.atWallMs ?? atWallMs, clusterZone);
+  const zone = isMoved ? { timezone: { name: shown, insteadOf: defined } } : {};
   return {
     ...report,
     ...zone,

@@ -3,6 +3,9 @@ import { defaultLayer } from '../../../agent/config/defaults.ts';
 import { resolveConfig } from '../../../agent/config/resolve.ts';
 import { mergeLayers } from '../../../agent/config/sources/merge.ts';
 import { fromPlain, type SourceObject } from '../../../agent/config/sources/source-tree.ts';
+import { notifyConfigOf } from '../../../proto/schema/notify/settings.ts';
+import { digestsOf } from '../../../server/leader/self-monitoring/config-differences.ts';
+import { NotifyRules } from '../../../server/notify/rules.ts';
 
 function resolve(value: object, dev = false) {
   const least = { node_name: 'n', advertise_addr: '10.0.0.5', data_dir: 'state' };
@@ -77,4 +80,21 @@ test('resolving an invalid tree throws', () => {
   expect(() => resolve({ server: 'yes' })).toThrow(
     'invariant broken: the configuration has no usable server',
   );
+});
+
+test("a route in a server's file follows the cluster, and compares as in 1.6", () => {
+  const routes = [
+    { receiver: 'ops', hours: '08:00-17:00' },
+    { receiver: 'ops', hours: '08:00-17:00', timezone: 'UTC' },
+  ];
+  const notify = { receivers: [{ name: 'ops', type: 'slack', url: 'https://chat.example/hook' }], routes };
+  const config = resolve({ server: true, notify }).notify;
+  const rules = new NotifyRules({ own: { config: () => config }, timezone: 'Europe/Berlin' } as never);
+  expect(
+    rules
+      .config()!
+      .routes.slice(0, 2)
+      .map(({ hours }) => hours!.timezone),
+  ).toEqual(['Europe/Berlin', 'UTC']);
+  expect(digestsOf(config)).toEqual(digestsOf(notifyConfigOf(notify as never)));
 });

@@ -77,6 +77,7 @@ test.each([
   ['a first run by hand on its host', ['14:00 America/New_York'], 'America/New_York', '23T08:00'],
   ['a run on time in Tokyo', ['02:00 Europe/Berlin', '18:00 Asia/Tokyo'], 'Asia/Tokyo', '23T18:00'],
   ['a run on time in the next zone', ['02:00 Europe/Berlin', '03:00 UTC'], 'UTC', '23T03:00'],
+  ['a test from a laptop and a run by curl', ['01:00 Asia/Tokyo', '02:00'], berlin, '23T02:00'],
   ['a later run by hand from a laptop', ['02:00 Europe/Berlin', '14:00 Asia/Tokyo'], berlin, '23T02:00'],
   ['a run on time in a container with UTC', ['02:00 UTC'], berlin, '23T02:00'],
   ['a zone that does not exist', ['14:00 Mars/Olympus'], berlin, '23T02:00'],
