@@ -89,6 +89,10 @@ function bodyFailures({ bodyContains, bodyLacks }: HttpAssertion, response: Http
   const body = bodyText(response);
   // People copy the text from a browser, which shows `&amp;` as `&`.
   const forms = [body, compactJson(body) ?? decodeHTML(body)];
+  // It also shows a line break or `&nbsp;` as one space.
+  const hasSpace = [...bodyContains, ...bodyLacks].some((text) => text.includes(' '));
+  if (hasSpace && /html/i.test(response.headers['content-type'] ?? ''))
+    forms.push(forms[1]!.replace(/\s{2,}|[^\S ]/g, ' '));
   const contains = (text: string) => forms.some((form) => form.includes(text));
   const caseHint = (text: string) =>
     forms.some((form) => form.toLowerCase().includes(text.toLowerCase()))

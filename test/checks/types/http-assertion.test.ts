@@ -194,6 +194,18 @@ test('every named entity of HTML is decoded', () => {
   ]);
 });
 
+test.each(['nicht&nbsp;verf&#252;gbar', 'nicht\n   verf&uuml;gbar'])(
+  'only in HTML, %j has one space',
+  (text) => {
+    const found = (type: string) =>
+      failures(
+        { body_not: 'nicht verfügbar' },
+        { headers: { 'content-type': type }, body: Buffer.from(text) },
+      );
+    expect([found('text/html').length, found('text/plain').length]).toEqual([1, 0]);
+  },
+);
+
 test('a text matches as the browser shows it, and a failure mentions upper and lower case', () => {
   const page = { body: Buffer.from('<h1>Welcome to Fish &amp; Chips</h1>') };
   expect(failures({ body: ['Fish & Chips', 'Fish &amp; Chips'] }, page)).toEqual([]);
