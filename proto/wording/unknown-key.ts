@@ -62,6 +62,7 @@ const replacements: ReadonlyArray<readonly [foreign: string, own: string, advice
     'for results that are sent to rollcall, write ttl: 1h, or define a cron job',
   ],
   ['keyword', 'assert', 'write assert: {body: TEXT}'],
+  ['body_not', 'assert', 'write assert: {body_not: TEXT}'],
   [
     'accepted_statuscodes status_code status_codes expected_status',
     'assert',

@@ -54,7 +54,7 @@ export function runnableDefinition({ definition, tree }: Placed<CheckDefinition>
   const unreadable = unreadableIn(tree);
   if (unreadable.length === 0) return definition;
   // The first line becomes the title of the message.
-  const reason = `its secret file cannot be read.\n${unreadable[0]!.message}.\nFix that, and run \`sudo rollcall reload\``;
+  const reason = `its secret file cannot be read.\n${unreadable[0]!.message}.\nThe agent keeps trying to read it`;
   return {
     ...refused(definition, reason),
     labels: { ...definition.labels, ...withheldLabels },

@@ -1,6 +1,13 @@
 /** Finds commands that do not run as their author meant. The messages quote no value, which may be a secret. */
 import type { SpecOf } from './check-types.ts';
-import type { Mistake } from './likely-mistakes.ts';
+import type { Path } from './problem.ts';
+
+export interface Mistake {
+  readonly key: string | Path;
+  readonly message: string;
+  /** Set if the check could pass for ever, and its author can say what was meant. See `DefinitionProblem`. */
+  readonly isRefused?: boolean;
+}
 
 const shell = /(?:^|\/)(?:a|ba|da|k|z)?sh$/;
 /** Programs that start the rest of their arguments unchanged. */
@@ -13,6 +20,14 @@ const usesParameters =
   /\$\{?[\d@*#!]|\b(?:getopts|source|BASH_ARGV)\b|(?:^|[\s;&])\.\s|\bfor\s+\w+\s*(?:[;\n]|do\b)/;
 const inheritedVariable = /\$\{?(PATH|HOME|USER|LOGNAME|SHELL|TZ|TMPDIR|PWD|HOSTNAME)\b/;
 const homeFolder = /(?:^|[:=])~[a-z]*\//;
+const endsWithTee = /(?<!\|)\|&? *tee\b(?:[^|;&\n]|>&)*\n?$/;
+
+/** Whether the search that decides the check is only an argument of the first program. */
+export function hasUnreadPipe(args: readonly string[]): boolean {
+  const isPipe = (arg: string, at: number) => arg === '|' && /(?:grep|jq|awk)$/.test(args[at + 1] ?? '');
+  const at = args.findIndex(isPipe);
+  return at !== -1 && !args.slice(0, at).some((arg) => expander.test(arg));
+}
 
 /** Returns the index of the command of `sh -c` in `args`, or -1. */
 export function shellCommandIndex(args: readonly string[]): number {
@@ -34,6 +49,11 @@ export function commandMistake(spec: SpecOf<'script' | 'docker'>): Mistake | nul
       'is ignored, because the shell runs only the item before it: put the whole command in quotes';
     return { key: ['args', index + 1], message, isRefused: true };
   }
+  if (index !== -1 && endsWithTee.test(args[index]!) && !args.some((arg) => /pipefail/.test(arg))) {
+    const message =
+      'ends with tee, whose exit code hides every failure: use [bash, -o, pipefail, -c, "COMMAND"]';
+    return { key: ['args', index], message };
+  }
   for (const [name, value] of Object.entries(spec.type === 'script' ? spec.env : {})) {
     const extendsItself = /PATH$/.test(name) && value.replaceAll('${', '$').includes(`$${name}`);
     const variable = extendsItself ? name : inheritedVariable.exec(value)?.[1];
@@ -47,7 +67,7 @@ export function commandMistake(spec: SpecOf<'script' | 'docker'>): Mistake | nul
     const message =
       (at !== index && unexpanded(arg, inheritedVariable.exec(arg)?.[1])) ||
       (isFileTest &&
-        /\/.*\*|\$\(/.test(arg) &&
+        /\/.*\*|\$[(A-Za-z_]/.test(arg) &&
         'is not expanded, because no shell reads it: use [sh, -c, "COMMAND"]');
     if (message) return { key: ['args', at], message, isRefused: isFileTest };
   }

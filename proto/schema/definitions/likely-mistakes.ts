@@ -1,8 +1,7 @@
 /** Finds settings of a check that are valid, but that hardly do what their author wants. */
 import { hasUnencodedPassword } from '../../secrets/secrets.ts';
 import type { CheckSpec } from './check-types.ts';
-import { commandMistake } from './command-mistakes.ts';
-import type { Path } from './problem.ts';
+import { commandMistake, hasUnreadPipe, type Mistake } from './command-mistakes.ts';
 
 const unencodedPassword =
   'has an @ after the host. In a password, write @ as %40, / as %2F, ? as %3F and # as %23. In a path, write @ as %40';
@@ -12,13 +11,6 @@ const unencodedPassword =
  */
 const freePercentMax = 30;
 const shellOperator = /^(\||\|\||&&|2?>>?|2>&1)$/;
-
-export interface Mistake {
-  readonly key: string | Path;
-  readonly message: string;
-  /** Set if the check could pass for ever, and its author can say what was meant. See `DefinitionProblem`. */
-  readonly isRefused?: boolean;
-}
 
 /** Returns null if nothing looks wrong. `hasMethod` tells whether the definition has the key `method`. */
 export function likelyMistake(spec: CheckSpec, hasMethod: boolean): Mistake | null {
@@ -42,8 +34,10 @@ export function likelyMistake(spec: CheckSpec, hasMethod: boolean): Mistake | nu
   const ofCommand = commandMistake(spec);
   if (ofCommand !== null) return ofCommand;
   const [program = '', script = ''] = spec.args;
-  if (isCommandLine(program) || spec.args.some((arg) => shellOperator.test(arg)))
-    return { key: 'args', message: `looks like a command line, but no shell reads it: ${argsAdvice}` };
+  if (isCommandLine(program) || spec.args.some((arg) => shellOperator.test(arg))) {
+    const message = `looks like a command line, but no shell reads it: ${argsAdvice}`;
+    return { key: 'args', message, isRefused: hasUnreadPipe(spec.args) };
+  }
   // Scripts are never stored in `/`, so a check with a relative path would always be critical.
   const relative = /^[^/$]+\//.test(program) ? program : /^\.\.?\//.test(script) ? script : undefined;
   if (spec.type !== 'script' || spec.cwd !== '/' || relative === undefined) return null;

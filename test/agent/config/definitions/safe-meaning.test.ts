@@ -83,6 +83,8 @@ test.each([
   ['args: [test, "!", -e, ~/LOG]', 'whole path'],
   ['args: [test, "!", -e, $HOME/LOG]', '{env:HOME}'],
   ['args: [test, "!", -e, /var/spool/*.failed]', 'is not expanded'],
+  ['args: [test, -n, $READY]', 'is not expanded'],
+  ['args: [curl, -s, "http://a/", "|", grep, ok]', 'no shell reads it'],
   ['http: http://a/\nbody: Welcome', 'assert.body'],
 ])('%j is refused, but runs at a start', async (keys, advice) => {
   const { messages } = await load('a.yaml', checkWith(keys));
@@ -98,6 +100,8 @@ test.each([
   'args: [sh, -c, "test -e ~/READY && ls $HOME"]',
   'args: [ssh, db, ls, ~/READY]',
   'args: [sleep,"5"]',
+  'args: [bash, -o, pipefail, -c, "check | tee LOG"]',
+  'args: [sh, -c, "check | tee LOG | grep -q ok"]',
   'args: [a]\nenv: {PASSWORD: pa$sWORD}',
   folded('curl -fsS', '--max-time 5', 'http://a/ |', 'grep -q ok', '|| exit 2'),
   folded('if test -e A; then', 'echo found;', 'fi'),
@@ -110,6 +114,7 @@ test.each([
 test.each([
   [checkWith('args: [check_load, -w, 5,4,3]'), /^a.yaml:4:26: error: .* write "5,4,3"$/],
   [checkWith('args: [ps, -o, pid,comm]'), /^a.yaml:4:18: warning: .* write "pid,comm"$/],
+  [checkWith('args: [sh, -c, "check 2>&1 | tee -a LOG"]'), /^a.yaml:4:18: warning: .*pipefail.*$/],
   [checkWith(folded('mountpoint /a', 'mountpoint /b')), /^a.yaml:9:1: warning: YAML joins.*$/],
   [checkWith('http:\u00a0http://a/\ntimeout: 1s'), /^a.yaml:4:8: error: this is a no-break space.*$/],
   ['checks: [{id:\u00a0a, ttl: 1m}]', /^a.yaml:1:14: error: this is a no-break space.*$/],
