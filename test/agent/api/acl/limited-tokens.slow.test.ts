@@ -80,7 +80,7 @@ test('without a token, no route writes a Raft entry, parses a large body, or tel
   expect(parse.mock.calls.filter(([text]) => text === large)).toEqual([]);
   // The leader also writes on its own, for example about the warning of `payroll`.
   const isOfLeader =
-    /^(notify\.(save|linkKey)|problems\.|warning\.|level\.|clock\.|availability\.|journal|sync)/;
+    /^(notify\.(save|linkKey)|problems\.|warning\.|level\.|cluster\.timezone|clock\.|availability\.|journal|sync)/;
   expect(propose.mock.calls.map(([{ kind }]) => kind).filter((kind) => !isOfLeader.test(kind))).toEqual([]);
   vi.restoreAllMocks();
 });
