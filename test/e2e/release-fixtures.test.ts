@@ -88,7 +88,8 @@ describe.each(releases)('the files of release %s', (release) => {
     });
     expect(`${server.log()}\n${client.log()}`).not.toMatch(/corrupt|damaged|unreadable/);
 
-    await server.runInProcess('operator', 'finalize-upgrade');
+    const token = ['--token-file', `${server.home}/etc/operator.token`];
+    expect(await server.runInProcess('operator', 'finalize-upgrade', ...token)).toMatch(/^0 /);
     await expect.poll(() => request(server, 'GET', 'status/upgrade')).toEqual({ Finalized: true });
     expect(await contentOf(server)).toMatchObject(expected.content);
   });
