@@ -95,7 +95,7 @@ test.each([
   [fleetCheck('disk: /, warning: 20%'), 'for "less than 20 % free", write 80%'],
   [fleetCheck('args: ["/usr/lib/nagios/plugins/check_load -w 5"]'), 'write one item for each word'],
   [fleetCheck('args: ["/bin/ls /var/backups"]'), 'write one item for each word'],
-  [fleetCheck('args: [ps, ax, "|", grep, nginx]'), '[sh, -c, "COMMAND"]'],
+  [fleetCheck('args: [mountpoint, /a, "&&", mountpoint, /b]'), '[sh, -c, "COMMAND"]'],
   [fleetCheck('args: [check_ssh, $HOSTADDRESS$]'), '$HOSTADDRESS$ is a macro of Nagios'],
   [fleetCheck('args: [./check.sh]'), './check.sh is relative to /'],
   [fleetCheck('load: true, depends_on: [{check: a}]'), 'depends on itself: check a → check a'],

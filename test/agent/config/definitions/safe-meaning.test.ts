@@ -83,7 +83,7 @@ test.each([
   ['args: [test, "!", -e, ~/LOG]', 'whole path'],
   ['args: [test, "!", -e, $HOME/LOG]', '{env:HOME}'],
   ['args: [test, "!", -e, /var/spool/*.failed]', 'is not expanded'],
-  ['args: [test, -n, $READY]', 'is not expanded'],
+  ['args: [test, "!", -e, /run/$APP/failed]', 'is not expanded'],
   ['args: [curl, -s, "http://a/", "|", grep, ok]', 'no shell reads it'],
   ['http: http://a/\nbody: Welcome', 'assert.body'],
 ])('%j is refused, but runs at a start', async (keys, advice) => {

@@ -21,7 +21,8 @@ async function passingTarget(agentCount: number) {
   const { state } = harness.fsm;
   const keys = { id: 'time', tcp: 'ntp:123', interval: '2s', failures_before_critical: 3 };
   harness.define({ targets: [{ name: 'ntp', checks: [keys] }] });
-  const work = { target: 'ntp', revision: state.appliedRevision, definition: define(keys) };
+  const definition = define({ ...keys, tcp: undefined, args: ['check_ntp_time'] });
+  const work = { target: 'ntp', revision: state.appliedRevision, definition };
   const gossip = { member: () => undefined } as never;
   const monitor = new TargetMonitor(
     {
