@@ -47,6 +47,7 @@ export function planStatusPage(
   submitted: string | undefined,
   prune: boolean,
   isForPage = false,
+  clusterZone?: string,
 ): StatusPagePlan {
   const { appliedStatusPage, statusKeysOfPage } = state;
   if (submitted === undefined)
@@ -63,12 +64,16 @@ export function planStatusPage(
   if (given === undefined) throw invalid(error.issues[0]!.path as Path, error.issues[0]!.message);
   const kept = Object.entries(storedPage(state)).filter(([key]) => !prune || statusKeysOfPage.includes(key));
   const block: AppliedPage = { ...Object.fromEntries(kept), ...given };
+  // As in `timezones.ts`: new times are stored with the cluster's zone, and stored times keep theirs.
+  const stored = storedPage(state);
+  const timezone = block.timezone ?? (stored.incidents?.length ? stored.timezone : clusterZone);
+  if (given.incidents?.length && !isForPage && timezone !== undefined) block.timezone = timezone;
   if (isForPage && given.incidents) delete block.incidents;
   const statusKeys = editablePageKeys.filter((key) =>
     key in given ? isForPage : statusKeysOfPage.includes(key),
   );
   const changes = pageChanges(state, block, statusKeys);
-  const notices = planNoticeMoves(state, { ...block, incidents: given.incidents }, isForPage);
+  const notices = planNoticeMoves(state, { timezone, incidents: given.incidents }, isForPage);
   const refusal = whyNotPosted(notices);
   if (refusal !== null) throw invalid(['incidents'], refusal);
   return {

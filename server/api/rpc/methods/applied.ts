@@ -93,6 +93,7 @@ export const appliedMethods = defineMethods(appliedRpc, {
         editor === null ? params.statusPage : undefined,
         prune,
         params.isForPage,
+        context.notify.timezone(),
       );
       const unknownOnPage = await runSliced(
         context.clock,

@@ -21,3 +21,12 @@ test('a notice can have a time with or without a zone', () => {
   const incidents = [{ title: 'Down', start: '2027-01-01T10:00:00Z', end: '2027-01-01 14:15' }];
   expect(planStatusPage(empty, JSON.stringify({ incidents }), false).changes).toHaveLength(1);
 });
+
+test("the first incident is stored with the cluster's zone, and a stored one does not move", () => {
+  const block = JSON.stringify({ incidents: [{ title: 'Slow', start: '2026-11-22 03:00' }] });
+  const applied = (appliedStatusPage: string, zone: string) =>
+    planStatusPage({ ...empty, appliedStatusPage }, block, true, false, zone);
+  const { source } = applied('', 'Europe/Berlin');
+  expect(JSON.parse(source).timezone).toBe('Europe/Berlin');
+  expect([applied(source, 'Asia/Tokyo').changes, applied(block, 'Asia/Tokyo').changes]).toEqual([[], []]);
+});
