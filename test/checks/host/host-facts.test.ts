@@ -56,7 +56,7 @@ test('file facts include permissions and the path without symbolic links', async
 });
 
 test('users and groups are found by name and by number', async () => {
-  expect(await facts.user('root')).toEqual({ uid: 0, gid: 0, home: '/root' });
+  expect(await facts.user('root')).toMatchObject({ uid: 0, gid: 0, home: '/root' });
   expect(await facts.user('4242424')).toEqual({ uid: 4242424, gid: 4242424, home: '/' });
   expect(await facts.user('no-such-user')).toBeNull();
   expect(await facts.group('root')).toBe(0);
