@@ -71,12 +71,13 @@ export function readDefinitions(
   };
 }
 
-/** Returns the id of the check with the last value that begins at or before the line. */
-function checkAt(checks: ReadonlyArray<Placed<CheckDefinition>>, { file, line }: Place): string | undefined {
+/** Returns the id of the check that begins, or has a value, last at or before the place. */
+function checkAt(checks: ReadonlyArray<Placed<CheckDefinition>>, place: Place): string | undefined {
   const values = checks.flatMap(({ definition: { id }, tree }) =>
-    scalarsIn(tree).map(({ at }) => ({ id, ...at })),
+    [tree, ...scalarsIn(tree)].map(({ at }) => ({ id, ...at })),
   );
-  return values.filter((at) => at.file === file && at.line <= line).sort((a, b) => b.line - a.line)[0]?.id;
+  const order = (a: Place, b: Place) => b.line - a.line || b.column - a.column;
+  return values.filter((at) => at.file === place.file && order(at, place) >= 0).sort(order)[0]?.id;
 }
 
 /** A check without a service only notifies by default, because its failure says nothing about the services. */

@@ -51,6 +51,15 @@ test("JSON has Consul's meaning, and keeps it when it is converted", async () =>
   expect((await load('a.yaml', converted)).checks).toEqual(checks);
 });
 
+test('a refusal names its own check, also among several on one line', async () => {
+  const checks = [
+    { id: 'a', ttl: '1m' },
+    { args: ['sh', '-c', 'cat', 'READY'], id: 'b', interval: '1m' },
+    { id: 'c', ttl: '1m' },
+  ];
+  expect((await load('a.json', JSON.stringify({ checks }))).messages).toMatch(/\(check "b"\)$/);
+});
+
 test('HCL may send a body with GET', async () => {
   const { messages } = await load(
     'a.hcl',
