@@ -103,7 +103,7 @@ export const statusPageSchema = z
       .string()
       .refine(isTimezone, { error: 'must be a time zone such as Europe/Berlin' })
       .describe(
-        'Time zone in which the days on the status page begin and end, and of times without a zone in `incidents`; default: the time zone of this host. `rollcall apply` stores that of the cluster with the first incident.',
+        'Time zone in which the days on the status page begin and end, and of times without a zone in `incidents`; default: the time zone of this host. `rollcall apply` stores that of the cluster with the first such time.',
       ),
     groups: z
       .array(group)

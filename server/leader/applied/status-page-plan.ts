@@ -66,8 +66,8 @@ export function planStatusPage(
   const block: AppliedPage = { ...Object.fromEntries(kept), ...given };
   // As in `timezones.ts`: new times are stored with the cluster's zone, and stored times keep theirs.
   const stored = storedPage(state);
-  const timezone = block.timezone ?? (stored.incidents?.length ? stored.timezone : clusterZone);
-  if (given.incidents?.length && !isForPage && timezone !== undefined) block.timezone = timezone;
+  const timezone = block.timezone ?? (hasTimeWithoutZone(stored) ? stored.timezone : clusterZone);
+  if (hasTimeWithoutZone(given) && !isForPage && timezone !== undefined) block.timezone = timezone;
   if (isForPage && given.incidents) delete block.incidents;
   const statusKeys = editablePageKeys.filter((key) =>
     key in given ? isForPage : statusKeysOfPage.includes(key),
@@ -97,6 +97,11 @@ export function planStatusPage(
       .flatMap(({ services }) => services)
       .map(({ service, node }) => (service === undefined ? ['node', node!] : ['service', service])),
   };
+}
+
+function hasTimeWithoutZone({ incidents = [] }: AppliedPage): boolean {
+  const times = incidents.flatMap(({ start, end }) => (end ? [start, end] : start));
+  return times.some((time) => !/:\d\d(?:\.\d+)? ?(?:Z|[+-]\d\d(?::?\d\d)?)$/i.test(time));
 }
 
 /** Returns the keys that get another value or another owner. `statusKeys` will belong to the web page. */
