@@ -91,7 +91,7 @@ const healthyMs = 60_000;
 const retryMs = 10_000;
 /** A caller that is silent for this long before its command has started gets no turn, and loses its maintenance. */
 const silentCallerMs = 20_000;
-const worksMax = 32;
+const commandsMax = 32;
 
 export class MaintCommands {
   readonly #ports: MaintPorts;
@@ -173,8 +173,11 @@ export class MaintCommands {
 
   #create(request: MaintRequest): Progress {
     const old = [...this.#all.values()].find((each) => !this.#isActive(each.work));
-    if (this.#all.size >= worksMax && (old === undefined || !this.#all.delete(old.work.id)))
-      throw new ExpectedError('BAD_REQUEST', `${worksMax} commands are in maintenance on this host already`);
+    if (this.#all.size >= commandsMax && (old === undefined || !this.#all.delete(old.work.id)))
+      throw new ExpectedError(
+        'BAD_REQUEST',
+        `${commandsMax} commands are in maintenance on this host already`,
+      );
     return this.#add({ ...request, phase: 'waiting', detail: '', remarks: [], mayHaveTurn: false });
   }
 
