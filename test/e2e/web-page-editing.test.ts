@@ -193,6 +193,14 @@ describeWithNamespace('editing on the web page', ['chromium'], () => {
     await see('Ada removed Backup.');
     await photograph(page, 'removed');
 
+    // A successor gets a name without a history.
+    await open('/add/cron-job');
+    await field('Title').fill('Büro (backup)');
+    await field('Schedule').fill('1d');
+    await press('Save');
+    await page.waitForURL('**/nodes/buro-backup-2');
+    await asAdmin('remove', 'cron-job', 'buro-backup-2');
+
     for (const name of ['cron-job', 'cron-job-2']) {
       await open('/add/cron-job');
       await field('Title').fill('日本');

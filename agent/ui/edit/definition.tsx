@@ -109,8 +109,8 @@ export function RemoveDefinition({ found }: { found: ApiDefinition }) {
       {isAsking && (
         <RemovalQuestion of={found} title={title} remove={remove}>
           rollcall will no longer monitor {title}
-          {found.Kind === 'cron_jobs' && ', and its secret URL will stop working'}. It is also taken out of
-          any planned maintenance.
+          {found.Kind === 'cron_jobs' && ', and its secret URL will stop working'}. Its own silences and
+          planned maintenance end.
         </RemovalQuestion>
       )}
     </>

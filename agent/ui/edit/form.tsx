@@ -123,10 +123,9 @@ export function DefinitionForm({ form, opened, extra }: Props) {
     setConflict(<Conflict form={form} before={stored} newest={newest} />);
     return null;
   };
-  // Two things may have the same title. Without a title, a name that is taken means that an address is added twice.
-  const mayNumber = 'title' in draft && !edits[nameField.label]?.trim();
+  const isNameTyped = Boolean(edits[nameField.label]?.trim());
   const send = (params: Params = {}) =>
-    stored ? replaceDefinition(body, stored, params) : addDefinition(body, mayNumber, params);
+    stored ? replaceDefinition(body, stored, params) : addDefinition(body, isNameTyped, params);
   const save = async () => {
     await extra?.save();
     const saved = await send();

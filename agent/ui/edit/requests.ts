@@ -9,6 +9,7 @@ import type {
   EditableKind,
 } from '../../../proto/schema/api/definitions.ts';
 import type { SampleResult } from '../../../proto/schema/api/notify.ts';
+import type { Report } from '../../../proto/schema/report.ts';
 import { ApiError, type Params, request, userKey, withParams } from '../data/api.ts';
 import { root } from '../data/root.ts';
 import type { Definition } from './forms.ts';
@@ -68,20 +69,34 @@ export function replaceDefinition(
 
 const nameNumberMax = 100;
 
-/** With `mayNumber`, a name that is taken gets the next free number, so that `shop` becomes `shop-2`. */
+/** Whether a removed node had this name. Its successor would continue its uptime and its events. */
+async function isFormerName(name: string): Promise<boolean> {
+  const { Rows } = await request<Report>(withParams('/v1/report', { name, since: '3650d' }));
+  return Rows.some(({ Kind, Removed }) => Removed && Kind !== 'service');
+}
+
+/**
+ * A name that is taken gets the next free number, so that `shop` becomes `shop-2`, unless the user has typed it.
+ * Two things may have the same title. Without a title, a name that is in use means that an address is added twice.
+ */
 export async function addDefinition(
   body: Body,
-  mayNumber: boolean,
+  isNameTyped: boolean,
   params: Params,
 ): Promise<ApiSavedDefinition> {
   const draft = body.Definition;
   for (let number = 1; ; number++) {
-    const name = number === 1 ? draft.name : `${draft.name}-${number}`;
+    const name = number === 1 ? String(draft.name) : `${draft.name}-${number}`;
+    if (body.Kind !== 'receivers' && name !== '' && (await isFormerName(name))) {
+      if (!isNameTyped) continue;
+      const Message = 'belongs to something that was removed, and whose history is kept: choose another name';
+      throw new ApiError(400, JSON.stringify({ Errors: [{ Path: ['name'], Message }] }), null);
+    }
     try {
       return await change('POST', [], { ...params, base }, { ...body, Definition: { ...draft, name } });
     } catch (error) {
       const isTaken = mistakesOf(error).some(({ Path }) => Path[0] === 'name');
-      if (!isTaken || !mayNumber || number === nameNumberMax) throw error;
+      if (!isTaken || isNameTyped || !('title' in draft) || number >= nameNumberMax) throw error;
     }
   }
 }

@@ -19,6 +19,7 @@ import { entriesOfNode, stillPublishedText } from '../../../proto/status-page/pu
 import { formatPath, type Path } from '../../../proto/wording/key-path.ts';
 import { storedPage } from '../../state/fsm/applied/state.ts';
 import type { State } from '../../state/fsm/state.ts';
+import { entryOf } from './editor-keys.ts';
 import { type NoticeMove, planNoticeMoves, whyNotPosted } from './notice-handover.ts';
 import { takenOverText } from './notify-plan.ts';
 import type { Plan } from './plan.ts';
@@ -146,9 +147,9 @@ export function stillPublishedWarnings(
   const page: AppliedPage = JSON.parse(source || '{}');
   return removed
     .filter(({ kind, name }) => kind !== 'fleet_checks' && entriesOfNode(page, name).length > 0)
-    .map(({ name }) =>
+    .map(({ name, source }) =>
       statusKeys.includes('groups')
-        ? `the status page will no longer show ${name}`
+        ? `the status page will no longer show ${entryOf(JSON.parse(source), 'title')[1] ?? name}`
         : stillPublishedText(name),
     );
 }

@@ -168,6 +168,7 @@ const receiver = z.object({
   delivered: number,
   failed: number,
   destination: text,
+  isRemoved: z.boolean().optional(),
 } satisfies ShapeOf<ReceiverRecord>);
 
 export const recordKey = text;

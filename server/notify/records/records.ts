@@ -84,6 +84,8 @@ export interface RecentNotification extends NotificationResult {
 export interface ReceiverRecord extends Pick<ReceiverStatus, 'delivered' | 'failed'> {
   /** Hash of the receiver's destination, used to recognize a receiver that was renamed. */
   readonly destination: string;
+  /** Set while the configuration lacks the receiver. */
+  readonly isRemoved?: boolean | undefined;
 }
 
 /**

@@ -1,6 +1,7 @@
 /**
  * Detects that a receiver was renamed in the configuration, that is, has a new name but the same destination.
- * A renamed receiver keeps its incidents and its queued notifications.
+ * A renamed receiver keeps its incidents and its queued notifications. A new receiver that only has the name of
+ * a removed one gets nothing of them.
  */
 
 import { createHash } from 'node:crypto';
@@ -35,17 +36,28 @@ export function withCurrentNames(
   changes: RecordChanges,
 ): SavedRecords {
   const records = new Map(saved);
+  const remove = (key: string) => {
+    records.delete(key);
+    changes.remove(key);
+  };
+  const put = (key: string, value: unknown) => {
+    records.set(key, value);
+    changes.put(key, value);
+  };
   const move = (from: string, to: string, value: unknown) => {
-    records.delete(from);
-    records.set(to, value);
-    changes.remove(from);
-    changes.put(to, value);
+    remove(from);
+    put(to, value);
   };
   for (const [old, record] of entriesOf<ReceiverRecord>(saved, 'receiver')) {
-    if (receivers.some(({ name }) => name === old)) continue;
+    const present = receivers.find(({ name }) => name === old);
+    const { isRemoved, ...kept } = record;
+    if (isRemoved && present?.destination === record.destination) put(`receiver/${old}`, kept);
+    else if (isRemoved && present) for (const key of keysOf(saved, old)) remove(key);
+    if (present !== undefined) continue;
     const receiver = receivers.find(
       ({ name, destination }) => destination === record.destination && !records.has(`receiver/${name}`),
     )?.name;
+    if (receiver === undefined && !isRemoved) put(`receiver/${old}`, { ...record, isRemoved: true });
     if (receiver === undefined) continue;
     for (const incident of recordsOf<Incident>(saved, `incident/${old}`)) {
       move(incidentKey(incident), incidentKey({ ...incident, receiver }), { ...incident, receiver });
@@ -64,7 +76,18 @@ export function withCurrentNames(
         result: { ...result, receiver },
       });
     }
-    move(`receiver/${old}`, `receiver/${receiver}`, record);
+    move(`receiver/${old}`, `receiver/${receiver}`, kept);
   }
   return records;
+}
+
+function keysOf(saved: SavedRecords, receiver: string): string[] {
+  const failed = entriesOf<FailedNotification>(saved, 'failed').filter(
+    ([, { notice }]) => notice.receiver === receiver,
+  );
+  return [
+    `receiver/${receiver}`,
+    ...recordsOf<Incident>(saved, `incident/${receiver}`).map(incidentKey),
+    ...failed.map(([id]) => `failed/${id}`),
+  ];
 }

@@ -17,9 +17,12 @@ export function nodeFactsOf(
   catalog: Catalog,
   subject: Pick<Problem, 'node' | 'check'> & { readonly status?: string },
 ): NodeFacts {
-  const row = catalog.node(subject.node);
-  if (row === undefined && subject.status === '' && !isBuiltIn(subject.check)) return { isNodeRemoved: true };
-  return { ...kindFactsOf(catalog, subject), ...(row?.title && { nodeTitle: row.title }) };
+  const nodeTitle = catalog.titleOf(subject.node);
+  const isRemoved = !catalog.node(subject.node) && subject.status === '' && !isBuiltIn(subject.check);
+  return {
+    ...(isRemoved ? { isNodeRemoved: true } : kindFactsOf(catalog, subject)),
+    ...(nodeTitle && { nodeTitle }),
+  };
 }
 
 /**

@@ -55,6 +55,8 @@ export class Catalog {
   /** Which instances are in service discovery, as of the last call of `takeChanges`. */
   readonly discovery = new Discovery();
   readonly instanceLabels = new InstanceLabels();
+  /** The titles of removed nodes by name, oldest first. */
+  readonly removedTitles = new Map<string, string>();
   readonly #changedNodes = new Set<string>();
   readonly #changedSettings = new Set<string>();
   readonly #formerSites = new Set<string>();
@@ -78,6 +80,11 @@ export class Catalog {
 
   node(name: string): NodeRow | undefined {
     return this.#nodes.get(name);
+  }
+
+  /** Returns the title of a node, even if the node was removed. */
+  titleOf(name: string): string | undefined {
+    return this.#nodes.has(name) ? this.#nodes.get(name)!.title : this.removedTitles.get(name);
   }
 
   /** Finds a node by its unique id. External nodes without an id cannot be found this way. */

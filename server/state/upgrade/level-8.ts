@@ -7,7 +7,10 @@ import type { AclPolicy } from '../../../proto/schema/acl.ts';
 import type { CheckRow } from '../../../proto/schema/catalog.ts';
 import { policiesOf } from '../fsm/acl/state.ts';
 import { resultOf } from '../fsm/availability/failed-parents.ts';
+import { forgetOtherKind } from '../fsm/availability/record.ts';
+import { keepTitle } from '../fsm/catalog/nodes.ts';
 import { entriesOf, findings, type Incident, type ToldAlert } from '../fsm/notify/table.ts';
+import { orphansOf, orphansOfFleetCheck } from '../fsm/silences/removed.ts';
 import type { State } from '../fsm/state.ts';
 import { type Step, was } from './step.ts';
 
@@ -16,6 +19,11 @@ export const level8: Step = {
   formerRules: [
     was(policiesOf, (state, ids) => policiesOf(state, ids).map(withoutNodeWrite)),
     was(resultOf, (state, failure) => withAnswer(resultOf(state, failure))),
+    // What was removed lost its title, and left its silences and its uptime to anything with its name.
+    was(orphansOf, () => null),
+    was(orphansOfFleetCheck, () => null),
+    was(forgetOtherKind, () => {}),
+    was(keepTitle, () => {}),
   ],
   migrate(state) {
     const { acl, applied, catalog } = state;

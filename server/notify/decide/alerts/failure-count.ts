@@ -7,6 +7,7 @@
 import type { Severity } from '../../../../proto/schema/notify/settings.ts';
 import { severitySinceWallMs } from '../../../../proto/schema/problem-json.ts';
 import type { Problem } from '../../../../proto/schema/rpc/problems.ts';
+import { lastRemovalClusterMs } from '../../../state/fsm/availability/state.ts';
 import { never } from '../../now.ts';
 import { flapName, type Period } from '../../records/problem-records.ts';
 import { inputOf } from '../reconcile/inputs.ts';
@@ -76,7 +77,8 @@ export function countFailure(pass: Pass, problem: Problem): void {
     const { clusterMs } = pass.now;
     const lastedMs = pass.unchangedMs(problem.id);
     const isLasting = lastedMs >= lastingMs;
-    const earlier = recentOf(pass, flap);
+    const removedClusterMs = lastRemovalClusterMs(pass.input.state, problem.node);
+    const earlier = recentOf(pass, flap).filter(({ fromClusterMs }) => fromClusterMs > removedClusterMs);
     const count = 1 + earlier.filter(({ fromClusterMs }) => clusterMs - fromClusterMs <= windowMs).length;
     // A failure that has lasted through a silence or a start period is no sign of flapping by itself.
     const wasStarting = severitySinceWallMs(problem, severity) < (problem.startPeriodUntilWallMs ?? -never);
@@ -92,10 +94,13 @@ export function countFailure(pass: Pass, problem: Problem): void {
  */
 function isGone({ input, inputs }: Pass, { node, service, status, ended }: Problem): boolean {
   if (status === 'missing' || ended?.status === '' || ended?.status === 'left') return true;
-  if (ended === null || service === '') return false;
+  if (ended === null || node === '') return false;
   inputs.add(inputOf('nodeSettings', node));
-  const { catalog } = input.state;
-  return catalog.node(node)?.state === 'alive' && catalog.service(node, service) === undefined;
+  const { catalog, absentNodes } = input.state;
+  if (catalog.node(node) === undefined) return !absentNodes.has(node);
+  return (
+    service !== '' && catalog.node(node)!.state === 'alive' && catalog.service(node, service) === undefined
+  );
 }
 
 /** Whether a failure that counted has ended in `problem`, before that problem was last reopened. */

@@ -29,10 +29,12 @@ import { deleteNode } from '../catalog/nodes.ts';
 import type { Change } from '../change.ts';
 import type { CoreState } from '../core-state.ts';
 import type { EnrollmentState } from '../enrollment/state.ts';
+import { ruleOf } from '../former-rules.ts';
 import { type ApplyResult, reject } from '../outcome.ts';
 import { startTarget } from '../problems/checks.ts';
 import type { ProblemsState } from '../problems/state.ts';
-import { removePlansOf, type SilencesState } from '../silences/table.ts';
+import { orphansOfFleetCheck } from '../silences/removed.ts';
+import { endOrphans, removePlansOf, type SilencesState } from '../silences/table.ts';
 import { siteOf } from '../site-members.ts';
 import { commandList, count, eventEvidence } from '../table.ts';
 import { newCronRun, rescheduled, resumed } from './cron-commands.ts';
@@ -177,7 +179,10 @@ export function storeDefinitions(
   for (const { kind, name } of body.remove) {
     wakeAgents(change, { kind, name });
     state.applied[kind].delete(name);
-    if (kind === 'fleet_checks') continue;
+    if (kind === 'fleet_checks') {
+      endOrphans(change, ruleOf(state, orphansOfFleetCheck)(change, name));
+      continue;
+    }
     setAgents(state, name, []);
     setCronRun(state, name, null);
     removePlansOf(change, name);

@@ -118,7 +118,7 @@ export function* readReport(
   let found: Array<ReportRow & { readonly track: Track }> = [];
   for (const { kind, tracks } of lists) {
     const rows: typeof found = [];
-    const titleOf = (name: string) => (kind === 'node' ? state.catalog.node(name)?.title : undefined);
+    const titleOf = (name: string) => (kind === 'node' ? state.catalog.titleOf(name) : undefined);
     const readable = ([name]: [string, Track]) =>
       isWanted(kind, name, titleOf(name)) &&
       (ofSite?.[kind].has(name) ?? true) &&

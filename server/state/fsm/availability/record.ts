@@ -3,7 +3,7 @@
  * Availability has no Raft command of its own.
  */
 
-import { isRemoteHost, isSite } from '../../../../proto/schema/catalog.ts';
+import { isRemoteHost, isSite, type NodeRow } from '../../../../proto/schema/catalog.ts';
 import { recheckMs } from '../../../../proto/schema/constants.ts';
 import type { HealthEvent } from '../../../../proto/schema/event.ts';
 import type { AbsenceEvidence } from '../../../../proto/schema/event-fields.ts';
@@ -140,6 +140,7 @@ export function recordNode(change: RecordChange, node: string, observedWallMs: n
   const { countedNodes, absentNodes } = change.state;
   const row = change.catalog.node(node);
   const state = row?.state ?? '';
+  if (row !== undefined) ruleOf(change.state, forgetOtherKind)(change.state, row);
   let known = countedNodes.get(node);
   if (known !== undefined && known.state !== 'alive' && state === 'alive')
     known = afterReturn(change, node, known);
@@ -196,6 +197,18 @@ export function recordNode(change: RecordChange, node: string, observedWallMs: n
   for (const part of former.values()) turn(part, healthOf(part), 'absent');
   if (parts.length === 0) countedNodes.delete(node);
   else countedNodes.set(node, { state, changedRecordedMs: atRecordedMs, parts });
+}
+
+/** A cron job does not continue the history of a website that had its name, and likewise for all kinds. */
+export function forgetOtherKind(
+  { tracks, countedNodes }: AvailabilityState,
+  { name, appliedAs }: NodeRow,
+): void {
+  const { present, removed } = tracks.node;
+  // The history of a node that is present may be so old that it does not name its kind.
+  const former = removed.get(name) ?? { appliedAs: present.get(name)?.appliedAs ?? appliedAs };
+  if (former.appliedAs === appliedAs) return;
+  for (const rows of [present, removed, countedNodes]) rows.delete(name);
 }
 
 /**

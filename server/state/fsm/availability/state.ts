@@ -7,7 +7,7 @@ import type { SubjectKind } from '../../../../proto/schema/rpc/availability.ts';
 import { excessKeys } from '../fair-order.ts';
 import { healths } from './health.ts';
 import { keptFromRecordedMs, type RecordTime } from './time.ts';
-import { statusNow, type Track } from './track.ts';
+import { statusNow, statusOf, type Track } from './track.ts';
 
 /**
  * The latest health changes of the node itself (`id` and `service` are '') or of one service instance, oldest
@@ -105,6 +105,12 @@ export function emptyAvailability(): AvailabilityState {
 
 export function trackOf({ present, removed }: Tracks, name: string): Track | undefined {
   return present.get(name) ?? removed.get(name);
+}
+
+/** Returns when a predecessor of this node was removed, or -Infinity if none was of late. */
+export function lastRemovalClusterMs({ tracks, recordTime }: AvailabilityState, node: string): number {
+  const removal = tracks.node.present.get(node)?.recent.findLast((row) => statusOf(row) === 'absent');
+  return removal && recordTime ? removal[0] + recordTime.clusterMs - recordTime.nowRecordedMs : -Infinity;
 }
 
 export function putTrack(tracks: Tracks, name: string, row: Track, time: RecordTime): void {

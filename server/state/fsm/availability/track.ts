@@ -126,7 +126,7 @@ export function recentPeriods(
   return withUnrecordedSpans(periods, time.gaps);
 }
 
-function statusOf(row: Counts): Status {
+export function statusOf(row: Counts): Status {
   const [, up, down, failed, maintenance, unknown, minimum] = row;
   if (up > 0) return down > 0 || failed > 0 || up + maintenance + unknown < minimum ? 'degraded' : 'up';
   if (down > 0) return 'down';

@@ -6,7 +6,9 @@ import type { NodeRow } from '../../../../proto/schema/catalog.ts';
 import { serfHealth } from '../../../../proto/schema/constants.ts';
 import type { EventCause, HealthEvent } from '../../../../proto/schema/event.ts';
 import type { AgentIdentity } from '../../../../proto/schema/journal.ts';
+import { removedMax } from '../availability/state.ts';
 import type { Change } from '../change.ts';
+import { ruleOf } from '../former-rules.ts';
 import type { CommandError } from '../outcome.ts';
 import { reject } from '../outcome.ts';
 import type { ProblemsState } from '../problems/state.ts';
@@ -139,6 +141,7 @@ export function rejoinNode(
 /** Removes a node with its services and checks. Emits one event. */
 export function deleteNode(change: Change, row: NodeRow, cause: EventCause): void {
   change.catalog.removeNode(row.name, change.index);
+  ruleOf(change.state, keepTitle)(change, row);
   const titled = row.title !== undefined && { Evidence: { Title: row.title } };
   change.emit({
     Kind: 'node.reaped',
@@ -148,6 +151,13 @@ export function deleteNode(change: Change, row: NodeRow, cause: EventCause): voi
     Life: row.life,
     ...titled,
   });
+}
+
+/** Messages and reports still speak of a removed node, whose name can be an address that they must not show. */
+export function keepTitle({ catalog: { removedTitles } }: Change, { name, title }: NodeRow): void {
+  removedTitles.delete(name);
+  if (title !== undefined) removedTitles.set(name, title);
+  if (removedTitles.size > removedMax) removedTitles.delete(removedTitles.keys().next().value!);
 }
 
 /**

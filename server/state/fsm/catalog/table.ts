@@ -7,6 +7,7 @@ import * as z from 'zod';
 import { isReservedServiceId } from '../../../../proto/schema/built-in-checks.ts';
 import { checkRow, isSite, type NodeRow, nodeRow, serviceRow } from '../../../../proto/schema/catalog.ts';
 import { Catalog, isAppliedNodeIn } from '../../catalog/catalog.ts';
+import { removedMax } from '../availability/state.ts';
 import type { Change } from '../change.ts';
 import type { CatalogState } from '../core-state.ts';
 import { count, defineTable, sortedEntries } from '../table.ts';
@@ -48,6 +49,11 @@ export const catalogTable = defineTable({
       save: ({ catalog }) => catalog.frozenChecks(),
       isImmutable: true,
       load: ({ catalog }, row) => catalog.putCheck(row),
+    },
+    removedTitle: {
+      schema: z.tuple([z.string(), z.string()]),
+      save: ({ catalog }) => catalog.removedTitles,
+      load: ({ catalog }, row) => catalog.removedTitles.set(...row),
     },
     // Keep these entries after the nodes, services and checks. Loading a row changes the indexes for blocking
     // queries, which would overwrite the saved indexes if those were loaded first.
@@ -101,6 +107,8 @@ export const catalogTable = defineTable({
 function mergeCatalogs(change: Change<AllowedServices>, saved: Catalog): Catalog {
   const { catalog: present } = change;
   const catalog = new Catalog();
+  for (const row of [...saved.removedTitles, ...present.removedTitles].slice(-removedMax))
+    catalog.removedTitles.set(...row);
   const staying = present
     .nodes()
     .filter((row) => !row.external || isSite(row) || isAppliedNodeIn(saved, row));

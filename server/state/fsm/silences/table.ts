@@ -22,11 +22,14 @@ import { ruleOf } from '../former-rules.ts';
 import { type ApplyResult, reject, unchanged } from '../outcome.ts';
 import { sharedLimits, tooMany } from '../shared-limits.ts';
 import { type CommandTime, defineTable } from '../table.ts';
+import { type IsOrphan, orphansOf, type RetiringNodes } from './removed.ts';
 
 export interface SilencesState {
   /** The silences by id, oldest first. Commands replace the whole map instead of modifying it. */
   silences: Map<string, Silence>;
 }
+
+type TableChange = Change<SilencesState & RetiringNodes>;
 
 /** In both commands, `host` is set if the caller may change only the silences of that host. */
 const silencePutBody = z.object({ silence: silenceDraft, host: silence.shape.host });
@@ -57,7 +60,7 @@ export const silencesTable = defineTable({
     },
   },
   /** Adds the snapshot's silences. If both have a silence with the same id, the current silence is kept. */
-  restore({ state }, saved) {
+  restore({ state }: TableChange, saved) {
     state.silences = new Map([...saved.silences, ...state.silences]);
   },
   /**
@@ -71,6 +74,8 @@ export const silencesTable = defineTable({
         : row;
     state.silences = new Map(Array.from(state.silences, ([id, row]) => [id, moved(row)]));
   },
+  onEvent: (change: TableChange, event) =>
+    change.state.silences.size > 0 && endOrphans(change, ruleOf(change.state, orphansOf)(change, event)),
   commands: {
     'silence.put': { schema: silencePutBody, refusal: putRefusal, apply: applySilencePut },
     'silence.putMaintenance': {
@@ -106,6 +111,20 @@ export function removePlansOf(change: Change<SilencesState>, node: string): void
     applyMaintenanceEnd(change, { id, action: 'cancelled', by: '', accessorId: '' });
     change.markChanged('silences');
   }
+}
+
+/** Ends the silences and plans of something that was removed. Returns whether there were any. */
+export function endOrphans(change: Change<SilencesState>, isOrphan: IsOrphan | null): boolean {
+  if (isOrphan === null) return false;
+  const rows = [...change.state.silences.values()].filter(
+    (row) => endsWithNode(row, change.wallMs) && isOrphan(row.match),
+  );
+  for (const { id, isMaintenance } of rows) {
+    if (isMaintenance) applyMaintenanceEnd(change, { id, action: 'cancelled', by: '', accessorId: '' });
+    else applySilenceRemove(change, { id });
+    change.markChanged('silences');
+  }
+  return rows.length > 0;
 }
 
 /** Past maintenance stays, because nothing is left to cancel. */

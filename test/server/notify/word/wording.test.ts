@@ -29,6 +29,7 @@ function message(
   const rows = types.map((type) => ({ id: type, type }));
   const catalog = {
     node: () => ({ appliedAs }),
+    titleOf: () => undefined,
     check: () => rows[0],
     checksOf: () => rows,
   } as unknown as Catalog;

@@ -16,7 +16,7 @@ test('the successor of a removed target is not in its planned maintenance, and o
   run.fleet.applyFiles({ targets: [target('nas')] }, true);
   run.shutDown('web');
   run.write({ kind: 'node.retire', node: 'web', isLeaving: false });
-  expect([...state.silences.keys()]).toEqual(['nas', 'web', 'db-*']);
+  expect([...state.silences.keys()]).toEqual(['nas', 'db-*']);
   run.fleet.applyFiles({ targets: [target('switch'), target('nas')] });
   followPlans();
   run.turn(['switch', 'nas'], 'critical', 90);

@@ -179,6 +179,7 @@ function filled(): FsmHarness {
   // Only the failure of a site that has a host is restored.
   const { catalog } = harness.fsm.state;
   catalog.putNode({ ...catalog.node('blog')!, name: 'lisbon', appliedAs: 'sites' });
+  catalog.removedTitles.set('shop', 'Shop');
   const remote = { site: 'lisbon', failedAfterMs: 60_000, sleeps: false };
   catalog.putNode({
     ...catalog.node('web-1')!,
@@ -242,7 +243,7 @@ test('every field of every table is saved and loaded', () => {
     .flatMap((table) => Object.entries(table.empty()))
     .filter(([field, empty]) => isDeepStrictEqual(state[field as keyof State], empty));
   // Private fields of classes cannot be compared; the bytes below cover them.
-  expect(stillEmpty.map(([field]) => field)).toEqual(['catalog', 'idempotencyKeys']);
+  expect(stillEmpty.map(([field]) => field)).toEqual(['idempotencyKeys']);
   const builder = new StateBuilder();
   for (const piece of encodeState(viewState(state))) builder.addPiece(piece);
   expect(builder.finish()).toEqual(state);
