@@ -10,6 +10,7 @@ import { resultOf } from '../fsm/availability/failed-parents.ts';
 import { forgetOtherKind } from '../fsm/availability/record.ts';
 import { keepTitle } from '../fsm/catalog/nodes.ts';
 import { entriesOf, findings, type Incident, type ToldAlert } from '../fsm/notify/table.ts';
+import { awaitServices } from '../fsm/problems/awaited-services.ts';
 import { orphansOf, orphansOfFleetCheck } from '../fsm/silences/removed.ts';
 import type { State } from '../fsm/state.ts';
 import { type Step, was } from './step.ts';
@@ -24,6 +25,8 @@ export const level8: Step = {
     was(orphansOfFleetCheck, () => null),
     was(forgetOtherKind, () => {}),
     was(keepTitle, () => {}),
+    // A service that went with the shutdown of its host was not expected back.
+    was(awaitServices, () => {}),
   ],
   migrate(state) {
     const { acl, applied, catalog } = state;

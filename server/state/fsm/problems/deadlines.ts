@@ -4,6 +4,7 @@
  * leader calls `dueCommand` regularly and proposes `problems.expire` when a deadline has passed.
  */
 import type { ApplyResult } from '../outcome.ts';
+import { overdueServices, reportOverdue } from './awaited-services.ts';
 import { end, momentOf } from './lifecycle.ts';
 import { reportMissing } from './nodes.ts';
 import { byBeginning } from './problem-index.ts';
@@ -31,9 +32,10 @@ export const deadlinesPerCommandMax = 200;
 const deleteSlackMs = 60_000;
 
 /** Returns the command `problems.expire` if any deadline has passed at the given time, and otherwise null. */
-export function dueCommand(state: ProblemsState, { clusterMs }: { readonly clusterMs: number }) {
+export function dueCommand(state: ProblemChange['state'], { clusterMs }: { readonly clusterMs: number }) {
   const isDue =
     missingNodes(state, clusterMs).length > 0 ||
+    overdueServices(state, clusterMs).length > 0 ||
     removedRows(state, clusterMs).length > 0 ||
     oldRows(state, clusterMs - deleteSlackMs).length > 0 ||
     [...state.retiringNodes.values()].some((untilMs) => untilMs <= clusterMs);
@@ -49,6 +51,8 @@ export function applyExpire(change: ProblemChange, _body: object): ApplyResult {
   const { clusterMs } = state;
   for (const absent of missingNodes(state, clusterMs).slice(0, deadlinesPerCommandMax))
     reportMissing(change, absent);
+  for (const row of overdueServices(state, clusterMs).slice(0, deadlinesPerCommandMax))
+    reportOverdue(change, row);
   for (const row of removedRows(state, clusterMs).sort(byBeginning).slice(0, deadlinesPerCommandMax)) {
     if (isWaitingForChecks(row)) updateService(change, row.subject.serviceName);
     else end(change, row, momentOf(change), '');

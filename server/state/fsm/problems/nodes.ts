@@ -110,9 +110,14 @@ export function goneSince({ nodeExits }: GoneNodes, node: string): number {
   return nodeExits.get(node)?.current?.goneWallMs ?? Infinity;
 }
 
+type Absence = { readonly goneWallMs: number };
+
 /** The part of `NodeExitsState` that says since when each node is gone. */
 export interface GoneNodes {
-  readonly nodeExits: ReadonlyMap<string, { readonly current: { readonly goneWallMs: number } | null }>;
+  readonly nodeExits: ReadonlyMap<
+    string,
+    { readonly current: Absence | null; readonly past: readonly Absence[] }
+  >;
 }
 
 /**

@@ -147,8 +147,11 @@ function failService(
     // Keep the problems of the deregistered instances as causes. A silence or a failed dependency that
     // suppressed those problems then still suppresses the notification about the service.
     causes.push(...removed.causes.filter((key) => !causes.includes(key)));
+    const what = removed.isAfterShutdown
+      ? 'has not returned since the shutdown of its host'
+      : 'had failed and was deregistered';
     lines.push(
-      `The instance on ${removed.node} had failed and was deregistered. If it will not return, run \`rollcall retire ${subject.serviceName}\`.`,
+      `The instance on ${removed.node} ${what}. If it will not return, run \`rollcall retire ${subject.serviceName}\`.`,
     );
   }
   const initialCount =

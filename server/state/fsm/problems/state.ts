@@ -190,8 +190,18 @@ export const removedInstances = z.object({
    * `host-limits.ts` counts. The newest comes last.
    */
   hosts: z.array(formerInstance.extend({ count, bytes: count })),
+  /** Set if the instance had not failed, but did not return from a shutdown. See `awaited-services.ts`. */
+  isAfterShutdown: z.boolean().optional(),
 });
 export type RemovedInstances = Readonly<z.infer<typeof removedInstances>>;
+
+/** The last instance of a service, which was removed at `goneWallMs`. See `awaited-services.ts`. */
+export const awaitedService = formerInstance.extend({
+  goneWallMs: z.number(),
+  /** When the instance counts as failed. Null unless its host has gone down with it. */
+  missingClusterMs: z.number().nullable(),
+});
+export type AwaitedService = Readonly<z.infer<typeof awaitedService>>;
 
 /**
  * How often in a row a check of a service was deregistered in its start period without having passed. See
@@ -239,6 +249,8 @@ export interface ProblemsState {
    * The failed instances that were deregistered while their service was down, by service name, oldest first.
    */
   removedInstances: Map<string, RemovedInstances>;
+  /** The services without an instance that may have to return, by name, oldest first. */
+  awaitedServices: Map<string, AwaitedService>;
   /**
    * The nodes on which `rollcall leave` is running, each with a deadline in cluster time. A node that leaves
    * by then is not expected back.

@@ -10,9 +10,11 @@ import { boundedName } from '../../../../proto/schema/bounded.ts';
 import { setIn } from '../../catalog/by-node.ts';
 import type { Change } from '../change.ts';
 import { excessKeys } from '../fair-order.ts';
-import { withMovedTimes } from '../move-times.ts';
+import { ruleOf } from '../former-rules.ts';
+import { moveTimes, withMovedTimes } from '../move-times.ts';
 import type { ApplyResult } from '../outcome.ts';
 import { defineTable } from '../table.ts';
+import { awaitServices } from './awaited-services.ts';
 import { endRemovedFleetChecks, onCheckStatus, onChecksRemoved, refreshChecks } from './checks.ts';
 import { applyExpire } from './deadlines.ts';
 import { limitHosts } from './host-limits.ts';
@@ -24,6 +26,7 @@ import { restoreProblems } from './restore.ts';
 import { retireService, updateService } from './services.ts';
 import {
   absentNode,
+  awaitedService,
   failedStarts,
   feeds,
   newestRows,
@@ -46,6 +49,7 @@ export const problemsTable = defineTable({
     failedStarts: new Map(),
     absentNodes: new Map(),
     removedInstances: new Map(),
+    awaitedServices: new Map(),
     retiringNodes: new Map(),
   }),
   records: {
@@ -96,6 +100,12 @@ export const problemsTable = defineTable({
       save: (state) => state.removedInstances.values(),
       load: (state, row) => state.removedInstances.set(row.subject.serviceName, row),
     },
+    awaitedService: {
+      schema: awaitedService,
+      save: (state) => state.awaitedServices.values(),
+      load: (state, row) => state.awaitedServices.set(row.subject.serviceName, row),
+      isRestored: false,
+    },
     retiringNode: {
       schema: z.tuple([z.string(), z.number()]),
       save: ({ retiringNodes }) => retiringNodes,
@@ -107,6 +117,7 @@ export const problemsTable = defineTable({
   onClockStep(state, { stepOf }) {
     for (const row of newestRows(state)) storeRow(state, withMovedTimes(row, stepOf));
     for (const row of state.earlierProblems.values()) storeEarlierRow(state, withMovedTimes(row, stepOf));
+    moveTimes(state.awaitedServices, stepOf);
   },
   commands: {
     'problems.expire': { schema: z.object({}), apply: applyExpire },
@@ -114,6 +125,7 @@ export const problemsTable = defineTable({
   },
   onEvent(change, event) {
     const { Kind } = event;
+    ruleOf(change.state, awaitServices)(change, event);
     if (Kind === 'check.added' || Kind === 'check.changed') onCheckStatus(change, event);
     else if (Kind === 'check.removed' || Kind === 'service.deregistered') onChecksRemoved(change, event);
     else if (Kind.startsWith('node.')) onNodeEvent(change, event);
@@ -148,5 +160,7 @@ function applyRetireService(
   change: Change<ProblemsState>,
   { name }: z.infer<typeof retireServiceBody>,
 ): ApplyResult<{ isRetired: boolean }> {
-  return { isRetired: retireService(change, name, 'operator') };
+  const wasAwaited = change.state.awaitedServices.get(name)?.missingClusterMs != null;
+  change.state.awaitedServices.delete(name);
+  return { isRetired: retireService(change, name, 'operator') || wasAwaited };
 }

@@ -8,6 +8,7 @@ import { subscriberUpdateOf } from '../../../../server/notify/decide/subscribers
 import type { StateRecord } from '../../../../server/state/fsm/core-state.ts';
 import { clientIndex } from '../../../../server/state/fsm/events/skipped-indexes.ts';
 import { listProblems } from '../../../../server/state/fsm/problems/list.ts';
+import type { RemovedInstances } from '../../../../server/state/fsm/problems/state.ts';
 import { isRestored, recordsIn } from '../../../../server/state/fsm/restore-snapshot.ts';
 import {
   encodeState,
@@ -180,6 +181,16 @@ function filled(): FsmHarness {
   const { catalog } = harness.fsm.state;
   catalog.putNode({ ...catalog.node('blog')!, name: 'lisbon', appliedAs: 'sites' });
   catalog.removedTitles.set('shop', 'Shop');
+  const [{ node, subject, minPassing }] = [...harness.fsm.state.removedInstances.values()] as [
+    RemovedInstances,
+  ];
+  harness.fsm.state.awaitedServices.set(subject.serviceName, {
+    node,
+    subject,
+    minPassing,
+    goneWallMs: 1,
+    missingClusterMs: null,
+  });
   const remote = { site: 'lisbon', failedAfterMs: 60_000, sleeps: false };
   catalog.putNode({
     ...catalog.node('web-1')!,
@@ -294,6 +305,7 @@ test('a restore brings back the rows of every table that is restored, and raises
     'tombstone',
     'earlierProblem',
     'failedStarts',
+    'awaitedService',
     'retiringNode',
     'targetAgents',
     'forgottenTracks',
