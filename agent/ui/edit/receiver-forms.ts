@@ -53,7 +53,10 @@ const addresses = (text: string, stored: unknown) => list(text.replaceAll(';', '
 
 /** Discord takes messages in the format of Slack only at this path. */
 const withSlackPath = (url: string) =>
-  url.replace(/^(https:\/\/[\w.]*discord(?:app)?\.com\/api\/webhooks\/\d+\/[\w-]+)\/?(?=\?|$)/, '$1/slack');
+  url.replace(
+    /^(https:\/\/[\w.]*discord(?:app)?\.com\/api(?:\/v\d+)?\/webhooks\/\d+\/[\w-]+)\/?(?=\?|$)/,
+    '$1/slack',
+  );
 
 const types: Record<string, { title: string; fields: readonly Field[]; connection?: readonly Field[] }> = {
   slack: {

@@ -137,8 +137,9 @@ async function recordWarnings(leader: LeaderContext, found: readonly WarningDraf
 }
 
 function forgetOldFailures({ leader, delivery, notifyTask }: MonitorContext): void {
-  for (const [name, { lastMs, lastFailure }] of delivery.health) {
-    const pauseMs = lastFailure?.kind === 'retry' ? retryPauseMs(lastFailure) : 0;
+  for (const [name, { sinceMs, lastMs, lastFailure }] of delivery.health) {
+    const pauseMs =
+      lastFailure?.kind === 'retry' ? retryPauseMs(lastFailure, lastMs - (sinceMs ?? lastMs)) : 0;
     const isOld = lastFailure !== null && leader.clock.nowMs() - lastMs > pauseMs + forgetMs;
     if (isOld && !notifyTask.mayHaveWaiting(name)) delivery.forget(name);
   }

@@ -19,7 +19,7 @@ import { reminderIntervalMs } from '../../../proto/schema/notify/settings.ts';
 import type { ProgressAnswer } from '../../../proto/schema/rpc/self-monitoring.ts';
 import { type GossipView, memberWithId } from '../../gossip-view.ts';
 import { PartialDeliveries } from '../../notify/deliver/partial-deliveries.ts';
-import type { NotifyPorts } from '../../notify/notification.ts';
+import type { DeliveryResult, NotifyPorts } from '../../notify/notification.ts';
 import type { QueuedNotification } from '../../notify/records/records.ts';
 import { notificationOf } from '../../notify/word/render.ts';
 import type { Consensus } from '../../raft/consensus/consensus.ts';
@@ -27,6 +27,7 @@ import type { SkippedEntries } from '../../raft/consensus/skipped-entries.ts';
 import { isEnrolledAgent, verifiedAddress } from '../../state/catalog/verified-address.ts';
 import { type DiskProbe, diskTimeoutMs, slowDiskAdvice } from './disk-probe.ts';
 import type { SentAlarms } from './sent-alarms.ts';
+import { retryPauseMs } from './warning-sender.ts';
 
 export interface QuorumAlarmOptions {
   readonly id: ServerId;
@@ -384,13 +385,14 @@ export class QuorumAlarm {
     // The times in a reminder count until now.
     if (intervals > 0) this.#loss &&= { ...this.#loss, createdWallMs: clock.wallMs() };
     const failure = await this.#attempt(name, kind, intervals > 0 ? `/reminder-${intervals}` : '').catch(
-      messageOf,
+      (error) => ({ kind: 'retry', reason: messageOf(error) }) as const,
     );
     if (failure !== null) {
       logger.warn(
-        `cannot notify receiver ${name} that the quorum is ${kind === 'quorum_lost' ? 'lost' : 'back'}: ${failure}`,
+        `cannot notify receiver ${name} that the quorum is ${kind === 'quorum_lost' ? 'lost' : 'back'}: ${failure.reason}`,
       );
-      await sleep(clock, retryMs, this.#stopped.signal);
+      const failingMs = clock.wallMs() - (this.#loss?.createdWallMs ?? Infinity);
+      await sleep(clock, Math.max(retryMs, retryPauseMs(failure, failingMs)), this.#stopped.signal);
     }
     this.#sending.delete(name);
     if (failure !== null || this.#loss === null) return;
@@ -406,10 +408,14 @@ export class QuorumAlarm {
   }
 
   /**
-   * Makes one attempt to notify a receiver. Resolves with the reason if it should be retried, and otherwise
+   * Makes one attempt to notify a receiver. Resolves with the result if it should be retried, and otherwise
    * with null. `keySuffix` gives a further alarm of the same incident its own idempotency key.
    */
-  async #attempt(name: string, kind: Kind, keySuffix = ''): Promise<string | null> {
+  async #attempt(
+    name: string,
+    kind: Kind,
+    keySuffix = '',
+  ): Promise<Extract<DeliveryResult, { kind: 'retry' }> | null> {
     const { notify, consensus } = this.#options;
     const config = notify.config();
     const found = config?.receivers.find((receiver) => receiver.name === name);
@@ -432,6 +438,6 @@ export class QuorumAlarm {
       receiver.send(rest, this.#stopped.signal),
     );
     if (kind === 'quorum_lost' && result.kind === 'retry' && result.accepted) this.#partlyNotified.add(name);
-    return result.kind === 'retry' ? result.reason : null;
+    return result.kind === 'retry' ? result : null;
   }
 }

@@ -12,6 +12,7 @@ import {
   reminderIntervalMs,
 } from '../../../proto/schema/notify/settings.ts';
 import type { Delivery } from '../../notify/deliver/delivery.ts';
+import { refusedPauseMs } from '../../notify/deliver/outbox.ts';
 import type { Alert, DeliveryResult, Notification, Receiver } from '../../notify/notification.ts';
 import { alertsOfBroken } from '../../notify/records/undelivered.ts';
 import { missedText } from '../../notify/word/missed-text.ts';
@@ -33,7 +34,6 @@ const rejectedRetryMs = 60_000;
  * change is rolled out.
  */
 const configDelayMs = 300_000;
-const unauthorizedRetryMs = 120_000;
 
 /** What a receiver was told of an open warning. */
 interface Told {
@@ -46,8 +46,11 @@ interface Told {
 }
 
 /** Returns how long the sender waits before it sends a warning again that a receiver has not accepted. */
-export function retryPauseMs({ afterMs, unauthorized }: Extract<DeliveryResult, { kind: 'retry' }>): number {
-  return afterMs ?? (unauthorized ? unauthorizedRetryMs : retryMs);
+export function retryPauseMs(result: Extract<DeliveryResult, { kind: 'retry' }>, failingMs: number): number {
+  const { afterMs, unauthorized, rateLimited } = result;
+  return unauthorized || rateLimited
+    ? Math.max(afterMs ?? 0, refusedPauseMs(failingMs))
+    : (afterMs ?? retryMs);
 }
 
 /** Whether the warning has not lasted long enough to be notified at `wallMs` (Unix milliseconds). */
@@ -146,7 +149,10 @@ export class WarningSender {
       const result = await receiver.send(notification, this.#signal);
       if (result.kind === 'delivered') told.set(warning.offset, { alerts, updates, intervals });
       if (result.kind === 'retry') {
-        pauseMs = retryPauseMs(result);
+        pauseMs = retryPauseMs(
+          result,
+          clock.nowMs() - (this.#delivery.health.get(name)?.sinceMs ?? Infinity),
+        );
         // After a failure, stop sending to this receiver until the retry. The exception is a mail that was
         // only deferred for some recipients, because the other recipients should still get the next warning.
         if (result.accepted === undefined) break;

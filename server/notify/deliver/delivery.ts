@@ -88,7 +88,8 @@ export class Delivery {
     const local = await notify.makeReceiver(config);
     const send: Receiver['send'] = async (notification, signal) => {
       const health = this.#health.get(config.name) ?? this.#reset(config.name, id);
-      health.sinceMs ??= clock.nowMs();
+      const startMs = clock.nowMs();
+      health.sinceMs ??= startMs;
       if (!this.senders().includes(health.sender)) health.sender = id;
       const { sender } = health;
       const result = await (sender === id
@@ -97,14 +98,23 @@ export class Delivery {
       // Keep the same sender if a mail was deferred for some recipients, because greylisting expects the
       // retry to come from the same IP address.
       const isPartial = result.kind === 'retry' && result.accepted !== undefined;
-      if (result.kind === 'delivered' || isPartial) this.#reset(config.name, sender);
-      else this.#noteFailure(health, sender, result);
+      if (result.kind !== 'delivered' && !isPartial) this.#noteFailure(health, sender, result);
+      else if (!this.#isPaused(config.name, startMs)) this.#reset(config.name, sender);
+      // No attempt follows for the length of a pause. So the pause must outlast the success of a parallel request,
+      // or nobody would be told.
+      if (result.kind === 'retry' && result.afterMs !== undefined) this.#health.set(config.name, health);
       return result;
     };
     return {
       ...local,
       send: (notification, signal) => this.#partial.attempt(notification, (rest) => send(rest, signal)),
     };
+  }
+
+  /** Whether the receiver has asked for a pause since `sinceMs`. */
+  #isPaused(receiver: string, sinceMs: number): boolean {
+    const { lastFailure, lastMs = 0 } = this.#health.get(receiver) ?? {};
+    return lastFailure?.kind === 'retry' && (lastFailure.afterMs ?? 0) > 0 && lastMs >= sinceMs;
   }
 
   #reset(receiver: string, sender: ServerId): ReceiverHealth {

@@ -69,10 +69,12 @@ const workingRetryMsMax = 4_000;
 const unreachableAfter = 3;
 const probingAfter = 10;
 /**
- * Maximum pause between attempts while the receiver refuses all requests. The values suit ntfy 2.11, which
- * allows one request every 5 s, and one request with a wrong token every minute.
+ * While the receiver refuses requests, the pause is as long as that has lasted, within these limits. ntfy allows
+ * one request every 5 s, and blocks an address that keeps failing at that rate.
  */
-const refusedRetryMsMax = { rateLimited: 5_000, unauthorized: 240_000 };
+export function refusedPauseMs(refusedMs: number): number {
+  return Math.min(Math.max(5_000, refusedMs), 240_000);
+}
 /**
  * While the receiver is rate limiting, queued notifications are combined into one summary once this many are
  * waiting.
@@ -112,7 +114,7 @@ export class Outbox {
    * Why the receiver refuses all requests (a rate limit or wrong credentials), or null if it does not. A rate
    * limit is assumed to last until the queue is empty.
    */
-  #refusal: keyof typeof refusedRetryMsMax | null = null;
+  #refusal: 'rateLimited' | 'unauthorized' | null = null;
   #count = 0;
   #sending = 0;
   /** Number of failed delivery attempts since the last successful one. */
@@ -379,7 +381,9 @@ export class Outbox {
     this.#failedLanes.clear();
     this.#probeAtClusterMs = 0;
     this.#lastError = error;
-    if (this.#refusal === 'unauthorized') this.#refusal = null;
+    if (this.#refusal !== 'unauthorized') return;
+    this.#refusal = null;
+    for (const [first] of this.#lanes.values()) if (!first!.isPartlyAccepted) first!.notBeforeClusterMs = 0;
   }
 
   #retry(
@@ -404,16 +408,20 @@ export class Outbox {
     waiting.notBeforeClusterMs =
       nowClusterMs + this.#backoff.waitMs(waiting.attempts, isWorking ? workingRetryMsMax : retryMs.max);
     // `Retry-After` applies to all requests to this receiver, not only to this notification.
-    if (afterMs !== undefined) this.#retryAfterClusterMs = nowClusterMs + afterMs;
+    if (afterMs !== undefined)
+      this.#retryAfterClusterMs = Math.max(this.#retryAfterClusterMs, nowClusterMs + afterMs);
     if (!this.#isProbing) return;
     const pauseMs =
       this.#refusal === null
         ? this.#backoff.waitMs(this.#failures - probingAfter + 1)
-        : this.#backoff.waitMs(this.#failures, refusedRetryMsMax[this.#refusal]);
-    this.#probeAtClusterMs = nowClusterMs + pauseMs;
-    // Clear the retry delay of this notification. While the whole receiver is failing, the outbox pauses as a
-    // whole after each failure, and a second delay is not needed.
+        : this.#backoff.waitMs(this.#failures, refusedPauseMs(nowClusterMs - this.#failedClusterMs));
+    // A filter may refuse only this notification, so a new one does not wait for the whole of a long pause.
+    // ntfy allows one request with a wrong token every minute.
+    const sharedMs = unauthorized ? Math.min(pauseMs, retryMs.max) : pauseMs;
+    this.#probeAtClusterMs = nowClusterMs + sharedMs;
     waiting.notBeforeClusterMs = 0;
+    for (const [first] of sharedMs < pauseMs ? this.#lanes.values() : [])
+      if (first!.attempts > 0) first!.notBeforeClusterMs = nowClusterMs + pauseMs;
   }
 
   #remove(lane: Waiting[], name: string): void {

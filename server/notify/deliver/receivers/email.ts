@@ -31,6 +31,10 @@ const refusalCharsMax = 500;
 /** The OpenSSL error codes that occur when the mail server does not speak TLS on this port. */
 const notTls = /^ERR_SSL_(?:WRONG_VERSION_NUMBER|PACKET_LENGTH_TOO_LONG)$/;
 
+/** The codes for size and content (RFC 3463), and the words of filters, which use the general code 5.7.1. */
+const aboutContent = /^552|^\d+[ -]5\.(?:6\.\d+|3\.4|2\.3)\b|spam\b|virus|malware|content|too (?:big|large)/i;
+const aboutAccount = /^\d+[ -]5\.(?:2\.2|4\.5)\b|quota|(?:daily|hourly|rate|sending) limit|verif/i;
+
 type Config = ReceiverOf<'email'>;
 
 export const email: MakeReceiver<'email'> = (config, ports) => ({
@@ -178,20 +182,28 @@ function refusalResult(
 ): DeliveryResult {
   const answers = refusals.map(({ recipient, response = '' }) => `${recipient}: ${response}`);
   const reason = oneLine(redact(`not accepted for ${answers.join('; ')}`), refusalCharsMax);
-  if (accepted.length === 0) return { kind: 'retry', reason };
-  if (refusals.some(({ responseCode = 0 }) => responseCode < 500)) return { kind: 'retry', reason, accepted };
+  const isTemporary = refusals.some(({ responseCode = 0 }) => responseCode < 500);
+  if (accepted.length === 0) return { kind: 'retry', reason, ...(!isTemporary && { unauthorized: true }) };
+  if (isTemporary) return { kind: 'retry', reason, accepted };
   return { kind: 'delivered', detail: reason, warning: reason };
 }
 
 /**
  * Maps an SMTP or connection error to a delivery result. Only an error about the mail's content is final,
- * because an operator can correct a wrong password or recipient.
+ * because a quota passes, and an operator can correct a wrong password, sender or recipient.
  */
 function failure(error: NodemailerError, ports: ReceiverContext): DeliveryResult {
   const { message, response, responseCode = 0, command, code = '', originalCode = code } = error;
   if (response !== undefined) {
-    const isFinal = command === 'DATA' && responseCode >= 500;
-    return { kind: isFinal ? 'rejected' : 'retry', reason: oneLine(ports.redact(response)) };
+    const reason = oneLine(ports.redact(response));
+    if (responseCode < 500) return { kind: 'retry', reason };
+    // Nodemailer has the code EMESSAGE only for the answer to the content, and not to the command DATA itself.
+    const isFinal =
+      command === 'DATA' &&
+      code === 'EMESSAGE' &&
+      aboutContent.test(response) &&
+      !aboutAccount.test(response);
+    return isFinal ? { kind: 'rejected', reason } : { kind: 'retry', reason, unauthorized: true };
   }
   const reason = notTls.test(originalCode)
     ? 'the server does not begin with TLS on this port; set tls: starttls'

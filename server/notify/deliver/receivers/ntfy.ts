@@ -7,7 +7,7 @@ import type { ReceiverOf } from '../../../../proto/schema/notify/receivers.ts';
 import type { DeliveryResult, Notification } from '../../notification.ts';
 import { phaseOf } from '../../notification.ts';
 import { type Message, post } from './common/http-post.ts';
-import { type Answer, fieldsOf, unconfirmed } from './common/http-result.ts';
+import { type Answer, fieldsOf, retryAfterMsMax, unconfirmed } from './common/http-result.ts';
 import { truncated, truncatedBytes } from './common/one-line.ts';
 import type { MakeReceiver } from './host.ts';
 
@@ -15,9 +15,7 @@ import type { MakeReceiver } from './host.ts';
 const messageBytesMax = 4_000;
 const titleCharsMax = 250;
 
-/**
- * The ntfy priority (1 to 5) for each severity. Priority 5 overrides the phone's "do not disturb" setting.
- */
+/** The ntfy priority (1 to 5) for each severity. */
 const priorities = { critical: 5, warning: 4, info: 3 } as const;
 /** Names of emojis that ntfy shows before the title. */
 const tags = {
@@ -31,7 +29,7 @@ const tags = {
 /**
  * The error codes in ntfy's responses that need special handling. They are the same in ntfy 2.11 and 2.27.
  */
-const codes = { invalidTopic: 40009, reservedTopic: 40010, tooManyWrongTokens: 42909 };
+const codes = { invalidTopic: 40009, reservedTopic: 40010, dailyQuota: 42908, tooManyWrongTokens: 42909 };
 
 export const ntfy: MakeReceiver<'ntfy'> = (config, ports) => ({
   send: (notification, signal) =>
@@ -70,7 +68,12 @@ function interpret(answer: Answer, result: DeliveryResult): DeliveryResult {
   // Check that the response really comes from ntfy, because a proxy or another server at this address may
   // also respond with status 200.
   if (result.kind === 'delivered') return event === 'message' ? result : unconfirmed(answer, 'from ntfy');
+  // The quota lasts until midnight, and ntfy.sh blocks an address that keeps trying.
+  if (code === codes.dailyQuota) {
+    const reason = `the daily quota of messages is used up (${result.reason})`;
+    return { kind: 'retry', reason, rateLimited: true, afterMs: retryAfterMsMax };
+  }
   if (code === codes.tooManyWrongTokens) return { kind: 'retry', reason: result.reason, unauthorized: true };
   if (code !== codes.invalidTopic && code !== codes.reservedTopic) return result;
-  return { kind: 'retry', reason: `${result.reason}; set another topic in url` };
+  return { kind: 'retry', reason: `${result.reason}; set another topic in url`, unauthorized: true };
 }

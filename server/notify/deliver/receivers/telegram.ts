@@ -28,7 +28,7 @@ function compose(config: ReceiverOf<'telegram'>, notification: Notification): Me
     .map(({ label, url }) => `\n${label}: ${url}`)
     .filter(({ length }) => length <= linkCharsMax)
     .join('');
-  const text = `${truncated(notification.title, titleCharsMax)}\n${notification.text}`;
+  const text = inert(`${truncated(notification.title, titleCharsMax)}\n${notification.text}`);
   return {
     url: `${(config.url ?? defaultUrl).replace(/\/+$/, '')}/bot${config.token}/sendMessage`,
     body: {
@@ -39,6 +39,17 @@ function compose(config: ReceiverOf<'telegram'>, notification: Notification): Me
       link_preview_options: { is_disabled: true },
     },
   };
+}
+
+/**
+ * Telegram finds `@name` and `/command` even in plain text, so a zero-width space breaks them. It finds none in a
+ * URL, a mail address or a path with several parts, which stay as they are, because people copy them.
+ */
+function inert(text: string): string {
+  return text.replace(
+    /\bhttps?:\/\/[\w.-]+[\w:/.?=&%#@~+-]*|((?<!\w)@(?=\w)|(?<![\w/<>])\/(?=\w+(?![\w/<>])))/g,
+    (found, sign) => (sign === undefined ? found : `${sign}\u200b`),
+  );
 }
 
 function interpret(answer: Answer, result: DeliveryResult): DeliveryResult {

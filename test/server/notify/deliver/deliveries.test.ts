@@ -111,10 +111,32 @@ test('after HTTP 401 the whole receiver is probed minutes apart', () => {
   run.answer = () => ({ kind: 'retry', reason: 'HTTP 401', unauthorized: true });
   for (const id of ['a', 'b', 'c', 'd']) run.check(id, { status: 'critical' });
   run.seconds(1_800);
-  expect(run.take().length).toBeLessThan(20);
+  expect(run.take().length).toBeLessThan(25);
   run.answer = delivered;
   run.seconds(240);
   expect(run.take()).toHaveLength(4);
+});
+
+test('the pauses grow while a rate limit lasts', () => {
+  const run = new Scenario();
+  run.answer = () => ({ kind: 'retry', reason: 'HTTP 429', rateLimited: true });
+  run.disk('critical', 600);
+  expect(run.take().length).toBeLessThan(15);
+  run.answer = delivered;
+  run.seconds(240);
+  expect(run.take()).toHaveLength(1);
+});
+
+test('a notification that a filter refuses does not hold back a new one for minutes', () => {
+  const run = new Scenario();
+  run.answer = ({ alerts }) =>
+    alerts[0]!.check === 'disk' ? { kind: 'retry', reason: 'HTTP 403', unauthorized: true } : delivered();
+  run.disk('critical', 1_800);
+  while (run.take().length > 0) run.seconds(1);
+  while (run.take().length === 0) run.seconds(1);
+  run.check('load', { status: 'critical' });
+  run.seconds(61);
+  expect(run.titles()).toEqual(expect.arrayContaining(['ops load on web is critical']));
 });
 
 test('a mail that one recipient keeps deferring does not hold back the next one for the others', () => {

@@ -83,6 +83,39 @@ test('the other receivers hear of each outage that waits for a broken receiver, 
   expect(new Set(warnings.map(({ key }) => key)).size).toBe(3);
 });
 
+test.each([0, 1])(
+  'the others hear of a long pause, also if a parallel request succeeds (%i)',
+  async (refused) => {
+    const cluster = new TestCluster('delivery');
+    const routes = [{ receiver: 'team' }, { receiver: 'ops', match: { node: 'router' } }];
+    const receivers = new TestReceivers({ receivers: [webhook('ops'), webhook('team')], routes });
+    let release = () => {};
+    const both = new Promise<void>((resolve) => {
+      release = resolve;
+    });
+    const told: string[] = [];
+    let count = 0;
+    receivers.answer = async ({ receiver, alerts }) => {
+      if (receiver === 'ops') told.push(alerts[0]!.check);
+      const at = receiver === 'team' ? count++ : -1;
+      if (at === 1) release();
+      if (at >= 0) await both;
+      return at === refused
+        ? { kind: 'retry', reason: 'HTTP 429', rateLimited: true, afterMs: 900_000 }
+        : { kind: 'delivered', detail: '' };
+    };
+    cluster.notify = () => receivers;
+    const leader = await cluster.grow(1);
+    for (const node of ['wiki', 'blog'])
+      await until(
+        cluster,
+        leader.rpc.call('catalog.write', { body: setCheck(node, 'critical'), idempotencyKey: null }),
+      );
+    await cluster.settle(120_000);
+    expect([count, told]).toEqual([2, ['_server_delivery']]);
+  },
+);
+
 test.each([
   ['rejects everything', () => ({ kind: 'rejected', reason: 'HTTP 400' }) as const],
   ['never answers', () => new Promise<never>(() => {})],

@@ -4,6 +4,7 @@ import type { ReceiverConfig } from '../../../../../proto/schema/notify/receiver
 import type { DeliveryResult, Notification } from '../../../notification.ts';
 import type { ReceiverContext } from '../host.ts';
 import { connectionReason } from './connection-reason.ts';
+import { withDiscordPause, withDiscordVersion } from './discord.ts';
 import { type Answer, resultOf } from './http-result.ts';
 import { oneLineOfPage } from './one-line.ts';
 import { timeoutMsOf, timeoutTextOf, tlsSettingsOf } from './settings.ts';
@@ -66,7 +67,7 @@ export async function request(
   };
   const response = await ports.request({
     method,
-    url: message.url,
+    url: withDiscordVersion(message.url),
     // A header from the receiver's configuration replaces rollcall's header of the same name, regardless of
     // upper and lower case.
     headers: Object.fromEntries(
@@ -79,7 +80,10 @@ export async function request(
   });
   const start = response.body.slice(0, excerptSourceCharsMax);
   const cuts = start.length < response.body.length ? /$/g : undefined;
-  return { ...response, excerpt: () => oneLineOfPage(ports.redact(start, cuts)) };
+  return withDiscordPause(message.url, {
+    ...response,
+    excerpt: () => oneLineOfPage(ports.redact(start, cuts)),
+  });
 }
 
 function reasonOf({ code, message }: NetworkError, config: HttpOptions['config']): string {

@@ -36,7 +36,8 @@ export function resultOf({ status, headers, excerpt }: Answer, nowWallMs: number
     kind: 'retry',
     reason,
     ...(afterMs !== null && { afterMs }),
-    ...(status === 401 && { unauthorized: true }),
+    // Discord and ntfy block an address that keeps calling with a wrong token, or a deleted webhook.
+    ...([401, 403, 404, 410].includes(status) && { unauthorized: true }),
     ...(status === 429 && { rateLimited: true }),
   };
 }

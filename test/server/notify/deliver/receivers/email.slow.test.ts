@@ -163,3 +163,27 @@ test('a server that does not answer ends with the timeout', async () => {
   const config = { ...mailbox, server: `localhost:${port}`, tls: 'optional', timeout: '300ms' } as const;
   expect(await send(config)).toEqual({ kind: 'retry', reason: 'no answer within 300ms' });
 });
+
+test.each([
+  ['DATA', '550 5.4.5 Daily user sending quota exceeded', 'retry'],
+  ['DATA', '554 5.6.0 no content today', 'retry'],
+  ['.', '550 5.4.5 Daily user sending limit exceeded', 'retry'],
+  ['.', '554 Message rejected: Email address is not verified', 'retry'],
+  ['.', '552 5.2.2 Mailbox full', 'retry'],
+  ['.', '552 5.3.4 Message size exceeds fixed limit', 'rejected'],
+  ['.', '550 5.6.0 Invalid header', 'rejected'],
+  ['.', '554 5.7.1 Spam message rejected', 'rejected'],
+])('the answer to %s "%s" means: %s', async (refused, reply, kind) => {
+  const port = await tcpServer((socket) => {
+    socket.on('error', () => {}).write('220 relay\r\n');
+    let isMail = false;
+    createInterface(socket).on('line', (line) => {
+      if (line === refused) socket.write(`${reply}\r\n`);
+      else if (!isMail) socket.write(line === 'DATA' ? '354 go on\r\n' : '250 ok\r\n');
+      isMail ||= line === 'DATA';
+    });
+  });
+  const result = await send({ ...mailbox, server: `127.0.0.1:${port}`, tls: 'off' });
+  expect(result).toEqual({ kind, reason: reply, ...(kind === 'retry' && { unauthorized: true }) });
+  closeServers();
+});

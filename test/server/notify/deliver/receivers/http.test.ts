@@ -116,7 +116,7 @@ test.each<[string, Reply, object]>([
   [
     'a deleted webhook',
     { status: 404, body: 'no_service' },
-    { kind: 'retry', reason: 'HTTP 404: no_service' },
+    { kind: 'retry', reason: 'HTTP 404: no_service', unauthorized: true },
   ],
   [
     'an invalid message',
@@ -152,6 +152,7 @@ test('no result contains the token in the URL, also if the server repeats it', a
   expect(await send({ type: 'slack', url: `${url}/services/T012/B345/s3cretT0ken` })).toEqual({
     kind: 'retry',
     reason: 'HTTP 404: Cannot POST (hidden)',
+    unauthorized: true,
   });
 });
 

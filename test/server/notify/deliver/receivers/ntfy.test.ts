@@ -6,11 +6,13 @@ import { server } from './recording-server.ts';
 afterEach(closeServers);
 
 test.each([
-  [40009, { kind: 'retry' }],
-  [40010, { kind: 'retry' }],
+  [40009, { kind: 'retry', unauthorized: true }],
+  [40010, { kind: 'retry', unauthorized: true }],
   [40018, { kind: 'rejected' }],
   [40101, { kind: 'retry', unauthorized: true }],
   [42901, { kind: 'retry', rateLimited: true }],
+  [40301, { kind: 'retry', unauthorized: true }],
+  [42908, { kind: 'retry', rateLimited: true, afterMs: 900_000 }],
   [42909, { kind: 'retry', unauthorized: true }],
 ])('error %i of ntfy is %j', async (code, expected) => {
   const { url } = await server({ status: Math.floor(code / 100), body: JSON.stringify({ code }) });

@@ -39,3 +39,10 @@ test.each([
   expect(result).toMatchObject(expected);
   expect(JSON.stringify(result)).not.toContain('not-a-token');
 });
+
+test('an output mentions nobody and has no command, but addresses and paths stay', async () => {
+  const { url, requests } = await server({ body: '{"ok":true}' });
+  const kept = 'ada@example.com /var/log/app https://example.com/@ada?next=/home 1/2';
+  await send({ ...bot, url }, { ...firing, text: `(@ada) /ban ${kept}` });
+  expect(JSON.parse(requests[0]!.text).text).toContain(`(@\u200bada) /\u200bban ${kept}`);
+});
