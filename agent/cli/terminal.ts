@@ -87,11 +87,14 @@ export function processIo(ownAddress?: string): Io {
     line.clear();
     return write(stream, text);
   };
+  const output = fstatSync(process.stdout.fd);
   return {
     progress: hasProgress ? (text, work) => line.during(text, work) : withoutProgress,
     env: process.env,
     ownAddress,
-    isPiped: fstatSync(process.stdout.fd).isFIFO(),
+    // Node.js and ksh give a child a socket in place of a pipe. So does systemd, for the journal.
+    isPiped:
+      output.isFIFO() || (output.isSocket() && process.env.JOURNAL_STREAM !== `${output.dev}:${output.ino}`),
     get display() {
       return displayOf(process.stdout);
     },

@@ -101,11 +101,14 @@ def main():
                 subscribe(agent, file)
             except urllib.error.HTTPError as error:
                 reason = error.read().decode("utf-8", "replace")
-                if error.code == 410:
+                if "X-Rollcall-Error" not in error.headers and "X-Rollcall-Log" not in error.headers:
+                    # Only an agent can refuse for good. A proxy may answer 404 while the agent is replaced.
+                    reason = f"HTTP status {error.code}"
+                elif error.code == 410:
                     # The servers have a new event log.
                     write_state(file, read_state(file), None)
                     reason = f"events are missing: {reason}"
-                elif error.code < 500:
+                elif error.code < 500 and error.code != 429:
                     sys.exit(f"{agent}: {reason}")
                 print(f"{agent}: {reason}", file=sys.stderr)
             # ValueError: an incomplete line is not JSON.

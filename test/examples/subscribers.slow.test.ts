@@ -90,13 +90,32 @@ describeWithPeers('the example subscribers', ['curl', 'python3'], () => {
 
     await restore();
     const second = start();
-    // The TypeScript program keeps only the ids of the lost alerts, and the shell script keeps nothing.
+    // The TypeScript program and the shell script keep only the ids of the lost alerts.
     const [ofNode, ofPython] = [
       ['resolved undefined', 'resolved undefined'],
       ['resolved b', 'resolved c'],
     ];
-    await expectTold(second, ofNode, ofPython, []);
+    await expectTold(second, ofNode, ofPython, ofNode);
     await server.set({ a: 'fail' });
-    await expectTold(second, [...ofNode, 'opened a'], [...ofPython, 'opened a'], ['opened a']);
+    await expectTold(second, [...ofNode, 'opened a'], [...ofPython, 'opened a'], [...ofNode, 'opened a']);
+  });
+
+  test('outlast the errors of a proxy', async () => {
+    const server = await AlertingServer.start();
+    const proxy = await server.proxy();
+    const running = commands.map(
+      (command) => new Subscriber([...command, stateFile(), proxy.url], server.token),
+    );
+    const expectTold = (...told: string[]) =>
+      expect.poll(() => running.map((each) => each.told()), polling).toEqual([told, told, told]);
+    await server.set({ a: 'fail' });
+    await expectTold('opened a');
+    for (const status of [404, 410]) {
+      proxy.fail(status);
+      await expect.poll(() => running.every(({ error }) => error.includes(` ${status}`)), polling).toBe(true);
+    }
+    await server.set({ a: 'pass' });
+    proxy.fail(0);
+    await expectTold('opened a', 'resolved a');
   });
 });

@@ -1,5 +1,5 @@
 /** Sends requests to one of several agents, and switches to the next agent when the current one fails. */
-import { ConnectionError, RequestError, reasonOf } from './errors.ts';
+import { ConnectionError, RequestError, reasonOf, requestErrorOf } from './errors.ts';
 import { type LineResponse, requestLines } from './line-response.ts';
 import { requireKnownOptions } from './options.ts';
 import type { Query } from './query.ts';
@@ -55,6 +55,11 @@ export class AgentList {
     return this.#urls.length;
   }
 
+  /** The same text for the same agents. */
+  get name(): string {
+    return this.#urls.toSorted().join();
+  }
+
   /** Reports an error after which the client goes on. */
   report(message: string, next = '; retrying'): void {
     if (this.#options.onError) this.#options.onError(message);
@@ -87,7 +92,7 @@ export class AgentList {
       } catch (error) {
         lastError = error;
         if (signal?.aborted) break;
-        const isGone = error instanceof RequestError && error.status === 410;
+        const isGone = error instanceof RequestError && error.isFinal && error.status === 410;
         if (isGone && query.some(([name]) => name === 'log')) logChanged = new LogChangedError(error.message);
         else if (!isGone && error instanceof RequestError && error.isFinal) throw error;
         this.useNext(error);
@@ -105,10 +110,10 @@ export class AgentList {
   }
 
   /**
-   * Sends a request to the current agent, and returns the body of the response. Rejects with `RequestError`
+   * Sends a request to the current agent, and returns the JSON of the response. Rejects with `RequestError`
    * for an error status, and with `ConnectionError` if the agent does not respond.
    */
-  async send(method: 'GET' | 'PUT', path: string, body?: object): Promise<string> {
+  async send(method: 'GET' | 'PUT', path: string, body?: object): Promise<unknown> {
     const { fetch: request = fetch } = this.#options;
     const connection = new AbortController();
     const timer = setTimeout(() => connection.abort(), putTimeoutMs);
@@ -121,8 +126,9 @@ export class AgentList {
       };
       const response = await request(`${this.#urls[this.#current]}${path}`, options);
       const text = await response.text();
-      if (!response.ok) throw new RequestError(response.status, text || `HTTP status ${response.status}`);
-      return text;
+      if (!response.ok) throw requestErrorOf(response, text);
+      // A proxy may answer with its own page, and the status 200.
+      return JSON.parse(text || 'null');
     } catch (error) {
       if (error instanceof RequestError) throw error;
       throw new ConnectionError(reasonOf(error), { cause: error });

@@ -9,7 +9,7 @@ import { type OpenIds, withMissedEvents } from './follow-open.ts';
 import { requireKnownOptions } from './options.ts';
 import { ReadPosition, type StartPosition } from './position.ts';
 import { type EventSelection, type Query, selectionOptions, selectionQuery } from './query.ts';
-import { ReceivedProblems } from './received-problems.ts';
+import { type KeepReceived, ReceivedProblems } from './received-problems.ts';
 import {
   type GapRecord,
   isProblemEvent,
@@ -31,7 +31,8 @@ export interface AlertOptions extends Omit<ListenOptions, 'after' | 'log'> {
   /**
    * Returns the `Evidence.ID` of each alert that the program holds as open, such as those of its tickets. It
    * is called at the start, at a takeover of the cursor and after each gap. Each of these alerts gets its end,
-   * and an open alert that the program lacks is yielded.
+   * and an open alert that the program lacks is yielded. Without it, a client with a cursor keeps its open alerts
+   * in `~/.local/state/rollcall/cursors`.
    */
   readonly open?: OpenIds;
 }
@@ -58,8 +59,6 @@ type LocalRecord = LocalEvent | GapRecord | PositionRecord;
 const filterOptions = [...selectionOptions, 'signal'];
 const listenOptions = [...filterOptions, 'after', 'log', 'cursor', 'warnAfter'];
 
-const lostEnds =
-  'events are missing, so alerts that an earlier process has got may get no end. Pass the option "open" to alerts().';
 const connectionLost: GapRecord = {
   Gap: { From: 0, To: 0, Reason: 'the connection was lost, events in between are missing' },
 };
@@ -67,9 +66,11 @@ const connectionLost: GapRecord = {
 export class Client {
   readonly #agents: AgentList;
   readonly #options: ConnectOptions;
+  readonly #keepReceived: KeepReceived | undefined;
   #log = '';
 
-  constructor(agents: readonly string[], options: ConnectOptions) {
+  constructor(agents: readonly string[], options: ConnectOptions, keepReceived?: KeepReceived) {
+    this.#keepReceived = keepReceived;
     this.#agents = new AgentList(agents, options);
     this.#options = options;
   }
@@ -93,22 +94,27 @@ export class Client {
     const other = kinds.find((kind) => !kind.startsWith('alert.'));
     if (other !== undefined)
       throw new TypeError(`alerts() has no events of the kind ${other}. Use events().`);
-    for await (const record of this.recordsFromOpen({ ...options, kinds }, new ReceivedProblems())) {
+    for await (const record of this.recordsFromOpen({ ...options, kinds }))
       if (isProblemEvent(record)) yield { ...record, Title: record.Title ?? record.Output } as Alert;
-      else if ('Gap' in record && options.cursor !== undefined && options.open === undefined)
-        this.#agents.report(lostEnds, '');
-    }
   }
 
   /** @internal The records behind `alerts` and `rollcall events --open --follow`. */
-  recordsFromOpen(
+  async *recordsFromOpen(
     options: AlertOptions,
-    received: ReceivedProblems,
+    keepReceived = this.#keepReceived,
   ): AsyncGenerator<LogRecord, void, undefined> {
-    const { cursor: _name, warnAfter: _warnAfter, open, ...selection } = options;
+    const { cursor: name, warnAfter: _warnAfter, open, ...selection } = options;
     const cursor = this.#cursorOf(options);
+    const received = new ReceivedProblems();
     const records = this.#records(options, cursor?.commits, cursor !== undefined);
-    return withMissedEvents(records, { client: this, selection, received, cursor, open });
+    const subscriber = {
+      name: `${options.kinds ?? ''} ${name}`,
+      agents: this.#agents.name,
+      log: () => this.#log,
+      report: (message: string) => this.#agents.report(message, ''),
+    };
+    const keep = cursor && !open && keepReceived ? () => keepReceived(received, subscriber) : undefined;
+    yield* withMissedEvents(records, { client: this, selection, received, cursor, open, keep });
   }
 
   /**

@@ -28,11 +28,10 @@ export class Cursor {
   /** Call this when the stream has got the cursor at `offset`. Returns whether the cursor is new. */
   async takeOver(offset: number): Promise<boolean> {
     try {
-      this.pendingProblems = JSON.parse(
-        await this.#orUseNextAgent(this.#agents.send('GET', this.#path)),
-      ).PendingProblems;
+      const cursor = await this.#orUseNextAgent(this.#agents.send('GET', this.#path));
+      this.pendingProblems = Object(cursor).PendingProblems ?? 0;
     } catch (error) {
-      if (error instanceof RequestError && error.status === 404) return true;
+      if (error instanceof RequestError && error.isFinal && error.status === 404) return true;
       throw error;
     }
     this.commits.hold(offset);
@@ -47,14 +46,14 @@ export class Cursor {
   }
 
   /** The stream is not read during these requests, so they must notice themselves that its agent has failed. */
-  #orUseNextAgent(response: Promise<string>): Promise<string> {
+  #orUseNextAgent(response: Promise<unknown>): Promise<unknown> {
     return response.catch((error) => {
       if (!(error instanceof RequestError && error.isFinal)) this.#agents.useNext(error);
       throw error;
     });
   }
 
-  #put(Offset: number, WarnAfter?: string): Promise<string> {
+  #put(Offset: number, WarnAfter?: string): Promise<unknown> {
     return this.#agents.send('PUT', this.#path, { Offset, PendingProblems: this.pendingProblems, WarnAfter });
   }
 }

@@ -23,6 +23,8 @@ interface Subscription {
   readonly received: ReceivedProblems;
   readonly cursor?: Cursor;
   readonly open?: OpenIds;
+  /** See `KeepReceived`. */
+  readonly keep?: () => Promise<() => Promise<void>>;
 }
 
 interface Comparison {
@@ -41,35 +43,42 @@ export async function* withMissedEvents(
   records: AsyncIterable<LogRecord>,
   subscription: Subscription,
 ): AsyncGenerator<LogRecord, void, undefined> {
-  const { selection, received, cursor, open } = subscription;
+  const { selection, received, cursor, open, keep } = subscription;
   const retry = <Result>(step: () => Promise<Result>) => retried(step, selection.signal);
   /** The offset up to which this process has read. Undefined before the first record. */
   let seen: number | undefined;
-  for await (const record of records) {
-    // Restored servers do not know which ends the subscriber has got already.
-    if (isProblemEvent(record) && received.isAfterEnd(record)) continue;
-    yield record;
-    if (isProblemEvent(record)) received.add(record);
-    const at = offsetOf(record);
-    const isStart = 'Position' in record && (cursor ? record.Takeover === true : seen === undefined);
-    if (isStart || 'Gap' in record) {
-      const isNew = isStart && (cursor === undefined || (await retry(() => cursor.takeOver(at))) === true);
-      // The ids are read first, so that none of them is newer than the list of the servers.
-      const held = open && new Set(await open());
-      const othersAfter = isStart && !isNew ? (seen ?? 0) : at;
-      const comparison = { at, othersAfter, isFirst: isNew && seen === undefined, held };
-      const missed = await retry(() => missedEvents(subscription, comparison));
-      if (missed === null) return;
-      if (isNew && missed.length > 0) await retry(async () => cursor?.store(at, missed.length));
-      for (const event of missed) {
-        if (selection.signal?.aborted) return;
-        yield event;
-        received.add(event);
-        if (isNew && cursor) cursor.pendingProblems -= 1;
+  let save: (() => Promise<void>) | undefined;
+  try {
+    for await (const record of records) {
+      // Only now is the event log known. A subscriber that has waited for the cursor also finds the newest file.
+      save ??= await keep?.();
+      // Restored servers do not know which ends the subscriber has got already.
+      if (isProblemEvent(record) && received.isAfterEnd(record)) continue;
+      yield record;
+      if (isProblemEvent(record)) received.add(record);
+      const at = offsetOf(record);
+      const isStart = 'Position' in record && (cursor ? record.Takeover === true : seen === undefined);
+      if (isStart || 'Gap' in record) {
+        const isNew = isStart && (cursor === undefined || (await retry(() => cursor.takeOver(at))) === true);
+        // The ids are read first, so that none of them is newer than the list of the servers.
+        const held = open && new Set(await open());
+        const othersAfter = isStart && !isNew ? (seen ?? 0) : at;
+        const comparison = { at, othersAfter, isFirst: isNew && seen === undefined, held };
+        const missed = await retry(() => missedEvents(subscription, comparison));
+        if (missed === null) return;
+        if (isNew && missed.length > 0) await retry(async () => cursor?.store(at, missed.length));
+        for (const event of missed) {
+          if (selection.signal?.aborted) return;
+          yield event;
+          received.add(event);
+          if (isNew && cursor) cursor.pendingProblems -= 1;
+        }
+        if (isNew) await retry(async () => cursor?.store(at, 0));
       }
-      if (isNew) await retry(async () => cursor?.store(at, 0));
+      seen = at;
     }
-    seen = at;
+  } finally {
+    await save?.();
   }
 }
 

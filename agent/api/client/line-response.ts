@@ -1,5 +1,5 @@
 /** A response that is read line by line while it arrives. */
-import { ConnectionError, RequestError, reasonOf } from './errors.ts';
+import { ConnectionError, RequestError, reasonOf, requestErrorOf } from './errors.ts';
 import { readLines } from './lines.ts';
 
 /** How long to wait for the response headers. An agent may need about 7 s while there is no leader. */
@@ -43,9 +43,7 @@ export async function requestLines(
       headers: { ...headers, accept: 'application/x-ndjson' },
       signal: connection.signal,
     });
-    if (!response.ok || response.body === null) {
-      throw new RequestError(response.status, (await response.text()) || `HTTP status ${response.status}`);
-    }
+    if (!response.ok || response.body === null) throw requestErrorOf(response, await response.text());
     clearTimeout(timer);
     return { headers: response.headers, lines: readLines(response.body, idleTimeoutMs, close) };
   } catch (error) {

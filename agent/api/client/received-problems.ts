@@ -7,6 +7,17 @@ import type { ProblemEvent } from './event-types.ts';
 /** Number of ends that are remembered. */
 const endsMax = 20_000;
 
+export interface Subscriber {
+  /** The kinds of events, and the name of the cursor. */
+  readonly name: string;
+  readonly agents: string;
+  log(): string;
+  report(message: string): void;
+}
+
+/** Fills `received` from an earlier run. Returns a function that saves it for the next one. */
+export type KeepReceived = (received: ReceivedProblems, of: Subscriber) => Promise<() => Promise<void>>;
+
 export class ReceivedProblems {
   /** The newest event of each open problem, by `identityOf`. */
   readonly open = new Map<string, ProblemEvent>();

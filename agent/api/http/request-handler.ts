@@ -233,7 +233,7 @@ export class RequestHandler {
       (this.#isPublic ? null : otherSiteReason(request, target, this.#context, route)) ??
       deniedReason(request, path, this.#context.config(), route?.writes) ??
       (this.#readOnly && report === undefined ? readOnlyReason(method, path, query, route) : null);
-    if (denied !== null) return text(403, denied);
+    if (denied !== null) return errorResponse(new ExpectedError('BAD_REQUEST', denied, { status: 403 }));
     const cleanPath = methods === undefined || route?.cleansPath ? cleaned(rawPath) : rawPath;
     if (cleanPath !== rawPath) return { status: 301, headers: { Location: cleanPath + search } };
     if (methods === undefined) return { status: 404, headers: {} };

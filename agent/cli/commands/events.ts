@@ -8,8 +8,8 @@ import type { LocalRecord } from '../../../proto/schema/local-event.ts';
 import { parseWarnAfter } from '../../../proto/schema/warn-after.ts';
 import { quoted } from '../../../proto/text/shell-word.ts';
 import { storedCheckId } from '../../../proto/wording/plain-words.ts';
-import type { AlertOptions, Client, GapRecord, PositionRecord } from '../../api/client/index.ts';
-import { ReceivedProblems } from '../../api/client/received-problems.ts';
+import type { Client, GapRecord, PositionRecord } from '../../api/client/index.ts';
+import { keepInFile } from '../../api/client/received-file.ts';
 import { apiOf, collect, durationMs, type SharedOptions, wholeNumber, withAgent } from '../common-options.ts';
 import {
   makeClient,
@@ -23,7 +23,6 @@ import {
 } from '../events/event-client.ts';
 import { EventCommand } from '../events/exec-retry.ts';
 import { isInPeriod, offsetBefore, type Period, periodWarning, pointInTime } from '../events/period.ts';
-import { keepInFile } from '../events/received-file.ts';
 import type { Api } from '../http-api.ts';
 import {
   anyEquals,
@@ -78,7 +77,7 @@ export function command(io: Io): Command {
     .addOption(
       new Option(
         '--cursor <name>',
-        'with --follow: resume from this cursor, which moves when --exec has succeeded; a pipe can lose events',
+        'with --follow: resume from this cursor, which moves when --exec has succeeded; not into a pipe',
       ).conflicts(['after', 'last', 'since']),
     )
     .option(
@@ -88,7 +87,7 @@ export function command(io: Io): Command {
     .addOption(
       new Option(
         '--open',
-        'begin with the open problems, once for each cursor; --kind is problem.* (default) or alert.*',
+        "begin with the open problems, once for each cursor; implied by --follow --kind 'alert.*'",
       ).conflicts(['after', 'last', 'local', 'since', 'until']),
     )
     .option('--after <offset>', 'events after this offset; 0: from the oldest', wholeNumber)
@@ -138,13 +137,14 @@ export function command(io: Io): Command {
     )
     .addHelpText(
       'after',
-      "\nTo hear once of every alert and once of its end: rollcall events --follow --open --kind 'alert.*'\n'problem.*' also has warnings, silenced problems and whole services.\nThese events repeat others, so the text output has them only with --kind, --status, --filter or --exec.\nThe command of --exec gets ROLLCALL_KIND, ROLLCALL_OFFSET and ROLLCALL_LOG (the id for --log).\nA failed command is retried after 1 s, 2 s, … up to 1 m; later events wait.\nWith --format json each record is one line.",
+      "\nTo hear once of every alert and once of its end: rollcall events --follow --kind 'alert.*'\n'problem.*' also has warnings, silenced problems and whole services.\nThese events repeat others, so the text output has them only with --kind, --status, --filter or --exec.\nThe command of --exec gets ROLLCALL_KIND, ROLLCALL_OFFSET and ROLLCALL_LOG (the id for --log).\nA failed command is retried after 1 s, 2 s, … up to 1 m; later events wait.\nWith --format json each record is one line.",
     )
     .action((name: string | undefined, options: Options) => showEvents(name, options, io));
 }
 
 async function showEvents(name: string | undefined, given: Options, io: Io): Promise<void> {
   requireValidOptions(given);
+  refusePipe(given, io);
   const api = apiOf(given, io);
   const options = withDefaultKinds(
     await withChecksOfServices(api, withAliveCheck(await withName(api, name, given))),
@@ -156,7 +156,6 @@ async function showEvents(name: string | undefined, given: Options, io: Io): Pro
   const warning = await periodWarning(api, options);
   if (warning !== '') await io.printError(`rollcall: ${warning}\n`);
   await warnOfItems(api, options, io);
-  await warnOfPipe(options, io);
   const client = follow ? makeFollowingClient(api, io) : makeClient(api);
   // Open problems and the results of a search arrive before `client` knows the event log.
   const logAtStart = command === null || options.local ? '' : await readLogId(api);
@@ -267,10 +266,11 @@ async function warnOfItems(api: Api, { check = [], node, local, cursor }: Option
 }
 
 /** A cursor promises that no event is missed, but a pipe does not tell which lines its reader has handled. */
-async function warnOfPipe({ cursor, exec }: Options, io: Io): Promise<void> {
-  if (cursor === undefined || exec !== undefined || !io.isPiped) return;
-  await io.printError(
-    'rollcall: warning: the cursor moves as soon as an event is in the pipe, so events are lost if the reading program fails or stops. Use --exec COMMAND instead.\n',
+function refusePipe({ cursor, exec, follow }: Options, io: Io): void {
+  if (cursor === undefined || !follow || exec !== undefined || !io.isPiped) return;
+  throw new Exit(
+    exitUsage,
+    '--cursor cannot write into a pipe, because events would be lost when the reading program fails or stops. Use --exec PROGRAM, or --exec true if the output is only a log',
   );
 }
 
@@ -323,30 +323,25 @@ async function* fromLog(
     ...(after === undefined ? {} : { after, log }),
     signal,
   };
-  if (options.open && follow) yield* followOpen(api, client, { ...start, ...cursorOptionsOf(options) }, io);
-  else if (options.open) yield* (await client.openProblems(start)).events;
-  else if (follow) {
+  if (follow) {
     // Make one plain request first, so that the command fails at once if the agent is unreachable. The client
     // for `--follow` would keep reconnecting instead.
     await api.get('/v1/events', { limit: '1' });
-    yield* client.records({ ...start, ...cursorOptionsOf(options) });
-  } else if (after !== undefined) yield* client.read(start);
+    const all = { ...start, ...cursorOptionsOf(options) };
+    yield* options.open || (after === undefined && followsAlerts(options))
+      ? client.recordsFromOpen(all, (...given) => keepInFile(...given, io.env))
+      : client.records(all);
+  } else if (options.open) yield* (await client.openProblems(start)).events;
+  else if (after !== undefined) yield* client.read(start);
   else if (Object.keys(selection).length === 0) yield* client.read({ ...start, last });
   else if (last > 0) yield* await newestMatching(api, { ...options, last }, signal);
 }
 
-/** Yields the open problems and all later events. With a cursor, a file keeps what the command has passed on. */
-async function* followOpen(api: Api, client: Client, options: AlertOptions, io: Io): AsyncGenerator<Shown> {
-  const { cursor, kinds = [] } = options;
-  // This request also lets the command fail at once if the agent is unreachable.
-  const log = await readLogId(api);
-  const received = new ReceivedProblems();
-  const save = cursor === undefined ? null : await keepInFile(received, { cursor, log, kinds }, io);
-  try {
-    yield* client.recordsFromOpen(options, received);
-  } finally {
-    await save?.();
-  }
+/** Whoever follows alerts and their ends holds a list of the open ones, which must be right without `--open`. */
+function followsAlerts({ kind = [] }: Options): boolean {
+  const hasBoth =
+    kind.includes('alert.*') || (kind.includes('alert.opened') && kind.includes('alert.resolved'));
+  return hasBoth && kind.every((each) => each.startsWith('alert.'));
 }
 
 /** Returns the offset after which to read, or undefined for only the newest or only new events. */

@@ -74,7 +74,7 @@ export async function fakeAgent(
  * Records the output of a command. `linesMax` closes the output after this number of lines, as `head` does.
  */
 export class Terminal implements Io {
-  readonly env: Record<string, string | undefined> = {};
+  readonly env: Record<string, string | undefined> = { XDG_STATE_HOME: process.env.XDG_STATE_HOME };
   display: Display = plainDisplay;
   readonly progress = withoutProgress;
   out = '';

@@ -1,8 +1,11 @@
 /** A real server with access control, whose checks `check-a`, `check-b` … a test fails and repairs. */
 import { randomUUID } from 'node:crypto';
+import { once } from 'node:events';
 import { cpSync, rmSync } from 'node:fs';
+import { createServer, request } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
-import { expect } from 'vitest';
+import { expect, onTestFinished } from 'vitest';
 import type { Alert } from '../../../../agent/api/client/index.ts';
 import { AgentHarness } from '../../agent-harness.ts';
 
@@ -72,6 +75,27 @@ export class AlertingServer {
     };
     await replace(data, copy);
     return () => replace(copy, data);
+  }
+
+  /** Starts a reverse proxy. `fail` drops its connections, and lets it answer with its own page, or with 0 work. */
+  async proxy(): Promise<{ url: string; fail(status: number): void }> {
+    let failure = 0;
+    const proxy = createServer((incoming, response) => {
+      if (failure !== 0) return void response.writeHead(failure).end('<html>Not here</html>');
+      const { url, method, headers } = incoming;
+      const outgoing = request(this.url + url, { method, headers }, (answer) =>
+        answer.on('error', () => {}).pipe(response.writeHead(answer.statusCode!, answer.headers)),
+      );
+      incoming.pipe(outgoing).on('error', () => response.destroy());
+      response.on('close', () => outgoing.destroy());
+    });
+    await once(proxy.listen(0, '127.0.0.1'), 'listening');
+    onTestFinished(() => proxy.close().closeAllConnections());
+    const fail = (status: number) => {
+      failure = status;
+      proxy.closeAllConnections();
+    };
+    return { url: `http://127.0.0.1:${(proxy.address() as AddressInfo).port}`, fail };
   }
 
   /** Waits until a subscriber has acknowledged all alerts. */

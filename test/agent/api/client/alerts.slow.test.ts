@@ -1,6 +1,6 @@
 /** `alerts()` with a real server. `test/agent/cli/events/open-problems.test.ts` has more kinds of gaps. */
 import { expect, onTestFinished, test } from 'vitest';
-import { type AlertOptions, connect } from '../../../../agent/api/client/index.ts';
+import { type AlertOptions, connect } from '../../../../agent/api/client/node.ts';
 import { AlertingServer, polling } from './alerting-server.ts';
 
 /** Runs the loop of the README. `told` gets lines such as `opened check-a`. */
@@ -86,6 +86,18 @@ test('after a restored backup, the open tickets are the open alerts, with and wi
   const open = await server.openIds();
   await expect.poll(() => all.map(({ tickets }) => [...tickets].sort()), polling).toEqual([open, open]);
   expect(onlyB.told).toEqual(['opened check-b', 'resolved check-b']);
+});
+
+test("the README's program closes its tickets after a restore while it was stopped", async () => {
+  const server = await AlertingServer.start();
+  const restore = await server.backUp();
+  const first = subscribe(server, { cursor: 'tickets' });
+  await server.set({ a: 'fail' });
+  await server.untilAcknowledged('tickets');
+  await first.stop();
+  await restore();
+  const second = subscribe(server, { cursor: 'tickets' }, first.tickets);
+  await expect.poll(() => [second.told, second.tickets.size], polling).toEqual([['resolved check-a'], 0]);
 });
 
 test('a token that is refused, or may read nothing, throws', async () => {

@@ -170,13 +170,13 @@ test.each([
   ['--cursor a', false, false],
   ['--cursor a --exec true', true, false],
   ['--after 0', true, false],
-])('--follow %s, into a pipe: %s, warns of lost events: %s', async (options, isPiped, warns) => {
+])('--follow %s, into a pipe: %s, is refused: %s', async (options, isPiped, isRefused) => {
   const { at } = await log(2);
   const terminal = Object.assign(new Terminal(), { isPiped });
   terminal.stop.abort();
   const { run } = await import('../../../../agent/cli/program.ts');
-  expect(await run(['events', '--follow', ...options.split(' '), ...at], terminal)).toBe(0);
-  expect(terminal.error.includes('events are lost')).toBe(warns);
+  expect(await run(['events', '--follow', ...options.split(' '), ...at], terminal)).toBe(isRefused ? 2 : 0);
+  expect(terminal.error.includes('Use --exec')).toBe(isRefused);
 });
 
 test('--cursor resumes after the acknowledged offset, and acknowledges what was printed', async () => {

@@ -28,7 +28,7 @@ const lines = (...records: object[]) => records.map((record) => `${JSON.stringif
  * `start` runs the subscriber once, up to the end of `log`. `cursor` is the offset that the servers have
  * stored for it.
  */
-function subscriber() {
+function subscriber(options = '--open') {
   const home = mkdtempSync(join(tmpdir(), 'rollcall-subscriber-'));
   onTestFinished(() => rmSync(home, { recursive: true }));
   const start = async (cursor: number | null, log: Entry[], open: Entry[] = []) => {
@@ -42,7 +42,7 @@ function subscriber() {
       const replies: Record<string, Reply> = {
         '/v1/events/cursors/pager':
           cursor === null && method === 'GET'
-            ? { status: 404 }
+            ? { status: 404, headers: { 'X-Rollcall-Error': 'NOT_FOUND' } }
             : { body: { Offset: cursor, PendingProblems: 0 } },
         '/v1/events': { body: lines(...later, end) },
         '/v1/events/problems': { body: lines(...open, end) },
@@ -53,7 +53,7 @@ function subscriber() {
     const terminal = new Terminal();
     Object.assign(terminal.env, { HOME: home, XDG_STATE_HOME: '' });
     const ended = run(
-      `events -f --open --cursor pager --format json --http-addr ${agent.address}`.split(' '),
+      `events -f ${options} --cursor pager --format json --http-addr ${agent.address}`.split(' '),
       terminal,
     );
     await expect.poll(() => terminal.out).toContain(last.Kind);
@@ -85,6 +85,15 @@ test('a subscriber gets an end that was deleted while it was stopped', async () 
   expect((await start(2, [gap(3, 'trimmed')], [opened(2)])).told).toEqual(['alert.resolved p1']);
 });
 
+test.each(['--kind alert.*', '--kind alert.opened --kind alert.resolved'])(
+  '%s needs no --open',
+  async (options) => {
+    const { start } = subscriber(options);
+    expect((await start(null, [opened(1)], [opened(1)])).told).toEqual(['alert.opened p1']);
+    expect((await start(1, [gap(2, 'restored')])).told).toEqual(['alert.resolved p1']);
+  },
+);
+
 test('an end that another subscriber of the cursor has handled is not repeated after a gap', async () => {
   const { start } = subscriber();
   await start(0, [opened(1), opened(2)]);
@@ -96,7 +105,7 @@ test('a damaged file causes a warning, and is replaced', async () => {
   const { start, folder } = subscriber();
   const log = [opened(1), resolved(2, 1)];
   await start(0, log.slice(0, 1));
-  writeFileSync(join(folder, readdirSync(folder)[0]!), '{}');
+  for (const file of readdirSync(folder)) writeFileSync(join(folder, file), '{}');
   expect(await start(1, log)).toEqual({
     told: ['alert.resolved p1'],
     error: expect.stringContaining('cannot use'),
