@@ -1,6 +1,7 @@
 /** A service whose last instance went with its host is expected back. */
 import { expect, test } from 'vitest';
 import type { AbsenceReason } from '../../../proto/schema/absence.ts';
+import { statusNow } from '../../../server/state/fsm/availability/track.ts';
 import { identityOf } from '../fsm-harness.ts';
 import { Scenario } from './scenario.ts';
 
@@ -32,6 +33,7 @@ test.each([2, 90, null])(
     run.seconds(300);
     expect(run.render(run.sent[0]!).text).toContain('has not returned since the shutdown of its host');
     expect(run.titles()).toEqual([missing]);
+    expect(statusNow(run.fsm.fsm.state.tracks.service.present.get('shop')!)).toBe('down');
     run.instance('shop', 'passing');
     run.seconds(70);
     expect(run.titles()).toEqual([expect.stringContaining('shop has recovered')]);

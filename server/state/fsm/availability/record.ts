@@ -52,8 +52,13 @@ export function recordChanges(change: RecordChange, { nodes, services }: Catalog
   // retire` or planned maintenance. Such a service is not in `services`, so look at all services whose failed
   // instances were deregistered.
   const { countedRemovals, removedInstances } = change.state;
-  if (countedRemovals.size !== removedInstances.size || change.events.some(isOfPlan))
-    recordRemovals(change, [...countedRemovals.keys()]);
+  if (countedRemovals.size !== removedInstances.size || change.events.some(isOfPlan)) {
+    // Nor does the catalog change when a service has not returned from a shutdown.
+    const overdue = [...removedInstances].flatMap(([name, { isAfterShutdown }]) =>
+      isAfterShutdown ? name : [],
+    );
+    recordRemovals(change, [...countedRemovals.keys(), ...overdue]);
+  }
   for (const name of services) recordMinimum(change, name);
 }
 
