@@ -56,7 +56,7 @@ export function applyRules(merged: SourceObject, context: RuleContext, problems:
   checkHost(tree, problems);
   checkGossipTiming(tree, problems);
   checkScripts(tree, problems);
-  if (context.complete) checkAcl(tree, openHost(tree), problems);
+  if (context.complete) checkAcl(tree, problems);
   checkWatches(tree, problems);
   if (context.complete) {
     checkTls(tree, plainAt(tree, ['server']) === true, problems);

@@ -62,11 +62,15 @@ export class AgentChecks {
     return isFailing && isAboutSecondAgent(row.id, labelsOf(row));
   }
 
-  /** Reports a problem of one part of the configuration, or with null its end. All parts share one check. */
-  reportConfig(part: 'files' | 'watches', problem: string | null): void {
+  /**
+   * Reports a problem of one part of the configuration, or with null its end. All parts share one check,
+   * because servers of the previous release would drop a new one.
+   */
+  reportConfig(part: 'files' | 'watches' | 'network', problem: string | null): void {
     if (problem === null) this.#configProblems.delete(part);
     else this.#configProblems.set(part, problem);
-    this.report('config', [...this.#configProblems.values()].join('\n') || null, 'warning');
+    const severity = this.#configProblems.has('network') ? 'critical' : 'warning';
+    this.report('config', [...this.#configProblems.values()].join('\n') || null, severity);
   }
 
   /** Reports a problem on a built-in check. Pass null as `problem` when the problem is solved. */

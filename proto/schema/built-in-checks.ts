@@ -63,7 +63,7 @@ export const builtInChecks = {
     id: '_agent_config',
     name: 'Agent configuration',
     notes:
-      'Warning while the configuration files have errors, or a watch fails. The agent keeps running its checks.',
+      'Warning while the configuration files have errors, or a watch fails. Critical while the agent is open to strangers. The agent keeps running its checks.',
     type: 'config',
     writers: ['agent'],
   },

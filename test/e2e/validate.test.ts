@@ -43,7 +43,7 @@ const key = 'encrypt: MDEyMzQ1Njc4OWFiY2RlZg==';
 test.each([
   [/has no effect on a client agent/, { 'etc/b.yaml': 'event_log: {max_age: 1h}' }],
   [/ca_file/, { 'etc/b.yaml': tls, 'ca.pem': 'not a certificate' }],
-  [/this host does not have the address/, { 'etc/b.yaml': 'client_addr: 203.0.113.7' }],
+  [/this host does not have the address/, { 'etc/b.yaml': 'client_addr: 203.0.113.7\ntrust_network: true' }],
   [/meta.json is unreadable/, { 'data/meta.json': '{' }],
   [
     /gossip keyring .* is damaged/,

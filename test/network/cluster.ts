@@ -187,6 +187,7 @@ export class Cluster {
       retry_join: except(servers, host).map((server) => this.network.address(server)),
       retry_interval: '1s',
       ...role,
+      ...(this.product !== 'consul' && { trust_network: true }),
       // By default, Consul puts only three addresses into a UDP answer.
       ...(this.product === 'consul' && {
         disable_update_check: true,

@@ -5,6 +5,7 @@
  */
 import { stat } from 'node:fs/promises';
 import { Command } from 'commander';
+import { isUnspecified } from '../../../proto/parse/address.ts';
 import { readAppliedFiles } from '../../config/definitions/applied-files.ts';
 import { type LoadRequest, loadConfig } from '../../config/load.ts';
 import { formatProblem, type Problem } from '../../config/problems.ts';
@@ -123,7 +124,11 @@ async function examine({ request, host, unit }: Plan) {
   const { config, problems, files } = await loadConfig(request, host);
   if (config === null) return { problems, files };
   const dataDir = config.dataDir === unknownDataDir ? null : config.dataDir;
-  return { problems: [...problems, ...(await startProblemsOf({ ...config, dataDir }, unit))], files };
+  // A folder that says nothing about a cluster, such as one with checks, may be meant for `--dev` or an enrolled host.
+  const isAlone = !config.server && config.retryJoin.length + config.startJoin.length === 0;
+  const isOnlyPart = config.dataDir === unknownDataDir && isAlone && isUnspecified(config.bind.host);
+  const bind = isOnlyPart ? { ...config.bind, host: '127.0.0.1' } : config.bind;
+  return { problems: [...problems, ...(await startProblemsOf({ ...config, dataDir, bind }, unit))], files };
 }
 
 export function toJson(problem: Problem) {

@@ -11,6 +11,7 @@ import { RealDisk } from '../../../proto/runtime/disk/disk.ts';
 import { inspectDataDir, subfolders } from '../../../proto/runtime/store/data-dir.ts';
 import { refuseOldData } from '../../../server/raft/consensus/old-data.ts';
 import type { AgentConfig } from '../../config/agent-config.ts';
+import { openNetworkProblem, refuseOpenNetwork } from '../../config/open-network.ts';
 import { type Problem, Problems } from '../../config/problems.ts';
 import { type ReadText, readText } from '../../config/sources/files.ts';
 import { loadAuthority } from '../../run/daemon/authority.ts';
@@ -39,6 +40,7 @@ export async function startProblemsOf(given: AgentConfig, unit?: ServiceUnit): P
   const problems = new Problems();
   const attempt = (work: Promise<unknown>) =>
     work.catch((error: unknown) => problems.error(at, [], messageOf(error)));
+  await attempt(examineNetwork(config, problems));
   await attempt(readCertificates(config, read));
   if (config.server && config.enrollment !== null) await attempt(loadAuthority(config));
   if (dataDir !== null) {
@@ -63,6 +65,16 @@ export async function startProblemsOf(given: AgentConfig, unit?: ServiceUnit): P
     );
   for (const { Message } of ofPorts ?? []) problems.error(at, [], Message);
   return problems.sorted([]);
+}
+
+async function examineNetwork(config: AgentConfig, problems: Problems): Promise<void> {
+  const { dataDir } = config;
+  // `examineDataDir` reports a directory that cannot be used.
+  const meta =
+    dataDir === null ? undefined : await inspectDataDir(new RealDisk(), dataDir).catch(() => undefined);
+  refuseOpenNetwork(config, meta);
+  const problem = openNetworkProblem(config);
+  if (problem !== null) problems.warning(at, [], problem);
 }
 
 /**

@@ -3,7 +3,7 @@
 import * as z from 'zod';
 import type { Problems } from '../problems.ts';
 import { block, combined, value } from '../setting.ts';
-import { placeOfKey, plainAt, type SourceObject, valueAt } from '../sources/source-tree.ts';
+import { placeOfKey, plainAt, type SourceObject } from '../sources/source-tree.ts';
 import { duration, toMs } from './value-types.ts';
 
 const token = {
@@ -111,12 +111,8 @@ export const aclSettings = block('acl', 'Access control with tokens and policies
   }),
 });
 
-/**
- * Reports ACL settings that lack `acl.enabled`, and warns if the HTTP API is open to other hosts without
- * ACLs. `openHost` is an address of the HTTP API that other hosts can reach, if any.
- */
-export function checkAcl(tree: SourceObject, openHost: string | undefined, problems: Problems): void {
-  const isOn = plainAt(tree, ['acl', 'enabled']) === true;
+/** Reports ACL settings that lack `acl.enabled`. */
+export function checkAcl(tree: SourceObject, problems: Problems): void {
   const path = ['acl'];
   const hasToken = Object.values(plainAt(tree, ['acl', 'tokens']) ?? {}).some((secret) => secret !== '');
   const isAsked = plainAt(tree, ['acl', 'default_policy']) === 'deny' || hasToken;
@@ -127,11 +123,4 @@ export function checkAcl(tree: SourceObject, openHost: string | undefined, probl
       'has no effect without `enabled`: set acl.enabled to true or false',
     );
   }
-  if (isOn || openHost === undefined) return;
-  const key = valueAt(tree, ['addresses', 'http']) === undefined ? ['client_addr'] : ['addresses', 'http'];
-  problems.warning(
-    placeOfKey(tree, key),
-    key,
-    `every client that can connect to ${openHost} can read and change everything: set acl.enabled, or use a loopback address`,
-  );
 }

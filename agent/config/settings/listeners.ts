@@ -1,5 +1,6 @@
 /** Addresses and ports on which the agent listens. */
 import { isIP } from 'node:net';
+import * as z from 'zod';
 import { assert } from '../../../proto/assert.ts';
 import { isUnspecified } from '../../../proto/parse/address.ts';
 import { remoteUrlProblem } from '../../../proto/remote/url.ts';
@@ -120,6 +121,14 @@ function hosts({ key, description }: { key: string; description: string }, commo
 }
 
 export const listenerSettings = {
+  trustsNetwork: setting({
+    key: 'trust_network',
+    description:
+      'Lets the agent start although other machines can join without a key or certificate, or use the API without a token. They can then read all secrets and change everything.',
+    schema: z.boolean(),
+    default: false,
+    reload: 'live',
+  }),
   /** Address for gossip; servers also listen for RPC on this host. */
   bind: combined({
     key: 'bind_addr',

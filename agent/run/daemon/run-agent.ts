@@ -1,5 +1,6 @@
 /** Runs an agent until it ends, including the embedded server if the agent is a server. */
 
+import { existsSync } from 'node:fs';
 import { findOpenFileError } from '../../../checks/open-file-limits.ts';
 import { ExpectedError, isExpected } from '../../../proto/errors.ts';
 import { RealDisk } from '../../../proto/runtime/disk/disk.ts';
@@ -11,6 +12,7 @@ import type { AddressChoice } from '../../config/address/choose-address.ts';
 import type { AgentConfig } from '../../config/agent-config.ts';
 import type { LoadRequest } from '../../config/load.ts';
 import type { LoadedConfig } from '../../config/load-in-child.ts';
+import { openingsOf, refuseOpenNetwork } from '../../config/open-network.ts';
 import { formatProblem } from '../../config/problems.ts';
 import { applyReloadable } from '../../config/reload/config-diff.ts';
 import { signatureOf } from '../../config/sources/files.ts';
@@ -76,6 +78,9 @@ export async function runAgent(
       const { refuseOldData } = await import('../../../server/raft/consensus/old-data.ts');
       await refuseOldData(new RealDisk(), config.dataDir);
     }
+    // Without this, a refused agent would leave a data directory behind.
+    if (config.dataDir === null || !existsSync(`${config.dataDir}/meta.json`))
+      refuseOpenNetwork(config, undefined);
     const certificate = await openOwnCertificate(config, tls);
     await tls.use(config);
     const opened = await openHost(config, logger, tls);
@@ -190,6 +195,10 @@ async function runOnce({
   let mayRestart = false;
   const drainEnd = new AbortController();
   timeBudget.isEnabled = config.server;
+  refuseOpenNetwork(config, folder.meta);
+  // If the disk is full, the next start tries again.
+  if (!folder.meta.refusesOpenNetwork && openingsOf(config).length === 0)
+    await folder.update({ refusesOpenNetwork: true }).catch(() => {});
   try {
     const options: AgentOptions = {
       config,
@@ -204,6 +213,7 @@ async function runOnce({
       readConfig: async (files) => {
         // Files that are already in effect must load as they did at the start.
         const loaded = configOrThrow(await reload({ files, isStarting: files !== undefined }), logger);
+        refuseOpenNetwork(loaded, folder.meta);
         await tls.use(loaded);
         // Keep an automatically chosen address during a reload. The agent follows network changes by itself,
         // so the reload must not report that a restart is needed.

@@ -6,6 +6,7 @@ import { startTask } from '../../../proto/runtime/tasks/tasks.ts';
 import type { AccessControl } from '../../api/acl/access-control.ts';
 import { AgentTokens } from '../../api/acl/agent-tokens.ts';
 import { SavedRights } from '../../api/acl/saved-rights.ts';
+import { openNetworkProblem } from '../../config/open-network.ts';
 import { leaderClock } from '../../link/servers/clock-offset.ts';
 import { isOutage } from '../../link/servers/outage.ts';
 import { withToken } from '../../link/servers/with-token.ts';
@@ -129,6 +130,7 @@ export function startChecks(
   slowLink?: SlowLink,
 ): void {
   local.start(current.config, fleet.fleetChecks);
+  local.services.agentChecks.reportConfig('network', openNetworkProblem(current.config));
   local.services.agentChecks.reportConfig('files', refusalsText(current.config));
   fleet.start(slowLink);
   void siteChecks.run();

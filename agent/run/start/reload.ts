@@ -1,6 +1,7 @@
 /** Passes a reloaded configuration to the parts that use it. */
 
 import { isDeepStrictEqual } from 'node:util';
+import { openNetworkProblem } from '../../config/open-network.ts';
 import type { AutoReload } from '../../config/reload/auto-reload.ts';
 import { Reloader } from '../../config/reload/reloader.ts';
 import type { Watches } from '../../local/watches/watches.ts';
@@ -27,6 +28,7 @@ export function makeReloader(
       const difference = current.update(next ?? current.config);
       const own = next === null ? [] : local.apply(current.config);
       configure(current.config);
+      local.services.agentChecks.reportConfig('network', openNetworkProblem(current.config));
       watches.configure(current.config.watches);
       logger.setLevel(current.config.logLevel);
       autoReload.set(current.config.autoReload);

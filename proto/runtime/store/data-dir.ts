@@ -46,6 +46,11 @@ export interface Meta {
    */
   readonly isRefusedCopy?: boolean;
   /**
+   * Whether the agent refuses to run open to the network without `trust_network`. Missing in a directory of the
+   * previous release, until its agent has started with a secure configuration.
+   */
+  readonly refusesOpenNetwork?: boolean;
+  /**
    * Subfolders that `takeNewId` has not finished emptying. If the agent crashes before it has finished, the
    * next start empties them.
    */
@@ -274,7 +279,7 @@ async function createMeta(folder: string, ports: DataFolderPorts): Promise<Meta>
   await requireUnused(disk, folder);
   const createdAt = new Date(clock.wallMs()).toISOString();
   const nodeId = ports.nodeId?.toLowerCase() ?? makeUuid(random);
-  const meta: Meta = { format: layoutFormat, nodeId, clusterId: null, createdAt };
+  const meta: Meta = { format: layoutFormat, nodeId, clusterId: null, createdAt, refusesOpenNetwork: true };
   await storeMeta(disk, folder, meta);
   return meta;
 }

@@ -70,7 +70,6 @@ test('two listeners with the same address and port are an error', () => {
   const twice = { data_dir: 'x', ports: { http: 8301 } };
   expect(apply({ ...twice, client_addr: '0.0.0.0' }).problems).toEqual([
     'f: error: ports.http: 8301 is the port of ports.serf_lan too',
-    expect.stringContaining('client_addr: every client that can connect'),
   ]);
   expect(apply({ ...twice, bind_addr: '10.0.0.5', client_addr: '127.0.0.1' }).problems).toEqual([]);
   // A client agent opens no RPC port. Ports that the system chooses are never in conflict.
@@ -87,7 +86,6 @@ test('enable_script_checks warns about who can run programs', () => {
   ]);
   expect(apply({ ...scripts, client_addr: '127.0.0.1 10.0.0.5' }).problems).toEqual([
     expect.stringContaining('every client that can connect to 10.0.0.5 can run commands'),
-    expect.stringContaining('every client that can connect to 10.0.0.5 can read and change everything'),
   ]);
 });
 

@@ -24,7 +24,7 @@ async function newHost(...links: number[]): Promise<TestHost> {
 
 async function config(settings: object): Promise<string[]> {
   const path = `${folder}/${randomUUID()}`;
-  const defaults = { data_dir: path, encrypt: key, advertise_addr: '127.0.0.1' };
+  const defaults = { data_dir: path, encrypt: key, advertise_addr: '127.0.0.1', trust_network: true };
   await writeFile(`${path}.json`, JSON.stringify({ ...defaults, ...settings }), { mode: 0o600 });
   return ['--config', `${path}.json`];
 }

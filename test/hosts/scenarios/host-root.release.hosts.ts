@@ -19,6 +19,7 @@ const timing = 'interval: 24h, timeout: 1m, start_period: 0s, affects_discovery:
 const config = `
 server: true
 bootstrap_expect: 1
+trust_network: true
 checks:
   - {id: root, disk: /, ${timing}}
   - {id: data, disk: /srv/link, ${timing}}

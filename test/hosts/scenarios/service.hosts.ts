@@ -15,6 +15,7 @@ const host = scenario.host('single', { interfaces: { eth0: '10.20.0.11' } });
 const config = `
 server: true
 bootstrap_expect: 1
+trust_network: true
 encrypt: \${file:/run/credentials/rollcall.service/rollcall.encrypt}
 enable_local_script_checks: true
 applied_checks: {allow: [programs]}

@@ -232,7 +232,10 @@ export async function configOf(
   flags: Parameters<typeof loadConfig>[0]['flags'],
   file: object = {},
 ): Promise<AgentConfig> {
-  const extra = fromPlain(file, { file: 'simulation', line: 0, column: 0 }) as SourceObject;
+  const extra = fromPlain(
+    { trust_network: true, ...file },
+    { file: 'simulation', line: 0, column: 0 },
+  ) as SourceObject;
   const host = { hostname: 'host', folder: '/', addresses: [], defaultInterface: '', env: {} };
   // A remote agent binds no address.
   const bind = (file as { remote?: { urls?: unknown } }).remote?.urls ? {} : { bind: '10.1.0.0' };

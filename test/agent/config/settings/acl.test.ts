@@ -47,12 +47,6 @@ test('settings without `enabled` are an error: the agent would be open although 
   ]);
 });
 
-test('an API for other hosts without access control is a warning', async () => {
-  const risk = 'every client that can connect to 0.0.0.0 can read and change everything';
-  expect((await load('client_addr: 0.0.0.0')).messages).toEqual([expect.stringContaining(risk)]);
-  expect((await load('client_addr: 0.0.0.0\nacl: {enabled: true}')).messages).toEqual([]);
-});
-
 test('`config explain` hides the tokens', async () => {
   const { tree } = await load('acl: {enabled: true, tokens: {agent: very-secret}}');
   expect(JSON.stringify(explain(tree))).not.toContain('very-secret');
