@@ -51,15 +51,15 @@ test('the job keeps its input, both outputs, arguments, environment and exit cod
     env COLOR=red $run -- ${job} <data | cmp - data; exit $PIPESTATUS`);
   const stderr = '--help -- --url\nred\n';
   expect(result).toMatchObject({ status: 3, stdout: '', stderr, reports: ['start', '3'] });
-  expect(result.reported!.length).toBeLessThanOrEqual(16 * 1024);
+  expect(result.reported).toBe(stderr);
 });
 
-test('lines for the same file keep their order, and a background process can write after the end', async () => {
-  const job = `sh -c 'echo 1; echo 2 >&2; echo 3; { read x <go; echo late; } &'`;
+test('only standard error is reported, and a background process can write after the end', async () => {
+  const job = `sh -c 'echo 1; echo 2 >&2; { read x <go; echo late >&2; } &'`;
   expect(await finished(`mkfifo go; $run -- ${job} 2>&1; echo ended; echo >go`)).toMatchObject({
-    stdout: '1\n2\n3\nended\nlate\n',
+    stdout: '1\n2\nended\nlate\n',
     reports: ['start', '0'],
-    reported: '1\n2\n3\n',
+    reported: '2\n',
   });
 });
 
@@ -79,10 +79,10 @@ test('a job that ignores a full disk succeeds', async () => {
   expect(result).toMatchObject({ status: 0, reports: ['start', '0'] });
 });
 
-test('the job writes to a log file itself, and the report has only the new lines', async () => {
+test('the job writes to a log file itself, and the report has none of its standard output', async () => {
   const job = `sh -c 'test -f /dev/stdout && echo 1; echo 2 >&2'`;
   const result = await finished(`echo old >log; $run -- ${job} >>log 2>&1; cat log`);
-  expect(result).toMatchObject({ stdout: 'old\n1\n2\n', reported: '1\n2\n' });
+  expect(result).toMatchObject({ stdout: 'old\n1\n2\n', reported: '2\n' });
 });
 
 test('a signal for the command or for its group reaches the job once, and the command dies as the job did', async () => {

@@ -38,7 +38,7 @@ Example:
 
 export function runCommand(io: Io): Command {
   const command = new Command('run')
-    .description('Run a job, and report its start, exit code and last output.')
+    .description('Run a job, and report its start, exit code and the end of its standard error.')
     .usage('[options] <name> -- <command...>')
     .argument('<name>', 'name of the job, as in `rollcall apply`')
     .argument('<command...>', 'program and arguments; no shell is used')

@@ -1,14 +1,11 @@
 /**
- * Passes the output of a cron job on unchanged, and keeps the end of that output for the report.
- *
- * The job writes directly to a file or a device, because only the job knows whether a full disk is a failure.
- * It is one for a database dump, and often none for a log. Other outputs go through a pipe.
+ * Passes the standard error of a cron job on unchanged, and keeps its end for the report. Standard output is
+ * never read, even if both go to the same place, because it is often the job's data, such as a database dump.
  */
 import { spawn } from 'node:child_process';
-import { closeSync, fstatSync, openSync, readSync, statSync } from 'node:fs';
+import { closeSync } from 'node:fs';
 import { Socket } from 'node:net';
 import { setImmediate as nextTurn, setTimeout as pause } from 'node:timers/promises';
-import { isatty } from 'node:tty';
 import { createPipe, type Pipe } from '../../../checks/host/process/real-pipe.ts';
 import { restoreBlockingOutput, writeAll } from '../output/write-all.ts';
 import { helperEnv } from './job-process.ts';
@@ -34,36 +31,18 @@ export class JobOutput {
    * closed its pipe is no error.
    */
   writeError: string | undefined;
-  /** For each output, the function that returns its end. */
-  readonly #ends: Array<() => Buffer> = [];
-  readonly #finishers: Array<() => Promise<void>> = [];
+  /** The last 16 KiB of standard error. */
+  last = Buffer.alloc(0);
+  /** Call this function when the job has ended. Resolves when all that the job has written is passed on. */
+  finish = async (): Promise<void> => {};
 
   /** Returns the file descriptors for the job's standard output and standard error. Call it once. */
   async open(): Promise<readonly [number, number]> {
     restoreBlockingOutput();
-    const [out, error] = [fstatSync(1), fstatSync(2)];
-    const first = await this.#connect(1);
-    // With `2>&1`, and under cron, a single pipe keeps the lines of both outputs in their order.
-    if (out.dev === error.dev && out.ino === error.ino) return [first, first === 1 ? 2 : first];
-    return [first, await this.#connect(2)];
-  }
-
-  /** The last 16 KiB of output. If the two outputs go to different places, standard error comes last. */
-  get last(): Buffer {
-    return Buffer.concat(this.#ends.map((end) => end())).subarray(-keptBytesMax);
-  }
-
-  /** Returns the file descriptor that the job gets in place of `target`. */
-  async #connect(target: number): Promise<number> {
-    const pipe = isStorage(target) ? null : await createPipe();
-    if (pipe === null) this.#ends.push(monitorEnd(target));
-    else this.#finishers.push(this.#copy(pipe, target));
-    return pipe?.writer ?? target;
-  }
-
-  /** Call this method when the job has ended. Resolves when all that the job has written is passed on. */
-  async finish(): Promise<void> {
-    await Promise.all(this.#finishers.map((finish) => finish()));
+    const pipe = await createPipe();
+    if (pipe === null) this.last = Buffer.from('rollcall: cannot read the standard error of the job\n');
+    else this.finish = this.#copy(pipe, 2);
+    return [1, pipe?.writer ?? 2];
   }
 
   /**
@@ -71,14 +50,12 @@ export class JobOutput {
    */
   #copy({ reader, writer }: Pipe, target: number): () => Promise<void> {
     const buffer = Buffer.alloc(64 * 1024);
-    let last = Buffer.alloc(0);
-    this.#ends.push(() => last);
     let readBytes = 0;
     let written: Promise<unknown> = Promise.resolve();
     const callback = (length: number) => {
       const chunk = buffer.subarray(0, length);
       readBytes += length;
-      last = Buffer.concat([last, chunk.subarray(-keptBytesMax)]).subarray(-keptBytesMax);
+      this.last = Buffer.concat([this.last, chunk.subarray(-keptBytesMax)]).subarray(-keptBytesMax);
       written = writeAll(target, chunk)
         .catch(({ code }: NodeJS.ErrnoException) => {
           // The job then gets SIGPIPE, as it would without rollcall.
@@ -116,41 +93,4 @@ export class JobOutput {
       socket.destroy();
     };
   }
-}
-
-/**
- * Whether an output is a file or a device such as a tape. Some versions of cron collect output in a deleted
- * file, which only root can read.
- */
-function isStorage(descriptor: number): boolean {
-  const facts = fstatSync(descriptor);
-  if (facts.isCharacterDevice()) return !isatty(descriptor) && facts.rdev !== statSync('/dev/null').rdev;
-  return facts.isBlockDevice() || (facts.isFile() && facts.nlink > 0);
-}
-
-/**
- * Returns a function that reads the end of what is added to a file from now on. If that is not possible, its
- * result says so.
- */
-function monitorEnd(descriptor: number): () => Buffer {
-  const before = fstatSync(descriptor);
-  const unknown = Buffer.from(
-    `rollcall: cannot read the standard ${descriptor === 1 ? 'output' : 'error'} of the job\n`,
-  );
-  return () => {
-    if (!before.isFile()) return unknown;
-    let reader: number | undefined;
-    try {
-      const { size } = fstatSync(descriptor);
-      // A smaller file was truncated, for example by logrotate.
-      const bytes = Buffer.alloc(Math.min(keptBytesMax, size < before.size ? size : size - before.size));
-      // The descriptor itself is open only for writing.
-      reader = openSync(`/dev/fd/${descriptor}`, 'r');
-      return bytes.subarray(0, readSync(reader, bytes, 0, bytes.length, size - bytes.length));
-    } catch {
-      return unknown;
-    } finally {
-      if (reader !== undefined) closeSync(reader);
-    }
-  };
 }

@@ -62,18 +62,18 @@ async function monitorCronJob(server: EnrolledWalkthrough, web: EnrolledWalkthro
   await follow('monitor-a-cron-job.md', [server, '1. Define the job']);
   const [path] = /\/v1\/ping\/\S+/.exec(await server.host.run('cron-jobs', 'backup'))!;
   web.save('job.url', `http://127.0.0.1:${web.host.ports.http}${path}`);
-  web.save('bin/backup', '#!/bin/sh\necho 12 files saved\n', 0o755);
+  web.save('bin/backup', '#!/bin/sh\necho 12 files saved >&2\n', 0o755);
   await follow('monitor-a-cron-job.md', [web, '2. Let the job report'], [web, '3. See that it worked']);
   expect(await server.host.run('checks', 'backup')).toContain('12 files saved');
   await web.run('! sudo rollcall cron-jobs run backup --url-file /etc/backup.url -- false');
   expect(await server.host.run('checks', 'backup')).toMatch(/critical .*failed with exit code 1/);
   await follow('monitor-a-cron-job.md', [server, 'Use a token instead of the URL']);
   web.save('backup.token', server.host.read('backup.token'));
-  await web.run(`rollcall cron-jobs run backup --token-file backup.token -- echo with a token`);
+  await web.run(`rollcall cron-jobs run backup --token-file backup.token -- sh -c 'echo with a token >&2'`);
   expect(await server.host.runInProcess('checks', 'backup')).toMatch(/passing .*with a token/s);
   await follow('monitor-a-cron-job.md', [server, 'Report from a host without an agent']);
   await server.run(
-    'rollcall cron-jobs run backup --http-addr server-1:8081 --token-file backup.token -- echo from afar',
+    "rollcall cron-jobs run backup --http-addr server-1:8081 --token-file backup.token -- sh -c 'echo from afar >&2'",
   );
   expect(await server.host.runInProcess('checks', 'backup')).toContain('from afar');
 }

@@ -85,7 +85,7 @@ step('after apply, every host checks its disk, and the blog passes', async () =>
 
 step('a user without rights reports a job from a client host, with an empty environment', async () => {
   const token = await server1.run('rollcall acl token create --cron-job backup --secret-file -');
-  const job = `env -i PATH=/opt /usr/bin/rollcall cron-jobs run backup --token ${token} -- /bin/echo 12 files`;
+  const job = `env -i PATH=/opt /usr/bin/rollcall cron-jobs run backup --token ${token} -- /bin/sh -c 'echo 12 files >&2'`;
   expect(await web.run(`${job} 2>&1`, { user: 'admin' })).toBe('12 files');
   expect(await server1.run('rollcall checks backup')).toMatch(/passing .*succeeded after .*12 files/s);
 });
