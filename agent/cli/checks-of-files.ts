@@ -7,6 +7,7 @@ import {
   defaultAppliedPolicy,
   filesNamedIn,
   refusalOf,
+  rightsIn,
   rightsNeeded,
 } from '../../proto/schema/applied-rights.ts';
 import { definitionKinds } from '../../proto/schema/constants.ts';
@@ -74,7 +75,11 @@ export async function readChecks(path: string, addsHostChecks: boolean, io: Io):
 /** Returns `applied_checks` of an agent. If its files are missing or unreadable, everything is allowed. */
 function policyOf({ tree, files, problems }: LoadResult): AppliedPolicy {
   if (files.length === 0 || problems.some(({ level }) => level === 'error')) return policy;
-  return { ...defaultAppliedPolicy, ...(plainAt(tree, ['applied_checks']) as Partial<AppliedPolicy>) };
+  const { enabled, allow } = {
+    ...defaultAppliedPolicy,
+    ...(plainAt(tree, ['applied_checks']) as Partial<AppliedPolicy>),
+  };
+  return { enabled, allow: rightsIn(allow) };
 }
 
 async function readApplied(path: string, ofAgent: AppliedPolicy) {

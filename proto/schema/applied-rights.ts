@@ -22,6 +22,18 @@ const uses = {
 export type AppliedRight = keyof typeof uses;
 export const appliedRights = Object.keys(uses) as [AppliedRight, ...AppliedRight[]];
 
+/** Matches an entry of `applied_checks.allow` that limits the right `file` to a folder. */
+export const folderRight = /^file:(\/.*)$/;
+
+export function foldersIn(allow: readonly string[]): string[] {
+  return allow.flatMap((entry) => folderRight.exec(entry)?.[1] ?? []);
+}
+
+/** Returns the rights without their folders, which only the host itself needs to know. */
+export function rightsIn(allow: readonly string[]): string[] {
+  return [...new Set(allow.map((entry) => entry.replace(folderRight, 'file')))];
+}
+
 /** The setting `applied_checks` of a host. */
 export interface AppliedPolicy {
   readonly enabled: boolean;

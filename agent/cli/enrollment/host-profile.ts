@@ -3,7 +3,13 @@
  * host: its metadata, and what it allows to the checks of `rollcall apply`.
  */
 import type { Command } from 'commander';
-import { type AppliedRight, appliedRights } from '../../../proto/schema/applied-rights.ts';
+import {
+  type AppliedRight,
+  appliedRights,
+  folderRight,
+  foldersIn,
+  rightsIn,
+} from '../../../proto/schema/applied-rights.ts';
 import { nodeMeta } from '../../../proto/schema/node-meta.ts';
 import { suggest } from '../../../proto/wording/suggest.ts';
 import type { EnrollmentPlan, ProfileChange } from '../../config/enrollment-file.ts';
@@ -22,7 +28,7 @@ const grants: Readonly<Record<AppliedRight, string>> = {
   docker: 'run any program inside any Docker container, which may give root on this host',
   containers: 'read the state of containers',
   key_files: 'use any certificate or key file that the agent can read',
-  file: 'send any file that the agent can read, including its keys, to another host',
+  file: 'send any file that the agent can read, except its own keys, to another host',
   env: 'send any environment variable of the agent to another host',
   link_local: 'connect to link-local addresses, where a cloud hands out the credentials of this host',
   agent_api: 'connect to the HTTP API of this agent',
@@ -36,6 +42,7 @@ const socketRights: readonly AppliedRight[] = ['containers', 'docker'];
 /** Answers to the words that users try in place of a right. */
 const guesses: ReadonlyArray<readonly [RegExp, string]> = [
   [/^(plugins?|scripts?|exec|nagios)$/, 'for scripts and plugins, use --allow programs'],
+  [/^file[:=]/, 'name the folder by its absolute path, as in --allow file:/etc/app/secrets'],
   [/^podman$/, 'for Docker and Podman, use --allow containers'],
   [/^(icmp|ping)$/, 'ICMP checks need no --allow'],
 ];
@@ -49,7 +56,7 @@ export function withProfileOptions(command: Command): Command {
     )
     .option(
       '--allow <what>',
-      `what checks and receivers from \`rollcall apply\` may use here: ${appliedRights.join(', ')}; none removes what was allowed before (repeatable)`,
+      `what checks and receivers from \`rollcall apply\` may use here: ${appliedRights.join(', ')}; file:/FOLDER limits file to a folder; none removes what was allowed before (repeatable)`,
       collect,
     );
 }
@@ -76,7 +83,8 @@ function parsePair(text: string): [key: string, value: string] {
   return [key, value];
 }
 
-function parseRight(word: string): AppliedRight {
+function parseRight(word: string): string {
+  if (folderRight.test(word) && !word.includes('${')) return word;
   const right = appliedRights.find((each) => each === word);
   if (right !== undefined) return right;
   const near = suggest(word, appliedRights);
@@ -130,15 +138,17 @@ function needsSocket(allow: readonly string[]): boolean {
 }
 
 function describeRights(allow: readonly string[], isServer: boolean): string {
+  const folders = foldersIn(allow).join(' and ');
+  const texts = { ...grants, ...(folders && { file: `send the files in ${folders} to another host` }) };
   const lines = [
     'On this host, everybody who may run `rollcall apply` can:',
     ...appliedRights
-      .filter((right) => allow.includes(right))
-      .map((right) => `  - ${grants[right]} (${right})`),
+      .filter((right) => rightsIn(allow).includes(right))
+      .map((right) => `  - ${texts[right]} (${right})`),
   ];
   if (allow.includes('programs') && needsSocket(allow))
     lines.push('  - become root, because programs can use the socket of Docker or Podman too');
-  if (isServer && ['programs', 'file', 'docker'].some((right) => allow.includes(right)))
+  if (isServer && ['programs', 'docker'].some((right) => allow.includes(right)))
     lines.push(
       '  - take over the whole cluster, because this server has the key of the CA and all stored secrets',
     );

@@ -3,7 +3,7 @@
 import addressparser from 'nodemailer/lib/addressparser';
 import { formatAddress } from '../../../proto/parse/address.ts';
 import { tryParseJson } from '../../../proto/parse/try-parse-json.ts';
-import { appriseReadsFile } from '../../../proto/schema/notify/applied.ts';
+import { filesOfApprise } from '../../../proto/schema/notify/applied.ts';
 import { receiverConfig } from '../../../proto/schema/notify/receivers.ts';
 import { slugOf, uniqueNames } from '../unique-names.ts';
 import type { ConvertedMonitor } from './monitors.ts';
@@ -207,7 +207,7 @@ function appriseUrl(config: Config, note: Note): string | undefined {
   const server = (scheme: string, url = '') => urlOf(url).href.replace(/^http/, scheme).replace(/\/$/, '');
   switch (config.type) {
     case 'apprise':
-      if (appriseReadsFile(config.appriseURL ?? ''))
+      if (filesOfApprise(config.appriseURL ?? '').length > 0)
         throw new Unconvertible(
           'Its URL names a file, which Apprise would read on the server and may send. If you trust it, add the receiver yourself.',
         );

@@ -1,7 +1,7 @@
 /** Settings that apply to all checks. */
 
 import * as z from 'zod';
-import { appliedRights, defaultAppliedPolicy } from '../../../proto/schema/applied-rights.ts';
+import { appliedRights, defaultAppliedPolicy, folderRight } from '../../../proto/schema/applied-rights.ts';
 import { hostRootIn } from '../host-root.ts';
 import { block, combined, setting, value } from '../setting.ts';
 import { integer } from './value-types.ts';
@@ -39,8 +39,13 @@ export const checkSettings = {
         allow: value({
           key: 'applied_checks.allow',
           description:
-            'What checks and, on a server, receivers from `rollcall apply` may do on this host beyond the default, such as running programs (`programs`) or reading environment variables (`env`). By default, the list is empty. If you allow `programs` or `docker`, every token with `operator:write` can run programs on this host.',
-          schema: z.array(z.enum(appliedRights)),
+            'What checks and, on a server, receivers from `rollcall apply` may do on this host beyond the default, such as running programs (`programs`) or reading environment variables (`env`). `file:/FOLDER` limits `file` to that folder. By default, the list is empty. If you allow `programs` or `docker`, every token with `operator:write` can run programs on this host.',
+          schema: z.array(
+            z.union(
+              [z.enum(appliedRights), z.string().regex(folderRight)],
+              `must be one of ${appliedRights.join(', ')}, or file:/FOLDER`,
+            ),
+          ),
           convert: (rights): readonly string[] => [...new Set(rights)].sort(),
         }),
       },

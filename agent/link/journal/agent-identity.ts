@@ -1,5 +1,6 @@
 /** Builds the description of this agent's node that the servers write into the catalog. */
 
+import { rightsIn } from '../../../proto/schema/applied-rights.ts';
 import { missingAfterDefaultMs } from '../../../proto/schema/constants.ts';
 import type { HostLimit } from '../../../proto/schema/host-limits.ts';
 import type { AgentIdentity } from '../../../proto/schema/journal.ts';
@@ -30,7 +31,9 @@ export function agentIdentity(
       remote: { failedAfterMs: remote.failedAfterMs, sleeps: remote.sleeps, version: programVersion },
     }),
     ...(pendingStatus !== 'critical' && { pendingStatus }),
-    ...((!appliedChecks.enabled || appliedChecks.allow.length > 0) && { appliedChecks }),
+    ...((!appliedChecks.enabled || appliedChecks.allow.length > 0) && {
+      appliedChecks: { ...appliedChecks, allow: rightsIn(appliedChecks.allow) },
+    }),
     ...(limits.length > 0 && { limits }),
   };
   return {

@@ -3,22 +3,19 @@
  * on the check's definition and this host's own policy, not on anything that the servers claim about the
  * check. The servers can only restrict a check further.
  */
+
 import type { HttpSpec } from '../../../checks/types/http.ts';
 import { needsCertificate } from '../../../checks/types/http-assertion.ts';
 import { isKnownType } from '../../../checks/types/index.ts';
 import { formatAddress } from '../../../proto/parse/address.ts';
 import { loadSafely } from '../../../proto/runtime/open-files.ts';
-import {
-  type AppliedPolicy,
-  refusalOf,
-  rightsNeeded,
-  tooOldText,
-} from '../../../proto/schema/applied-rights.ts';
+import { refusalOf, rightsNeeded, tooOldText } from '../../../proto/schema/applied-rights.ts';
 import type { FleetCheckDefinition } from '../../../proto/schema/definitions/applied.ts';
 import type { CheckDefinition, CheckSpec } from '../../../proto/schema/definitions.ts';
 import { refused } from '../../../proto/schema/refused-check.ts';
 import { parseCron } from '../../../proto/time/cron.ts';
 import { commandLevels } from '../../../proto/version.ts';
+import type { HostPolicy } from './host-policy.ts';
 
 /**
  * Returns the definition to run: the check with its `${…}` references resolved, or a placeholder of type
@@ -26,7 +23,7 @@ import { commandLevels } from '../../../proto/version.ts';
  */
 export async function admit(
   { definition, source, level = 0, isRestricted }: FleetCheckDefinition,
-  policy: AppliedPolicy,
+  policy: HostPolicy,
 ): Promise<CheckDefinition> {
   // Running the check without the keys that this version does not know could report a failing service as
   // passing.
@@ -54,7 +51,7 @@ export async function admit(
  */
 export async function admitTarget(
   checks: readonly FleetCheckDefinition[],
-  policy: AppliedPolicy,
+  policy: HostPolicy,
 ): Promise<CheckDefinition[]> {
   const definitions: CheckDefinition[] = [];
   for (const check of checks) definitions.push(await admit(check, policy));

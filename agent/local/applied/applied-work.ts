@@ -15,7 +15,6 @@ import type { Clock, Random, StoredValue } from '../../../proto/runtime/host.ts'
 import type { Logger } from '../../../proto/runtime/logger.ts';
 import { Notifier, sleep } from '../../../proto/runtime/tasks/notifier.ts';
 import { Backoff } from '../../../proto/runtime/tasks/tasks.ts';
-import type { AppliedPolicy } from '../../../proto/schema/applied-rights.ts';
 import { targetCheckId } from '../../../proto/schema/constants.ts';
 import type { CheckDefinition } from '../../../proto/schema/definitions.ts';
 import type { AgentIdentity } from '../../../proto/schema/journal.ts';
@@ -24,6 +23,7 @@ import type { AgentWork } from '../../../proto/schema/rpc/applied.ts';
 import { type DefinitionChange, diffDefinitions } from '../../config/reload/config-diff.ts';
 import { filesNamedIn } from '../../config/reload/secret-files.ts';
 import { admit, admitTarget } from './admit.ts';
+import type { HostPolicy } from './host-policy.ts';
 import { type SlowLink, type TargetCheck, TargetChecks } from './target-checks.ts';
 import { testChecks } from './test-runs.ts';
 
@@ -48,7 +48,7 @@ export interface AppliedWorkPorts {
   readonly random: Random;
   readonly logger: Logger;
   readonly identity: AgentIdentity;
-  readonly policy: AppliedPolicy;
+  readonly policy: HostPolicy;
   readonly checkTypes: CheckTypes;
   readonly stored: StoredValue<StoredWork>;
   /** Returns the connection to the servers. It is not called before `start`. */
@@ -255,7 +255,7 @@ export class AppliedWork {
   }
 }
 
-async function admitAll(work: AgentWork, policy: AppliedPolicy): Promise<Admitted> {
+async function admitAll(work: AgentWork, policy: HostPolicy): Promise<Admitted> {
   const checks: CheckDefinition[] = [];
   for (const check of work.checks) checks.push(await admit(check, policy));
   const targets: TargetCheck[] = [];

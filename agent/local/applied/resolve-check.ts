@@ -3,20 +3,15 @@
  * as in a configuration file.
  */
 
-import { readFile, stat } from 'node:fs/promises';
 import { tryParseJson } from '../../../proto/parse/try-parse-json.ts';
-import {
-  type AppliedPolicy,
-  referencesIn,
-  refusalOf,
-  rightsNeeded,
-} from '../../../proto/schema/applied-rights.ts';
+import { referencesIn, refusalOf, rightsNeeded } from '../../../proto/schema/applied-rights.ts';
 import { parseResolvedCheck } from '../../../proto/schema/definitions/applied.ts';
 import type { CheckSpec } from '../../../proto/schema/definitions.ts';
 import { redactor } from '../../../proto/secrets/redact.ts';
 import { Problems } from '../../config/problems.ts';
 import { collectSecrets, resolveRefs } from '../../config/sources/env-and-file-refs.ts';
 import { fromPlain, type SourceObject, toPlain } from '../../config/sources/source-tree.ts';
+import { type HostPolicy, readRegularFile } from './host-policy.ts';
 
 /**
  * Resolves the `${…}` references in a check's JSON `source`. Returns the resulting spec and its secrets, or
@@ -25,13 +20,13 @@ import { fromPlain, type SourceObject, toPlain } from '../../config/sources/sour
  */
 export async function resolveCheck(
   source: string,
-  policy: AppliedPolicy,
+  policy: HostPolicy,
 ): Promise<{ spec: CheckSpec; secrets: readonly string[] } | { reason: string }> {
   const given = Object(tryParseJson(source));
   // Search the re-encoded JSON, because JSON escapes in `source` could hide a reference.
   const denied = refusalOf(policy, referencesIn(JSON.stringify(given)));
   if (denied !== null) return { reason: denied };
-  const filled = await resolveOnThisHost(given);
+  const filled = await resolveOnThisHost(given, policy);
   if ('reason' in filled) return filled;
   const { value, secrets } = filled;
   const parsed = parseResolvedCheck(value);
@@ -49,20 +44,13 @@ export async function resolveCheck(
  */
 export async function resolveOnThisHost(
   given: object,
+  { read = readRegularFile }: Pick<HostPolicy, 'read'> = {},
 ): Promise<{ value: unknown; secrets: readonly string[] } | { reason: string }> {
   const problems = new Problems();
   const tree = fromPlain(given, { file: '', line: 0, column: 0 }) as SourceObject;
-  const options = { env: process.env, read: readRegularFile, complete: true };
+  const options = { env: process.env, read, complete: true };
   const filled = await resolveRefs(tree, () => true, options, problems);
   const [problem] = problems.sorted([]);
   if (problem !== undefined) return { reason: problem.message };
   return { value: toPlain(filled), secrets: collectSecrets(filled) };
-}
-
-/**
- * Reading a device such as /dev/zero would fill the memory, and reading a pipe would block a thread for ever.
- */
-async function readRegularFile(path: string): Promise<string> {
-  if (!(await stat(path)).isFile()) throw new Error('it is not a regular file');
-  return readFile(path, 'utf8');
 }

@@ -1,19 +1,20 @@
 /** Runs checks that are not saved yet, once, and under the same rules as saved ones. */
+
 import { runOnce } from '../../../checks/run-once.ts';
 import type { OutputLimits } from '../../../checks/scheduled-check.ts';
 import type { CheckResult, CheckTypes } from '../../../checks/types/check-type.ts';
 import type { Clock } from '../../../proto/runtime/host.ts';
 import { LightAbortController } from '../../../proto/runtime/tasks/light-abort.ts';
-import type { AppliedPolicy } from '../../../proto/schema/applied-rights.ts';
 import { reportedLengthMax } from '../../../proto/schema/constants.ts';
 import type { CheckDefinition } from '../../../proto/schema/definitions.ts';
 import type { TestedCheck, TestResult } from '../../../proto/schema/rpc/agents.ts';
 import { admit, admitTarget } from './admit.ts';
+import type { HostPolicy } from './host-policy.ts';
 
 interface Ports {
   readonly clock: Clock;
   readonly checkTypes: CheckTypes;
-  readonly policy: AppliedPolicy;
+  readonly policy: HostPolicy;
   outputLimits(): OutputLimits;
 }
 

@@ -9,10 +9,11 @@ import { basename, extname, isAbsolute, resolve } from 'node:path';
 import { endpointOf } from '../../../checks/host/network/http-connect.ts';
 import { isDirectlyAccessible } from '../../../checks/host/path-access.ts';
 import { defaultPath, interpreters } from '../../../checks/script/verify-program.ts';
-import { type AppliedPolicy, refusalOf } from '../../../proto/schema/applied-rights.ts';
+import { messageOf } from '../../../proto/errors.ts';
+import { refusalOf } from '../../../proto/schema/applied-rights.ts';
 import {
-  appriseReadsFile,
   destinationRights,
+  filesOfApprise,
   isApprise,
   type NotifyDestination,
 } from '../../../proto/schema/notify/applied.ts';
@@ -23,6 +24,7 @@ import { secretsOf, type Destination as WithUrls } from '../../../proto/secrets/
 import { missingAppriseText } from '../../../proto/wording/missing-apprise.ts';
 import type { Admitted } from '../../../server/notify/rules.ts';
 import { rightsFor } from '../../local/applied/address-rules.ts';
+import type { HostPolicy } from '../../local/applied/host-policy.ts';
 import { resolveOnThisHost } from '../../local/applied/resolve-check.ts';
 
 /**
@@ -35,7 +37,7 @@ export const receiverRefusal: typeof refusalOf = (policy, needed) =>
 /** Resolves the references in a receiver or in the heartbeat, if `policy` allows all that it needs. */
 export async function admitDestination<Destination extends NotifyDestination>(
   given: Destination,
-  policy: AppliedPolicy,
+  policy: HostPolicy,
   apiPorts: ReadonlySet<number>,
 ): Promise<Admitted<Destination>> {
   // A new server lacks both the right and the program, so name both at once.
@@ -44,7 +46,7 @@ export async function admitDestination<Destination extends NotifyDestination>(
     isApprise(given) && (await programFault('apprise')) !== null && missingAppriseText(process.env),
   ].filter(Boolean);
   if (reasons.length > 0) return { reason: reasons.join(', and ') };
-  const filled = await resolveOnThisHost(given);
+  const filled = await resolveOnThisHost(given, policy);
   if ('reason' in filled) return filled;
   const schema = 'name' in given ? receiverConfig : notifySchema.shape.heartbeat;
   const issue = schema.safeParse(filled.value).error?.issues[0];
@@ -60,12 +62,23 @@ export async function admitDestination<Destination extends NotifyDestination>(
     return isIP(host) === 0 ? [] : rightsFor(host, port, apiPorts);
   });
   // A variable can have completed the name of a parameter.
-  if (isApprise(given) && appriseReadsFile(url!)) needed.push('file');
+  const files = isApprise(given) ? filesOfApprise(url!) : [];
+  if (files.length > 0) needed.push('file');
   const ofAddress = receiverRefusal(policy, [...new Set(needed)]);
   if (ofAddress !== null) return { reason: ofAddress };
-  const ofFile = await unusableFile(resolved);
+  const ofFile = (await forbiddenFile(files, policy)) ?? (await unusableFile(resolved));
   if (ofFile !== null) return { reason: redactor(filled.secrets)(ofFile) };
   return { resolved, secrets: [...filled.secrets, ...secretsOf(resolved)] };
+}
+
+/** Apprise reads its files by itself, and also accepts forms that only it can resolve. */
+async function forbiddenFile(given: readonly string[], { read }: HostPolicy): Promise<string | null> {
+  const paths = given.filter((path) => path !== '' && !/^https?:\/\//.test(path));
+  if (paths.some((path) => /^\s*~|[:%]/.test(path))) return 'its url must name a file by its absolute path';
+  return Promise.all(paths.map((path) => read?.(resolve(path.split('?')[0]!)))).then(
+    () => null,
+    (error: unknown) => `a file in its url cannot be read: ${messageOf(error)}`,
+  );
 }
 
 /** Returns why this server cannot run the program of a receiver or read one of its files, or null. */

@@ -16,6 +16,7 @@ import { Server } from '../../../server/server.ts';
 import { outdatedServerAdvice } from '../../link/enrollment/advice.ts';
 import type { EmbeddedServer, ListeningServer, ServerContext } from '../../link/servers/embedded-server.ts';
 import { rightsFor } from '../../local/applied/address-rules.ts';
+import { hostPolicy } from '../../local/applied/host-policy.ts';
 import { listenError } from '../../startup-errors.ts';
 import { testPorts } from '../doctor/test-ports.ts';
 import { admitDestination, receiverRefusal } from './admit-receiver.ts';
@@ -177,7 +178,12 @@ export async function startServer(
       ...realPorts(context, addressRefusal),
       ...replaced,
       files: () => context.currentConfig().notifyFiles,
-      admit: (given) => admitDestination(given, config.appliedChecks, context.apiPorts),
+      admit: (given) =>
+        admitDestination(
+          given,
+          hostPolicy(() => context.currentConfig()),
+          context.apiPorts,
+        ),
     },
     request: async (request) => (await loadHost(context)).request(request),
     testPorts,

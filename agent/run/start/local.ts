@@ -13,6 +13,7 @@ import { withToken } from '../../link/servers/with-token.ts';
 import { aliasChecksFromCatalog } from '../../local/alias-checks.ts';
 import { guardedCheckTypes } from '../../local/applied/address-rules.ts';
 import { AppliedWork } from '../../local/applied/applied-work.ts';
+import { hostPolicy } from '../../local/applied/host-policy.ts';
 import type { SlowLink } from '../../local/applied/target-checks.ts';
 import { reportClockJumps } from '../../local/clock-jumps.ts';
 import { LocalRuntime } from '../../local/local-runtime.ts';
@@ -103,7 +104,7 @@ export async function openLocal(context: AgentContext, servers: () => Servers): 
     checkTypes,
     rpc,
     identity: context.identity,
-    policy: config.appliedChecks,
+    policy: hostPolicy(() => current.config),
     outputLimits,
     stored: local.store.value('applied'),
     onRun: (report) => local.services.values.record(report, 'targets'),

@@ -67,14 +67,16 @@ export function isApprise(destination: NotifyDestination): boolean {
  * Whether an Apprise URL has a parameter with which Apprise reads a local file, such as `template=/etc/card.json`.
  * A template that is only a word is the name of a template at the service. The names are those of Apprise 1.9.
  */
-export function appriseReadsFile(url: string): boolean {
+export function filesOfApprise(url: string): string[] {
   // Only the first `?` is a separator.
   const query = /\?(.*)/s.exec(url)?.[1] ?? '';
-  return [...new URLSearchParams(query.replaceAll(';', '&'))].some(([name, value]) =>
-    /template/i.test(name)
-      ? !/^[\w-]*$/.test(value)
-      : /(?<!pro)file\W*$|pgp(key|pub|prv)/.test(name.toLowerCase()),
-  );
+  return [...new URLSearchParams(query.replaceAll(';', '&'))]
+    .filter(([name, value]) =>
+      /template/i.test(name)
+        ? !/^[\w-]*$/.test(value)
+        : /(?<!pro)file\W*$|pgp(key|pub|prv)/.test(name.toLowerCase()),
+    )
+    .map(([, path]) => path);
 }
 
 /** Returns `the receiver NAME` or `the heartbeat`. */
@@ -90,7 +92,7 @@ export function destinationRights(destination: NotifyDestination): AppliedRight[
   return [
     ...('args' in destination ? (['programs'] as const) : []),
     ...(isApprise(destination) ? (['apprise'] as const) : []),
-    ...(isApprise(destination) && appriseReadsFile((destination as { url: string }).url)
+    ...(isApprise(destination) && filesOfApprise((destination as { url: string }).url).length > 0
       ? (['file'] as const)
       : []),
     ...(namesFile ? (['key_files'] as const) : []),

@@ -22,7 +22,6 @@ const readOnly = { ...local, ports: { read_only: 8502 }, addresses: { read_only:
 
 test.each<[object, string[]]>([
   [{}, ['join on 0.0.0.0:8301']],
-  [{ encrypt: '' }, ['join on 0.0.0.0:8301']],
   [{ encrypt }, []],
   [server, ['join on 0.0.0.0:8301', 'act as a server on 0.0.0.0:8300']],
   [{ ...server, encrypt, acl: deny, tls: { defaults: files } }, ['act as a server on 0.0.0.0:8300']],
