@@ -3,11 +3,13 @@ import { secretHider } from '../../proto/secrets/literal-secrets.ts';
 import type { ApiApplyResult } from '../api/http/applied/apply-schemas.ts';
 
 /**
- * Returns the function that hides the secrets of one change. The servers have already hidden those of
- * `notify`.
+ * Returns the function that hides the secrets of one change. Only servers of the previous release leave
+ * any, and never those of `notify`.
  */
 export function changeHider({ Kind, Before, After }: ApiApplyResult['Changes'][number]) {
-  return Kind === 'receivers' || Kind === 'notify' ? (value: unknown) => value : secretHider([Before, After]);
+  const isHidden =
+    Kind === 'receivers' || Kind === 'notify' || JSON.stringify([Before, After]).includes('(hidden');
+  return isHidden ? (value: unknown) => value : secretHider([Before, After]);
 }
 
 export function withHiddenSecrets(result: ApiApplyResult): ApiApplyResult {

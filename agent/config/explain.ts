@@ -1,5 +1,6 @@
 /** The merged configuration, value by value, with the source of each value. */
 import { hideUrlPasswords } from '../../proto/secrets/redact.ts';
+import { hidden, hideInSetting } from '../../proto/secrets/shown.ts';
 import type { FileKey } from './setting.ts';
 import { allKeys } from './settings/index.ts';
 import {
@@ -30,7 +31,6 @@ const marks = new Map(allKeys.map(({ key, secret }) => [key, secret]));
  */
 const credentialName =
   /^(authorization|encrypt|password|routing_key|secret|snmp_?(community|(auth|priv)_?password)|tokens?|x-consul-token)$/i;
-const hidden = '(hidden)';
 
 /** Keys that were expanded into the definitions and have no effect themselves. */
 const expandedKeys = new Set(['defaults', 'templates']);
@@ -86,7 +86,7 @@ function markOf(path: Path, outer: FileKey['secret']): FileKey['secret'] {
 }
 
 /**
- * Hides passwords in URLs. In the URLs of notification receivers it hides the whole path, which often
+ * Hides what may be a secret in a check or watch, and passwords in other URLs. In the URLs of notification receivers it hides the whole path, which often
  * contains a token. In a URL of Apprise, even the host can be a token.
  */
 function withoutSecrets(text: string, [top, ...path]: Path): string {
@@ -94,7 +94,13 @@ function withoutSecrets(text: string, [top, ...path]: Path): string {
     if (!/^https?:/i.test(text)) return hidden;
     return text.replace(/^(https?:\/\/)(?:[^/]*@)?([^/]*)\/.+$/i, `$1$2/${hidden}`);
   }
-  return hideUrlPasswords(text);
+  const [key = '', parent = ''] = path.filter((step) => typeof step === 'string').reverse();
+  if (!['checks', 'services', 'watches'].includes(String(top))) return hideUrlPasswords(text);
+  if (/^(?:header|env)$/i.test(parent)) return Object(hideInSetting(parent, { [key]: text }, 'author'))[key];
+  if (/args$/i.test(key) && path.at(-1) !== 0) return Object(hideInSetting(key, ['', text], 'author'))[1];
+  return hideUrlPasswords(
+    String(hideInSetting(parent === 'http_handler_config' && key === 'path' ? 'http' : key, text, 'author')),
+  );
 }
 
 /**

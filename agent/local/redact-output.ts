@@ -14,6 +14,7 @@ import {
   hostInPassword,
   possibleSecretsIn,
 } from '../../proto/secrets/secrets.ts';
+import { secretsInUrl } from '../../proto/secrets/shown.ts';
 
 /**
  * Wraps the check types so that secrets are removed from their output. `secrets` is called on every run,
@@ -86,10 +87,13 @@ function credentialsOf(spec: CheckSpec): string[] {
   return [
     ...(spec.applied?.secrets ?? []),
     ...('url' in spec ? credentialsIn([['url', spec.url], ['proxy', spec.proxy], ...spec.headers]) : []),
-    ...('url' in spec ? hostInPassword(spec.url) : []),
-    ...('url' in spec && spec.applied ? possibleSecretsIn(spec.url, spec.headers, spec.body) : []),
+    ...('url' in spec ? [...hostInPassword(spec.url), ...secretsInUrl(spec.url)] : []),
+    ...('url' in spec ? possibleSecretsIn(spec.url, spec.headers, spec.body) : []),
     ...('credentials' in spec ? credentialsIn(Object.entries(spec.credentials)) : []),
     ...('env' in spec ? credentialsIn(Object.entries(spec.env)) : []),
     ...('args' in spec ? credentialsInArgs(spec.args) : []),
+    ...('args' in spec
+      ? (spec.args.join(' ').match(/https?:\/\/[^\s"']+/g) ?? []).flatMap(secretsInUrl)
+      : []),
   ];
 }

@@ -12,6 +12,7 @@ import {
 import type { Clock } from '../../proto/runtime/host.ts';
 import { nodeHttp } from '../../proto/runtime/network/node-http.ts';
 import type { SpecOf } from '../../proto/schema/definitions.ts';
+import { hideInUrl } from '../../proto/secrets/shown.ts';
 import { firstBytes } from '../output-buffer.ts';
 import type { ResultStatus } from '../status-machine.ts';
 import type { CheckResult, CheckType, RunContext } from './check-type.ts';
@@ -76,6 +77,7 @@ export function httpCheck(http: HttpClient, clock: Pick<Clock, 'nowMs' | 'wallMs
             ? withCacheBust(spec.url, `${Math.floor(clock.wallMs())}-${++bustedRuns}`)
             : spec.url,
           headers: headersOf(spec),
+          publicHeaders: defaultHeadersOf(spec),
           body: spec.body,
           timeoutMs,
           // Read one byte more than the limit, to detect a body that is too long to be checked completely.
@@ -107,7 +109,8 @@ export function httpCheck(http: HttpClient, clock: Pick<Clock, 'nowMs' | 'wallMs
         const needsAdvice = redirect === '' && !answered.has(spec);
         return networkFailure(
           error,
-          (message) => `${verb} "${spec.url}": ${explain(spec, error, needsAdvice) ?? message}${end}`,
+          (message) =>
+            `${verb} "${hideInUrl(spec.url, 'anyone')}": ${explain(spec, error, needsAdvice) ?? message}${end}`,
         );
       }
     },
@@ -128,7 +131,7 @@ function staysOnSite({ headers, assertion }: HttpSpec): boolean {
 /** Leaves out the parts of a URL that may hold credentials or a session, such as `?code=…` and `;jsessionid=…`. */
 function shownUrl(url: string, { redact = (text) => text }: RunContext): string {
   const { origin, pathname } = new URL(url);
-  const shown = redact(origin + pathname.split(';')[0]);
+  const shown = redact(hideInUrl(origin + pathname.split(';')[0], 'anyone'));
   return shown.length > redirectLengthMax ? `${shown.slice(0, redirectLengthMax)}…` : shown;
 }
 
@@ -167,9 +170,14 @@ function withCacheBust(url: string, value: string): string {
   return parsed.href;
 }
 
-function headersOf({ headers, assertion, isOfTarget }: HttpSpec): HttpRequest['headers'] {
+function defaultHeadersOf({ assertion, isOfTarget }: HttpSpec): HttpRequest['headers'] {
   const common = assertion === null ? defaultHeaders : assertingHeaders;
-  const defaults = isOfTarget ? [...common, noCache] : common;
+  return isOfTarget ? [...common, noCache] : common;
+}
+
+function headersOf(spec: HttpSpec): HttpRequest['headers'] {
+  const { headers } = spec;
+  const defaults = defaultHeadersOf(spec);
   if (headers.length === 0) return defaults;
   const given = new Set(headers.map(([name]) => name.toLowerCase()));
   return [...headers, ...defaults.filter(([name]) => !given.has(name.toLowerCase()))];
@@ -205,7 +213,7 @@ function resultOf(
   const end = `${isCritical ? proxyText(route) : ''}${route.redirect && ` (redirected to ${route.redirect})`}`;
   const lines = [
     ...failures.map((failure) => redact(failure.text, /….*/g)),
-    `HTTP ${method.toUpperCase()} ${url}: ${status} ${statusText || nodeHttp.STATUS_CODES[status] || ''}${end} Output: ${body}`,
+    `HTTP ${method.toUpperCase()} ${hideInUrl(url, 'anyone')}: ${status} ${statusText || nodeHttp.STATUS_CODES[status] || ''}${end} Output: ${body}`,
     ...(bodyError && !failsByBody ? [`The body is incomplete: ${bodyError.message}`] : []),
   ];
   return {

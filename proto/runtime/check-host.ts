@@ -68,6 +68,8 @@ export interface HttpRequest {
   readonly awaitedBytesMax?: number | undefined;
   /** Maximum number of redirects to follow; with 0 the redirect is the result. */
   readonly redirectsMax: number;
+  /** The headers for another server after a redirect, which gets none of `headers`. Default: none. */
+  readonly publicHeaders?: HttpRequest['headers'];
   /** Follows only redirects within the site, at the address of `url`. Any other redirect is the result. */
   readonly staysOnSite?: boolean;
   /** Receives the URL of each redirect before it is followed. */

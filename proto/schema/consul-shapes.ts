@@ -8,6 +8,7 @@
  */
 
 import { withKeys } from '../runtime/with-keys.ts';
+import { hideInCheck } from '../secrets/shown.ts';
 import { consulVersion } from '../version.ts';
 import type { CheckRow, NodeRow, OwnService, ServiceRow } from './catalog.ts';
 import { affectsDiscovery } from './check-labels.ts';
@@ -32,7 +33,13 @@ export function shapeNode(row: NodeRow) {
   };
 }
 
-export function shapeCheck(row: CheckRow, pending: PendingStatus) {
+/**
+ * `/v1/catalog/register` can store the request of a check for a program such as consul-esm. Only such a program,
+ * which `mayWrite` the node, sees its secrets.
+ */
+export function shapeCheck(row: CheckRow, pending: PendingStatus, mayWrite = () => false) {
+  const { HTTP, Header, Body, ScriptArgs } = row.definition;
+  const isHidden = (HTTP || Header || Body || ScriptArgs) && !mayWrite();
   return {
     Node: row.node,
     CheckID: row.id,
@@ -44,7 +51,7 @@ export function shapeCheck(row: CheckRow, pending: PendingStatus) {
     ServiceName: row.serviceName,
     ServiceTags: row.serviceTags,
     Type: row.type,
-    Definition: row.definition,
+    Definition: isHidden ? hideInCheck(row.definition, 'anyone') : row.definition,
     CreateIndex: row.createIndex,
     ModifyIndex: row.modifyIndex,
     RollcallStatus: rollcallStatus(row),

@@ -1,13 +1,7 @@
 /** Which values in the settings of checks and receivers are secret. `redact.ts` hides them. */
 import { unescape as percentDecode } from 'node:querystring';
+import { hasUnencodedPassword, isPublicHeader, publicHeader, secretName } from './marks.ts';
 
-/**
- * Matches the names of headers, variables and settings that hold a secret. Only the end of the name counts,
- * so `PASSWORD_FILE` and `KEYSPACE` do not match.
- */
-const secretName =
-  /(?:auth|authorization|community|cookie|credentials?|key|pass|passphrase|passwd|password|passcode|psk|psw|pswd|pw|pwd|secret|sig|signature|token)$/i;
-const publicHeader = /^(?:accept.*|connection|content-.*|host|user-agent)$/i;
 /**
  * Matches words that are not treated as secret in a receiver's URL. They are common in such URLs, and also
  * appear in the receivers' error messages.
@@ -21,13 +15,8 @@ const flag = /^(?:true|false|none)$/i;
  */
 const tokenCharsMin = 20;
 
-/** Whether the value of this request header is known not to be a secret. */
-export function isPublicHeader(name: string): boolean {
-  return publicHeader.test(name) && !secretName.test(name);
-}
-
 /**
- * Returns what may be secret in the request of an applied check, although no name marks it as a secret. Values
+ * Returns what may be secret in the request of a check, although no name marks it as a secret. Values
  * with fewer than 8 characters would occur by chance in a response. A header that repeats a part of the URL,
  * such as `Origin`, is left out, because the output would otherwise not say which website has failed.
  */
@@ -78,14 +67,6 @@ function ofUrl({ protocol, username, password, searchParams }: URL): string[] {
   if (password === '' && (username === '' || !protocol.startsWith('http'))) return inQuery;
   const basic = Buffer.from(percentDecode(`${username}:${password}`)).toString('base64');
   return [...inQuery, basic, percentDecode(password || username)];
-}
-
-/**
- * Whether a URL has a `:` before its path, and an `@` after its host. Then it probably has a password that was
- * not percent-encoded: `https://ann:p@ss/w0rd@shop/` has the host `ss`.
- */
-export function hasUnencodedPassword(url: string): boolean {
-  return /^\w+:\/\/[^/?#:[]*:[^/?#]*[/?#].*@/.test(url);
 }
 
 /** Returns the host of a URL if it is probably a part of the password. Errors such as `no such host` name it. */

@@ -120,7 +120,7 @@ describeWithNamespace('editing on the web page', ['chromium'], () => {
     await press('Save');
     await see('Saved by Ada');
     await page.getByRole('link', { name: 'https://agency.example/help' }).first().waitFor();
-    const { out } = await asAdmin('export');
+    const { out } = await asAdmin('export', '--with-secrets');
     for (const kept of ['interval: 5m', 'Call the agency', login]) expect(out).toContain(kept);
 
     await press('Edit');

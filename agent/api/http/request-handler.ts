@@ -247,7 +247,16 @@ export class RequestHandler {
     const makeSignal = () => this.#active.signalOf(response);
     const stream = route.streams ? request : null;
     const address = request.socket.remoteAddress;
-    const parts = { path, param, address, query, headers: request.headers, stream, makeSignal };
+    const parts = {
+      path,
+      param,
+      address,
+      query,
+      headers: request.headers,
+      stream,
+      makeSignal,
+      isReadOnly: this.#readOnly,
+    };
     if (this.#context.acl === null || route.access === 'anyone')
       return this.#serve(route, new ApiRequest(parts), this.#context, exchange);
     return this.#serveWithToken(route, parts, exchange);

@@ -62,6 +62,7 @@ export interface RequestParts {
   readonly findAccess?: () => Promise<Access>;
   readonly access?: Access;
   readonly token?: string | undefined;
+  readonly isReadOnly?: boolean;
 }
 
 /** The shared empty body of requests that have none. */
@@ -88,6 +89,8 @@ export class ApiRequest extends QueryParameters {
    * anonymous token, and undefined if ACLs are off.
    */
   readonly token: string | undefined;
+  /** Whether the request came to the read-only port. */
+  readonly isReadOnly: boolean;
   readonly #makeSignal: () => AbortSignal;
   readonly #findAccess: (() => Promise<Access>) | undefined;
   #access: Access;
@@ -105,8 +108,10 @@ export class ApiRequest extends QueryParameters {
     access = fullAccess,
     findAccess,
     token,
+    isReadOnly = false,
   }: RequestParts) {
     super(query, path);
+    this.isReadOnly = isReadOnly;
     this.param = param;
     this.address = address;
     this.headers = headers;

@@ -1,8 +1,7 @@
 /** `rollcall export`: prints the applied definitions, as a file that `rollcall apply` reads. */
 import { Command } from 'commander';
 import type { EditableKind } from '../../../proto/schema/api/definitions.ts';
-import { definitionKindNames, definitionKinds } from '../../../proto/schema/constants.ts';
-import { hasLiteralSecret } from '../../../proto/secrets/literal-secrets.ts';
+import { definitionKinds } from '../../../proto/schema/constants.ts';
 import { joinNames } from '../../../proto/wording/join-names.ts';
 import { normalizeKey } from '../../../proto/wording/suggest.ts';
 import { toYaml } from '../../config/yaml-text.ts';
@@ -12,6 +11,7 @@ import { type Io, stripControlChars } from '../terminal.ts';
 
 interface Options extends AgentOptions {
   readonly onlyFiles?: boolean;
+  readonly withSecrets?: boolean;
 }
 
 const editableKinds = ['targets', 'cron_jobs', 'receivers'] as const;
@@ -19,9 +19,12 @@ const editableKinds = ['targets', 'cron_jobs', 'receivers'] as const;
 export function command(io: Io): Command {
   return withConnection(new Command())
     .option('--only-files', 'leave out what belongs to the web page')
+    .option('--with-secrets', 'print the secrets of checks instead of (hidden), for another cluster')
     .action(async (options: Options) => {
       const api = apiOf(options, io);
-      const definitions = { ...(await api.json('/v1/apply')) };
+      const definitions = {
+        ...(await api.json('/v1/apply', { 'with-secrets': options.withSecrets ? '' : undefined })),
+      };
       const notify: { receivers?: unknown[]; heartbeat?: unknown } = Object(definitions.notify);
       const lists = { ...definitions, receivers: notify.receivers };
       const ofPage = await definitionsOfPage(api, notify.receivers !== undefined);
@@ -56,14 +59,9 @@ export function command(io: Io): Command {
         await io.printError(
           `note: if you apply this output, your file takes over ${stripControlChars(joinNames(taken))} from the web page. To avoid that, export with --only-files.\n`,
         );
-      const names = definitionKinds.flatMap((kind) =>
-        (definitions[kind] ?? [])
-          .filter(hasLiteralSecret)
-          .map((each) => `${definitionKindNames[kind]} ${Object(each).id ?? Object(each).name}`),
-      );
-      if (names.length > 0)
+      if (definitionKinds.some((kind) => JSON.stringify(definitions[kind] ?? []).includes('(hidden)')))
         await io.printError(
-          `warning: the output contains secrets of ${stripControlChars(joinNames(names))}. Keep it private, or replace each secret with \${file:/path} and apply again.\n`,
+          'note: (hidden) stands for what may be a secret, and keeps the stored value in this cluster. For another cluster, export with --with-secrets.\n',
         );
     });
 }

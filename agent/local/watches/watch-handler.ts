@@ -2,8 +2,10 @@
  * Runs the handler of a watch: a program with the response on standard input, or an HTTP request with it as
  * body.
  */
+
 import type { Sandbox } from '../../../checks/script/sandbox.ts';
 import { messageOf } from '../../../proto/errors.ts';
+import { hideInUrl } from '../../../proto/secrets/shown.ts';
 import type { WatchHandler } from '../../config/agent-config.ts';
 import { loadUndici, type WatchResponse } from './watch-query.ts';
 
@@ -36,6 +38,7 @@ async function sendResponse(
   { index, body }: WatchResponse,
   signal: AbortSignal,
 ): Promise<string | null> {
+  const url = hideInUrl(handler.url, 'anyone');
   const { Agent, request } = await loadUndici();
   const dispatcher = new Agent({ connect: { rejectUnauthorized: !handler.tlsSkipVerify } });
   try {
@@ -51,9 +54,9 @@ async function sendResponse(
     });
     await answer.body.dump();
     const isOk = answer.statusCode >= 200 && answer.statusCode < 300;
-    return isOk ? null : `${handler.url} responded with status ${answer.statusCode}`;
+    return isOk ? null : `${url} responded with status ${answer.statusCode}`;
   } catch (error) {
-    return `the request to ${handler.url} failed: ${messageOf(error)}`;
+    return `the request to ${url} failed: ${messageOf(error)}`;
   } finally {
     await dispatcher.destroy();
   }

@@ -28,7 +28,7 @@ export function CopyBox({ text, copiesAtOnce = false }: { text: string; copiesAt
           Copy
         </button>
         <output>{outcome}</output>
-        {text.includes('(hidden)') && <span>In your file, replace (hidden) with the secret.</span>}
+        {text.includes('(hidden)') && <span>In this cluster, (hidden) keeps the stored secret.</span>}
       </div>
     </div>
   );

@@ -5,6 +5,7 @@
 
 import { isRecord } from '../../../proto/encoding/type-guards.ts';
 import type { EditableKind } from '../../../proto/schema/api/definitions.ts';
+import { hideInUrl } from '../../../proto/secrets/shown.ts';
 import { foldedText } from '../../../proto/wording/node-title.ts';
 import { otherParents } from './compounds.ts';
 import {
@@ -102,10 +103,11 @@ function setAt(parent: Definition, [key = '', ...rest]: readonly string[], value
   else parent[key] = child;
 }
 
-/** Uses the start of a path only if it is a short word, because a path can be a secret. */
+/** Everybody sees the name, so it has the start of the path only if that cannot be a secret. */
 function nameFor(address: string): string {
-  const url = address.includes('://') && URL.canParse(address) ? new URL(address) : null;
-  const text = url ? url.host + (/^\/[a-z]{1,12}(?=\/|$)/.exec(url.pathname)?.[0] ?? '') : address;
+  const url = address.includes('://') ? URL.parse(hideInUrl(address, 'anyone')) : null;
+  const path = url && (/^\/[a-z]+(?=\/|$)/.exec(url.pathname)?.[0] ?? '');
+  const text = url ? url.host + path : address.replace(/^.*@|[/?#](?!\/).*/g, '');
   return (text.match(/[\w.-]+/g) ?? []).join('-').slice(0, 120);
 }
 

@@ -1,5 +1,5 @@
-/** Decides which names and credentials of an HTTP check go with a request after a redirect. */
-import type { HttpRequest } from '../../../proto/runtime/check-host.ts';
+/** Decides which settings of an HTTP check go with a request after a redirect. Any of them can be a secret. */
+import { type HttpRequest, NetworkError } from '../../../proto/runtime/check-host.ts';
 
 /**
  * Returns `request` with the settings that its server may get. `request` still has all settings of the
@@ -14,10 +14,13 @@ export function withSettingsForServer(request: HttpRequest, definedUrl: string):
     url.username = defined.username;
     url.password = defined.password;
   }
-  const headers = request.headers.filter(([name]) => {
-    if (/^(?:authorization|cookie|proxy-authorization)$/i.test(name)) return getsCredentials;
-    return isSameServer || !/^host$/i.test(name);
-  });
+  if (!getsCredentials && request.body !== '')
+    throw new NetworkError(
+      'BAD_LOCATION',
+      'the body is not sent to another server, or without TLS: check the new URL',
+    );
+  const ofHost = request.headers.filter(([name]) => isSameServer && /^host$/i.test(name));
+  const headers = getsCredentials ? request.headers : [...ofHost, ...(request.publicHeaders ?? [])];
   const next = { ...request, url: url.href, headers };
   const { tls } = request;
   if (tls === undefined) return next;

@@ -198,7 +198,7 @@ export const appliedRpc = {
    * Returns all stored definitions, sorted by name. `notify` is JSON without secrets, or '' if none is
    * applied. `statusPage` is JSON, and is missing if none is applied.
    */
-  'fleet.list': call(noParams).returns<{
+  'fleet.list': call(z.object({ withSecrets: z.boolean().optional() })).returns<{
     definitions: readonly DefinitionSource[];
     notify: string;
     statusPage?: string;

@@ -3,8 +3,8 @@
 import { formatAddress } from '../../../proto/parse/address.ts';
 import type { CheckSpec } from '../../../proto/schema/definitions/check-types.ts';
 import { secretHider } from '../../../proto/secrets/literal-secrets.ts';
+import { hideInUrl } from '../../../proto/secrets/shown.ts';
 import { checksOf } from '../../leader/applied/editor-keys.ts';
-import { hideInUrl } from '../../leader/applied/target-secrets.ts';
 import { parsedOrNull, type SourceRow } from '../../state/fsm/parsed-rows.ts';
 
 type Addresses = ReadonlyMap<string, string>;
@@ -35,7 +35,8 @@ export function addressesOf(row: SourceRow | undefined): Addresses {
 }
 
 function addressIn(spec: CheckSpec): string {
-  if (spec.type === 'http') return hideInUrl(spec.url).replace(/^\(hidden\)$|(?<=^\w+:\/\/)\(hidden\)@/, '');
+  if (spec.type === 'http')
+    return hideInUrl(spec.url, 'anyone').replace(/^\(hidden\)$|(?<=^\w+:\/\/)\(hidden\)@/, '');
   if (spec.type === 'icmp') return spec.host;
   if (spec.type === 'dns') return spec.name;
   return 'target' in spec && spec.target.host !== '' ? formatAddress(spec.target) : '';

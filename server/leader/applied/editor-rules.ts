@@ -57,9 +57,10 @@ export function parseSubmitted<Kind extends DefinitionKind>(
   through?: string,
   timezone?: string,
 ): ParsedDefinition<Submitted<Kind>> {
-  const name = entryOf(given, 'name')[1];
+  const isFleetCheck = kind === 'fleet_checks';
+  const name = (isFleetCheck ? entryOf(given, 'id')[1] : undefined) ?? entryOf(given, 'name')[1];
   const stored = valueIn(typeof name === 'string' ? state.applied[kind].get(name) : undefined);
-  const { value, errors } = keepSecrets(given, stored);
+  const { value, errors } = keepSecrets(given, stored, editor !== null, isFleetCheck);
   if (errors.length > 0) return { ok: false, errors };
   const parsed = parseAppliedDefinition(kind, value);
   if (!parsed.ok) return parsed;

@@ -1,26 +1,32 @@
 /**
- * Hides the secrets of a stored target, and puts them back when the target is saved again. A secret is kept
- * only while the same hosts send the same request.
- *
- * Values are hidden by their place, and never by searching for the secret. Otherwise an editor could write
- * guesses into the notes, and see which of them is hidden.
+ * Hides the secrets of a stored target or fleet check, and puts them back when it is saved again. For an editor,
+ * a secret is kept only while the same hosts send the same request. An operator may read the secret, so only a
+ * mistake has to be prevented: it is kept while it goes to the same server or program.
  */
 import { isDeepStrictEqual } from 'node:util';
+import { isRecord } from '../../../proto/encoding/type-guards.ts';
 import { checksOfTargetMax } from '../../../proto/schema/definitions/applied.ts';
 import { type DefinitionProblem, problem } from '../../../proto/schema/definitions/problem.ts';
-import { credentialsIn, hasUnencodedPassword, isPublicHeader } from '../../../proto/secrets/secrets.ts';
+import { hidden, hideInCheck, hideInSetting, hideWhole } from '../../../proto/secrets/shown.ts';
 import { checksOf, classOf, entriesOf, entryOf, folded } from './editor-keys.ts';
 
-const hidden = '(hidden)';
 /** The other assertions could search a response that repeats the secret. */
 const neutralAssertions = ['status', 'latency', 'certificate_days'].map(folded);
-const enterAgain =
-  'needs its secret again: a stored secret is kept only while the request, the expected content and the checking hosts stay the same';
+const enterAgain = {
+  editor:
+    'needs its secret again: a stored secret is kept only while the request, the expected content and the checking hosts stay the same',
+  operator:
+    'needs its secret again: (hidden) keeps only what this cluster has stored for the same check and address. `rollcall export --with-secrets` prints the real values',
+};
 
-/** Copies a valid target or cron job, with `(hidden)` in place of everything that can be a secret. */
-export function hideSecrets(definition: object): object {
+/** Copies a valid definition, with `(hidden)` in place of everything that can be a secret. */
+export function hideSecrets(definition: object, isEditor = true): object {
   const [key, checks] = checksOf(definition);
-  return checks.length === 0 ? definition : { ...definition, [key]: checks.map(hideInCheck) };
+  if (checks.length === 0) return hideInCheck(definition, 'author');
+  return {
+    ...definition,
+    [key]: checks.map((check) => (isEditor ? hideFromEditor : hideFromOperator)(check)),
+  };
 }
 
 /** Whether a valid definition has a value that `hideSecrets` would hide, and that is not hidden yet. */
@@ -30,82 +36,103 @@ export function hasVisibleSecret(definition: unknown): boolean {
     .some(([key, value]) => !isDeepStrictEqual(hideValue(key, value), value));
 }
 
-function hideInCheck(check: unknown): object {
+function hideFromOperator(check: unknown): object {
+  return hideInCheck(Object(check), 'author');
+}
+
+function hideFromEditor(check: unknown): object {
   return Object.fromEntries(entriesOf(check).map(([key, value]) => [key, hideValue(key, value)]));
 }
 
-function canBeSecret(key: string, value: unknown): boolean {
-  return value !== '' && (classOf(key, value) ?? 'secret') === 'secret';
-}
-
 function hideValue(key: string, value: unknown): unknown {
-  if (!canBeSecret(key, value)) return value;
-  if (folded(key) === 'http') return hideInUrl(String(value));
-  if (folded(key) !== 'header') return hideWhole(value);
-  return Object.fromEntries(
-    entriesOf(value).map(([name, values]) => [name, isPublicHeader(name) ? values : hideInHeader(values)]),
-  );
+  return classOf(key, value) === undefined ? hideWhole(value) : hideInSetting(key, value, 'author');
 }
 
-/** The word `Basic` stays, so that the form can show the header as a user and a password. */
-function hideInHeader(values: unknown): unknown {
-  if (Array.isArray(values)) return values.map(hideInHeader);
-  return /^Basic /.test(String(values)) ? `Basic ${hidden}` : hideWhole(values);
-}
-
-/** Keeps the shape of the value, so that `rollcall apply` accepts an exported file. */
-function hideWhole(value: unknown): unknown {
-  if (typeof value === 'string') return hidden;
-  if (Array.isArray(value)) return value.map(hideWhole);
-  if (typeof value !== 'object') return value;
-  return Object.fromEntries(entriesOf(value).map(([key, item]) => [key, hideWhole(item)]));
-}
-
-/** The rest of the URL is no secret, because every viewer sees it in the output of the check. */
-export function hideInUrl(text: string): string {
-  if (!URL.canParse(text)) return hidden;
-  const url = new URL(text);
-  if (url.password !== '' && hasUnencodedPassword(text))
-    return hideInUrl(`${url.protocol}//${hidden}${text.slice(text.lastIndexOf('@'))}`);
-  const { href } = url;
-  if (url.username !== '' || url.password !== '') [url.username, url.password] = [hidden, ''];
-  url.search = url.search.replace(/[^&]+/g, (pair) =>
-    credentialsIn(new URLSearchParams(pair)).length === 0 ? pair : `${pair.split('=')[0]}=${hidden}`,
-  );
-  return url.href === href ? text : url.href;
+/** Writes `(hidden, changed)` where `after` differs from `before`, but looks the same when both are hidden. */
+export function markChanged(shown: unknown, before: unknown, after: unknown): unknown {
+  if (before === undefined || isDeepStrictEqual(before, after)) return shown;
+  if (typeof shown === 'string') return shown.replaceAll(hidden, '(hidden, changed)');
+  const inner = (item: unknown, key: string | number) =>
+    markChanged(item, Object(before)[key], Object(after)[key]);
+  if (Array.isArray(shown)) return shown.map(inner);
+  return isRecord(shown)
+    ? Object.fromEntries(entriesOf(shown).map(([key, item]) => [key, inner(item, key)]))
+    : shown;
 }
 
 /**
- * Replaces each `(hidden)` in `given`, which is not validated yet, with the value from the `stored` target.
+ * Replaces each `(hidden)` in `given`, which is not validated yet, with the value from the `stored` definition.
  * Returns an error for each value that cannot be kept.
  */
 export function keepSecrets(
   given: unknown,
   stored: unknown,
+  isEditor = true,
+  isFleetCheck = false,
 ): { value: unknown; errors: DefinitionProblem[] } {
-  const [checksKey, checks] = checksOf(given);
+  const [checksKey, checks] = isFleetCheck ? ['', [given]] : checksOf(given);
   const errors: DefinitionProblem[] = [];
   // The parser refuses a target with too many checks.
   if (checks.length > checksOfTargetMax || !checks.some((check) => hiddenKeysOf(check).length > 0))
     return { value: given, errors };
   const hasSameHosts = isDeepStrictEqual(entryOf(given, 'from')[1], entryOf(stored, 'from')[1]);
-  const known = checksOf(stored)[1].map((check) => ({ check, request: requestOf(hideInCheck(check)) }));
+  const storedChecks = isFleetCheck ? [stored] : checksOf(stored)[1];
+  const known = storedChecks.map((check) => ({ check, request: requestOf(hideFromEditor(check)) }));
   const filled = checks.map((check, at) => {
     const keys = hiddenKeysOf(check);
     if (keys.length === 0) return check;
     const request = requestOf(check);
     const same = known.filter((each) => hasSameHosts && isDeepStrictEqual(each.request, request));
     const origin = same.length === 1 ? same[0] : same.find((each) => idOf(each.check) === idOf(check));
-    if (origin === undefined) errors.push(...keys.map((key) => problem([checksKey, at, key], enterAgain)));
-    const kept = keys.map((key) => [key, entryOf(origin?.check, key)[1]]);
+    const similar = isEditor ? undefined : storedChecks.find((each) => isSameCheck(each, check));
+    const kept = keys.map((key) => {
+      const secret = entryOf(origin?.check ?? similar, key)[1];
+      const value = origin ? secret : fill(Object(check)[key], hideInSetting(key, secret, 'author'), secret);
+      if (value === undefined || secret === undefined)
+        errors.push(
+          problem(isFleetCheck ? [key] : [checksKey, at, key], enterAgain[isEditor ? 'editor' : 'operator']),
+        );
+      return [key, value];
+    });
     return Object.fromEntries([...entriesOf(check), ...kept]);
   });
-  return { value: { ...(given as object), [checksKey]: filled }, errors };
+  return { value: isFleetCheck ? filled[0] : { ...(given as object), [checksKey]: filled }, errors };
+}
+
+/** Returns undefined if a hidden value is not where and how it was `shown`. */
+function fill(given: unknown, shown: unknown, secret: unknown): unknown {
+  if (!hasHidden(given)) return given;
+  if (isDeepStrictEqual(given, shown)) return secret;
+  if (Array.isArray(given) && Array.isArray(shown) && Array.isArray(secret)) {
+    // An argument belongs to the option before it.
+    const items = given.map((item, at) =>
+      fill(item, given[at - 1] === shown[at - 1] && shown[at], secret[at]),
+    );
+    return items.includes(undefined) ? undefined : items;
+  }
+  if (!isRecord(given) || !isRecord(shown)) return undefined;
+  const entries = entriesOf(given).map(([key, item]) => [key, fill(item, shown[key], Object(secret)[key])]);
+  return entries.some(([, item]) => item === undefined) ? undefined : Object.fromEntries(entries);
+}
+
+function isSameCheck(stored: unknown, given: unknown): boolean {
+  const identityOf = (check: unknown) => [
+    idOf(check),
+    ...['http', 'proxy', 'snmp'].map((key) =>
+      String(entryOf(check, key)[1]).replace(/(?<=\/\/[^/?#]*)[/?#].*/s, ''),
+    ),
+    Object(entryOf(check, 'args')[1])[0],
+  ];
+  return isDeepStrictEqual(identityOf(hideFromOperator(stored)), identityOf(hideFromOperator(given)));
+}
+
+function hasHidden(value: unknown): boolean {
+  return /\(hidden(?:, changed)?\)/.test(JSON.stringify(value));
 }
 
 function hiddenKeysOf(check: unknown): string[] {
   return entriesOf(check)
-    .filter(([key, value]) => canBeSecret(key, value) && JSON.stringify(value).includes(hidden))
+    .filter(([key, value]) => (classOf(key, value) ?? 'secret') === 'secret' && hasHidden(value))
     .map(([key]) => key);
 }
 

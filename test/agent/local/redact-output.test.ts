@@ -77,14 +77,30 @@ test('the credentials of an HTTP check are hidden, also at the end of a truncate
     assertion: null,
   });
   expect(output.replace(/ +/g, ' ')).toBe(
-    `HTTP GET http://ann:***@127.0.0.1:${port}/health?full=true&token=(hidden): 200 OK Output: Basic (hidden) shop (hidden)`,
+    `HTTP GET http://(hidden)@127.0.0.1:${port}/health?full=true&token=(hidden): 200 OK Output: Basic (hidden) shop (hidden)`,
+  );
+});
+
+test('a token in a URL, a header or a body is hidden in an answer that repeats it', async () => {
+  const port = await httpServer(({ url, headers }, response) =>
+    response.end(`${url} ${headers['x-tenant']} orders`),
+  );
+  const output = await outputOf(httpCheck(hostHttp(hostLookup()), hostClock()), {
+    method: 'GET',
+    url: `http://127.0.0.1:${port}/bot12:AbCd/orders?k=fish`,
+    headers: [['X-Tenant', 'opensesame']],
+    body: '',
+    assertion: null,
+  });
+  expect(output).toBe(
+    `HTTP GET http://127.0.0.1:${port}/(hidden)/(hidden)?k=(hidden): 200 OK Output: /(hidden)(hidden)?k(hidden) (hidden) orders`,
   );
 });
 
 test('the part of a password that is taken for the host is hidden', async () => {
   const url = 'https://ann:p@ssword/1@shop/';
   const run = async () => critical(`Get "${url}": lookup ssword: no such host`);
-  expect(await outputOf({ run }, { url, headers: [] })).toBe(
+  expect(await outputOf({ run }, { url, headers: [], body: '' })).toBe(
     'Get "https://ann:***@shop/": lookup (hidden): no such host',
   );
 });

@@ -161,9 +161,9 @@ test("a refused connection and a timeout have Consul's texts", async () => {
     output: `Get "http://127.0.0.1:${refused}/": dial tcp 127.0.0.1:${refused}: connect: connection refused`,
   });
   const silent = await tcpServer();
-  expect(await run(`http://127.0.0.1:${silent}/slow`, {}, { timeoutMs: 80 })).toMatchObject({
+  expect(await run(`http://127.0.0.1:${silent}/health`, {}, { timeoutMs: 80 })).toMatchObject({
     status: 'critical',
-    output: `Get "http://127.0.0.1:${silent}/slow": context deadline exceeded (Client.Timeout exceeded while awaiting headers)`,
+    output: `Get "http://127.0.0.1:${silent}/health": context deadline exceeded (Client.Timeout exceeded while awaiting headers)`,
   });
 });
 

@@ -75,8 +75,11 @@ export const applyRoutes = defineRoutes(schemas, {
   },
   'GET /v1/apply': {
     summary:
-      'Returns all definitions that `rollcall apply` or the web page has stored. The secrets in `notify` are hidden. Checks may contain passwords, so reading them requires a write permission.',
+      'Returns all definitions that `rollcall apply` or the web page has stored. What may be a secret is `(hidden)`, which `PUT /v1/apply` replaces with the stored value.',
     ...forEditors,
+    query: {
+      'with-secrets': 'Show the secrets of checks, but not those in `notify`. Needs `operator:write`.',
+    },
     answer: 'definitions',
     handler: list,
   },
@@ -264,7 +267,9 @@ function changeJson({
 
 async function list(request: ApiRequest, { rpc }: RouteContext): Promise<ApiResponse<ApiDefinitions>> {
   requireEditing(request.access);
-  const { definitions, notify, statusPage } = await rpc.call('fleet.list', {});
+  const { definitions, notify, statusPage } = await rpc.call('fleet.list', {
+    withSecrets: request.flag('with-secrets'),
+  });
   const ofKind = (wanted: string) =>
     definitions.filter(({ kind }) => kind === wanted).map(({ source }) => JSON.parse(source));
   return json({

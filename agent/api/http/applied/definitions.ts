@@ -38,8 +38,7 @@ export const definitionRoutes = defineRoutes(schemas, {
     handler: list,
   },
   'GET /v1/definitions/{name}': {
-    summary:
-      'Returns the definition of a target, cron job or receiver. The secrets of a receiver are hidden.',
+    summary: 'Returns the definition of a target, cron job or receiver. What may be a secret is `(hidden)`.',
     ...forEditors,
     query: { base, kind },
     answer: 'definition',

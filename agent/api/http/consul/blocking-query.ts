@@ -173,9 +173,11 @@ function isCacheable({ query }: ApiRequest): boolean {
  * Builds the key for the response cache. The key contains the ACL rights with which the server filtered the
  * rows, and not this agent's cached copy of the token's rights, which may be outdated.
  */
-function cacheKey({ path, query }: ApiRequest, { rights }: CatalogAnswer): string {
+function cacheKey({ path, query, access, isReadOnly }: ApiRequest, { rights }: CatalogAnswer): string {
+  // Who may write a node also sees the secrets in the definitions of its checks.
+  const writer = !isReadOnly && access.allowsAny('node:write') ? `writer:${access.accessorId}` : '';
   // Encode the path, because a decoded path can contain `?` and could then collide with another key.
-  let key = `${rights} ${encodeURIComponent(path)}`;
+  let key = `${rights} ${writer} ${encodeURIComponent(path)}`;
   for (const [name, value] of query) {
     if (readParams.has(name)) continue;
     key += `?${name}=${encodeURIComponent(value)}`;

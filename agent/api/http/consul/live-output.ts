@@ -41,13 +41,15 @@ export async function checkSerializer(
 ): Promise<(row: CheckRow) => CheckJson> {
   const mode = request.get('output');
   const pending = context.config().pendingStatus;
-  if (mode === '') return (row) => shapeCheck(row, pending);
+  const shape = (row: CheckRow) =>
+    shapeCheck(row, pending, () => !request.isReadOnly && request.access.allows('node:write', row.node));
+  if (mode === '') return shape;
   if (mode !== 'live') {
     throw new ExpectedError('BAD_REQUEST', `Invalid output: ${JSON.stringify(mode)} is not "live"`);
   }
   const outputs = await fetchOutputs(rows, context);
   return (row) => {
-    const check = shapeCheck(row, pending);
+    const check = shape(row);
     const ofNode = outputs.get(row.node) ?? {};
     // A check may have an id such as `constructor`, which every object inherits.
     const newest = Object.hasOwn(ofNode, row.id) ? ofNode[row.id] : undefined;

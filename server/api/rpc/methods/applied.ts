@@ -139,25 +139,26 @@ export const appliedMethods = defineMethods(appliedRpc, {
       return { ...answer, offset: event };
     },
   },
-  // Listing needs write permission, because the definitions may contain passwords.
   'fleet.list': {
     access: editors,
     ...leaderRead,
-    handle: async (_, request) => {
-      const { context, consensus } = request;
+    handle: async ({ withSecrets }, request) => {
+      const { context, consensus, caller } = request;
+      if (withSecrets) caller.access().require('operator:write');
       const editor = editorOf(request);
       const rows = definitionKinds.flatMap((kind) => sortedEntries(consensus.fsm.state.applied[kind]));
-      if (editor !== null) {
-        const editable = rows.filter(([, { kind }]) => kind !== 'fleet_checks');
-        const hidden = mapSliced(editable, ([, { kind, source }]) => ({
+      const readable = rows.filter(([, { kind }]) => editor === null || kind !== 'fleet_checks');
+      const definitions = await runSliced(
+        context.clock,
+        mapSliced(readable, ([, { kind, source }]) => ({
           kind,
-          source: sourceFor(editor, source),
-        }));
-        return { definitions: await runSliced(context.clock, hidden), notify: '' };
-      }
+          source: withSecrets ? source : sourceFor(editor, source),
+        })),
+      );
+      if (editor !== null) return { definitions, notify: '' };
       const { appliedNotify, appliedStatusPage } = consensus.fsm.state;
       return {
-        definitions: rows.map(([, { kind, source }]) => ({ kind, source })),
+        definitions,
         notify: appliedNotify && JSON.stringify(exportedNotify(JSON.parse(appliedNotify))),
         ...(appliedStatusPage !== '' && { statusPage: appliedStatusPage }),
       };

@@ -7,7 +7,7 @@ import type { AppliedChange } from '../../../../proto/schema/rpc/applied.ts';
 import { type Editor, whyProtected } from '../../../leader/applied/editor-rules.ts';
 import type { Plan } from '../../../leader/applied/plan.ts';
 import { findExposure } from '../../../leader/applied/status-page-edit.ts';
-import { hideSecrets } from '../../../leader/applied/target-secrets.ts';
+import { hideSecrets, markChanged } from '../../../leader/applied/target-secrets.ts';
 import type { AppliedRow } from '../../../state/fsm/applied/state.ts';
 import type { State } from '../../../state/fsm/state.ts';
 import { denied } from '../../acl/denied.ts';
@@ -62,7 +62,7 @@ export function maySeeJobSecret(row: AppliedRow | undefined, editor: Editor): bo
 }
 
 export function sourceFor(editor: Editor, source: string): string {
-  return editor === null ? source : JSON.stringify(hideSecrets(JSON.parse(source)));
+  return JSON.stringify(hideSecrets(JSON.parse(source), editor !== null));
 }
 
 export async function changesFor(
@@ -70,10 +70,14 @@ export async function changesFor(
   changes: readonly AppliedChange[],
   { context }: MethodRequest,
 ): Promise<readonly AppliedChange[]> {
-  if (editor === null) return changes;
-  const hide = (source: string | null) => source && sourceFor(editor, source);
-  return runSliced(
-    context.clock,
-    mapSliced(changes, (change) => ({ ...change, before: hide(change.before), after: hide(change.after) })),
-  );
+  const hide = (change: AppliedChange) => {
+    const [before, after] = [change.before, change.after].map(
+      (source) => source && sourceFor(editor, source),
+    );
+    // The mark would confirm the guess of an editor.
+    if (editor !== null || !before || !after) return { ...change, before: before!, after: after! };
+    const marked = markChanged(JSON.parse(after), JSON.parse(change.before!), JSON.parse(change.after!));
+    return { ...change, before, after: JSON.stringify(marked) };
+  };
+  return runSliced(context.clock, mapSliced(changes, hide));
 }

@@ -356,3 +356,21 @@ test('the policy on-call allows the daily work and nothing else', async () => {
     'builtin on-call policy',
   );
 });
+
+test('only a token that may write the node sees the secrets of a registered Definition', async () => {
+  const Definition = { HTTP: 'http://db/health?k=swordfish', Header: { 'X-Tenant': ['swordfish'] } };
+  await change('/v1/catalog/register', { Node: 'db', Address: 'db', Check: { Name: 'http', Definition } });
+  const [reader, writer] = [await createToken(readAll), await createToken('node "db" { policy = "write" }')];
+  for (const path of ['/v1/health/node/db', '/v1/health/state/any']) {
+    expect((await get(path, writer.secret)).text).toContain(JSON.stringify(Definition.Header));
+    expect((await get(path, root)).text).toContain(Definition.HTTP);
+    const visitor = await fetch(`http://127.0.0.1:${readOnlyPort}${path}`, {
+      headers: { 'X-Consul-Token': root },
+    });
+    for (const text of [(await get(path, reader.secret)).text, await visitor.text()]) {
+      expect(text).toContain('http://db/health?k=(hidden)');
+      expect(text).not.toContain('swordfish');
+    }
+  }
+  await change('/v1/catalog/deregister', { Node: 'db' });
+});

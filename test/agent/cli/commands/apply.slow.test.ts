@@ -71,7 +71,9 @@ fleet_checks:
   expect(dry.out).toContain(
     '~ fleet check site, removed from 1 host: web-1\n    select.meta.role: web → wbe\n',
   );
-  expect(dry.out).toContain('header.X-Token[0]: (hidden) → (hidden)\n    interval: 1m → 2m\nDry run');
+  expect(dry.out).toContain(
+    'header.X-Token[0]: (hidden) → (hidden, changed)\n    interval: 1m → 2m\nDry run',
+  );
   expect(dry.error).toContain('warning: fleet_checks site: no host matches its selector');
   expect((await apply((await run('export')).out)).out).toBe('No differences (1 unchanged).\n');
   await outputOf('events', '--kind', 'definitions.applied').toMatch(/ann added fleet check site/);
@@ -216,15 +218,16 @@ test.each([
   'http: "http://127.0.0.1:9/", method: POST, body: "password=VALUE"',
   'args: [/bin/true, --password, "VALUE"]',
   'snmp: "127.0.0.1:9", snmp_oid: 1.3.6.1.2.1.1.3.0, snmp_community: "VALUE"',
-])('only export shows the secret in {%s}, and warns', async (keys) => {
+])('only export --with-secrets shows the secret in {%s}', async (keys) => {
   const file = (value: string) => `fleet_checks: [{id: a, interval: 1h, ${keys.replaceAll('VALUE', value)}}]`;
   expect(await apply(file(`\${file:/secret}`))).toMatchObject({ code: 0 });
-  expect((await run('export')).error).toBe('');
   const results = [await apply(file('SEKRET1'), '--format', 'json'), await apply(file('SEKRET2'))];
-  const { out, error } = await run('export');
-  expect(out).toContain('SEKRET2');
-  expect(error).toMatch(/secrets of fleet check a\..*\$\{file:/);
+  const exported = await run('export');
+  expect(exported.error).toContain('--with-secrets');
+  expect((await apply(exported.out)).out).toContain('No differences');
+  expect((await run('export', '--with-secrets')).out).toContain('SEKRET2');
   results.push(
+    exported,
     await run('remove', 'check', 'a', '--format', 'json'),
     await run('events', '--format', 'json'),
   );
@@ -276,7 +279,8 @@ test('the page adds, changes and pauses a website, and its YAML takes the websit
       error: expect.stringContaining('the pause continues'),
     });
   }
-  expect((await run('export')).out).toContain('SEKRET3');
+  expect(JSON.stringify([added, YAML])).not.toContain('SEKRET3');
+  expect((await run('export', '--with-secrets')).out).toContain('SEKRET3');
   const taken = (await ask('GET', '/shop')).json<ApiDefinition>();
   expect(taken).toMatchObject({ Owner: 'file', ChangedBy: 'ann' });
   expect((await ask('DELETE', `/shop?cas=${taken.Revision}`)).status).toBe(409);

@@ -94,7 +94,7 @@ test('a 302 redirect is followed with GET, and a 307 with the same method', asyn
   expect((await get(at(port, '/302'), { redirectsMax: 0 })).status).toBe(302);
 });
 
-test('a redirect to another host does not get credentials', async () => {
+test('a redirect to another host gets no configured header', async () => {
   const seen: Array<string | undefined> = [];
   const other = await httpServer((request, response) => {
     seen.push(request.headers.authorization, request.headers['x-a'] as string);
@@ -109,7 +109,17 @@ test('a redirect to another host does not get credentials', async () => {
       ['X-A', '1'],
     ],
   });
-  expect(seen).toEqual([undefined, '1']);
+  expect(seen).toEqual([undefined, undefined]);
+});
+
+test.each([307, 308])('a %i to another host does not get the body', async (status) => {
+  let requests = 0;
+  const other = await httpServer((_request, response) => response.end(`${++requests}`));
+  const port = await httpServer((_request, response) => {
+    response.writeHead(status, { Location: at(other) }).end();
+  });
+  await expect(get(at(port), { method: 'POST', body: 'x' })).rejects.toThrow('the body is not sent');
+  expect(requests).toBe(0);
 });
 
 test.each([

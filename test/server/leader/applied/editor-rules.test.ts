@@ -144,3 +144,26 @@ test('an editor neither prunes the target of an operator, nor changes its addres
   expect(() => apply('eve', [shop({ http }, { address: '192.0.2.2' })])).toThrow('in DNS');
   expect(apply('eve', [], true).removed).toMatchObject([{ name: 'own' }]);
 });
+
+test('an operator keeps a hidden secret while it goes to the same server', () => {
+  const header = { Authorization: ['Bearer swordfish'] };
+  const { apply, row } = clusterWith(shop({ http: `${http}A1b2C3`, header }));
+  const shown = { http: `${http}(hidden)`, header: { Authorization: ['(hidden)'], 'X-New': ['1'] } };
+  expect(() => apply(null, [shop({ ...shown, http: 'https://other.example/' })])).toThrow('needs its secret');
+  apply(null, [shop({ ...shown, assert: { body: 'ok' } })]);
+  expect(JSON.parse(row().source)).toEqual(
+    shop({ http: `${http}A1b2C3`, header: { ...header, 'X-New': ['1'] }, assert: { body: 'ok' } }),
+  );
+});
+
+test('a fleet check keeps a hidden argument only after the same option', () => {
+  const { harness, state } = clusterWith();
+  const plan = (...args: string[]) =>
+    finish(planApply(state, sourcesOf({ fleet_checks: [{ id: 'db', interval: '1m', args }] }), false));
+  const stored = commandOf(plan('db', '-w', '80', '-p', 'swordfish'), { by: '', token: '' }, 'dc1');
+  harness.commit({ kind: 'definitions.store', ...stored, author: { by: '', marks: [] } });
+  expect(plan('db', '-w', '80', '-p', '(hidden)').changed).toEqual([]);
+  expect(plan('db', '-w', '90', '-p', '(hidden)').changed[0]!.source).toContain('"90","-p","swordfish"');
+  expect(() => plan('db', '-w', '80', '-u', '(hidden)')).toThrow('needs its secret');
+  expect(() => plan('echo', '-w', '80', '-p', '(hidden)')).toThrow('needs its secret');
+});
