@@ -9,6 +9,7 @@ import { hasNoNames } from '../schema/affected.ts';
 import { eventKinds, isAboutProblem } from '../schema/constants.ts';
 import type { Affected, HealthEvent, ProblemEvidence } from '../schema/event.ts';
 import { healthEventFields, type TypeName } from '../schema/event-fields.ts';
+import { ownersOfItem } from '../wording/plain-words.ts';
 import type { Fields } from './filter.ts';
 import { canMatch, parseFilter } from './filter.ts';
 import { RegexEffort } from './regex.ts';
@@ -156,7 +157,9 @@ export function compileNameFilter(
   addNames(kinds, (event) => event.Kind);
   addNames(filter.nodes, (event) => event.Node);
   addNames(filter.sites ?? [], (event) => problemEvidenceOf(event)?.Site ?? siteOf(event.Node));
-  addNames(filter.checks, (event) => event.Check);
+  const checks = new Set(filter.checks);
+  if (checks.size > 0)
+    tests.push(({ Check }) => [Check, ...ownersOfItem(Check)].some((id) => checks.has(id)));
   addNames(filter.statuses, (event) => event.To);
   if (filter.services.length > 0) {
     const services = new Set(filter.services);

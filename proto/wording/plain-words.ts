@@ -58,14 +58,23 @@ export function checkPattern(pattern: string): string {
 }
 
 /**
- * Returns the names that a pattern can match: the check's id, its shown name, and Consul's name for an
- * unnamed check.
+ * Returns the ids that also select this check, as `disks` selects its item `disks:/var`. Consul's ids
+ * `service:ID` and `service:ID:NUMBER` are no items.
  */
-export function namesForPatterns({
-  check,
-  checkName,
-  serviceName,
-}: Record<'check' | 'checkName' | 'serviceName', string>): string[] {
+export function ownersOfItem(check: string): string[] {
+  if (!check.includes(':') || /^service:.*:\d+$/.test(check)) return [];
+  return [...check.matchAll(/(?<!^service):/g)].map(({ index }) => check.slice(0, index));
+}
+
+/**
+ * Returns the names that a pattern can match: the check's id and `owners`, its shown name, and Consul's name
+ * for an unnamed check.
+ */
+export function namesForPatterns(
+  { check, checkName, serviceName }: Record<'check' | 'checkName' | 'serviceName', string>,
+  owners: readonly string[] = ownersOfItem(check),
+): string[] {
   const shown = shownCheckName(checkName);
-  return shown !== '' && shown === serviceName ? [check, shown, `Service '${shown}' check`] : [check, shown];
+  const names = [check, shown, ...owners];
+  return shown !== '' && shown === serviceName ? [...names, `Service '${shown}' check`] : names;
 }

@@ -64,6 +64,11 @@ export function titleOf(names: ProblemNames & NodeFacts, status: string, output:
   }
   if (names.check === deliveryCheckId) {
     const receiver = names.checkName.replace('Delivery to ', '');
+    // A receiver that may be a customer's does not read the name of another one.
+    if (receiver === names.checkName)
+      return isCritical
+        ? { ...whole, phrase: 'cannot deliver some notifications' }
+        : { ...whole, subject: receiver };
     if (isCritical) return { ...whole, owner: receiver, subject: receiver, phrase: 'gets no messages' };
     // A team's receiver may have the name of its website, so "shop has recovered" could mean either.
     return { ...whole, owner: receiver, subject: `Receiver ${receiver}` };

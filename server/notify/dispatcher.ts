@@ -95,6 +95,11 @@ export class Dispatcher {
     return this.#decider;
   }
 
+  withDecider(change: (decider: Decider) => void): void {
+    if (this.#decider !== null) change(this.#decider);
+    this.#wake.notify();
+  }
+
   retryFailed(): number {
     const count = this.#decider?.deliveries.retryFailed() ?? 0;
     this.#wake.notify();

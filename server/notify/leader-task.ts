@@ -66,6 +66,11 @@ export class NotifyTask {
     this.#dispatcher = null;
   }
 
+  /** Calls `change` with the decider, if one is loaded, and lets the loop act on the result. */
+  withDecider(change: (decider: Decider) => void): void {
+    this.#dispatcher?.withDecider(change);
+  }
+
   /** Queues the failed notifications again. Returns how many were queued. */
   retryFailed(): number {
     return this.#dispatcher?.retryFailed() ?? 0;

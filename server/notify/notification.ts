@@ -84,6 +84,8 @@ export const notificationKinds = [
   /** The sending server cannot reach a quorum. This notification is sent without being saved in Raft. */
   'quorum_lost',
   'quorum_back',
+  /** The servers have lost history. `alerts` lists all that is open for the receiver now. */
+  'restored',
   /** A sample notification sent by `rollcall notify test`. */
   'test',
 ] as const;
@@ -99,6 +101,7 @@ const phases: Readonly<Record<NotificationKind, Phase>> = {
   summary: 'firing',
   outage: 'firing',
   quorum_lost: 'firing',
+  restored: 'firing',
   test: 'firing',
   acknowledged: 'acknowledged',
   resolved: 'resolved',

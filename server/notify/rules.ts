@@ -14,6 +14,7 @@ import {
   findAppliedError,
   type NotifyDestination,
 } from '../../proto/schema/notify/applied.ts';
+import { withoutRest } from '../../proto/schema/notify/audience.ts';
 import {
   type NotifyConfig,
   type NotifySettings,
@@ -26,6 +27,7 @@ import { joinNames } from '../../proto/wording/join-names.ts';
 import type { MessageSettings } from '../state/fsm/notify/message-settings.ts';
 import type { State } from '../state/fsm/state.ts';
 import type { NotifyPorts, Peer, Receiver } from './notification.ts';
+import { stillLimited } from './records/limited-receivers.ts';
 
 /** A receiver or the heartbeat with its references resolved, or the reason why this server cannot use it. */
 export type Admitted<Destination> =
@@ -97,7 +99,7 @@ export class NotifyRules implements NotifyPorts {
   #findings: NotifyFindings | null = null;
   #ofPage: MessageSettings | null = null;
   /** The last result of `config`, whose callers keep what they derive from the same object. */
-  #completed: { readonly from: NotifyConfig; readonly to: NotifyConfig } | null = null;
+  #completed: { readonly from: NotifyConfig; readonly key: string; readonly to: NotifyConfig } | null = null;
 
   constructor(ports: RulesPorts) {
     this.#ports = ports;
@@ -132,15 +134,27 @@ export class NotifyRules implements NotifyPorts {
     const config = applied ?? own;
     if (config === null) return null;
     const [{ pageUrl }, timezone] = [this.messageSettings(), this.timezone()];
-    if (pageUrl === config.pageUrl && timezone === 'UTC' && config.timezone === undefined) return config;
-    const last = this.#completed;
-    if (last?.from !== config || last.to.pageUrl !== pageUrl || last.to.timezone !== timezone) {
-      const routes = config.routes.map((route) =>
+    const limited = this.#limitedIn(config);
+    const key = JSON.stringify([pageUrl, timezone, limited]);
+    if (pageUrl === config.pageUrl && timezone === 'UTC' && !config.timezone && limited.length === 0)
+      return config;
+    if (this.#completed?.from !== config || this.#completed.key !== key) {
+      const routes = withoutRest(config.routes, limited).map((route) =>
         route.hours?.isInClusterZone ? { ...route, hours: { ...route.hours, timezone } } : route,
       );
-      this.#completed = { from: config, to: { ...config, routes, pageUrl, timezone } };
+      this.#completed = { from: config, key, to: { ...config, routes, pageUrl, timezone } };
     }
-    return this.#completed!.to;
+    return this.#completed.to;
+  }
+
+  /** Returns the receivers and routes that would be in use with this block. */
+  configOf(block: NotifySettings): NotifyConfig {
+    const config = notifyConfigOf(block);
+    return { ...config, routes: withoutRest(config.routes, this.#limitedIn(config)) };
+  }
+
+  #limitedIn(config: NotifyConfig): string[] {
+    return this.#state === null ? [] : stillLimited(this.#state(), config);
   }
 
   /** Returns the time zone of the cluster, in which every time of day is meant that names none. */

@@ -2,6 +2,7 @@
 
 import { Command } from 'commander';
 import type { ApiProblem } from '../../../proto/schema/api/problem.ts';
+import { ownersOfItem } from '../../../proto/wording/plain-words.ts';
 import type { Release } from '../../api/http/notify/acknowledge-schemas.ts';
 import { apiOf, authorName, printJson, type SharedOptions, withAgent } from '../common-options.ts';
 import { type Api, parseJson } from '../http-api.ts';
@@ -58,7 +59,11 @@ async function targetsOf(api: Api, name: string): Promise<Array<Record<string, s
     // checks, and those notifications would keep escalating.
     return problems.filter(({ ServiceName }) => ServiceName === name).map(({ ID }) => ({ Incident: ID }));
   }
-  const named: CheckNames[] = problem === undefined ? await findTargets(api, name) : [problem];
+  const items = problems.filter(({ Node, CheckID }) =>
+    ownersOfItem(CheckID).some((id) => name === `${Node}/${id}`),
+  );
+  const open = [...(problem ? [problem] : []), ...items];
+  const named: CheckNames[] = open.length > 0 ? open : await findTargets(api, name);
   const failing = named.filter(({ Status }) => Status !== 'passing');
   return (failing.length > 0 ? failing : named).map(({ Node, CheckID }) => ({
     Node,
@@ -73,7 +78,8 @@ async function targetsOf(api: Api, name: string): Promise<Array<Record<string, s
 async function openProblems(api: Api, name: string): Promise<readonly ApiProblem[]> {
   const [node = '', ...check] = name.split('/');
   const selections = [
-    { node, check: check.join('/') },
+    // The items of a check have other ids than that check.
+    check.length > 0 ? { node } : { node, check: '' },
     { service: name },
     ...(/^\d[\w-]*$/.test(name) ? [{ q: name }] : []),
   ];

@@ -138,7 +138,7 @@ function summaryOf(items: readonly Item[]): string[] {
     items.some(({ list, keys }) => list === 'targets' && keys !== null) &&
       `Some things differ for all endpoints, such as the User-Agent and how response times are measured; see "What differs" in ${guide}.`,
     silent > 0 &&
-      `Endpoints without alerts: ${silent}. Their problems are notified too, unless routes exclude meta.alerts "none".`,
+      `Endpoints without alerts: ${silent}. Their problems are notified too, unless a route sends meta.alerts "none" to nobody.`,
     variables.size > 0 &&
       `The checking agents need "applied_checks: {allow: [env]}" and these variables: ${[...variables].sort().join(', ')}.`,
     texts.some((text) => text.includes('"tls_key_file":')) &&

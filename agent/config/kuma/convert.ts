@@ -5,6 +5,7 @@
 
 import { tryParseJson } from '../../../proto/parse/try-parse-json.ts';
 import { definitionKinds } from '../../../proto/schema/constants.ts';
+import { unroutedAdvice } from '../../../proto/schema/notify/audience.ts';
 import { isTimezone } from '../../../proto/schema/notify/hours.ts';
 import { toCompactYaml } from '../yaml-text.ts';
 import { maintenanceCommands } from './maintenance.ts';
@@ -116,7 +117,7 @@ function generalNotes(
     rows.some((row) => row.domain_expiry_notification) &&
       'rollcall warns before a certificate expires, but not before a domain does. Turn on the reminders of your registrar.',
     hasReceivers &&
-      `The receivers of a monitor also get its warnings, for example about a certificate, except PagerDuty. Failures of hosts, and of what you add later, go to ${defaults.join(', ') || 'nobody, and warnings about rollcall itself to all receivers'}. "Gets everything" in the form of a receiver changes that.`,
+      `The receivers of a monitor also get its warnings, for example about a certificate. ${defaults.length > 0 ? `Failures of hosts, and of what you add later, go to ${defaults.join(', ')}. "Gets everything" in the form of a receiver changes that` : `Before you apply the file, choose who hears of failed hosts, and of what you add later: ${unroutedAdvice}`}.`,
     rows.some((row) => row.description) &&
       'The description of a monitor becomes its notes, which are a part of its messages.',
     !hasReceivers && 'The file has no receiver, so nobody is notified. Add one on the web page.',

@@ -69,7 +69,7 @@ interface Context {
 export function checkNotify(tree: SourceObject, { complete }: Context, problems: Problems): void {
   const settings = settingsOf(tree);
   if (settings === null) return;
-  const report = (level: 'error' | 'warning', path: Path, message: string, suggestion = '') => {
+  const report = (level: 'error' | 'refusal' | 'warning', path: Path, message: string, suggestion = '') => {
     const fullPath = ['notify', ...path];
     const found = valueAt(tree, fullPath);
     problems[level](placeOfValue(tree, fullPath), pathInFile(found, fullPath), message, suggestion);

@@ -3,6 +3,7 @@
 import { ownValue } from '../../../proto/encoding/type-guards.ts';
 import { matchesGlob } from '../../../proto/parse/glob.ts';
 import type { ListedCheck } from '../../../proto/schema/lists.ts';
+import { ownersOfItem } from '../../../proto/wording/plain-words.ts';
 import type { ApiSilence } from '../../api/http/notify/silences-schemas.ts';
 
 interface Subject {
@@ -24,7 +25,7 @@ export function coversSubject(silence: ApiSilence, { node, site = '', check }: S
   return (
     matches(silence.Node, [node, site]) &&
     matches(silence.Service, [check?.ServiceID ?? '', check?.ServiceName ?? '']) &&
-    matches(silence.Check, [check?.ID ?? '', check?.Name ?? '']) &&
+    matches(silence.Check, [check?.ID ?? '', check?.Name ?? '', ...ownersOfItem(check?.ID ?? '')]) &&
     matches(silence.Tag, check?.Tags ?? []) &&
     Object.entries(silence.Labels).every(([name, pattern]) =>
       matches(pattern, [ownValue(check?.Labels ?? {}, name) ?? '', name === 'site' ? site : '']),

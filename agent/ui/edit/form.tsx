@@ -75,11 +75,10 @@ export function DefinitionForm({ form, opened, extra }: Props) {
   // Saving too early would leave out `default`.
   if (choice === undefined && isReceiver) return <form ref={element}>Loading …</form>;
   const hasDefault = isReceiver && choice;
-  const isDefault = !stored || choice?.Receivers.some(({ Name, Default }) => Default && Name === stored.Name);
   const base: Definition = { ...(stored?.Definition ?? form.initial) };
-  if (hasDefault) base.default ??= isDefault;
+  // Only the first receiver is surely meant for everything. For each further one, the form asks.
+  if (hasDefault && !stored && choice.Receivers.length === 0) base.default = true;
   const draft = withEdits(form, base, withKnownGroup(edits, base, groupNames));
-  if (hasDefault) draft.default ??= false;
   const keptKeys = stored ? keysWithoutField(form, base) : [];
   const body = { Kind: form.kind, Definition: draft };
   const fields = form.fields.filter(

@@ -22,9 +22,10 @@ const name: Field = {
 export const defaultField: Field = {
   label: 'Gets everything',
   keys: ['default'],
-  hint: 'All hosts and checks, and each website, device and cron job whose form does not turn it off. Otherwise it gets only what you choose in those forms.',
-  isCheckbox: true,
-  parse: () => true,
+  hint: 'Everything is all hosts and checks, and each website, device and cron job whose form does not turn it off. Choose No for a customer.',
+  choices: { '': 'Choose …', true: 'Yes', false: 'No, only what is chosen for it' },
+  isRequired: true,
+  parse: (text) => text === 'true',
 };
 
 const repeatField = (type: string): Field => ({

@@ -37,5 +37,5 @@ function isSameMessage(a: ApiNotification, b: ApiNotification): boolean {
 /** Returns the status whose icon shows what a notification has reported. Only a recovery is green. */
 export function statusOf({ Kind }: ApiNotification): string {
   if (['resolved', 'steady', 'quorum_back'].includes(Kind)) return 'passing';
-  return ['acknowledged', 'summary', 'partly_resolved', 'test'].includes(Kind) ? '' : 'failed';
+  return ['acknowledged', 'summary', 'partly_resolved', 'restored', 'test'].includes(Kind) ? '' : 'failed';
 }

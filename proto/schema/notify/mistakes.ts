@@ -2,19 +2,17 @@
  * Validates the rules that involve several keys of `notify`, for the files of a server and for
  * `rollcall apply`.
  */
+
 import type { Path } from '../../wording/key-path.ts';
 import { suggest } from '../../wording/suggest.ts';
+import { openByRoutes, openText, takesAll, unroutedAdvice, unroutedSeverity } from './audience.ts';
+import { findNeverMatching, findOverriddenByDefault, findUnusedKeys } from './route-mistakes.ts';
 import {
-  findNeverMatching,
-  findOverriddenByDefault,
-  findUnroutedKinds,
-  findUnusedKeys,
-} from './route-mistakes.ts';
-import {
-  defaultReceivers,
   type NotifyConfig,
   type NotifySettings,
+  nobody,
   notifyConfigOf,
+  receiversIn,
   writtenRoutes,
 } from './settings.ts';
 
@@ -38,7 +36,11 @@ export function reportNotifyMistakes(
   };
   checkNames(['on_quorum_loss'], settings.on_quorum_loss);
   for (const [index, route] of routes.entries()) {
-    checkNames(['routes', index, 'receiver'], route.receiver);
+    if (`${route.receiver}` !== nobody || names.includes(nobody))
+      checkNames(['routes', index, 'receiver'], route.receiver);
+    else
+      for (const key of Object.keys(route).filter((key) => key !== 'receiver' && key !== 'match'))
+        report('error', ['routes', index, key], `has no effect in a route to ${nobody}`);
     checkNames(['routes', index, 'escalate_to'], route.escalate_to);
     for (const [path, message] of findUnusedKeys(route)) report('error', ['routes', index, ...path], message);
   }
@@ -46,43 +48,45 @@ export function reportNotifyMistakes(
     if (complete && receivers.length === 0 && settings[key] !== undefined)
       report('error', [key], 'has no effect without receivers');
   }
-  if (settings.routes && settings.warnings_after && receivers.every((each) => each.default === undefined))
-    report(
-      'warning',
-      ['warnings_after'],
-      'applies only to the default routes, and no receiver has `default: true`',
-    );
   // Warn about receivers that no route uses. Ignore the default value of `on_quorum_loss` for this: if a
   // receiver is used only through that default, the operator probably forgot it in the routes.
-  if (routes.length > 0) checkRoutes(notifyConfigOf({ on_quorum_loss: [], ...settings }), datacenter, report);
+  const config = notifyConfigOf({ on_quorum_loss: [], ...settings });
+  if (routes.length > 0) checkRoutes(config, datacenter, report);
+  if (!complete) return;
+  const open = openByRoutes(config);
+  for (const name of open) report('refusal', ['receivers', names.indexOf(name)], openText(name));
+  const unrouted = open.length === 0 && unroutedSeverity(config);
+  if (unrouted)
+    report(
+      'refusal',
+      [settings.routes ? 'routes' : 'receivers'],
+      `nobody would hear of the ${unrouted === 'critical' ? 'failures' : 'warnings'} that no route takes: ${unroutedAdvice}`,
+    );
 }
 
-type Report = (level: 'error' | 'warning', path: Path, message: string, suggestion?: string) => void;
+/** With a `refusal`, the rules can be used, but must not be accepted as new ones. */
+type Report = (
+  level: 'error' | 'refusal' | 'warning',
+  path: Path,
+  message: string,
+  suggestion?: string,
+) => void;
 
 function checkRoutes(
   { routes, receivers, onQuorumLoss }: NotifyConfig,
   datacenter: string,
   report: Report,
 ): void {
-  for (const [index, route] of writtenRoutes(routes).entries()) {
+  const written = writtenRoutes(routes);
+  const getAll = receivers.flatMap((each) => (each.default ? each.name : []));
+  for (const [index, route] of written.entries()) {
     for (const [path, reason] of findNeverMatching(route, routes.slice(0, index), datacenter))
       report('error', ['routes', index, ...path], `can never match: ${reason}`);
-    for (const [path, message] of findOverriddenByDefault(
-      route,
-      writtenRoutes(routes),
-      defaultReceivers(routes),
-    ))
+    for (const [path, message] of findOverriddenByDefault(route, written, getAll))
       report('warning', ['routes', index, ...path], message);
   }
-  for (const kind of findUnroutedKinds(routes.filter((each) => each.receivers.length > 0))) {
-    const what = kind === 'node' ? 'a host that fails' : 'a critical check';
-    report(
-      'warning',
-      ['routes'],
-      `no route matches ${what}, so nobody would be told: give a receiver \`default: true\``,
-    );
-  }
-  const used = [...receiversIn(routes), ...onQuorumLoss];
+  if (!takesAll(written, 'critical')) return;
+  const used = [...receiversIn(written), ...onQuorumLoss];
   for (const [index, { name, default: isDefault }] of receivers.entries()) {
     // With `default: false`, a receiver is meant for the definitions that name it.
     if (isDefault === undefined && !used.includes(name))
@@ -90,11 +94,6 @@ function checkRoutes(
   }
 }
 
-/** Returns the names of the receivers that these routes notify, including escalations. */
-export function receiversIn(routes: NotifyConfig['routes']): string[] {
-  return routes.flatMap((each) => [...each.receivers, ...(each.escalation?.receivers ?? [])]);
-}
-
-export function unroutedText(name: string): string {
-  return `no route names "${name}": it is told only of the definitions that have it in \`receivers\`. With \`default: true\`, it gets everything`;
+function unroutedText(name: string): string {
+  return `no route names "${name}", and the routes leave no failure for it. With \`default: true\`, it gets everything`;
 }

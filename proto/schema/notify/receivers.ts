@@ -71,7 +71,7 @@ const common = {
     .boolean('must be true or false')
     .optional()
     .describe(
-      'Whether the receiver gets the default routes, after any routes that name it. Default: only while there are no `routes`.',
+      'With `true`, the receiver gets everything. With `false`, it gets only what names it. Without the key, it gets what no route takes; that is refused if it leaves open what a receiver is to get.',
     ),
   repeat: text((value) => {
     const parsed = parseDuration(value);
@@ -79,7 +79,7 @@ const common = {
   }, 'must be a duration of at least 1m, such as "4h", or never')
     .optional()
     .describe(
-      'Interval at which a critical problem is repeated until it ends or is acknowledged, or `never`. The `repeat` of a route wins. Default: 24h by the default routes, except for the types `pagerduty`, `alertmanager`, `webhook` and `exec`.',
+      'Interval at which a critical problem is repeated until it ends or is acknowledged, or `never`. The `repeat` of a route wins. Default: 24h, except for the types `pagerduty`, `alertmanager`, `webhook` and `exec`.',
     ),
   timeout: timeout
     .optional()

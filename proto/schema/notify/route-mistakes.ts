@@ -46,19 +46,28 @@ export function* findNeverMatching(
   const first = receivers.map((name) =>
     earlier.findIndex((each) => each.receivers.includes(name) && includesAll(each, route)),
   );
-  if (!first.includes(-1))
+  const toNobody = earlier.findIndex((each) => each.receivers.length === 0 && includesAll(each, route));
+  if (toNobody >= 0) yield [[], `routes[${toNobody}] sends all of it to nobody, so put that route later`];
+  else if (first.length > 0 && !first.includes(-1))
     yield [[], `routes[${first[0]}] sends all of it to ${receivers.join(' and ')}, and the first route wins`];
 }
 
 /**
  * Yields what a written route cannot do, because the default routes send its critical problems to the same
- * receiver anyway. `written` are all written routes, and `defaults` the receivers of the default routes.
+ * receiver anyway. `written` are all written routes, and `defaults` the receivers that get everything.
  */
 export function* findOverriddenByDefault(
   route: RouteConfig,
   written: readonly RouteConfig[],
   defaults: readonly string[],
 ): Iterable<RouteError> {
+  if (route.receivers.length === 0) {
+    const first = written.findIndex((each) => includesAll(each, route));
+    if (written[first] !== route && first >= 0)
+      yield [[], `routes[${first}] sends all of it anyway: put the route to nobody before that one`];
+    for (const name of fieldsOf(route.match).length === 0 ? defaults : [])
+      yield [[], `without a match, this route also stops the default routes of "${name}"`];
+  }
   if (route.match.severity?.includes('critical') === false) return;
   // An earlier route for the same problems, such as one with a `delay`, takes the place of the default route.
   const isToldAnyway = (name: string) =>
@@ -73,18 +82,6 @@ export function* findOverriddenByDefault(
   const isUseless = route.hours !== null || route.match.severity?.includes('warning') === false;
   for (const name of onlySelects && isUseless ? route.receivers.filter(isToldAnyway) : [])
     yield [['receiver'], `"${name}" gets all critical problems at all hours, ${advice}`];
-}
-
-/**
- * Returns the kinds of failure that no route can match. For example, routes that all select by label never
- * match a failed host, because only checks have labels.
- */
-export function findUnroutedKinds(routes: readonly RouteConfig[]): Array<'node' | 'check'> {
-  const canMatch = (kind: string, { match }: RouteConfig) =>
-    (match.kind?.includes(kind) ?? true) &&
-    (match.severity?.includes('critical') ?? true) &&
-    kindError(kind, match) === null;
-  return (['node', 'check'] as const).filter((kind) => !routes.some((route) => canMatch(kind, route)));
 }
 
 /** Returns the names in the routes that the catalog should have. */

@@ -34,10 +34,18 @@ export interface RouteMatch {
   readonly meta?: Readonly<Record<string, readonly string[]>>;
 }
 
+/** As the `receiver` of a route, this chooses silence, unless a receiver has that name. */
+export const nobody = 'nobody';
+
 export interface RouteConfig {
+  /** A written route without receivers sends to nobody. */
   readonly receivers: readonly string[];
   /** Only a default route has this: the receivers that it also notifies if a definition names them. */
   readonly nameable?: readonly string[];
+  /** The `receivers` of a default route that get only what no written route takes. */
+  readonly ofRest?: readonly string[];
+  /** Set for a default route that applies only to what no earlier route sends to anybody. */
+  readonly isLastResort?: true;
   /** The days and hours in which the route applies, or null if it always applies. */
   readonly hours: RouteHours | null;
   readonly match: RouteMatch;
@@ -81,6 +89,8 @@ export interface NotifyConfig {
   readonly heartbeat: { readonly url: string; readonly intervalMs: number } | null;
   /** Receivers that the servers notify directly when they have lost their quorum. */
   readonly onQuorumLoss: readonly string[];
+  /** Set if `on_quorum_loss` is written. */
+  readonly hasQuorumList?: true;
 }
 
 /** How many failures must happen at about the same time to be notified together as one outage. */
@@ -147,7 +157,7 @@ const match = z
 
 const route = z.strictObject({
   receiver: texts.describe(
-    'Name of the receiver that is notified of the matching problems, or a list of names.',
+    'Name of the receiver that is notified of the matching problems, or a list of names. With `nobody`, the later routes and the default routes do not send these problems.',
   ),
   hours: textsFor(
     parseTimeRange,
@@ -184,7 +194,7 @@ const route = z.strictObject({
   repeat: duration(60_000, '1m')
     .optional()
     .describe(
-      'Repeat the notification at this interval until the problem ends or is acknowledged. Default: for a critical problem the `repeat` of the receiver, and otherwise never.',
+      'Repeat the notification at this interval until the problem ends or is acknowledged. Default: for a critical problem the `repeat` of the receiver, which is 24h for people, and otherwise never.',
     ),
   resolved: z.boolean().optional().describe('Also notify the end of the problem. Default: true.'),
   flapping: z
@@ -226,13 +236,13 @@ export const notifySchema = z
     routes: z
       .array(route)
       .describe(
-        'The rules that say which receivers are notified of which problems. If several matching routes name the same receiver, the first of them applies. The default routes follow them, for the receivers with `default: true` and for those that a definition names in `receivers`. The default routes send all critical problems, and the warnings of built-in checks that mean incomplete monitoring, such as `_agent_sync`. Other warnings are sent after `warnings_after`.',
+        'The rules that say which receivers are notified of which problems. If several matching routes name the same receiver, the first of them applies. What no route takes goes by the default routes. These also notify the receivers with `default: true`, and those that a definition names in `receivers`. They send all critical problems, and the warnings of built-in checks that mean incomplete monitoring, such as `_agent_sync`. Other warnings are sent after `warnings_after`.',
       ),
     warnings_after: z
       .string(warningsAfterRule)
       .refine((text) => text === 'never' || (parseDuration(text).ok && ms(text) >= 0), warningsAfterRule)
       .describe(
-        'The default routes send a warning that has lasted this long, except to receivers of the type `pagerduty`, and repeat it every week. `never` turns that off. Default: 15m.',
+        'The default routes send a warning that has lasted this long, and repeat it every week. A receiver of the type `pagerduty` gets it only if no other does. `never` turns that off. Default: 15m.',
       ),
     timezone: timezone.describe(
       'Time zone of the cluster: of the times in messages, and of every schedule that names none. Default: that of the first server.',
@@ -288,15 +298,18 @@ export const pageUrlOf = (given = '') => given.trim().replace(/(?<!\/)\/ui([/?#]
 /** Converts already validated `notify` settings to a `NotifyConfig`, and fills in the defaults. */
 export function notifyConfigOf(settings: NotifySettings): NotifyConfig {
   const { receivers = [], outage = {}, heartbeat, warnings_after: after } = settings;
-  const written = settings.routes?.map((each) => withReminders(routeOf(each), receivers));
-  const defaults = receivers.filter((each) => each.default ?? written === undefined).map(({ name }) => name);
+  const isNobody = ({ receiver }: Route) =>
+    `${receiver}` === nobody && receivers.every(({ name }) => name !== nobody);
+  const written = settings.routes?.map((each) =>
+    withReminders(routeOf(isNobody(each) ? { ...each, receiver: [] } : each), receivers),
+  );
   const general = receivers.filter((each) => each.default !== false);
   const ofServers = (general.length > 0 ? general : receivers).map(({ name }) => name);
   const warningsAfterMs = after === undefined || after === 'never' ? after : ms(after);
   return {
     pageUrl: pageUrlOf(settings.page_url),
     receivers,
-    routes: [...(written ?? []), ...defaultRoutesTo(receivers, defaults, warningsAfterMs)],
+    routes: [...(written ?? []), ...defaultRoutesTo(receivers, written, warningsAfterMs)],
     ...(settings.routes === undefined && { hasDefaultRoutes: true }),
     ...(warningsAfterMs !== undefined && { warningsAfterMs }),
     templates: definedOnly(settings.templates ?? {}),
@@ -309,6 +322,7 @@ export function notifyConfigOf(settings: NotifySettings): NotifyConfig {
     heartbeat:
       heartbeat === undefined ? null : { url: heartbeat.url, intervalMs: ms(heartbeat.interval ?? '1m') },
     onQuorumLoss: listOf(settings.on_quorum_loss ?? ofServers),
+    ...(settings.on_quorum_loss !== undefined && { hasQuorumList: true }),
   };
 }
 
@@ -317,9 +331,19 @@ export function writtenRoutes(routes: readonly RouteConfig[]): RouteConfig[] {
   return routes.filter(({ nameable }) => nameable === undefined);
 }
 
-/** Returns the names of the receivers that get the default routes. */
+/** Returns the names of the receivers that get the default routes, for everything or for the rest. */
 export function defaultReceivers(routes: readonly RouteConfig[]): readonly string[] {
   return routes.find(({ nameable }) => nameable)?.receivers ?? [];
+}
+
+/** Returns the names of the receivers that get the default routes only for what no written route takes. */
+export function restReceivers(routes: readonly RouteConfig[]): readonly string[] {
+  return routes.find(({ nameable }) => nameable)?.ofRest ?? [];
+}
+
+/** Returns the names of the receivers that these routes notify, including escalations. */
+export function receiversIn(routes: readonly RouteConfig[]): string[] {
+  return routes.flatMap((each) => [...each.receivers, ...(each.escalation?.receivers ?? [])]);
 }
 
 /**
@@ -335,52 +359,57 @@ export function reminderIntervalMs({ routes }: Pick<NotifyConfig, 'routes'>, rec
   return written?.repeatMs ?? own?.[1] ?? Infinity;
 }
 
-/** Returns the default routes, which notify `defaults` of everything. docs/reference/notifications.md prints them. */
+/** Returns the default routes, which docs/reference/notifications.md prints. */
 function defaultRoutesTo(
   receivers: readonly ReceiverConfig[],
-  defaults: readonly string[],
+  written: readonly RouteConfig[] | undefined,
   warningsAfterMs?: number | 'never',
 ): RouteConfig[] {
   const all = receivers.map(({ name }) => name);
-  const critical = withReminders(routeOf(criticalRouteTo(all)), receivers, '24h');
-  return [critical, ...warningRoutesTo(receivers, warningsAfterMs).map(routeOf)].map((each) => ({
+  // One of several receivers that a route names may be a customer's, so it gets no more unless it says so.
+  const routed = receivers.length > 1 ? receiversIn(written ?? []) : [];
+  const defaults = receivers.filter((each) => each.default ?? !routed.includes(each.name));
+  const ofRest = defaults.flatMap((each) => (written && each.default === undefined ? each.name : []));
+  const routes = [
+    withReminders(routeOf(criticalRouteTo(all)), receivers),
+    ...[...urgentWarningRoutesTo(all), claimedNamesRouteTo(all)].map(routeOf),
+    ...lastingWarningRoutesTo(receivers, warningsAfterMs),
+  ];
+  return routes.map((each) => ({
     ...each,
-    receivers: each.receivers.filter((name) => defaults.includes(name)),
+    receivers: defaults.flatMap(({ name }) => (each.receivers.includes(name) ? name : [])),
     nameable: each.receivers,
+    ...(ofRest.length > 0 && { ofRest }),
   }));
 }
 
-/** Adds the `repeat` of each receiver. `forPeople` applies to a receiver without one, unless it is a program. */
-function withReminders(
-  route: RouteConfig,
-  receivers: readonly ReceiverConfig[],
-  forPeople = 'never',
-): RouteConfig {
+/** Adds the `repeat` of each receiver. Without one, people are reminded daily, and programs never. */
+function withReminders(route: RouteConfig, receivers: readonly ReceiverConfig[]): RouteConfig {
+  const names = receiversIn([route]);
   const reminders = receivers.flatMap((each) => {
-    const repeat = each.repeat ?? (isForPeople(each) ? forPeople : 'never');
-    return repeat === 'never' ? [] : [[each.name, ms(repeat)] as const];
+    const repeat = each.repeat ?? (isForPeople(each) ? '24h' : 'never');
+    return repeat === 'never' || !names.includes(each.name) ? [] : [[each.name, ms(repeat)] as const];
   });
   return reminders.length === 0 ? route : { ...route, reminders };
 }
 
-/** Returns the default routes for warnings, as they are written in a file. */
-function warningRoutesTo(
+function lastingWarningRoutesTo(
   receivers: readonly ReceiverConfig[],
   warningsAfterMs: number | 'never' = 15 * 60_000,
-): Route[] {
-  const all = receivers.map(({ name }) => name);
-  const routes = [...urgentWarningRoutesTo(all), claimedNamesRouteTo(all)];
-  // A warning must not wake anybody up.
-  const receiver = receivers.filter(({ type }) => type !== 'pagerduty').map(({ name }) => name);
-  if (warningsAfterMs === 'never') return routes;
+): RouteConfig[] {
+  if (warningsAfterMs === 'never') return [];
   // Hosts run the same check up to a minute apart. The message waits for them during the last minute of the
   // 15, so that one fault on many hosts is one message.
   const group_wait = warningsAfterMs >= 5 * 60_000 ? '1m' : '5s';
   const delay = formatDuration(Math.max(0, warningsAfterMs - ms(group_wait)));
-  return [
-    ...routes,
-    { receiver, match: { severity: 'warning' }, delay, group: 'check', group_wait, repeat: '168h' },
-  ];
+  const routeTo = (isPager: boolean) => {
+    const receiver = receivers.flatMap(({ name, type }) => ((type === 'pagerduty') === isPager ? name : []));
+    const match = { severity: 'warning' } as const;
+    return routeOf({ receiver, match, delay, group: 'check', group_wait, repeat: '168h' });
+  };
+  // A warning should wake nobody up, but that is better than one that nobody hears of.
+  const toPagers = { ...routeTo(true), isLastResort: true as const };
+  return [routeTo(false), ...(toPagers.receivers.length > 0 ? [toPagers] : [])];
 }
 
 /** Returns the default routes that send at once. They also decide which problems have `alert.*` events. */
@@ -409,9 +438,14 @@ function urgentWarningRoutesTo(all: string[]): Route[] {
  */
 export function comparedRoutesOf(config: NotifyConfig): readonly RouteConfig[] {
   const all = config.receivers.map(({ name }) => name);
-  return config.hasDefaultRoutes
-    ? [criticalRouteTo(all), ...originalWarningRoutesTo(all), claimedNamesRouteTo(all)].map(routeOf)
-    : writtenRoutes(config.routes);
+  if (config.hasDefaultRoutes)
+    return [criticalRouteTo(all), ...originalWarningRoutesTo(all), claimedNamesRouteTo(all)].map(routeOf);
+  const reminders = config.receivers.flatMap(({ name, repeat = 'never' }) =>
+    repeat === 'never' ? [] : [[name, ms(repeat)] as const],
+  );
+  return writtenRoutes(config.routes).map(({ reminders: _, ...route }) =>
+    reminders.length === 0 ? route : { ...route, reminders },
+  );
 }
 
 /** Returns the default routes for warnings that `comparedRoutesOf` includes. Add new ones to the callers. */

@@ -6,6 +6,7 @@
 import { ExpectedError } from '../../../proto/errors.ts';
 import type { Work } from '../../../proto/runtime/slices/scheduler.ts';
 import { destinationName } from '../../../proto/schema/notify/applied.ts';
+import { openText } from '../../../proto/schema/notify/audience.ts';
 import { namesInRoutes } from '../../../proto/schema/notify/route-mistakes.ts';
 import type { NotifyConfig, NotifySettings, RouteConfig } from '../../../proto/schema/notify/settings.ts';
 import type { Rerouted } from '../../../proto/schema/rpc/applied.ts';
@@ -24,10 +25,11 @@ import {
   type Losses,
   lossTexts,
   namesIn,
+  openReceivers,
   placeOf,
   type Rules,
+  receiversRefusal,
   storedDefinitions,
-  unknownReceiverText,
 } from './who-is-told.ts';
 
 const listedMax = 100;
@@ -110,29 +112,35 @@ export function* findUnknownNames(
 }
 
 /**
- * Throws BAD_REQUEST if a definition would name a receiver that `after` does not have. A stored name that is
- * already unknown stops no other change.
+ * Throws BAD_REQUEST if a definition would name a receiver that `after` does not have, or for which it leaves
+ * open what that is to get. A stored name that already has such a fault stops no other change.
  */
 export function* requireNamedReceivers(
   state: Readonly<State>,
-  { given, removed }: Plan,
+  { given, removed }: Pick<Plan, 'given' | 'removed'>,
   before: Rules,
   after: Rules,
 ): Work<void> {
   const counts = { fleet_checks: 0, targets: 0, cron_jobs: 0 };
   for (const { kind, definition } of given) {
     const at = `${kind}[${counts[kind]++}].receivers`;
-    const text = unknownReceiverText(definition, after);
+    const text = receiversRefusal(definition, after);
     if (text !== null) throw new ExpectedError('BAD_REQUEST', `${at}: ${text}`);
   }
   const gone = new Set([...removed, ...given.map((each) => each.before)]);
   const left = new Set(after.receivers.map(({ name }) => name));
-  for (const [row, definition] of yield* storedDefinitions(state)) {
+  const stored = yield* storedDefinitions(state);
+  for (const [row, definition] of stored) {
     const name = namesIn(definition).find(
       (each) => !left.has(each) && before.receivers.some((old) => old.name === each),
     );
     if (name !== undefined && !gone.has(row)) throw stillNamed(placeOf(row), name, row.isFromPage);
   }
+  const kept = [...stored].flatMap(([row, definition]) => (gone.has(row) ? [] : definition));
+  const wasOpen = openReceivers(before, kept);
+  const open = openReceivers(after, kept).find((name) => !wasOpen.includes(name));
+  if (open !== undefined)
+    throw new ExpectedError('BAD_REQUEST', `a definition names "${open}", so ${openText(open)}`);
 }
 
 /** Returns the error for the removal of a receiver that `place` names. */
@@ -154,7 +162,7 @@ export function lossWarnings(
   const texts = lossTexts({ ...losses, added: [] });
   if (!prune && losses.receivers.length + losses.definitions.length > 0) {
     const advice =
-      'If that is intended, apply all your files with --prune. Otherwise start from what `rollcall export` prints, because `routes` and `receivers` replace the stored lists. A receiver with `default: true` keeps the default routes beside written ones';
+      'If that is intended, apply all your files with --prune. Otherwise start from what `rollcall export` prints, because `routes` and `receivers` replace the stored lists';
     if (!dryRun)
       throw new ExpectedError('BAD_REQUEST', `nothing was applied: ${texts.join('; ')}. ${advice}`);
     texts.push(`this change will be refused. ${advice}`);
@@ -204,8 +212,6 @@ export function serverWarningsOf(
       throw nobodyNotified(reason, answers[0]?.refused[0]?.[1] ?? 'apply the receivers too');
     warnings.push(`nobody is notified, because ${reason}`);
   }
-  if (block.routes?.length === 0 && receivers.every((each) => each.default === undefined))
-    warnings.push('notify.routes: is empty, so no problem of a host or check is notified');
   if (current?.heartbeat && block.heartbeat === undefined)
     warnings.push('the heartbeat stops, because the applied rules have no notify.heartbeat');
   return warnings;

@@ -88,7 +88,9 @@ export function planNotify(
   const warnings = keptZone ? [`notify.routes: a route ${keptZoneText(keptZone)}`] : [];
   reportNotifyMistakes(block, { complete: true, datacenter }, (level, path, message, suggestion) => {
     const text = suggestion ? `${message}; did you mean "${suggestion}"?` : message;
-    if (level === 'error') throw invalid(path, text);
+    // Stored rules that would be refused today stop no change of another key, such as the heartbeat.
+    if (level === 'error' || (level === 'refusal' && (given.receivers || given.routes)))
+      throw invalid(path, text);
     warnings.push(`${formatPath(['notify', ...path])}: ${text}`);
   });
   const ofPageParts = partsOf(unpruned);

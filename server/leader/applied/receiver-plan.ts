@@ -6,11 +6,11 @@ import { isRecord } from '../../../proto/encoding/type-guards.ts';
 import { ExpectedError } from '../../../proto/errors.ts';
 import { definitionKinds } from '../../../proto/schema/constants.ts';
 import { destinationRights, findAppliedError } from '../../../proto/schema/notify/applied.ts';
-import { receiversIn, unroutedText } from '../../../proto/schema/notify/mistakes.ts';
 import {
   type NotifySettings,
   notifyConfigOf,
   type ReceiverConfig,
+  receiversIn,
 } from '../../../proto/schema/notify/settings.ts';
 import type { AppliedChange } from '../../../proto/schema/rpc/applied.ts';
 import type { NotifyFindings } from '../../../proto/schema/rpc/notify.ts';
@@ -128,11 +128,7 @@ export function planReceiver(
   const others = (stored.receivers ?? []).map((each) => (each.name === name ? receiver : each));
   const block = { ...stored, receivers: seen === null ? [...others, receiver] : others };
   requireStorable(block, state.level);
-  const isRouted = receiver.default !== undefined || receiversIn(notifyConfigOf(block).routes).includes(name);
-  const warnings = [
-    ...(isRouted ? [] : [unroutedText(name)]),
-    ...serverWarningsOf({ receivers: [receiver] }, null, answers),
-  ];
+  const warnings = serverWarningsOf({ receivers: [receiver] }, null, answers);
   return { after: state.appliedRevision, block, changes: receiverChanges(state, block, [name]), warnings };
 }
 

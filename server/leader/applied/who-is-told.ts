@@ -7,14 +7,17 @@ import { isReservedCheckId } from '../../../proto/schema/built-in-checks.ts';
 import type { Dependency } from '../../../proto/schema/check-labels.ts';
 import { definitionKindNames, definitionKinds } from '../../../proto/schema/constants.ts';
 import type { AppliedDefinitions, DefinitionKind } from '../../../proto/schema/definitions/applied.ts';
-import { receiversIn } from '../../../proto/schema/notify/mistakes.ts';
+import { openIfNamed, openText } from '../../../proto/schema/notify/audience.ts';
 import {
   defaultReceivers,
   type NotifyConfig,
   type RouteConfig,
+  receiversIn,
+  restReceivers,
+  writtenRoutes,
 } from '../../../proto/schema/notify/settings.ts';
 import type { Subject } from '../../notify/decide/routing/route-match.ts';
-import { recipientsOf } from '../../notify/decide/routing/routing.ts';
+import { isSentToNobody, recipientsOf } from '../../notify/decide/routing/routing.ts';
 import { receiverHint } from '../../notify/deliver/sample.ts';
 import { destinationOf } from '../../notify/records/renamed-receivers.ts';
 import { agentNodes } from '../../state/fsm/applied/definitions.ts';
@@ -30,7 +33,7 @@ import { cronCheckName, type Plan } from './plan.ts';
 
 type Definition = AppliedDefinitions[DefinitionKind];
 type Changes = Pick<Plan, 'given' | 'removed'>;
-export type Rules = Pick<NotifyConfig, 'receivers' | 'routes'>;
+export type Rules = Pick<NotifyConfig, 'receivers' | 'routes' | 'warningsAfterMs'>;
 
 export const noRules: Rules = { receivers: [], routes: [] };
 const listedMax = 100;
@@ -58,6 +61,21 @@ export function unknownReceiverText(definition: Definition, { receivers }: Rules
     : `there is no receiver "${unknown}": ${receiverHint(unknown, receivers)}`;
 }
 
+/** Says why the `receivers` of a definition cannot be stored with these rules. Returns null if they can. */
+export function receiversRefusal(definition: Definition, rules: Rules): string | null {
+  if (!definition.receivers?.length) return null;
+  const [open] = openReceivers(rules, [definition]);
+  return unknownReceiverText(definition, rules) ?? (open === undefined ? null : openText(open));
+}
+
+/** Returns the receivers that these definitions name, although they get everything without having said so. */
+export function openReceivers(rules: Rules, definitions: Iterable<Definition>): string[] {
+  const named = new Set([...definitions].flatMap(({ receivers = [] }) => receivers));
+  return rules.receivers.some((each) => each.default === undefined && named.has(each.name))
+    ? openIfNamed(rules).filter((name) => named.has(name))
+    : [];
+}
+
 export function placeOf({ kind, name, isFromPage }: AppliedRow): string {
   return `the ${definitionKindNames[kind]} "${name}" ${isFromPage ? 'of the web page' : 'in an applied file'}`;
 }
@@ -78,8 +96,12 @@ export function shareText(name: string, { routes }: Rules, definitions: Map<Appl
     counts.set(noun, (counts.get(noun) ?? 0) + 1);
   }
   const parts = [...counts].map(([noun, count]) => `${count} ${noun}${count === 1 ? '' : 's'}`);
-  if (isDefault) return parts.length === 0 ? 'everything' : `everything except ${parts.join(', ')}`;
-  return [...parts, ...(receiversIn(routes).includes(name) ? ['what its routes match'] : [])].join(', ');
+  const routed = receiversIn(writtenRoutes(routes)).includes(name) ? ['what its routes match'] : [];
+  if (!isDefault) return [...parts, ...routed].join(', ');
+  const all = restReceivers(routes).includes(name)
+    ? [...routed, 'what no route takes'].join(', and ')
+    : 'everything';
+  return parts.length === 0 ? all : `${all} except ${parts.join(', ')}`;
 }
 
 /** Describes each check of a definition for routes. For a fleet check, one of its hosts stands for all. */
@@ -100,8 +122,11 @@ export function subjectsOf(state: Readonly<State>, definition: Definition, datac
   return checks.map(({ id, name, labels = {} }) => ({ ...ofNode, check: id, checkName: name, labels }));
 }
 
+/** A route to nobody is a choice, about which nobody needs a warning. */
 function reachesNobody(routes: readonly RouteConfig[], subject: Subject): boolean {
-  return recipientsOf(routes, subject, 'critical').length === 0;
+  return (
+    recipientsOf(routes, subject, 'critical').length === 0 && !isSentToNobody(routes, subject, 'critical')
+  );
 }
 
 /** Describes the failure of a host for routes. One that was registered over HTTP fails through its checks. */

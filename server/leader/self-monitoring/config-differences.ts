@@ -14,7 +14,15 @@ const receiverPrefix = 'receiver ';
 
 export function digestsOf(config: NotifyConfig | null): NotifyDigests {
   if (config === null || (config.receivers.length === 0 && config.heartbeat === null)) return {};
-  const { receivers, pageUrl, onQuorumLoss, hasDefaultRoutes: _, warningsAfterMs, ...others } = config;
+  const {
+    receivers,
+    pageUrl,
+    onQuorumLoss,
+    hasDefaultRoutes: _,
+    hasQuorumList: __,
+    warningsAfterMs,
+    ...others
+  } = config;
   const parts: Record<string, unknown> = { ...others, page_url: pageUrl, on_quorum_loss: onQuorumLoss };
   parts.routes = comparedRoutesOf(config);
   if (warningsAfterMs !== undefined) parts.warnings_after = warningsAfterMs;

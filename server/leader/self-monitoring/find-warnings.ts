@@ -6,12 +6,14 @@
 import type { ServerId } from '../../../proto/raft/raft.ts';
 import { freeBytesMin } from '../../../proto/runtime/store/free-space.ts';
 import { shortenedText } from '../../../proto/schema/bounded.ts';
+import { generalReceivers, unroutedAdvice, unroutedSeverity } from '../../../proto/schema/notify/audience.ts';
 import type { ReceiverConfig } from '../../../proto/schema/notify/settings.ts';
 import { memberWithId } from '../../gossip-view.ts';
 import type { Delivery } from '../../notify/deliver/delivery.ts';
 import type { NotifyTask } from '../../notify/leader-task.ts';
 import { findingTexts } from '../../notify/rules.ts';
 import { findOpenWarning, type WarningDraft } from '../../state/fsm/cluster/server-warnings.ts';
+import { unroutedSubject } from '../../state/fsm/problems/servers.ts';
 import type { LeaderContext } from '../context.ts';
 import { failureTolerance } from '../server-health.ts';
 import type { Uplink } from '../targets/uplink.ts';
@@ -50,6 +52,7 @@ export function findWarnings(context: MonitorContext): WarningDraft[] {
     ]),
     ...receivers.map(({ name }) => deliveryWarning(context, name, receivers)),
     notifyWarning(context),
+    unroutedWarning(context),
     remoteWarning(context),
     uplinkWarning(context),
     ...(leader.state().appliedNotify === '' ? configWarnings(context) : appliedWarnings(context)),
@@ -87,8 +90,6 @@ function diskWarning(leader: LeaderContext, id: ServerId, { space }: ProbeResult
   return { ...draft, output };
 }
 
-const rejectedAdvice = ' If the same address works again, send the rejected messages from that page.';
-
 function deliveryWarning(
   { leader, delivery, notifyTask, uplink }: MonitorContext,
   name: string,
@@ -113,13 +114,23 @@ function deliveryWarning(
   const isRejected = lastFailure?.kind === 'rejected';
   // Leave out the reason, because it quotes the receiver's response, which only tokens with `operator:read`
   // may see.
-  const output = `Notifications cannot be delivered to the receiver ${name}. The page Notifications or \`rollcall notify status\` shows the reason.${isRejected ? rejectedAdvice : ''}`;
+  const output = `Notifications cannot be delivered to the receiver ${name}. The page Notifications or \`rollcall notify status\` shows the reason.`;
   // A receiver with `default: false` may be a customer's chat, so it is told only if no other is left. If the
   // failing receiver is reachable and only rejected a message, it may accept this one.
   const others = all.filter((each) => each.name !== name);
-  const general = others.filter((each) => each.default !== false || draft.receivers.includes(each.name));
-  const receivers = (general.length > 0 ? general : others).map((each) => each.name);
-  return { ...draft, output, receivers: isRejected ? [...receivers, name] : receivers };
+  const usual = others.filter((each) => each.default !== false || draft.receivers.includes(each.name));
+  const general = generalReceivers(leader.notify.config()!);
+  const chosen = [usual, others.filter((each) => general.has(each.name))];
+  const told =
+    chosen.find((list) => list.some((each) => general.has(each.name))) ?? (usual.length > 0 ? usual : others);
+  const receivers = told.map((each) => each.name);
+  const lastedMs = Math.floor(leader.clock.nowMs() - sinceMs);
+  return {
+    ...draft,
+    output,
+    receivers: isRejected ? [...receivers, name] : receivers,
+    ...(leader.state().level >= 8 && { lastedMs }),
+  };
 }
 
 function notifyWarning({ leader, notifyTask }: MonitorContext): WarningDraft | null {
@@ -127,6 +138,16 @@ function notifyWarning({ leader, notifyTask }: MonitorContext): WarningDraft | n
   if (notifyTask.stalledMs < notifyStuckMs) return null;
   const output = `The leader ${draft.node} records problems but does not notify them. See its log, and run \`rollcall operator raft transfer-leader\`.`;
   return { ...draft, output };
+}
+
+/** Such rules are refused, but stored ones, or the removal of a receiver, can leave nobody for the rest. */
+function unroutedWarning({ leader }: MonitorContext): WarningDraft | null {
+  const config = leader.notify.config();
+  const severity = config && unroutedSeverity(config);
+  if (!severity) return null;
+  const { isOpen: _, ...draft } = draftOf(leader, 'config', unroutedSubject(severity), leader.id);
+  const output = `Some ${severity === 'critical' ? 'failures' : 'warnings'} reach nobody, because no receiver gets what no route takes. In the rules, ${unroutedAdvice}.`;
+  return { ...draft, output, receivers: config.receivers.map(({ name }) => name) };
 }
 
 function remoteWarning({ leader }: MonitorContext): WarningDraft | null {

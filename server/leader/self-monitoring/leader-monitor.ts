@@ -8,6 +8,8 @@ import type { ReceiverStatus } from '../../../proto/rpc/rpc.ts';
 import { runSliced } from '../../../proto/runtime/slices/scheduler.ts';
 import { every } from '../../../proto/runtime/tasks/tasks.ts';
 import { destinationName } from '../../../proto/schema/notify/applied.ts';
+import { generalReceivers } from '../../../proto/schema/notify/audience.ts';
+import { notifyConfigOf } from '../../../proto/schema/notify/settings.ts';
 import { Delivery } from '../../notify/deliver/delivery.ts';
 import type { NotifyTask } from '../../notify/leader-task.ts';
 import {
@@ -19,6 +21,7 @@ import {
 import type { LeaderContext } from '../context.ts';
 import type { CursorLeases } from '../cursor-leases.ts';
 import { findWarnings, type MonitorContext } from './find-warnings.ts';
+import { findMaintenanceWarning } from './forgotten-maintenance.ts';
 import { sendHeartbeats } from './heartbeat.ts';
 import { findLimitWarnings } from './limit-warnings.ts';
 import { ProgressProbes } from './progress-probes.ts';
@@ -59,8 +62,10 @@ export function startLeaderMonitor(
 ): LeaderMonitor {
   const startMs = leader.clock.nowMs();
   const probes = new ProgressProbes(leader);
-  const delivery = new Delivery(leader, probes);
-  const sender = new WarningSender(leader, delivery, signal);
+  const delivery = new Delivery(leader, probes, (name) =>
+    notifyTask.withDecider(({ deliveries }) => deliveries.noteRecovery(name)),
+  );
+  const sender = new WarningSender(leader, delivery, notifyTask, signal);
   const context = { leader, probes, delivery, notifyTask, uplink };
   const inherited = new Set(openWarnings(leader.state()).map(({ output }) => output));
   void probes.run(signal);
@@ -80,7 +85,7 @@ export function startLeaderMonitor(
     await recordCursorWaits(leader, cursors);
     const ofSubscribers = findSubscriberWarnings(leader, cursors, leader.clock.nowMs() - startMs);
     const ofMembers = findMemberWarning(leader, leader.clock.nowMs() - startMs);
-    const ofServers = findWarnings(context);
+    const ofServers = [...findWarnings(context), ...findMaintenanceWarning(leader)];
     // Log the configuration warnings of earlier terms that still apply, so that if this leader has no receivers,
     // its own log says why nobody is notified.
     for (const { kind, output } of ofServers) {
@@ -147,14 +152,16 @@ function forgetOldFailures({ leader, delivery, notifyTask }: MonitorContext): vo
 
 /**
  * Whether the leader can still reach a person. False while the notification task is stuck, or while a
- * receiver or subscriber is failing and no receiver has been told about that.
+ * receiver or subscriber is failing and no receiver has been told about that. A customer's chat does not count.
  */
 function canNotify(context: MonitorContext): boolean {
-  const isUntold = ({ kind, receivers }: ServerWarning) =>
-    kind === 'subscriber' && receivers.every(({ sent }) => sent === 0);
-  if (openWarnings(context.leader.state()).some(isUntold)) return false;
-  return findWarnings(context).every((warning) => {
-    if (warning.kind !== 'delivery') return warning.kind !== 'notify';
-    return findOpenWarning(context.leader.state(), warning)?.receivers.some(({ sent }) => sent > 0) ?? false;
-  });
+  const { state, notify } = context.leader;
+  const isTold = (warning: ServerWarning | undefined) =>
+    warning?.receivers.some(
+      ({ name, sent }) => sent > 0 && generalReceivers(notify.config() ?? notifyConfigOf({})).has(name),
+    ) ?? false;
+  if (openWarnings(state()).some((each) => each.kind === 'subscriber' && !isTold(each))) return false;
+  return findWarnings(context).every((warning) =>
+    warning.kind === 'delivery' ? isTold(findOpenWarning(state(), warning)) : warning.kind !== 'notify',
+  );
 }

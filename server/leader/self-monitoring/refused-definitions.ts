@@ -1,18 +1,24 @@
 /** Warns of stored definitions that `rollcall apply` would refuse today, or that the leader cannot parse. */
+
 import { mapSliced } from '../../../proto/runtime/slices/lists.ts';
 import type { Work } from '../../../proto/runtime/slices/scheduler.ts';
 import { shortenedText } from '../../../proto/schema/bounded.ts';
 import { definitionKindNames, definitionKinds } from '../../../proto/schema/constants.ts';
+import { openText } from '../../../proto/schema/notify/audience.ts';
 import { unreadableText } from '../../state/fsm/applied/definitions.ts';
 import type { AppliedRow } from '../../state/fsm/applied/state.ts';
 import type { WarningDraft } from '../../state/fsm/cluster/server-warnings.ts';
 import { parsedOrNull } from '../../state/fsm/parsed-rows.ts';
+import { noRules, openReceivers } from '../applied/who-is-told.ts';
 import type { LeaderContext } from '../context.ts';
 import { draftOf } from './find-warnings.ts';
 
 export function* findDefinitionWarnings(leader: LeaderContext): Work<WarningDraft[]> {
   const rows = definitionKinds.flatMap((kind) => [...leader.state().applied[kind].values()]);
   const texts = (yield* mapSliced(rows, mistakeOf)).filter((text) => text !== '');
+  const definitions = rows.flatMap((row) => parsedOrNull(row.kind, row) ?? []);
+  for (const name of openReceivers(leader.notify.config() ?? noRules, definitions))
+    texts.push(`A definition names "${name}", so ${openText(name)}.`);
   if (texts.length === 0) return [];
   const { isOpen: _, ...draft } = draftOf(leader, 'config', 'definitions', leader.id);
   // Every leader must arrive at the same text, because another text is a new warning.

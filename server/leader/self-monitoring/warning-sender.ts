@@ -5,16 +5,21 @@
 
 import { isExpected, messageOf } from '../../../proto/errors.ts';
 import { sleep } from '../../../proto/runtime/tasks/notifier.ts';
+import { generalReceivers } from '../../../proto/schema/notify/audience.ts';
 import { isForPeople } from '../../../proto/schema/notify/receivers.ts';
 import {
   type NotifyConfig,
   type ReceiverConfig,
   reminderIntervalMs,
 } from '../../../proto/schema/notify/settings.ts';
+import { namedAlertsMax } from '../../notify/alert-list.ts';
+import { alertOf } from '../../notify/decide/alerts/new-alert.ts';
 import type { Delivery } from '../../notify/deliver/delivery.ts';
 import { refusedPauseMs } from '../../notify/deliver/outbox.ts';
+import { traitsOf } from '../../notify/deliver/receiver-traits.ts';
+import type { NotifyTask } from '../../notify/leader-task.ts';
 import type { Alert, DeliveryResult, Notification, Receiver } from '../../notify/notification.ts';
-import { alertsOfBroken } from '../../notify/records/undelivered.ts';
+import { missedBy } from '../../notify/records/undelivered.ts';
 import { missedText } from '../../notify/word/missed-text.ts';
 import { notificationOf } from '../../notify/word/render.ts';
 import {
@@ -22,10 +27,11 @@ import {
   type ServerWarning,
   type WarningDraft,
 } from '../../state/fsm/cluster/server-warnings.ts';
-import { namesOf, severityOf } from '../../state/fsm/problems/servers.ts';
+import { isUnrouted, namesOf, severityOf } from '../../state/fsm/problems/servers.ts';
 import type { State } from '../../state/fsm/state.ts';
 import { mayStateDurations } from '../../state/fsm/unconfirmed-stop.ts';
 import type { LeaderContext } from '../context.ts';
+import { forgottenAfterMs, forgottenProblems } from './forgotten-maintenance.ts';
 
 const retryMs = 5_000;
 const rejectedRetryMs = 60_000;
@@ -34,6 +40,8 @@ const rejectedRetryMs = 60_000;
  * change is rolled out.
  */
 const configDelayMs = 300_000;
+/** Time to add the next receiver on the web page. */
+const unroutedDelayMs = 30_000;
 
 /** What a receiver was told of an open warning. */
 interface Told {
@@ -43,6 +51,7 @@ interface Told {
   readonly updates: number;
   /** How many intervals between reminders the warning had lasted at the last message. */
   readonly intervals: number;
+  readonly isEndRejected?: boolean;
 }
 
 /** Returns how long the sender waits before it sends a warning again that a receiver has not accepted. */
@@ -54,14 +63,32 @@ export function retryPauseMs(result: Extract<DeliveryResult, { kind: 'retry' }>,
 }
 
 /** Whether the warning has not lasted long enough to be notified at `wallMs` (Unix milliseconds). */
-export function isTooShort({ kind, sinceWallMs, endedWallMs }: ServerWarning, wallMs: number): boolean {
-  return kind === 'config' && (endedWallMs ?? wallMs) - sinceWallMs < configDelayMs;
+export function isTooShort(warning: ServerWarning, wallMs: number): boolean {
+  const { kind, sinceWallMs, endedWallMs } = warning;
+  return (
+    kind === 'config' &&
+    (endedWallMs ?? wallMs) - sinceWallMs < (isUnrouted(warning) ? unroutedDelayMs : configDelayMs)
+  );
+}
+
+/** Returns what a receiver reads that may be a customer's chat. */
+function withoutNames(warning: ServerWarning): ServerWarning {
+  if (isUnrouted(warning)) return { ...warning, node: 'rollcall' };
+  const what =
+    warning.kind === 'delivery' ? 'Some notifications cannot be delivered.' : 'rollcall needs attention.';
+  return {
+    ...warning,
+    node: 'rollcall',
+    subject: '',
+    output: `${what} Its operators find the details with \`rollcall problems\`.`,
+  };
 }
 
 /** Sends the warnings about the servers during one term of the leader. */
 export class WarningSender {
   readonly #leader: LeaderContext;
   readonly #delivery: Delivery;
+  readonly #task: NotifyTask;
   readonly #signal: AbortSignal;
   readonly #receivers = new WeakMap<ReceiverConfig, Receiver>();
   /** Names of the receivers that have a request in progress, or are waiting to retry one. */
@@ -77,7 +104,8 @@ export class WarningSender {
    */
   readonly #told = new Map<string, Map<number, Told>>();
 
-  constructor(leader: LeaderContext, delivery: Delivery, signal: AbortSignal) {
+  constructor(leader: LeaderContext, delivery: Delivery, task: NotifyTask, signal: AbortSignal) {
+    this.#task = task;
     this.#leader = leader;
     this.#delivery = delivery;
     this.#signal = signal;
@@ -116,18 +144,22 @@ export class WarningSender {
       [...(this.#told.get(name) ?? [])].filter(([offset]) => state().serverWarnings.has(offset)),
     );
     this.#told.set(name, told);
+    const isGeneral = generalReceivers(config).has(name);
     let pauseMs = 0;
     for (const warning of [...state().serverWarnings.values()]) {
       const sent = warning.receivers.find((each) => each.name === name)?.sent ?? 2;
       const isOpen = warning.endedWallMs === null;
       if (sent === 2 || this.#signal.aborted) continue;
       const known = told.get(warning.offset) ?? { alerts: [], updates: 0, intervals: 0 };
-      const { alerts, text, epoch, hasChanged } = this.#missedOutages(warning, known.alerts);
-      const intervals = Math.floor((clock.wallMs() - warning.sinceWallMs) / reminderIntervalMs(config, name));
+      const { alerts, text, epoch, hasChanged, named } = this.#unheard(warning, isGeneral, known.alerts);
+      const isForgotten = warning.kind === 'maintenance';
+      const intervalMs =
+        isForgotten && isForPeople(settings) ? forgottenAfterMs : reminderIntervalMs(config, name);
+      const intervals = Math.floor((clock.wallMs() - warning.sinceWallMs) / intervalMs);
       const isReminder =
         sent === 1 &&
         intervals > known.intervals &&
-        severityOf(warning) === 'critical' &&
+        (severityOf(warning) === 'critical' || isForgotten) &&
         found.some(
           ({ kind, subject, receivers }) =>
             kind === warning.kind && subject === warning.subject && receivers.includes(name),
@@ -140,14 +172,22 @@ export class WarningSender {
       // People are not told that something is failing which is over by now.
       const number = isOpen ? 1 : isForPeople(settings) ? 2 : sent + 1;
       const updates = known.updates + Number(sent === 1 && (hasChanged || (isReminder && isOpen)));
-      const shown = { ...warning, output: `${text}${warning.output}` };
+      const shown = isGeneral ? { ...warning, output: `${text}${warning.output}` } : withoutNames(warning);
       const kind = number === 2 ? 'resolved' : isReminder && !hasChanged ? 'repeat' : 'firing';
       const notification = this.#notificationOf(shown, settings, kind, config, {
         epoch: epoch + intervals,
         updates,
       });
+      // An end that is rejected again, although the receiver has accepted something since, is given up.
+      const isLastTry = known.isEndRejected && !this.#delivery.health.get(name)?.lastFailure;
       const result = await receiver.send(notification, this.#signal);
-      if (result.kind === 'delivered') told.set(warning.offset, { alerts, updates, intervals });
+      if (result.kind === 'delivered') {
+        told.set(warning.offset, { alerts, updates, intervals });
+        // Who has read of an outage hears its end. For a pager, that is the end of the warning.
+        const { ungrouped, needsStart } = traitsOf(settings);
+        if (named.length > 0 && name !== warning.subject && !ungrouped && !needsStart)
+          this.#task.withDecider((decider) => decider.adopt(name, named));
+      }
       if (result.kind === 'retry') {
         pauseMs = retryPauseMs(
           result,
@@ -156,33 +196,39 @@ export class WarningSender {
         // After a failure, stop sending to this receiver until the retry. The exception is a mail that was
         // only deferred for some recipients, because the other recipients should still get the next warning.
         if (result.accepted === undefined) break;
-      } else if (result.kind === 'rejected' && isOpen) pauseMs = rejectedRetryMs;
-      else if (number > sent && !this.#signal.aborted)
+      } else if (result.kind === 'rejected' && !isLastTry) {
+        pauseMs = rejectedRetryMs;
+        told.set(warning.offset, { ...known, isEndRejected: !isOpen });
+      } else if (number > sent && !this.#signal.aborted)
         await propose({ kind: 'warning.sent', offset: warning.offset, name, sent: number });
     }
     await sleep(clock, pauseMs, this.#signal);
   }
 
   /**
-   * Compares the outages that have reached nobody with the `known` ones. Only `delivery` warnings have any.
+   * Returns the failures that the warning names because nobody has heard of them. `hasChanged` says that an
+   * outage is not among the `known` ones.
    */
-  #missedOutages({ kind, subject, endedWallMs }: ServerWarning, known: readonly Alert[]) {
-    if (kind !== 'delivery' || endedWallMs !== null)
-      return { alerts: [], text: '', epoch: 0, hasChanged: false };
+  #unheard({ kind, subject, endedWallMs }: ServerWarning, isGeneral: boolean, known: readonly Alert[]) {
+    const none = { alerts: [], named: [], text: '', epoch: 0, hasChanged: false };
+    if (!isGeneral || endedWallMs !== null) return none;
     const state = this.#leader.state();
+    if (kind === 'maintenance') {
+      const alerts = forgottenProblems(this.#leader).map((problem) => alertOf(problem, 'single'));
+      return { ...none, text: missedText(state.catalog, 'In maintenance', alerts) };
+    }
+    if (kind !== 'delivery') return none;
     const broken = openWarnings(state).flatMap((each) => (each.kind === 'delivery' ? each.subject : []));
-    const open = alertsOfBroken(state, subject, broken);
-    const [knownOffsets, openOffsets] = [known, open.map(({ alert }) => alert)].map(
-      (all) => new Set(all.map(({ offset }) => offset)),
-    );
-    const alerts = open.flatMap(({ alert, hasReachedNobody }) => (hasReachedNobody ? alert : []));
-    const added = alerts.filter(({ offset }) => !knownOffsets!.has(offset));
-    const ended = known.filter(({ offset }) => !openOffsets!.has(offset));
-    const text = missedText(state.catalog, [...new Set([...added, ...alerts])], ended);
+    const missed = missedBy(state, subject, broken);
+    const knownOffsets = new Set(known.map(({ offset }) => offset));
+    const added = missed.filter(({ alert }) => !knownOffsets.has(alert.offset));
+    const ordered = [...new Set([...added, ...missed])];
+    const alerts = ordered.map(({ alert }) => alert);
+    const text = missedText(state.catalog, 'Waiting', alerts);
     // A new leader counts the updates from 0 again. The offset of the newest outage keeps their keys
     // different.
-    const epoch = [...alerts, ...ended].reduce((newest, { offset }) => Math.max(newest, offset), 0);
-    return { alerts, text, epoch, hasChanged: added.length + ended.length > 0 };
+    const epoch = alerts.reduce((newest, { offset }) => Math.max(newest, offset), 0);
+    return { alerts, named: ordered.slice(0, namedAlertsMax), text, epoch, hasChanged: added.length > 0 };
   }
 
   #notificationOf(
@@ -230,7 +276,7 @@ export function warningContent(
   // A subscriber whose cursor was deleted has not recovered, and neither has a receiver that was removed.
   const isRemoved =
     (kind === 'subscriber' && subject !== '' && !state.cursors.has(subject)) ||
-    (kind === 'delivery' && !config?.receivers.some(({ name }) => name === subject));
+    (kind === 'delivery' && subject !== '' && !config?.receivers.some(({ name }) => name === subject));
   const endStatus = isRemoved ? '' : 'passing';
   const alert: Alert = {
     ...namesOf(warning),

@@ -11,14 +11,22 @@
 
 import type { ReceiverStatus } from '../../../proto/rpc/rpc.ts';
 import { groupBy } from '../../../proto/runtime/group-by.ts';
-import type { NotifyConfig } from '../../../proto/schema/notify/settings.ts';
-import { type Incident, type RecordBatch, recordsOf } from '../../state/fsm/notify/table.ts';
+import { defaultReceivers, type NotifyConfig } from '../../../proto/schema/notify/settings.ts';
+import {
+  type Incident,
+  incidentKey,
+  type RecordBatch,
+  recordsOf,
+  type ToldAlert,
+} from '../../state/fsm/notify/table.ts';
 import { ChangeFeed, noChanges } from '../../state/fsm/problems/change-feed.ts';
 import { Deliveries, type DeliveriesOptions } from '../deliver/deliveries.ts';
 import { alertsMax, eventLogReceiver } from '../notification.ts';
 import { type Now, never } from '../now.ts';
 import { type Position, RecordChanges } from '../records/records.ts';
 import { withCurrentNames } from '../records/renamed-receivers.ts';
+import { namedIncident } from './incidents/named.ts';
+import { lossMessage, lossMessageClusterMs } from './loss-message.ts';
 import { isBeforeLoss } from './lost-history.ts';
 import { Reconciler } from './reconcile/reconcile.ts';
 import type { Steps } from './reconcile/steps.ts';
@@ -74,6 +82,9 @@ export class Decider {
   /** The remaining steps of the work that `#reconciler` has begun; null if there are none. */
   #steps: Steps | null = null;
   #offset: number;
+  #lossOffset: number | undefined;
+  /** See `adopt`. */
+  readonly #adopted: Incident[] = [];
   /** Raft index at the last pass. */
   #index = 0;
   /** Cluster time of the last pass. `#dueClusterMs` below is the time at which the next pass is due. */
@@ -94,8 +105,11 @@ export class Decider {
     this.#options = { ...options, config };
     this.#reviewClusterMs = now.clusterMs + reviewMs;
     const notified = notifiedOf(records);
-    this.#offset = (records.get('position') as Position | undefined)?.offset ?? 0;
-    this.deliveries = new Deliveries(options, records, this.#changes, now);
+    const position = records.get('position') as Position | undefined;
+    this.#offset = position?.offset ?? 0;
+    this.#lossOffset = position?.lossOffset;
+    const defaults = defaultReceivers(config.routes);
+    this.deliveries = new Deliveries({ ...options, defaults }, records, this.#changes, now);
     const { outboxes } = this.deliveries;
     const names = new Set([...notified.incident.values()].map(({ receiver }) => receiver)).add(
       eventLogReceiver,
@@ -107,6 +121,13 @@ export class Decider {
     this.#feed = new ChangeFeed(state);
     this.#reconciler = new Reconciler({ config, receivers: this.#receivers });
     this.#runStep(this.#reconciler.load(state, notified));
+  }
+
+  /** Lets a receiver hear the end of alerts that a warning about the servers has named to it. */
+  adopt(receiver: string, alerts: readonly ToldAlert[]): void {
+    if (!this.deliveries.outboxes.has(receiver)) return;
+    this.#adopted.push(...alerts.map((told) => namedIncident(this.#options.logId, receiver, told)));
+    this.#dueClusterMs = 0;
   }
 
   /** Stops collecting the changes of the state. Call it when this decider is no longer used. */
@@ -131,8 +152,13 @@ export class Decider {
    */
   run(now: Now): Iterable<RecordBatch> | null {
     if (this.passClusterMs() <= now.clusterMs) this.#runStep(this.#steps ?? this.#reconcile(now));
+    this.deliveries.resend(now);
     this.deliveries.combine(now);
-    const position: Position = { offset: this.#offset, sequence: this.deliveries.sequence };
+    const position: Position = {
+      offset: this.#offset,
+      sequence: this.deliveries.sequence,
+      ...(this.#lossOffset && { lossOffset: this.#lossOffset }),
+    };
     if (!this.#changes.isEmpty) this.#changes.put('position', position);
     return this.takeChanges();
   }
@@ -198,17 +224,34 @@ export class Decider {
       this.#reconciler.reviewAll(state);
       this.#reviewClusterMs = now.clusterMs + reviewMs;
     }
+    if (!this.#reconciler.isInPass)
+      for (const incident of this.#adopted.splice(0))
+        if (this.#reconciler.adopt(incident)) this.#changes.put(incidentKey(incident), incident);
     // The pass does not see what is applied between its remaining steps.
     const seen = { offset: state.events.last, index: state.index };
     const result = yield* this.#reconciler.advance(input, changes ?? noChanges());
     if (result === null) return;
     this.#record(result, now);
+    const lossClusterMs = this.#tellOfLoss(now);
     this.#offset = seen.offset;
     this.#index = seen.index;
     this.#reconciledClusterMs = now.clusterMs;
-    this.#dueClusterMs = result.dueClusterMs;
+    this.#dueClusterMs = this.#adopted.length > 0 ? 0 : Math.min(result.dueClusterMs, lossClusterMs);
     const countedMs = Math.min(Math.max(pace.minMs, result.work * pace.perItemMs), pace.maxMs);
     this.#pacedClusterMs = Math.max(this.#pacedClusterMs, now.clusterMs) + countedMs;
+  }
+
+  /** Tells each receiver once of a loss of history. Returns the cluster time at which that is due, or `never`. */
+  #tellOfLoss(now: Now): number {
+    const { receivers, logId, state } = this.#options;
+    const dueClusterMs = lossMessageClusterMs(state(), this.#lossOffset, now);
+    if (dueClusterMs > now.clusterMs) return dueClusterMs;
+    this.#lossOffset = state().lostHistory.offset;
+    const incidents = groupBy([...this.#reconciler.notified().incident.values()], ({ receiver }) => receiver);
+    // Alertmanager ends by itself what is not repeated.
+    for (const each of receivers.filter(({ refreshMs }) => refreshMs === null))
+      this.deliveries.add(lossMessage(state(), logId, each, incidents.get(each.name) ?? [], now), now);
+    return never;
   }
 
   #record({ updates, notifications, refreshes }: Reconciled, now: Now): void {

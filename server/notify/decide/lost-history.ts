@@ -13,7 +13,7 @@ import type { State } from '../../state/fsm/state.ts';
  * minute which hosts are gone. A host that was down already is told as soon as those hosts are, because no
  * agent will ever confirm its problem.
  */
-const confirmMs = { ofNode: 60_000, other: 90_000 };
+export const confirmMs = { ofNode: 60_000, other: 90_000 };
 
 /**
  * Whether something was told before the last loss of history. `offset` was the offset of the newest event at

@@ -4,8 +4,10 @@
  */
 
 import type { ReceiverStatus } from '../../../proto/rpc/rpc.ts';
+import { groupBy } from '../../../proto/runtime/group-by.ts';
 import { findOpenWarning } from '../../state/fsm/cluster/server-warnings.ts';
 import { type Incident, incidentKey, recordsOf, type SavedRecords } from '../../state/fsm/notify/table.ts';
+import { isSameData } from '../../state/fsm/plain-data.ts';
 import type { State } from '../../state/fsm/state.ts';
 import { shortOutput } from '../alert-list.ts';
 import type { DeliveryResult, ReceiverTraits } from '../notification.ts';
@@ -26,6 +28,8 @@ import { type Attempt, Outbox } from './outbox.ts';
 
 export interface DeliveriesOptions {
   readonly receivers: readonly ReceiverTraits[];
+  /** The receivers that get the default routes. */
+  readonly defaults?: readonly string[];
   readonly logId: string;
   state(): Readonly<State>;
   /** Returns a random number in [0, 1). */
@@ -36,6 +40,8 @@ export interface DeliveriesOptions {
 
 const recentMax = 100;
 const failedMax = 1_000;
+/** What was rejected this long before the present trouble of a receiver is sent again only if it is still open. */
+const resentAgeMsMax = 24 * 3_600_000;
 export const unknownReceiver = 'the configuration of the leader has no receiver of this name';
 
 export class Deliveries {
@@ -44,6 +50,8 @@ export class Deliveries {
   readonly #changes: RecordChanges;
   readonly #receivers = new Map<string, ReceiverRecord>();
   readonly #failed = new Map<number, FailedNotification>();
+  /** The receivers whose rejected notifications are queued again as soon as nothing else waits for them. */
+  readonly #toResend = new Set<string>();
   #sequence: number;
   /**
    * Sequence number of the newest notification that is saved in Raft. Newer notifications must not be sent
@@ -60,26 +68,20 @@ export class Deliveries {
         new Outbox(options.random, isForPeople ? waitingMax : never),
       ]),
     );
-    const corrected = new Set<string>();
     for (const { name, destination = '' } of options.receivers) {
       const saved = records.get(`receiver/${name}`) as ReceiverRecord | undefined;
-      const record = { delivered: 0, failed: 0, ...saved, destination };
+      const mayGetRest = options.state().level >= 8 && (!saved || options.defaults?.includes(name));
+      const record = { delivered: 0, failed: 0, ...saved, destination, ...(mayGetRest && { mayGetRest }) };
       this.#receivers.set(name, record);
-      if (saved?.destination === destination) continue;
-      changes.put(`receiver/${name}`, record);
-      corrected.add(name);
+      if (!isSameData(saved, record)) changes.put(`receiver/${name}`, record);
+      // The receiver may have a corrected URL, or the last leader may not have seen that it works again.
+      this.#toResend.add(name);
     }
     const failed = recordsOf<FailedNotification>(records, 'failed').sort(
       (a, b) => a.notice.sequence - b.notice.sequence,
     );
     for (const one of failed) this.#failed.set(one.notice.sequence, one);
-    // What a wrong URL has rejected goes to the new URL, as long as its problem is open.
-    this.retryFailed(({ notice, result, isPartlyAccepted }) => {
-      const isOpen = (records.get(unitOf(notice)) as Incident | undefined)?.hasEnded === false;
-      return (
-        result.detail === unknownReceiver || (corrected.has(notice.receiver) && isOpen && !isPartlyAccepted)
-      );
-    });
+    this.retryFailed(({ result }) => result.detail === unknownReceiver);
     const notifications = recordsOf<QueuedNotification>(records, 'notice').sort(
       (a, b) => a.sequence - b.sequence,
     );
@@ -111,13 +113,44 @@ export class Deliveries {
     this.#route(queued, now);
   }
 
+  /** Reports that a receiver has accepted a message after it had rejected others. */
+  noteRecovery(receiver: string): void {
+    this.#toResend.add(receiver);
+  }
+
+  /** Queues the rejected notifications of recovered receivers. An empty queue keeps a start before its end. */
+  resend(now: Now): void {
+    for (const receiver of this.#toResend) {
+      if (this.outboxes.get(receiver)?.count !== 0) continue;
+      this.#toResend.delete(receiver);
+      const { notify, serverWarnings } = this.#options.state();
+      const troubleWallMs = earliest(serverWarnings.values(), ({ kind, subject, sinceWallMs }) =>
+        kind === 'delivery' && subject === receiver ? sinceWallMs : never,
+      );
+      const fromWallMs = Math.min(troubleWallMs, now.wallMs) - resentAgeMsMax;
+      const own = [...this.#failed.values()].filter(
+        (each) => each.notice.receiver === receiver && !each.isPartlyAccepted,
+      );
+      const due = [...groupBy(own, ({ notice }) => notice.incident).values()].flatMap((same) => {
+        const { notice, result } = same.at(-1)!;
+        const isOpen = (notify.get(unitOf(notice)) as Incident | undefined)?.hasEnded === false;
+        const news = same.filter((each) => each.notice.kind !== 'repeat');
+        // One late message about a problem is reminder enough.
+        if (news.length === 0) return isOpen ? same.slice(-1) : [];
+        return isOpen || result.atWallMs >= fromWallMs ? news : [];
+      });
+      this.retryFailed((each) => due.includes(each));
+    }
+  }
+
   /**
    * For each receiver that has too many queued notifications, replaces the queued notifications with one
    * summary.
    */
   combine(now: Now): void {
     for (const [receiver, outbox] of this.outboxes) {
-      const waiting = outbox.takeBacklog();
+      // No summary can stand for the message about a restore.
+      const waiting = outbox.takeBacklog().filter(({ kind }) => kind !== 'restored');
       const summary = summarize(waiting, outbox.summaryCause);
       if (summary === null) continue;
       const incident = `${this.#options.logId.slice(0, 8)}-summary-${this.#sequence}`;

@@ -5,6 +5,7 @@
  * keys and the order of notifications are unaffected.
  */
 
+import { LRUCache } from 'lru-cache';
 import { isExpected } from '../../../proto/errors.ts';
 import type { ServerId } from '../../../proto/raft/raft.ts';
 import type { Rpc } from '../../../proto/rpc/rpc.ts';
@@ -62,7 +63,14 @@ export class Delivery {
   /** The state of each receiver, by name. An entry is created at the receiver's first attempt. */
   readonly #health = new Map<string, ReceiverHealth>();
 
-  constructor(leader: Leader, probes: VoterProbes) {
+  /** The keys of the rejected notifications. A second rejection of one shows no new trouble of its receiver. */
+  readonly #rejected = new LRUCache<string, true>({ max: 10_000 });
+  /** The receivers that have rejected something new since they last accepted anything. */
+  readonly #rejecting = new Set<string>();
+  readonly #onRecovery: (receiver: string) => void;
+
+  constructor(leader: Leader, probes: VoterProbes, onRecovery: (receiver: string) => void) {
+    this.#onRecovery = onRecovery;
     this.#leader = leader;
     this.#probes = probes;
     this.#partial = new PartialDeliveries(leader.clock);
@@ -103,6 +111,11 @@ export class Delivery {
       // No attempt follows for the length of a pause. So the pause must outlast the success of a parallel request,
       // or nobody would be told.
       if (result.kind === 'retry' && result.afterMs !== undefined) this.#health.set(config.name, health);
+      if (result.kind === 'rejected' && !this.#rejected.has(notification.key)) {
+        this.#rejected.set(notification.key, true);
+        this.#rejecting.add(config.name);
+      }
+      if (result.kind === 'delivered' && this.#rejecting.delete(config.name)) this.#onRecovery(config.name);
       return result;
     };
     return {

@@ -152,7 +152,11 @@ const problemRecord = z.object({
   receivers: list(text).optional(),
 } satisfies ShapeOf<ProblemRecord>);
 
-const position = z.object({ offset: number, sequence: number } satisfies ShapeOf<Position>);
+const position = z.object({
+  offset: number,
+  sequence: number,
+  lossOffset: number.optional(),
+} satisfies ShapeOf<Position>);
 const flap = z.object({
   atClusterMs: number,
   samples: number,
@@ -169,6 +173,7 @@ const receiver = z.object({
   failed: number,
   destination: text,
   isRemoved: z.boolean().optional(),
+  mayGetRest: z.literal(true).optional(),
 } satisfies ShapeOf<ReceiverRecord>);
 
 export const recordKey = text;

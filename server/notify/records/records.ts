@@ -26,6 +26,8 @@ export interface Position {
   readonly offset: number;
   /** Sequence number of the newest notification, across all receivers. */
   readonly sequence: number;
+  /** The offset of the last loss of history of which the receivers were told. */
+  readonly lossOffset?: number;
 }
 
 /**
@@ -86,6 +88,8 @@ export interface ReceiverRecord extends Pick<ReceiverStatus, 'delivered' | 'fail
   readonly destination: string;
   /** Set while the configuration lacks the receiver. */
   readonly isRemoved?: boolean | undefined;
+  /** See `limited-receivers.ts`. */
+  readonly mayGetRest?: true;
 }
 
 /**

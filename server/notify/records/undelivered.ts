@@ -1,6 +1,5 @@
 /** Finds the alerts whose notification is still queued, or was refused. */
 
-import { groupBy } from '../../../proto/runtime/group-by.ts';
 import {
   type Incident,
   type IncidentHead,
@@ -9,7 +8,6 @@ import {
   type ToldAlert,
 } from '../../state/fsm/notify/table.ts';
 import type { State } from '../../state/fsm/state.ts';
-import type { Alert } from '../notification.ts';
 import { eventLogReceiver } from '../notification.ts';
 import type { FailedNotification, QueuedNotification } from './records.ts';
 
@@ -42,31 +40,30 @@ function isIn(notifications: readonly QueuedNotification[]): AlertTest {
     undelivered.has(`${receiver} ${id}`) || undelivered.has(`${receiver} ${alert.offset}`);
 }
 
-/** An open critical alert of a receiver to which nothing can be delivered. */
-export interface BrokenAlert {
-  readonly alert: Alert;
-  /** True if no receiver has got the alert, and none that works is about to get it. */
-  readonly hasReachedNobody: boolean;
-}
-
-/** Returns the open critical alerts of the receiver `name`. `broken` are all receivers that take nothing. */
-export function alertsOfBroken(
-  { notify }: Readonly<State>,
-  name: string,
-  broken: readonly string[],
-): BrokenAlert[] {
+/**
+ * Returns the open critical alerts of the receiver `name` that no receiver has got, and that none that works
+ * is about to get. `broken` are all receivers that take nothing.
+ */
+export function missedBy({ notify }: Readonly<State>, name: string, broken: readonly string[]): ToldAlert[] {
   const isUndelivered = undeliveredIn(notify);
-  const all = recordsOf<Incident>(notify, 'incident')
-    .filter(({ receiver, hasEnded }) => receiver !== eventLogReceiver && !hasEnded)
-    .flatMap((incident) => incident.members.map((told) => ({ incident, told })))
-    .filter(
-      ({ told }) => told.severity === 'critical' && (told.current === 'critical' || told.flapping !== 'no'),
-    );
-  return [...groupBy(all, ({ told }) => told.key).values()].flatMap((same) => {
-    const own = same.find(({ incident }) => incident.receiver === name);
-    const hasReachedNobody = same.every(
-      ({ incident, told }) => broken.includes(incident.receiver) && isUndelivered(incident, told),
-    );
-    return own ? { alert: own.told.alert, hasReachedNobody } : [];
-  });
+  const isCritical = (told: ToldAlert) =>
+    told.severity === 'critical' && (told.current === 'critical' || told.flapping !== 'no');
+  const open = recordsOf<Incident>(notify, 'incident').filter(
+    ({ receiver, hasEnded }) => receiver !== eventLogReceiver && !hasEnded,
+  );
+  const covered = new Set(
+    open.flatMap((incident) =>
+      incident.members
+        .filter(
+          (told) =>
+            isCritical(told) && !(broken.includes(incident.receiver) && isUndelivered(incident, told)),
+        )
+        .map(({ key }) => key),
+    ),
+  );
+  const missed = open
+    .flatMap(({ receiver, members }) => (receiver === name ? members : []))
+    .filter((told) => isCritical(told) && !covered.has(told.key));
+  // The first hosts of a mass failure are in two incidents.
+  return [...new Map(missed.map((told) => [told.key, told])).values()];
 }

@@ -161,13 +161,14 @@ const pausedLines = {
 
 /**
  * Returns the additional context lines for a notification about a single problem. `wallMs` is in Unix
- * milliseconds.
+ * milliseconds. A customer who is told of a root must not read which services of others fail with it.
  */
 export function problemLines(
   state: Readonly<State>,
   problem: Problem,
   wallMs: number,
   isReminder: boolean,
+  namesServices: boolean,
 ): string[] {
   const { catalog, problems } = state;
   const lines = stoppedParents(state, problem).map(
@@ -178,7 +179,7 @@ export function problemLines(
     lines.push(`Its node ${shutdownText(state.absentNodes.get(problem.node)?.isUnconfirmed)}`);
   else if (problem.paused === 'pending' && problem.kind === 'node') lines.push('The site answers again');
   else if (problem.paused !== '') lines.push(pausedLines[problem.paused]);
-  if (problem.kind === 'check' && problem.service === '') {
+  if (namesServices && problem.kind === 'check' && problem.service === '') {
     // Name the services that this node check takes down, because they get no notification of their own and
     // would not be mentioned anywhere else. A service that was down before has another cause.
     const names = [...new Set(catalog.servicesOf(problem.node).map(({ name }) => name))].filter((name) => {

@@ -17,11 +17,16 @@ export interface Templates {
 
 /** Renders the title as one line. `atWallMs` is the time of the notification, in Unix milliseconds. */
 export function renderTitle(content: Content, templates: Templates, atWallMs: number): string {
-  return render(templates.title ?? `\${summary}`, content, atWallMs).replace(/\s+/g, ' ');
+  return render((content.kind !== 'restored' && templates.title) || `\${summary}`, content, atWallMs).replace(
+    /\s+/g,
+    ' ',
+  );
 }
 
 export function renderText(content: Content, templates: Templates, atWallMs: number): string {
-  if (templates.text !== undefined) return render(templates.text, content, atWallMs);
+  // A template that was written for failures may leave out what this message is for.
+  if (templates.text !== undefined && content.kind !== 'restored')
+    return render(templates.text, content, atWallMs);
   const value = (name: NotificationPlaceholder) => render(`\${${name}}`, content, atWallMs);
   // A locked phone shows only the first lines, so the cause comes first, unless the title has it.
   const [cause, ...details] = value('output').split('\n');
@@ -53,11 +58,13 @@ const values: Readonly<Record<NotificationPlaceholder, (content: Content, atWall
   duration: ({ alerts }, atWallMs) => durationOf(alerts, atWallMs),
   context: ({ context = '', timezone }, atWallMs) => withLocalTimes(context, { atWallMs, timezone }),
   output: ({ alerts: [alert], total, kind, timezone }, atWallMs) =>
-    alert && total === 1 && kind !== 'quorum_back'
+    alert && total === 1 && kind !== 'quorum_back' && kind !== 'restored'
       ? outputLines(alert, { atWallMs, timezone }).join('\n')
       : '',
   members: (content, atWallMs) =>
-    content.total > 1 && content.kind !== 'quorum_back' ? alertLines(content, atWallMs) : '',
+    (content.total > 1 && content.kind !== 'quorum_back') || content.kind === 'restored'
+      ? alertLines(content, atWallMs)
+      : '',
   total: ({ total }) => `${total}`,
   kind: ({ kind }) => kind,
   severity: ({ severity }) => severity,

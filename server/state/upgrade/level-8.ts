@@ -2,15 +2,23 @@
  * From level 7 (release 1.6) to level 8 (release 2.0). Release 1.6 keeps some rows of 1.5, and corrects them at
  * each read. The former rules do the same until the upgrade is finalized, and the migration then does it once.
  */
+
 import { rolePolicy } from '../../../proto/acl/roles.ts';
 import type { AclPolicy } from '../../../proto/schema/acl.ts';
 import type { CheckRow } from '../../../proto/schema/catalog.ts';
+import { ownersOfItem } from '../../../proto/wording/plain-words.ts';
 import { policiesOf } from '../fsm/acl/state.ts';
 import { resultOf } from '../fsm/availability/failed-parents.ts';
 import { forgetOtherKind } from '../fsm/availability/record.ts';
 import { keepTitle } from '../fsm/catalog/nodes.ts';
-import { entriesOf, findings, type Incident, type ToldAlert } from '../fsm/notify/table.ts';
 import { awaitServices } from '../fsm/problems/awaited-services.ts';
+import {
+  entriesOf,
+  findings,
+  type Incident,
+  limitedReceiversIn,
+  type ToldAlert,
+} from '../fsm/notify/table.ts';
 import { orphansOf, orphansOfFleetCheck } from '../fsm/silences/removed.ts';
 import type { State } from '../fsm/state.ts';
 import { type Step, was } from './step.ts';
@@ -27,6 +35,8 @@ export const level8: Step = {
     was(keepTitle, () => {}),
     // A service that went with the shutdown of its host was not expected back.
     was(awaitServices, () => {}),
+    was(limitedReceiversIn, () => []),
+    was(ownersOfItem, () => []),
   ],
   migrate(state) {
     const { acl, applied, catalog } = state;
@@ -87,6 +97,6 @@ function completeToldWarnings(state: State): void {
       `incident/${name}`,
       { ...incident, members: incident.members.map((told) => (isIncomplete(told) ? completed(told) : told)) },
     ]);
-  // A new map makes the leader load the records again.
-  if (changed.length > 0) state.notify = new Map([...state.notify, ...changed]);
+  // A new map makes the leader load the records again, and mark the receivers that may get the rest.
+  state.notify = new Map([...state.notify, ...changed]);
 }

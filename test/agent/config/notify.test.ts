@@ -68,7 +68,6 @@ test('receivers on a client agent cause a warning', () => {
   checkNotify(tree, { complete: true }, problems);
   expect(problems.sorted(['a.yaml']).map(formatProblem)).toEqual([
     expect.stringMatching(/warning: notify.*no effect/),
-    expect.stringContaining('no route matches a host that fails'),
   ]);
 });
 

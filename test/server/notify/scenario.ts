@@ -11,11 +11,11 @@ import { webhook } from './receivers.ts';
 
 export type Route = NonNullable<NotifySettings['routes']>[number];
 
-/** Without routes, there is only `ops`. */
+/** Without routes, there is only `ops`. With them, the receivers get only what these routes select. */
 export function settingsOf(...routes: Route[]): NotifySettings {
   return routes.length === 0
     ? { receivers: [webhook('ops')] }
-    : { receivers: ['ops', 'boss'].map(webhook), routes };
+    : { receivers: ['ops', 'boss'].map(webhook), routes: [...routes, { receiver: 'nobody' }] };
 }
 
 export class Scenario extends CoreHarness {

@@ -9,7 +9,7 @@ import { filterSliced } from '../../../../proto/runtime/slices/lists.ts';
 import { runSliced } from '../../../../proto/runtime/slices/scheduler.ts';
 import { useFiles } from '../../../../proto/schema/notify/applied.ts';
 import { isTimezone } from '../../../../proto/schema/notify/hours.ts';
-import { type NotifySettings, notifyConfigOf } from '../../../../proto/schema/notify/settings.ts';
+import type { NotifySettings } from '../../../../proto/schema/notify/settings.ts';
 import type { Rerouted } from '../../../../proto/schema/rpc/applied.ts';
 import {
   findRerouted,
@@ -81,7 +81,7 @@ export async function prepareNotify(
     );
   const replaced = current && keepsReceivers ? { ...current, receivers: [] } : current;
   const ofServers = serverWarningsOf(plan.block, replaced, await askServers(plan.block ?? {}, request));
-  const after = (plan.block === null ? notify.configInFiles() : notifyConfigOf(plan.block)) ?? noRules;
+  const after = (plan.block === null ? notify.configInFiles() : notify.configOf(plan.block)) ?? noRules;
   const access = caller.access();
   function* steps() {
     const now = { clusterMs: consensus.raftNode.clusterMs, wallMs: clock.wallMs() };

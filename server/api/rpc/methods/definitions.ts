@@ -13,7 +13,7 @@ import { editCommand, invalidFields, planEdit, requireUnchanged } from '../../..
 import { effectsOf } from '../../../leader/applied/effects.ts';
 import type { Author, Plan } from '../../../leader/applied/plan.ts';
 import { findExposure } from '../../../leader/applied/status-page-edit.ts';
-import { findLosses, lossTexts, noRules, unknownReceiverText } from '../../../leader/applied/who-is-told.ts';
+import { findLosses, lossTexts, noRules, receiversRefusal } from '../../../leader/applied/who-is-told.ts';
 import { userNameOf } from '../../../state/fsm/acl/user-name.ts';
 import { parsed } from '../../../state/fsm/applied/definitions.ts';
 import { editableRow, isPaused } from '../../../state/fsm/applied/edit-commands.ts';
@@ -76,7 +76,7 @@ export const definitionMethods = defineMethods(definitionsRpc, {
         ),
       );
       const { plan, name } = edit;
-      const message = unknownReceiverText(plan.given[0]!.definition, context.notify.config() ?? noRules);
+      const message = receiversRefusal(plan.given[0]!.definition, context.notify.config() ?? noRules);
       if (message !== null) throw invalidFields([{ path: ['receivers'], message }]);
       const exposure = author.isEditor ? findExposure(state, plan) : null;
       if (exposure !== null) throw invalidFields([{ path: [exposure.key], message: exposure.message }]);

@@ -43,6 +43,7 @@ import { openWarnings } from '../../../state/fsm/cluster/server-warnings.ts';
 import { recordsOf } from '../../../state/fsm/notify/table.ts';
 import { countEvents } from '../../../state/fsm/offset-gaps.ts';
 import { parsedOrNull } from '../../../state/fsm/parsed-rows.ts';
+import { isUnrouted } from '../../../state/fsm/problems/servers.ts';
 import { problemSubjectOf } from '../../../state/fsm/problems/subject.ts';
 import type { State } from '../../../state/fsm/state.ts';
 import { defineMethods, idempotentWrite, localRead } from '../method.ts';
@@ -102,7 +103,12 @@ export const notifyMethods = defineMethods(notifyRpc, {
         Configured: receivers.length > 0,
         Applied: context.notify.isApplied,
         Warnings: openWarnings(consensus.fsm.state)
-          .filter(({ kind, subject }) => kind === 'config' && subject !== 'definitions')
+          .filter(
+            (each) =>
+              each.kind === 'config' &&
+              each.subject !== 'definitions' &&
+              !(isUnrouted(each) && unrouted.length > 0),
+          )
           .map(({ output }) => output),
         Unnotified: [
           ...(unrouted.length === 0

@@ -4,8 +4,15 @@ import { ExpectedError } from '../../../../proto/errors.ts';
 import { tryParseJson } from '../../../../proto/parse/try-parse-json.ts';
 import { runSliced } from '../../../../proto/runtime/slices/scheduler.ts';
 import type { ApiDefinitionSummary } from '../../../../proto/schema/api/definitions.ts';
+import { openByRoutes, openText } from '../../../../proto/schema/notify/audience.ts';
 import { isTimezone } from '../../../../proto/schema/notify/hours.ts';
-import { notifyConfigOf, pageUrlOf, type ReceiverConfig } from '../../../../proto/schema/notify/settings.ts';
+import {
+  type NotifyConfig,
+  notifyConfigOf,
+  pageUrlOf,
+  type ReceiverConfig,
+  restReceivers,
+} from '../../../../proto/schema/notify/settings.ts';
 import { receiversRpc, type ShownDefinition } from '../../../../proto/schema/rpc/definitions.ts';
 import type { Destination } from '../../../../proto/secrets/secrets.ts';
 import { isoTime } from '../../../../proto/time/iso-time.ts';
@@ -23,7 +30,12 @@ import {
   requireSameReceiver,
   unusable,
 } from '../../../leader/applied/receiver-plan.ts';
-import { findLosses, lossTexts } from '../../../leader/applied/who-is-told.ts';
+import {
+  findLosses,
+  lossTexts,
+  openReceivers,
+  storedDefinitions,
+} from '../../../leader/applied/who-is-told.ts';
 import type { State } from '../../../state/fsm/state.ts';
 import { defineMethods, leaderRead, type MethodRequest } from '../method.ts';
 import { askServers } from './apply-notify.ts';
@@ -59,6 +71,7 @@ export const receiverMethods = defineMethods(receiversRpc, {
       const receiver = parseReceiver(fsm.state, tryParseJson(source));
       const answers = await askServers({ receivers: [receiver] }, request);
       const plan = planReceiver(fsm.state, receiver, seen, answers);
+      await requireClearRules(plan, request);
       const losses = await lossesOf(plan, request);
       if (!dryRun) await propose(plan, by, true, request);
       return { ...shown(fsm.state, receiver), warnings: plan.warnings, losses };
@@ -70,7 +83,9 @@ export const receiverMethods = defineMethods(receiversRpc, {
       const { fsm } = request.consensus;
       const answers = await askServers({}, request);
       requireSameReceiver(fsm.state, seen);
-      await propose(planReceiverRemoval(fsm.state, [seen.name], answers), by, true, request);
+      const plan = planReceiverRemoval(fsm.state, [seen.name], answers);
+      await requireClearRules(plan, request);
+      await propose(plan, by, true, request);
       return {};
     },
   },
@@ -80,6 +95,7 @@ export const receiverMethods = defineMethods(receiversRpc, {
       const answers = await askServers({}, request);
       const plan = planReceiverRemoval(request.consensus.fsm.state, [...new Set(names)], answers);
       const { changes } = plan;
+      if (changes.length > 0) await requireClearRules(plan, request);
       const losses = changes.length === 0 ? [] : await lossesOf(plan, request);
       const offset = dryRun || changes.length === 0 ? 0 : await propose(plan, by, false, request);
       return { changes, warnings: [...plan.warnings, ...losses], offset };
@@ -154,13 +170,39 @@ export const receiverMethods = defineMethods(receiversRpc, {
   },
 });
 
+/** Throws BAD_REQUEST if the change of one receiver would change what another one gets, or leave that open. */
+async function requireClearRules(
+  { block }: ReceiverPlan,
+  { context, consensus }: MethodRequest,
+): Promise<void> {
+  const before = context.notify.config() ?? notifyConfigOf({});
+  const after = context.notify.configOf(block ?? {});
+  const stored = await runSliced(context.clock, storedDefinitions(consensus.fsm.state));
+  const openIn = (rules: NotifyConfig) => [...openByRoutes(rules), ...openReceivers(rules, stored.values())];
+  const [wasOpen, hadRest, hasRest] = [
+    openIn(before),
+    restReceivers(before.routes),
+    restReceivers(after.routes),
+  ];
+  // A receiver that is left as the only one would get the rest, and one that no longer is would lose it.
+  const isUnchanged = (name: string) =>
+    [before, after].every(({ receivers }) =>
+      receivers.some((each) => each.name === name && each.default === undefined),
+    );
+  const moved = [...hadRest, ...hasRest].filter(
+    (name) => isUnchanged(name) && hadRest.includes(name) !== hasRest.includes(name),
+  );
+  const open = [...openIn(after).filter((name) => !wasOpen.includes(name)), ...moved][0];
+  if (open !== undefined) throw invalidAt([], `after this change, ${openText(open)}`);
+}
+
 /** Says what the plan leaves without notifications, apart from the receivers that it removes. */
 async function lossesOf(
   { block, given = [] }: ReceiverPlan,
   { context, consensus }: MethodRequest,
 ): Promise<string[]> {
   const before = context.notify.config() ?? notifyConfigOf({});
-  const after = notifyConfigOf(block ?? {});
+  const after = context.notify.configOf(block ?? {});
   const work = findLosses(consensus.fsm.state, { given, removed: [] }, context.datacenter, before, after);
   const losses = await runSliced(context.clock, work);
   const stays = (name: string) => after.receivers.some((each) => each.name === name);

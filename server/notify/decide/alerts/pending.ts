@@ -8,6 +8,7 @@ import type { Problem } from '../../../../proto/schema/rpc/problems.ts';
 import type { ToldAlert } from '../../../state/fsm/notify/table.ts';
 import { never } from '../../now.ts';
 import type { PendingRecord } from '../../records/problem-records.ts';
+import { isOnlyNamed } from '../incidents/named.ts';
 import { isBeforeLoss } from '../lost-history.ts';
 import { longestWait } from '../reasons/list.ts';
 import type { IndexedAlert, IndexedIncident } from '../reconcile/incident-index.ts';
@@ -194,7 +195,7 @@ function dueOf(
 
 /** Whether `known` has told the receiver all that a new alert with this severity would. */
 function knows(pass: Pass, problem: Problem, severity: Severity, known: KnownAlert | undefined): boolean {
-  if (known === undefined || isEnding(problem, known)) return false;
+  if (known === undefined || isEnding(problem, known) || isOnlyNamed(known.incident)) return false;
   const { told } = known;
   // After a loss of history the receiver is told again, as soon as the check has a result.
   if (problem.ended === null && isBeforeLoss(pass.input.state, told.notifiedOffset))

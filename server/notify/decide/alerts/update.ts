@@ -9,6 +9,7 @@ import type { IncidentHead, ToldAlert } from '../../../state/fsm/notify/table.ts
 import type { IndexedAlert } from '../reconcile/incident-index.ts';
 import type { Pass } from '../reconcile/pass.ts';
 import type { ReceiverInput } from '../reconcile/types.ts';
+import type { Recipient } from '../routing/routing.ts';
 import { currentDetails } from './details.ts';
 import { continuesWithNextProblem, isOpen, nextAlert, problemOf } from './states.ts';
 
@@ -64,7 +65,9 @@ function currentSeverity(
   // A mass failure ends for all its alerts together. A warning that remains of one is told by itself.
   if (severity === 'warning' && incident.kind === 'combined') return null;
   // For example, a receiver that gets only critical problems takes a warning for a recovery.
-  if (!pass.recipients(problem).some(({ receiver }) => receiver === incident.receiver)) return null;
+  // So does a pager that gets warnings for lack of others, or its incident would go on ringing.
+  const follows = ({ receiver, route }: Recipient) => receiver === incident.receiver && !route.isLastResort;
+  if (!pass.recipients(problem).some(follows)) return null;
   if (severity === 'critical' || told.flapping === 'no') return severity;
   // A check that flaps between critical and a warning is told as a warning only when it is steady.
   return pass.flapPhase(told) === 'no' ? severity : null;

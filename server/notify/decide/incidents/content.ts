@@ -215,7 +215,7 @@ export function contentWithCauses(
       alerts.map(({ alert }) => alert),
       held.length > 0,
     ),
-    ...(only ? problemLines(state, only, wallMs, isReminder) : []),
+    ...(only ? problemLines(state, only, wallMs, isReminder, isOwn(only)) : []),
     ...noteLines(
       state.catalog,
       alerts.slice(0, alertsMax).flatMap(({ problem, alert }) => (isOwn(pass.problem(problem)) ? alert : [])),

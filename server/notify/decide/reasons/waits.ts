@@ -5,8 +5,10 @@
 
 import { earliest, never } from '../../now.ts';
 import { furtherFindingClusterMs } from '../alerts/warnings.ts';
+import { isOnlyNamed } from '../incidents/named.ts';
 import type { Pass } from '../reconcile/pass.ts';
-import { defaultDelayMs } from '../routing/routing.ts';
+import { forRoutes } from '../routing/named-receivers.ts';
+import { defaultDelayMs, isSentToNobody } from '../routing/routing.ts';
 import { delayLeftMs, verdictLeftMs } from './delays.ts';
 import type { Question, Wait } from './reason.ts';
 import { notifiedCause } from './service-causes.ts';
@@ -14,8 +16,12 @@ import { notifiedCause } from './service-causes.ts';
 /** No route selects the problem for the receiver at this hour. */
 export function noRoute(pass: Pass, { problem, recipient }: Question): Wait | null {
   if (recipient !== undefined) return null;
-  const why = () =>
-    pass.recipients(problem).length > 0 ? 'outside the hours of its routes' : 'no route matches';
+  const why = () => {
+    if (pass.recipients(problem).length > 0) return 'outside the hours of its routes';
+    const { state, config } = pass.input;
+    const isChosen = isSentToNobody(config.routes, forRoutes(state, problem), problem.severity);
+    return isChosen ? 'a route sends it to nobody' : 'no route matches';
+  };
   return { untilClusterMs: never, why };
 }
 
@@ -137,7 +143,7 @@ function latestEscalationClusterMs(pass: Pass, { problem, severity, recipient }:
   const { route, escalatesAfterMs } = recipient;
   if (escalatesAfterMs === 0) return never;
   return earliest(pass.alertsOf(problem), ({ incident, told }) =>
-    told.severity === severity && route.receivers.includes(incident.receiver)
+    told.severity === severity && route.receivers.includes(incident.receiver) && !isOnlyNamed(incident)
       ? told.notifiedClusterMs + escalatesAfterMs
       : never,
   );

@@ -139,6 +139,15 @@ export class Reconciler {
     });
   }
 
+  /** Adds an incident between two passes. Returns false if its receiver already has it or its alert. */
+  adopt(incident: Incident): boolean {
+    const isKnown = ({ key }: ToldAlert) =>
+      this.#incidents.alertsOf(key).some((each) => each.incident.receiver === incident.receiver);
+    if (this.#incidents.get(incident) || incident.members.every(isKnown)) return false;
+    this.#toFollowUp.add(this.#incidents.put(incident, true, (key) => this.#keys.add(key)));
+    return true;
+  }
+
   /** Whether a pass has begun and needs further calls of `advance`. */
   get isInPass(): boolean {
     return this.#seenOffsets.size > 0;

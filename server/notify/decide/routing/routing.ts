@@ -4,6 +4,7 @@
  */
 
 import type { RouteConfig, Severity } from '../../../../proto/schema/notify/settings.ts';
+import { eventLogReceiver } from '../../notification.ts';
 import { never } from '../../now.ts';
 import { isActive } from './route-hours.ts';
 import { matches, type Subject } from './route-match.ts';
@@ -43,19 +44,39 @@ export function recipientsOf(
   named = subject.receivers,
 ): Recipient[] {
   const isNode = subject.check === '' && subject.service === '';
-  return routes
-    .filter(({ match }) => matches(match, subject, severity))
-    .flatMap((route) => {
-      const delayMs = route.delayMs ?? (isNode ? 0 : defaultDelayMs);
-      const recipients = (names: readonly string[] = [], escalatesAfterMs = 0) =>
-        names.map((receiver) => ({ receiver, route, delayMs, escalatesAfterMs }));
-      const isTold = (name: string) =>
-        route.receivers.includes(name) ? !named?.includes(`!${name}`) : named?.includes(name);
-      return [
-        ...recipients(named && route.nameable ? route.nameable.filter(isTold) : route.receivers),
-        ...recipients(route.escalation?.receivers, route.escalation?.afterMs),
-      ];
-    });
+  const found: Recipient[] = [];
+  /** Whether a written route has matched, and whether it was one to nobody. */
+  let [isTaken, isSilenced] = [false, false];
+  for (const route of routes) {
+    if (!matches(route.match, subject, severity) || (route.isLastResort && found.length > 0)) continue;
+    const { receivers, nameable, ofRest, escalation } = route;
+    const delayMs = route.delayMs ?? (isNode ? 0 : defaultDelayMs);
+    const add = (names: readonly string[] = [], escalatesAfterMs = 0) =>
+      found.push(...names.map((receiver) => ({ receiver, route, delayMs, escalatesAfterMs })));
+    if (nameable) {
+      const isDefault = (name: string) => !isSilenced && !(isTaken && ofRest?.includes(name));
+      const defaults = receivers.filter((name) => isDefault(name) && !named?.includes(`!${name}`));
+      add(named ? nameable.filter((name) => named.includes(name) || defaults.includes(name)) : defaults);
+    } else if (!isSilenced || receivers[0] === eventLogReceiver) {
+      add(receivers);
+      add(escalation?.receivers, escalation?.afterMs);
+      isTaken = true;
+      isSilenced ||= receivers.length === 0;
+    }
+  }
+  return found;
+}
+
+/** Whether a route sends the problem to nobody in so many words. */
+export function isSentToNobody(
+  routes: readonly RouteConfig[],
+  subject: Subject,
+  severity: Severity,
+): boolean {
+  return routes.some(
+    ({ receivers, nameable, match }) =>
+      !nameable && receivers.length === 0 && matches(match, subject, severity),
+  );
 }
 
 /** Whether the instances of one service can match different routes. */

@@ -21,6 +21,7 @@ export const serverWarning = z.object({
     'members',
     'remote',
     'uplink',
+    'maintenance',
     ...limitNames,
   ]),
   /**
@@ -48,6 +49,8 @@ const warningDraft = z.object({
   node: boundedName,
   output: shortenedText,
   receivers: commandList(shortenedText),
+  /** For how long the cause has lasted before the warning. */
+  lastedMs: count.optional(),
 });
 export type WarningDraft = z.infer<typeof warningDraft>;
 
@@ -109,7 +112,7 @@ function applyBegin(
     node,
     output,
     offset,
-    sinceWallMs: change.wallMs,
+    sinceWallMs: change.wallMs - (warning.lastedMs ?? 0),
     endedWallMs: null,
     receivers,
   });

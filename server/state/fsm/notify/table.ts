@@ -9,6 +9,7 @@ import { boundedMap, customLimits, shortenedTo } from '../../../../proto/schema/
 import { healthEvent } from '../../../../proto/schema/event.ts';
 import type { Change, StepOf } from '../change.ts';
 import type { SkippedIndexesState } from '../events/skipped-indexes.ts';
+import { ruleOf } from '../former-rules.ts';
 import { withMovedTimes } from '../move-times.ts';
 import type { ApplyResult } from '../outcome.ts';
 import type { MemberState } from '../site-members.ts';
@@ -178,7 +179,8 @@ export const notifyTable = defineTable({
     },
   },
   restore({ state }, saved, { isSameLog }) {
-    state.notify = mergeRecords(state.notify, saved.notify, isSameLog);
+    const limited = ruleOf(state, limitedReceiversIn)(saved.notify).filter(([key]) => !state.notify.has(key));
+    state.notify = new Map([...limited, ...mergeRecords(state.notify, saved.notify, isSameLog)]);
   },
   // A new map makes the leader load the records again.
   onClockStep(state, { stepOf }) {
@@ -253,6 +255,16 @@ export function entriesOf<T>(records: SavedRecords, prefix: string): Array<[stri
 
 export function incidentKey({ receiver, id }: Pick<Incident, 'receiver' | 'id'>): string {
   return `incident/${receiver}/${id}`;
+}
+
+/** A restore must give no receiver more to read. See `server/notify/records/limited-receivers.ts`. */
+export function limitedReceiversIn(restored: SavedRecords): Array<[string, unknown]> {
+  return entriesOf<Record<string, unknown> | null>(restored, 'receiver')
+    .filter(([, record]) => record?.mayGetRest !== true && typeof record?.destination === 'string')
+    .map(([name, record]) => [
+      `receiver/${name}`,
+      { delivered: 0, failed: 0, destination: record!.destination },
+    ]);
 }
 
 /**

@@ -16,9 +16,10 @@ export function namesOf({ kind, node, subject }: Pick<ServerWarning, 'kind' | 'n
   const names = {
     voter: 'Raft voter',
     disk: 'Free space of data_dir',
-    delivery: `Delivery to ${subject}`,
+    delivery: subject === '' ? 'Delivery of notifications' : `Delivery to ${subject}`,
     notify: 'Notifications',
     config: subject === 'definitions' ? 'Applied definitions' : 'Configuration of notifications',
+    maintenance: 'Maintenance without an end',
     members: 'Gossip membership',
     remote: 'Link to the remote agents',
     uplink: 'Connection to the outside',
@@ -33,7 +34,17 @@ export function namesOf({ kind, node, subject }: Pick<ServerWarning, 'kind' | 'n
  * then go unnoticed.
  */
 export function severityOf(warning: ServerWarning): Problem['severity'] {
+  if (isUnrouted(warning) && warning.subject.endsWith('critical')) return 'critical';
   return ['delivery', 'notify', 'remote', 'uplink'].includes(warning.kind) ? 'critical' : 'warning';
+}
+
+/** The subject of the warning that the problems of this severity may reach nobody. */
+export function unroutedSubject(severity: Problem['severity']): string {
+  return `unrouted ${severity}`;
+}
+
+export function isUnrouted({ kind, subject }: Pick<ServerWarning, 'kind' | 'subject'>): boolean {
+  return kind === 'config' && subject.startsWith('unrouted ');
 }
 
 /** Converts an open warning of the servers to a problem, with its durations counted up to `wallMs`. */

@@ -13,7 +13,10 @@ import { checkPattern, namesForPatterns } from '../../../../proto/wording/plain-
  * The properties of a node or check against which a silence's patterns are matched. Names that do not apply
  * are ''.
  */
-export type Subject = Omit<ProblemSubject, 'datacenter' | 'meta' | 'nodes'>;
+export type Subject = Omit<ProblemSubject, 'datacenter' | 'meta' | 'nodes'> & {
+  /** Default: `ownersOfItem`. */
+  readonly owners?: readonly string[];
+};
 
 /** Whether the silence is for this subject, at whatever time. */
 export function covers({ host, match }: Silence, subject: Subject): boolean {
@@ -37,11 +40,11 @@ export function matchesSubject(match: SilenceMatch, subject: Subject): boolean {
  * A failed host has no check in its subject. It matches only the whole name of its built-in check, and no
  * wildcard.
  */
-function matchesCheck(given: string, { check, checkName, service, serviceName }: Subject): boolean {
+function matchesCheck(given: string, { check, checkName, service, serviceName, owners }: Subject): boolean {
   if (given === '') return true;
   const pattern = checkPattern(given);
   if (pattern === serfHealth && check === '') return service === '' && serviceName === '';
-  return matchesOne(pattern, namesForPatterns({ check, checkName, serviceName }));
+  return matchesOne(pattern, namesForPatterns({ check, checkName, serviceName }, owners));
 }
 
 /**

@@ -2,15 +2,19 @@
  * Decides whether maintenance or a silence applies to a failure. This determines both the `Suppressed` field
  * of events and whether the failure is notified.
  */
+
 import { labelsOf } from '../../../../proto/schema/check-labels.ts';
 import type { HealthEvent } from '../../../../proto/schema/event.ts';
 import type { ProblemSubject } from '../../../../proto/schema/rpc/problems.ts';
 import type { Silence } from '../../../../proto/schema/rpc/silences.ts';
+import { ownersOfItem } from '../../../../proto/wording/plain-words.ts';
+import { type RuledState, ruleOf } from '../former-rules.ts';
 import { type MemberState, siteOf } from '../site-members.ts';
 import { type MaintenanceState, maintenanceReason, siteMaintenanceReason } from './maintenance.ts';
 import { activeUntil, covers, type Subject } from './match.ts';
 
-export type SilencedState = MaintenanceState & { readonly silences: ReadonlyMap<string, Silence> };
+export type SilencedState = MaintenanceState &
+  RuledState & { readonly silences: ReadonlyMap<string, Silence> };
 
 export interface PlannedSuppression {
   readonly kind: 'silence' | 'maintenance';
@@ -123,7 +127,7 @@ export function markOf(
   return found && `${found.kind}: ${found.reason}`;
 }
 
-export function silenceSubjectOf(state: MemberState, alert: Named): Subject {
+export function silenceSubjectOf(state: MemberState & RuledState, alert: Named): Subject {
   const { catalog } = state;
   const service = alert.service === '' ? undefined : catalog.service(alert.node, alert.service);
   return {
@@ -133,6 +137,7 @@ export function silenceSubjectOf(state: MemberState, alert: Named): Subject {
     serviceName: service?.name ?? alert.serviceName ?? '',
     check: alert.check,
     checkName: alert.name,
+    owners: ruleOf(state, ownersOfItem)(alert.check),
     tags: service?.tags ?? alert.tags ?? [],
     labels: { datacenter: catalog.node(alert.node)?.datacenter ?? alert.datacenter ?? '', ...alert.labels },
   };

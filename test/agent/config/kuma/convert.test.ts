@@ -287,8 +287,8 @@ describe('who is told', () => {
     const notification = tables.notification!.map((each) => ({ ...each, is_default: 0 }));
     expect(toldOf({ ...tables, notification }, 'nas', '')).toEqual(['dev']);
     const ofCustomers = { ...tables, notification, monitor_notification: links([2, 1], [3, 2]) };
-    expect(toldOf(ofCustomers, 'nas', '')).toEqual([]);
-    expect(convert(ofCustomers).summary).toContain('go to nobody');
+    expect(() => toldOf(ofCustomers, 'nas', '')).toThrow('nobody would hear of the failures');
+    expect(convert(ofCustomers).summary).toContain('Before you apply the file, choose who');
     const monitor_notification = links([2, 1], [2, 2], [2, 3], [3, 1], [3, 3]);
     expect(toldOf({ ...tables, notification, monitor_notification }, 'nas', '')).toEqual(['ops', 'pager']);
   });

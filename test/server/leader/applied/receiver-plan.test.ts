@@ -136,14 +136,11 @@ test('a removed receiver leaves the definitions of the page, which keep their li
   expect(() => cluster.remove('mail')).toThrow('"job" in an applied file names the receiver "mail"');
 });
 
-test('a new receiver that no route names, or that one server refuses, gets a warning', () => {
+test('a new receiver that one server refuses gets a warning', () => {
   const cluster = new Cluster();
   cluster.apply({ receivers: [ops], routes: [{ receiver: 'ops' }] });
   cluster.answers.push(['s2', { ...noFiles, refused: [['the receiver chat', 'no right']] }]);
-  expect(cluster.save(chat).warnings).toEqual([
-    expect.stringContaining('no route names "chat"'),
-    'on s2, the receiver chat cannot be used, because no right',
-  ]);
+  expect(cluster.save(chat).warnings).toEqual(['on s2, the receiver chat cannot be used, because no right']);
 });
 
 test('without its last receiver, the cluster is as before the first', () => {

@@ -10,7 +10,10 @@ const accessControl = {
 } as const;
 
 export async function startSystem(servers = 3, changed: NotifySettings = {}, missingAfterMs = 600_000) {
-  const routes = [{ receiver: [...receiverNames], match: { severity: 'critical' as const } }];
+  const routes = [
+    { receiver: [...receiverNames], match: { severity: 'critical' as const } },
+    { receiver: 'nobody' },
+  ];
   const settings = {
     ...accessControl,
     missingAfterMs,

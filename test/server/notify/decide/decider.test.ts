@@ -40,7 +40,12 @@ test('each change between warning and critical is notified in the same incident'
 });
 
 test('a receiver of critical problems gets the end when only a warning is left', () => {
-  const harness = routed({ match: { severity: 'critical' } });
+  const harness = routed();
+  const routes = [
+    { receiver: 'ops', delay: '0s', match: { severity: 'critical' as const } },
+    { receiver: 'nobody' },
+  ];
+  harness.restart({ receivers: [webhook('ops')], routes });
   for (const status of ['warning', 'critical', 'warning']) harness.set('web', status);
   expect(harness.sent.at(-1)?.alerts[0]).toMatchObject({ status: 'warning', output: 'web is warning' });
   expect(harness.take()).toEqual(['ops firing 1: web (1)', 'ops resolved 2: web (1)']);
@@ -164,15 +169,15 @@ test('problems that start while too much waits for a receiver are notified toget
   expect(harness.sent.length).toBeLessThan(40);
 });
 
-test('the end of a problem is not sent when its start was rejected, and a retry sends both in order', () => {
+test('the end of a problem is not sent when its start was rejected, and the next leader sends both in order', () => {
   const harness = routed();
+  harness.settle();
   harness.answer = () => ({ kind: 'rejected', reason: 'HTTP 404' });
   harness.set('web', 'critical');
   harness.set('web', 'passing');
   expect(harness.take()).toEqual(['ops firing 1: web (1)']);
   harness.restart();
   harness.answer = () => ({ kind: 'delivered', detail: '' });
-  expect(harness.core.deliveries.retryFailed()).toBe(2);
   harness.settle();
   expect(harness.take()).toEqual(['ops firing 1: web (1)', 'ops resolved 2: web (1)']);
   expect(

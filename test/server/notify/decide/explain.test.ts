@@ -30,7 +30,7 @@ test('a problem says who has got it, or why not', () => {
     return `[${notified}] ${withheld?.text}`;
   };
   run.disk('warning');
-  expect(why()).toBe('[] no route matches');
+  expect(why()).toBe('[] a route sends it to nobody');
   run.disk('critical', 1);
   expect(why()).toBe('[] ops will be told in 2 s, boss in 15 min');
   run.answer = () => ({ kind: 'retry', reason: 'HTTP 503' });

@@ -46,6 +46,15 @@ function restoredCluster() {
   return { scenario, set, sync, told, sentBefore };
 }
 
+test('the message about a restore lists what is open, and nothing else', () => {
+  const { scenario, sync } = restoredCluster();
+  sync();
+  scenario.seconds(120);
+  const { title, text } = scenario.render(scenario.sent.at(-1)!);
+  expect(title).toBe('rollcall was restored from a backup');
+  expect(text.match(/^- \w+/gm)!.sort()).toEqual(['- again', '- later', '- still']);
+});
+
 test('each problem that its agent confirms is notified once more, and no key repeats', () => {
   const { scenario, sync, told, sentBefore } = restoredCluster();
   expect(told()).toEqual([]);
@@ -54,7 +63,9 @@ test('each problem that its agent confirms is notified once more, and no key rep
   expect(told()).toEqual(expected);
   scenario.restart();
   scenario.seconds(600);
-  expect(told()).toEqual(expected);
+  scenario.restart();
+  scenario.seconds(600);
+  expect(told()).toEqual([...expected, 'restored still']);
   expect(scenario.sent.map((queued) => scenario.render(queued).title)).toContain(
     'ended on web has recovered',
   );
@@ -123,7 +134,8 @@ test('a message about a group does not list a member that may have recovered in 
   run.pass(60_000);
   run.hasComparedAll = true;
   run.pass(400_000);
-  expect(run.sent.map(({ alerts }) => alerts.map(({ node }) => node).sort())).toEqual([
+  const ofGroup = run.sent.filter(({ kind }) => kind !== 'restored');
+  expect(ofGroup.map(({ alerts }) => alerts.map(({ node }) => node).sort())).toEqual([
     ['web'],
     ['db'],
     ['db', 'web'],

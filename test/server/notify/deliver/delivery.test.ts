@@ -50,8 +50,11 @@ test("a customer's receiver is not told that another receiver is broken", async 
 
 test('the other receivers hear of each outage that waits for a broken receiver, and of its end', async () => {
   const cluster = new TestCluster('delivery');
-  const routes = [{ receiver: 'team' }, { receiver: 'ops', match: { node: 'router' } }];
-  const receivers = new TestReceivers({ receivers: [webhook('ops'), webhook('team')], routes });
+  const routes = [{ receiver: 'team', match: { node: '!router' } }];
+  const receivers = new TestReceivers({
+    receivers: [webhook('ops'), { ...webhook('team'), default: false }],
+    routes,
+  });
   const warnings: Notification[] = [];
   receivers.answer = (notification) => {
     if (notification.receiver === 'team') return { kind: 'retry', reason: 'HTTP 404' };
@@ -72,15 +75,14 @@ test('the other receivers hear of each outage that waits for a broken receiver, 
     );
     await cluster.settle(100_000);
   }
-  expect(warnings.map(({ text }) => text.match(/^(Waiting|No longer).*/gm))).toEqual([
+  expect(warnings.map(({ text }) => text.match(/^Waiting.*/gm))).toEqual([
     ['Waiting: up on wiki is critical: wiki is critical'],
-    [
-      'Waiting: up on blog is critical: blog is critical',
-      'Waiting: up on wiki is critical: wiki is critical',
-    ],
-    ['Waiting: up on blog is critical: blog is critical', 'No longer critical: wiki (up)'],
+    ['Waiting: up on blog is critical: blog is critical'],
   ]);
-  expect(new Set(warnings.map(({ key }) => key)).size).toBe(3);
+  expect(new Set(warnings.map(({ key }) => key)).size).toBe(2);
+  expect(receivers.take().filter((line) => line.startsWith('ops resolved'))).toEqual([
+    'ops resolved 1: wiki/up',
+  ]);
 });
 
 test.each([0, 1])(
@@ -210,9 +212,7 @@ test('a new leader keeps the heartbeat off until a receiver that rejects everyth
   receivers.answer = answer;
   await cluster.settle(80_000);
   expect(receivers.pings).not.toEqual([]);
-  expect(receivers.received.findLast(({ kind }) => kind === 'firing')!.text).toContain(
-    'send the rejected messages',
-  );
+  expect(receivers.received.findLast(({ kind }) => kind === 'firing')!.alerts[0]!.node).toBe('web');
 });
 
 test.each([

@@ -147,11 +147,10 @@ test.each([0, 7 * 24])(
     run.turn('wiki', 'passing', 600);
     run.hours(hours);
     run.answer = answer;
-    setUrl(chat('ops').url);
-    expect(run.firstLines()).toEqual([]);
     setUrl('https://chat.example.com/right');
     expect(run.messages()).toEqual([
       expect.stringMatching(/^ops: blog is down: .*\n.*\nThis message is late/),
+      ...(hours === 0 ? [expect.stringMatching(/^ops: wiki has recovered after 10 min/)] : []),
     ]);
     setUrl('https://chat.example.com/third');
     run.turn('blog', 'passing', 60);
@@ -159,7 +158,7 @@ test.each([0, 7 * 24])(
   },
 );
 
-test('a rejected summary does not repeat what the receiver has got since', () => {
+test('a corrected URL gets a rejected summary once', () => {
   const run = new Teams([target('blog'), target('wiki'), target('docs')]);
   const { answer } = run;
   const setUrl = (url: string) => {
@@ -174,11 +173,10 @@ test('a rejected summary does not repeat what the receiver has got since', () =>
   run.unreachable.clear();
   run.answer = answer;
   setUrl('https://chat.example.com/right');
+  expect(run.messages().join('\n')).toMatch(/blog is down.*wiki is down.*docs has recovered/s);
   run.turn(['blog', 'wiki'], 'passing', 600);
   expect(run.firstLines().at(-1)).toMatch(/^ops: wiki has recovered/);
-  run.core.deliveries.retryFailed();
-  run.seconds(60);
-  expect(run.firstLines()).toEqual([expect.stringMatching(/^ops: docs has recovered after 10 min/)]);
+  expect(run.core.deliveries.retryFailed()).toBe(0);
 });
 
 test('the removal of a failing website names only the website', () => {

@@ -8,7 +8,7 @@ test.each([
   ['a webhook', webhook('ops'), undefined, 0],
   ['a chat with repeat: never', chat('ops', { repeat: 'never' }), undefined, 0],
   ['a webhook with repeat: 12h', { ...webhook('ops'), repeat: '12h' }, undefined, 4],
-  ['a chat with a written route', chat('ops'), [{ receiver: 'ops' }], 0],
+  ['a chat with a written route', chat('ops'), [{ receiver: 'ops' }], 2],
   ['a chat with repeat: 12h and a written route', chat('ops', { repeat: '12h' }), [{ receiver: 'ops' }], 4],
   [
     'a chat with repeat: 12h and a route with 48h',

@@ -97,7 +97,9 @@ test.each(['soon', '-5m', 15])('`warnings_after: %s` is refused', (warnings_afte
 test('the documents print the default routes', () => {
   const [block] = blocksOf(sectionOf(read('docs/reference/notifications.md'), 'Without routes'));
   expect(writtenRoutes(notifyConfigOf(settingsWith(parse(block!.text).notify)).routes)).toEqual(
-    notifyConfigOf(settingsWith()).routes.map(({ nameable: _, ...route }) => route),
+    notifyConfigOf(settingsWith())
+      .routes.filter((each) => !each.isLastResort)
+      .map(({ nameable: _, ...route }) => route),
   );
 });
 

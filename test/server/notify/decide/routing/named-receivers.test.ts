@@ -45,7 +45,7 @@ function told(s: Scenario, seconds = 30): string[] {
 
 test.each([
   [undefined, ['a', 'b'], ['a', 'b']],
-  [[{ receiver: 'c', match: { kind: 'check' } }], ['a'], ['a', 'b']],
+  [[{ receiver: 'c', match: { kind: 'check' } }], ['a', 'b'], ['a', 'b']],
 ])('with the routes %j, a failed host goes to %j', (routes, ofHost, ofServers) => {
   const all = [{ ...webhook('a'), default: true }, webhook('b'), { ...webhook('c'), default: false }];
   const s = scenario([], { receivers: all, routes });

@@ -1,0 +1,37 @@
+/**
+ * Warns of what has been failing for a day in maintenance without an end. The maintenance stays, because its
+ * end would put a half-repaired host into DNS.
+ */
+import { nodeMaintenance, serviceMaintenancePrefix } from '../../../proto/schema/constants.ts';
+import type { Problem } from '../../../proto/schema/rpc/problems.ts';
+import type { WarningDraft } from '../../state/fsm/cluster/server-warnings.ts';
+import { listedProblem } from '../../state/fsm/problems/list.ts';
+import type { ProblemRow } from '../../state/fsm/problems/state.ts';
+import { siteOf } from '../../state/fsm/site-members.ts';
+import type { LeaderContext } from '../context.ts';
+import { draftOf } from './find-warnings.ts';
+
+export const forgottenAfterMs = 24 * 3_600_000;
+
+export function forgottenProblems({ state, clock, clusterMs }: LeaderContext): Problem[] {
+  const { catalog, absentNodes, maintenanceLimits, problemIndex } = state();
+  const now = { wallMs: clock.wallMs(), clusterMs: clusterMs() };
+  const isEndless = (node: string, id: string) =>
+    (catalog.check(node, id) ?? absentNodes.get(node)?.maintenance[id]) !== undefined &&
+    maintenanceLimits.get(node)?.get(id)?.isOver !== false;
+  const isForgotten = ({ subject: { node, service }, criticalSinceWallMs, status }: ProblemRow) =>
+    status !== 'warning' &&
+    now.wallMs - (criticalSinceWallMs ?? now.wallMs) >= forgottenAfterMs &&
+    (isEndless(node, nodeMaintenance) ||
+      isEndless(node, serviceMaintenancePrefix + service) ||
+      isEndless(siteOf(state(), node), nodeMaintenance));
+  return [...problemIndex.open].filter(isForgotten).map((row) => listedProblem(state(), row, now));
+}
+
+export function findMaintenanceWarning(leader: LeaderContext): WarningDraft[] {
+  if (leader.state().level < 8 || forgottenProblems(leader).length === 0) return [];
+  const { isOpen: _, ...draft } = draftOf(leader, 'maintenance', '', leader.id);
+  const output =
+    'Something has been failing for more than a day in maintenance without an end. Repair or remove it, or give the maintenance an end with `rollcall maint --enable --for`.';
+  return [{ ...draft, output }];
+}

@@ -1,0 +1,64 @@
+/**
+ * The message about a loss of history. A receiver may have heard of a problem that the servers no longer know,
+ * and whose end they therefore cannot tell. So it reads what is open now.
+ */
+import type { Incident, ToldAlert } from '../../state/fsm/notify/table.ts';
+import type { State } from '../../state/fsm/state.ts';
+import type { ReceiverTraits } from '../notification.ts';
+import { type Now, never } from '../now.ts';
+import type { NewNotification } from '../records/records.ts';
+import { isOpen } from './alerts/states.ts';
+import { contentOf } from './incidents/content.ts';
+import { endWaitMs } from './incidents/follow-up-times.ts';
+import { confirmMs } from './lost-history.ts';
+
+/** By then, each problem has been confirmed by its agent or has waited for it, and was told again. */
+const afterMs = confirmMs.other + 10_000;
+/** A loss from long before an upgrade is no news. */
+const ageMsMax = 7 * 24 * 3_600_000;
+
+/** Returns when the message is due, or `never`. `toldOffset` is that of the last loss that was told. */
+export function lossMessageClusterMs(
+  { lostHistory: { offset, clusterMs }, level }: Readonly<State>,
+  toldOffset: number | undefined,
+  now: Now,
+): number {
+  const isNews = offset > (toldOffset ?? 0) && now.clusterMs < clusterMs + ageMsMax;
+  return isNews && level >= 8 ? clusterMs + afterMs : never;
+}
+
+/** A flapping problem or a recent warning is open also while its check passes, because its next failure is not told. */
+function asOpen(told: ToldAlert): ToldAlert | [] {
+  if (isOpen(told)) return told;
+  const alert = { ...told.alert, status: told.severity, output: '', resolvedWallMs: null };
+  return told.flapping === 'no' && endWaitMs(told) === 0 ? [] : { ...told, alert };
+}
+
+/** `incidents` are those of the receiver. */
+export function lossMessage(
+  { lostHistory }: Readonly<State>,
+  logId: string,
+  { name, needsStart }: ReceiverTraits,
+  incidents: readonly Incident[],
+  now: Now,
+): NewNotification {
+  const members = incidents.flatMap((each) => (each.hasEnded ? [] : each.members.flatMap(asOpen)));
+  const { alerts, total } = contentOf('restored', [
+    ...new Map(members.map((each) => [each.key, each])).values(),
+  ]);
+  const context = [
+    'Problems that began after the backup get no message about their end.',
+    ...(needsStart
+      ? ['Resolve their incidents by hand, and this one too. A problem that lasts has a new incident.']
+      : []),
+    total === 0 ? 'No problem is open now.' : 'Only these problems are open now:',
+  ];
+  return {
+    ...{ kind: 'restored', severity: 'warning', receiver: name, lane: '(restored)', number: 1, total },
+    incident: `${logId.slice(0, 8)}-restored-${lostHistory.offset}`,
+    alerts: alerts.map((alert) => ({ ...alert, isDurationUncertain: true })),
+    context: context.join('\n'),
+    hasNoAckLink: true,
+    createdWallMs: now.wallMs,
+  };
+}
