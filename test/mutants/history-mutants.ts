@@ -96,15 +96,15 @@ const bugs: readonly Mutant[] = [
     name: 'waiting-outages-unnamed',
     bug: 'the warning about a broken receiver does not name the outages that wait for it',
     file: 'server/leader/self-monitoring/warning-sender.ts',
-    from: 'missedText(state.catalog, [...new Set([...added, ...alerts])], ended)',
+    from: "missedText(state.catalog, 'Waiting', alerts)",
     to: "''",
   },
   {
     name: 'no-daily-reminder',
     bug: 'the default routes tell of a lasting failure only once',
     file: 'proto/schema/notify/settings.ts',
-    from: "receivers, '24h')",
-    to: "receivers, 'never')",
+    from: "isForPeople(each) ? '24h' : 'never'",
+    to: "'never'",
   },
   {
     name: 'stopped-service-untold',
@@ -113,6 +113,27 @@ const bugs: readonly Mutant[] = [
     file: 'server/state/fsm/problems/missing-instances.ts',
     from: 'hosts.size > 1 || hadSeveral ? found : []',
     to: '[]',
+  },
+  {
+    name: 'first-route-takes-rest',
+    bug: 'the first route switches off the default routes',
+    file: 'server/notify/decide/routing/routing.ts',
+    from: '!(isTaken && ofRest?.includes(name))',
+    to: '!ofRest?.includes(name)',
+  },
+  {
+    name: 'rejected-message-lost',
+    bug: 'a receiver that works again does not get what it has rejected',
+    file: 'server/notify/decide/decider.ts',
+    from: '    this.deliveries.resend(now);\n',
+    to: '',
+  },
+  {
+    name: 'customer-reads-names',
+    bug: "a customer's chat reads of the outages of others",
+    file: 'server/leader/self-monitoring/warning-sender.ts',
+    from: 'generalReceivers(config).has(name)',
+    to: 'true',
   },
 ];
 

@@ -60,6 +60,7 @@ const jumpSMax = 1_800;
 /** After a jump, the tasks run for a round of probes and a round of warnings. */
 const roundS = 3;
 
+type Subject = Record<'node' | 'check' | 'service', string> & { readonly offset?: number };
 type Step = readonly [atS: number, take: () => void];
 
 /** The leader's tasks wake up every second. A jump lets all the timers that it passes run once, at its end. */
@@ -116,6 +117,7 @@ export class LongPlay {
   readonly #fleet = new Fleet(this.#harness);
   readonly #told: Told[] = [];
   readonly #refusals: Refusals;
+  #restoredS = -Infinity;
   #config: NotifyConfig;
   #term = new AbortController();
   #task!: NotifyTask;
@@ -136,6 +138,7 @@ export class LongPlay {
     this.#keepComparing();
     let backup: readonly StateRecord[] = [];
     const steps: Step[] = [
+      ...actions.flatMap((action) => this.#restoreSteps(action)),
       ...failures.flatMap(({ thing, fromS, toS }) =>
         [fromS, toS].map((atS) => [atS, () => this.#report(thing, atS)] as const),
       ),
@@ -235,6 +238,48 @@ export class LongPlay {
     this.#fleet.record(node, { kind: 'service.remove', service: name });
   }
 
+  /** The disk of the only server goes back to an image. The agents then show the loss, and report again. */
+  #restoreSteps(action: Action): Step[] {
+    if (action.what !== 'the servers are restored') return [];
+    let image: readonly StateRecord[] = [];
+    const restore = () => {
+      this.#term.abort();
+      const { events, index } = this.#state;
+      this.#harness.fsm.replace(stateOf(image));
+      this.#subscribers = [];
+      this.#harness.beginTerm();
+      this.#write({ kind: 'events.skip', to: Math.max(events.last, index) + 1_000, reason: 'restored' });
+      this.#subscribers = [new ProblemSubscriber([...this.#state.announced.values()])];
+      this.#restoredS = this.#nowS;
+      // After a gap, a subscriber reads the open alerts again.
+      const alerts = [...this.#state.announced.values()].filter(({ Kind }) => Kind.startsWith('alert.'));
+      const open = new Map(
+        alerts.map(({ Node, Check, Service, To }) => [
+          this.#nameOf({ node: Node, check: Check, service: Service }, ''),
+          To,
+        ]),
+      );
+      this.#told.push({ ...noMessage, receiver: 'subscriber', kind: 'restored', atS: this.#nowS, open });
+      for (const each of this.#things)
+        if (
+          this.#history.failures.some(
+            ({ thing, fromS, toS }) =>
+              thing === each && [fromS, toS].some((atS) => action.backupS < atS && atS <= action.atS),
+          )
+        )
+          this.#report(each, action.atS);
+      this.#lead();
+    };
+    const save = () => {
+      image = structuredClone(viewState(this.#state).records);
+    };
+    return [
+      [action.backupS, save],
+      [action.atS, restore],
+      [action.atS + 95, () => {}],
+    ];
+  }
+
   /** Restores a backup here, and then in a new cluster. Only the subscribers are judged. */
   async #restore(backup: readonly StateRecord[]): Promise<void> {
     const records = encode(backup.filter(isRestored));
@@ -259,7 +304,8 @@ export class LongPlay {
   /** The leader needs some seconds to notice a change, so only a difference that stays is an error. */
   #keepComparing(before = '', times = 0): void {
     if (this.#nowS >= this.#history.endS) return;
-    const difference = this.#difference();
+    // After a restore, the problems wait for their agents.
+    const difference = this.#nowS < this.#restoredS + 100 ? '' : this.#difference();
     // A problem with a parent is opened only after the wait for a verdict about that parent.
     const mayWait = this.#things.some(({ name, dependsOn }) => dependsOn && difference.includes(name));
     if (difference === before && times >= (mayWait ? 25 : 1)) this.#disagree(difference);
@@ -335,27 +381,10 @@ export class LongPlay {
 
   #register(): void {
     this.#write({ kind: 'level.raise', level: commandLevels.supported });
-    const ofKind = (kind: Thing['kind']) => this.#things.filter((each) => each.kind === kind);
-    const ipOf = (host: Thing) => `192.0.2.${this.#things.indexOf(host) + 1}`;
-    const receiversOf = (each: Thing) =>
-      this.#history.teams!.ofShop.includes(each) && { receivers: ['shop', '!ops'] };
     this.#fleet.addHost(steadyHost);
-    for (const host of ofKind('host')) this.#fleet.addHost(host.name, { address: ipOf(host) });
-    this.#fleet.applyFiles({
-      targets: ofKind('website').map((each) => ({
-        name: each.name,
-        checks: [
-          {
-            id: 'port',
-            http: `http://${each.isAtAddress ? ipOf(each.dependsOn!) : 'example.com'}/`,
-            interval: '10s',
-          },
-        ],
-        ...(!each.isAtAddress && dependsOn(each)),
-        ...receiversOf(each),
-      })),
-      cron_jobs: ofKind('job').map((each) => ({ name: each.name, every: '24h', ...receiversOf(each) })),
-    });
+    for (const host of this.#things)
+      if (host.kind === 'host') this.#fleet.addHost(host.name, { address: this.#ipOf(host) });
+    this.#apply(this.#things);
     for (const each of this.#things) if (each.kind !== 'host') this.#report(each, -1);
     this.#harness.onChange(() => {
       this.#harness.events.length = 0;
@@ -364,6 +393,35 @@ export class LongPlay {
         this.#hear(event);
       }
     });
+  }
+
+  #ipOf(host: Thing): string {
+    return `192.0.2.${this.#things.indexOf(host) + 1}`;
+  }
+
+  /** Applies the websites and jobs among `things`, and removes all others. */
+  #apply(things: readonly Thing[]): void {
+    const ofKind = (kind: Thing['kind']) => things.filter((each) => each.kind === kind);
+    const receiversOf = (each: Thing) =>
+      this.#history.teams!.ofShop.includes(each) && { receivers: ['shop', '!ops'] };
+    this.#fleet.applyFiles(
+      {
+        targets: ofKind('website').map((each) => ({
+          name: each.name,
+          checks: [
+            {
+              id: 'port',
+              http: `http://${each.isAtAddress ? this.#ipOf(each.dependsOn!) : 'example.com'}/`,
+              interval: '10s',
+            },
+          ],
+          ...(!each.isAtAddress && dependsOn(each)),
+          ...receiversOf(each),
+        })),
+        cron_jobs: ofKind('job').map((each) => ({ name: each.name, every: '24h', ...receiversOf(each) })),
+      },
+      true,
+    );
   }
 
   /** Reports the status that the thing has at `atS`, as its agent or gossip would. */
@@ -404,7 +462,15 @@ export class LongPlay {
     }
   }
 
-  #setQuiet({ thing: { kind, name, node }, way, fromS, toS, isEndedByHand }: Quiet, atS: number): void {
+  #setQuiet({ thing, way, fromS, toS, isEndedByHand, isEndedByRemoval }: Quiet, atS: number): void {
+    const { kind, name, node } = thing;
+    if (atS === toS && isEndedByRemoval) {
+      if (kind !== 'website') return;
+      this.#apply(this.#things.filter((each) => each !== thing));
+      this.#apply(this.#things);
+      this.#report(thing, atS);
+      return;
+    }
     const id = `${name} ${fromS}`;
     const match = {
       node,
@@ -416,7 +482,9 @@ export class LongPlay {
     const durationMs = (toS - fromS + (isEndedByHand ? 3_600 : 0)) * 1_000;
     const silence = { id, by: 'ann', reason: 'work', match, startWallMs: null, durationMs, recurring: null };
     if (atS === toS && !isEndedByHand) return;
-    if (way === 'silence')
+    if (way === 'maintenance mode')
+      this.#write({ kind: 'fleet.maintenance', node, enable: atS === fromS, reason: 'work' });
+    else if (way === 'silence')
       this.#write(atS === fromS ? { kind: 'silence.put', silence } : { kind: 'silence.remove', id });
     else if (atS === fromS)
       this.#write({ kind: 'silence.putMaintenance', silence, announcement: '', accessorId: '' });
@@ -485,9 +553,18 @@ export class LongPlay {
     void expireProblems(leader, signal);
   }
 
-  #receive({ receiver: name, kind, title, text, alerts }: Notification): DeliveryResult {
+  #receive({ receiver: name, kind, title, text, alerts: listed }: Notification): DeliveryResult {
     const receiver = addressOf(name);
-    if (this.#refusals.refuses(receiver, this.#nowS, alerts)) return { kind: 'retry', reason: 'HTTP 404' };
+    const refusal = this.#refusals.refuses(receiver, this.#nowS, listed);
+    if (refusal)
+      return refusal.isRejection
+        ? { kind: 'rejected', reason: 'HTTP 400' }
+        : { kind: 'retry', reason: 'HTTP 404' };
+    const alerts = kind === 'restored' ? [] : listed;
+    if (kind === 'restored') {
+      const open = new Map(listed.map((alert) => [this.#nameOf(alert, title), alert.status]));
+      this.#told.push({ ...noMessage, receiver, kind, title, text, open, atS: this.#nowS });
+    }
     // The warnings about the servers know their receivers only by name, so a renamed one misses their end.
     for (const alert of alerts.filter(({ check }) => name === receiver || !check.startsWith('_server')))
       this.#note(alert, {
@@ -512,22 +589,34 @@ export class LongPlay {
     Output: title,
   }: HealthEvent): void {
     if (!Kind.startsWith('alert.') || From === to || check.startsWith('_server')) return;
+    // After a gap, an alert that lasts is ended and opened again in one step.
+    if (title.includes('This problem still exists')) return;
     const kind = to === 'passing' ? 'resolved' : 'firing';
     const status = title.includes(' was removed') ? '' : to;
     this.#note({ node, check, service }, { receiver: 'subscriber', kind, status, title, text: '' });
   }
 
-  #note(alert: Record<'node' | 'check' | 'service', string>, told: Omit<Told, 'name' | 'atS'>): void {
+  #note(alert: Subject, told: Omit<Told, 'name' | 'atS'>): void {
+    this.#told.push({ ...told, name: this.#nameOf(alert, told.title), atS: this.#nowS });
+  }
+
+  #nameOf(alert: Subject, title: string): string {
+    // A customer's chat does not read which receiver is broken.
+    const warning = this.#state.serverWarnings.get(alert.offset ?? 0);
+    if (warning?.kind === 'delivery') return `receiver ${warning.subject}`;
     const own = this.#things.find(
       (each) => each.node === alert.node && (each.kind === 'website' || checkIdOf(each) === alert.check),
     );
-    this.#told.push({ ...told, name: nameOf(own, alert, told.title), atS: this.#nowS });
+    return nameOf(own, alert, title);
   }
 }
 
 /** Each hand-over also renames `pager`, which must change nothing for that receiver. */
 function configOf(history: History, onDuty: string): NotifyConfig {
-  const chats = ['ops', 'relief', 'shop'].map((name) => chat(name, { default: name === onDuty }));
+  const { getsRest, ofNobody } = history.teams!;
+  const chats = ['ops', 'relief', 'shop'].map((name) =>
+    chat(name, name === onDuty && getsRest ? {} : { default: name === onDuty }),
+  );
   const programs = history.programs!.filter(({ name }) => name !== 'subscriber');
   if (programs.length === 0) return notifyConfigOf({ receivers: chats });
   const receiverOf = (name: string) => (name === 'pager' ? `pager-${onDuty}` : name);
@@ -553,9 +642,14 @@ function configOf(history: History, onDuty: string): NotifyConfig {
         default: false,
       })),
     ],
-    routes: programs.filter(({ escalatedFrom }) => !escalatedFrom).map(routeOf),
+    routes: [
+      ...(ofNobody ? [{ receiver: 'nobody', match: { node: ofNobody.node } }] : []),
+      ...programs.filter(({ escalatedFrom }) => !escalatedFrom).map(routeOf),
+    ],
   });
 }
+
+const noMessage = { name: '', status: '', title: '', text: '' };
 
 function addressOf(receiver: string): string {
   return receiver.split('-')[0]!;

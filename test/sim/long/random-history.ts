@@ -69,7 +69,17 @@ export function randomLongHistory(seed: number | string, days: number): History 
     spans(25, 60).map(({ fromS, toS }): Quiet => {
       const isEndedByHand = random.chance(0.5);
       const way = thing.kind === 'check' || random.chance(0.5) ? 'silence' : 'planned maintenance';
-      return { thing, way: thing.kind === 'service' ? 'silence' : way, fromS, toS, isEndedByHand };
+      const quiet = {
+        thing,
+        way: thing.kind === 'service' ? 'silence' : way,
+        fromS,
+        toS,
+        isEndedByHand,
+      } as const;
+      const retired = failures.find(
+        (each) => each.isRetired && each.thing.name === thing.node && fromS < each.toS && each.toS < toS,
+      );
+      return retired ? { ...quiet, toS: retired.toS, isEndedByHand: true, isEndedByRemoval: true } : quiet;
     }),
   );
   const actions: Action[] = [
@@ -106,17 +116,50 @@ export function randomLongHistory(seed: number | string, days: number): History 
     });
   });
   const ofShop = things.filter(({ kind }) => ['website', 'job'].includes(kind) && random.chance(0.5));
+  // Half of the histories have no written routes.
+  const drawn = random.chance(0.5) ? [] : randomPrograms(random);
+  const getsRest = drawn.length > 0 && random.chance(0.5);
+  const programs = getsRest ? drawn.filter(({ node }) => node !== undefined) : drawn;
+  const wiki = things.find(({ name }) => name === 'wiki')!;
+  const ofNobody = drawn.length > 0 && random.chance(0.3) && wiki;
+  // A silence of the website is forgotten when it is replaced, and the new website soon fails.
+  for (const { fromS } of spans(10)) {
+    const toS = fromS + 1_800;
+    const isInTheWay = (each: Failure | Quiet) =>
+      each.thing === wiki && each.fromS < toS + 3_600 && fromS < each.toS + 3_600;
+    if ([...failures, ...quiets].some(isInTheWay) || toS + 3_600 > lastS) continue;
+    quiets.push({ thing: wiki, way: 'silence', fromS, toS, isEndedByHand: true, isEndedByRemoval: true });
+    add({ thing: wiki, how: 'fails', fromS: toS + 300, toS: toS + 1_500 });
+  }
+  // A failure begins after the backup, and is over at the restore or goes on.
+  for (const { thing, loop, fromS, toS } of failures.filter(() => random.chance(0.3))) {
+    const [backupS, atS] = [fromS - 300, Math.min(toS, fromS + 1_000)];
+    const isBetween = (timeS: number) => backupS - 1_200 < timeS && timeS < atS + 1_200;
+    // The play repeats only the results of checks after a restore, and no commands of people.
+    const timesS = [
+      ...[...quiets, ...failures.filter((each) => each.thing !== thing)].flatMap((each) => [
+        each.fromS,
+        each.toS,
+        each.toS + replacedAfterS,
+      ]),
+      ...actions.map((each) => each.atS),
+    ];
+    const isDisturbed = [...refusals, ...failures.filter((each) => each.loop)].some(
+      (each) => each.fromS < atS + 1_200 && backupS < each.toS + 1_200,
+    );
+    if (!loop && thing.kind !== 'host' && backupS > 0 && !timesS.some(isBetween) && !isDisturbed)
+      actions.push({ atS, what: 'the servers are restored', backupS });
+  }
   return {
-    ...{
-      fleet: { servers: 1, groups },
-      warnings: [],
-      failures,
-      quiets,
-      actions,
-      teams: { ofShop, refusals },
+    ...{ fleet: { servers: 1, groups }, warnings: [], failures, quiets },
+    actions: actions.sort((a, b) => a.atS - b.atS),
+    teams: {
+      ofShop,
+      refusals: refusals.map((each) => ({ ...each, isRejection: random.chance(0.4) })),
+      getsRest,
+      ...(ofNobody && { ofNobody }),
     },
-    // Half of the histories have no written routes.
-    programs: [{ name: 'subscriber', delayS: 0 }, ...(random.chance(0.5) ? [] : randomPrograms(random))],
+    programs: [{ name: 'subscriber', delayS: 0 }, ...programs],
     isExact: true,
     endS: lastS + 3_600,
   };

@@ -31,6 +31,8 @@ export const replacedAfterS = 500;
 export interface Quiet extends Period {
   readonly way: 'silence' | 'planned maintenance' | 'maintenance mode' | 'pause' | 'closing hours';
   readonly isEndedByHand: boolean;
+  /** Nobody ends it: at `toS`, its host is retired, or its website is replaced by another one of that name. */
+  readonly isEndedByRemoval?: boolean;
 }
 
 export type Action = {
@@ -39,6 +41,8 @@ export type Action = {
   | { readonly what: 'is acknowledged' | 'is deployed' | 'is deployed with a canary'; readonly thing: Thing }
   /** The chat `to` gets the default routes, in place of the chat that had them. At first, that is `ops`. */
   | { readonly what: 'the duty is handed over'; readonly to: string }
+  /** The servers lose all that has happened since `backupS`. */
+  | { readonly what: 'the servers are restored'; readonly backupS: number }
   | {
       readonly what:
         | 'a host joins'
@@ -64,6 +68,10 @@ export interface History {
     /** The websites and jobs that name `shop` in `receivers`, in place of `ops`. */
     readonly ofShop: readonly Thing[];
     readonly refusals: readonly Refusal[];
+    /** The chat on duty has no key `default`, and so gets only what no written route takes. */
+    readonly getsRest?: boolean;
+    /** The first route sends the problems of this thing to nobody. */
+    readonly ofNobody?: Thing;
   };
   /** Further receivers, which get critical problems by written routes. */
   readonly programs?: readonly Program[];
@@ -89,6 +97,8 @@ export interface Program {
 /** A chat refuses all messages. */
 export interface Refusal extends Omit<Period, 'thing'> {
   readonly receiver: string;
+  /** It answers with HTTP 400, after which a message is not simply tried again. */
+  readonly isRejection?: boolean;
 }
 
 /** What could be seen of rollcall from outside. */
@@ -119,6 +129,8 @@ export interface Told {
   readonly status: string;
   /** Set if a message of another kind than `resolved` says that the problem is over for this receiver. */
   readonly hasEnded?: boolean;
+  /** For the kind `restored`, the status of each thing that the message lists as open. */
+  readonly open?: ReadonlyMap<string, string>;
   readonly title: string;
   readonly text: string;
 }
@@ -157,16 +169,22 @@ export function describe(
         ] as const,
     ),
     ...quiets.flatMap(
-      ({ thing, way, fromS, toS, isEndedByHand }) =>
+      ({ thing, way, fromS, toS, isEndedByHand, isEndedByRemoval }) =>
         [
           [fromS, `${thing.name}: ${way} begins`],
-          [toS, `${thing.name}: ${way} ends ${isEndedByHand ? 'by hand' : 'by itself'}`],
+          [
+            toS,
+            `${thing.name}: ${way} ends ${isEndedByRemoval ? 'with its replacement' : isEndedByHand ? 'by hand' : 'by itself'}`,
+          ],
         ] as const,
     ),
     ...(teams?.ofShop ?? []).map(({ name }) => [0, `${name} belongs to shop`] as const),
     ...(teams?.refusals ?? []).map(
-      ({ receiver, fromS, toS }) => [fromS, `${receiver} refuses messages until ${toS}`] as const,
+      ({ receiver, fromS, toS, isRejection }) =>
+        [fromS, `${receiver} ${isRejection ? 'rejects' : 'refuses'} messages until ${toS}`] as const,
     ),
+    ...(teams?.getsRest ? [[0, 'the chat on duty gets what no route takes'] as const] : []),
+    ...(teams?.ofNobody ? [[0, `a route sends ${teams.ofNobody.name} to nobody`] as const] : []),
     ...actions.map(
       (each) =>
         [
@@ -175,7 +193,9 @@ export function describe(
             ? `${each.thing.name} ${each.what}`
             : 'to' in each
               ? `${each.what} to ${each.to}`
-              : each.what,
+              : 'backupS' in each
+                ? `${each.what} to ${each.backupS} s`
+                : each.what,
         ] as const,
     ),
     ...told.map(
@@ -199,14 +219,18 @@ export class Refusals {
     this.#all = teams?.refusals ?? [];
   }
 
-  refuses(chat: string, nowS: number, alerts: ReadonlyArray<{ readonly check: string }>): boolean {
+  refuses(
+    chat: string,
+    nowS: number,
+    alerts: ReadonlyArray<{ readonly check: string }>,
+  ): Refusal | undefined {
     const refusal = this.#all.find(
       ({ receiver, fromS, toS }) => receiver === chat && fromS <= nowS && nowS < toS,
     );
-    if (refusal === undefined) return false;
+    if (refusal === undefined) return undefined;
     if (!this.firstRefusedS.has(refusal)) this.firstRefusedS.set(refusal, nowS);
     if (!this.firstQueuedS.has(refusal) && !alerts[0]?.check.startsWith('_server'))
       this.firstQueuedS.set(refusal, nowS);
-    return true;
+    return refusal;
   }
 }

@@ -14,6 +14,7 @@ const rules = {
   isTrue: 'each message is true, or says that it is late',
   ended: 'the end of each failure is told',
   quiet: 'what is silenced, in maintenance or acknowledged is quiet',
+  meant: 'nobody reads of what was not meant for them',
   uptime: 'the uptime agrees with what happened',
 };
 
@@ -101,6 +102,7 @@ class Judge {
 
   #followAcknowledgements(): void {
     const truth = this.#truth;
+    if (truth.wasRestored(1)) this.#acknowledged.clear();
     for (const [thing, { failure }] of this.#acknowledged) {
       const recent = truth
         .causesOf(thing, isCritical(failure) ? steadyS : warningS)
@@ -126,7 +128,7 @@ class Judge {
     const failure = truth.failureOf(thing, shortBreakS);
     if (failure === undefined || truth.isExcused(failure) || this.#isAcknowledged(failure)) return;
     const roots = truth.withRoots(failure);
-    const audience = truth.audienceOf(thing);
+    const audience = truth.audienceOf(thing, !isCritical(failure));
     if (!isCritical(failure)) {
       for (const name of roots.length === 1 ? audience : [])
         if (!this.#lastAbout(name, [failure]).some((last) => saysDown(last) || last.status === 'warning'))
@@ -209,7 +211,8 @@ class Judge {
       this.#observed.told.some(isNamed)
     )
       return;
-    for (const other of this.#audienceOfWarning(refusal))
+    // A customer's chat reads no names.
+    for (const other of this.#audienceOfWarning(refusal).filter((name) => name !== 'shop'))
       this.#expect(
         rules.told,
         other,
@@ -234,7 +237,7 @@ class Judge {
       const last = this.#last.get(chat)?.get(name);
       if (last === undefined || !saysDown(last))
         this.#expect(rules.told, chat, `does not hear of the broken ${name}`, toldWithinS);
-      else
+      else if (this.#programOf(chat) === undefined)
         this.#expect(
           rules.repeated,
           chat,
@@ -244,13 +247,13 @@ class Judge {
     }
   }
 
-  /** The chat on duty, or the other team if the chat on duty was the broken one all the time. */
+  /** The chat on duty. If that was the broken one all the time, a program for everything, or else the other team. */
   #audienceOfWarning({ receiver, fromS }: Refusal): string[] {
     const { onDuty, nowS } = this.#truth;
     if (onDuty !== receiver) return [onDuty];
     return this.#history.actions.some((each) => 'to' in each && fromS <= each.atS && each.atS <= nowS)
       ? []
-      : ['shop'];
+      : [this.#programOf('boss') ? 'boss' : 'shop'];
   }
 
   #expectEnds(): void {
@@ -282,7 +285,7 @@ class Judge {
     const isOnce =
       thing !== undefined && this.#history.isExact && this.#truth.causesOf(thing, 3_600, true).length === 1;
     // After a summary, the recoveries that follow are collected.
-    return isOnce && kind !== 'summary' ? 75 : steadyS;
+    return isOnce && kind !== 'summary' && !this.#truth.wasRestored(steadyS) ? 75 : steadyS;
   }
 
   #mayBeHeldBack(name: string): boolean {
@@ -320,6 +323,19 @@ class Judge {
     if (/^s\d\//.test(name)) return;
     const known = this.#last.get(receiver) ?? this.#last.set(receiver, new Map()).get(receiver)!;
     const before = known.get(name);
+    this.#judgeNames(told);
+    // What the message about a restore does not list is over.
+    for (const [each, last] of told.open ? known : [])
+      if (!told.open!.has(each)) known.delete(each);
+      else if (told.open!.get(each) === 'warning') known.set(each, { ...last, kind, status: 'warning' });
+    if (told.open) return;
+    // Who reads of an outage in the warning about another receiver must hear its end too.
+    for (const [line, waiting] of told.text.matchAll(/^Waiting: (\S+) (?:is down|has failed).*/gm))
+      if (
+        ['website', 'host', 'job'].includes(thingOf(this.#things, waiting!)?.kind ?? '') &&
+        name !== `receiver ${receiver}`
+      )
+        known.set(waiting!, { ...told, name: waiting!, kind: 'firing', title: line });
     if (kind === 'acknowledged') {
       // A chat that works again gets a failure and its acknowledgement as one message.
       const isFirst = saysDown(told) && (before === undefined || !saysDown(before));
@@ -346,6 +362,21 @@ class Judge {
     if (thing === undefined || !saysDown(told)) return;
     if (isNews) check(rules.quiet, this.#whyNeedless(told, thing, refusal !== undefined));
     else if (kind === 'repeat' && refusal === undefined) check(rules.quiet, this.#whyNoReminder(told, thing));
+  }
+
+  /** A customer's chat, and a program for one node, may read only of their own things and of what these need. */
+  #judgeNames({ receiver, title, text }: Told): void {
+    const node = this.#programOf(receiver)?.node;
+    if (receiver !== 'shop' && node === undefined) return;
+    const own = this.#things.filter((each) =>
+      node ? each.node === node : this.#history.teams?.ofShop.includes(each),
+    );
+    const foreign = this.#things.filter((each) => !own.some((mine) => needs(mine, each)));
+    const words = new Set(`${title}\n${text}`.match(/[\w-]+/g));
+    // A restore is "from a backup", which is also the name of a job.
+    if (title.includes('was restored')) words.delete('backup');
+    const name = [...foreign.map((each) => each.name), 'ops', 'relief'].find((each) => words.has(each));
+    if (name !== undefined) this.#violate(rules.meant, `${receiver} reads of ${name}: "${title}\n${text}"`);
   }
 
   #untruth(told: Told): string | null {
@@ -416,7 +447,8 @@ class Judge {
     // A new leader counts from the oldest queued message, and an acknowledgement can have replaced the first one.
     const isInexact =
       has('all clocks are set a week ahead') || (has('the leader is killed') && has('is acknowledged'));
-    if (stated === undefined || firstS === undefined || isInexact) return null;
+    // A rejected message counts from its own rejection.
+    if (stated === undefined || firstS === undefined || isInexact || refusal.isRejection) return null;
     const unitsS = { s: 1, m: 60, h: 3_600, d: dayS };
     const parts = [...stated.matchAll(/(\d+) ([smhd])/g)].map(
       ([, count, unit]) => [Number(count), unitsS[unit as 's']] as const,
@@ -431,7 +463,9 @@ class Judge {
   #compareUptime(website: Thing): void {
     const truth = this.#truth;
     const { nowS } = truth;
-    if (truth.isNearQuiet(website, toldWithinS)) return;
+    const isLost = (each: Action) =>
+      'backupS' in each && each.backupS <= nowS && nowS < each.atS + toldWithinS;
+    if (truth.isNearQuiet(website, toldWithinS) || this.#history.actions.some(isLost)) return;
     const failure = truth.failureOf(website);
     const own = failure && isCritical(failure) && failure.fromS + toldWithinS <= nowS ? failure : undefined;
     const isBehindRouter = own?.how === 'gives no answer' && website.dependsOn?.kind === 'website';

@@ -55,9 +55,19 @@ export class Truth {
   }
 
   /** The receivers that the default routes or `receivers` select. The things of `shop` leave out only `ops`. */
-  audienceOf(thing: Thing): string[] {
-    if (!this.#history.teams?.ofShop.includes(thing)) return [this.onDuty];
-    return this.onDuty === 'ops' ? ['shop'] : ['shop', this.onDuty];
+  audienceOf(thing: Thing, isWarning = false): string[] {
+    const { teams, programs = [] } = this.#history;
+    // The written routes take only critical problems, and also outside their hours.
+    const isTaken = !isWarning && programs.some(({ node }) => node === thing.node);
+    const onDuty = teams?.ofNobody === thing || (teams?.getsRest && isTaken) ? [] : [this.onDuty];
+    return teams?.ofShop.includes(thing) ? ['shop', ...onDuty.filter((name) => name !== 'ops')] : onDuty;
+  }
+
+  /** Whether the servers were restored in the last `withinS` seconds. */
+  wasRestored(withinS: number): boolean {
+    return this.#history.actions.some(
+      (each) => 'backupS' in each && each.atS <= this.nowS && this.nowS < each.atS + withinS,
+    );
   }
 
   /** The present failure, or else one that has ended in the last `withinS` seconds. */
@@ -67,7 +77,8 @@ export class Truth {
   }
 
   /** Whether the route of a program selects the thing, now or `agoS` seconds ago. */
-  selects({ node, isForWeekends }: Program, thing: Thing, agoS = 0): boolean {
+  selects({ name, node, isForWeekends }: Program, thing: Thing, agoS = 0): boolean {
+    if (name !== 'subscriber' && this.#history.teams?.ofNobody === thing) return false;
     const weekday = Math.floor((this.nowS - agoS) / dayS) % 7;
     return (node ?? thing.node) === thing.node && (!isForWeekends || weekday === 2 || weekday === 3);
   }
@@ -81,6 +92,7 @@ export class Truth {
       this.#history.isExact &&
       !thing.dependsOn &&
       !loop &&
+      !this.wasRestored(toldWithinS) &&
       this.causesOf(thing.on ?? thing, 660).every((each) => each.thing === thing);
     return isSimple && !this.isNearQuiet(thing, toldWithinS) && this.failureOf(thing)?.how !== 'is shut down'
       ? 20
@@ -115,8 +127,8 @@ export class Truth {
     for (const { thing, loop, fromS } of found) {
       for (const other of this.#failures) {
         if (!isCritical(other) || this.nowS >= other.toS) continue;
-        // A crash loop with long pauses is told as a service that is down, which a check of its host explains.
-        if (loop && loop.runS < 60 && loop.pauseS > 300 && other.thing.node === thing.node) found.add(other);
+        // An instance that is removed for long is told as a service that is down, which a check of its host explains.
+        if (loop && loop.pauseS > 300 && other.thing.node === thing.node) found.add(other);
         if (!needs(thing, other.thing)) continue;
         // A host that is down runs no checks, so it explains whatever happens on it.
         if (other.thing === thing.on || fromS <= other.fromS + withParentS + toldWithinS) found.add(other);
