@@ -11,7 +11,6 @@ import { policiesOf } from '../fsm/acl/state.ts';
 import { resultOf } from '../fsm/availability/failed-parents.ts';
 import { forgetOtherKind } from '../fsm/availability/record.ts';
 import { keepTitle } from '../fsm/catalog/nodes.ts';
-import { awaitServices } from '../fsm/problems/awaited-services.ts';
 import {
   entriesOf,
   findings,
@@ -19,6 +18,7 @@ import {
   limitedReceiversIn,
   type ToldAlert,
 } from '../fsm/notify/table.ts';
+import { awaitServices } from '../fsm/problems/awaited-services.ts';
 import { orphansOf, orphansOfFleetCheck } from '../fsm/silences/removed.ts';
 import type { State } from '../fsm/state.ts';
 import { type Step, was } from './step.ts';

@@ -2,7 +2,12 @@
 import { describe, expect, test } from 'vitest';
 import { generalReceivers } from '../../../proto/schema/notify/audience.ts';
 import { reportNotifyMistakes } from '../../../proto/schema/notify/mistakes.ts';
-import { type NotifySettings, notifyConfigOf, notifySchema, type ReceiverConfig } from '../../../proto/schema/notify/settings.ts';
+import {
+  type NotifySettings,
+  notifyConfigOf,
+  notifySchema,
+  type ReceiverConfig,
+} from '../../../proto/schema/notify/settings.ts';
 import { ownersOfItem } from '../../../proto/wording/plain-words.ts';
 import { stillLimited } from '../../../server/notify/records/limited-receivers.ts';
 import { callLeader } from '../../sim/system/applying.ts';
