@@ -20,7 +20,7 @@ test('a webhook gets each failure and recovery under one key while servers are k
   });
   const config = join(fleet.folder, 'notify.json');
   const receivers = [{ name: 'ops', type: 'webhook', url: await webhook.start() }];
-  const routes = [{ receiver: 'ops', match: { node: 'printer' }, delay: '0s' }];
+  const routes = [{ receiver: 'ops', match: { node: 'printer' }, delay: '0s' }, { receiver: 'nobody' }];
   await writeFile(config, JSON.stringify({ notify: { receivers, routes } }));
   const servers = await fleet.startServers(3, ['--config', config]);
   const anyServer = () => servers[randomInt(servers.length)]!;

@@ -464,7 +464,7 @@ status_page: {groups: [{name: Web, services: [{node: api, name: Orders}]}]}`,
       `notify: {receivers: [{name: ops, type: slack, url: "http://${address}"}], routes: [{receiver: ops, match: {kind: node}}]}`,
     );
     await page.getByRole('link', { name: 'Edit webhook' }).click();
-    await field('Gets everything').uncheck();
+    await field('Gets everything').selectOption('false');
     await press('Save');
     await see('the receiver webhook gets nothing');
     await see('a failure of the host server-1 reaches nobody');

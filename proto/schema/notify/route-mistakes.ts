@@ -63,7 +63,7 @@ export function* findOverriddenByDefault(
 ): Iterable<RouteError> {
   if (route.receivers.length === 0) {
     const first = written.findIndex((each) => includesAll(each, route));
-    if (written[first] !== route && first >= 0)
+    if (written[first] !== route && first >= 0 && fieldsOf(route.match).length > 0)
       yield [[], `routes[${first}] sends all of it anyway: put the route to nobody before that one`];
     for (const name of fieldsOf(route.match).length === 0 ? defaults : [])
       yield [[], `without a match, this route also stops the default routes of "${name}"`];

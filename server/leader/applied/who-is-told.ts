@@ -7,7 +7,7 @@ import { isReservedCheckId } from '../../../proto/schema/built-in-checks.ts';
 import type { Dependency } from '../../../proto/schema/check-labels.ts';
 import { definitionKindNames, definitionKinds } from '../../../proto/schema/constants.ts';
 import type { AppliedDefinitions, DefinitionKind } from '../../../proto/schema/definitions/applied.ts';
-import { openIfNamed, openText } from '../../../proto/schema/notify/audience.ts';
+import { openIfNamed, openText, takesAll, withoutRest } from '../../../proto/schema/notify/audience.ts';
 import {
   defaultReceivers,
   type NotifyConfig,
@@ -82,7 +82,9 @@ export function placeOf({ kind, name, isFromPage }: AppliedRow): string {
 
 /** Returns the receivers that a route, `default: true` or one of the definitions gives anything. */
 export function usedReceivers({ routes }: Rules, definitions: Iterable<Definition>): Set<string> {
-  return new Set([...receiversIn(routes), ...[...definitions].flatMap(({ receivers = [] }) => receivers)]);
+  const written = writtenRoutes(routes);
+  const used = takesAll(written, 'critical') ? withoutRest(routes, restReceivers(routes)) : routes;
+  return new Set([...receiversIn(used), ...[...definitions].flatMap(({ receivers = [] }) => receivers)]);
 }
 
 /** Says what a receiver gets, such as `everything` or `3 websites, 1 cron job`. Returns '' for nothing. */

@@ -149,13 +149,12 @@ test.each([
   [`${server}notify: {receivers: [{name: a, type: slack, url: $SLACK_URL}]}`, 1, 'write ${env:NAME}'],
   [`${server}notifications: {}`, 1, 'write notify: {receivers:'],
   [routes('{receiver: ops, repeat_interval: 1h}'), 1, 'did you mean "repeat"?'],
-  [routes('{receiver: ops, match: {labels: {team: shop}}}'), 0, 'no route matches a host that fails'],
+  [routes('{receiver: ops, match: {labels: {team: shop}}}'), 0, 'no errors, no warnings'],
   [
-    routes('{receiver: ops, match: {service: shop}}'),
-    0,
-    'no route matches a host that fails, so nobody would be told: give a receiver `default: true`',
+    `${server}notify: {receivers: [{name: a, type: slack, url: "https://example.com", default: false}]}`,
+    1,
+    'nobody would hear of the failures that no route takes: give a receiver `default: true`, or end the routes',
   ],
-  [routes('{receiver: ops, match: {kind: node}}'), 0, 'no route matches a critical check'],
   [`notify: {${receivers}}`, 0, 'store it with `rollcall apply`'],
   [
     withDefaults('escalate_after: 15m, escalate_to: pager'),

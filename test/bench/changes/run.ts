@@ -84,7 +84,11 @@ const hundredRoutes = Array.from({ length: 100 }, (_, number) => ({
 const rows: Record<string, Row> = {
   steady: { measure: measureCost },
   separate: { notify: { outage: { min: 1_000_000 } }, measure: measureCost },
-  crowded: { notify: { routes: hundredRoutes }, hasOpenProblems: true, measure: measureCost },
+  crowded: {
+    notify: { routes: [...hundredRoutes, { receiver: 'nobody' }] },
+    hasOpenProblems: true,
+    measure: measureCost,
+  },
   rate: { measure: measureHighestRate },
 };
 

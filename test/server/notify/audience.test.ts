@@ -282,7 +282,7 @@ describe('with a leader', () => {
 
   test('a message whose content is always rejected is not tried for ever', async () => {
     const { receivers, set } = await start({ receivers: [webhook('ops')] });
-    const isOfBlog = ({ alerts }) => alerts[0]?.node === 'blog';
+    const isOfBlog = ({ alerts }: { alerts: readonly { node: string }[] }) => alerts[0]?.node === 'blog';
     receivers.answer = (each) =>
       isOfBlog(each) ? { kind: 'rejected', reason: 'HTTP 400' } : { kind: 'delivered', detail: '' };
     await set('blog', 'critical', 600);

@@ -89,15 +89,22 @@ export function settingsOf({ receivers, routes }: Configuration): NotifySettings
   const timeOf = (atS: number) => `09:${String(atS / 60).padStart(2, '0')}`;
   return {
     receivers: receivers.map(({ name, address }) => ({ type: 'webhook', name, url: `https://${address}` })),
-    routes: routes.map(({ to, match, delayS, repeatS, group, escalation, flapping = true, hours }) => ({
-      receiver: nameOf(to),
-      match: match as Record<string, string>,
-      flapping,
-      ...(delayS && { delay: `${delayS}s` }),
-      ...(repeatS && { repeat: `${repeatS}s` }),
-      ...(group && { group: group.by, group_wait: `${group.waitS}s`, group_interval: `${group.intervalS}s` }),
-      ...(escalation && { escalate_after: `${escalation.afterS}s`, escalate_to: nameOf(escalation.to) }),
-      ...(hours && { hours: `${timeOf(hours.fromS)}-${timeOf(hours.untilS)}`, timezone: 'Asia/Tokyo' }),
-    })),
+    routes: [
+      ...routes.map(({ to, match, delayS, repeatS, group, escalation, flapping = true, hours }) => ({
+        receiver: nameOf(to),
+        match: match as Record<string, string>,
+        flapping,
+        ...(delayS && { delay: `${delayS}s` }),
+        ...(repeatS && { repeat: `${repeatS}s` }),
+        ...(group && {
+          group: group.by,
+          group_wait: `${group.waitS}s`,
+          group_interval: `${group.intervalS}s`,
+        }),
+        ...(escalation && { escalate_after: `${escalation.afterS}s`, escalate_to: nameOf(escalation.to) }),
+        ...(hours && { hours: `${timeOf(hours.fromS)}-${timeOf(hours.untilS)}`, timezone: 'Asia/Tokyo' }),
+      })),
+      { receiver: 'nobody' },
+    ],
   };
 }

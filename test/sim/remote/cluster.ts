@@ -117,11 +117,17 @@ export class RemoteCluster {
   /** `clientFile` returns further keys of the configuration file of a client agent. */
   async start(clientFile = (_host: SystemHost): object => ({})): Promise<void> {
     const { hosts = {}, serverFile } = this.#options;
+    const notify = { routes: [{ receiver: 'ops' }], receivers: [webhook('ops')], ...serverFile?.notify };
+    // The receivers of a scenario get only what its routes select.
+    const isNarrow = notify.routes?.every((route) => 'match' in route);
     const fileOf = (server: SystemHost) => ({
       ports: { remote: 8443 },
       remote: { advertise_url: this.urlOf(server) },
       ...serverFile,
-      notify: { routes: [{ receiver: 'ops' }], receivers: [webhook('ops')], ...serverFile?.notify },
+      notify: {
+        ...notify,
+        routes: notify.routes && [...notify.routes, ...(isNarrow ? [{ receiver: 'nobody' }] : [])],
+      },
     });
     await startEnrolled(this.system, {
       isEncrypted: false,

@@ -20,6 +20,7 @@ const timeoutMs = 10_000;
 export const notifySettings: NotifySettings = {
   routes: [
     { receiver: [...receiverNames], match: { kind: ['node', 'check'] }, delay: '0s', flapping: false },
+    { receiver: 'nobody' },
   ],
   outage: { min: 1_000 },
   heartbeat: { url: 'https://example.com/heartbeat', interval: `${heartbeatIntervalMs}ms` },

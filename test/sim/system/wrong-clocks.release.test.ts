@@ -228,7 +228,7 @@ test.each(stepCases)(
       escalate_to: 'boss',
     };
     const notify = notifyConfigOf({
-      routes: [{ ...route, match: { node: client.name } }],
+      routes: [{ ...route, match: { node: client.name } }, { receiver: 'nobody' }],
       receivers: ['steady', 'boss'].map((name) => ({ type: 'webhook', name, url: 'https://example.com' })),
     });
     for (const server of system.servers) {

@@ -140,18 +140,14 @@ test('a receiver is unreachable until its program is installed', async () => {
   await expect.poll(() => run('notify', 'status')).toMatch(/^more +yes/m);
 });
 
-test('apply names the present and new nodes that no route matches', async () => {
-  const routes = 'notify: {routes: [{receiver: [ops, more], match: {labels: {team: db}}}]}';
-  const check = 'tcp: "example.com:1", interval: 1m';
-  const target = `targets: [{name: db, checks: [{id: a, ${check}, labels: {team: db}}, {id: b, ${check}}]}]`;
-  expect(await apply(`${routes}\n${target}`, '--dry-run')).toMatch(
-    /failure of job reaches nobody.*the host web-1 reaches nobody.*will be refused.*failure of db\/b:/s,
+test('apply refuses routes that leave open who gets the rest', async () => {
+  const route = '{receiver: [ops, more], match: {labels: {team: db}}}';
+  expect(await apply(`notify: {routes: [${route}]}`)).toMatch(
+    /is to get everything.*default: true.*default: false/,
   );
-  expect(await apply(`${routes}\n${target}`, '--test')).toContain('nothing was applied');
-  expect(await apply('notify: {routes: [{receiver: [ops, more], match: {node: [job, web-1]}}]}')).toMatch(
-    /Applied as event.*\n(?!.*(?:nobody|no receiver))/s,
+  expect(await apply(`notify: {routes: [${route}, {receiver: nobody}]}`, '--dry-run')).not.toMatch(
+    /reach|refused/,
   );
-  expect(await apply(target, '--dry-run')).toContain('failure of db: unless that is intended');
 });
 
 test('a change that takes everything from a receiver or a cron job needs --prune', async () => {
@@ -160,17 +156,17 @@ test('a change that takes everything from a receiver or a cron job needs --prune
   );
   const job = (receivers: string) => `cron_jobs: [{name: job, every: 1h, receivers: ${receivers}}]`;
   expect(await apply(job('[mor]'))).toMatch(/applied.yml:1:.*no receiver "mor": did you mean "more"/);
-  const routes = 'notify: {routes: [{receiver: ops, match: {kind: node}}]}';
+  expect(await apply(job('[more]'))).toContain('whether the receiver "more" is to get everything');
+  const routes = 'notify: {routes: [{receiver: ops, match: {kind: node}}, {receiver: nobody}]}';
   expect(await apply(`${job('[more]')}\n${routes}`)).toContain('Applied');
   expect(await run('notify', 'explain', 'job/run')).toMatch(/^critical +more +receivers /m);
   expect(await apply(rules('ops', '(hidden)'), '--prune')).toContain(
     '"job" in an applied file names the receiver "more"',
   );
-  expect(await apply(job('[]'))).toMatch(/nothing was applied: .*more gets nothing; .*job reaches nobody/);
-  expect(await apply(job('[]'), '--prune')).toMatch(/Applied.*job reaches nobody/s);
+  expect(await apply(job('[]'))).toMatch(/nothing was applied: .*more gets nothing/);
+  expect(await apply(job('[]'), '--prune')).toMatch(/Applied.*more gets nothing/s);
   expect(await run('doctor')).not.toContain('if a host fails');
-  await apply('notify: {routes: [{receiver: [ops, more], match: {kind: check}}]}');
-  expect(await run('doctor')).toContain('Nobody is notified if a host fails: web-1');
+  await apply('notify: {routes: [{receiver: [ops, more]}]}');
 });
 
 test('`notify: files` goes back to the files', async () => {

@@ -39,6 +39,7 @@ notify:
   receivers: [{name: ops, type: exec, args: ["true"]}, {name: boss, type: exec, args: ["true"]}]
   routes:
     - {receiver: ops, match: {service: shop, severity: critical}, delay: 0s, escalate_after: 15m, escalate_to: boss}
+    - {receiver: nobody}
 `);
   await harness.start();
   await until('the check is in the catalog', async () =>
