@@ -60,7 +60,9 @@ test('an agent does not start if data_dir is in use by another process', async (
 });
 
 test('an agent does not start with a bind address of another host', async () => {
-  const agent = await fleet.start('nowhere', ['--bind', '203.0.113.7', '--advertise', '203.0.113.7']);
+  const path = join(fleet.folder, 'open.yaml');
+  await writeFile(path, 'trust_network: true');
+  const agent = await fleet.start('nowhere', ['--bind', '203.0.113.7', '--config', path]);
   await expectStartError(agent, '203.0.113.7', /address/);
 });
 

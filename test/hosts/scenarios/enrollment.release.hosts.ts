@@ -20,9 +20,12 @@ const report = (result: string) =>
     `curl -fsS -X PUT -H "X-Consul-Token: $(cat /etc/rollcall.d/admin.token)" http://127.0.0.1:8500/v1/agent/check/${result}/queue`,
   );
 
-step('a service that was started before enroll logs that it is alone', async () => {
+step('before enroll, the service starts only with trust_network, and logs that it is alone', async () => {
   await Promise.all([install(server), install(web)]);
   ({ tokens } = await init(server));
+  expect((await web.attempt('systemctl start rollcall')).exitCode).toBe(1);
+  await expect.poll(() => web.journal('--unit=rollcall')).toMatch(/rollcall enroll TOKEN.*trust_network/);
+  await web.write('/etc/rollcall.d/open.yaml', 'trust_network: true\n');
   await start(web);
   await expect.poll(() => web.journal('--unit=rollcall')).toMatch(/alone/);
   expect(await server.journal('--unit=rollcall')).not.toMatch(/alone/);
@@ -33,7 +36,7 @@ step('enroll then asks for a restart, after which the host joins', async () => {
   expect((await web.attempt('rollcall status')).output).toContain(
     'still runs without its enrollment: `sudo systemctl restart rollcall`',
   );
-  await web.run('sudo systemctl restart rollcall', { user: 'admin' });
+  await web.run('sudo rm /etc/rollcall.d/open.yaml; sudo systemctl restart rollcall', { user: 'admin' });
   await waitUntilHealthy([server], [web]);
 });
 
