@@ -197,6 +197,12 @@ describeWithNamespace('editing on the web page', ['chromium'], () => {
     await open('/add/cron-job');
     await field('Title').fill('Büro (backup)');
     await field('Schedule').fill('1d');
+    await page.getByText('More settings').click();
+    await field('Name').fill('buro-backup');
+    await press('Save');
+    await see('belongs to something that was removed');
+    await photograph(page, 'former-name');
+    await field('Name').fill('');
     await press('Save');
     await page.waitForURL('**/nodes/buro-backup-2');
     await asAdmin('remove', 'cron-job', 'buro-backup-2');

@@ -63,7 +63,7 @@ test('a revoked host leaves no silence for the next host with its name', async (
   await callLeader(system, 'silence.put', silenceOf('operator'));
   await callLeader(system, 'node.retire', { node: 'a1', evenIfAlive: true });
   const { silences } = await callLeader(system, 'silence.list', {});
-  expect(silences.map(({ id }) => id)).toEqual(['operator']);
+  expect(silences).toEqual([]);
 });
 
 test.each(['loses power', 'is shut down'])(
