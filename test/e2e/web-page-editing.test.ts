@@ -467,7 +467,7 @@ status_page: {groups: [{name: Web, services: [{node: api, name: Orders}]}]}`,
     const file = join(agent.folder, 'notify.yaml');
     await writeFile(
       file,
-      `notify: {receivers: [{name: ops, type: slack, url: "http://${address}"}], routes: [{receiver: ops, match: {kind: node}}]}`,
+      `notify: {receivers: [{name: ops, type: slack, url: "http://${address}"}], routes: [{receiver: ops, match: {kind: node}}, {receiver: nobody}]}`,
     );
     await page.getByRole('link', { name: 'Edit webhook' }).click();
     await field('Gets everything').selectOption('false');

@@ -96,7 +96,7 @@ const bugs: readonly Mutant[] = [
     name: 'waiting-outages-unnamed',
     bug: 'the warning about a broken receiver does not name the outages that wait for it',
     file: 'server/leader/self-monitoring/warning-sender.ts',
-    from: "missedText(state.catalog, 'Waiting', alerts)",
+    from: "missedText(state.catalog, kind === 'delivery' ? 'Waiting' : 'In maintenance', alerts)",
     to: "''",
   },
   {

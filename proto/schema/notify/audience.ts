@@ -8,34 +8,23 @@ import {
   nobody,
   type RouteConfig,
   receiversIn,
+  restOf,
   type Severity,
+  takesAll,
   writtenRoutes,
 } from './settings.ts';
 
 type Rules = Pick<NotifyConfig, 'receivers' | 'routes' | 'warningsAfterMs'>;
-
-/** Whether each problem of this severity matches one of the routes, whatever it is about. */
-export function takesAll(routes: readonly RouteConfig[], severity: Severity): boolean {
-  const kinds = severity === 'critical' ? ['node', 'check', 'service'] : ['check'];
-  return kinds.every((each) =>
-    routes.some(
-      ({ match: { kind = [each], severity: severities = [severity], ...others } }) =>
-        kind.includes(each) && severities.includes(severity) && Object.keys(others).length === 0,
-    ),
-  );
-}
-
-/** Returns the worst severity of which the written routes may leave a problem, or undefined. */
-function restOf({ routes, warningsAfterMs }: Rules): Severity | undefined {
-  const severities: Severity[] = warningsAfterMs === 'never' ? ['critical'] : ['critical', 'warning'];
-  return severities.find((severity) => !takesAll(writtenRoutes(routes), severity));
-}
 
 /** Returns the worst severity of which a problem may reach nobody although nobody has chosen that. */
 export function unroutedSeverity(rules: Rules): Severity | undefined {
   return rules.receivers.length > 0 && defaultReceivers(rules.routes).length === 0
     ? restOf(rules)
     : undefined;
+}
+
+export function unroutedText(severity: Severity): string {
+  return `nobody would hear of the ${severity === 'critical' ? 'failures' : 'warnings'} that no route takes: ${unroutedAdvice}`;
 }
 
 export const unroutedAdvice = `give a receiver \`default: true\`, or end the routes with \`{receiver: ${nobody}}\``;
@@ -54,7 +43,7 @@ export function openByRoutes(rules: Rules): string[] {
 /** Returns the receivers for which that would be open as soon as a definition names them. */
 export function openIfNamed(rules: Rules): string[] {
   const { receivers, routes } = rules;
-  if (receivers.length < 2 || restOf(rules) === undefined) return [];
+  if (receivers.length < 2) return [];
   const defaults = defaultReceivers(routes);
   return receivers.flatMap((each) =>
     each.default === undefined && defaults.includes(each.name) ? each.name : [],
@@ -66,7 +55,12 @@ export function openText(name: string): string {
 }
 
 /** Returns the receivers that may read any name. Each of the others may be a customer's chat. */
-export function generalReceivers({ routes, onQuorumLoss, hasQuorumList }: NotifyConfig): Set<string> {
+export function generalReceivers({
+  receivers,
+  routes,
+  onQuorumLoss,
+  hasQuorumList,
+}: NotifyConfig): Set<string> {
   const written = writtenRoutes(routes);
   const getsAll = (name: string) =>
     takesAll(
@@ -78,6 +72,7 @@ export function generalReceivers({ routes, onQuorumLoss, hasQuorumList }: Notify
   );
   return new Set([
     ...defaultReceivers(routes),
+    ...(receivers.length === 1 && receivers[0]!.default === undefined ? [receivers[0]!.name] : []),
     ...receiversIn(wide).filter(getsAll),
     ...(hasQuorumList ? onQuorumLoss : []),
   ]);

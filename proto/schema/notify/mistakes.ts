@@ -5,7 +5,7 @@
 
 import type { Path } from '../../wording/key-path.ts';
 import { suggest } from '../../wording/suggest.ts';
-import { openByRoutes, openText, takesAll, unroutedAdvice, unroutedSeverity } from './audience.ts';
+import { openByRoutes, openText, unroutedSeverity, unroutedText } from './audience.ts';
 import { findNeverMatching, findOverriddenByDefault, findUnusedKeys } from './route-mistakes.ts';
 import {
   type NotifyConfig,
@@ -13,6 +13,7 @@ import {
   nobody,
   notifyConfigOf,
   receiversIn,
+  takesAll,
   writtenRoutes,
 } from './settings.ts';
 
@@ -56,12 +57,7 @@ export function reportNotifyMistakes(
   const open = openByRoutes(config);
   for (const name of open) report('refusal', ['receivers', names.indexOf(name)], openText(name));
   const unrouted = open.length === 0 && unroutedSeverity(config);
-  if (unrouted)
-    report(
-      'refusal',
-      [settings.routes ? 'routes' : 'receivers'],
-      `nobody would hear of the ${unrouted === 'critical' ? 'failures' : 'warnings'} that no route takes: ${unroutedAdvice}`,
-    );
+  if (unrouted) report('refusal', [settings.routes ? 'routes' : 'receivers'], unroutedText(unrouted));
 }
 
 /** With a `refusal`, the rules can be used, but must not be accepted as new ones. */
@@ -90,10 +86,10 @@ function checkRoutes(
   for (const [index, { name, default: isDefault }] of receivers.entries()) {
     // With `default: false`, a receiver is meant for the definitions that name it.
     if (isDefault === undefined && !used.includes(name))
-      report('warning', ['receivers', index], unroutedText(name));
+      report('warning', ['receivers', index], unusedText(name));
   }
 }
 
-function unroutedText(name: string): string {
+function unusedText(name: string): string {
   return `no route names "${name}", and the routes leave no failure for it. With \`default: true\`, it gets everything`;
 }

@@ -331,6 +331,26 @@ export function writtenRoutes(routes: readonly RouteConfig[]): RouteConfig[] {
   return routes.filter(({ nameable }) => nameable === undefined);
 }
 
+/** Whether each problem of this severity matches one of the routes, whatever it is about. */
+export function takesAll(routes: readonly RouteConfig[], severity: Severity): boolean {
+  const kinds = severity === 'critical' ? ['node', 'check', 'service'] : ['check'];
+  return kinds.every((each) =>
+    routes.some(
+      ({ match: { kind = [each], severity: severities = [severity], ...others } }) =>
+        kind.includes(each) && severities.includes(severity) && Object.keys(others).length === 0,
+    ),
+  );
+}
+
+/** Returns the worst severity of which the written routes may leave a problem, or undefined. */
+export function restOf({
+  routes,
+  warningsAfterMs,
+}: Pick<NotifyConfig, 'routes' | 'warningsAfterMs'>): Severity | undefined {
+  const severities: Severity[] = warningsAfterMs === 'never' ? ['critical'] : ['critical', 'warning'];
+  return severities.find((severity) => !takesAll(writtenRoutes(routes), severity));
+}
+
 /** Returns the names of the receivers that get the default routes, for everything or for the rest. */
 export function defaultReceivers(routes: readonly RouteConfig[]): readonly string[] {
   return routes.find(({ nameable }) => nameable)?.receivers ?? [];
@@ -368,7 +388,9 @@ function defaultRoutesTo(
   const all = receivers.map(({ name }) => name);
   // One of several receivers that a route names may be a customer's, so it gets no more unless it says so.
   const routed = receivers.length > 1 ? receiversIn(written ?? []) : [];
-  const defaults = receivers.filter((each) => each.default ?? !routed.includes(each.name));
+  const hasRest =
+    restOf({ routes: written ?? [], ...(warningsAfterMs && { warningsAfterMs }) }) !== undefined;
+  const defaults = receivers.filter((each) => each.default ?? (hasRest && !routed.includes(each.name)));
   const ofRest = defaults.flatMap((each) => (written && each.default === undefined ? each.name : []));
   const routes = [
     withReminders(routeOf(criticalRouteTo(all)), receivers),

@@ -7,7 +7,7 @@ import { isReservedCheckId } from '../../../proto/schema/built-in-checks.ts';
 import type { Dependency } from '../../../proto/schema/check-labels.ts';
 import { definitionKindNames, definitionKinds } from '../../../proto/schema/constants.ts';
 import type { AppliedDefinitions, DefinitionKind } from '../../../proto/schema/definitions/applied.ts';
-import { openIfNamed, openText, takesAll, withoutRest } from '../../../proto/schema/notify/audience.ts';
+import { openIfNamed, openText } from '../../../proto/schema/notify/audience.ts';
 import {
   defaultReceivers,
   type NotifyConfig,
@@ -82,9 +82,7 @@ export function placeOf({ kind, name, isFromPage }: AppliedRow): string {
 
 /** Returns the receivers that a route, `default: true` or one of the definitions gives anything. */
 export function usedReceivers({ routes }: Rules, definitions: Iterable<Definition>): Set<string> {
-  const written = writtenRoutes(routes);
-  const used = takesAll(written, 'critical') ? withoutRest(routes, restReceivers(routes)) : routes;
-  return new Set([...receiversIn(used), ...[...definitions].flatMap(({ receivers = [] }) => receivers)]);
+  return new Set([...receiversIn(routes), ...[...definitions].flatMap(({ receivers = [] }) => receivers)]);
 }
 
 /** Says what a receiver gets, such as `everything` or `3 websites, 1 cron job`. Returns '' for nothing. */
@@ -124,10 +122,14 @@ export function subjectsOf(state: Readonly<State>, definition: Definition, datac
   return checks.map(({ id, name, labels = {} }) => ({ ...ofNode, check: id, checkName: name, labels }));
 }
 
-/** A route to nobody is a choice, about which nobody needs a warning. */
-function reachesNobody(routes: readonly RouteConfig[], subject: Subject): boolean {
+/**
+ * A route that sends the subject to nobody is a choice. One without `match` was not written for a definition,
+ * so people are still told when that loses its receivers.
+ */
+function reachesNobody(routes: readonly RouteConfig[], subject: Subject, isHost = false): boolean {
+  const choices = isHost ? routes : routes.filter(({ match }) => Object.keys(match).length > 0);
   return (
-    recipientsOf(routes, subject, 'critical').length === 0 && !isSentToNobody(routes, subject, 'critical')
+    recipientsOf(routes, subject, 'critical').length === 0 && !isSentToNobody(choices, subject, 'critical')
   );
 }
 
@@ -154,7 +156,7 @@ export function* unroutedHosts(state: Readonly<State>, { routes }: Rules): Work<
   for (const { name, appliedAs, state: life } of state.catalog.nodes()) {
     if (life === 'left' || appliedAs === 'targets' || appliedAs === 'cron_jobs') continue;
     const checks = subjectsOfHost(state, name);
-    const missed = checks.filter((each) => reachesNobody(routes, each)).map(({ check }) => check);
+    const missed = checks.filter((each) => reachesNobody(routes, each, true)).map(({ check }) => check);
     if (missed.length > 0)
       names.push(...(missed.length < checks.length ? missed.map((id) => `${name}/${id}`) : [name]));
     yield;

@@ -210,25 +210,24 @@ export class WarningSender {
    * outage is not among the `known` ones.
    */
   #unheard({ kind, subject, endedWallMs }: ServerWarning, isGeneral: boolean, known: readonly Alert[]) {
-    const none = { alerts: [], named: [], text: '', epoch: 0, hasChanged: false };
-    if (!isGeneral || endedWallMs !== null) return none;
+    if (!isGeneral || endedWallMs !== null)
+      return { alerts: [], named: [], text: '', epoch: 0, hasChanged: false };
     const state = this.#leader.state();
-    if (kind === 'maintenance') {
-      const alerts = forgottenProblems(this.#leader).map((problem) => alertOf(problem, 'single'));
-      return { ...none, text: missedText(state.catalog, 'In maintenance', alerts) };
-    }
-    if (kind !== 'delivery') return none;
     const broken = openWarnings(state).flatMap((each) => (each.kind === 'delivery' ? each.subject : []));
-    const missed = missedBy(state, subject, broken);
+    const missed = kind === 'delivery' ? missedBy(state, subject, broken) : [];
+    const all =
+      kind === 'maintenance'
+        ? forgottenProblems(this.#leader).map((each) => alertOf(each, 'single'))
+        : missed.map(({ alert }) => alert);
     const knownOffsets = new Set(known.map(({ offset }) => offset));
-    const added = missed.filter(({ alert }) => !knownOffsets.has(alert.offset));
-    const ordered = [...new Set([...added, ...missed])];
-    const alerts = ordered.map(({ alert }) => alert);
-    const text = missedText(state.catalog, 'Waiting', alerts);
+    const added = all.filter(({ offset }) => !knownOffsets.has(offset));
+    const alerts = [...new Set([...added, ...all])];
+    const named = missed.filter(({ alert }) => alerts.slice(0, namedAlertsMax).includes(alert));
+    const text = missedText(state.catalog, kind === 'delivery' ? 'Waiting' : 'In maintenance', alerts);
     // A new leader counts the updates from 0 again. The offset of the newest outage keeps their keys
     // different.
     const epoch = alerts.reduce((newest, { offset }) => Math.max(newest, offset), 0);
-    return { alerts, named: ordered.slice(0, namedAlertsMax), text, epoch, hasChanged: added.length > 0 };
+    return { alerts, named, text, epoch, hasChanged: added.length > 0 };
   }
 
   #notificationOf(

@@ -100,7 +100,7 @@ export class Decider {
   /** Loads the notification state that the previous leader saved in Raft, and continues from there. */
   constructor(options: CoreOptions, now: Now) {
     const state = options.state();
-    const records = withCurrentNames(state.notify, options.receivers, this.#changes);
+    const records = withCurrentNames(state, options.receivers, this.#changes);
     const config = { ...options.config, routes: [...options.config.routes, ...eventLogRoutes] };
     this.#options = { ...options, config };
     this.#reviewClusterMs = now.clusterMs + reviewMs;
@@ -125,7 +125,8 @@ export class Decider {
 
   /** Lets a receiver hear the end of alerts that a warning about the servers has named to it. */
   adopt(receiver: string, alerts: readonly ToldAlert[]): void {
-    if (!this.deliveries.outboxes.has(receiver)) return;
+    // A leader of the previous release would take such an incident for a notification.
+    if (!this.deliveries.outboxes.has(receiver) || this.#options.state().level < 8) return;
     this.#adopted.push(...alerts.map((told) => namedIncident(this.#options.logId, receiver, told)));
     this.#dueClusterMs = 0;
   }
@@ -154,12 +155,7 @@ export class Decider {
     if (this.passClusterMs() <= now.clusterMs) this.#runStep(this.#steps ?? this.#reconcile(now));
     this.deliveries.resend(now);
     this.deliveries.combine(now);
-    const position: Position = {
-      offset: this.#offset,
-      sequence: this.deliveries.sequence,
-      ...(this.#lossOffset && { lossOffset: this.#lossOffset }),
-    };
-    if (!this.#changes.isEmpty) this.#changes.put('position', position);
+    if (!this.#changes.isEmpty) this.#savePosition();
     return this.takeChanges();
   }
 
@@ -198,6 +194,16 @@ export class Decider {
       index === this.#index ? never : this.#reconciledClusterMs + pollMs,
     );
     return Math.max(events.last === this.#offset ? dueClusterMs : 0, this.#pacedClusterMs - pace.aheadMs);
+  }
+
+  #savePosition(): void {
+    const { sequence } = this.deliveries;
+    const position: Position = {
+      offset: this.#offset,
+      sequence,
+      ...(this.#lossOffset && { lossOffset: this.#lossOffset }),
+    };
+    this.#changes.put('position', position);
   }
 
   #runStep(steps: Steps): void {
@@ -244,13 +250,15 @@ export class Decider {
   /** Tells each receiver once of a loss of history. Returns the cluster time at which that is due, or `never`. */
   #tellOfLoss(now: Now): number {
     const { receivers, logId, state } = this.#options;
-    const dueClusterMs = lossMessageClusterMs(state(), this.#lossOffset, now);
+    const dueClusterMs = lossMessageClusterMs(state(), this.#lossOffset);
     if (dueClusterMs > now.clusterMs) return dueClusterMs;
     this.#lossOffset = state().lostHistory.offset;
     const incidents = groupBy([...this.#reconciler.notified().incident.values()], ({ receiver }) => receiver);
     // Alertmanager ends by itself what is not repeated.
     for (const each of receivers.filter(({ refreshMs }) => refreshMs === null))
       this.deliveries.add(lossMessage(state(), logId, each, incidents.get(each.name) ?? [], now), now);
+    // Without receivers, nothing else would be saved, and the first receiver would get old news.
+    if (receivers.length === 0) this.#savePosition();
     return never;
   }
 

@@ -14,17 +14,13 @@ import { confirmMs } from './lost-history.ts';
 
 /** By then, each problem has been confirmed by its agent or has waited for it, and was told again. */
 const afterMs = confirmMs.other + 10_000;
-/** A loss from long before an upgrade is no news. */
-const ageMsMax = 7 * 24 * 3_600_000;
 
 /** Returns when the message is due, or `never`. `toldOffset` is that of the last loss that was told. */
 export function lossMessageClusterMs(
   { lostHistory: { offset, clusterMs }, level }: Readonly<State>,
   toldOffset: number | undefined,
-  now: Now,
 ): number {
-  const isNews = offset > (toldOffset ?? 0) && now.clusterMs < clusterMs + ageMsMax;
-  return isNews && level >= 8 ? clusterMs + afterMs : never;
+  return offset > (toldOffset ?? 0) && level >= 8 ? clusterMs + afterMs : never;
 }
 
 /** A flapping problem or a recent warning is open also while its check passes, because its next failure is not told. */
@@ -47,7 +43,7 @@ export function lossMessage(
     ...new Map(members.map((each) => [each.key, each])).values(),
   ]);
   const context = [
-    'Problems that began after the backup get no message about their end.',
+    'Problems that began after that state, such as that of a backup, get no message about their end.',
     ...(needsStart
       ? ['Resolve their incidents by hand, and this one too. A problem that lasts has a new incident.']
       : []),

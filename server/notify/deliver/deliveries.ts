@@ -12,6 +12,7 @@ import type { State } from '../../state/fsm/state.ts';
 import { shortOutput } from '../alert-list.ts';
 import type { DeliveryResult, ReceiverTraits } from '../notification.ts';
 import { earliest, type Now, never } from '../now.ts';
+import { noteOfDefaults } from '../records/limited-receivers.ts';
 import type {
   FailedNotification,
   NewNotification,
@@ -70,8 +71,8 @@ export class Deliveries {
     );
     for (const { name, destination = '' } of options.receivers) {
       const saved = records.get(`receiver/${name}`) as ReceiverRecord | undefined;
-      const mayGetRest = options.state().level >= 8 && (!saved || options.defaults?.includes(name));
-      const record = { delivered: 0, failed: 0, ...saved, destination, ...(mayGetRest && { mayGetRest }) };
+      const note = noteOfDefaults(options.state().level, saved, options.defaults?.includes(name) ?? false);
+      const record = { delivered: 0, failed: 0, ...saved, destination, ...note };
       this.#receivers.set(name, record);
       if (!isSameData(saved, record)) changes.put(`receiver/${name}`, record);
       // The receiver may have a corrected URL, or the last leader may not have seen that it works again.

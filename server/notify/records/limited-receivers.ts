@@ -1,7 +1,7 @@
 /**
- * With the previous release, a receiver without `default` got only what its routes match. An upgrade must not
- * tell it of more, so such a receiver gets the rest only if the leader has marked its record. The mark is
- * given to a new receiver, and to one that gets the default routes anyway.
+ * A receiver that has got only what names it may be a customer's. It stays limited until it has `default: true`,
+ * so that neither the removal of its route nor an upgrade tells it of others. The leader notes in the record of
+ * each receiver whether it gets the default routes. The previous release notes nothing.
  */
 import { type NotifyConfig, restReceivers } from '../../../proto/schema/notify/settings.ts';
 import { recordsOf } from '../../state/fsm/notify/table.ts';
@@ -11,13 +11,21 @@ import { destinationOf } from './renamed-receivers.ts';
 
 /** Returns the receivers to which `config` gives the rest, and that must not get it. */
 export function stillLimited({ notify, level }: Readonly<State>, config: NotifyConfig): string[] {
-  return restReceivers(config.routes).filter((name) => {
+  const recordOf = (name: string) => {
     const named = notify.get(`receiver/${name}`) as ReceiverRecord | undefined;
-    if (named && !named.isRemoved) return !named.mayGetRest;
+    if (named && !named.isRemoved) return named;
     const wanted = destinationOf(config.receivers.find((each) => each.name === name)!);
-    const record = recordsOf<ReceiverRecord>(notify, 'receiver').find(
-      ({ destination }) => destination === wanted,
-    );
-    return record === undefined ? level < 8 : !record.mayGetRest;
+    return recordsOf<ReceiverRecord>(notify, 'receiver').find(({ destination }) => destination === wanted);
+  };
+  return restReceivers(config.routes).filter((name) => {
+    const record = recordOf(name);
+    if (record?.getsDefaults === undefined) return record !== undefined || level < 8;
+    // Rules with one receiver mean it to get the rest.
+    return !record.getsDefaults && config.receivers.length > 1;
   });
+}
+
+/** Returns the note for the record of a receiver. One that the previous release has limited gets none. */
+export function noteOfDefaults(level: number, saved: ReceiverRecord | undefined, getsDefaults: boolean) {
+  return level >= 8 && (getsDefaults || !saved || 'getsDefaults' in saved) ? { getsDefaults } : {};
 }

@@ -173,7 +173,7 @@ const receiver = z.object({
   failed: number,
   destination: text,
   isRemoved: z.boolean().optional(),
-  mayGetRest: z.literal(true).optional(),
+  getsDefaults: flag.optional(),
 } satisfies ShapeOf<ReceiverRecord>);
 
 export const recordKey = text;

@@ -89,7 +89,7 @@ export interface ReceiverRecord extends Pick<ReceiverStatus, 'delivered' | 'fail
   /** Set while the configuration lacks the receiver. */
   readonly isRemoved?: boolean | undefined;
   /** See `limited-receivers.ts`. */
-  readonly mayGetRest?: true;
+  readonly getsDefaults?: boolean | undefined;
 }
 
 /**

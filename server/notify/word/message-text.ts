@@ -27,7 +27,7 @@ export function summaryOf(content: Headline): string {
   const sender = note ? `Server ${note}` : 'A server';
   if (kind === 'quorum_lost') return `${sender} cannot reach a working quorum: failures may not be notified`;
   if (kind === 'quorum_back') return `${sender} reaches a working quorum again`;
-  if (kind === 'restored') return 'rollcall was restored from a backup';
+  if (kind === 'restored') return 'rollcall was restored to an earlier state';
   if (kind === 'test') return `Test message from rollcall on ${alerts[0]?.node}`;
   const remark = remarkOf(content);
   // A website with a warning was up, so "has recovered after 20 d" would tell of an outage that it never had.

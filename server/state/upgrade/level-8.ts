@@ -45,6 +45,10 @@ export const level8: Step = {
       for (const row of catalog.checksOf(target))
         if (withAnswer(row) !== row) catalog.putCheck(withAnswer(row));
     completeToldWarnings(state);
+    // A restore from before the upgrade is no news to the receivers.
+    const position = state.notify.get('position') as object | undefined;
+    const { offset } = state.lostHistory;
+    if (offset > 0) state.notify.set('position', { offset: 0, sequence: 0, ...position, lossOffset: offset });
   },
 };
 
@@ -97,6 +101,6 @@ function completeToldWarnings(state: State): void {
       `incident/${name}`,
       { ...incident, members: incident.members.map((told) => (isIncomplete(told) ? completed(told) : told)) },
     ]);
-  // A new map makes the leader load the records again, and mark the receivers that may get the rest.
+  // A new map makes the leader load the records again, and note which receivers get the default routes.
   state.notify = new Map([...state.notify, ...changed]);
 }

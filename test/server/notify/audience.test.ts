@@ -179,7 +179,7 @@ describe('an upgrade', () => {
     run.restart(settings);
     run.seconds(1);
     const { state } = run.fsm.fsm;
-    const { mayGetRest: _, ...record } = state.notify.get('receiver/ops') as Record<string, unknown>;
+    const { getsDefaults: _, ...record } = state.notify.get('receiver/ops') as Record<string, unknown>;
     state.notify.set('receiver/ops', record);
     return { run, state };
   }
@@ -202,6 +202,25 @@ describe('an upgrade', () => {
     run.seconds(1);
     expect(stillLimited(state, notifyConfigOf(limited))).toEqual([]);
   });
+});
+
+test('a customer whose route is removed gets no more', () => {
+  const run = new Scenario();
+  run.restart({ receivers: [on(ops), acme], routes: [forShop('acme')] });
+  run.seconds(1);
+  const limitedWith = (...receivers: ReceiverConfig[]) =>
+    stillLimited(run.fsm.fsm.state, notifyConfigOf({ receivers, routes: [] }));
+  expect([limitedWith(on(ops), acme), limitedWith(ops, acme), limitedWith(acme)]).toEqual([
+    ['acme'],
+    ['acme'],
+    [],
+  ]);
+});
+
+test('a receiver for which the routes leave nothing reads no names', () => {
+  expect([
+    ...generalReceivers(notifyConfigOf({ receivers: [ops, acme], routes: [{ receiver: 'ops' }] })),
+  ]).toEqual(['ops']);
 });
 
 test('names are for the receivers that get everything, the rest, or all critical problems', () => {

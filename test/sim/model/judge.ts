@@ -373,7 +373,7 @@ class Judge {
     );
     const foreign = this.#things.filter((each) => !own.some((mine) => needs(mine, each)));
     const words = new Set(`${title}\n${text}`.match(/[\w-]+/g));
-    // A restore is "from a backup", which is also the name of a job.
+    // The message about a restore speaks of a backup, which is also the name of a job.
     if (title.includes('was restored')) words.delete('backup');
     const name = [...foreign.map((each) => each.name), 'ops', 'relief'].find((each) => words.has(each));
     if (name !== undefined) this.#violate(rules.meant, `${receiver} reads of ${name}: "${title}\n${text}"`);

@@ -2,12 +2,13 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import { canReadService } from '../../../../proto/acl/event-access.ts';
-import { isExpected } from '../../../../proto/errors.ts';
+import { ExpectedError, isExpected } from '../../../../proto/errors.ts';
 import { tryParseJson } from '../../../../proto/parse/try-parse-json.ts';
 import type { ParamsOf } from '../../../../proto/rpc/rpc.ts';
 import { filterSliced } from '../../../../proto/runtime/slices/lists.ts';
 import { runSliced } from '../../../../proto/runtime/slices/scheduler.ts';
 import { useFiles } from '../../../../proto/schema/notify/applied.ts';
+import { unroutedSeverity, unroutedText } from '../../../../proto/schema/notify/audience.ts';
 import { isTimezone } from '../../../../proto/schema/notify/hours.ts';
 import type { NotifySettings } from '../../../../proto/schema/notify/settings.ts';
 import type { Rerouted } from '../../../../proto/schema/rpc/applied.ts';
@@ -82,6 +83,10 @@ export async function prepareNotify(
   const replaced = current && keepsReceivers ? { ...current, receivers: [] } : current;
   const ofServers = serverWarningsOf(plan.block, replaced, await askServers(plan.block ?? {}, request));
   const after = (plan.block === null ? notify.configInFiles() : notify.configOf(plan.block)) ?? noRules;
+  // The file alone may be clear, while a receiver that has been limited stays so.
+  const isRerouted = plan.changes.some(({ kind, name }) => kind === 'receivers' || name === 'routes');
+  const unheard = isRerouted && plan.block !== null && unroutedSeverity(after);
+  if (unheard) throw new ExpectedError('BAD_REQUEST', `notify: ${unroutedText(unheard)}`);
   const access = caller.access();
   function* steps() {
     const now = { clusterMs: consensus.raftNode.clusterMs, wallMs: clock.wallMs() };

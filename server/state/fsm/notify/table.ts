@@ -179,8 +179,8 @@ export const notifyTable = defineTable({
     },
   },
   restore({ state }, saved, { isSameLog }) {
-    const limited = ruleOf(state, limitedReceiversIn)(saved.notify).filter(([key]) => !state.notify.has(key));
-    state.notify = new Map([...limited, ...mergeRecords(state.notify, saved.notify, isSameLog)]);
+    const limited = isSameLog ? [] : ruleOf(state, limitedReceiversIn)(saved.notify);
+    state.notify = new Map([...mergeRecords(state.notify, saved.notify, isSameLog), ...limited]);
   },
   // A new map makes the leader load the records again.
   onClockStep(state, { stepOf }) {
@@ -260,10 +260,15 @@ export function incidentKey({ receiver, id }: Pick<Incident, 'receiver' | 'id'>)
 /** A restore must give no receiver more to read. See `server/notify/records/limited-receivers.ts`. */
 export function limitedReceiversIn(restored: SavedRecords): Array<[string, unknown]> {
   return entriesOf<Record<string, unknown> | null>(restored, 'receiver')
-    .filter(([, record]) => record?.mayGetRest !== true && typeof record?.destination === 'string')
+    .filter(([, record]) => record?.getsDefaults !== true && typeof record?.destination === 'string')
     .map(([name, record]) => [
       `receiver/${name}`,
-      { delivered: 0, failed: 0, destination: record!.destination },
+      {
+        delivered: 0,
+        failed: 0,
+        destination: record!.destination,
+        ...(record!.getsDefaults === false && { getsDefaults: false }),
+      },
     ]);
 }
 

@@ -145,8 +145,8 @@ test('apply refuses routes that leave open who gets the rest', async () => {
   expect(await apply(`notify: {routes: [${route}]}`)).toMatch(
     /is to get everything.*default: true.*default: false/,
   );
-  expect(await apply(`notify: {routes: [${route}, {receiver: nobody}]}`, '--dry-run')).not.toMatch(
-    /reach|refused/,
+  expect(await apply(`notify: {routes: [${route}, {receiver: nobody}]}`, '--dry-run')).toMatch(
+    /change, a failure of job reaches nobody\n/,
   );
 });
 
@@ -163,8 +163,8 @@ test('a change that takes everything from a receiver or a cron job needs --prune
   expect(await apply(rules('ops', '(hidden)'), '--prune')).toContain(
     '"job" in an applied file names the receiver "more"',
   );
-  expect(await apply(job('[]'))).toMatch(/nothing was applied: .*more gets nothing/);
-  expect(await apply(job('[]'), '--prune')).toMatch(/Applied.*more gets nothing/s);
+  expect(await apply(job('[]'))).toMatch(/nothing was applied: .*more gets nothing; .*job reaches nobody/);
+  expect(await apply(job('[]'), '--prune')).toMatch(/Applied.*job reaches nobody/s);
   expect(await run('doctor')).not.toContain('if a host fails');
   await apply('notify: {routes: [{receiver: [ops, more]}]}');
 });

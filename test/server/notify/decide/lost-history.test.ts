@@ -51,7 +51,7 @@ test('the message about a restore lists what is open, and nothing else', () => {
   sync();
   scenario.seconds(120);
   const { title, text } = scenario.render(scenario.sent.at(-1)!);
-  expect(title).toBe('rollcall was restored from a backup');
+  expect(title).toBe('rollcall was restored to an earlier state');
   expect(text.match(/^- \w+/gm)!.sort()).toEqual(['- again', '- later', '- still']);
 });
 
