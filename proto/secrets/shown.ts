@@ -115,7 +115,9 @@ function hideInArgument(value: unknown, name: string, reader: Reader): unknown {
   const text = String(value);
   if (/^https?:\/\/\S+$/.test(text)) return hideInUrl(text, reader);
   const isPath = text.startsWith('/') && isOrdinary(text);
-  const isPlain = isCommon(text) || /^(?:-\w|--[a-z-]+|\d{1,3}[a-z%]{1,3})$/.test(text);
+  // After `-p` or `-C`, even `admin` or `public` may be a password.
+  const isWord = /^-\w$/.test(name) ? /^[\d.]{1,3}$/.test(text) : isCommon(text);
+  const isPlain = isWord || /^(?:-\w|--[a-z-]+|\d{1,3}[a-z%]{1,3})$/.test(text);
   return (isPath || isPlain) && !secretName.test(name) ? value : hideWhole(String(value));
 }
 

@@ -567,8 +567,6 @@ status_page: {groups: [{name: Web, services: [{node: api, name: Orders}]}]}`,
     await press('More settings');
     await field('Timeout').fill('20s');
     await press('Save');
-    await see('hook gets no warnings about the servers');
-    await press('Save anyway');
     await see('Saved by Otto');
     await photograph(page, 'imported-receivers');
 

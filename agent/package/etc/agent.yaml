@@ -3,7 +3,6 @@
 # All keys: /usr/lib/rollcall/docs/reference/configuration.md
 
 # `rollcall init` and `rollcall enroll` write enrollment.yaml. The keys below are only for a cluster that you set up by hand.
-# The agent does not start while other machines could join without a key or certificate.
 
 # One or more servers. Gossip finds the others.
 retry_join: []

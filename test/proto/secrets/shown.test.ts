@@ -52,3 +52,11 @@ test('a check hides what no name marks as a secret', () => {
   };
   expect(JSON.stringify(hideInCheck(check, 'author'))).not.toContain('swordfish');
 });
+
+test('a common word after a short option may be a password', () => {
+  const { args } = hideInCheck(
+    { args: ['db', '-p', 'admin', '-C', 'public', '-w', '80', 'status'] },
+    'author',
+  );
+  expect(args).toEqual(['db', '-p', '(hidden)', '-C', '(hidden)', '-w', '80', 'status']);
+});

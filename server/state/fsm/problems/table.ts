@@ -162,5 +162,9 @@ function applyRetireService(
 ): ApplyResult<{ isRetired: boolean }> {
   const wasAwaited = change.state.awaitedServices.get(name)?.missingClusterMs != null;
   change.state.awaitedServices.delete(name);
-  return { isRetired: retireService(change, name, 'operator') || wasAwaited };
+  if (retireService(change, name, 'operator')) return { isRetired: true };
+  // This event also ends the silences of the service.
+  if (wasAwaited)
+    change.emit({ Kind: 'service.retired', Service: name, ServiceName: name, Cause: 'operator' });
+  return { isRetired: wasAwaited };
 }
