@@ -24,15 +24,20 @@ export class NotificationsChecker {
   readonly #incidents = new Map<string, Notification>();
   readonly #onFirst: (notification: Notification) => void;
   readonly #combinesReturns: boolean;
+  readonly #people: readonly string[];
+  /** The receivers that have got a summary, which replaces other notifications. */
+  readonly #summarized = new Set<string>();
 
   /**
    * `onFirst` gets the first arrival of each key. `combinesReturns` says that `outage.min` is low enough for
-   * the servers to report several nodes that are back already in one message.
+   * the servers to report several nodes that are back already in one message. `people` are the receivers
+   * whose messages say how late they are, and can become a summary.
    */
   constructor(
     violations: Violations,
-    { onFirst = (_notification: Notification) => {}, combinesReturns = false } = {},
+    { onFirst = (_notification: Notification) => {}, combinesReturns = false, people = [] as string[] } = {},
   ) {
+    this.#people = people;
     this.#combinesReturns = combinesReturns;
     this.#onFirst = onFirst;
     this.#violations = violations;
@@ -46,6 +51,7 @@ export class NotificationsChecker {
   receive(notification: Notification, sender: object): () => void {
     const { key, receiver, incident, number, kind } = notification;
     const where = () => `${receiver} gets ${kind} ${number} of ${incident}`;
+    const isForPeople = this.#people.includes(receiver);
     const before = this.#arrivals.get(key);
     const arrival = { notification, sender, isAnswered: false, isRecorded: false };
     this.#arrivals.set(key, arrival);
@@ -59,14 +65,25 @@ export class NotificationsChecker {
         () => `${where()} again from the same leader`,
       );
       this.#check(
-        isSameData(before.notification, notification),
+        isSameData(
+          ...([before.notification, notification].map((each) => (isForPeople ? factsOf(each) : each)) as [
+            object,
+            object,
+          ]),
+        ),
         () => `${where()} again with another content`,
       );
       return answered;
     }
     const name = `${receiver} ${incident}`;
     const last = this.#incidents.get(name);
-    this.#check(number === (last?.number ?? 0) + 1, () => `${where()} after ${last?.number ?? 'nothing'}`);
+    if (isForPeople && kind === 'summary') this.#summarized.add(receiver);
+    const maySkip = this.#summarized.has(receiver);
+    const next = (last?.number ?? 0) + 1;
+    this.#check(
+      number === next || (maySkip && number > next),
+      () => `${where()} after ${last?.number ?? 'nothing'}`,
+    );
     this.#check(last?.kind !== 'resolved' && last?.kind !== 'steady', () => `${where()} after its end`);
     // Nodes that were back before their failure was notified can be one message, which is about their
     // recovery.
@@ -80,7 +97,11 @@ export class NotificationsChecker {
       kind === 'resolved' &&
       notification.text.includes('This was over before it could be notified');
     this.#check(
-      last !== undefined || isAboutReturns || wasOver || ['firing', 'outage', 'flapping'].includes(kind),
+      last !== undefined ||
+        isAboutReturns ||
+        wasOver ||
+        maySkip ||
+        ['firing', 'outage', 'flapping', 'restored'].includes(kind),
       () => `${where()} without its start`,
     );
     this.#incidents.set(name, notification);
@@ -104,7 +125,9 @@ export class NotificationsChecker {
    * what the event log says; '' when there is none.
    */
   difference(receiver: string, events: readonly HealthEvent[]): string {
-    const newest = [...this.#incidents.values()].filter((each) => each.receiver === receiver);
+    const newest = [...this.#incidents.values()].filter(
+      (each) => each.receiver === receiver && each.kind !== 'restored',
+    );
     const { started, open } = problemsOf(events);
     const alerts = newest.flatMap((each) => each.alerts);
     const missing = started.find((event) => !alerts.some((alert) => covers(alert, event)));
@@ -119,6 +142,11 @@ export class NotificationsChecker {
   #check(holds: boolean, text: () => string): void {
     this.#violations.check(holds, 'notifications', text);
   }
+}
+
+/** What stays the same when a message to people is sent again later. */
+function factsOf({ kind, severity, total, alerts }: Notification): object {
+  return { kind, severity, total, alerts: alerts.map(({ output: _, ...alert }) => alert) };
 }
 
 function nameOf({ node, check }: { readonly node: string; readonly check: string }): string {

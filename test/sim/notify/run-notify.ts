@@ -59,6 +59,7 @@ class NotifySimulation {
   readonly #problems = new NotifiedProblems(this.#violations);
   readonly #notifications = new NotificationsChecker(this.#violations, {
     combinesReturns: true,
+    people: ['chat'],
     onFirst: (notification) => {
       const { receiver, kind, number, incident, alerts } = notification;
       this.#count(

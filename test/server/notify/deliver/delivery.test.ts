@@ -224,7 +224,7 @@ test.each([
   async (_, failure) => {
     const receivers = [webhook('ops'), webhook('spare'), webhook('chat')];
     const started = await startServers(1, (made) =>
-      made.configure({ receivers, routes: [{ receiver: 'ops' }] }),
+      made.configure({ receivers, routes: [{ receiver: 'ops' }], on_quorum_loss: ['ops', 'spare', 'chat'] }),
     );
     const { cluster, leader, receivers: made } = started;
     const spare = async () =>

@@ -22,7 +22,7 @@ async function start() {
   const cluster = new TestCluster('skip');
   const received: Notification[] = [];
   const receiver = { isDown: false };
-  const config = { ...notifyConfigOf(notifySettings), onQuorumLoss: ['steady'] };
+  const config = notifyConfigOf({ ...notifySettings, on_quorum_loss: 'steady' });
   cluster.notify = () => ({
     config: () => config,
     ping: async () => {},
