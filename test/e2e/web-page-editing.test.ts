@@ -566,7 +566,10 @@ status_page: {groups: [{name: Web, services: [{node: api, name: Orders}]}]}`,
     await page.getByRole('link', { name: 'Edit hook' }).click();
     await press('More settings');
     await field('Timeout').fill('20s');
+    await field('Gets everything').selectOption('false');
     await press('Save');
+    await see('the receiver hook gets nothing');
+    await press('Save anyway');
     await see('Saved by Otto');
     await photograph(page, 'imported-receivers');
 

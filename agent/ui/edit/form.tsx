@@ -94,7 +94,10 @@ export function DefinitionForm({ form, opened, extra }: Props) {
     const toCheck = stored ? fields.filter(({ label }) => label in edits) : fields;
     const missing = toCheck.filter((field) => field.isRequired && textOf(field, draft) === '');
     const found = [
-      ...missing.map(({ keys }) => ({ Path: [keys[0]!], Message: 'must not be empty' })),
+      ...missing.map(({ keys, choices }) => ({
+        Path: [keys[0]!],
+        Message: choices ? 'choose from the list' : 'must not be empty',
+      })),
       ...formMistakes(fields, base, edits),
       // Whoever has typed a name into a search may believe that it is chosen.
       ...[...element.current!.querySelectorAll<HTMLElement>('[data-unchosen]')].map(({ dataset }) => ({

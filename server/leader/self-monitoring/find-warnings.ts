@@ -115,15 +115,16 @@ function deliveryWarning(
   // Leave out the reason, because it quotes the receiver's response, which only tokens with `operator:read`
   // may see.
   const output = `Notifications cannot be delivered to the receiver ${name}. The page Notifications or \`rollcall notify status\` shows the reason.`;
-  // A receiver with `default: false` may be a customer's chat, so it is told only if no other is left. If the
+  // A receiver with `default: false` may be a customer's chat, so it is told only if no other works. If the
   // failing receiver is reachable and only rejected a message, it may accept this one.
   const others = all.filter((each) => each.name !== name);
   const usual = others.filter((each) => each.default !== false || draft.receivers.includes(each.name));
   const general = generalReceivers(leader.notify.config()!);
-  const chosen = [usual, others.filter((each) => general.has(each.name))];
-  const told =
-    chosen.find((list) => list.some((each) => general.has(each.name))) ?? (usual.length > 0 ? usual : others);
-  const receivers = told.map((each) => each.name);
+  const isGeneral = (each: ReceiverConfig) => general.has(each.name);
+  const works = (each: ReceiverConfig) =>
+    !findOpenWarning(leader.state(), { kind: 'delivery', subject: each.name });
+  const told = [usual, others.filter(isGeneral)].find((list) => list.filter(works).some(isGeneral)) ?? others;
+  const receivers = [...new Set([...usual, ...told])].map((each) => each.name);
   const lastedMs = Math.floor(leader.clock.nowMs() - sinceMs);
   return {
     ...draft,

@@ -45,9 +45,11 @@ export function lossMessage(
   const context = [
     'Problems that began after that state, such as that of a backup, get no message about their end.',
     ...(needsStart
-      ? ['Resolve their incidents by hand, and this one too. A problem that lasts has a new incident.']
+      ? [
+          'Resolve by hand this incident, and each one that was opened between that state and the restore. What still fails has a new one.',
+        ]
       : []),
-    total === 0 ? 'No problem is open now.' : 'Only these problems are open now:',
+    total === 0 ? 'None of your problems is open now.' : 'Only these of your problems are open now:',
   ];
   return {
     ...{ kind: 'restored', severity: 'warning', receiver: name, lane: '(restored)', number: 1, total },

@@ -274,6 +274,14 @@ describe('with a leader', () => {
     expect(receivers.pings).toEqual([]);
   });
 
+  test("a customer is told without names when all the operators' receivers break together", async () => {
+    const { broken, read, set } = await start({ receivers: [ops, chat('team'), off(acme)] });
+    for (const name of ['ops', 'team']) broken.set(name, { kind: 'retry', reason: 'HTTP 404' });
+    await set('payroll', 'critical', 120);
+    expect(read[0]).toMatch(/^acme: rollcall cannot deliver some notifications/);
+    expect(read.join()).not.toMatch(/payroll|team/);
+  });
+
   test('a receiver gets what it has rejected, and who read of the outage hears its end', async () => {
     const routes = [{ receiver: 'sms', match: { node: 'blog' } }];
     const { cluster, broken, read, set, titles } = await start({

@@ -51,6 +51,15 @@ export class NotifiedProblems {
     const open = this.#open.get(name) ?? { first: notification, nodes: new Set<string>() };
     this.#open.set(name, open);
     for (const alert of alerts) {
+      // A summary replaces notifications of other incidents, which also tell the end of what it lists.
+      for (const [other, { first, nodes }] of alert.resolvedWallMs === null ? [] : this.#open)
+        if (
+          first.receiver === receiver &&
+          [kind, first.kind].includes('summary') &&
+          nodes.delete(alert.node) &&
+          nodes.size === 0
+        )
+          this.#open.delete(other);
       if (alert.resolvedWallMs !== null) open.nodes.delete(alert.node);
       else if (!open.nodes.has(alert.node)) {
         this.#checkStart(notification, alert, kind === 'outage' || open.first.kind === 'outage');
@@ -72,8 +81,8 @@ export class NotifiedProblems {
     // An outage lists all its members, also dependent ones and those that were notified before.
     const isAllowed = reason === undefined || (isOutage && reason === 'dependent');
     this.#violations.check(isAllowed, `none for ${reason} problems`, text);
-    if (kind !== 'firing') return;
-    this.#violations.check(!this.wasNotified(receiver, output), 'notified once', text);
+    if (kind !== 'firing' && kind !== 'summary') return;
+    this.#violations.check(kind === 'summary' || !this.wasNotified(receiver, output), 'notified once', text);
     this.#notified.set(output, (this.#notified.get(output) ?? new Set<string>()).add(receiver));
   }
 }

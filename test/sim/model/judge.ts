@@ -372,7 +372,9 @@ class Judge {
       node ? each.node === node : this.#history.teams?.ofShop.includes(each),
     );
     const foreign = this.#things.filter((each) => !own.some((mine) => needs(mine, each)));
-    const words = new Set(`${title}\n${text}`.match(/[\w-]+/g));
+    // The result of a website names the agents that check it.
+    const words = new Set(`${title}\n${text.replace(/^\d+ of \d+ agents: .*/gm, '')}`.match(/[\w-]+/g));
+    words.delete(receiver);
     // The message about a restore speaks of a backup, which is also the name of a job.
     if (title.includes('was restored')) words.delete('backup');
     const name = [...foreign.map((each) => each.name), 'ops', 'relief'].find((each) => words.has(each));

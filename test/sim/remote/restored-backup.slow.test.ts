@@ -73,5 +73,5 @@ test.each([
   await restore(cluster, await backUp(cluster));
   observer.mark();
   await run(180_000);
-  expect(observer.told()).toEqual(['firing lisbon']);
+  expect(observer.told()).toEqual(['firing lisbon', 'restored lisbon']);
 });

@@ -110,7 +110,9 @@ test.each([
       before: null,
       limit: 9,
     });
-    expect({ told: observer.told(name), heard }, name).toEqual({ told: lines, heard: lines });
+    // A receiver of a part reads no name in a warning about the servers.
+    const told = lines.map((line) => line.replace('s1/_server', 'rollcall/_server'));
+    expect({ told: observer.told(name), heard }, name).toEqual({ told, heard: lines });
     // A search applies `To == "critical"` to each event by itself.
     const searched = name === 'expression' ? lines.slice(0, 1) : lines;
     expect(found.events.map(({ event }) => lineOf(event)).reverse(), name).toEqual(searched);

@@ -4,7 +4,7 @@ import { ExpectedError } from '../../../../proto/errors.ts';
 import { tryParseJson } from '../../../../proto/parse/try-parse-json.ts';
 import { runSliced } from '../../../../proto/runtime/slices/scheduler.ts';
 import type { ApiDefinitionSummary } from '../../../../proto/schema/api/definitions.ts';
-import { openByRoutes, openText } from '../../../../proto/schema/notify/audience.ts';
+import { openByRoutes, openText, unroutedSeverity } from '../../../../proto/schema/notify/audience.ts';
 import { isTimezone } from '../../../../proto/schema/notify/hours.ts';
 import {
   type NotifyConfig,
@@ -209,6 +209,11 @@ async function lossesOf(
   const ofServers = before.onQuorumLoss.filter((name) => stays(name) && !after.onQuorumLoss.includes(name));
   return [
     ...lossTexts({ ...losses, receivers: losses.receivers.filter(stays) }),
+    ...(before.receivers.length === 0 && unroutedSeverity(after)
+      ? [
+          'no receiver gets everything, so this one is told that failures reach nobody: add your own receiver first',
+        ]
+      : []),
     ...ofServers
       .filter((name) => !losses.receivers.includes(name))
       .map((name) => `after this change, ${name} gets no warnings about the servers`),

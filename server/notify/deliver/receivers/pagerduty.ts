@@ -41,7 +41,8 @@ function compose(config: ReceiverOf<'pagerduty'>, notification: Notification): M
   };
   const target = config.url ?? defaultUrl;
   if (phase !== 'firing') return { url: target, body: event };
-  const [first] = alerts;
+  // The message about a restore lists problems, but is about none of them.
+  const [first] = kind === 'restored' ? [] : alerts;
   return {
     url: target,
     body: {
