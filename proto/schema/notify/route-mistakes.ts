@@ -65,8 +65,6 @@ export function* findOverriddenByDefault(
     const first = written.findIndex((each) => includesAll(each, route));
     if (written[first] !== route && first >= 0 && fieldsOf(route.match).length > 0)
       yield [[], `routes[${first}] sends all of it anyway: put the route to nobody before that one`];
-    for (const name of fieldsOf(route.match).length === 0 ? defaults : [])
-      yield [[], `without a match, this route also stops the default routes of "${name}"`];
   }
   if (route.match.severity?.includes('critical') === false) return;
   // An earlier route for the same problems, such as one with a `delay`, takes the place of the default route.

@@ -124,11 +124,12 @@ export class Deliveries {
     for (const receiver of this.#toResend) {
       if (this.outboxes.get(receiver)?.count !== 0) continue;
       this.#toResend.delete(receiver);
-      const { notify, serverWarnings } = this.#options.state();
+      const { notify, serverWarnings, clock } = this.#options.state();
       const troubleWallMs = earliest(serverWarnings.values(), ({ kind, subject, sinceWallMs }) =>
         kind === 'delivery' && subject === receiver ? sinceWallMs : never,
       );
-      const fromWallMs = Math.min(troubleWallMs, now.wallMs) - resentAgeMsMax;
+      // A step of the clock does not move the time of a failed notification.
+      const fromWallMs = Math.min(troubleWallMs, now.wallMs) - resentAgeMsMax - Math.max(0, clock.steppedMs);
       const own = [...this.#failed.values()].filter(
         (each) => each.notice.receiver === receiver && !each.isPartlyAccepted,
       );

@@ -65,7 +65,7 @@ export function summarize(waiting: readonly QueuedNotification[], cause: Summary
   // A notification in `kept` has the newest state of its checks. Only their earlier failures stay in the
   // summary, which must then be sent first. Under a rate limit, that would delay the more urgent message.
   const superseded = (isOfAll ? [] : kept.flatMap(keysOf)).filter(
-    (key) => (cause === 'rateLimited' || states.get(key)?.resolvedWallMs === null) && states.delete(key),
+    (key) => (cause === 'rateLimited' || isUnbroken(states.get(key))) && states.delete(key),
   );
   if (!isOfAll && replaced.length < 2 && superseded.length === 0) return null;
   const rankOf = (alert: Alert) => {
@@ -130,6 +130,11 @@ function stillFailing(
   return found.filter(
     ({ lane, alerts }) => lane !== combinedLane || alerts.some((each) => !alone.has(keyOf(each))),
   );
+}
+
+/** Whether the alert tells of no failure that is over, such as a critical one that has become a warning. */
+function isUnbroken(alert: Alert | undefined): boolean {
+  return alert?.resolvedWallMs === null && alert.criticalMs === undefined;
 }
 
 /** Returns the latest state of each node and check, and the keys of those that were critical. */

@@ -51,6 +51,12 @@ test.each([
   ],
   ['nobody wins over default: true', [on(ops)], [forShop('nobody')], ['ops: blog']],
   ['nobody wins over later routes', [ops], [forShop('nobody'), { receiver: 'ops' }], ['ops: blog']],
+  [
+    'nobody for the rest leaves default: true alone',
+    [on(ops)],
+    [{ receiver: 'nobody' }],
+    ['ops: shop', 'ops: blog'],
+  ],
   ['nobody takes the rest', [off(acme)], [forShop('acme'), { receiver: 'nobody' }], ['acme: shop']],
   [
     'a receiver may be called nobody',

@@ -23,7 +23,8 @@ export function subscribersDifference({ events, messages }: Observer): string {
     );
     const heard = events
       .flatMap((event) => view(event) ?? [])
-      .map(({ Kind, Node, Check }) => `${Kind} ${Node}/${Check}`);
+      // These receivers do not read the name of a server.
+      .map(({ Kind, Node, Check }) => `${Kind} ${Check === '_server_remote' ? 'rollcall' : Node}/${Check}`);
     const told = stepsOf(messages.filter((message) => message.receiver === receiver));
     for (const step of new Set([...heard, ...told].filter(isCompared))) {
       const [got, sent] = [heard, told].map((steps) => steps.filter((each) => each === step).length);

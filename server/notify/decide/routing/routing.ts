@@ -61,7 +61,8 @@ export function recipientsOf(
       add(receivers);
       add(escalation?.receivers, escalation?.afterMs);
       isTaken = true;
-      isSilenced ||= receivers.length === 0;
+      // Without a `match`, it takes only the rest, so a receiver that is added for everything gets everything.
+      isSilenced ||= receivers.length === 0 && Object.keys(route.match).length > 0;
     }
   }
   return found;
