@@ -135,13 +135,17 @@ export class Deliveries {
       );
       const due = [...groupBy(own, ({ notice }) => notice.incident).values()].flatMap((same) => {
         const { notice, result } = same.at(-1)!;
-        const isOpen = (notify.get(unitOf(notice)) as Incident | undefined)?.hasEnded === false;
+        const incident = notify.get(unitOf(notice)) as Incident | undefined;
+        const isOpen = incident?.hasEnded === false;
         const news = same.filter((each) => each.notice.kind !== 'repeat');
         // One late message about a problem is reminder enough.
-        if (news.length === 0) return isOpen ? same.slice(-1) : [];
+        if (news.length === 0) return isOpen && incident.number === notice.number ? same.slice(-1) : [];
         return isOpen || result.atWallMs >= fromWallMs ? news : [];
       });
       this.retryFailed((each) => due.includes(each));
+      for (const { notice } of own)
+        if (notice.kind === 'repeat' && this.#failed.delete(notice.sequence))
+          this.#changes.remove(failedKey(notice.sequence));
     }
   }
 

@@ -137,6 +137,7 @@ export class Outbox {
   /** Cluster time of the first of the `#failures`, and whether those have lasted for `awayMs`. */
   #failedClusterMs = 0;
   #isAway = false;
+  #brokenWallMs = Infinity;
   /** Set from the delivery of a late summary until the notifications that follow it are sent. */
   #returned: Return | null = null;
 
@@ -290,6 +291,8 @@ export class Outbox {
    */
   take({ clusterMs: nowClusterMs, wallMs }: Now, savedSequence: number, brokenWallMs = Infinity): Attempt[] {
     const taken: Attempt[] = [];
+    // The warning ends with any success, which may come before the turn of the queue.
+    this.#brokenWallMs = this.#count === 0 ? Infinity : Math.min(this.#brokenWallMs, brokenWallMs);
     if (this.#returned !== null && nowClusterMs >= this.#returned.collectsClusterMs)
       this.#returned.failing = [];
     if (this.#count === 0 && !this.isCollecting) this.#returned = null;
@@ -303,7 +306,7 @@ export class Outbox {
     while (this.#sending < max) {
       const first = this.#order.next(isReady)?.[0];
       if (first === undefined) break;
-      first.sinceWallMs = Math.min(first.queued.createdWallMs, brokenWallMs);
+      first.sinceWallMs = Math.min(first.queued.createdWallMs, this.#brokenWallMs);
       if (Number.isFinite(this.#backlog) && !first.isPartlyAccepted)
         first.shown = sentAt(first.queued, wallMs, this.#returned ?? { ...first, untilWallMs: wallMs });
       first.isSending = true;

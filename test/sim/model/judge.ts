@@ -178,7 +178,8 @@ class Judge {
           rules.repeated,
           name,
           `hears nothing of ${thing.name} after ${lastS} s`,
-          repeatS + slackS,
+          // Any message about a group, such as the recovery of a part, stands for its reminder.
+          repeatS * (groupS > 0 ? 2 : 1) + slackS,
         );
       }
     }
@@ -456,7 +457,11 @@ class Judge {
       ([, count, unit]) => [Number(count), unitsS[unit as 's']] as const,
     );
     const statedS = parts.reduce((sum, [count, unitS]) => sum + count * unitS, 0);
-    const isRight = Math.abs(statedS - (atS - firstS)) <= (parts.at(-1)?.[1] ?? 0) + retryS;
+    // The first attempt may have been a warning about the servers.
+    const slackS = (parts.at(-1)?.[1] ?? 0) + retryS;
+    const isRight =
+      atS - firstS - slackS <= statedS &&
+      statedS <= atS - this.#observed.firstRefusedS.get(refusal)! + slackS;
     return isRight
       ? null
       : `with a delay of ${stated}, but has refused messages since ${Math.round(firstS)} s`;
