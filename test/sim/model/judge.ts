@@ -266,11 +266,13 @@ class Judge {
         if (this.#mayBe(last.name, isDown ? 'critical' : 'warning', 0)) continue;
         // That a critical problem has become a warning is a message about a failure, which can be held back.
         if (this.#mayBe(last.name, 'warning', 0) && this.#mayBeHeldBack(last.name)) continue;
+        // Warnings share a message, and the end of a part waits up to 5 minutes for the others.
         this.#expect(
           rules.ended,
           receiver,
           `still reads "${last.title}"`,
-          (isDown && !this.#mayBe(last.name, 'warning', 0) ? this.#endWithinS(last) : warningS) + 5 * groupS,
+          (isDown && !this.#mayBe(last.name, 'warning', 0) ? this.#endWithinS(last) : warningS + 300) +
+            5 * groupS,
         );
       }
     }
@@ -281,7 +283,9 @@ class Judge {
   }
 
   /** Only the end of a check that has failed several times may wait, until that check is steady. */
-  #endWithinS({ name, kind }: Told): number {
+  #endWithinS({ receiver, name, kind }: Told): number {
+    // In a group, an end can wait for a flapping member.
+    if (this.#programOf(receiver)?.groupS) return steadyS;
     const thing = thingOf(this.#things, name);
     const isOnce =
       thing !== undefined && this.#history.isExact && this.#truth.causesOf(thing, 3_600, true).length === 1;
