@@ -335,7 +335,9 @@ class Judge {
       else if (told.open!.get(each) === 'warning') known.set(each, { ...last, kind, status: 'warning' });
     if (told.open) return;
     // Who reads of an outage in the warning about another receiver must hear its end too.
-    for (const [line, waiting] of told.text.matchAll(/^Waiting: (\S+) (?:is down|has failed).*/gm))
+    for (const [line, waiting] of told.text.matchAll(
+      /^Waiting: (\S+) (?:is down|has failed|has a problem).*/gm,
+    ))
       if (
         ['website', 'host', 'job'].includes(thingOf(this.#things, waiting!)?.kind ?? '') &&
         name !== `receiver ${receiver}`
