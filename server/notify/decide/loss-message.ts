@@ -7,9 +7,8 @@ import type { State } from '../../state/fsm/state.ts';
 import type { ReceiverTraits } from '../notification.ts';
 import { type Now, never } from '../now.ts';
 import type { NewNotification } from '../records/records.ts';
-import { isOpen } from './alerts/states.ts';
+import { isOpen, stateOf } from './alerts/states.ts';
 import { contentOf } from './incidents/content.ts';
-import { endWaitMs } from './incidents/follow-up-times.ts';
 import { confirmMs } from './lost-history.ts';
 
 /** By then, each problem has been confirmed by its agent or has waited for it, and was told again. */
@@ -23,11 +22,11 @@ export function lossMessageClusterMs(
   return offset > (toldOffset ?? 0) && level >= 8 ? clusterMs + afterMs : never;
 }
 
-/** A flapping problem or a recent warning is open also while its check passes, because its next failure is not told. */
+/** An alert whose end still waits, as in a group or while it flaps, is open: its next failure is not told. */
 function asOpen(told: ToldAlert): ToldAlert | [] {
   if (isOpen(told)) return told;
   const alert = { ...told.alert, status: told.severity, output: '', resolvedWallMs: null };
-  return told.flapping === 'no' && endWaitMs(told) === 0 ? [] : { ...told, alert };
+  return stateOf(told) === 'replaced' ? [] : { ...told, alert };
 }
 
 /** `incidents` are those of the receiver. */
