@@ -152,6 +152,8 @@ export class WarningSender {
       if (sent === 2 || this.#signal.aborted) continue;
       const known = told.get(warning.offset) ?? { alerts: [], updates: 0, intervals: 0 };
       const { alerts, text, epoch, hasChanged, named } = this.#unheard(warning, isGeneral, known.alerts);
+      // An outage whose end was told is named again if it returns under the same alert, as in a group.
+      if (!hasChanged && told.has(warning.offset)) told.set(warning.offset, { ...known, alerts });
       const isForgotten = warning.kind === 'maintenance';
       const intervalMs =
         isForgotten && isForPeople(settings) ? forgottenAfterMs : reminderIntervalMs(config, name);

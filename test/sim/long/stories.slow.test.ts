@@ -35,6 +35,18 @@ test.each<[string, Partial<History>]>([
     },
   ],
   [
+    'a website flaps and then stays down while its only receiver is broken',
+    {
+      failures: [1_000, 1_100, 1_270, 1_400, 1_550, 1_700, 1_850].map((fromS) => ({
+        thing: blog,
+        how: 'fails',
+        fromS,
+        toS: fromS + (fromS < 1_850 ? 25 : 1_200),
+      })),
+      teams: { ofShop: [blog], refusals: [{ receiver: 'shop', fromS: 990, toS: 4_000, isRejection: true }] },
+    },
+  ],
+  [
     'a silenced website is replaced, and the new one fails',
     {
       failures: fails(wiki),

@@ -153,6 +153,8 @@ class Judge {
       if (roots.some(isAttended)) continue;
       // Each run of a crash loop that is not told yet is such a change of the root.
       if (delayS > 0 && roots.some((each) => each.loop && truth.isExcused(each))) continue;
+      // Restored servers do not know for how long a failure has lasted.
+      if (delayS > 0 && truth.wasRestored(toldWithinS)) continue;
       const known = this.#lastAbout(name, roots).filter(saysDown);
       if (known.length === 0) {
         this.#expect(
@@ -372,7 +374,9 @@ class Judge {
   }
 
   /** A customer's chat, and a program for one node, may read only of their own things and of what these need. */
-  #judgeNames({ receiver, title, text }: Told): void {
+  #judgeNames({ receiver, name: subject, title, text }: Told): void {
+    // This warning is about the agents that check a website.
+    if (subject.endsWith('/_agent_disagreement')) return;
     const node = this.#programOf(receiver)?.node;
     if (receiver !== 'shop' && node === undefined) return;
     const own = this.#things.filter((each) =>

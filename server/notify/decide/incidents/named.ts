@@ -10,7 +10,7 @@ export function namedIncident(logId: string, receiver: string, told: ToldAlert):
   return {
     ...{ receiver, kind: 'single', lane: key, scope: '', hasEnded: false, number: 0, notifiedClusterMs },
     id: `${logId.slice(0, 8)}-${alert.offset}-${hash('sha256', key).slice(0, 8)}`,
-    members: [{ ...told, flapping: 'no', notifiesEnd: true }],
+    members: [{ ...told, notifiesEnd: true }],
   };
 }
 
