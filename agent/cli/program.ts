@@ -55,6 +55,7 @@ const commands: Readonly<Record<string, readonly [summary: string, load: () => P
   reload: ['Reload the configuration of an agent.', () => import('./commands/reload.ts')],
   maint: ['Control maintenance mode of a node or service.', () => import('./commands/maint.ts')],
   ack: ['Acknowledge a problem to stop its reminders, or release it.', () => import('./commands/ack.ts')],
+  note: ['Write a note into the event log, as for a deployment.', () => import('./commands/note.ts')],
   silence: ['Stop notifications for some time.', () => import('./commands/silence.ts')],
   kv: ['Read and write keys.', () => import('./commands/kv.ts')],
   lock: ['Run a command while holding a lock.', () => import('./commands/lock.ts')],
@@ -94,7 +95,7 @@ const commands: Readonly<Record<string, readonly [summary: string, load: () => P
  */
 const sections = {
   'See what is happening:': 'status problems checks members top events history why report',
-  'Respond to a problem:': 'ack silence maint notify retire',
+  'Respond to a problem:': 'ack note silence maint notify retire',
   'Define what is checked:': 'discover apply remove export targets cron-jobs check',
   'Add and remove hosts:': 'init join-token enroll leave force-leave',
   'Run the agent of a host:': 'doctor validate reload config info agent',
@@ -105,6 +106,7 @@ const sections = {
 /** Commands whose argument can be any word, so that a guessed subcommand would be taken as that argument. */
 const takesAnyWord = new Map([
   ['event', 'send a user event with that name. To list events: rollcall events'],
+  ['note', 'write a note with that text. To list notes: rollcall events --kind note.added'],
   ['backup', 'write a backup to a file with that name. Use: rollcall backup FILE'],
 ]);
 

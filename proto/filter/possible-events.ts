@@ -29,7 +29,7 @@ const statusesOfKind: Partial<Record<EventKind, readonly string[]>> = {
 };
 
 /** The kinds whose events can have a `Service`, and those that can also have a `Check`. */
-const kindsWithService = /^(alert|problem|check|service|maintenance|incident)\./;
+const kindsWithService = /^(alert|problem|check|service|maintenance|incident|note)\./;
 const kindsWithCheck = /^(alert|problem|check|maintenance|incident)\./;
 
 const everyStatus = ['', ...new Set(Object.values(statusesOfKind).flat())];

@@ -2,6 +2,7 @@
  * Schemas of values with a size limit, from which the rows of the catalog and the Raft commands are built.
  */
 import * as z from 'zod';
+import { commentLengthMax } from '../text/comment.ts';
 import {
   checkIdLengthMax,
   cutToLength,
@@ -22,6 +23,7 @@ export const customLimits = z.registry();
 export const boundedName = z.string().max(nameLengthMax);
 export const boundedCheckId = z.string().max(checkIdLengthMax);
 export const boundedTags = z.array(z.string().max(tagLengthMax)).max(tagsMax);
+export const boundedComment = z.string().min(1).max(commentLengthMax);
 export const unixMs = z.number().min(0).max(unixMsMax);
 
 /** A string that is shortened to `lengthMax` characters, and never refused for its length. */

@@ -38,6 +38,7 @@ export const eventKinds = [
   'outage.ended',
   'incident.acknowledged',
   'incident.released',
+  'note.added',
   'definitions.applied',
   'session.ended',
   'journal.lost',

@@ -107,22 +107,31 @@ export interface Notifications {
   readonly Notified: readonly string[];
   readonly Withheld: { readonly Reason: string; readonly Text: string } | null;
   readonly AcknowledgedBy: string;
+  readonly Comment?: string;
 }
 
-export function notificationsJson({ notified, withheld, acknowledgedBy }: ListedProblem): Notifications {
+export function notificationsJson({
+  notified,
+  withheld,
+  acknowledgedBy,
+  comment,
+}: ListedProblem): Notifications {
   return {
     Notified: notified,
     Withheld: withheld && { Reason: withheld.reason, Text: withheld.text },
     AcknowledgedBy: acknowledgedBy,
+    ...(comment !== undefined && { Comment: comment }),
   };
 }
 
 /** Returns a sentence that says who was notified of a problem, or why nobody was. */
-export function notifiedText({ Notified, Withheld, AcknowledgedBy }: Notifications): string {
+export function notifiedText({ Notified, Withheld, AcknowledgedBy, Comment }: Notifications): string {
   const reason = Withheld === null || Withheld.Reason === 'acknowledged' ? '' : Withheld.Text;
   const isPeriod = /^(silence|maintenance|start period): /.test(reason);
   const why = reason && (isPeriod ? ` during the ${reason}` : `: ${reason}`);
   const notYet = Withheld?.Reason === 'delay' ? reason : `Not notified${why}`;
   const parts = Notified.length > 0 ? [`Notified ${Notified.join(', ')}`, reason] : [notYet];
-  return [...parts, AcknowledgedBy && `acknowledged by ${AcknowledgedBy}`].filter(Boolean).join('; ');
+  return [...parts, AcknowledgedBy && `acknowledged by ${AcknowledgedBy}${Comment ? `: ${Comment}` : ''}`]
+    .filter(Boolean)
+    .join('; ');
 }

@@ -217,6 +217,8 @@ export interface ReceiverTraits {
    * Whether people read this receiver's messages (chat, mail, ntfy). A long queue of them becomes a summary.
    */
   readonly isForPeople: boolean;
+  /** Whether the receiver gets everything. Any other may be a customer's, and gets no comments. */
+  readonly isGeneral?: boolean;
   /** Whether the receiver never pages again for an incident once it was acknowledged (PagerDuty). */
   readonly staysAcknowledged?: boolean;
   /** Whether the receiver ignores the end of an incident whose start it has not got (PagerDuty). */

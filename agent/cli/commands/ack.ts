@@ -1,6 +1,6 @@
 /** `rollcall ack PROBLEM`: acknowledges a problem, which stops its reminders, or releases the problem. */
 
-import { Command } from 'commander';
+import { Command, Option } from 'commander';
 import type { ApiProblem } from '../../../proto/schema/api/problem.ts';
 import { ownersOfItem } from '../../../proto/wording/plain-words.ts';
 import type { Release } from '../../api/http/notify/acknowledge-schemas.ts';
@@ -11,6 +11,7 @@ import { type Io, stripControlChars } from '../terminal.ts';
 
 interface Options extends SharedOptions {
   readonly by?: string;
+  readonly comment?: string;
   readonly release?: boolean;
 }
 
@@ -25,6 +26,9 @@ export function command(io: Io): Command {
   return withAgent(new Command())
     .argument('<problem>', 'SERVICE, NODE, NODE/CHECK, NODE/SERVICE, or the id of a problem')
     .option('--by <name>', 'your name (default: that of your personal token, or your user name)')
+    .addOption(
+      new Option('--comment <text>', 'tell your colleagues what you know or do').conflicts('release'),
+    )
     .option('--release', 'end the acknowledgement, so that the problem is notified again')
     .action((name: string, options: Options) => acknowledge(name, options, io));
 }
@@ -35,7 +39,12 @@ async function acknowledge(name: string, options: Options, io: Io): Promise<void
   const path = options.release ? '/v1/notify/release' : '/v1/notify/ack';
   const answers: Partial<Release>[] = [];
   for (const target of await targetsOf(api, name))
-    answers.push(parseJson(await api.put(path, {}, JSON.stringify({ ...target, By: by })), api.base));
+    answers.push(
+      parseJson(
+        await api.put(path, {}, JSON.stringify({ ...target, By: by, Comment: options.comment })),
+        api.base,
+      ),
+    );
   if (options.format === 'json') return printJson(io, answers.length === 1 ? answers[0] : answers);
   const released = answers.some(({ Released }) => Released)
     ? 'is released. Reminders and escalation resume'

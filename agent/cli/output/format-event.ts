@@ -13,6 +13,8 @@ import { cutEnd, cutMiddle, widthOf, wrap } from './width.ts';
 const outputCharactersMax = 120;
 const sentenceKinds = [
   'session.ended',
+  'note.added',
+  'incident.acknowledged',
   'node.recovered',
   'node.joined',
   ...eventKinds.filter(isAboutProblem),

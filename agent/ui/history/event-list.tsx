@@ -213,6 +213,12 @@ function sentenceOf(found: FoundEvent): ComponentChild[] {
       // The event about a group of problems has no subject, and names the problems in its output.
       if (Node === '' && service === '') return [`${output.charAt(0).toUpperCase()}${output.slice(1)}.`];
       return ['The problem of ', subject, ` was ${output}.`];
+    case 'note.added':
+      return [
+        `${by || 'Somebody'} noted`,
+        (Node || Service) && [' about ', Node === '' ? service : maintained],
+        `: ${output}`,
+      ];
     case 'definitions.applied':
       // "Target" is a word of the files. The title or name alone is enough here.
       return output

@@ -44,5 +44,6 @@ export const problem = z.object({
     .nullable()
     .describe('Why a notification is not sent, or not yet.'),
   AcknowledgedBy: text,
+  Comment: text.exactOptional().describe('The newest comment of an acknowledgement.'),
 });
 export type ApiProblem = JsonOf<typeof problem>;

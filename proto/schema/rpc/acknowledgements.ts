@@ -1,6 +1,7 @@
-/** The RPC methods for acknowledging and releasing a problem. */
+/** The RPC methods for acknowledging and releasing a problem, and for notes. */
 import * as z from 'zod';
 
+import { boundedComment } from '../bounded.ts';
 import { call } from './wire.ts';
 
 const target = {
@@ -29,10 +30,16 @@ export const acknowledgementRpc = {
    * acknowledgement link in a notification, and authorizes the request. It is null if the caller's access was
    * already checked. Returns who has acknowledged, which for a link may be an earlier person.
    */
-  'notify.acknowledge': call(z.object({ ...target, signature: signature.nullable() })).returns<{
+  'notify.acknowledge': call(
+    z.object({ ...target, signature: signature.nullable(), comment: boundedComment.exactOptional() }),
+  ).returns<{
     by: string;
   }>(),
   /** Ends an acknowledgement. Returns the number of released problems, which is 0 if none was acknowledged. */
   'notify.release': call(z.object(target)).returns<{ released: number }>(),
+  /** Writes the event `note.added`, and returns its offset. `node` and `service` may be ''. */
+  'note.add': call(
+    z.object({ text: boundedComment, node: target.node, service: target.node, by: z.string().max(256) }),
+  ).returns<{ offset: number }>(),
   'notify.readLink': call(z.object({ incident: target.incident, signature })).returns<LinkedProblems>(),
 };

@@ -154,6 +154,8 @@ export interface ProblemNotifications {
   } | null;
   /** Who has acknowledged the problem, or '' if nobody has. */
   readonly acknowledgedBy: string;
+  /** The comment of that acknowledgement. */
+  readonly comment?: string;
   /**
    * Whether the problem needs no action now, because its node, service or check is starting, stopping,
    * silenced or in maintenance.

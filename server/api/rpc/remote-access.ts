@@ -103,6 +103,7 @@ const methodsByRule: Readonly<Record<RemoteRule, readonly RpcMethod[]>> = {
     'cursor.list',
     'notify.acknowledge',
     'notify.release',
+    'note.add',
     'notify.readLink',
     'GET /v1/notify/status',
     'GET /v1/notify/failed',

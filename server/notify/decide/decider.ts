@@ -11,6 +11,7 @@
 
 import type { ReceiverStatus } from '../../../proto/rpc/rpc.ts';
 import { groupBy } from '../../../proto/runtime/group-by.ts';
+import { generalReceivers } from '../../../proto/schema/notify/audience.ts';
 import { defaultReceivers, type NotifyConfig } from '../../../proto/schema/notify/settings.ts';
 import {
   type Incident,
@@ -34,7 +35,7 @@ import { notifiedOf, type ReceiverInput, type Reconciled, type ReconcileInput } 
 import { eventLogRoutes } from './subscribers/alert-events.ts';
 
 export interface CoreOptions extends DeliveriesOptions, Pick<ReconcileInput, 'isConfirmed' | 'isRechecked'> {
-  readonly config: Pick<NotifyConfig, 'routes' | 'outage'>;
+  readonly config: NotifyConfig;
 }
 
 /**
@@ -114,8 +115,13 @@ export class Decider {
     const names = new Set([...notified.incident.values()].map(({ receiver }) => receiver)).add(
       eventLogReceiver,
     );
+    const general = generalReceivers(options.config);
     this.#receivers = [
-      ...options.receivers.map((traits) => ({ ...traits, outbox: outboxes.get(traits.name)! })),
+      ...options.receivers.map((traits) => ({
+        ...traits,
+        isGeneral: general.has(traits.name),
+        outbox: outboxes.get(traits.name)!,
+      })),
       ...[...names].filter((name) => !outboxes.has(name)).map((name) => ({ ...withoutOutbox, name })),
     ];
     this.#feed = new ChangeFeed(state);

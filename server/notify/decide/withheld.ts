@@ -80,11 +80,13 @@ export function* notificationsOf(
       ...groupBy([...waiting], (name) => (rejecting.has(name) ? 'rejected by' : 'not yet delivered to')),
     ].map(([phrase, names]) => `${phrase} ${names.join(', ')}`);
     const withheld = withheldOf(pass, problem, notified, undelivered, namesParents);
+    const { by = '', comment } = pass.acknowledgement(problem) ?? {};
     return {
       ...listedTitle(state.catalog, problem),
       notified: [...notified].sort(),
       withheld,
-      acknowledgedBy: pass.acknowledgedBy(problem) ?? '',
+      acknowledgedBy: by,
+      ...(comment !== undefined && { comment }),
       isExpected: isExpected(pass, problem),
     };
   };

@@ -10,6 +10,7 @@ import { withoutMiddle } from '../../../proto/text/shorten.ts';
 import { durationText } from '../../../proto/time/duration.ts';
 import { causeLength, causeOf } from '../../../proto/wording/check-output.ts';
 import { joinNames } from '../../../proto/wording/join-names.ts';
+import { inertTitle } from '../../../proto/wording/node-title.ts';
 import { jobFailure } from '../../../proto/wording/problem-title.ts';
 import { shutdownText } from '../../../proto/wording/shutdown-text.ts';
 import type { Catalog } from '../../state/catalog/catalog.ts';
@@ -18,7 +19,7 @@ import { metaPair } from '../../state/catalog/lookups.ts';
 import { stoppedParents } from '../../state/fsm/causes/declared.ts';
 import { dependencyOnHost } from '../../state/fsm/causes/kubernetes.ts';
 import { lastChangeWallMs } from '../../state/fsm/cluster/clock.ts';
-import { releaseKey } from '../../state/fsm/problems/acknowledgements.ts';
+import { type Acknowledgement, releaseKey } from '../../state/fsm/problems/acknowledgements.ts';
 import { siteOf } from '../../state/fsm/site-members.ts';
 import type { State } from '../../state/fsm/state.ts';
 import { mayStateDurations } from '../../state/fsm/unconfirmed-stop.ts';
@@ -109,6 +110,13 @@ export function releaseLines({ acknowledgements }: Readonly<State>, problems: re
     return release !== undefined && release.offset > severityOffset ? release.by : [];
   });
   return names.length === 0 ? [] : [`Acknowledgement released by ${joinNames([...new Set(names)])}`];
+}
+
+/** Returns the newest three different comments of these acknowledgements. */
+export function commentLines(all: ReadonlyArray<Acknowledgement | undefined>): string[] {
+  const sorted = all.filter((each) => each !== undefined).sort((a, b) => b.offset - a.offset);
+  const lines = sorted.map(({ by, comment }) => inertTitle(`Comment by ${by}: ${comment}`));
+  return [...new Set(lines)].slice(0, notesMax);
 }
 
 /** Returns up to three different notes of the checks. A note that not all of them have says whose it is. */

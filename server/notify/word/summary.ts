@@ -118,7 +118,11 @@ function stillFailing(
     const { context, note: _, ...first } = urgent.get(incident) ?? last;
     // A summary does not say who has acknowledged a problem. Only the first message says what it affects.
     if (last.kind === 'acknowledged' && !isFlooded)
-      return [context === undefined || context === last.context ? last : { ...last, context }];
+      return [
+        context === undefined || context === last.context
+          ? last
+          : { ...last, context: `${last.context ?? ''}\n${context}`.trim() },
+      ];
     return urgent.has(incident) && open?.severity === 'critical'
       ? [{ ...first, ...open, kind: 'firing', number }]
       : [];

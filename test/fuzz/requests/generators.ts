@@ -519,6 +519,7 @@ export const generators: Readonly<Record<string, readonly Generator[]>> = {
         signature: null,
       }),
   ],
+  'note.add': [(w) => request('note.add', { text: 'deployed', node: anyNode(w), service: 'web', by: 'ada' })],
   'notify.release': [
     (w) => {
       // Only an acknowledged problem can be released, so acknowledge one first.

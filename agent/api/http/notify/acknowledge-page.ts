@@ -7,6 +7,7 @@ import { hash } from 'node:crypto';
 import escapeHtml from 'escape-html';
 import { isExpected } from '../../../../proto/errors.ts';
 import type { LinkedProblems } from '../../../../proto/schema/rpc/acknowledgements.ts';
+import { commentLengthMax } from '../../../../proto/text/comment.ts';
 import { type ApiResponse, text } from '../response.ts';
 
 export function problemPage({ problems, total, acknowledgedBy, lastTitle }: LinkedProblems): ApiResponse {
@@ -33,6 +34,7 @@ function form(total: number): string {
   return `<form method="post">
 <p>Tell the others that you are working on this. Reminders and escalation then stop.</p>
 <label>Your name <input name="by" maxlength="100" required autocomplete="name"></label>
+<label>Comment (optional) <input name="comment" maxlength="${commentLengthMax}" autocomplete="off"></label>
 <button>${total === 1 ? 'Acknowledge' : `Acknowledge all ${total}`}</button>
 </form>
 <script>${script}</script>`;

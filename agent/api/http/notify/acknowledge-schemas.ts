@@ -10,10 +10,25 @@ export const incidentAck = z.strictObject({
   by: optionalText,
 });
 
-export const acknowledgement = z.object({ Incident: text, Node: text, Check: text, By: text });
+export const commentedAck = incidentAck.extend({
+  comment: optionalText.describe(
+    'For colleagues, and for the receivers that get everything. At most 500 characters.',
+  ),
+});
+
+const target = z.object({ Incident: text, Node: text, Check: text, By: text });
+export const acknowledgement = target.extend({ Comment: text.exactOptional() });
 export type Acknowledgement = JsonOf<typeof acknowledgement>;
 
-export const release = acknowledgement.extend({
+export const release = target.extend({
   Released: count.describe('Number of released problems; 0 if none was acknowledged.'),
 });
 export type Release = JsonOf<typeof release>;
+
+export const note = z.strictObject({
+  text: text.describe('At most 500 characters.'),
+  node: optionalText,
+  service: optionalText,
+  by: optionalText,
+});
+export const addedNote = z.object({ Offset: count.describe('Of the event `note.added`.') });

@@ -7,6 +7,7 @@
 import { requireSilencing, silencePermissions } from '../../../../proto/acl/on-call.ts';
 import { ExpectedError, isExpected } from '../../../../proto/errors.ts';
 import { lazyImport } from '../../../../proto/runtime/lazy-import.ts';
+import { commentOf } from '../../../../proto/text/comment.ts';
 import { authorOf } from '../access/user-name.ts';
 import { parseBody } from '../body.ts';
 import type { ApiRequest } from '../request.ts';
@@ -51,7 +52,7 @@ export const ackRoutes = defineRoutes(schemas, {
     summary:
       "Acknowledges a problem, to say that somebody is working on it. No more reminders are sent for that problem. Only `operator:write` lets `By` replace a token's name.",
     access: { inHandler: silencePermissions },
-    body: 'incidentAck',
+    body: 'commentedAck',
     answer: 'acknowledgement',
     handler: acknowledge,
   },
@@ -63,27 +64,46 @@ export const ackRoutes = defineRoutes(schemas, {
     answer: 'release',
     handler: release,
   },
+  'PUT /v1/events/notes': {
+    summary: 'Writes a note into the event log, for example about a deployment.',
+    access: { inHandler: silencePermissions },
+    body: 'note',
+    answer: 'addedNote',
+    handler: async (request, context) => {
+      requireSilencing(request.access);
+      const note = await parseBody(request, (await schemas()).note);
+      const text = commentOf(note.text, 'note');
+      if (text === '') throw new ExpectedError('BAD_REQUEST', 'The note is empty');
+      const by = await authorOf(request, context, note.by);
+      return json({ Offset: (await context.rpc.call('note.add', { ...note, text, by })).offset });
+    },
+  },
 });
 
 async function acknowledge(
   request: ApiRequest,
   context: RouteContext,
 ): Promise<ApiResponse<Acknowledgement>> {
-  const { incident, node, check, by } = await parseTarget(request, context);
-  await context.rpc.call('notify.acknowledge', { incident, node, check, by, signature: null });
-  return json({ Incident: incident, Node: node, Check: check, By: by });
+  const { incident, node, check, by, comment } = await parseTarget(request, context, 'commentedAck');
+  const params = { incident, node, check, by, ...(comment && { comment }) };
+  await context.rpc.call('notify.acknowledge', { ...params, signature: null });
+  return json({ Incident: incident, Node: node, Check: check, By: by, ...(comment && { Comment: comment }) });
 }
 
 async function release(request: ApiRequest, context: RouteContext): Promise<ApiResponse<Release>> {
-  const { incident, node, check, by } = await parseTarget(request, context);
+  const { incident, node, check, by } = await parseTarget(request, context, 'incidentAck');
   const { released } = await context.rpc.call('notify.release', { incident, node, check, by });
   return json({ Incident: incident, Node: node, Check: check, By: by, Released: released });
 }
 
 /** Parses the body `{"Incident": ID, "By": NAME}`, which may have `Node` and `Check` instead of `Incident`. */
-async function parseTarget(request: ApiRequest, context: RouteContext) {
+async function parseTarget(
+  request: ApiRequest,
+  context: RouteContext,
+  schema: 'commentedAck' | 'incidentAck',
+) {
   requireSilencing(request.access);
-  const body = await parseBody(request, (await schemas()).incidentAck);
+  const body = await parseBody(request, (await schemas())[schema]);
   if ((body.incident === '') === (body.node === '')) {
     throw new ExpectedError('BAD_REQUEST', 'Specify either an Incident or a Node');
   }
@@ -93,7 +113,7 @@ async function parseTarget(request: ApiRequest, context: RouteContext) {
       'BAD_REQUEST',
       'Missing By: give your name, or use a token whose description is your name',
     );
-  return { ...body, by };
+  return { ...body, by, comment: 'comment' in body ? commentOf(`${body.comment}`, 'comment') : '' };
 }
 
 /**
@@ -104,8 +124,15 @@ async function acknowledgeByLink(request: ApiRequest, context: RouteContext): Pr
   const form = new URLSearchParams(request.body.toString('utf8'));
   const unnamed = `somebody through ${request.get('receiver') || 'a link'}`;
   const by = ((form.get('by') ?? request.get('by')).trim() || unnamed).slice(0, 256);
+  const comment = commentOf(form.get('comment') ?? '', 'comment');
   try {
-    await context.rpc.call('notify.acknowledge', { ...linkOf(request), node: '', check: '', by });
+    await context.rpc.call('notify.acknowledge', {
+      ...linkOf(request),
+      node: '',
+      check: '',
+      by,
+      ...(comment && { comment }),
+    });
     return await showPage(request, context);
   } catch (error) {
     if (!isExpected(error, 'NOT_FOUND')) throw error;

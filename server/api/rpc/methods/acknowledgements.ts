@@ -1,6 +1,6 @@
 /**
  * The RPC methods with which an operator acknowledges or releases a problem, or an incident (a group of
- * problems that are notified together).
+ * problems that are notified together), or writes a note.
  */
 
 import { canReadService } from '../../../../proto/acl/event-access.ts';
@@ -10,15 +10,17 @@ import { serfHealth } from '../../../../proto/schema/constants.ts';
 import { hasOnlyChecks } from '../../../../proto/schema/node-kind.ts';
 import { acknowledgementRpc } from '../../../../proto/schema/rpc/acknowledgements.ts';
 import type { Problem } from '../../../../proto/schema/rpc/problems.ts';
+import { notFinalizedText } from '../../../../proto/version.ts';
 import { joinNames } from '../../../../proto/wording/join-names.ts';
 import { storedCheckId } from '../../../../proto/wording/plain-words.ts';
+import { levelOf } from '../../../state/fsm/command.ts';
 import { type AckTarget, incidentAlerts } from '../../../state/fsm/problems/acknowledgements.ts';
 import { findOpenProblems } from '../../../state/fsm/problems/list.ts';
 import type { State } from '../../../state/fsm/state.ts';
 import { defineMethods, idempotentWrite, leaderRead } from '../method.ts';
 import { acknowledgedByLink, readLink, requireSignature } from './ack-link.ts';
 import { release } from './ack-release.ts';
-import { authorOf } from './definitions.ts';
+import { authorOf, proposeAs } from './definitions.ts';
 import { withFlapping } from './flapping.ts';
 
 export const acknowledgementMethods = defineMethods(acknowledgementRpc, {
@@ -35,6 +37,8 @@ export const acknowledgementMethods = defineMethods(acknowledgementRpc, {
       const { by, token } = signature === null ? authorOf(request, params.by) : { ...params, token: '' };
       const body = { ...params, by, ...(token !== '' && { token }) };
       const { raftNode, fsm } = consensus;
+      if (body.comment !== undefined && fsm.state.level < levelOf('note.add'))
+        throw new ExpectedError('BAD_REQUEST', notFinalizedText('A comment'));
       if (storedCheckId(body.check) === serfHealth) body.check = '';
       if (signature !== null) requireSignature(fsm.state, body.incident, signature);
       const failing = findOpenProblems(fsm.state, raftNode, ({ id, subject }) =>
@@ -92,6 +96,14 @@ export const acknowledgementMethods = defineMethods(acknowledgementRpc, {
     ...idempotentWrite,
     readBarrier: 'default',
     handle: release,
+  },
+  'note.add': {
+    access: (_, { caller }) => requireSilencing(caller.access()),
+    ...leaderRead,
+    idempotency: 'notIdempotent',
+    handle: async ({ by, ...note }, request) => ({
+      offset: (await proposeAs(request, by, { kind: 'note.add', ...note })).offset,
+    }),
   },
   // The signature is the proof of access.
   'notify.readLink': { access: 'anyone', ...leaderRead, handle: readLink },

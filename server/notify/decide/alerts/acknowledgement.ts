@@ -2,22 +2,26 @@
 
 import type { Problem } from '../../../../proto/schema/rpc/problems.ts';
 import type { Incident, ToldAlert } from '../../../state/fsm/notify/table.ts';
-import { ackKey, releasedOffset } from '../../../state/fsm/problems/acknowledgements.ts';
+import {
+  type Acknowledgement,
+  ackKey,
+  releasedOffset,
+} from '../../../state/fsm/problems/acknowledgements.ts';
 import type { State } from '../../../state/fsm/state.ts';
 
 /**
- * Returns the name of the person who acknowledged the problem, either directly or through an incident that
- * contains it. Returns null if nobody has. An acknowledgement ends when the severity changes. It also ends
+ * Returns the acknowledgement of the problem, or of an incident that contains it, or null if there is none.
+ * Of several, it is the one with the newest comment. An acknowledgement ends when the severity changes. It also ends
  * when the check or node recovers and fails again, unless it is flapping or the end of its warning was not
  * told yet, when a warning is told with a further finding, when somebody releases the problem, and when
  * history is lost.
  */
-export function acknowledgedBy(
+export function acknowledgementOf(
   { acknowledgements, lostHistory }: Readonly<State>,
   problem: Problem,
   entries: ReadonlyArray<{ readonly incident: Pick<Incident, 'id'>; readonly told: ToldAlert }>,
   isFlapping: (told: ToldAlert) => boolean,
-): string | null {
+): Acknowledgement | null {
   if (acknowledgements.size === 0) return null;
   const flapping = entries.filter(
     ({ told }) =>
@@ -52,13 +56,17 @@ export function acknowledgedBy(
     return found !== undefined &&
       found.offset >= fromOffset &&
       found.offset > Math.max(afterOffset, endedOffset)
-      ? found.by
-      : null;
+      ? [found]
+      : [];
   };
-  const names = [
+  const found = [
     by(problem.id),
     by(ackKey({ incident: '', node: problem.node, check: problem.check })),
     ...entries.map(({ incident, told }) => by(incident.id, told.notifiedOffset)),
-  ];
-  return names.find((name) => name !== null) ?? null;
+  ].flat();
+  return newestComment(found) ?? found[0] ?? null;
+}
+
+export function newestComment(all: readonly Acknowledgement[]): Acknowledgement | undefined {
+  return all.filter(({ comment }) => comment !== undefined).sort((a, b) => b.offset - a.offset)[0];
 }

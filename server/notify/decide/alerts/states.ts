@@ -91,8 +91,10 @@ export function nextAlert(pass: Pass, receiver: string, told: ToldAlert, change:
     }
     case 'told that it keeps failing':
       return { ...told, flapping: 'lasting' };
-    case 'told of the acknowledgement':
-      return { ...told, isAcknowledged: true };
+    case 'told of the acknowledgement': {
+      const commented = pass.commentFor(problemOf(pass, told), receiver);
+      return { ...told, isAcknowledged: true, ...(commented && { commentOffset: commented.offset }) };
+    }
   }
 }
 

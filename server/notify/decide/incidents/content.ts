@@ -12,6 +12,7 @@ import { type Alert, alertsMax, eventLogReceiver, type NotificationKind } from '
 import type { NewNotification, QueuedNotification } from '../../records/records.ts';
 import {
   causeLines,
+  commentLines,
   commonMeta,
   heldBackLines,
   kubernetesLines,
@@ -202,6 +203,7 @@ export function contentWithCauses(
   });
   const context = [
     ...(by === null ? [] : [by === '' ? 'Acknowledged' : `Acknowledged by ${by}`]),
+    ...(by === null ? [] : commentLines([pass.commentFor(only!, receiver)])),
     ...(only?.ended ? [overText([only])] : []),
     ...heldBackLines(state.catalog, held),
     ...releaseLines(state, unacknowledged),

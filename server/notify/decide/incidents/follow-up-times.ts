@@ -49,12 +49,16 @@ export function summaryOf(pass: Pass, incident: IncidentHead, told: ToldAlert): 
   const active = activeRecipients(pass.recipients(problem), incident.receiver, pass.now.wallMs);
   const isUnattended = needsAttention(pass, told);
   const mayBeAcknowledged = state === 'firing' || (state === 'flapping' && !told.isAcknowledged);
+  // People acknowledge first, and add what they have found later.
+  const hasNewComment =
+    told.isAcknowledged &&
+    (pass.commentFor(problem, incident.receiver)?.offset ?? 0) > (told.commentOffset ?? 0);
   return {
     ...summary,
     recoveryIntervalMs:
       (incident.kind === 'group' && soonestOf(active)?.route.groupIntervalMs) || combinedIntervalMs,
     needsAttention: isUnattended,
-    hasNewAcknowledgement: mayBeAcknowledged && pass.acknowledgedBy(problem) !== null,
+    hasNewAcknowledgement: hasNewComment || (mayBeAcknowledged && pass.acknowledgedBy(problem) !== null),
     outdatedClusterMs: outdatedClusterMsOf(pass, incident, told),
     // A warning that has become critical waits for its first message, which must not be a reminder.
     repeatMs: isUnattended && state !== 'worsened' ? reminderMsOf(active, problem.severity) : never,

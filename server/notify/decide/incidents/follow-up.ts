@@ -4,7 +4,7 @@ import { endedChecksText } from '../../../state/fsm/sites/texts.ts';
 import { shortOutput } from '../../alert-list.ts';
 import { earliest } from '../../now.ts';
 import { combinedLane, summaryLane } from '../../records/records.ts';
-import { stillFailingText } from '../../word/context-text.ts';
+import { commentLines, stillFailingText } from '../../word/context-text.ts';
 import { downMsOf } from '../../word/message-text.ts';
 import { changedWallMsOf } from '../alerts/details.ts';
 import { alertOf } from '../alerts/new-alert.ts';
@@ -161,10 +161,16 @@ function acknowledge(pass: Pass, indexed: IndexedIncident): Incident | null {
       : told,
   );
   const listed = alerts.filter(isOpen);
+  const comments = [...added].map((told) => pass.commentFor(problemOf(pass, told), incident.receiver));
+  const context = commentLines(comments).join('\n');
   return notify(
     pass,
     { ...incident, members: alerts },
-    { ...contentOf('acknowledged', confirmedAlerts(pass.input.state, listed)), note },
+    {
+      ...contentOf('acknowledged', confirmedAlerts(pass.input.state, listed)),
+      note,
+      ...(context && { context }),
+    },
   );
 }
 

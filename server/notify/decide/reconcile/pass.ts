@@ -1,12 +1,13 @@
 import type { Severity } from '../../../../proto/schema/notify/settings.ts';
 import type { Problem } from '../../../../proto/schema/rpc/problems.ts';
 import type { ToldAlert } from '../../../state/fsm/notify/table.ts';
+import type { Acknowledgement } from '../../../state/fsm/problems/acknowledgements.ts';
 import { type Inputs, inputKinds } from '../../../state/fsm/problems/change-feed.ts';
 import { endClusterMsOf } from '../../../state/fsm/problems/start-period.ts';
 import { earliest, type Now, never } from '../../now.ts';
 import { type Flap, flapName, type ProblemRecord } from '../../records/problem-records.ts';
 import type { NewNotification } from '../../records/records.ts';
-import { acknowledgedBy } from '../alerts/acknowledgement.ts';
+import { acknowledgementOf, newestComment } from '../alerts/acknowledgement.ts';
 import {
   type Failures,
   type FlapPhase,
@@ -252,18 +253,32 @@ export class Pass {
     return result;
   }
 
+  acknowledgedBy(problem: Problem): string | null {
+    return this.acknowledgement(problem)?.by ?? null;
+  }
+
+  /** Returns the acknowledgement if it has a comment that this receiver may read. */
+  commentFor(problem: Problem, receiver: string): Acknowledgement | undefined {
+    const found = this.acknowledgement(problem);
+    if (found?.comment === undefined) return undefined;
+    return this.input.receivers.some((each) => each.name === receiver && each.isGeneral) ? found : undefined;
+  }
+
   /**
-   * Returns who has acknowledged the problem, or null. The problem of a whole service also counts as
+   * Returns the acknowledgement of the problem, or null. The problem of a whole service also counts as
    * acknowledged when all the check and node failures that cause it are acknowledged.
    */
-  acknowledgedBy(problem: Problem): string | null {
+  acknowledgement(problem: Problem): Acknowledgement | null {
     const causes = this.causes(problem);
     if (this.input.state.acknowledgements.size === 0) return null;
     const isFlapping = (told: ToldAlert) => this.flapPhase(told) === 'yes';
-    const by = (each: Problem) => acknowledgedBy(this.input.state, each, this.alertsOf(each), isFlapping);
+    const by = (each: Problem) => acknowledgementOf(this.input.state, each, this.alertsOf(each), isFlapping);
     // In lists, a check or node has its root as a cause, but is not acknowledged with that root.
     const inherited = problem.kind === 'service' ? causes.map(by) : [];
-    return by(problem) ?? (inherited.includes(null) ? null : (inherited[0] ?? null));
+    const found = [by(problem), ...(inherited.includes(null) ? [] : inherited)].filter(
+      (each) => each !== null,
+    );
+    return newestComment(found) ?? found[0] ?? null;
   }
 
   failures({ key, severity }: FlapSubject): Failures | undefined {

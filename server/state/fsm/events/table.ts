@@ -1,10 +1,10 @@
 /**
- * Commands that trim the event log or skip offsets. This table has no state of its own: the offsets are in
+ * Commands that trim the event log, skip offsets, or add a note. This table has no state of its own: the offsets are in
  * `StateHead`, because every table can emit events.
  */
 
 import * as z from 'zod';
-import { shortenedText } from '../../../../proto/schema/bounded.ts';
+import { boundedComment, boundedName, shortenedText } from '../../../../proto/schema/bounded.ts';
 import type { Change } from '../change.ts';
 import { nextOffsetAfterGap } from '../offset-gaps.ts';
 import { type ApplyResult, unchanged } from '../outcome.ts';
@@ -13,6 +13,7 @@ import { type SkippedIndexesState, skipLostHistory } from './skipped-indexes.ts'
 
 const trimBody = z.object({ firstKept: count });
 const skipBody = z.object({ to: count, reason: shortenedText });
+const noteBody = z.object({ text: boundedComment, node: boundedName, service: boundedName });
 
 export const eventsTable = defineTable({
   name: 'events',
@@ -22,8 +23,16 @@ export const eventsTable = defineTable({
   commands: {
     'events.trim': { schema: trimBody, apply: applyTrim },
     'events.skip': { schema: skipBody, apply: applySkip },
+    'note.add': { level: 8, schema: noteBody, apply: applyNote },
   },
 });
+
+/** The names need not be in the catalog, because a deployment may be noted before its first instance runs. */
+function applyNote(change: Change, { text, node, service }: z.infer<typeof noteBody>): { offset: number } {
+  const ServiceName = change.catalog.service(node, service)?.name ?? service;
+  const names = { Node: node, Service: service, ServiceName };
+  return { offset: change.emit({ Kind: 'note.added', ...names, Output: text, Cause: 'operator' }) };
+}
 
 /**
  * Removes the events before `firstKept`. The log's first offset never decreases, and never moves beyond the

@@ -36,6 +36,7 @@ function packAlert(told: ToldAlert) {
     [alert.sinceWallMs, alert.resolvedWallMs, alert.labels, alert.offset],
     [alert.serviceName, alert.healthyMs, alert.isDurationUncertain, alert.host, told.earlierHealthyMs],
   ] as const;
+  if (told.commentOffset !== undefined) return [...packed, warning ?? null, told.commentOffset] as const;
   return warning === undefined ? packed : ([...packed, warning] as const);
 }
 
@@ -46,6 +47,7 @@ function unpackAlert([
   [sinceWallMs, resolvedWallMs, labels, offset],
   [serviceName, healthyMs, isDurationUncertain, host, earlierHealthyMs],
   warning,
+  commentOffset,
 ]: PackedAlert): ToldAlert {
   const alert: ToldAlert['alert'] = {
     node,
@@ -76,6 +78,7 @@ function unpackAlert([
     flapping,
     notifiesEnd,
     ...(warning && { warning }),
+    ...(commentOffset !== undefined && { commentOffset }),
   };
   return earlierHealthyMs === undefined ? told : Object.assign(told, { earlierHealthyMs });
 }

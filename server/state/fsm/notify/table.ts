@@ -84,6 +84,8 @@ const toldAlert = z.object({
   notifiedOffset: count,
   /** Whether the receiver was told that someone has acknowledged the problem. */
   isAcknowledged: z.boolean(),
+  /** The `offset` of the newest acknowledgement whose comment the receiver was told. */
+  commentOffset: count.optional(),
   /**
    * What the receiver was told: that the problem is flapping, or with `lasting`, that it keeps failing. In both
    * cases, short recoveries are not told while the problem flaps.

@@ -3,7 +3,12 @@
  * problem, until somebody releases it.
  */
 import * as z from 'zod';
-import { boundedCheckId, boundedName, shortenedText } from '../../../../proto/schema/bounded.ts';
+import {
+  boundedCheckId,
+  boundedComment,
+  boundedName,
+  shortenedText,
+} from '../../../../proto/schema/bounded.ts';
 import { joinNames } from '../../../../proto/wording/join-names.ts';
 import type { Change } from '../change.ts';
 import { moveTimes } from '../move-times.ts';
@@ -21,6 +26,7 @@ const acknowledgement = z.object({
   node: z.string(),
   check: z.string(),
   by: z.string(),
+  comment: z.string().exactOptional(),
   /** Time of the acknowledgement, in Unix milliseconds. */
   atWallMs: z.number(),
   /**
@@ -46,6 +52,8 @@ const acknowledgeBody = z.object({
   by: boundedName,
   /** Accessor id of the caller's token. Absent for a signed link, and without access control. */
   token: boundedName.exactOptional(),
+  /** Only in a cluster whose level has the command `note.add`. */
+  comment: boundedComment.exactOptional(),
 });
 
 /** Maximum number of problems in one `notify.release` command. */
@@ -120,11 +128,12 @@ function applyAcknowledge(
   body: z.infer<typeof acknowledgeBody>,
 ): ApplyResult {
   const { acknowledgements, events } = change.state;
-  const { incident, node, check, by, token = '' } = body;
+  const { incident, node, check, by, token = '', comment } = body;
+  const said = { by, ...(comment !== undefined && { comment }) };
   const key = ackKey(body);
   const known = acknowledgements.get(key);
   // Ignore a retry: the same person has already acknowledged this, and no event was written since.
-  if (known?.by === by && known.offset === events.last) return unchanged;
+  if (known?.by === by && known.comment === comment && known.offset === events.last) return unchanged;
   const row = change.catalog.check(node, check);
   const problems = incident === '' ? [] : problemsWithId(change.state, incident);
   const only = problems.length === 1 ? problems[0] : undefined;
@@ -137,18 +146,18 @@ function applyAcknowledge(
     ServiceName: row?.serviceName ?? '',
     Check: check,
     ...(only && namesOf(only)),
-    Output: `acknowledged by ${by}${which}`,
+    Output: `acknowledged by ${by}${comment === undefined ? '' : ` (${comment})`}${which}`,
     Cause: 'operator',
-    Evidence: { Incident: incident, By: by, AccessorID: token },
+    Evidence: { Incident: incident, By: by, AccessorID: token, ...(comment && { Comment: comment }) },
   });
   // Also acknowledge the problem by its id, which stays the same when a scheduler registers the check again
   // under a new check id.
   const problem = change.state.problems.get(node)?.get(check);
   for (const id of problem === undefined ? [incident] : [incident, problem.id])
-    store(change, { incident: id, node, check, by });
+    store(change, { incident: id, node, check, ...said });
   // A warning that comes and goes is a series of problems, so the acknowledgement of one names the check too.
   if (only?.id === incident && only.status === 'warning')
-    store(change, { incident: '', node: only.subject.node, check: only.subject.check, by });
+    store(change, { incident: '', node: only.subject.node, check: only.subject.check, ...said });
   return {};
 }
 
@@ -170,7 +179,10 @@ function applyRelease(
   return problems.length === 0 ? unchanged : {};
 }
 
-function store({ state, wallMs }: Change<AcknowledgementsState>, fields: AckTarget & { by: string }): void {
+function store(
+  { state, wallMs }: Change<AcknowledgementsState>,
+  fields: Omit<Acknowledgement, 'atWallMs' | 'offset'>,
+): void {
   const { acknowledgements, events } = state;
   // Delete the entry before setting it, so that it moves to the end of the map as the newest.
   acknowledgements.delete(ackKey(fields));

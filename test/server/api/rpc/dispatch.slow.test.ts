@@ -220,6 +220,7 @@ const table: { [M in RpcMethod]: [allowed: Who[], params: ParamsOf<M>] } = {
     { node, target: { name: node, host: '127.0.0.1', gossipPort: 1, rpcPort: null } },
   ],
   'notify.acknowledge': [operators, { incident: 'x', node: '', check: '', by: 'me', signature: null }],
+  'note.add': [operators, { text: 'x', node: '', service: '', by: 'me' }],
   'notify.release': [operators, { incident: 'x', node: '', check: '', by: 'me' }],
   'notify.readLink': [anyone, { incident: 'x', signature: 'x' }],
   'GET /v1/notify/failed': [readers, forwarded()],
@@ -564,6 +565,7 @@ test('no token manages the cluster, or acts for a node, through the remote port'
     'maintenance.timeLeft',
     'notify.acknowledge',
     'notify.release',
+    'note.add',
     'silence.list',
   ]);
   expect(allowed).toEqual(expect.arrayContaining(['kv.write', 'session.create', 'cursor.acknowledge']));

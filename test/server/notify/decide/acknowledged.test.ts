@@ -144,3 +144,25 @@ test.each([{}, { group: 'datacenter' }])(
     expect(nextText()).not.toContain('released');
   },
 );
+
+test('a comment reaches only the receiver that gets everything, once, also when it is added later', () => {
+  const harness = new CoreHarness({
+    receivers: [{ ...webhook('ops'), default: true }, webhook('customer')],
+    routes: [{ match: { node: 'web' }, receiver: ['ops', 'customer'], delay: '0s' }],
+  });
+  const comment = (text: string) => {
+    const target = { incident: '', node: 'web', check: 'up' };
+    harness.fsm.commit({ kind: 'notify.acknowledge', ...target, by: 'ann', comment: text });
+    harness.pass(60_000);
+    return harness.sent.splice(0).map((each) => [each.receiver, each.context?.replaceAll('\u200b', '¦')]);
+  };
+  harness.set('web', 'critical');
+  expect(harness.take()).toHaveLength(2);
+  expect(Object.fromEntries(comment('ask @all at evil.example'))).toEqual({
+    ops: 'Comment by ann: ask @¦all at evil.¦example',
+    customer: undefined,
+  });
+  expect(comment('the disk is full')).toEqual([['ops', 'Comment by ann: the disk is full']]);
+  harness.pass(hourMs);
+  expect(harness.take()).toEqual([]);
+});

@@ -95,3 +95,26 @@ notify: {receivers: [{name: ops, type: exec, args: ["true"]}]}`);
   await harness.request('PUT', '/v1/notify/release', target);
   expect(await card()).toMatchObject({ AcknowledgedBy: '' });
 });
+
+test('notes and comments are one line of limited length, and colleagues see them', async () => {
+  const harness = new AgentHarness();
+  harness.write('service: {name: shop, check: {id: up, ttl: 1h, status: critical, start_period: 0s}}');
+  await harness.start();
+  const run = (...args: string[]) => rollcall([...args, '--http-addr', harness.url]);
+  const ack = (text: string) => run('ack', 'web-1/up', '--by', 'ann', '--comment', text);
+  await expect.poll(async () => (await ack('rolling\nback\u001b[2J')).code, { timeout: 60_000 }).toBe(0);
+  expect((await run('problems')).out).toContain('acknowledged by ann: rolling back [2J');
+  expect((await ack('x'.repeat(501))).err).toContain('The comment is longer than 500 characters');
+
+  expect((await run('note', 'Deployed 2.4', '--service', 'shop', '--by', 'ci')).out).toMatch(
+    /^Noted as event/,
+  );
+  expect((await run('note', 'Typo', '--service', 'shpo')).err).toContain('did you mean "shop"');
+  expect((await run('note', ' ')).err).toContain('The note is empty');
+  const { out } = await run('events', '--service', 'shop', '--kind', 'note.added', '--format', 'json');
+  expect(JSON.parse(out)).toMatchObject({
+    ServiceName: 'shop',
+    Output: 'Deployed 2.4',
+    Evidence: { By: 'ci' },
+  });
+});

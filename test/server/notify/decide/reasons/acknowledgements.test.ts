@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { RpcPeer } from '../../../../../proto/rpc/rpc.ts';
-import { acknowledgedBy } from '../../../../../server/notify/decide/alerts/acknowledgement.ts';
+import { acknowledgementOf } from '../../../../../server/notify/decide/alerts/acknowledgement.ts';
 import { ackUrl, isSigned } from '../../../../../server/notify/word/ack-links.ts';
 import { acknowledgementsMax } from '../../../../../server/state/fsm/problems/acknowledgements.ts';
 import { listProblems } from '../../../../../server/state/fsm/problems/list.ts';
@@ -10,11 +10,13 @@ import { checkOf, FsmHarness, put, turned } from '../../../fsm-harness.ts';
 
 function who(harness: FsmHarness): string | null {
   const { state } = harness.fsm;
-  return acknowledgedBy(
-    state,
-    listProblems(state, harness).find(({ ended }) => ended === null)!,
-    [],
-    () => false,
+  return (
+    acknowledgementOf(
+      state,
+      listProblems(state, harness).find(({ ended }) => ended === null)!,
+      [],
+      () => false,
+    )?.by ?? null
   );
 }
 
