@@ -56,9 +56,11 @@ const kinds: Readonly<Record<EventKind, string>> = {
   'outage.started': 'Many nodes or checks have failed within a short time; see `notify.outage`.',
   'outage.ended': 'The failure of many nodes or checks that `outage.started` reported has ended.',
   'incident.acknowledged':
-    'A person has acknowledged a problem. In `Evidence`, `Incident` identifies the problem, `By` names the person, and `AccessorID` identifies the ACL token. It is empty for the link in a notification.',
+    'A person has acknowledged a problem. In `Evidence`, `Incident` identifies the problem, `By` names the person, and `AccessorID` identifies the ACL token. It is empty for the link in a notification. `Comment` is optional.',
   'incident.released':
     'A person has released an acknowledged problem. `Evidence` is as in `incident.acknowledged`.',
+  'note.added':
+    '`rollcall note TEXT` has written `Output`: one line of up to 500 characters. That needs `oncall:write`. `Evidence` has `By` and `AccessorID`.',
   'definitions.applied':
     '`rollcall apply` has changed [fleet checks, targets](fleet.md) or cron jobs. In `Evidence`, `By` is the author, and `AccessorID` identifies the ACL token. `Added`, `Changed` and `Removed` each have the number of definitions (`Count`) and the first 100 of their names (`Names`). If a person has changed a [notice for customers](web-page.md#notices-and-the-feed), `Notice` has its id instead. A change of the link or time zone of messages has only `By` and `AccessorID`.',
   'session.ended':
@@ -101,7 +103,7 @@ const causes: Readonly<Record<EventCause, string>> = {
   limit: 'The node has reached one of [its limits](limits.md#limits-for-each-node).',
   security: 'The agent has rejected gossip messages.',
   raft: 'An election, or a change of the Raft configuration.',
-  late: 'The change happened while the servers had no leader, and was logged afterwards. `ObservedAt` says when it happened.',
+  late: 'A node went or returned while the servers had no leader. Other late events keep their cause. `ObservedAt` says when it happened.',
 };
 
 export function eventsPage(): string {

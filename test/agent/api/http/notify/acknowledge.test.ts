@@ -104,13 +104,13 @@ test('notes and comments are one line of limited length, and colleagues see them
   const ack = (text: string) => run('ack', 'web-1/up', '--by', 'ann', '--comment', text);
   await expect.poll(async () => (await ack('rolling\nback\u001b[2J')).code, { timeout: 60_000 }).toBe(0);
   expect((await run('problems')).out).toContain('acknowledged by ann: rolling back [2J');
-  expect((await ack('x'.repeat(501))).err).toContain('The comment is longer than 500 characters');
+  expect((await ack('x'.repeat(501))).error).toContain('The comment is longer than 500 characters');
 
   expect((await run('note', 'Deployed 2.4', '--service', 'shop', '--by', 'ci')).out).toMatch(
     /^Noted as event/,
   );
-  expect((await run('note', 'Typo', '--service', 'shpo')).err).toContain('did you mean "shop"');
-  expect((await run('note', ' ')).err).toContain('The note is empty');
+  expect((await run('note', 'Typo', '--service', 'shpo')).error).toContain('did you mean "shop"');
+  expect((await run('note', ' ')).error).toContain('The note is empty');
   const { out } = await run('events', '--service', 'shop', '--kind', 'note.added', '--format', 'json');
   expect(JSON.parse(out)).toMatchObject({
     ServiceName: 'shop',
