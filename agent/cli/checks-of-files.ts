@@ -26,7 +26,7 @@ import { findEnrolledConfig } from './enrollment/local-tokens.ts';
 import { defaultConfigDir, defaultHttpAddress } from './enrollment/own-address.ts';
 import type { Io } from './terminal.ts';
 import { hostForFiles } from './validate/as-service.ts';
-import { areForApply } from './validate/file-kind.ts';
+import { areForApply, readEarly } from './validate/file-kind.ts';
 
 export interface CheckInFile {
   /** For a check of a target, `TARGET/CHECK`. */
@@ -58,7 +58,8 @@ export async function readChecks(path: string, addsHostChecks: boolean, io: Io):
   const agent = await loadConfig({ paths: [folder], flags: {}, partial: true });
   // In the container, a check must see the same host as in the agent, although another file sets `host_root`.
   const hostRoot = isInImage() ? hostRootIn(agent.tree) : null;
-  if (await areForApply([path], io)) return { ...(await readApplied(path, policyOf(agent))), hostRoot };
+  if (await areForApply([path], await readEarly([path]), io))
+    return { ...(await readApplied(path, policyOf(agent))), hostRoot };
   // Scripts need no warning if another file of this host's agent allows them.
   const allowed = allowsScripts(agent.tree) ? { enable_local_script_checks: true } : {};
   const extra = fromPlain(allowed, placeOfSource(folder)) as SourceObject;

@@ -33,7 +33,7 @@ import { describeForeignFile, isForeignText } from './sources/foreign-file.ts';
 import { reportForeignVariables } from './sources/foreign-variables.ts';
 import { type HostFacts, thisHost } from './sources/host-addresses.ts';
 import { mergeLayers } from './sources/merge.ts';
-import { parseConfigText } from './sources/parse.ts';
+import { parseFile } from './sources/parse.ts';
 import { reportSkippedFiles } from './sources/skipped-files.ts';
 import { map, type SourceObject } from './sources/source-tree.ts';
 import { validateSettings } from './validate.ts';
@@ -170,12 +170,9 @@ export async function loadConfig(
  * Parses one configuration file. Returns undefined if the file has errors. The other files are then still
  * validated, but the agent does not start.
  */
-export function readTree(
-  { path, text, isInFolder }: ConfigFile,
-  problems: Problems,
-): SourceObject | undefined {
-  const syntax = new Problems();
-  const tree = parseConfigText(path, text, syntax);
+export function readTree(file: ConfigFile, problems: Problems): SourceObject | undefined {
+  const { path, text, isInFolder } = file;
+  const { tree, syntax } = parseFile(file);
   if (syntax.failed && isInFolder && isForeignText(text, topKeys)) {
     const at = { file: path, line: 1, column: 1 };
     problems.warning(at, [], 'this file cannot be parsed and has no key of a configuration; it is skipped');

@@ -46,6 +46,8 @@ const options = {
   legalComments: 'none',
   // The file `main` of jsonc-parser cannot be bundled.
   mainFields: ['module', 'main'],
+  // The build of yaml for Node.js reads an environment variable for each token, and prints the token if that is set.
+  alias: { yaml: './node_modules/yaml/browser/index.js' },
   // The bundles contain the paths of libraries. In the build of the packages, node_modules is a link to a
   // path of that machine.
   preserveSymlinks: true,

@@ -7,16 +7,16 @@ import { stat } from 'node:fs/promises';
 import { Command } from 'commander';
 import { isUnspecified } from '../../../proto/parse/address.ts';
 import { readAppliedFiles } from '../../config/definitions/applied-files.ts';
-import { type LoadRequest, loadConfig } from '../../config/load.ts';
-import { formatProblem, type Problem } from '../../config/problems.ts';
+import { type LoadRequest, loadConfig, readTree } from '../../config/load.ts';
+import { formatProblem, type Problem, Problems } from '../../config/problems.ts';
+import type { ConfigFile } from '../../config/sources/files.ts';
 import type { AgentFlags } from '../../config/sources/flags.ts';
 import { type HostFacts, thisHost } from '../../config/sources/host-addresses.ts';
-import { valueAt } from '../../config/sources/source-tree.ts';
 import { printJson, type SharedOptions, withFormat } from '../common-options.ts';
 import { Exit, exitFailed, type Io, stripControlChars } from '../terminal.ts';
 import { givenOptions } from '../usage/argument-rules.ts';
 import { becomeServiceUser, hostOfService, serviceWith } from '../validate/as-service.ts';
-import { areForApply } from '../validate/file-kind.ts';
+import { areForApply, readEarly } from '../validate/file-kind.ts';
 import type { ServiceUnit } from '../validate/service-unit.ts';
 import { startProblemsOf } from '../validate/start-problems.ts';
 import { withAgentFlags } from './agent.ts';
@@ -26,7 +26,7 @@ interface Options extends AgentFlags, Pick<SharedOptions, 'format'> {
 }
 
 interface Plan {
-  readonly request: LoadRequest;
+  request: LoadRequest;
   readonly host: HostFacts;
   /** A sentence that tells the user how the files were checked, or ''. */
   readonly note: string;
@@ -65,9 +65,17 @@ export function command(io: Io): Command {
   return validate.action(async (paths: string[], { format, partial = false, ...flags }: Options) => {
     // The options of an agent say that the files are meant for an agent.
     const isOfAgent = givenOptions(validate).some(({ long }) => long !== '--format' && long !== '--partial');
-    const isForApply = !isOfAgent && (await areForApply(paths, io));
-    const plan = isForApply ? null : await planFor({ paths, flags, partial }, io);
-    const { problems, files } = await (plan === null ? readAppliedFiles(paths) : examine(plan));
+    const reading = new Problems();
+    const early = await readEarly(paths, reading);
+    // Otherwise the loader reads the files again, and reports why it cannot.
+    const known = early.length > 0 && reading.sorted([]).length === 0 ? early : undefined;
+    const isForApply = !isOfAgent && (await areForApply(paths, early, io));
+    const plan = isForApply ? null : await planFor({ paths, flags, partial }, early, io);
+    // The user of the service may be unable to read what root has read.
+    if (plan && !plan.unit) plan.request = { ...plan.request, files: known };
+    const { problems, files } = await (plan === null
+      ? readAppliedFiles(paths, { files: known })
+      : examine(plan));
     const errors = problems.filter((problem) => problem.level === 'error').length;
     if (format === 'json') {
       const Partial = plan === null || plan.request.partial === true;
@@ -86,7 +94,7 @@ export function command(io: Io): Command {
  * Decides whether to check the files as a whole configuration or as a part. If they belong to the systemd
  * service, this process switches to the service's user.
  */
-async function planFor(given: LoadRequest, io: Io): Promise<Plan> {
+async function planFor(given: LoadRequest, files: readonly ConfigFile[], io: Io): Promise<Plan> {
   const host = thisHost();
   const asPart = { ...given, partial: true };
   const service = given.partial ? null : await serviceWith(given.paths, io);
@@ -106,10 +114,7 @@ async function planFor(given: LoadRequest, io: Io): Promise<Plan> {
   if (given.partial) return { request: given, host, note: '' };
   if (given.flags.dev || given.flags.dataDir !== undefined) return { request: given, host, note: '' };
   const kinds = await Promise.all(given.paths.map((path) => stat(path).catch(() => null)));
-  // Looking for `data_dir` means reading the files an extra time. Skip that if a path is a pipe, which can be
-  // read only once.
-  const canReadTwice = kinds.every((kind) => kind?.isFile() || kind?.isDirectory());
-  if (canReadTwice && valueAt((await loadConfig(asPart)).tree, ['data_dir']))
+  if (files.some((file) => readTree(file, new Problems())?.entries.has('data_dir')))
     return { request: given, host, note: '' };
   if (kinds.some((kind) => kind?.isDirectory()))
     return { request: { ...given, flags: { ...given.flags, dataDir: unknownDataDir } }, host, note: '' };

@@ -8,7 +8,7 @@ import { keysOfAppliedFiles } from '../../config/definitions/applied-files.ts';
 import { Problems } from '../../config/problems.ts';
 import { keysAt } from '../../config/schema.ts';
 import { type ConfigFile, readConfigFiles } from '../../config/sources/files.ts';
-import { parseConfigText } from '../../config/sources/parse.ts';
+import { parseFile } from '../../config/sources/parse.ts';
 import { scalarsIn, toPlain, valueAt } from '../../config/sources/source-tree.ts';
 import { defaultConfigDir } from '../enrollment/own-address.ts';
 import type { Io } from '../terminal.ts';
@@ -16,26 +16,33 @@ import { serviceWith } from './as-service.ts';
 
 const listKey = new RegExp(`(?:^|[{,]\\s{0,99})["']?(?:${definitionKinds.join('|')})["']? *[:=]`, 'm');
 
-/**
- * Whether `paths` are meant for `rollcall apply`. They are not if an agent would read them: in the folder of
- * the service, in any folder named `rollcall.d`, or together with a file of an agent. A pipe counts as an
- * agent's file, because it can be read only once.
- */
-export async function areForApply(paths: readonly string[], io: Pick<Io, 'env'>): Promise<boolean> {
+/** Reads the files before it is known what they are for. Returns none if one is a pipe, which can be read only once. */
+export async function readEarly(paths: readonly string[], problems = new Problems()): Promise<ConfigFile[]> {
   for (const path of paths) {
     const found = await stat(path).catch(() => null);
-    if (found !== null && !found.isFile() && !found.isDirectory()) return false;
+    if (found !== null && !found.isFile() && !found.isDirectory()) return [];
   }
-  const files = await readConfigFiles(paths, new Problems());
+  return readConfigFiles(paths, problems);
+}
+
+/**
+ * Whether `paths`, which have these `files`, are meant for `rollcall apply`. They are not if an agent would read
+ * them: in the folder of the service, in any folder named `rollcall.d`, or together with a file of an agent.
+ */
+export async function areForApply(
+  paths: readonly string[],
+  files: readonly ConfigFile[],
+  io: Pick<Io, 'env'>,
+): Promise<boolean> {
   if (files.some(({ path }) => basename(dirname(resolve(path))) === basename(defaultConfigDir))) return false;
   const kinds = files.map(kindOf);
   return kinds.includes('apply') && !kinds.includes('agent') && (await serviceWith(paths, io)) === null;
 }
 
-function kindOf({ path, text }: ConfigFile): 'apply' | 'agent' | 'either' {
-  const tree = parseConfigText(path, text, new Problems());
+function kindOf(file: ConfigFile): 'apply' | 'agent' | 'either' {
+  const { tree } = parseFile(file);
   // In a folder, the agent's loader would skip a broken file for `apply` with a mere warning.
-  if (tree === undefined) return listKey.test(text) ? 'apply' : 'either';
+  if (tree === undefined) return listKey.test(file.text) ? 'apply' : 'either';
   const isOfAgent = (key: string) => keysAt([])!.includes(key) && !keysOfAppliedFiles.includes(key);
   if ([...tree.entries.keys()].some(isOfAgent)) return 'agent';
   const isFromApply = (key: string) => suggest(key, definitionKinds) !== undefined;

@@ -19,7 +19,7 @@ import { hasUnresolvedRef } from '../sources/env-and-file-refs.ts';
 import { type ConfigFile, readConfigFiles, readStandardInput, standardInput } from '../sources/files.ts';
 import { reportForeignVariables } from '../sources/foreign-variables.ts';
 import { mergeLayers } from '../sources/merge.ts';
-import { parseConfigText } from '../sources/parse.ts';
+import { parseFile } from '../sources/parse.ts';
 import {
   formatPlace,
   map,
@@ -76,16 +76,16 @@ export interface AppliedFiles {
  * when it is applied again.
  *
  * The path `-` is standard input. Empty input is always an error, because the program that should have
- * written it has probably failed.
+ * written it has probably failed. `files` are those of `paths`, if the caller has read them.
  */
 export async function readAppliedFiles(
   paths: readonly string[],
-  { prune = false } = {},
+  { prune = false, files: known }: { prune?: boolean; files?: readonly ConfigFile[] | undefined } = {},
 ): Promise<AppliedFiles> {
   const problems = new Problems();
   const reading = new Problems();
-  const read: ConfigFile[] = [];
-  for (const path of paths)
+  const read = [...(known ?? [])];
+  for (const path of known ? [] : paths)
     read.push(...(await (path === '-' ? readStandardInput(reading) : readConfigFiles([path], reading))));
   const onDisk = paths.filter((path) => path !== '-');
   const omissions = await findUnreadFiles(onDisk, read);
@@ -94,8 +94,10 @@ export async function readAppliedFiles(
     if (level === 'warning') omissions.push({ path: at.file, message });
     else problems.error(at, [], message);
   }
-  const trees = read.flatMap(({ path, text }) => {
-    const tree = parseConfigText(path, text, problems);
+  const trees = read.flatMap((file) => {
+    const { path } = file;
+    const { tree, syntax } = parseFile(file);
+    problems.addAll(syntax);
     if (tree?.entries.size === 0 && path === standardInput)
       problems.error(placeOfSource(path), [], 'is empty. With `docker exec` or `kubectl exec`, add -i');
     else if (tree?.entries.size === 0)

@@ -60,7 +60,7 @@ export function readDefinitions(
   if (options.complete) reportUnknownServices(alone, services, problems);
   reportForbiddenScripts(tree, checks, options, problems);
   const definitions = services.map(({ definition }) => definition);
-  problems.nameRefusals((at) => checkAt(checks, at));
+  problems.nameRefusals(checkFinder(checks));
   reportDependencies(checks, definitions, options.complete, problems);
   return {
     checks: alone.flatMap(({ definition }) => kept.get(definition) ?? []),
@@ -71,13 +71,16 @@ export function readDefinitions(
   };
 }
 
-/** Returns the id of the check that begins, or has a value, last at or before the place. */
-function checkAt(checks: ReadonlyArray<Placed<CheckDefinition>>, place: Place): string | undefined {
-  const values = checks.flatMap(({ definition: { id }, tree }) =>
-    [tree, ...scalarsIn(tree)].map(({ at }) => ({ id, ...at })),
-  );
+/** The function returns the id of the check that begins, or has a value, last at or before a place. */
+function checkFinder(checks: ReadonlyArray<Placed<CheckDefinition>>): (place: Place) => string | undefined {
   const order = (a: Place, b: Place) => b.line - a.line || b.column - a.column;
-  return values.filter((at) => at.file === place.file && order(at, place) >= 0).sort(order)[0]?.id;
+  let lastFirst: Array<Place & { id: string }> | undefined;
+  return (place) => {
+    lastFirst ??= checks
+      .flatMap(({ definition: { id }, tree }) => [tree, ...scalarsIn(tree)].map(({ at }) => ({ id, ...at })))
+      .sort(order);
+    return lastFirst.find((at) => order(at, place) >= 0 && at.file === place.file)?.id;
+  };
 }
 
 /** A check without a service only notifies by default, because its failure says nothing about the services. */

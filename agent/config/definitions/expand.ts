@@ -22,6 +22,8 @@ import { namesIn, substituteMap, type Values } from './template-params.ts';
 
 /** Maximum number of copies that `for_each` may make of one definition. */
 const copiesMax = 1_000;
+/** The same for all definitions together. It leaves room for the most websites and cron jobs of a cluster. */
+const allCopiesMax = 50_000;
 
 type Kind = 'check' | 'service' | 'target' | 'job';
 
@@ -39,10 +41,14 @@ export function expandDefinitions(tree: SourceObject, problems: Problems): Sourc
     const found = entries.get(key);
     if (found) entries.set(key, { ...found, value: expand.list(found.value, kind, [key]) });
   }
-  return map(entries, tree.at);
+  // The copies up to the limit are not validated, which would take long.
+  return expand.copies > allCopiesMax
+    ? mapValues(tree, (value, key) => (entries.get(key)?.value === value ? value : null))
+    : map(entries, tree.at);
 }
 
 class Expansion {
+  copies = 0;
   readonly #tree: SourceObject;
   readonly #problems: Problems;
 
@@ -80,6 +86,14 @@ class Expansion {
       this.#problems.error(value.at, path, `makes ${size} definitions of one; the limit is ${copiesMax}`);
       return [];
     }
+    if (this.copies > allCopiesMax) return [];
+    this.copies += size;
+    if (this.copies > allCopiesMax)
+      this.#problems.error(
+        value.at,
+        path,
+        `all for_each together make more than ${allCopiesMax} definitions`,
+      );
     if (value.kind === 'list') {
       return value.items.map((item, index) => this.#round([['each', item]], [...path, index]));
     }

@@ -48,10 +48,8 @@ export async function resolveRefs(
   return map(entries, tree.at);
 
   async function fill(located: SourceNode, path: Path): Promise<SourceNode> {
-    if (located.kind === 'scalar') {
-      if (typeof located.value !== 'string' || !located.value.includes('${')) return located;
-      return fillText(located.value, located, path);
-    }
+    if (!scalarsIn(located).some(({ value }) => String(value).includes('${'))) return located;
+    if (located.kind === 'scalar') return fillText(String(located.value), located, path);
     if (located.kind === 'list') {
       const items: SourceNode[] = [];
       for (const [index, item] of located.items.entries()) {

@@ -15,17 +15,16 @@ import {
   type SourceObject,
   scalar,
 } from './source-tree.ts';
+import { requireWithinLimits, Unreadable } from './tree-limits.ts';
 
-/** Maximum nesting depth, which limits the parser's recursion. */
-const depthMax = 64;
 /**
  * Keys whose value is always a list. A block under such a key becomes a list item, even if it is the only
  * block.
  */
 const listKeys: ReadonlySet<string> = new Set(['checks', 'services', 'watches']);
 
-/** Parses an HCL file. After a syntax error it reports only that first error and returns undefined. */
-export function parseHcl(file: string, source: string, problems: Problems): SourceObject | undefined {
+/** Parses an HCL file. Throws `Unreadable` at the first syntax error. */
+export function parseHcl(file: string, source: string, problems: Problems): SourceObject {
   const text = source.replaceAll('\r\n', '\n');
   const lines = new LineCounter();
   for (let start = 0; start !== -1; start = text.indexOf('\n', start) + 1 || -1) lines.addNewLine(start);
@@ -33,22 +32,7 @@ export function parseHcl(file: string, source: string, problems: Problems): Sour
     const { line, col } = lines.linePos(position);
     return { file, line, column: col };
   };
-  try {
-    return new HclParser(text, placeAt, problems).file();
-  } catch (error) {
-    if (!(error instanceof HclSyntaxError)) throw error;
-    problems.error(placeAt(error.position), [], `not valid HCL: ${error.message}`);
-    return undefined;
-  }
-}
-
-class HclSyntaxError extends Error {
-  readonly position: number;
-
-  constructor(position: number, message: string) {
-    super(message);
-    this.position = position;
-  }
+  return new HclParser(text, placeAt, problems).file();
 }
 
 const patterns = {
@@ -64,6 +48,7 @@ class HclParser {
   readonly #placeAt: (position: number) => Place;
   readonly #problems: Problems;
   #position = 0;
+  #values = 0;
 
   constructor(text: string, placeAt: (position: number) => Place, problems: Problems) {
     this.#text = text;
@@ -123,10 +108,10 @@ class HclParser {
     if (first === undefined) {
       entries.set(key, value.kind === 'map' && isList ? { keyAt, value: list([value], value.at) } : entry);
     } else if (value.kind !== 'scalar' && first.value.kind !== 'scalar') {
-      entries.set(key, {
-        ...first,
-        value: list([...itemsOf(first.value), ...itemsOf(value)], first.value.at),
-      });
+      // The list is still the parser's own. A copy for each of many blocks would take quadratic time.
+      const items = itemsOf(first.value) as SourceNode[];
+      for (const item of itemsOf(value)) items.push(item);
+      entries.set(key, { ...first, value: list(items, first.value.at) });
     } else {
       this.#problems.error(keyAt, path, `duplicate key, set before in line ${first.keyAt.line}`);
     }
@@ -135,7 +120,7 @@ class HclParser {
   #value(path: Path): SourceNode {
     const next = this.#next();
     const at = this.#placeAt(this.#position);
-    if (path.length > depthMax) this.#fail(`more than ${depthMax} levels`);
+    requireWithinLimits(at, ++this.#values, path.length);
     if (next === '{') {
       this.#position++;
       return map(this.#entries('}', path), at);
@@ -252,7 +237,7 @@ class HclParser {
   }
 
   #fail(message: string): never {
-    throw new HclSyntaxError(this.#position, message);
+    throw new Unreadable(this.#placeAt(this.#position), `not valid HCL: ${message}`);
   }
 }
 

@@ -1,7 +1,4 @@
-/**
- * Parses one file of YAML, JSON or HCL to a tree with positions. The YAML parser also reads JSON; a `.json`
- * file must be valid JSON too, so that Consul and other tools can read it.
- */
+/** Parses one file of YAML, JSON or HCL to a tree with positions. */
 import {
   type Alias,
   type Document,
@@ -9,16 +6,15 @@ import {
   isMap,
   isScalar,
   isSeq,
-  LineCounter,
   type Node,
-  parseDocument,
   visit,
   type YAMLError,
   type YAMLMap,
 } from 'yaml';
-import type { Problems } from '../problems.ts';
-import { findJsonError } from './json-error.ts';
+import { Problems } from '../problems.ts';
+import type { ConfigFile } from './files.ts';
 import { parseHcl } from './parse-hcl.ts';
+import { parseJson } from './parse-json.ts';
 import {
   list,
   map,
@@ -29,14 +25,9 @@ import {
   type SourceObject,
   scalar,
 } from './source-tree.ts';
+import { reportDuplicate, requireWithinLimits, Unreadable } from './tree-limits.ts';
+import { readYaml } from './yaml-document.ts';
 import { reportYamlMistakes } from './yaml-mistakes.ts';
-
-/**
- * Limits for nesting and for the number of nodes after aliases are expanded. They stop files that expand to a
- * huge tree.
- */
-const depthMax = 64;
-const nodesMax = 200_000;
 
 /**
  * Parses the text of one configuration file. Returns undefined if it has syntax errors. With `keepSpelling`,
@@ -50,56 +41,52 @@ export function parseConfigText(
   { keepSpelling = false } = {},
 ): SourceObject | undefined {
   const top: Place = { file, line: 1, column: 1 };
-  // An HCL 1 file may also be written as JSON, where trailing commas are allowed.
-  const isJson = file.endsWith('.json') || (file.endsWith('.hcl') && text.trimStart().startsWith('{'));
-  if (!isJson && (file.endsWith('.hcl') || looksLikeHcl(text))) {
-    if (!/\.ya?ml$/.test(file)) return parseHcl(file, text, problems);
-    problems.error(top, [], 'this is HCL, not YAML: give the file the extension .hcl');
-    return undefined;
-  }
-  const lines = new LineCounter();
-  const document = parseDocument(text, {
-    lineCounter: lines,
-    prettyErrors: false,
-    // Duplicate keys are reported below, with the position of the first one.
-    uniqueKeys: false,
-    logLevel: 'error',
-  });
-  const placeAt = (position: number): Place => {
-    const { line, col } = lines.linePos(position);
-    return { file, line, column: col };
-  };
-  if (isJson && !checkJson(file, text, placeAt, problems)) return undefined;
-  const pasted = findPastedText(text, document);
-  if (pasted !== null) {
-    problems.error(placeAt(pasted.position), [], pasted.message);
-    return undefined;
-  }
-  for (const error of document.errors) {
-    const advice = indentationAdvice(error);
-    problems.error(placeAt(error.pos[0]), [], syntaxMessage(error.code, advice ?? error.message));
-    // After a wrong indentation, further errors are mostly its consequences.
-    if (advice) break;
-  }
-  for (const warning of document.warnings) {
-    problems.error(placeAt(warning.pos[0]), [], `not valid YAML: ${warning.message}`);
-  }
-  if (document.errors.length > 0) return undefined;
-  if (document.contents === null || (isScalar(document.contents) && document.contents.value === null)) {
-    return map([], top);
-  }
-  if (!isMap(document.contents)) {
+  try {
+    const tree = parseAny(top, text, problems, keepSpelling);
+    if (tree === null || (tree.kind === 'scalar' && tree.value === null)) return map([], top);
+    if (tree.kind === 'map') return tree;
     problems.error(top, [], 'the file must hold keys and values (`node_name: web-1`); this file has none');
-    return undefined;
+  } catch (error) {
+    if (!(error instanceof Unreadable)) throw error;
+    problems.error(error.at, [], error.message);
+  }
+  return undefined;
+}
+
+const parsedFiles = new WeakMap<ConfigFile, { tree: SourceObject | undefined; syntax: Problems }>();
+
+/** Like `parseConfigText`, but parses a file only once, also if a command must look at it before it loads it. */
+export function parseFile(file: ConfigFile): { tree: SourceObject | undefined; syntax: Problems } {
+  if (!parsedFiles.has(file)) {
+    const syntax = new Problems();
+    parsedFiles.set(file, { tree: parseConfigText(file.path, file.text, syntax), syntax });
+  }
+  return parsedFiles.get(file)!;
+}
+
+function parseAny(top: Place, text: string, problems: Problems, keepSpelling: boolean): SourceNode | null {
+  const { file } = top;
+  if (file.endsWith('.json') || (file.endsWith('.hcl') && text.trimStart().startsWith('{')))
+    return parseJson(file, text, problems, keepSpelling);
+  if (file.endsWith('.hcl') || looksLikeHcl(text)) {
+    if (!/\.ya?ml$/.test(file)) return parseHcl(file, text, problems);
+    throw new Unreadable(top, 'this is HCL, not YAML: give the file the extension .hcl');
+  }
+  const { document, placeAt } = readYaml(file, text);
+  const pasted = findPastedText(text, document);
+  if (pasted !== null) throw new Unreadable(placeAt(pasted.position), pasted.message);
+  for (const warning of document.warnings)
+    problems.error(placeAt(warning.pos[0]), [], `not valid YAML: ${warning.message}`);
+  for (const [at, error] of document.errors.entries()) {
+    const advice = indentationAdvice(error);
+    const message = syntaxMessage(error.code, advice ?? error.message);
+    // After a wrong indentation, further errors are mostly its consequences.
+    if (advice || at === document.errors.length - 1) throw new Unreadable(placeAt(error.pos[0]), message);
+    problems.error(placeAt(error.pos[0]), [], message);
   }
   if (keepSpelling) restoreSpelling(document);
-  else if (!isJson) reportYamlMistakes(document, text, placeAt, problems);
-  return new Walk(document, placeAt, problems).map(
-    document.contents,
-    placeAt(document.contents.range?.[0] ?? 0),
-    [],
-    0,
-  );
+  else if (isMap(document.contents)) reportYamlMistakes(document, text, placeAt, problems);
+  return new Walk(document, placeAt, problems).located(document.contents, [], 0);
 }
 
 /** Whether a file has one of Consul's formats. */
@@ -120,7 +107,7 @@ function restoreSpelling(document: Document): void {
  * Whether the first line that is not a comment has the form `key = value`, `block {` or `block "label" {`.
  */
 function looksLikeHcl(text: string): boolean {
-  const first = text.split(/\r?\n/).find((line) => !/^\s*((#|\/\/).*)?$/.test(line));
+  const first = /^[^\S\n]*(?!#|\/\/)\S.*/m.exec(text)?.[0];
   return first !== undefined && /^\s*"?[A-Za-z_][\w-]*"?\s*(=\s*\S|("[^"]*"\s*)?\{)/.test(first);
 }
 
@@ -160,19 +147,6 @@ function indentationAdvice({ code, message }: YAMLError): string | null {
     : null;
 }
 
-function checkJson(
-  file: string,
-  text: string,
-  placeAt: (position: number) => Place,
-  problems: Problems,
-): boolean {
-  if (text.trim() === '') return true;
-  const error = findJsonError(text, file.endsWith('.hcl'));
-  if (error === null) return true;
-  problems.error(placeAt(error.position), [], `not valid JSON: ${error.message}`);
-  return false;
-}
-
 /**
  * Converts the nodes of the YAML parser to a tree with positions. It expands aliases and reports duplicate
  * keys.
@@ -181,9 +155,8 @@ class Walk {
   readonly #document: Document;
   readonly #placeAt: (position: number) => Place;
   readonly #problems: Problems;
-  readonly #targets = new Map<Alias, Node>();
+  #targets: Map<Alias, Node | undefined> | undefined;
   #nodes = 0;
-  #tooLarge = false;
 
   constructor(document: Document, placeAt: (position: number) => Place, problems: Problems) {
     this.#document = document;
@@ -193,15 +166,10 @@ class Walk {
 
   located(node: unknown, path: Path, depth: number): SourceNode {
     const at = this.#placeAt((node as Node | null)?.range?.[0] ?? 0);
-    this.#nodes++;
-    if (depth > depthMax || this.#nodes > nodesMax) {
-      if (!this.#tooLarge)
-        this.#problems.error(at, path, 'is nested too deeply or too large after aliases are expanded');
-      this.#tooLarge = true;
-      return scalar(null, at);
-    }
+    requireWithinLimits(at, this.#nodes++, depth);
     if (isAlias(node)) {
-      const target = this.#resolve(node);
+      this.#targets ??= targetsOf(this.#document);
+      const target = this.#targets.get(node);
       if (target === undefined) {
         this.#problems.error(at, path, `the anchor &${node.source} is not set above`);
         return scalar(null, at);
@@ -214,24 +182,11 @@ class Walk {
         at,
       );
     }
-    if (isMap(node)) return this.map(node, at, path, depth);
+    if (isMap(node)) return this.#map(node, at, path, depth);
     return scalar(this.#scalarValue(node, at, path), at);
   }
 
-  /**
-   * Returns the node that an alias points to. Results are cached, because the parser searches the whole
-   * document for each alias.
-   */
-  #resolve(alias: Alias): Node | undefined {
-    let target = this.#targets.get(alias);
-    if (target === undefined) {
-      target = alias.resolve(this.#document);
-      if (target !== undefined) this.#targets.set(alias, target);
-    }
-    return target;
-  }
-
-  map(node: YAMLMap, at: Place, path: Path, depth: number): SourceObject {
+  #map(node: YAMLMap, at: Place, path: Path, depth: number): SourceObject {
     const own = new Map<string, { keyAt: Place; value: SourceNode }>();
     const merged = new Map<string, { keyAt: Place; value: SourceNode }>();
     for (const pair of node.items) {
@@ -250,14 +205,10 @@ class Walk {
         continue;
       }
       const first = own.get(key);
-      if (first) {
-        const where = first.keyAt.line === keyAt.line ? 'in this line' : `in line ${first.keyAt.line}`;
-        this.#problems.error(keyAt, [...path, key], `duplicate key, set before ${where}`);
-        continue;
-      }
-      own.set(key, { keyAt, value });
+      if (first) reportDuplicate(first, keyAt, [...path, key], this.#problems);
+      else own.set(key, { keyAt, value });
     }
-    return map(new Map([...merged, ...own]), at);
+    return { kind: 'map', at, entries: merged.size === 0 ? own : new Map([...merged, ...own]) };
   }
 
   #scalarValue(node: unknown, at: Place, path: Path): Scalar {
@@ -270,4 +221,15 @@ class Walk {
     this.#problems.error(at, path, 'must be a string, a number, or true or false');
     return null;
   }
+}
+
+/** Finds the nodes of all aliases in one pass. The library would search the whole document for each. */
+function targetsOf(document: Document): Map<Alias, Node | undefined> {
+  const anchors = new Map<string, Node>();
+  const targets = new Map<Alias, Node | undefined>();
+  visit(document, {
+    Alias: (_, alias) => void targets.set(alias, anchors.get(alias.source)),
+    Value: (_, node) => void (node.anchor && anchors.set(node.anchor, node)),
+  });
+  return targets;
 }

@@ -84,14 +84,19 @@ export function mapValues(node: SourceObject, change: (value: SourceNode, key: s
     const value = change(before, key);
     if (value !== null) entries.set(key, { keyAt, value });
   }
-  return map(entries, node.at);
+  return { kind: 'map', at: node.at, entries } satisfies SourceObject;
 }
 
 /** Returns all scalars in a tree, at any depth. */
-export function scalarsIn(node: SourceNode): SourceScalar[] {
-  if (node.kind === 'scalar') return [node];
-  if (node.kind === 'list') return node.items.flatMap(scalarsIn);
-  return [...node.entries.values()].flatMap(({ value }) => scalarsIn(value));
+export function scalarsIn(root: SourceNode): SourceScalar[] {
+  const found: SourceScalar[] = [];
+  const add = (node: SourceNode): void => {
+    if (node.kind === 'scalar') found.push(node);
+    else if (node.kind === 'list') node.items.forEach(add);
+    else for (const { value } of node.entries.values()) add(value);
+  };
+  add(root);
+  return found;
 }
 
 /** Converts a tree to a plain value without positions. `__proto__` is treated as an ordinary key. */
@@ -102,7 +107,7 @@ export function toPlain(located: SourceNode): unknown {
     case 'list':
       return located.items.map(toPlain);
     case 'map':
-      return Object.fromEntries([...located.entries].map(([key, { value }]) => [key, toPlain(value)]));
+      return Object.fromEntries(Array.from(located.entries, ([key, { value }]) => [key, toPlain(value)]));
   }
 }
 
@@ -176,6 +181,7 @@ export function placeOfKey(root: SourceNode, path: Path): Place {
 
 /** Returns the tree without the values at these paths. */
 export function without(root: SourceObject, paths: readonly Path[]): SourceObject {
+  if (paths.length === 0) return root;
   const gone = new Set(paths.map((path) => JSON.stringify(path)));
   const stays = (path: Path) => !gone.has(JSON.stringify(path));
   function copy(here: SourceNode, path: Path): SourceNode {

@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
 import { formatProblem, Problems } from '../../../../agent/config/problems.ts';
-import { parseHcl } from '../../../../agent/config/sources/parse-hcl.ts';
+import { parseConfigText } from '../../../../agent/config/sources/parse.ts';
 import { placeOfKey, placeOfValue, toPlain } from '../../../../agent/config/sources/source-tree.ts';
 
 function parse(text: string) {
   const problems = new Problems();
-  const tree = parseHcl('a.hcl', text, problems);
+  const tree = parseConfigText('a.hcl', text, problems);
   return { tree, plain: tree && toPlain(tree), problems: problems.sorted([]).map(formatProblem) };
 }
 
@@ -68,7 +68,7 @@ test.each([
   ['a = 10s', '1:5: error: not valid HCL: expected a value: put "10s" in quotes'],
   ['a = 1e999', '1:5: error: not valid HCL: expected a value: put "1e999" in quotes'],
   ['/* open', '1:1: error: not valid HCL: expected a key'],
-  [`a = ${'['.repeat(100_000)}`, '1:69: error: not valid HCL: more than 64 levels'],
+  [`a = ${'['.repeat(100_000)}`, '1:69: error: is nested more than 64 levels deep'],
 ])('syntax errors have a position: %.40j', (text, problem) => {
   expect(parse(text)).toEqual({ tree: undefined, plain: undefined, problems: [`a.hcl:${problem}`] });
 });

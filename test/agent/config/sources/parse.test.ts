@@ -90,10 +90,12 @@ test('anchors and merge keys are expanded', () => {
 
 test('unknown, recursive and exponentially growing aliases are errors', () => {
   expect(parse('a: *x\n').problems).toEqual([expect.stringContaining('the anchor &x is not set above')]);
-  expect(parse('a: &a [*a]\n').problems).toEqual([expect.stringContaining('nested too deeply or too large')]);
+  expect(parse('a: &a [*a]\n').problems).toEqual([
+    expect.stringContaining('nested more than 64 levels deep'),
+  ]);
   const levels = Array.from({ length: 12 }, (_, i) => `l${i + 1}: &l${i + 1} [${Array(10).fill(`*l${i}`)}]`);
   expect(parse(`l0: &l0 [x]\n${levels.join('\n')}\n`).problems).toEqual([
-    expect.stringContaining('nested too deeply or too large'),
+    expect.stringContaining('has more than 400000 values'),
   ]);
 });
 

@@ -1,0 +1,46 @@
+import { expect, test } from 'vitest';
+import { loadConfig } from '../../../../agent/config/load.ts';
+import { formatProblem, Problems } from '../../../../agent/config/problems.ts';
+import { parseConfigText } from '../../../../agent/config/sources/parse.ts';
+
+async function problemsOf(path, text) {
+  const files = [{ path, text, isInFolder: false }];
+  const { problems } = await loadConfig({ paths: [], files, flags: { dev: true } });
+  return problems.map(formatProblem);
+}
+
+const tooMany = 'has more than 400000 values, with those of its aliases: split the file';
+const tooDeep = 'is nested more than 64 levels deep';
+
+test.each([
+  ['list.yaml', () => `retry_join: [${'a,'.repeat(500_000)}a]`, tooMany],
+  ['list.json', () => `{"retry_join": [${'"a",'.repeat(500_000)}"a"]}`, tooMany],
+  ['list.hcl', () => `retry_join = [${'"a",'.repeat(500_000)}"a"]`, tooMany],
+  ['deep.yaml', () => `a: ${'['.repeat(100_000)}`, tooDeep],
+  ['dashes.yaml', () => `a:\n${'- '.repeat(100_000)}x`, tooDeep],
+  ['deep.json', () => `{"a": ${'['.repeat(100_000)}`, tooDeep],
+])('%s gets one message, which names the limit', async (path, textOf, message) => {
+  expect(await problemsOf(path, textOf())).toEqual([
+    expect.stringMatching(`^${path}:\\d+:\\d+: error: ${message}`),
+  ]);
+});
+
+test('many for_each that are each within their limit get one message', async () => {
+  const values = `[${Array.from({ length: 900 }, (_, number) => number)}]`;
+  const check = (_, number) =>
+    `  - {for_each: ${values}, id: "${number}-\${each}", tcp: "a:1", interval: 9s}\n`;
+  expect(await problemsOf('each.yaml', `checks:\n${Array.from({ length: 60 }, check).join('')}`)).toEqual([
+    'each.yaml:57:16: error: checks[55].for_each: all for_each together make more than 50000 definitions',
+  ]);
+});
+
+test('commas in a long text are no values', () => {
+  const tree = parseConfigText('a.yaml', `a: |\n  ${'[a,'.repeat(500_000)}\n`, new Problems());
+  expect(tree?.entries.size).toBe(1);
+});
+
+test('an alias means the last anchor of its name above it', () => {
+  const tree = parseConfigText('a.yaml', 'a: &x 1\nb: &y [*x]\nc: &x 2\nd: *y\ne: *x\n', new Problems());
+  expect(tree?.entries.get('d')?.value).toMatchObject({ items: [{ value: 1 }] });
+  expect(tree?.entries.get('e')?.value).toMatchObject({ value: 2 });
+});
