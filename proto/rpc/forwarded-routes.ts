@@ -114,6 +114,8 @@ export const notifyRoutes = {
     summary:
       'Lists the receivers, which are the destinations of notifications such as a Slack channel, each with the state of its deliveries.',
     access: 'operator:read',
+    query: 'notifyStatusQuery',
+    undocumented: ['brief'],
     answer: 'notifyStatus',
   },
   'GET /v1/notify/failed': {

@@ -7,21 +7,22 @@ import { Semaphore } from '../../proto/runtime/disk/semaphore.ts';
 import { StoredEvent } from './event-cache.ts';
 
 export const pagesHeldMax = 256;
-/** Maximum number of simultaneous disk reads for subscribers. */
-export const diskReadsMax = 8;
+/** Maximum number of simultaneous disk reads for pages of one size. Their events are sent in the same turn. */
+export const diskReadsMax = 2;
 
 export class DiskPages {
   /** The pages in use, oldest first. */
   readonly #held = new Set<StoredEvent[]>();
-  /** Each subscriber has at most one read that waits here. */
-  readonly #reads = new Semaphore(diskReadsMax);
+  /** The waiting reads by their size, so that a first, small page does not wait behind long backlogs. */
+  readonly #reads = new Map<number, Semaphore>();
 
   /**
    * Calls `read` when another read may start, and returns the page. If too many pages are in use, the oldest
    * is emptied, and its subscriber must read the remaining events again.
    */
-  read(read: () => Promise<readonly StoredEvent[]>): Promise<readonly StoredEvent[]> {
-    return this.#reads.run(async () => {
+  read(limit: number, read: () => Promise<readonly StoredEvent[]>): Promise<readonly StoredEvent[]> {
+    if (!this.#reads.has(limit)) this.#reads.set(limit, new Semaphore(diskReadsMax));
+    return this.#reads.get(limit)!.run(async () => {
       // Copy the bytes, because a view would keep the whole page in memory for the one event that is being
       // sent.
       const page = (await read()).map(({ offset, json }) => new StoredEvent(offset, Buffer.from(json)));

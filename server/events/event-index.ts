@@ -30,6 +30,8 @@ const eventsMaxDefault = 5_000_000;
  */
 const intervalMs = 10_000;
 const addedMax = 1_000;
+/** Takes a few milliseconds. */
+const skippedMax = 100_000;
 /**
  * Minimum length of a period without a leader for it to be listed. Shorter periods cannot hide a failure,
  * because gossip needs longer to detect one.
@@ -102,6 +104,15 @@ export class EventIndex {
       if (isExpected(error, 'OFFSET_TRIMMED')) return [];
       throw error;
     }
+  }
+
+  /** Returns the end of the run of indexed events after `after` that have none of these kinds. */
+  skipOthers(after: number, kinds: ReadonlySet<string>): number {
+    if (this.#source.logId !== this.#logId) return after;
+    let at = after;
+    for (let kind = this.#columns.kindAt(at + 1); kind && !kinds.has(kind) && at - after < skippedMax; )
+      kind = this.#columns.kindAt(++at + 1);
+    return at;
   }
 
   /** Reads one event; null if it has been trimmed. */

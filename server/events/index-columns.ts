@@ -152,6 +152,15 @@ export class IndexColumns {
     for (const names of [this.#nodes, this.#subjects, this.#changes]) names.dropBefore(this.#first);
   }
 
+  /** Returns the kind of an indexed event. */
+  kindAt(offset: number): string | undefined {
+    const id =
+      offset < this.#first
+        ? 0
+        : this.#blocks.get(Math.floor(offset / blockEvents))?.changes[offset % blockEvents];
+    return id ? this.#changes.value(id).Kind : undefined;
+  }
+
   /** The events of a node, newest first. Events may be added and trimmed during the iteration. */
   *ofNode(node: string): Generator<IndexedEvent> {
     for (let offset = this.#nodes.lastOffset(node); offset >= this.#first; ) {

@@ -49,6 +49,8 @@ export interface SubscriptionRequest {
    * match the filter. Default: false.
    */
   readonly positions?: boolean;
+  /** Returns the offset up to which the events after `after` are known not to match, without reading them. */
+  skip?(after: number): number;
 }
 
 /**
@@ -59,6 +61,7 @@ export type SubscriptionItem = { readonly event: StoredEvent } | { readonly mess
 
 /** Size of one page of events. Even a slow subscriber needs no more memory than this. */
 const page: PageLimits = { limit: 256, bytesMax: 256 * 1024 };
+const firstPage: PageLimits = { ...page, limit: 16 };
 /**
  * After this many consecutive events that do not match the filter, the subscriber is told which offset the
  * stream has reached.
@@ -105,12 +108,15 @@ class Cursor {
   /** Last offset that was delivered or skipped. */
   #at: number;
   #skipped = 0;
+  #pages = 0;
+  readonly #skip: SubscriptionRequest['skip'];
   /** Time at which the subscriber was last sent anything. */
   #toldMs: number;
 
   constructor(ports: SubscriptionPorts, request: SubscriptionRequest, signal: AbortSignal) {
     this.#ports = ports;
     this.#matches = request.matches;
+    this.#skip = request.skip;
     this.#signal = signal;
     this.#at = request.after ?? ports.source.last;
     this.#toldMs = ports.clock.nowMs();
@@ -167,6 +173,10 @@ class Cursor {
         yield this.#gap(gap.to, gap.reason);
         continue;
       }
+      if (this.#isBehind && (await runPromptly(this.#ports.clock, () => this.#skipAhead(), 'backlog'))) {
+        if (this.#skipped >= skippedMax) yield this.position();
+        continue;
+      }
       const before = this.#at;
       if (before + 1 < source.first) yield* this.#readElsewhere();
       const events = await this.#page();
@@ -195,11 +205,23 @@ class Cursor {
     await this.#waitForAppend(Math.max(1, quietMs - quietForMs));
   }
 
+  get #isBehind(): boolean {
+    return this.#ports.source.last - this.#at > page.limit;
+  }
+
+  #skipAhead(): boolean {
+    const count = (this.#skip?.(this.#at) ?? this.#at) - this.#at;
+    this.#at += count;
+    this.#skipped += count;
+    return count > 0;
+  }
+
   async #page(): Promise<readonly StoredEvent[]> {
     const { source } = this.#ports;
     try {
-      const read = async () => (this.#signal.aborted ? [] : source.read(this.#at, page));
-      return source.readRecent(this.#at, page) ?? (await source.diskPages.read(read));
+      const limits = this.#pages++ === 0 ? firstPage : page;
+      const read = async () => (this.#signal.aborted ? [] : source.read(this.#at, limits));
+      return source.readRecent(this.#at, page) ?? (await source.diskPages.read(limits.limit, read));
     } catch (error) {
       // The events were trimmed in the meantime. The next iteration of `readOn` tells the subscriber that
       // they are gone.
@@ -230,12 +252,14 @@ class Cursor {
    * Runs `#filter` under the time budget, because filters can be slow and one event wakes all subscribers.
    */
   #take(stored: StoredEvent): SubscriptionItem | undefined | Promise<SubscriptionItem | undefined> {
-    return runPromptly(this.#ports.clock, () => this.#filter(stored));
+    return runPromptly(this.#ports.clock, () => this.#filter(stored), this.#isBehind ? 'backlog' : 'streams');
   }
 
   /** Moves to an event, and returns what the subscriber must be sent, if anything. */
   #filter(stored: StoredEvent): SubscriptionItem | undefined {
     if (this.#signal.aborted) return undefined;
+    if (stored.offset > this.#at) this.#skipAhead();
+    if (stored.offset <= this.#at) return undefined;
     this.#at = stored.offset;
     if (this.#matches(stored.event)) {
       this.#noteTold();

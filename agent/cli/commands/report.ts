@@ -5,7 +5,7 @@ import type { Figures, Report } from '../../../proto/schema/report.ts';
 import { Calendar, localTimezone } from '../../../proto/time/period.ts';
 import { figureColumns, formatSeconds, kindTitles, notesOf, periodText } from '../../api/text/report.ts';
 import { type AgentOptions, apiOf, printJson, withConnection } from '../common-options.ts';
-import { HttpError } from '../http-api.ts';
+import { type Api, HttpError } from '../http-api.ts';
 import { readSiteNodes } from '../listed-nodes.ts';
 import { similarNames, warnIfHidden } from '../names.ts';
 import { formatTable } from '../output/table.ts';
@@ -46,12 +46,13 @@ async function show(names: readonly string[], options: Options, io: Io): Promise
   const { month, since, until, timezone = localTimezone(), kind, daily = false, format } = options;
   const api = apiOf(options, io);
   if (options.site !== undefined) await readSiteNodes(api, options.site);
-  const query = { site: options.site, month, since, until, timezone, kind, name: names, daily: `${daily}` };
-  const report = (await api
+  const query = { site: options.site, month, since, until, timezone, kind, name: names };
+  const totals = (await api
     .json('/v1/report', { ...query, incidents: `${names.length > 0}` })
     .catch((error) => {
       throw error instanceof HttpError && error.status === 400 ? new Exit(exitUsage, error.message) : error;
     })) as Report;
+  const report = daily ? await withDays(totals, api) : totals;
   const missing = names.filter((name) => !report.Rows.some(({ Name }) => Name === name));
   if (missing.length > 0 || report.Rows.length === 0) await warnIfHidden(api, io);
   const notes = notesOf(report).map((note) => `${note}\n`);
@@ -71,6 +72,24 @@ async function show(names: readonly string[], options: Options, io: Io): Promise
     exitFailed,
     `nothing is recorded in this period for a ${kind ?? 'service or node'} named ${list}${hint}`,
   );
+}
+
+/** Asks for the days of a few names at a time, because one response has at most 100,000 days. */
+async function withDays(report: Report, api: Api): Promise<Report> {
+  const period = { since: report.Since, until: report.Until, timezone: report.Timezone, daily: 'true' };
+  const names = [...new Set(report.Rows.map(({ Name }) => Name))];
+  const days = new Map<string, Report['Rows'][number]['Days']>();
+  while (names.length > 0) {
+    const name = names.splice(0, 1);
+    // The names must fit into a URL.
+    while (names.length > 0 && name.length < 100 && name.join().length < 2_000) name.push(names.shift()!);
+    const { Rows } = (await api.json('/v1/report', { ...period, name })) as Report;
+    for (const { Kind, Name, Days } of Rows) days.set(`${Kind} ${Name}`, Days);
+  }
+  return {
+    ...report,
+    Rows: report.Rows.map((row) => ({ ...row, Days: days.get(`${row.Kind} ${row.Name}`) ?? [] })),
+  };
 }
 
 function tables({ Rows, Timezone }: Report, isDaily: boolean, { display }: Io): string {

@@ -17,7 +17,14 @@ import type { Clock } from '../host.ts';
 export type Work<Result> = Generator<void, Result, void>;
 export type SliceClock = Pick<Clock, 'nowMs'>;
 /** The kinds of work. `own` is the default, for the work of the process itself. */
-type Queue = 'own' | 'reads' | 'streams' | 'answers' | 'sync' | `pings to ${'late' | 'punctual'} agents`;
+type Queue =
+  | 'own'
+  | 'reads'
+  | 'streams'
+  | 'backlog'
+  | 'answers'
+  | 'sync'
+  | `pings to ${'late' | 'punctual'} agents`;
 
 /**
  * Time budget per turn of the event loop. New computations get this much time together, and so do paused
@@ -107,14 +114,15 @@ export function runStep<Result>(
 /**
  * Runs a step that is usually tiny and should not wait for reads, such as the filter of a subscriber. Returns
  * the result at once while this turn has time left. Otherwise it queues the step like `runStep`, and returns
- * a promise.
+ * a promise. Subscribers with a `backlog` get only one slice, so that the others always find time left.
  */
 export function runPromptly<Result>(
   clock: SliceClock,
   step: () => Result,
   queue: Queue = 'streams',
 ): Result | Promise<Awaited<Result>> {
-  if (usedMs >= promptMsMax || suspended.has(queue)) return runStep(clock, step, queue);
+  if (usedMs >= (queue === 'backlog' ? sliceMs : promptMsMax) || suspended.has(queue))
+    return runStep(clock, step, queue);
   const beganMs = clock.nowMs();
   try {
     return step();

@@ -1,7 +1,11 @@
 /** Schemas of the routes that show and retry the deliveries of notifications. */
 import * as z from 'zod';
 import { count, text } from './fields.ts';
-import { type JsonOf, textParameter } from './operation.ts';
+import { flagParameter, type JsonOf, textParameter } from './operation.ts';
+
+export const notifyStatusQuery = {
+  brief: flagParameter('brief', 'Only the state of the deliveries is right. For metrics.'),
+};
 
 export const notification = z.object({
   Time: text,

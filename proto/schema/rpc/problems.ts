@@ -215,7 +215,11 @@ export const problemsRpc = {
    * kind `service` are listed. For `keepsFlapping`, see `isFlapping`.
    */
   'problems.list': call(
-    z.object({ ofServices: z.boolean().optional(), keepsFlapping: z.boolean().optional() }),
+    z.object({
+      ofServices: z.boolean().optional(),
+      keepsFlapping: z.boolean().optional(),
+      isBrief: z.boolean().optional(),
+    }),
   ).returns<ProblemList & LogPosition>(),
   /**
    * Returns the `problem.opened` event of each open problem that matches the filter, oldest first, with the

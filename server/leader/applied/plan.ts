@@ -7,6 +7,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { ExpectedError } from '../../../proto/errors.ts';
 import { tryParseJson } from '../../../proto/parse/try-parse-json.ts';
 import { hostRandom } from '../../../proto/runtime/host-random.ts';
+import { mapSliced } from '../../../proto/runtime/slices/lists.ts';
 import type { Work } from '../../../proto/runtime/slices/scheduler.ts';
 import { withLabels } from '../../../proto/schema/check-labels.ts';
 import { definitionKindNames, definitionKinds } from '../../../proto/schema/constants.ts';
@@ -65,6 +66,8 @@ export function* planApply(
   timezone?: string,
 ): Work<Plan> {
   const after = state.appliedRevision;
+  // This needs no parsing, which takes long. A target has at least one check.
+  refuseTooMany(sources);
   const given = new Map<string, Given>();
   const counts = { fleet_checks: 0, targets: 0, cron_jobs: 0 };
   for (const { kind, source } of sources) {
@@ -102,7 +105,12 @@ export function* planApply(
     prune && !row.isFromPage && (editor === null || row.creator !== undefined);
   const removed = others.filter(isPruned);
   const kept = others.filter((row) => !isPruned(row));
-  yield* refuseTooMany(all, kept);
+  const parsed = yield* mapSliced(kept, (row) => ({
+    kind: row.kind,
+    source: row.source,
+    definition: parsedOrNull(row.kind, row),
+  }));
+  refuseTooMany([...all, ...parsed]);
   const put = changed.map(({ kind, source, definition }) => ({ kind, source, name: definition.name }));
   const taken = takenName(state, { put, remove: removed });
   if (taken !== null) throw invalid(taken);
@@ -142,15 +150,14 @@ function removalAdvice({ applied }: Readonly<State>, kind: DefinitionKind, name:
   return `\`rollcall export\` shows what was applied${local}`;
 }
 
-function* refuseTooMany(given: readonly Given[], kept: readonly AppliedRow[]): Work<void> {
+function refuseTooMany(
+  all: ReadonlyArray<DefinitionSource & { definition?: Given['definition'] | null }>,
+): void {
   const counts = { fleet_checks: 0, targets: 0, cron_jobs: 0 };
   let length = 0;
-  for (const each of [...given, ...kept]) {
-    const { kind, source } = each;
-    const definition = 'definition' in each ? each.definition : parsedOrNull(kind, each);
-    counts[kind] += definition !== null && 'checks' in definition ? definition.checks.length : 1;
+  for (const { kind, source, definition } of all) {
+    counts[kind] += definition && 'checks' in definition ? definition.checks.length : 1;
     length += source.length;
-    yield;
   }
   const full = definitionKinds.find((kind) => counts[kind] > appliedDefinitionsMax[kind]);
   if (full !== undefined) {

@@ -31,7 +31,8 @@ import { counts } from './subscribers/problem-events.ts';
 
 /**
  * Returns a function that tells, for any of the open `problems`, which receivers were notified, or why the
- * notification was held back. A receiver counts as notified once it has accepted the notification.
+ * notification was held back. A receiver counts as notified once it has accepted the notification. With
+ * `isBrief`, it only tells whether the problem is expected.
  */
 export function* notificationsOf(
   state: Readonly<State>,
@@ -39,6 +40,7 @@ export function* notificationsOf(
   config: NotifyConfig | null,
   now: Now,
   namesParents = false,
+  isBrief = false,
 ): Work<(problem: Problem) => ProblemNotifications> {
   const { incident, progress, flap } = notifiedOf(state.notify);
   const copies = [...progress.values()].flatMap(({ ended }) => ended ?? []);
@@ -58,6 +60,8 @@ export function* notificationsOf(
   const before = { problems: known, incidents, progress, flap };
   const pass = new Pass(previewInput(state, config, now), before, suppressionOf);
   return (problem) => {
+    if (isBrief)
+      return { notified: [], withheld: null, acknowledgedBy: '', isExpected: isExpected(pass, problem) };
     const notified = new Set<string>();
     const waiting = new Set<string>();
     const rejecting = new Set<string>();

@@ -27,11 +27,8 @@ const schemas = lazyImport(() => import('./apply-schemas.ts'));
  * whitespace of the JSON, so the body may be larger.
  */
 const bodyBytesMax = 16 * 1024 * 1024;
-/**
- * The keys and values of definitions take more than four bytes on average, so valid bodies reach their size
- * limit first.
- */
-const bodyValuesMax = bodyBytesMax / 4;
+/** Keys count too, so this leaves room for what a file may hold. */
+const bodyValuesMax = 800_000;
 /**
  * Timeout of the RPC call. It is long because the leader may have to validate thousands of definitions in
  * time slices.

@@ -122,7 +122,8 @@ async function runStep(
 async function* uploadOf({ stream }: ApiRequest): AsyncGenerator<Uint8Array, void, undefined> {
   if (stream === null) return;
   try {
-    yield* stream as AsyncIterable<Uint8Array>;
+    // A destroyed request could not be answered, and a damaged archive is not read to its end.
+    yield* stream.iterator({ destroyOnReturn: false }) as AsyncIterable<Uint8Array>;
   } catch (error) {
     throw new ExpectedError('BAD_REQUEST', `the upload was interrupted: ${messageOf(error)}`, {
       cause: error,

@@ -113,7 +113,7 @@ async function catalogMetrics(rpc: Rpc): Promise<Metric[]> {
 }
 
 async function problemMetrics(rpc: Rpc): Promise<Metric[]> {
-  const { problems, nodes } = await rpc.call('problems.list', {});
+  const { problems, nodes } = await rpc.call('problems.list', { isBrief: true });
   const open = problems.filter((problem) => !problem.isExpected);
   return [
     gauge(
@@ -153,7 +153,10 @@ async function problemMetrics(rpc: Rpc): Promise<Metric[]> {
 }
 
 async function notificationMetrics(rpc: Rpc): Promise<Metric[]> {
-  const { Configured, Lag, Receivers } = await rpc.call('GET /v1/notify/status', { param: '', query: '' });
+  const { Configured, Lag, Receivers } = await rpc.call('GET /v1/notify/status', {
+    param: '',
+    query: 'brief',
+  });
   if (!Configured) return [];
   const perReceiver = (valueIn: (receiver: ApiReceiver) => number) =>
     Receivers.map((receiver) => ({ labels: { receiver: receiver.Name }, value: valueIn(receiver) }));

@@ -34,7 +34,7 @@ export async function readLink(
     ({ current, flapping }) => current !== null || flapping !== 'no',
   );
   const alerts = new Map(open?.map((told) => [told.key, told]));
-  const { problems } = await readProblems(request, ({ key }) => alerts.has(key), fullAccess);
+  const { problems } = await readProblems(request, ({ key }) => alerts.has(key), { access: fullAccess });
   const names = new Set(problems.map(({ acknowledgedBy }) => acknowledgedBy));
   // A flapping check has no open problem at the moments when it passes.
   if (names.size === 0) names.add(acknowledgedByLink(state, incident));

@@ -18,7 +18,10 @@ export async function release(
   request: MethodRequest,
 ): Promise<{ released: number }> {
   const { fsm, raftNode } = request.consensus;
-  const { problems } = await readProblems(request, ({ kind }) => kind !== 'server', fullAccess, true);
+  const { problems } = await readProblems(request, ({ kind }) => kind !== 'server', {
+    access: fullAccess,
+    keepsFlapping: true,
+  });
   request.authorize();
   const named = namedProblems(fsm.state, problems, target);
   if (named.length === 0) {

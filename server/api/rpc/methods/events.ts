@@ -2,6 +2,7 @@
 
 import { readableEvent, requireEventRead } from '../../../../proto/acl/event-access.ts';
 import { ExpectedError, isExpected } from '../../../../proto/errors.ts';
+import { kindsOf } from '../../../../proto/filter/event-filter.ts';
 import { eventView } from '../../../../proto/filter/event-view.ts';
 import { compileSubscription } from '../../../../proto/filter/problem-ends.ts';
 import type { EventSearch, FoundEvents, RpcCalls, RpcStreams } from '../../../../proto/rpc/rpc.ts';
@@ -133,6 +134,13 @@ async function* subscribeHere(
     progress?.examine(event.Offset, selected !== null);
     return selected !== null;
   };
+  // `eventView` shows some changes of an alert as its beginning.
+  const kinds = new Set([...filter.kinds.flatMap(kindsOf), 'alert.changed']);
+  const skip = (from: number) => {
+    const to = filter.kinds.length === 0 ? from : consensus.history.index.skipOthers(from, kinds);
+    if (to > from) progress?.examine(to, false);
+    return to;
+  };
   const ports = {
     source: consensus.events,
     clock: context.clock,
@@ -141,7 +149,7 @@ async function* subscribeHere(
     fetchFromPeers: (from: number, until: AbortSignal) =>
       fetchFromPeers(context, { after: from, logId: consensus.events.logId }, until),
   };
-  for await (const item of subscribe(ports, { after, logId, matches, positions }, signal))
+  for await (const item of subscribe(ports, { after, logId, matches, positions, skip }, signal))
     yield 'event' in item ? selected! : item.message;
 }
 

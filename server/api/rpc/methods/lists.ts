@@ -74,7 +74,7 @@ export const listMethods = defineMethods(listRpc, {
       // one node.
       const { problems, services } =
         query.node === ''
-          ? await readProblems(request, ({ kind }) => kind === 'service')
+          ? await readProblems(request, ({ kind }) => kind === 'service', { isBrief: true })
           : { problems: [], services: [] };
       const failing = problems.filter((each) => !each.isExpected).map((each) => each.serviceName);
       return runSliced(
@@ -88,7 +88,7 @@ export const listMethods = defineMethods(listRpc, {
     ...listRead,
     handle: async ({ group }, request) => {
       const hosts = hostsOf(request.consensus.fsm.state, allHosts, request.caller.access());
-      const { problems } = await readProblems(request, ({ node }) => node !== '');
+      const { problems } = await readProblems(request, ({ node }) => node !== '', { isBrief: true });
       return runSliced(request.context.clock, fleetMap(hosts, problems, group), 'reads');
     },
   },
@@ -106,7 +106,10 @@ export const listMethods = defineMethods(listRpc, {
           .map(({ name }) => name)
           .filter((name) => access.allows('service:read', name)),
       });
-      const list = await readProblems(request, (problem) => isAbout(problem, query), access, true);
+      const list = await readProblems(request, (problem) => isAbout(problem, query), {
+        access,
+        keepsFlapping: true,
+      });
       const page = await runSliced(request.context.clock, problemPage(list, nodeOf, query), 'reads');
       const rows = mapSliced(page.entries, ({ problem, nodeKind, group, related, relatedCount }) => ({
         Problem: problemJson(problem, problem.causes),

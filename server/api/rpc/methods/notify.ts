@@ -76,14 +76,17 @@ export const notifyMethods = defineMethods(notifyRpc, {
   'GET /v1/notify/status': {
     runsOn: 'leader',
     idempotency: 'read',
-    handle: async (_, { context, consensus, caller }) => {
+    handle: async ({ brief }, { context, consensus, caller }) => {
       const ownFiles = await context.notify.examine({});
       const rules = context.notify.config() ?? noRules;
       const { receivers } = rules;
-      const definitions = await runSliced(context.clock, storedDefinitions(consensus.fsm.state), 'reads');
+      const stored = brief
+        ? []
+        : await runSliced(context.clock, storedDefinitions(consensus.fsm.state), 'reads');
+      const definitions = new Map([...stored].filter(([, { receivers }]) => receivers !== undefined));
       const routed = usedReceivers(rules, definitions.values());
       const hosts =
-        receivers.length === 0 || defaultReceivers(rules.routes).length > 0
+        brief || receivers.length === 0 || defaultReceivers(rules.routes).length > 0
           ? []
           : await runSliced(context.clock, unroutedHosts(consensus.fsm.state, rules), 'reads');
       const access = caller.access();
@@ -133,7 +136,7 @@ export const notifyMethods = defineMethods(notifyRpc, {
             ...receiverJson(monitor?.withFailures(each) ?? each),
             Type: receivers.find(({ name }) => name === each.name)?.type ?? '',
             Unrouted: !routed.has(each.name),
-            Gets: shareText(each.name, rules, definitions),
+            Gets: brief ? '' : shareText(each.name, rules, definitions),
           })) ?? [],
         Recent: recent.map((each) => resultJson(each, consensus.fsm.state)),
       };

@@ -43,10 +43,10 @@ export const problemMethods = defineMethods(problemsRpc, {
   'problems.list': {
     ...leaderRead,
     access: 'filtered',
-    handle: ({ ofServices, keepsFlapping }, request) => {
+    handle: ({ ofServices, ...options }, request) => {
       const access = request.caller.access();
       requireProblemRead(access);
-      return readProblems(request, ({ kind }) => !ofServices || kind === 'service', access, keepsFlapping);
+      return readProblems(request, ({ kind }) => !ofServices || kind === 'service', { access, ...options });
     },
   },
   'problems.opened': {
@@ -154,15 +154,21 @@ export function requireProblemRead(access: Access): void {
   if (!access.allowsAny('service:read')) requireEventRead(access);
 }
 
+interface ProblemOptions {
+  readonly access?: Access;
+  readonly keepsFlapping?: boolean | undefined;
+  readonly isBrief?: boolean | undefined;
+}
+
 /**
  * Returns the open problems that the caller may read, with counts of nodes and services. `isWanted` filters
- * the problems, but not the counts. For `keepsFlapping`, see `withFlapping`.
+ * the problems, but not the counts. For `keepsFlapping`, see `withFlapping`. `isBrief` leaves out who is told,
+ * which is most of the work.
  */
 export async function readProblems(
   request: MethodRequest,
   isWanted: (problem: Problem) => boolean,
-  access = request.caller.access(),
-  keepsFlapping = false,
+  { access = request.caller.access(), keepsFlapping = false, isBrief = false }: ProblemOptions = {},
 ): Promise<ProblemList & LogPosition> {
   const { consensus, context } = request;
   const { state } = consensus.fsm;
@@ -205,7 +211,14 @@ export async function readProblems(
     const all = keepsFlapping ? withFlapping(state, now, yield* listing) : yield* listing;
     const open = yield* filterSliced(all, (problem) => problem.ended === null && isWanted(problem));
     if (open.length === 0) return [];
-    const notifications = yield* notificationsOf(state, all, context.notify.config(), now, access.readsAll);
+    const notifications = yield* notificationsOf(
+      state,
+      all,
+      context.notify.config(),
+      now,
+      access.readsAll,
+      isBrief,
+    );
     // The link of the servers has no node, and its problem is one of the warnings about the servers.
     const ofServers = open.find(({ kind, check }) => kind === 'server' && check === serversLinkCheck);
     const linked = yield* mapSliced(open, (problem) => {

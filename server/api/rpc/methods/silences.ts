@@ -15,7 +15,7 @@ import { parseCron } from '../../../../proto/time/cron.ts';
 import { costOf } from '../../../leader/rate-limits.ts';
 import type { CommandBody } from '../../../state/fsm/command.ts';
 import { activeUntil, matchesSubject, statusOf } from '../../../state/fsm/silences/match.ts';
-import { silenceSubjectOf } from '../../../state/fsm/silences/planned-suppression.ts';
+import { nodesOf, silenceSubjectOf } from '../../../state/fsm/silences/planned-suppression.ts';
 import type { State } from '../../../state/fsm/state.ts';
 import { defineMethods, idempotentWrite, leaderRead, type MethodRequest } from '../method.ts';
 import { leaderTasksOf } from './context.ts';
@@ -197,9 +197,10 @@ function write(request: MethodRequest, by: string, host: string, command: Silenc
  */
 async function countAffected(
   state: Readonly<State>,
-  { match, host }: Silence,
+  silence: Silence,
   clock: Clock,
 ): Promise<{ nodes: number; checks: number }> {
+  const { match } = silence;
   const slices = new TimeSlices(clock);
   let nodes = 0;
   let checks = 0;
@@ -212,7 +213,7 @@ async function countAffected(
       if (matchesSubject(match, silenceSubjectOf(state, { ...alert, labels: labelsOf(check) }))) checks += 1;
     }
   };
-  for (const name of host === undefined ? state.catalog.names() : [host]) {
+  for (const name of nodesOf(state, silence)) {
     slices.run(() => countNode(name));
     await slices.next();
   }

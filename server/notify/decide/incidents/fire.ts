@@ -17,15 +17,20 @@ import type { AlertGroup } from '../reconcile/pending-queue.ts';
 import type { ReceiverInput } from '../reconcile/types.ts';
 import { contentOf, failingContent, notify } from './content.ts';
 import { incidentAlertsMax } from './grouping.ts';
-import { outageOf } from './outage-guard.ts';
 import { returnedLane } from './returned-nodes.ts';
 
 /**
  * Creates the notification about a group of pending alerts, and returns a list that holds the updated
  * incident. A group without alerts only announces an outage. If fewer than `outage.min` of the outage's
- * problems are routed to this receiver, that message is skipped and the list is empty.
+ * problems are routed to this receiver, that message is skipped and the list is empty. `older` is the
+ * result of `restOfOutage`.
  */
-export function fire(pass: Pass, receiver: ReceiverInput, group: AlertGroup): Incident[] {
+export function fire(
+  pass: Pass,
+  receiver: ReceiverInput,
+  group: AlertGroup,
+  older: readonly PendingAlert[],
+): Incident[] {
   const before = group.incident?.members ?? [];
   const knownCount = group.pending.filter(
     ({ known }) => known && known.incident.id === group.incident?.id,
@@ -37,10 +42,9 @@ export function fire(pass: Pass, receiver: ReceiverInput, group: AlertGroup): In
     .filter(({ key }) => !keys.has(key))
     .map((each) => nextAlert(pass, receiver.name, each, { kind: 'listed' }));
   for (const { key } of kept) keys.add(key);
-  const rest = restOfOutage(pass, receiver.name, group, keys).slice(
-    0,
-    Math.max(0, incidentAlertsMax - keys.size),
-  );
+  const rest = older
+    .filter(({ problem }) => !keys.has(problem.key))
+    .slice(0, Math.max(0, incidentAlertsMax - keys.size));
   // This comes first, because each new alert marks its problem as told.
   if (pending.length === 0 && kept.filter(isOpen).length + rest.length < pass.input.config.outage.min)
     return [];
@@ -140,39 +144,6 @@ function rareFirst(pending: readonly PendingAlert[]): PendingAlert[] {
   const byName = groupBy(pending, ({ problem }) => problem.checkName);
   const sorted = [...byName.values()].sort((a, b) => a.length - b.length).flat();
   return sorted.sort((a, b) => Number(a.severity === 'warning') - Number(b.severity === 'warning'));
-}
-
-/**
- * Returns the older problems that a notification about an outage lists besides the new problems:
- * - problems that were notified separately before the outage was detected;
- * - problems that are suppressed because a node that they depend on has failed, unless that node is silenced
- *   or in maintenance.
- */
-function restOfOutage(
-  pass: Pass,
-  receiver: string,
-  { scope, incident, lane }: AlertGroup,
-  keys: ReadonlySet<string>,
-): PendingAlert[] {
-  if (scope === '' || keys.size >= incidentAlertsMax) return [];
-  const candidates = pass.openProblems(({ key, status }) => status !== 'warning' && !keys.has(key));
-  return candidates.flatMap((problem) => {
-    const { severity } = problem;
-    const recipient = pass.recipient(problem, receiver);
-    if (recipient === undefined) return [];
-    const all = pass.alertsOf(problem).filter((each) => each.incident.receiver === receiver);
-    if (all.some((each) => each.incident.scope !== '')) return [];
-    if (outageOf(pass.input.state, problem)?.scope !== scope) return [];
-    const known = all.find(({ told }) => told.severity === 'critical');
-    const suppression = pass.suppression(problem);
-    const isConsequence =
-      suppression?.parent?.isSilenced === false && suppression.parent.node !== problem.node;
-    const isListed =
-      known === undefined
-        ? isConsequence && problem.criticalMs >= recipient.delayMs + recipient.escalatesAfterMs
-        : incident?.scope !== scope && (suppression === null || isConsequence);
-    return isListed ? [{ problem, severity, recipient, known, lane, atClusterMs: pass.now.clusterMs }] : [];
-  });
 }
 
 function newIncident(

@@ -9,7 +9,7 @@ import type { Silence } from '../../../../proto/schema/rpc/silences.ts';
 import { type Acknowledgement, releaseKey } from '../../../state/fsm/problems/acknowledgements.ts';
 import type { Inputs } from '../../../state/fsm/problems/change-feed.ts';
 import { covers, statusOf } from '../../../state/fsm/silences/match.ts';
-import { namedOf, silenceSubjectOf } from '../../../state/fsm/silences/planned-suppression.ts';
+import { namedOf, nodesOf, silenceSubjectOf } from '../../../state/fsm/silences/planned-suppression.ts';
 import { type State, tableIndex } from '../../../state/fsm/state.ts';
 import { earliest, never } from '../../now.ts';
 import { isActive } from '../routing/route-hours.ts';
@@ -20,19 +20,11 @@ import { MultiMap } from './multi-map.ts';
 /**
  * Returns the name of an input. Besides the kinds of `Inputs`, there are `key` for the problems and alerts
  * with another key, `failedStarts` for those of a service, `hours` for the route with that number,
- * `dependents` for all entries of `depends_on`, `definitions` for all applied definitions, and `silences` for
- * all silences. The readers of `heldBy` are the keys for which the alert of another key stands.
+ * `dependents` for all entries of `depends_on`, and `definitions` for all applied definitions.
+ * The readers of `heldBy` are the keys for which the alert of another key stands.
  */
 export function inputOf(
-  kind:
-    | keyof Inputs
-    | 'key'
-    | 'failedStarts'
-    | 'hours'
-    | 'dependents'
-    | 'definitions'
-    | 'silences'
-    | 'heldBy',
+  kind: keyof Inputs | 'key' | 'failedStarts' | 'hours' | 'dependents' | 'definitions' | 'heldBy',
   name: string | number,
 ): string {
   return `${kind} ${name}`;
@@ -104,15 +96,24 @@ export class SilenceTracker {
     this.#fromWallMs = wallMs;
     this.untilWallMs = earliest(statuses, (each) => each.activeUntilWallMs ?? each.nextWallMs ?? never);
     if (isFirstCall || changed.length === 0) return [];
-    const keys = [...readers.of(inputOf('silences', ''))];
+    const keys: string[] = [];
+    const nodes = new Set(changed.flatMap((silence) => nodesOf(state, silence)));
+    const services = new Set(
+      [...nodes].flatMap((node) => state.catalog.servicesOf(node).map(({ name }) => name)),
+    );
+    // The silence of a parent, or of one of its instances, can change the root.
+    for (const [kind, names] of [
+      ['nodes', nodes],
+      ['services', services],
+    ] as const)
+      for (const name of names) for (const key of readers.of(inputOf(kind, name))) keys.push(key);
     for (const stored of problems.values()) {
+      const { node } = storedSubjectOf(stored);
+      const row = state.catalog.node(node);
+      if (row !== undefined && !isSite(row) && !nodes.has(node)) continue;
       const subject = silenceSubjectOf(state, namedOf(storedSubjectOf(stored)));
       // A silence can also affect a whole service through any of its instances, and a site through its hosts.
-      if (
-        subject.node === '' ||
-        isSite(state.catalog.node(subject.node)) ||
-        changed.some((each) => covers(each, subject))
-      )
+      if (subject.node === '' || isSite(row) || changed.some((each) => covers(each, subject)))
         keys.push(stored.key);
     }
     return keys;

@@ -28,7 +28,7 @@ import {
 import type { IncidentIndex, IndexedAlert } from './incident-index.ts';
 import { withInherited } from './inherited-recipients.ts';
 import { inputOf } from './inputs.ts';
-import { isRow, type KnownProblems, oldestFirst, problemAt, type StoredProblem } from './known-problems.ts';
+import { isRow, type KnownProblems, problemAt, type StoredProblem } from './known-problems.ts';
 import { StepBudget } from './steps.ts';
 import type { Notified, ReconcileInput } from './types.ts';
 
@@ -125,17 +125,6 @@ export class Pass {
     const all = this.before.problems.withKey(key);
     const stored = all.find(({ ended }) => ended === null) ?? all.at(-1);
     return stored && this.#current(stored);
-  }
-
-  /** Returns the open problems for which `fits` is true, oldest first. This looks at all problems. */
-  openProblems(fits: (problem: StoredProblem) => boolean): Problem[] {
-    const found: StoredProblem[] = [];
-    for (const stored of this.before.problems.values()) {
-      if (stored.ended !== null) continue;
-      this.work += 1;
-      if (fits(stored)) found.push(stored);
-    }
-    return found.sort(oldestFirst).map((stored) => this.#current(stored));
   }
 
   /** Returns when the newest problem began, in Unix milliseconds. This looks at all problems. */
@@ -243,8 +232,6 @@ export class Pass {
   noteInputs<Result>(readState: (read: Inputs) => Result): Result {
     const read = this.#read;
     const result = readState(read);
-    // The silence of any parent can change the root.
-    if (read.nodes.size > 0) this.inputs.add(inputOf('silences', ''));
     for (const kind of inputKinds) {
       if (read[kind].size === 0) continue;
       for (const name of read[kind]) if (name !== '') this.inputs.add(inputOf(kind, name));

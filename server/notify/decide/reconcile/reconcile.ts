@@ -17,6 +17,7 @@
 
 import { groupBy } from '../../../../proto/runtime/group-by.ts';
 import { runAtOnce } from '../../../../proto/runtime/slices/scheduler.ts';
+import type { Problem } from '../../../../proto/schema/rpc/problems.ts';
 import type { Incident, ToldAlert } from '../../../state/fsm/notify/table.ts';
 import { isSameData } from '../../../state/fsm/plain-data.ts';
 import type { ProblemChanges } from '../../../state/fsm/problems/change-feed.ts';
@@ -33,6 +34,7 @@ import { fire } from '../incidents/fire.ts';
 import { followUp } from '../incidents/follow-up.ts';
 import { summaryOf } from '../incidents/follow-up-times.ts';
 import { groupsToSend } from '../incidents/grouping.ts';
+import { outageCandidates, restOfOutage } from '../incidents/rest-of-outage.ts';
 import { suppressionOf } from '../reasons/list.ts';
 import { additionTo, alertUpdate, standInOf } from '../subscribers/alert-events.ts';
 import { endWithoutProblem } from '../subscribers/event-content.ts';
@@ -47,6 +49,7 @@ import {
   type StoredProblem,
   storedSubjectOf,
 } from './known-problems.ts';
+import type { MultiMap } from './multi-map.ts';
 import { Pass } from './pass.ts';
 import { PendingQueue } from './pending-queue.ts';
 import { recordOf } from './problem-record.ts';
@@ -451,11 +454,16 @@ export class Reconciler {
     const changes: IncidentChange[] = [];
     const incidents = this.#incidentsToFollowUp(pass);
     const handled = new Set<IndexedIncident | undefined>();
+    let ofOutages: MultiMap<Problem> | undefined;
     for (const receiver of this.#receivers.values()) {
       const fired: Incident[] = [];
       for (const group of yield* groupsToSend(pass, receiver, receiver.queue)) {
         yield* pass.budget.spend(1 + group.pending.length * recordCost);
-        fired.push(...fire(pass, receiver, group));
+        if (group.scope !== '') ofOutages ??= yield* outageCandidates(pass);
+        const candidates = group.scope === '' ? [] : ofOutages!.get(receiver.name);
+        fired.push(
+          ...fire(pass, receiver, group, yield* restOfOutage(pass, receiver.name, group, candidates)),
+        );
       }
       for (const incident of fired) {
         handled.add(this.#incidents.get(incident));

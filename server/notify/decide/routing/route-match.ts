@@ -1,8 +1,9 @@
 /** Decides whether the `match` block of a notification route applies to a problem. */
 
 import { patternsMatcher } from '../../../../proto/parse/glob.ts';
+import { indexRules, type Selector } from '../../../../proto/parse/pattern-index.ts';
 import { builtInChecks } from '../../../../proto/schema/built-in-checks.ts';
-import type { RouteMatch, Severity } from '../../../../proto/schema/notify/settings.ts';
+import type { RouteConfig, RouteMatch, Severity } from '../../../../proto/schema/notify/settings.ts';
 import type { ProblemSubject } from '../../../../proto/schema/rpc/problems.ts';
 import { checkPattern, namesForPatterns } from '../../../../proto/wording/plain-words.ts';
 
@@ -15,30 +16,52 @@ export interface Subject extends ProblemSubject {
   readonly receivers?: readonly string[] | undefined;
 }
 
-type Condition = (subject: Subject, severity: Severity) => boolean;
+type Condition = (subject: Subject) => boolean;
 
-/** The parsed conditions of each `match` block, because every problem is compared with every route. */
-const parsed = new WeakMap<RouteMatch, readonly Condition[]>();
+/** The parsed conditions of each `match` block, and the index of each list of routes. */
+const parsed = new WeakMap<
+  RouteMatch,
+  { isOf: (severities: Severity[]) => boolean; conditions: Condition[] }
+>();
+const indexes = new WeakMap<readonly RouteConfig[], (subject: Subject) => RouteConfig[]>();
 
-export function matches(match: RouteMatch, subject: Subject, severity: Severity): boolean {
-  let conditions = parsed.get(match);
-  if (conditions === undefined) {
-    conditions = conditionsOf(match);
-    parsed.set(match, conditions);
-  }
-  return conditions.every((condition) => condition(subject, severity));
+/** Returns the routes whose `match` applies, in their order. */
+export function matchingRoutes(
+  routes: readonly RouteConfig[],
+  subject: Subject,
+  severity: Severity,
+): RouteConfig[] {
+  if (!indexes.has(routes))
+    indexes.set(
+      routes,
+      indexRules(routes, ({ match }) => selectorsOf(match)),
+    );
+  return indexes.get(routes)!(subject).filter(({ match }) => matches(match, subject, severity));
 }
 
-function conditionsOf(match: RouteMatch): Condition[] {
+export function matches(match: RouteMatch, subject: Subject, severity: Severity): boolean {
+  if (!parsed.has(match)) {
+    const conditions = [...selectorsOf(match).map(conditionOf), ...selectsInstanceNodes(match.node)];
+    parsed.set(match, { isOf: patternsMatcher(match.severity ?? []), conditions });
+  }
+  const { isOf, conditions } = parsed.get(match)!;
+  return isOf([severity]) && conditions.every((condition) => condition(subject));
+}
+
+function conditionOf({ patterns, valuesOf }: Selector<Subject>): Condition {
+  const isSelected = patternsMatcher(patterns);
+  return (subject) => isSelected(valuesOf(subject));
+}
+
+function selectorsOf(match: RouteMatch): Array<Selector<Subject>> {
   return [
-    ...selects(match.severity, (_, severity) => [severity]),
-    ...selects(match.kind, (subject) => [kindOf(subject)]),
-    ...selectsNode(match.node),
-    ...selects(match.site, ({ meta, site = meta.site }) => (site ? [site] : [])),
-    ...selects(match.service, ({ service, serviceName }) => [service, serviceName]),
-    ...selects(match.check?.map(checkPattern), checkNamesOf),
-    ...selects(match.tag, ({ tags }) => tags),
-    ...selects(match.datacenter, ({ datacenter }) => [datacenter]),
+    ...selects('kind', match.kind, (subject) => [kindOf(subject)]),
+    ...selects('node', match.node, ({ node }) => [node]),
+    ...selects('site', match.site, ({ meta, site = meta.site }) => (site ? [site] : [])),
+    ...selects('service', match.service, ({ service, serviceName }) => [service, serviceName]),
+    ...selects('check', match.check?.map(checkPattern), checkNamesOf),
+    ...selects('tag', match.tag, ({ tags }) => tags),
+    ...selects('datacenter', match.datacenter, ({ datacenter }) => [datacenter]),
     ...selectsEntries(match, 'labels'),
     ...selectsEntries(match, 'meta'),
   ];
@@ -57,30 +80,27 @@ function kindOf({ check, service, serviceName }: Subject): 'check' | 'node' | 's
 }
 
 function selects(
+  field: string,
   patterns: readonly string[] | undefined,
-  valuesOf: (subject: Subject, severity: Severity) => readonly string[],
-): Condition[] {
-  if (patterns === undefined) return [];
-  const isSelected = patternsMatcher(patterns);
-  return [(subject, severity) => isSelected(valuesOf(subject, severity))];
+  valuesOf: (subject: Subject) => readonly string[],
+): Array<Selector<Subject>> {
+  return patterns === undefined ? [] : [{ field, patterns, valuesOf }];
 }
 
 /**
- * Returns the condition for the route's `node` patterns. A whole service has no node name, so a pattern such
- * as `web-*` never matches it. A negated pattern such as `!staging-*` excludes the service if all its
- * instances run on `staging-*` nodes.
+ * A whole service has no node name, so a pattern such as `web-*` never matches it. A negated pattern such as
+ * `!staging-*` excludes the service if all its instances run on `staging-*` nodes.
  */
-function selectsNode(patterns: RouteMatch['node']): Condition[] {
+function selectsInstanceNodes(patterns: RouteMatch['node']): Condition[] {
   if (patterns === undefined) return [];
   const isSelected = patternsMatcher(patterns);
-  return [
-    ({ node, nodes = [] }) =>
-      isSelected([node]) && (nodes.length === 0 || nodes.some((name) => isSelected([name]))),
-  ];
+  return [({ nodes = [] }) => nodes.length === 0 || nodes.some((name) => isSelected([name]))];
 }
 
-function selectsEntries(match: RouteMatch, field: 'labels' | 'meta'): Condition[] {
+function selectsEntries(match: RouteMatch, field: 'labels' | 'meta'): Array<Selector<Subject>> {
   return Object.entries(match[field] ?? {}).flatMap(([name, patterns]) =>
-    selects(patterns, ({ [field]: values }) => (Object.hasOwn(values, name) ? [values[name]!] : [])),
+    selects(`${field}.${name}`, patterns, ({ [field]: values }) =>
+      Object.hasOwn(values, name) ? [values[name]!] : [],
+    ),
   );
 }

@@ -7,7 +7,7 @@ import type { RouteConfig, Severity } from '../../../../proto/schema/notify/sett
 import { eventLogReceiver } from '../../notification.ts';
 import { never } from '../../now.ts';
 import { isActive } from './route-hours.ts';
-import { matches, type Subject } from './route-match.ts';
+import { matchingRoutes, type Subject } from './route-match.ts';
 
 /**
  * Default `delay` of a route, which hides the brief check failures that deployments often cause. Failed nodes
@@ -47,8 +47,8 @@ export function recipientsOf(
   const found: Recipient[] = [];
   /** Whether a written route has matched, and whether it was one to nobody. */
   let [isTaken, isSilenced] = [false, false];
-  for (const route of routes) {
-    if (!matches(route.match, subject, severity) || (route.isLastResort && found.length > 0)) continue;
+  for (const route of matchingRoutes(routes, subject, severity)) {
+    if (route.isLastResort && found.length > 0) continue;
     const { receivers, nameable, ofRest, escalation } = route;
     const delayMs = route.delayMs ?? (isNode ? 0 : defaultDelayMs);
     const add = (names: readonly string[] = [], escalatesAfterMs = 0) =>
@@ -74,9 +74,8 @@ export function isSentToNobody(
   subject: Subject,
   severity: Severity,
 ): boolean {
-  return routes.some(
-    ({ receivers, nameable, match }) =>
-      !nameable && receivers.length === 0 && matches(match, subject, severity),
+  return matchingRoutes(routes, subject, severity).some(
+    ({ receivers, nameable }) => !nameable && receivers.length === 0,
   );
 }
 
@@ -117,7 +116,7 @@ export function differentlyRouted(routes: readonly RouteConfig[], instances: Ite
   for (const instance of instances) {
     const matched =
       known.get(instance) ??
-      `${routes.map(({ match }) => Number(matches(match, instance, 'critical'))).join('')} ${instance.receivers}`;
+      `${matchingRoutes(routes, instance, 'critical').map((route) => routes.indexOf(route))} ${instance.receivers}`;
     known.set(instance, matched);
     if (!first.has(matched)) first.set(matched, instance);
   }

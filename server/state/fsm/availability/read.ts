@@ -167,7 +167,7 @@ function namesOfSite(state: AvailabilityState & MemberState, site: string, acces
   return { node: new Set(nodes), service: new Set(parts.map(({ service }) => service)) };
 }
 
-const tooMany = `The report would have more than ${detailsMax} days and down times: choose fewer names or a shorter period`;
+const tooMany = `The report would have more than ${detailsMax} days and down times: choose fewer names or a shorter period, or read it in parts with limit and offset`;
 
 /**
  * Returns the filter for the names that the query asks for. The servers' own `consul` service is included

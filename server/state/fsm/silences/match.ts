@@ -2,6 +2,7 @@
 
 import { ownValue } from '../../../../proto/encoding/type-guards.ts';
 import { matchesGlob } from '../../../../proto/parse/glob.ts';
+import { indexRules, type Selector } from '../../../../proto/parse/pattern-index.ts';
 import { clockSetMs, serfHealth } from '../../../../proto/schema/constants.ts';
 import type { ProblemSubject } from '../../../../proto/schema/rpc/problems.ts';
 import type { Silence, SilenceMatch, SilenceStatus } from '../../../../proto/schema/rpc/silences.ts';
@@ -23,28 +24,59 @@ export function covers({ host, match }: Silence, subject: Subject): boolean {
   return (host === undefined || host === subject.node) && matchesSubject(match, subject);
 }
 
-/** A silence covers all that belongs to a site if it names that site as its node or in the label `site`. */
-export function matchesSubject(match: SilenceMatch, subject: Subject): boolean {
-  return (
-    matchesOne(match.node, [subject.node, subject.site ?? '']) &&
-    matchesOne(match.service, [subject.service, subject.serviceName]) &&
-    matchesCheck(match.check, subject) &&
-    matchesOne(match.tag, subject.tags) &&
-    Object.entries(match.labels).every(([name, pattern]) =>
-      matchesOne(pattern, [ownValue(subject.labels, name) ?? '', (name === 'site' && subject.site) || '']),
-    )
-  );
+const selectors = new WeakMap<SilenceMatch, ReadonlyArray<Selector<Subject>>>();
+const indexes = new WeakMap<ReadonlyMap<string, Silence>, (subject: Subject) => Silence[]>();
+
+/** Returns the silences that are for this subject, oldest first. */
+export function silencesFor(silences: ReadonlyMap<string, Silence>, subject: Subject): Silence[] {
+  if (!indexes.has(silences))
+    indexes.set(
+      silences,
+      indexRules([...silences.values()], ({ match }) => selectorsOf(match)),
+    );
+  return indexes.get(silences)!(subject).filter((silence) => covers(silence, subject));
 }
 
-/**
- * A failed host has no check in its subject. It matches only the whole name of its built-in check, and no
- * wildcard.
- */
-function matchesCheck(given: string, { check, checkName, service, serviceName, owners }: Subject): boolean {
-  if (given === '') return true;
-  const pattern = checkPattern(given);
-  if (pattern === serfHealth && check === '') return service === '' && serviceName === '';
-  return matchesOne(pattern, namesForPatterns({ check, checkName, serviceName }, owners));
+export function matchesSubject(match: SilenceMatch, subject: Subject): boolean {
+  return selectorsOf(match).every(({ patterns, valuesOf }) => matchesOne(patterns[0]!, valuesOf(subject)));
+}
+
+/** Whether a silence can be for anything on this node, which belongs to `site`. */
+export function matchesNode(match: SilenceMatch, node: string, site: string): boolean {
+  return matchesOne(match.node, [node, site]);
+}
+
+/** A silence covers all that belongs to a site if it names that site as its node or in the label `site`. */
+function selectorsOf(match: SilenceMatch): ReadonlyArray<Selector<Subject>> {
+  if (selectors.has(match)) return selectors.get(match)!;
+  const check = match.check && checkPattern(match.check);
+  const all: Array<[string, string, Selector<Subject>['valuesOf']]> = [
+    ['node', match.node, ({ node, site = '' }) => [node, site]],
+    ['service', match.service, ({ service, serviceName }) => [service, serviceName]],
+    check === serfHealth ? ['host', check, namesWithHost] : ['check', check, checkNames],
+    ['tag', match.tag, ({ tags }) => tags],
+  ];
+  for (const [name, pattern] of Object.entries(match.labels))
+    all.push([
+      `labels.${name}`,
+      pattern,
+      ({ labels, site }) => [ownValue(labels, name) ?? '', (name === 'site' && site) || ''],
+    ]);
+  const given = all.flatMap(([field, pattern, valuesOf]) =>
+    pattern === '' ? [] : { field, patterns: [pattern], valuesOf },
+  );
+  selectors.set(match, given);
+  return given;
+}
+
+function checkNames(subject: Subject): string[] {
+  return namesForPatterns(subject, subject.owners);
+}
+
+/** A failed host has no check in its subject. It matches only the whole name of its built-in check, and no wildcard. */
+function namesWithHost(subject: Subject): string[] {
+  if (subject.check !== '') return checkNames(subject);
+  return subject.service === '' && subject.serviceName === '' ? [serfHealth] : [];
 }
 
 /**

@@ -9,9 +9,9 @@ import type { ProblemSubject } from '../../../../proto/schema/rpc/problems.ts';
 import type { Silence } from '../../../../proto/schema/rpc/silences.ts';
 import { ownersOfItem } from '../../../../proto/wording/plain-words.ts';
 import { type RuledState, ruleOf } from '../former-rules.ts';
-import { type MemberState, siteOf } from '../site-members.ts';
+import { type MemberState, membersOf, siteOf } from '../site-members.ts';
 import { type MaintenanceState, maintenanceReason, siteMaintenanceReason } from './maintenance.ts';
-import { activeUntil, covers, type Subject } from './match.ts';
+import { activeUntil, matchesNode, type Subject, silencesFor } from './match.ts';
 
 export type SilencedState = MaintenanceState &
   RuledState & { readonly silences: ReadonlyMap<string, Silence> };
@@ -90,10 +90,9 @@ export function silenceOf(
 ): PlannedSuppression | null {
   let found: PlannedSuppression | null = null;
   let untilWallMs = 0;
-  const subject = state.silences.size === 0 ? null : silenceSubjectOf(state, alert);
-  for (const silence of subject === null ? [] : state.silences.values()) {
-    // Match the patterns first, because computing the times of a recurring silence is slower.
-    const endWallMs = covers(silence, subject!) ? (endOf(silence) ?? 0) : 0;
+  if (state.silences.size === 0) return null;
+  for (const silence of silencesFor(state.silences, silenceSubjectOf(state, alert))) {
+    const endWallMs = endOf(silence) ?? 0;
     if (endWallMs <= untilWallMs) continue;
     untilWallMs = endWallMs;
     // A host can state any name as the author.
@@ -125,6 +124,15 @@ export function markOf(
   };
   const found = maintenanceOf(state, alert) ?? silenceOf(state, alert, endOf);
   return found && `${found.kind}: ${found.reason}`;
+}
+
+/** Returns the nodes of the catalog on which a silence can be for anything. */
+export function nodesOf(state: MemberState, { host, match }: Silence): readonly string[] {
+  if (host !== undefined) return [host];
+  const named = [...state.catalog.lookups.nodeName.nodes(match.node.toLowerCase()).keys()];
+  if (named.length > 0 && !/[*?]/.test(match.node))
+    return [...new Set(named.flatMap((name) => [name, ...membersOf(state, name)]))];
+  return state.catalog.names().filter((node) => matchesNode(match, node, siteOf(state, node)));
 }
 
 export function silenceSubjectOf(state: MemberState & RuledState, alert: Named): Subject {

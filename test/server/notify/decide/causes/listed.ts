@@ -19,7 +19,7 @@ export function listedProblems({ fsm: { fsm, clusterMs, wallMs } }: Scenario): P
       notify: { config: () => notifyConfigOf(settingsOf()) },
     },
   };
-  return readProblems(request as unknown as MethodRequest, () => true, fullAccess);
+  return readProblems(request as unknown as MethodRequest, () => true, { access: fullAccess });
 }
 
 /** The entries of the web page as `node/check`, each with the number of problems that are part of it. */
