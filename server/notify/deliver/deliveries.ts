@@ -142,7 +142,8 @@ export class Deliveries {
         if (news.length === 0) return isOpen && incident.number === notice.number ? same.slice(-1) : [];
         return isOpen || result.atWallMs >= fromWallMs ? news : [];
       });
-      this.retryFailed((each) => due.includes(each));
+      const isDue = new Set(due);
+      this.retryFailed((each) => isDue.has(each));
       for (const { notice } of own)
         if (notice.kind === 'repeat' && this.#failed.delete(notice.sequence))
           this.#changes.remove(failedKey(notice.sequence));
@@ -230,8 +231,10 @@ export class Deliveries {
       // Save first, because the two changes can end up in different Raft commands.
       this.#save(queued);
       this.#changes.remove(failedKey(queued.sequence));
-      this.outboxes.get(queued.receiver)!.add(queued);
     }
+    const inOrder = failed.map(({ notice }) => notice).sort((a, b) => a.sequence - b.sequence);
+    for (const [name, own] of groupBy(inOrder, ({ receiver }) => receiver))
+      this.outboxes.get(name)!.addAgain(own);
     return failed.length;
   }
 

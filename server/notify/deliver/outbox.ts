@@ -18,7 +18,7 @@ import type { Alert, DeliveryResult } from '../notification.ts';
 import type { Now } from '../now.ts';
 import type { QueuedNotification } from '../records/records.ts';
 import { combinedLane, isUrgent, summaryLane } from '../records/records.ts';
-import { isAboutAny, outdatedIn, type SummaryCause, sentAt } from '../word/summary.ts';
+import { isAboutAny, keyOf, outdatedIn, type SummaryCause, sentAt } from '../word/summary.ts';
 import { LaneOrder } from './lane-order.ts';
 
 export interface Attempt {
@@ -42,6 +42,8 @@ interface Waiting extends Attempt {
   isSending: boolean;
   /** Since when the receiver could not be reached, at the last attempt. */
   sinceWallMs: number;
+  /** The notifications of other lanes whose first attempt must have ended. */
+  after: readonly Waiting[];
 }
 
 /** A receiver has accepted a summary after a time in which it could not be reached. */
@@ -260,7 +262,21 @@ export class Outbox {
     this.#add(queued, true);
   }
 
-  #add(queued: QueuedNotification, isRefresh: boolean): void {
+  /**
+   * Queues failed notifications again, oldest first. A warning and the failure after it have different lanes, and
+   * must not change places. Each waits only for one attempt, so that a notification that keeps failing hides no other.
+   */
+  addAgain(notifications: readonly QueuedNotification[]): void {
+    const newest = new Map<string, Waiting>();
+    for (const queued of notifications) {
+      const waiting = this.#add(queued, false);
+      const keys = queued.alerts.map(keyOf);
+      waiting.after = [...new Set(keys.flatMap((key) => newest.get(key) ?? []))];
+      for (const key of keys) newest.set(key, waiting);
+    }
+  }
+
+  #add(queued: QueuedNotification, isRefresh: boolean): Waiting {
     const lane = this.#lanes.get(queued.lane) ?? [];
     this.#lanes.set(queued.lane, lane);
     lane.push({
@@ -271,6 +287,7 @@ export class Outbox {
       notBeforeClusterMs: 0,
       isSending: false,
       sinceWallMs: 0,
+      after: [],
     });
     const hosts = queued.alerts.map(hostOfAlert);
     const host = this.#order.hostOf(lane) ?? hosts[0] ?? '';
@@ -282,6 +299,7 @@ export class Outbox {
     this.#isCombined = false;
     this.#isOutdated = null;
     this.#count += 1;
+    return lane.at(-1)!;
   }
 
   /**
@@ -302,7 +320,7 @@ export class Outbox {
       !first!.isSending &&
       nowClusterMs >= first!.notBeforeClusterMs &&
       first!.queued.sequence <= savedSequence &&
-      !this.#followsSummary(first!);
+      !this.#followsAnother(first!);
     while (this.#sending < max) {
       const first = this.#order.next(isReady)?.[0];
       if (first === undefined) break;
@@ -358,13 +376,15 @@ export class Outbox {
     if (this.#pausedUntilClusterMs > nowClusterMs) return this.#pausedUntilClusterMs;
     let due = this.isCollecting ? this.#returned!.collectsClusterMs : Number.POSITIVE_INFINITY;
     for (const [first] of this.#lanes.values()) {
-      if (first !== undefined && !first.isSending && !this.#followsSummary(first))
+      if (first !== undefined && !first.isSending && !this.#followsAnother(first))
         due = Math.min(due, first.notBeforeClusterMs);
     }
     return due;
   }
 
-  #followsSummary({ queued }: Waiting): boolean {
+  #followsAnother({ queued, after }: Waiting): boolean {
+    if (after.some((each) => each.attempts === 0 && this.#lanes.get(each.queued.lane)?.includes(each)))
+      return true;
     if (isAboutAny(queued, this.#returned?.failing)) return true;
     return queued.lane !== summaryLane && isAboutAny(queued, this.#unsentSummary?.alerts);
   }

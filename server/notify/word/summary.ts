@@ -232,6 +232,6 @@ export function sentAt(
   return { ...queued, context: `${late}\n${queued.context ?? ''}`.trim(), createdWallMs: wallMs };
 }
 
-function keyOf({ node, service, check }: Alert): string {
+export function keyOf({ node, service, check }: Alert): string {
   return JSON.stringify([node, service, check]);
 }
