@@ -284,3 +284,21 @@ test('an event wakes many subscribers over several turns, and none misses an eve
   for (let turns = 0; turns < 4; turns++) await nextTurn();
   expect(many.every(({ records }) => records.length === 2)).toBe(true);
 });
+
+test('events that are known not to match are not examined, and a gap among them is still reported', async () => {
+  append(1, 2_000);
+  log.skip({ from: 2_001, to: 2_010, reason: 'restored' });
+  append(2_011, 3_000);
+  const examined: number[] = [];
+  const stops = [1_500, 2_001, 2_999, 3_001];
+  const reader = new Reader({
+    after: 0,
+    matches: ({ Offset }) => examined.push(Offset) > 0,
+    skip: (after) => stops.find((stop) => stop > after)! - 1,
+  });
+  await expect.poll(() => examined).toEqual([1_500, 2_999]);
+  expect(reader.records.filter((record) => 'Gap' in record)).toEqual([
+    { Gap: { From: 2_001, To: 2_010, Reason: 'restored' } },
+  ]);
+  reader.abort.abort();
+});
