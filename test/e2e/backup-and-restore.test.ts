@@ -51,6 +51,7 @@ describeWithPeers('the guide to backups', ['curl', 'age-keygen'], () => {
     for (const name of names)
       expect(s1.read(`backups/rollcall/${name}`)).toMatch(/^age-encryption\.org\/v1\n/);
     const nightly = names.find((name) => name !== 'first.backup');
+    const { text: earlier } = await call(s1, s1, '/v1/events?after=0&limit=3');
     await s1.agent!.kill();
     const s9 = await hosts.add('s9');
     const restored = await follower(s9, {
@@ -61,6 +62,9 @@ describeWithPeers('the guide to backups', ['curl', 'age-keygen'], () => {
     await restored.follow(guide, 'Restore after the loss of all servers');
     expect(await s9.runInProcess('cron-jobs')).toContain('rollcall-backup');
     await expectWorking(web, s9);
+    expect((await call(s9, s9, '/v1/events?after=0&limit=3')).text).toBe(earlier);
+    const timeline = await s9.run('events', '--after', '0');
+    expect(timeline).toMatch(/web-1.*restored from a backup.*after-s9/s);
   });
 });
 

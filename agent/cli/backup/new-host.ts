@@ -45,6 +45,7 @@ import { confirmOutsideWrites, outsideWrites, outsideWritesText } from './outsid
 import { type RemainingSteps, remainingSteps, remainingStepsText } from './remaining-steps.ts';
 import { RestoredFiles } from './restored-files.ts';
 import { restoredSilences, silencesText } from './restored-silences.ts';
+import { eventsIn } from './saved-events.ts';
 
 const defaultGossipPort = 8301;
 
@@ -166,7 +167,7 @@ async function writeServer(files: HostFiles, plan: EnrollmentPlan, request: NewH
     if (chosen !== null) await files.write(savedAddressPath(dataDir), JSON.stringify(chosen, null, 2));
     const address = formatAddress({ host: config.advertise.host, port: config.ports.server });
     const server = { host, datacenter: config.datacenter, address, wallMs };
-    await inDataDir(() => restoreCluster({ folder, disk, random }, saved, server));
+    await inDataDir(() => restoreCluster({ folder, disk, random }, saved, server, eventsIn(backup.events)));
     await files.writeConfiguration(plan.textWith({ join: null, dropsJoin: true }));
     await inDataDir(() => folder.update({ [restoringKey]: null }));
   } finally {

@@ -2,6 +2,7 @@
  * `rollcall backup FILE`: writes everything that `rollcall restore` needs to bring the cluster back on a new
  * host.
  */
+
 import { access, constants, readFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { buffer } from 'node:stream/consumers';
@@ -11,7 +12,12 @@ import { messageOf } from '../../../proto/errors.ts';
 import { keyToBase64 } from '../../../proto/gossip/encryption.ts';
 import { RealDisk } from '../../../proto/runtime/disk/disk.ts';
 import { writeFileAtomically } from '../../../proto/runtime/store/atomic-file.ts';
-import { type Backup, packBackup, unpackBackup } from '../../../proto/runtime/store/backup-file.ts';
+import {
+  type Backup,
+  eventsLevel,
+  packBackup,
+  unpackBackup,
+} from '../../../proto/runtime/store/backup-file.ts';
 import { programVersion } from '../../../proto/version.ts';
 import { enrollmentFileName } from '../../config/enrollment-paths.ts';
 import { keyringPathIn, loadKeyring } from '../../gossip/runtime/keyring-file.ts';
@@ -25,6 +31,7 @@ import {
 import { encryptionTo } from '../backup/encryption.ts';
 import { cursorsText, cursorsWithoutSubscriber } from '../backup/remaining-steps.ts';
 import { factsOf } from '../backup/running-cluster.ts';
+import { downloadEvents } from '../backup/saved-events.ts';
 import { downloadSnapshot, loadArchive } from '../backup/saved-snapshot.ts';
 import { apiOf, collect, printJson, type SharedOptions, withAgent } from '../common-options.ts';
 import { HostFiles, isInside } from '../enrollment/host-files.ts';
@@ -93,6 +100,10 @@ async function run(file: string, options: Options, io: Io): Promise<void> {
     }),
   );
   const saved = await loadArchive('the snapshot of the servers', snapshot);
+  const events =
+    saved.state.level < eventsLevel
+      ? undefined
+      : await io.progress('Saving the events', () => downloadEvents(api, saved.state.events));
   const keys = await readKeys(host);
   if (fingerprintOf(keys.ca) !== saved.state.caFingerprint)
     throw new Exit(exitFailed, `${host.paths.ca} is not the CA of the running cluster: use another server`);
@@ -107,6 +118,7 @@ async function run(file: string, options: Options, io: Io): Promise<void> {
     ...keys,
     members: members.map(({ Name, Addr, Port }) => ({ name: Name, host: Addr, port: Port })),
     snapshot,
+    events: events?.bytes,
     ...collected,
   });
   // An older backup is replaced only with an archive that can be read again. After encryption, this host
@@ -121,13 +133,14 @@ async function run(file: string, options: Options, io: Io): Promise<void> {
       File: file,
       Encrypted: encrypt !== undefined,
       ...facts,
+      Events: events?.count ?? 0,
       Files,
       LeftOut: leftOut,
       CursorsWithoutSubscriber: cursors,
     });
   else {
     await io[file === '-' ? 'printError' : 'print'](
-      `Wrote ${file === '-' ? 'to standard output' : file}: the snapshot (nodes: ${facts.Nodes}, checks: ${facts.Checks}, keys: ${facts.Keys}), the CA, the gossip key, and these files:\n\n${Files.map((path) => `  ${path}\n`).join('')}\n${cursorsText(cursors)}`,
+      `Wrote ${file === '-' ? 'to standard output' : file}: the snapshot (nodes: ${facts.Nodes}, checks: ${facts.Checks}, keys: ${facts.Keys}), ${events ? `${events.count} events` : 'no events until the upgrade is finalized'}, the CA, the gossip key, and these files:\n\n${Files.map((path) => `  ${path}\n`).join('')}\n${cursorsText(cursors)}`,
     );
   }
   await io.printError(encrypt ? encryptedNote : plainWarning);

@@ -4,6 +4,7 @@
  *
  *     backup.json      the format, the server that wrote the backup, the CA, the gossip keys and the addresses of the members
  *     snapshot.snap    the same file that `rollcall snapshot save` writes
+ *     events.jsonl.gz  the event log up to the snapshot
  *     files/PATH       the server's configuration, the files that it refers to, and its subscribers, each under its absolute path
  *
  * The checksum of gzip covers all of it. It detects damage, but not a deliberate change.
@@ -20,12 +21,16 @@ import { tryParseJson } from '../../parse/try-parse-json.ts';
 import { earlyFormatAdvice } from '../../version.ts';
 
 /** Version of the backup file. Increase it when an older rollcall would misread a newer file. */
-export const backupFormat = 4;
-/** Limit for a decompressed backup, which is held in memory: a snapshot of 1 GiB, and the files. */
+export const backupFormat = 5;
+/** The format of a backup without events. A cluster below `eventsLevel` gets it, so that the previous release can restore it. */
+const formatWithoutEvents = 4;
+export const eventsLevel = 8;
+/** Limit for a decompressed backup, which is held in memory: a snapshot of 1 GiB, the events and the files. */
 const backupBytesMax = 1.25 * 1024 ** 3;
 
 const manifestName = 'backup.json';
 const snapshotName = 'snapshot.snap';
+const eventsName = 'events.jsonl.gz';
 const filesFolder = 'files';
 
 /**
@@ -46,7 +51,7 @@ export type Requirement = z.infer<typeof requirement>;
 
 /** The content of `backup.json`. */
 export const backupManifest = z.object({
-  format: z.literal(backupFormat),
+  format: z.literal([formatWithoutEvents, backupFormat]),
   /** The version of rollcall that wrote the backup. For information only. */
   version: z.string(),
   createdWallMs: z.number(),
@@ -89,21 +94,23 @@ export interface SavedFile {
 export interface Backup extends Omit<z.infer<typeof backupManifest>, 'format'> {
   /** An archive in the format of `snapshot-archive.ts`. */
   readonly snapshot: Uint8Array;
+  readonly events?: Uint8Array | undefined;
   /** Each folder comes before its content. */
   readonly files: readonly SavedFile[];
 }
 
 /** Returns the bytes of a backup file. */
-export async function packBackup({ snapshot, files, ...manifest }: Backup): Promise<Buffer> {
+export async function packBackup({ snapshot, events, files, ...manifest }: Backup): Promise<Buffer> {
   const mtime = new Date(manifest.createdWallMs);
   const secret = (name: string, body: Uint8Array) => ({
     header: { name, size: body.length, mode: 0o600, mtime },
     body,
   });
-  const text = `${JSON.stringify({ format: backupFormat, ...manifest }, null, 2)}\n`;
+  const text = `${JSON.stringify({ format: events ? backupFormat : formatWithoutEvents, ...manifest }, null, 2)}\n`;
   const tar = await packTar([
     secret(manifestName, Buffer.from(text)),
     secret(snapshotName, snapshot),
+    ...(events ? [secret(eventsName, events)] : []),
     ...files.map(({ path, content, mode, user: uname, group: gname }) => {
       const header = { name: filesFolder + path, size: content?.length ?? 0, mode, uname, gname, mtime };
       if (content !== null) return { header, body: content };
@@ -123,7 +130,11 @@ export async function unpackBackup(bytes: Uint8Array): Promise<Backup | null> {
   if (first?.header.name === 'meta.json') return null;
   if (first?.header.name !== manifestName || second?.header.name !== snapshotName) throw notBackup();
   const json = tryParseJson(first.data ?? new Uint8Array(0));
-  if (isRecord(json) && typeof json.format === 'number' && json.format !== backupFormat) {
+  if (
+    isRecord(json) &&
+    typeof json.format === 'number' &&
+    ![formatWithoutEvents, backupFormat].includes(json.format)
+  ) {
     const advice =
       json.format > backupFormat ? `install rollcall ${String(json.version)} or newer` : earlyFormatAdvice;
     const text = `the backup has format ${json.format}, and this program knows format ${backupFormat}: ${advice}`;
@@ -131,6 +142,7 @@ export async function unpackBackup(bytes: Uint8Array): Promise<Backup | null> {
   }
   const { data: manifest, error } = backupManifest.safeParse(json);
   if (error !== undefined) throw damaged(`${manifestName}: ${z.prettifyError(error)}`);
+  const events = rest[0]?.header.name === eventsName && { events: rest.shift()!.data ?? new Uint8Array(0) };
   const files = rest.map(({ header, data = new Uint8Array(0) }): SavedFile => {
     const path = header.name.slice(filesFolder.length).replace(/\/$/, '');
     if (!header.name.startsWith(`${filesFolder}/`) || !absolutePath.safeParse(path).success)
@@ -141,7 +153,7 @@ export async function unpackBackup(bytes: Uint8Array): Promise<Backup | null> {
     return { path, content: header.type === 'directory' ? null : data, mode: mode & 0o777, user, group };
   });
   const { format: _, ...fields } = manifest;
-  return { ...fields, snapshot: second.data ?? new Uint8Array(0), files };
+  return { ...fields, snapshot: second.data ?? new Uint8Array(0), ...events, files };
 }
 
 async function entriesOf(bytes: Uint8Array) {

@@ -7,15 +7,18 @@
  * tokens come, and the event offsets continue after a large jump. As in `recover-quorum.ts`, the cluster gets
  * a new id, which keeps the old servers out.
  */
+
 import { ExpectedError } from '../../../proto/errors.ts';
 import { makeUuid } from '../../../proto/parse/uuid.ts';
 import { anyClusterId } from '../../../proto/rpc/handshake/handshake.ts';
 import type { ClusterIdentity } from '../../../proto/rpc/rpc.ts';
 import type { Disk, Random } from '../../../proto/runtime/host.ts';
 import type { SnapshotHeader } from '../../../proto/runtime/store/snapshot-file.ts';
+import type { HealthEvent } from '../../../proto/schema/event.ts';
 import type { EnrollingHost } from '../../../proto/schema/rpc/enrollment.ts';
 import { commandLevels } from '../../../proto/version.ts';
 import { makeAccessorIds } from '../../authority.ts';
+import { EventLog, type LogPosition } from '../../events/event-log.ts';
 import type { ServerFolder } from '../../host.ts';
 import { putToken, removeToken } from '../../state/fsm/acl/state.ts';
 import { Change } from '../../state/fsm/change.ts';
@@ -23,7 +26,7 @@ import { type CommandBody, encodeCommand } from '../../state/fsm/command.ts';
 import { putEnrolledNode } from '../../state/fsm/enrollment/state.ts';
 import { clientIndex } from '../../state/fsm/events/skipped-indexes.ts';
 import { Fsm } from '../../state/fsm/fsm.ts';
-import { afterLostHistory } from '../../state/fsm/offset-gaps.ts';
+import { afterLostHistory, type Gap, gapAt } from '../../state/fsm/offset-gaps.ts';
 import { captureState, encodeState } from '../../state/fsm/snapshot.ts';
 import { emptyState, type State } from '../../state/fsm/state.ts';
 import { upgradeState } from '../../state/upgrade/steps.ts';
@@ -49,8 +52,10 @@ export interface NewServer {
 /** Key in `meta.json` that is true from the first change of a restore until its last. */
 export const restoringKey = 'restoring';
 
+const eventsPerFlush = 10_000;
+
 const gapReason =
-  'the servers were restored from a backup, which has no events and lacks the latest changes: read the catalog again';
+  'the servers were restored from a backup, which lacks the latest events and changes: read the catalog again';
 
 /**
  * Returns the names of the servers in a snapshot, including those that have enrolled but were not added to
@@ -80,6 +85,7 @@ export async function restoreCluster(
   { folder, disk, random }: { folder: ServerFolder; disk: Disk; random: Random },
   saved: SavedCluster,
   server: NewServer,
+  savedEvents: AsyncIterable<HealthEvent> | Iterable<HealthEvent> = [],
 ): Promise<void> {
   const { nodeId } = folder.meta;
   const identity: ClusterIdentity = {
@@ -91,7 +97,8 @@ export async function restoreCluster(
     formerly: [saved.header.clusterId, anyClusterId],
     restoredWallMs: server.wallMs,
   };
-  const view = captureState(restoredState(identity, saved.state, server, random));
+  const earlier = await restoreEvents(disk, folder.part('events'), saved.state.events, savedEvents);
+  const view = captureState(restoredState(identity, saved.state, earlier, server, random));
   const { index, term, events } = view;
   const meta = { index, term, membership: firstMembership(identity), membershipIndex: index };
   const ids = { nodeId, clusterId: identity.clusterId };
@@ -111,8 +118,51 @@ export async function restoreCluster(
   await folder.update({ clusterId: identity.clusterId, clusterIdentity: identity });
 }
 
+/** Replaces the files of the event log with `events`, which are those of `saved`, and returns where they end. */
+async function restoreEvents(
+  disk: Disk,
+  folder: string,
+  saved: LogPosition,
+  events: AsyncIterable<HealthEvent> | Iterable<HealthEvent>,
+): Promise<LogPosition> {
+  await disk.makeFolder(folder);
+  // An interrupted restore may have left some.
+  for (const name of await disk.list(folder)) await disk.remove(`${folder}/${name}`);
+  const position = { logId: saved.logId, first: 1, last: 0, gaps: [] as Gap[] };
+  let log: EventLog | undefined;
+  for await (const event of events) {
+    if (log === undefined) {
+      Object.assign(position, { first: event.Offset, last: event.Offset - 1 });
+      log = await EventLog.open(disk, folder, position);
+    }
+    if (event.Offset > position.last + 1) {
+      const from = position.last + 1;
+      const gap = {
+        reason: 'the backup lacks these events',
+        ...gapAt(saved.gaps, from),
+        from,
+        to: event.Offset - 1,
+      };
+      position.gaps = [...position.gaps, gap];
+      log.skip(gap);
+    }
+    log.append([event]);
+    position.last = event.Offset;
+    if (event.Offset % eventsPerFlush === 0) await log.flushed();
+  }
+  await log?.flushed();
+  await log?.close();
+  return position;
+}
+
 /** Merges the snapshot into an empty state, retires the lost servers and enrolls the new one. */
-function restoredState(identity: ClusterIdentity, saved: State, server: NewServer, random: Random): State {
+function restoredState(
+  identity: ClusterIdentity,
+  saved: State,
+  earlier: LogPosition,
+  server: NewServer,
+  random: Random,
+): State {
   const { host, datacenter, wallMs } = server;
   upgradeState(saved, commandLevels.supported);
   const fsm = new Fsm({ logId: identity.logId, membership: firstMembership(identity) });
@@ -151,10 +201,18 @@ function restoredState(identity: ClusterIdentity, saved: State, server: NewServe
   const row = { ...host, accessorIds: makeAccessorIds(random), joinTokenId: '', isReplaceable: false };
   putEnrolledNode(new Change(state, state.index, wallMs), row, datacenter);
   state.revokedNames.delete(host.node);
-  // The new server has no events, so all offsets up to here are one gap. Every subscriber is told of that
-  // gap, wherever it continues.
-  const gap = { from: 1, to: state.events.last, reason: gapReason, time: new Date(wallMs).toISOString() };
-  Object.assign(state.events, { first: 1, gaps: [gap], hours: [] });
+  // Every subscriber is told of this gap, wherever it continues.
+  const gap = {
+    from: earlier.last + 1,
+    to: state.events.last,
+    reason: gapReason,
+    time: new Date(wallMs).toISOString(),
+  };
+  Object.assign(state.events, {
+    first: earlier.first,
+    gaps: [...earlier.gaps, gap],
+    hours: earlier.last === 0 ? [] : saved.events.hours,
+  });
   state.lostHistory = { offset: gap.to, clusterMs: state.clusterMs };
   return state;
 }

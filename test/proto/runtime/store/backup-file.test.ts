@@ -5,7 +5,7 @@ import { unpackBackup } from '../../../../proto/runtime/store/backup-file.ts';
 
 test.each([
   [1, /format 1.*`rollcall export.*`rollcall kv export/],
-  [5, /format 5.*install rollcall 9.0.0/],
+  [6, /format 6.*install rollcall 9.0.0/],
 ])('a backup of format %i is refused with advice', async (format, advice) => {
   const body = Buffer.from(JSON.stringify({ format, version: '9.0.0' }));
   const tar = await packTar(
