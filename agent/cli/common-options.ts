@@ -10,7 +10,7 @@ import { defaultHttpAddress } from './enrollment/own-address.ts';
 import { Api, baseUrl } from './http-api.ts';
 import { Exit, exitUsage, type Io } from './terminal.ts';
 
-export type Format = 'table' | 'json';
+export type Format = 'table' | 'json' | 'markdown';
 
 export interface SharedOptions extends AgentOptions {
   readonly format: Format;
@@ -32,10 +32,10 @@ export interface CommandModule {
   command(io: Io): Command;
 }
 
-/** Adds the option `--format table|json`. */
-export function withFormat(command: Command): Command {
+/** Adds the option `--format`, with `table`, `json` and the `more` of this command. */
+export function withFormat(command: Command, ...more: Format[]): Command {
   return command.addOption(
-    new Option('--format <form>', 'output format').choices(['table', 'json']).default('table'),
+    new Option('--format <form>', 'output format').choices(['table', 'json', ...more]).default('table'),
   );
 }
 

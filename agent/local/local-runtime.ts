@@ -28,6 +28,7 @@ import { PersistedValues } from './persisted-values.ts';
 import { type ApiRegistrations, Registrations } from './registrations.ts';
 import { JournalReplay, reconcileCheckStates } from './restore-state.ts';
 import { readValues, writeValues } from './value-file.ts';
+import { ValueSaver } from './value-saver.ts';
 
 /**
  * How often the check states are saved. A crash loses the success and failure counts since the last save. It
@@ -92,6 +93,7 @@ export class LocalRuntime {
   readonly state: LocalState;
   readonly services: LocalServices;
   readonly works: MaintCommands;
+  readonly valueSaver: ValueSaver;
   readonly #ports: LocalRuntimePorts;
   readonly #clock: Clock;
   readonly #rows: StoredValue<PersistedRows>;
@@ -121,6 +123,11 @@ export class LocalRuntime {
     this.#clock = clock;
     this.#rows = rows;
     this.#logger = logger;
+    this.valueSaver = new ValueSaver(clock, async (failed) => {
+      const series = this.services.values.save(failed);
+      if (series.length > 0) await writeValues(ports, series);
+      return series.length;
+    });
     this.#refused = store.value('refused-records');
     this.#states = store.value<readonly SavedCheck[]>('checks');
     const savedBootId = rows.read()?.bootId;
@@ -212,6 +219,9 @@ export class LocalRuntime {
 
   record(draft: JournalDraft): void {
     this.journal.append(draft);
+    if (draft.kind === 'check.status') this.valueSaver.note(draft.check, draft.status);
+    if (draft.kind === 'check.put') this.valueSaver.note(draft.check.id, draft.check.status);
+    if (draft.kind === 'check.remove') this.valueSaver.note(draft.check, 'passing');
   }
 
   /**
@@ -278,7 +288,7 @@ export class LocalRuntime {
     await this.services.stop();
     this.#extraSave?.cancel();
     this.#save();
-    await this.journal.close();
+    await Promise.all([this.journal.close(), this.valueSaver.stop()]);
     await Promise.all([
       this.store.close(),
       writeValues(this.#ports, this.#keepsResults ? this.services.values.save() : []),

@@ -1,6 +1,6 @@
 /**
  * The file that carries the measured values over a restart of the agent: a CRC-32, and then the series in
- * MessagePack. It is written only when the agent stops, so an idle agent writes nothing.
+ * MessagePack. It is written when the agent stops, and when `value-saver.ts` says so.
  */
 import { crc32 } from 'node:zlib';
 import { decode, encode } from '../../proto/encoding/codec.ts';

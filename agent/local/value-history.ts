@@ -1,6 +1,6 @@
 /**
  * Keeps one day of measurements of this agent's checks, for charts: the duration of each run, and the metrics
- * in its output. The history is in memory, and `value-file.ts` carries it over an orderly restart. One series
+ * in its output. The history is in memory, and `value-file.ts` carries it over a restart. One series
  * takes 4.2 KB.
  */
 
@@ -84,10 +84,11 @@ export class ValueHistory {
     }
   }
 
-  /** Returns all series, the least recently measured first. */
-  save(): SavedSeries[] {
+  /** Returns the series, the least recently measured first. Those of targets can be limited to `targets`. */
+  save(targets?: ReadonlyMap<string, unknown>): SavedSeries[] {
     return (['host', 'targets'] as const).flatMap((owner) =>
       [...this.#values[owner].values()]
+        .filter(({ check }) => owner === 'host' || (targets?.has(check) ?? true))
         .reverse()
         .map((value) => ({ ...value, owner, rings: value.rings.map((ring) => ring.save()) })),
     );

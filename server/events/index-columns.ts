@@ -3,6 +3,8 @@
  * distinct name is stored only once.
  */
 import type { HealthEvent, ProblemEvidence } from '../../proto/schema/event.ts';
+import { observedAt } from '../../proto/schema/event-time.ts';
+import { ServiceHosts } from './service-hosts.ts';
 
 type Subject = Pick<HealthEvent, 'Service' | 'ServiceName' | 'Check'>;
 type Change = Pick<HealthEvent, 'Kind' | 'From' | 'To'> & {
@@ -16,6 +18,13 @@ export interface IndexedEvent extends Subject, Change, Pick<HealthEvent, 'Offset
    * because events can be delivered late.
    */
   readonly atWallMs: number;
+}
+
+/** Events that all happened in one range of time, with the highest offset first. */
+export interface EventGroup {
+  readonly fromWallMs: number;
+  readonly toWallMs: number;
+  readonly events: Iterable<IndexedEvent>;
 }
 
 const blockEvents = 4_096;
@@ -32,6 +41,9 @@ class Block {
   readonly timesWallMs = new Float64Array(blockEvents);
   /** The latest `Time` of the events, in Unix milliseconds. */
   writtenWallMsMax = -Infinity;
+  /** The range of `timesWallMs`. */
+  observedWallMsMin = Infinity;
+  observedWallMsMax = -Infinity;
 }
 
 /** Assigns a numeric id, starting at 1, to each value that many events share. */
@@ -84,6 +96,7 @@ export class IndexColumns {
   readonly #nodes = new Dictionary<string>();
   readonly #subjects = new Dictionary<Subject>();
   readonly #changes = new Dictionary<Change>();
+  readonly hosts = new ServiceHosts();
   #first: number;
   /** Offset of the newest event with `isLarger`, or 0. */
   lastLargerOffset = 0;
@@ -104,7 +117,7 @@ export class IndexColumns {
 
   /** Adds an event. Events must be added in the order of their offsets. */
   add(event: HealthEvent): void {
-    const { Offset, Node, Service, ServiceName, Check, Kind, From, To, ObservedAt, Time } = event;
+    const { Offset, Node, Service, ServiceName, Check, Kind, From, To, Time } = event;
     const evidence = Kind.startsWith('alert.') ? (event.Evidence as ProblemEvidence | null) : null;
     const isLarger = (evidence?.Affects ?? evidence?.Services) !== undefined;
     if (isLarger) this.lastLargerOffset = Offset;
@@ -122,7 +135,11 @@ export class IndexColumns {
       { Kind, From, To, isLarger },
       Offset,
     );
-    block.timesWallMs[at] = Date.parse(ObservedAt || Time);
+    const atWallMs = Date.parse(observedAt(event));
+    block.timesWallMs[at] = atWallMs;
+    block.observedWallMsMin = Math.min(block.observedWallMsMin, atWallMs);
+    block.observedWallMsMax = Math.max(block.observedWallMsMax, atWallMs);
+    this.hosts.add(event);
     block.writtenWallMsMax = Math.max(block.writtenWallMsMax, Date.parse(Time));
   }
 
@@ -150,6 +167,24 @@ export class IndexColumns {
     }
     if (this.#blocks.size === countBefore) return;
     for (const names of [this.#nodes, this.#subjects, this.#changes]) names.dropBefore(this.#first);
+    this.hosts.trim(this.#first, (node) => this.#nodes.lastOffset(node) > 0);
+  }
+
+  /** Returns when the event at `offset` happened, or undefined if the index does not have it. */
+  timeOf(offset: number): number | undefined {
+    const block = this.#blocks.get(Math.floor(offset / blockEvents));
+    return block?.nodes[offset % blockEvents] ? block.timesWallMs[offset % blockEvents] : undefined;
+  }
+
+  /** Returns the blocks with events after the offset `after`, each with the times at which those happened. */
+  blocksAfter(after: number): EventGroup[] {
+    return [...this.#blocks]
+      .filter(([number]) => (number + 1) * blockEvents > after)
+      .map(([number, block]) => ({
+        fromWallMs: block.observedWallMsMin,
+        toWallMs: block.observedWallMsMax,
+        events: this.#inBlock(number, block, Infinity),
+      }));
   }
 
   /** Returns the kind of an indexed event. */
@@ -177,13 +212,17 @@ export class IndexColumns {
    * during the iteration.
    */
   *upTo(last: number): Generator<IndexedEvent> {
-    for (const [number, block] of [...this.#blocks].reverse()) {
-      const start = number * blockEvents;
-      for (let offset = Math.min(last, start + blockEvents - 1); offset >= start; offset--) {
-        if (offset < this.#first) return;
-        if (block.nodes[offset - start] !== 0) yield this.#event(block, offset);
-      }
-    }
+    for (const [number, block] of [...this.#blocks].reverse()) yield* this.#inBlock(number, block, last);
+  }
+
+  *#inBlock(number: number, block: Block, last: number): Generator<IndexedEvent> {
+    const start = number * blockEvents;
+    for (
+      let offset = Math.min(last, start + blockEvents - 1);
+      offset >= Math.max(start, this.#first);
+      offset--
+    )
+      if (block.nodes[offset - start] !== 0) yield this.#event(block, offset);
   }
 
   #event(block: Block, Offset: number): IndexedEvent {

@@ -10,22 +10,20 @@ import { eventView } from '../../proto/filter/event-view.ts';
 import { compileSearch } from '../../proto/filter/word-search.ts';
 import type { EventSearch, FoundEvents } from '../../proto/rpc/rpc.ts';
 import type { Clock } from '../../proto/runtime/host.ts';
-import { runPromptly, runSliced, type Work } from '../../proto/runtime/slices/scheduler.ts';
+import { runPromptly, runSliced } from '../../proto/runtime/slices/scheduler.ts';
+import { affectsDiscovery } from '../../proto/schema/check-labels.ts';
 import type { HealthEvent } from '../../proto/schema/event.ts';
+import { plainSentence } from '../../proto/wording/event-sentence.ts';
 import { editedName } from '../../proto/wording/node-title.ts';
 import { shownCheckName } from '../../proto/wording/plain-words.ts';
 import type { Catalog } from '../state/catalog/catalog.ts';
 import type { State } from '../state/fsm/state.ts';
+import { findCandidates } from './candidates.ts';
 import { catalogLookups } from './catalog-lookups.ts';
 import type { EventIndex } from './event-index.ts';
-import type { IndexColumns } from './index-columns.ts';
+import type { IndexColumns, IndexedEvent } from './index-columns.ts';
 
-/**
- * `examinedMax` is the maximum number of events that one search examines, and `readsMax` is the maximum
- * number of reads that it makes. A search with a filter expression or search text must read the full events,
- * because the index contains no outputs.
- */
-const examinedMax = 10_000;
+/** Maximum number of reads that one search makes. */
 const readsMax = 1_000;
 /**
  * Maximum computing time of one search, which a slow regular expression can reach. The response then tells
@@ -36,7 +34,6 @@ const computingMsMax = 1_000;
  * Number of nearby offsets that are fetched in one read, since a disk read scans that many records anyway.
  */
 const readEvents = 64;
-const eventsPerStep = 1_024;
 
 export interface SearchPorts {
   readonly index: EventIndex;
@@ -53,16 +50,29 @@ export async function searchEvents(
   search: EventSearch,
   access: Access,
 ): Promise<Omit<FoundEvents, 'logId' | 'gaps'>> {
-  const { filter, text, limit, sinceWallMs } = search;
+  const { filter, text, limit, sinceWallMs, timeline } = search;
   const view = eventView(filter, compileEventFilter(filter, ...catalogLookups(state)));
   const hasWords = compileSearch(text);
   await index.catchUp();
   const { columns, last: offset } = index;
-  const countMax = filter.expression === '' && text === '' && sinceWallMs === undefined ? limit : examinedMax;
-  const bounded = { ...search, before: Math.min(search.before ?? offset + 1, offset + 1) };
+  const isExact = filter.expression === '' && text === '' && (timeline || sinceWallMs === undefined);
+  const servicesOf = (event: HostEvent) =>
+    timeline
+      ? affectedServices(state().catalog, columns, event).filter((name) =>
+          access.allows('service:read', name),
+        )
+      : [];
+  // To a filter, the event of a host looks like one of the service that it asks for.
+  const forFilter = <Event extends HostEvent>(event: Event): Event => {
+    const ServiceName =
+      filter.services.length > 0 && servicesOf(event).find((name) => filter.services.includes(name));
+    return ServiceName ? { ...event, ServiceName } : event;
+  };
+  const matches = compileNameFilter(filter, ...catalogLookups(state));
+  const isMatch = (event: IndexedEvent) => matches(forFilter(event)) && canReadEvent(access, event);
   const { offsets, isComplete } = await runSliced(
     clock,
-    candidates(columns, bounded, state, access, countMax + 1),
+    findCandidates(columns, search, offset, isMatch, isExact ? limit + 1 : Infinity),
     'reads',
   );
   const events: FoundEvents['events'][number][] = [];
@@ -73,28 +83,31 @@ export async function searchEvents(
     examined += 1;
     const event = stored && readableEvent(access, stored);
     if (!event) continue;
-    if (sinceWallMs !== undefined && Date.parse(event.Time) < sinceWallMs) continue;
+    if (!timeline && sinceWallMs !== undefined && Date.parse(event.Time) < sinceWallMs) continue;
     const checkName = checkNameOf(state().catalog, event, access);
     const titles = titlesOf(state().catalog, event, access);
-    const { Node, Service, ServiceName, Check, Output, Kind } = event;
-    const texts = [
-      Node,
-      Service,
-      ServiceName,
-      Check,
-      checkName,
-      Output,
-      Kind,
-      ...Object.values(titles ?? {}),
+    const services = servicesOf(event);
+    const texts = () => [
+      ...[event.Node, event.Service, event.ServiceName, event.Check, event.Output, event.Kind, event.To],
+      ...[checkName, ...services, ...(timeline ? [plainSentence(event, checkName)] : [])],
+      // A sentence has a title in place of a name, and so perhaps with a colon or a full stop.
+      ...Object.values(titles ?? {}).flatMap((title) => [`${title}:`, `${title}.`]),
     ];
     const select = () => {
       const beganMs = clock.nowMs();
-      const selected = hasWords(texts) ? view(event) : null;
+      const filtered = forFilter(event);
+      const selected = text === '' || hasWords(texts()) ? view(filtered) : null;
       usedMs += clock.nowMs() - beganMs;
-      return selected;
+      return selected === filtered ? event : selected;
     };
     const shown = await runPromptly(clock, select, 'reads');
-    if (shown !== null) events.push({ event: shown, checkName, ...(titles && { titles }) });
+    if (shown !== null)
+      events.push({
+        event: shown,
+        checkName,
+        ...(titles && { titles }),
+        ...(services.length > 0 && { services }),
+      });
     if (events.length === limit || usedMs >= computingMsMax) break;
   }
   const before = examined < offsets.length ? offsets[examined - 1]! : 0;
@@ -103,51 +116,34 @@ export async function searchEvents(
   return { events, offset, before, since: isWholeLog ? '' : (oldest?.Time ?? '') };
 }
 
-/**
- * Returns the offsets of the readable events that match the filter apart from its expression, newest first.
- * The index does not know what an alert stands for, so all alerts that stand for something are included.
- */
-function* candidates(
-  columns: IndexColumns,
-  { filter, after, before, sinceWallMs }: EventSearch & { readonly before: number },
-  state: SearchPorts['state'],
-  access: Access,
-  countMax: number,
-): Work<{ offsets: number[]; isComplete: boolean }> {
-  const matches = compileNameFilter(filter, ...catalogLookups(state));
-  const wantsAlerts = filter.kinds.length === 0 || filter.kinds.some((kind) => kind.startsWith('alert.'));
-  const hasLarger = wantsAlerts && columns.lastLargerOffset > Math.max(after, columns.first - 1);
-  const isOfNode = filter.nodes.length === 1 && !hasLarger;
-  const offsets: number[] = [];
-  let [count, matched] = [0, 0];
-  for (const event of isOfNode ? columns.ofNode(filter.nodes[0]!) : columns.upTo(before)) {
-    if (event.Offset <= after) break;
-    if (++count % eventsPerStep === 0) yield;
-    const mayBeRecent = sinceWallMs === undefined || columns.mayBeWrittenSince(event.Offset, sinceWallMs);
-    if (event.Offset >= before || !mayBeRecent) continue;
-    if (matches(event) && canReadEvent(access, event)) matched += 1;
-    else if (!(wantsAlerts && event.isLarger)) continue;
-    if (offsets.push(event.Offset) > examinedMax || matched === countMax)
-      return { offsets, isComplete: false };
-  }
-  return { offsets, isComplete: true };
+type HostEvent = Pick<HealthEvent, 'Offset' | 'Kind' | 'Node' | 'Service' | 'ServiceName' | 'Check'>;
+const hostKinds = /^(?:node\.(?!enrolled|evidence)|maintenance\.(?:started|ended)|check\.changed|note\.)/;
+
+/** Returns the services that the host had, if this event of the host itself concerns them. */
+function affectedServices(catalog: Catalog, { hosts }: IndexColumns, event: HostEvent): string[] {
+  const { Offset, Kind, Node, Service, Check } = event;
+  if (Node === '' || Service !== '' || !hostKinds.test(Kind)) return [];
+  const check = Kind === 'check.changed' && catalog.check(Node, Check);
+  if (check && !affectsDiscovery(check)) return [];
+  const present = catalog.servicesOf(Node).map(({ name }) => name);
+  return hosts.servicesAt(Node, Offset, present);
 }
 
-/**
- * Yields the event of each of these descending offsets, or undefined if it has been trimmed. Ends early after
- * `readsMax` reads.
- */
+/** Yields the event of each offset, or undefined if it has been trimmed. Ends early after `readsMax` reads. */
 async function* readAll(
   index: EventIndex,
   offsets: readonly number[],
 ): AsyncGenerator<HealthEvent | undefined> {
   for (let at = 0, reads = 0; at < offsets.length && reads < readsMax; reads++) {
-    const near = offsets.slice(at, at + readEvents).filter((offset) => offset > offsets[at]! - readEvents);
+    const next = offsets.slice(at, at + readEvents);
+    const far = next.findIndex((offset) => Math.abs(offset - offsets[at]!) >= readEvents);
+    const near = far === -1 ? next : next.slice(0, far);
+    const last = Math.max(...near);
     const stored = new Map<number, { readonly event: HealthEvent }>();
     // Several reads may be needed, because a read stops at a gap and at the first event that is cached in
     // memory.
-    for (let after = near.at(-1)! - 1; after < near[0]!; ) {
-      const page = await index.read(after, { limit: near[0]! - after, bytesMax: 1024 * 1024 });
+    for (let after = Math.min(...near) - 1; after < last; ) {
+      const page = await index.read(after, { limit: last - after, bytesMax: 1024 * 1024 });
       for (const each of page) stored.set(each.offset, each);
       after = page.at(-1)?.offset ?? after + 1;
     }

@@ -4,16 +4,26 @@ import { Command, Option } from 'commander';
 import { messageOf } from '../../../proto/errors.ts';
 import { kindsWithoutProblems, serfHealth } from '../../../proto/schema/constants.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
+import { observedAt } from '../../../proto/schema/event-time.ts';
 import type { LocalRecord } from '../../../proto/schema/local-event.ts';
 import { parseWarnAfter } from '../../../proto/schema/warn-after.ts';
 import { quoted } from '../../../proto/text/shell-word.ts';
 import { storedCheckId } from '../../../proto/wording/plain-words.ts';
 import type { Client, GapRecord, PositionRecord } from '../../api/client/index.ts';
 import { keepInFile } from '../../api/client/received-file.ts';
-import { apiOf, collect, durationMs, type SharedOptions, wholeNumber, withAgent } from '../common-options.ts';
+import {
+  apiOf,
+  collect,
+  durationMs,
+  type SharedOptions,
+  wholeNumber,
+  withConnection,
+  withFormat,
+} from '../common-options.ts';
 import {
   makeClient,
   makeFollowingClient,
+  type Period,
   readLocal,
   readLogId,
   type SelectionOptions,
@@ -22,7 +32,8 @@ import {
   withExitErrors,
 } from '../events/event-client.ts';
 import { EventCommand } from '../events/exec-retry.ts';
-import { isInPeriod, offsetBefore, type Period, periodWarning, pointInTime } from '../events/period.ts';
+import { isInPeriod, offsetBefore, periodWarning, pointInTime } from '../events/period.ts';
+import { readTimeline } from '../events/timeline.ts';
 import type { Api } from '../http-api.ts';
 import {
   anyEquals,
@@ -60,7 +71,7 @@ const lastDefault = 20;
 const execTimeoutMs = 60_000;
 
 export function command(io: Io): Command {
-  return withAgent(new Command())
+  return withConnection(withFormat(new Command(), 'markdown'))
     .argument('[name]', 'only events of this node, service, check or NODE/CHECK')
     .option('-f, --follow', 'print new events until stopped')
     .addOption(
@@ -95,7 +106,11 @@ export function command(io: Io): Command {
       '--log <id>',
       'with --after: the event log of that offset; a new log is read from its start, after a gap',
     )
-    .option('--since <time>', 'start: a duration such as 1h or 7d, a day or a time', pointInTime)
+    .option(
+      '--since <time>',
+      'what happened since a day, a time, or a duration such as 1h or 7d',
+      pointInTime,
+    )
     .addOption(
       new Option('--until <time>', 'end, in the same form').argParser(pointInTime).conflicts('follow'),
     )
@@ -156,6 +171,7 @@ async function showEvents(name: string | undefined, given: Options, io: Io): Pro
   const warning = await periodWarning(api, options);
   if (warning !== '') await io.printError(`rollcall: ${warning}\n`);
   await warnOfItems(api, options, io);
+  if (isTimeline(options)) return printTimeline(api, options, signal, io);
   const client = follow ? makeFollowingClient(api, io) : makeClient(api);
   // Open problems and the results of a search arrive before `client` knows the event log.
   const logAtStart = command === null || options.local ? '' : await readLogId(api);
@@ -164,7 +180,13 @@ async function showEvents(name: string | undefined, given: Options, io: Io): Pro
     ? fromGossip(api, client, options, signal)
     : fromLog(api, client, options, signal, io);
   for await (const record of withExitErrors(api, records)) {
-    if ('Kind' in record && hasPeriod(options) && !isInPeriod(record.Time, options)) continue;
+    // A subscriber must get every new event, however late it is.
+    if (
+      'Kind' in record &&
+      hasPeriod(options) &&
+      !isInPeriod(follow ? record.Time : observedAt(record), options)
+    )
+      continue;
     isEmpty = false;
     await print(record, options, io);
     // If the `--exec` command was interrupted, leave the loop. The event then stays unacknowledged, so a
@@ -176,6 +198,35 @@ async function showEvents(name: string | undefined, given: Options, io: Io): Pro
   if (isEmpty && !follow) await explainNoEvents(api, options, io);
   if (signal.aborted && !follow) throw new Exit(exitFailed, 'stopped before the end');
   if (command !== null && command.skipped > 0) throw new Exit(exitFailed);
+}
+
+/** What follows offsets or runs a program keeps the order of the log. */
+function isTimeline(options: Options): boolean {
+  const { follow, local, open, after, exec, format, service } = options;
+  if (follow || local || open || after !== undefined || exec !== undefined) {
+    if (format !== 'markdown') return false;
+    throw new Exit(
+      exitUsage,
+      '--format markdown cannot be used with --follow, --local, --open, --after or --exec',
+    );
+  }
+  return hasPeriod(options) || format === 'markdown' || (format === 'table' && service !== undefined);
+}
+
+async function printTimeline(api: Api, options: Options, signal: AbortSignal, io: Io): Promise<void> {
+  const { format, since, last = since === undefined ? lastDefault : undefined } = options;
+  const markdown = format === 'markdown' ? await import('../output/event-table.ts') : null;
+  const layout = { display: io.display, isLive: false };
+  const lineOf = (record: HealthEvent | GapRecord) =>
+    format === 'json' ? JSON.stringify(record) : (markdown?.tableRow(record) ?? formatRecord(record, layout));
+  let isEmpty = true;
+  for await (const records of readTimeline(api, options, last, signal)) {
+    if (records.length === 0) continue;
+    await io.print(`${(isEmpty && markdown?.tableHead) || ''}${records.map(lineOf).join('\n')}\n`);
+    isEmpty = false;
+  }
+  if (signal.aborted) throw new Exit(exitFailed, 'stopped before the end');
+  if (isEmpty) await explainNoEvents(api, options, io);
 }
 
 function hasPeriod({ since, until }: Period): boolean {

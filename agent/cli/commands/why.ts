@@ -6,8 +6,10 @@
 import { Command } from 'commander';
 import { builtInChecks, isLivenessCheckId } from '../../../proto/schema/built-in-checks.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
+import { observedAt } from '../../../proto/schema/event-time.ts';
 import type { LocalEvent } from '../../../proto/schema/local-event.ts';
 import { quoted } from '../../../proto/text/shell-word.ts';
+import { durationText } from '../../../proto/time/duration.ts';
 import { outputText } from '../../../proto/wording/check-output.ts';
 import { isFailureEvidence } from '../../../proto/wording/failure-sentence.ts';
 import type { ApiCheck } from '../../api/http/consul/row-schemas.ts';
@@ -167,15 +169,20 @@ async function printFromLog(
     Kind === 'session.ended' ? Ref === failed.Offset : Offset > failed.Offset && Kind !== 'node.evidence',
   );
   if (options.format === 'json') return printJson(io, [...evidence, ...since, ...(warning ? [warning] : [])]);
-  await io.print(
-    `${stripControlChars(node)} was declared failed at ${whenOf(failed, io)} (event ${failed.Offset}).\n`,
-  );
+  const returned = failed.Cause === 'late' ? since.find(({ To }) => To === 'alive') : undefined;
+  const what = returned ? goneText(failed, returned) : `was declared failed at ${whenOf(failed, io)}`;
+  await io.print(`${stripControlChars(node)} ${what} (event ${failed.Offset}).\n`);
   for (const event of evidence.filter(hasEvidence))
     await io.print(formatEvidence(event.Evidence, io.display));
   // The output of a site's failure names its hosts.
   if (failed.Cause === 'leave' || (isFailureEvidence(failed.Evidence) && failed.Evidence.Site === node))
     await io.print(`  ${stripControlChars((evidence.at(-1) ?? failed).Output)}\n`);
-  else if (!evidence.some(hasEvidence)) await io.print('  The event log has no evidence for it.\n');
+  else if (!evidence.some(hasEvidence))
+    await io.print(
+      returned
+        ? '  The servers had no leader then, and logged this afterwards.\n'
+        : '  The event log has no evidence for it.\n',
+    );
   await printSince(since, io);
 }
 
@@ -223,8 +230,14 @@ async function printSince(events: readonly (HealthEvent | LocalEvent)[], io: Io)
  * Returns the full time of the event, so that it can be compared with the times in the evidence. On a
  * terminal, the age follows.
  */
-function whenOf({ Time }: HealthEvent | LocalEvent, { display }: Io): string {
-  return isTerminal(display) ? `${Time}, ${ago(Time)}` : Time;
+function whenOf(event: HealthEvent | LocalEvent, { display }: Io): string {
+  const time = observedAt(event);
+  return isTerminal(display) ? `${time}, ${ago(time)}` : time;
+}
+
+function goneText(failed: HealthEvent, returned: HealthEvent): string {
+  const [from, to] = [observedAt(failed), observedAt(returned)];
+  return `was gone from ${from} to ${to}, for ${durationText(Date.parse(to) - Date.parse(from))}`;
 }
 
 function noFailure(node: string, where: string): Exit {

@@ -88,17 +88,31 @@ export async function* withExitErrors<Item>({ base }: Api, items: AsyncIterable<
 }
 
 /**
- * Searches the whole event log, from the newest event back. Each answer has at most `limit` events, and may
+ * Searches the whole event log, by default from the newest event back. Each answer has at most `limit` events, and may
  * have none.
  */
 export async function* searchLog(
   api: Api,
   { kind, node, site, service, check, status, tag, label, filter }: SelectionOptions,
   limit: number,
-  { before = 0, sinceWallMs }: { before?: number; sinceWallMs?: number | undefined } = {},
+  { before = 0, since, until, timeline }: Period & { before?: number; timeline?: 'newest' | 'oldest' } = {},
 ): AsyncGenerator<ApiFoundEvents> {
-  const since = sinceWallMs === undefined ? undefined : new Date(Math.max(0, sinceWallMs)).toISOString();
-  const query = { kind, node, site, service, check, status, tag, label, filter, since, limit: String(limit) };
+  const timeOf = (wallMs?: number) =>
+    wallMs === undefined ? undefined : new Date(Math.max(0, wallMs)).toISOString();
+  const period = { since: timeOf(since), until: timeOf(until), timeline };
+  const query = {
+    kind,
+    node,
+    site,
+    service,
+    check,
+    status,
+    tag,
+    label,
+    filter,
+    ...period,
+    limit: String(limit),
+  };
   do {
     const found = await api.json('/v1/events/search', { ...query, before: String(before) });
     yield found;
@@ -114,6 +128,12 @@ export function readLocal(
 ): Promise<readonly LocalEvent[]> {
   const query = { kind, node, service, check, status, filter, limit: String(last) };
   return api.json('/v1/events/local', query);
+}
+
+/** The start and the end in Unix milliseconds. The start belongs to the period, and the end does not. */
+export interface Period {
+  readonly since?: number;
+  readonly until?: number;
 }
 
 /** Options that select events. They have the names of the HTTP API's parameters. */

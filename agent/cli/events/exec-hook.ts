@@ -1,20 +1,16 @@
-/** Runs the command of `--exec` for one event, with the event as JSON on standard input. */
-
-import { closeSync } from 'node:fs';
-import { createInputPipe } from '../../../checks/host/process/real-pipe.ts';
-import { startProcess } from '../../../checks/host/process/start-process.ts';
-import { messageOf } from '../../../proto/errors.ts';
-import { lazyImport } from '../../../proto/runtime/lazy-import.ts';
-import type { HealthEvent } from '../../../proto/schema/event.ts';
-import type { LocalEvent } from '../../../proto/schema/local-event.ts';
-import { escapeControlChars } from '../../../proto/text/control-chars.ts';
-import { parentShellArgs } from '../parent-shell.ts';
-
 /**
- * Loaded on demand, because only `--exec` needs execa. Loading can fail if the process has no free file
- * descriptors.
+ * Runs a program for one event after the other, with the event as JSON on standard input. Node.js needs several
+ * times as long as a shell to start a process, so one shell starts the program for all events that follow each
+ * other without a pause. That shell also gives it a real pipe, and knows its exit status after a real-time signal.
  */
-const loadExeca = lazyImport(() => import('execa'));
+
+import { type ChildProcess, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import type { Socket } from 'node:net';
+import { outliveSignals } from '../../../checks/host/process/script-shell.ts';
+import { messageOf } from '../../../proto/errors.ts';
+import { escapeControlChars } from '../../../proto/text/control-chars.ts';
+import { requireProgram } from '../parent-shell.ts';
 
 export type ExecResult =
   | { readonly kind: 'ok' }
@@ -23,58 +19,85 @@ export type ExecResult =
   /** The host had no free file descriptor, process or memory. Does not count as a failed attempt. */
   | { readonly kind: 'not started'; readonly message: string };
 
-/**
- * Runs the command once for an event. The command gets its own process group, so that its children are killed
- * too when it times out or when this process exits. If this process gets SIGKILL, it cannot clean up, and the
- * command keeps running. `log` is the id of the event log, which an event from gossip does not have.
- */
-export async function runEventCommand(
-  command: string,
-  event: HealthEvent | LocalEvent,
-  timeoutMs: number,
-  log = '',
-): Promise<ExecResult> {
-  const offset = 'Offset' in event ? String(event.Offset) : '';
-  const loaded = await Promise.resolve(loadExeca()).catch((error: Error) => error);
-  if (loaded instanceof Error) return notStarted(loaded);
-  const pipe = await createInputPipe();
-  const { child, error } = await startProcess(() =>
-    loaded.execa('/bin/sh', parentShellArgs(['/bin/sh', '-c', command]), {
-      // The types of execa allow only the descriptors up to 9.
-      stdin: (pipe?.descriptor ?? 'pipe') as 'pipe',
-      stdout: 'inherit',
-      stderr: 'inherit',
-      env: { ROLLCALL_OFFSET: offset, ROLLCALL_LOG: log, ROLLCALL_KIND: event.Kind },
-      detached: true,
-      timeout: timeoutMs,
-      killSignal: 'SIGKILL',
-      reject: false,
-    }),
-  );
-  if (pipe !== null) closeSync(pipe.descriptor);
-  // Escape control characters, because the command may print its input to a terminal.
-  (pipe?.stream ?? child?.stdin)?.end(`${escapeControlChars(JSON.stringify(event))}\n`);
-  if (child === null) return notStarted(error);
-  const kill = () => killGroup(child.pid);
-  process.once('exit', kill);
-  const { timedOut, exitCode, signal } = await child;
-  process.off('exit', kill);
-  pipe?.stream.destroy();
-  if (timedOut) {
-    // execa has killed only the shell, so kill the rest of its process group.
-    kill();
-    return failed(`was killed after ${timeoutMs} ms`);
+/** Reads four lines for each event from descriptor 3, and answers with the exit status. */
+const script = `${requireProgram}; ${outliveSignals}; exec 9>&2 2>/dev/null
+export ROLLCALL_OFFSET ROLLCALL_LOG ROLLCALL_KIND
+while { read -r ROLLCALL_OFFSET && read -r ROLLCALL_LOG && read -r ROLLCALL_KIND && read -r rollcall_json; } <&3; do
+  printf '%s\\n' "$rollcall_json" | (exec "$@" 2>&9 9>&- 3>&-); echo $? >&3
+done`;
+const idleMs = 20;
+
+export class EventProgram {
+  readonly #argv: readonly string[];
+  readonly #timeoutMs: number;
+  #shell: ChildProcess | undefined;
+  #idle: NodeJS.Timeout | undefined;
+
+  constructor(argv: readonly string[], timeoutMs: number) {
+    this.#argv = argv;
+    this.#timeoutMs = timeoutMs;
   }
-  if (exitCode === 0) return { kind: 'ok' };
-  return failed(exitCode === undefined ? `was killed by ${signal}` : `exited with code ${exitCode}`);
-}
 
-function notStarted(error: Error): ExecResult {
-  return { kind: 'not started', message: `could not be started: ${messageOf(error)}` };
-}
+  /**
+   * The shell has its own process group, so that the program's children are killed too when it times out or when
+   * this process exits. After SIGKILL for this process, the program keeps running. `log` is the id of the event log.
+   */
+  async run(event: { readonly Kind: string }, log = ''): Promise<ExecResult> {
+    clearTimeout(this.#idle);
+    const shell = this.#shell ?? (await this.#start().catch(messageOf));
+    if (typeof shell === 'string') return { kind: 'not started', message: `could not be started: ${shell}` };
+    const channel = shell.stdio[3] as Socket;
+    const kill = () => killGroup(shell.pid!);
+    let timer: NodeJS.Timeout | undefined;
+    process.once('exit', kill);
+    const message = await new Promise<string>((resolve) => {
+      const onExit = (code: number | null, signal: string | null) =>
+        resolve(
+          timer === undefined
+            ? `was killed after ${this.#timeoutMs} ms`
+            : signal
+              ? `was killed by ${signal}`
+              : `exited with code ${code}`,
+        );
+      shell.once('exit', onExit);
+      channel.once('data', (status: Buffer) => {
+        if (timer === undefined) return;
+        shell.off('exit', onExit);
+        resolve(Number(status) === 0 ? '' : `exited with code ${Number(status)}`);
+      });
+      timer = setTimeout(
+        () => {
+          timer = undefined;
+          kill();
+        },
+        Math.min(this.#timeoutMs, 2 ** 31 - 1),
+      );
+      // Escape control characters, because the program may print its input to a terminal.
+      const json = escapeControlChars(JSON.stringify(event));
+      channel.write(`${'Offset' in event ? event.Offset : ''}\n${log}\n${event.Kind}\n${json}\n`);
+    });
+    clearTimeout(timer);
+    process.off('exit', kill);
+    // The next shell has another process group, so a later timeout spares what this run has left running.
+    this.#idle = setTimeout(() => {
+      this.#shell = undefined;
+      channel.destroy();
+    }, idleMs);
+    return message === '' ? { kind: 'ok' } : { kind: 'failed', message };
+  }
 
-function failed(message: string): ExecResult {
-  return { kind: 'failed', message };
+  async #start(): Promise<ChildProcess> {
+    const shell = spawn('/bin/sh', ['-c', script, 'rollcall', ...this.#argv], {
+      stdio: ['ignore', 'inherit', 'inherit', 'pipe'],
+      detached: true,
+    });
+    await once(shell, 'spawn');
+    shell.stdio[3]!.on('error', () => {});
+    this.#shell = shell.once('exit', () => {
+      if (this.#shell === shell) this.#shell = undefined;
+    });
+    return shell;
+  }
 }
 
 function killGroup(pid: number): void {

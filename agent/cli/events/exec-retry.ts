@@ -7,7 +7,7 @@ import { Backoff } from '../../../proto/runtime/tasks/tasks.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
 import type { LocalEvent } from '../../../proto/schema/local-event.ts';
 import { type Io, stripControlChars } from '../terminal.ts';
-import { type ExecResult, runEventCommand } from './exec-hook.ts';
+import { EventProgram, type ExecResult } from './exec-hook.ts';
 
 /** Time before the first retry. The time doubles with each further retry, up to `retryMsMax`. */
 const retryMsMin = 1_000;
@@ -28,11 +28,13 @@ export interface EventCommandOptions {
 export class EventCommand {
   readonly #options: EventCommandOptions;
   readonly #io: Io;
+  readonly #program: EventProgram;
   #skipped = 0;
 
   constructor(options: EventCommandOptions, io: Io) {
     this.#options = options;
     this.#io = io;
+    this.#program = new EventProgram(['/bin/sh', '-c', options.command], options.timeoutMs);
   }
 
   /** Number of skipped events. */
@@ -46,13 +48,13 @@ export class EventCommand {
    * event log.
    */
   async run(event: HealthEvent | LocalEvent, log = ''): Promise<boolean> {
-    const { command, timeoutMs, attempts, signal, retryMs = retryMsMin } = this.#options;
+    const { attempts, signal, retryMs = retryMsMin } = this.#options;
     const name =
       'Offset' in event ? `event ${event.Offset}` : `${event.Kind} of ${stripControlChars(event.Node)}`;
     let failures = 0;
     const backoff = new Backoff({ firstMs: retryMs, maxMs: retryMsMax });
     while (!signal.aborted) {
-      const result = await runEventCommand(command, event, timeoutMs, log);
+      const result = await this.#program.run(event, log);
       if (result.kind === 'ok') return true;
       if (result.kind === 'failed') failures += 1;
       if (attempts > 0 && failures >= attempts) {

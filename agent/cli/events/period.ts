@@ -1,17 +1,12 @@
 /**
- * `rollcall events --since` and `--until`. The event log is read by offsets, so a time is first turned into
- * an offset.
+ * `rollcall events --since` and `--until`. A stream is read by offsets, so a time is first turned into an
+ * offset.
  */
 import { InvalidArgumentError } from 'commander';
+import { observedAt } from '../../../proto/schema/event-time.ts';
 import { Calendar, localTimezone } from '../../../proto/time/period.ts';
 import type { Api } from '../http-api.ts';
-import { type SelectionOptions, searchLog } from './event-client.ts';
-
-/** The start and the end in Unix milliseconds. The start belongs to the period, and the end does not. */
-export interface Period {
-  readonly since?: number;
-  readonly until?: number;
-}
+import { type Period, type SelectionOptions, searchLog } from './event-client.ts';
 
 const pageEvents = 500;
 
@@ -42,10 +37,10 @@ export async function offsetBefore(
   let before = 0;
   // The servers select by time. The search cannot end at an older event, because the leader's clock can be
   // set back.
-  for await (const { Events, Offset } of searchLog(api, options, pageEvents, { sinceWallMs: since })) {
+  for await (const { Events, Offset } of searchLog(api, options, pageEvents, { since })) {
     before ||= Offset + 1;
     for (const { Event: event } of Events) {
-      if (isInPeriod(event.Time, options)) found += 1;
+      if (isInPeriod(observedAt(event), options)) found += 1;
       if (found > last) return event.Offset;
       before = event.Offset;
     }

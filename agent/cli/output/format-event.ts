@@ -2,8 +2,10 @@
 
 import { eventKinds, isAboutProblem } from '../../../proto/schema/constants.ts';
 import type { HealthEvent, StreamRecord } from '../../../proto/schema/event.ts';
+import { lateMs, observedAt } from '../../../proto/schema/event-time.ts';
 import type { LocalEvent, LocalRecord } from '../../../proto/schema/local-event.ts';
 import { isRewind } from '../../../proto/schema/stream-position.ts';
+import { durationText } from '../../../proto/time/duration.ts';
 import { eventOutputText } from '../../../proto/wording/problem-title.ts';
 import { type Display, isTerminal, plainDisplay, stripControlChars } from '../terminal.ts';
 import { clockTime, timeOrAge } from './age.ts';
@@ -51,7 +53,8 @@ export function formatRecord(record: StreamRecord | LocalRecord, format = plain)
 
 function formatEvent(event: HealthEvent | LocalEvent, { display, isLive }: EventFormat): string {
   const where = [event.Node, event.Service, event.Check].filter((part) => part !== '').join('/');
-  const time = isLive && isTerminal(display) ? clockTime(event.Time) : timeOrAge(event.Time, display);
+  const time =
+    isLive && isTerminal(display) ? clockTime(observedAt(event)) : timeOrAge(observedAt(event), display);
   const facts = [
     ('Offset' in event ? String(event.Offset) : 'local').padStart(6),
     isTerminal(display) ? time.padStart(8) : time,
@@ -62,16 +65,13 @@ function formatEvent(event: HealthEvent | LocalEvent, { display, isLive }: Event
     'Suppressed' in event && event.Suppressed ? `[${event.Suppressed}]` : '',
     'Omitted' in event && event.Omitted > 0 ? `(${event.Omitted} earlier changes omitted)` : '',
   ];
-  const output = stripControlChars(
-    outputOf(event)
-      .trim()
-      .replaceAll(/\s*\n\s*/g, ' ⏎ '),
-  );
+  const output = outputLine(event);
   const lines: string[] = [];
   const add = (part: string, cut: typeof cutEnd) => {
     const last = lines.pop();
     if (last === undefined) lines.push(part);
-    else if (widthOf(`${last}  ${part}`) <= display.columns) lines.push(`${last}  ${part}`);
+    else if (!isTerminal(display) || widthOf(`${last}  ${part}`) <= display.columns)
+      lines.push(`${last}  ${part}`);
     else lines.push(last.trimEnd(), indent + cut(part, display.columns - indent.length));
   };
   for (const fact of facts) if (fact !== '') add(stripControlChars(fact), cutMiddle);
@@ -83,6 +83,13 @@ function formatEvent(event: HealthEvent | LocalEvent, { display, isLive }: Event
   else if (output !== '') add(cutEnd(output, outputCharactersMax), cutEnd);
   const text = lines.join('\n');
   return display.colors ? text.replace(/(?<=→ )\w+/, (status) => paintStatus(status)) : text;
+}
+
+export function outputLine(event: HealthEvent | LocalEvent): string {
+  const lines = outputOf(event)
+    .split('\n')
+    .map((line) => line.trim());
+  return stripControlChars(lines.filter(Boolean).join(' ⏎ '));
 }
 
 /** The event `journal.lost` has no output, and its number is in the evidence. */
@@ -102,9 +109,12 @@ function change({ From, To }: Pick<HealthEvent, 'From' | 'To'>): string {
  * Formats an event's cause and the event that it refers to, in parentheses. The usual cause, a check result,
  * is omitted.
  */
-function cause({ Cause, Ref }: Pick<HealthEvent, 'Cause' | 'Ref'>): string {
+function cause(event: HealthEvent | LocalEvent): string {
+  const { Cause, Ref, Kind, Evidence } = event;
+  const author = Kind === 'note.added' && (Evidence as { By?: string } | null)?.By;
   const words = [
-    Cause === '' || Cause === 'check' ? '' : Cause === 'late' ? 'reported late' : `by ${Cause}`,
+    ['', 'check', 'late'].includes(Cause) ? '' : `by ${author || Cause}`,
+    lateMs(event) === 0 ? '' : `reported ${durationText(lateMs(event))} late`,
     Ref === 0 ? '' : `see event ${Ref}`,
   ].filter((word) => word !== '');
   return words.length === 0 ? '' : `(${words.join(', ')})`;

@@ -1,7 +1,10 @@
 /** Width of text on a terminal, where some characters take two columns and others none. */
 import stringWidth from 'fast-string-width';
 
+const plainText = /^[ -~→⏎…]*$/;
+
 export function widthOf(text: string): number {
+  if (plainText.test(text)) return text.length;
   // `splitAtWidth` needs every character to fit into two columns.
   return stringWidth(text, { tabWidth: 1 });
 }
@@ -29,6 +32,7 @@ export function cutMiddle(text: string, widthMax: number): string {
 }
 
 function start(text: string, widthMax: number): string {
+  if (plainText.test(text.slice(0, widthMax + 1))) return text.slice(0, Math.max(0, widthMax));
   return fitting(charactersOf(text), widthMax).join('');
 }
 

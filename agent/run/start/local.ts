@@ -107,7 +107,10 @@ export async function openLocal(context: AgentContext, servers: () => Servers): 
     policy: hostPolicy(() => current.config),
     outputLimits,
     stored: local.store.value('applied'),
-    onRun: (report) => local.services.values.record(report, 'targets'),
+    onRun: (report) => {
+      local.services.values.record(report, 'targets');
+      local.valueSaver.note(report.definition.id, report.result.status);
+    },
     setFleetChecks: (checks) => local.services.setFleetChecks(checks),
   });
   running.onStop(() => fleet.stop());

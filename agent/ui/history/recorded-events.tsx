@@ -1,10 +1,12 @@
 /** Events from the whole event log, one page at a time. The newest page gets new events as they happen. */
-import { useState } from 'preact/hooks';
+import { useEffect, useRef } from 'preact/hooks';
 import { kindsWithoutProblems } from '../../../proto/schema/constants.ts';
+import { byObservation } from '../../../proto/schema/event-time.ts';
 import type { ApiFoundEvents } from '../../api/http/events/event-routes-schemas.ts';
 import { type Params, requestInTurn, withParams } from '../data/api.ts';
 import { useLive } from '../data/live.ts';
 import { At } from '../parts/since.tsx';
+import { query, setQuery } from '../route.ts';
 import { linesOf } from '../text/event-lines.ts';
 import { EventList } from './event-list.tsx';
 
@@ -19,12 +21,13 @@ export function useEvents(params: Params, limit: number): ApiFoundEvents | undef
   const pathOf = (after?: number) => withParams('/v1/events/search', { ...params, limit, after });
   const read = async (signal: AbortSignal, known: ApiFoundEvents | undefined) => {
     const found = await requestInTurn<ApiFoundEvents>(pathOf(known?.Offset), signal);
-    if (known === undefined || found.Before !== 0) return found;
-    if (found.Log !== known.Log) return requestInTurn<ApiFoundEvents>(pathOf(), signal);
+    if (known === undefined) return found;
+    if (found.Before !== 0 || found.Log !== known.Log) return requestInTurn<ApiFoundEvents>(pathOf(), signal);
     // Keep the known events if the response is not newer. The agent may have connected to a server that is
     // behind.
     if (found.Offset <= known.Offset) return known;
     const all = [...found.Events, ...known.Events];
+    if (params.timeline) all.sort((a, b) => byObservation(b.Event, a.Event));
     const Before = all.length > limit ? all[limit - 1]!.Event.Offset : known.Before;
     return { ...known, Events: all.slice(0, limit), Before, Offset: found.Offset };
   };
@@ -33,34 +36,37 @@ export function useEvents(params: Params, limit: number): ApiFoundEvents | undef
 
 export function EventPages({ params, linesMax = 50 }: { params: Params; linesMax?: number }) {
   const selection = JSON.stringify(params);
-  /** The paging state. `starts` holds the `before` offset of each older page that the user has opened. */
-  const [opened, open] = useState({ selection, starts: [] as readonly number[] });
-  const starts = opened.selection === selection ? opened.starts : [];
+  // The address has the page, so that it can be shared. `starts` has the pages that have led to it.
+  const opened = useRef({ selection, starts: [] as string[] });
+  const before = opened.current.selection === selection ? query('before') : '';
+  useEffect(() => {
+    if (opened.current.selection !== selection) setQuery('before', '');
+    opened.current = { selection, starts: [] };
+  }, [selection]);
   const kind = params.kind || kindsWithoutProblems;
-  const found = useEvents({ ...params, kind, before: starts.at(-1) }, pageEvents);
+  const found = useEvents({ ...params, kind, before, timeline: 'newest' }, pageEvents);
   if (found === undefined) return <p class="quiet">Loading the events …</p>;
   const { Events, Since } = found;
   const { used } = linesOf(Events, linesMax);
   const Before = used < Events.length ? Events[used - 1]!.Event.Offset : found.Before;
-  const hasOlder = Before !== 0 && Before < (starts.at(-1) ?? Number.POSITIVE_INFINITY);
+  const openOlder = () => {
+    opened.current.starts.push(before);
+    setQuery('before', `${Before}`);
+  };
   return (
     <>
       <EventList events={Events.slice(0, used)} />
       <p class="more">
-        {(Before !== 0 || starts.length > 0) && (
+        {(Before !== 0 || before !== '') && (
           <>
             <button
               type="button"
-              disabled={starts.length === 0}
-              onClick={() => open({ selection, starts: starts.slice(0, -1) })}
+              disabled={before === ''}
+              onClick={() => setQuery('before', opened.current.starts.pop() ?? '')}
             >
               Newer
             </button>{' '}
-            <button
-              type="button"
-              disabled={!hasOlder}
-              onClick={() => open({ selection, starts: [...starts, Before] })}
-            >
+            <button type="button" disabled={Before === 0} onClick={openOlder}>
               Older
             </button>{' '}
           </>

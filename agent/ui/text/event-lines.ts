@@ -3,6 +3,7 @@
  * services and one or two for each of its checks, which would push everything else out of a list. An edit
  * is one line too, with the events that it has caused.
  */
+import { byObservation, observedAt } from '../../../proto/schema/event-time.ts';
 import type { ApiFoundEvents } from '../../api/http/events/event-routes-schemas.ts';
 
 export type FoundEvent = ApiFoundEvents['Events'][number];
@@ -30,7 +31,7 @@ function isRoutine({ Event: { Kind, From, To } }: FoundEvent): boolean {
   return Kind === 'service.registered';
 }
 
-export function isFailing(status: string): boolean {
+function isFailing(status: string): boolean {
   return ['warning', 'critical', 'stale'].includes(status);
 }
 
@@ -49,22 +50,30 @@ export function isPlanChange({ Event }: FoundEvent): boolean {
 /** The leader starts or ends maintenance within this time after a person has asked for that. */
 const planMsMax = 3_000;
 
-export function timeOf({ Event }: FoundEvent): number {
-  return Date.parse(Event.ObservedAt || Event.Time);
+/** Returns the words to search for. A pasted line has a time, and more words than a search takes. */
+export function searchWords(typed: string): string {
+  const [line = ''] = typed.split(/Services on it:|\(reported .* late\)|\d+ events|[^.]*\d:\d\d:\d\d.* ago/);
+  return line.trim().split(/\s+/).slice(0, 16).join(' ');
 }
 
-/**
- * Whether `older` is the next event of the start whose oldest event so far is `newer`. Both are of the same
- * node.
- */
-function continues(newer: FoundEvent, older: FoundEvent): boolean {
+export function timeOf({ Event }: FoundEvent): number {
+  return Date.parse(observedAt(Event));
+}
+
+/** Whether `older` is the next event of this start of the same node. */
+function continues(start: readonly FoundEvent[], older: FoundEvent): boolean {
+  const newer = start.at(-1)!;
   if (Math.abs(timeOf(newer) - timeOf(older)) > pauseMsMax) return false;
   if (isPlanChange(older))
     return (
       /^maintenance\.(started|ended)/.test(newer.Event.Kind) && timeOf(newer) - timeOf(older) < planMsMax
     );
-  if (isRoutine(newer)) return isRoutine(older) || isReturn(older);
-  return newer.Event.Kind === 'node.joined' && older.Event.Kind === 'node.left';
+  if (!isRoutine(newer) && !isReturn(newer)) return false;
+  const returned = start.find(isReturn)?.Event;
+  if (returned === undefined) return isRoutine(older) || isReturn(older);
+  // An agent runs its checks before the servers notice its return, and reports them afterwards.
+  if (isRoutine(older)) return older.Event.Offset > returned.Offset;
+  return returned.Kind === 'node.joined' && older.Event.Kind === 'node.left';
 }
 
 /** Whether `edit` has stored definitions, and has caused `found` in the same step. */
@@ -97,7 +106,7 @@ export function linesOf(
   for (const found of events) {
     const { Node, Kind } = found.Event;
     const start = startsByNode.get(Node);
-    if (start !== undefined && continues(start.at(-1)!, found)) start.push(found);
+    if (start !== undefined && continues(start, found)) start.push(found);
     else if (groups.some((group) => hasCaused(found, group.at(-1)!))) {
       const caused = groups.filter((group) => hasCaused(found, group.at(-1)!));
       const all = [...caused.flat().sort((a, b) => b.Event.Offset - a.Event.Offset), found];
@@ -114,5 +123,5 @@ export function linesOf(
     main: group.find(isEdit) ?? group.find(isReturn) ?? group.find(isPlanChange) ?? group[0]!,
     events: group,
   }));
-  return { lines: lines.sort((a, b) => b.main.Event.Offset - a.main.Event.Offset), used };
+  return { lines: lines.sort((a, b) => byObservation(b.main.Event, a.main.Event)), used };
 }

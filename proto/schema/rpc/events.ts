@@ -73,6 +73,13 @@ const eventSearch = z.object({
   before: z.int().positive().nullable(),
   /** Only events whose `Time` is not earlier, in Unix milliseconds. Default: all. */
   sinceWallMs: z.number().optional(),
+  /**
+   * Sorts and selects by the time of observation, and begins at this end. `before` is then the event after which
+   * the search continues, and a service has the events of its hosts too.
+   */
+  timeline: z.enum(['newest', 'oldest']).optional(),
+  /** With `timeline`: only events before this time. */
+  untilWallMs: z.number().optional(),
   limit: z.int().min(1).max(1_000),
 });
 export type EventSearch = Readonly<z.infer<typeof eventSearch>>;
@@ -84,6 +91,8 @@ export interface FoundEvents {
     readonly checkName: string;
     /** The present titles of the targets and cron jobs that the event names. */
     readonly titles?: Readonly<Record<string, string>>;
+    /** In a timeline: the services that the event of a host has affected. */
+    readonly services?: readonly string[];
   }>;
   /** The value to pass as `before` in order to continue with older events, or 0 if there are none. */
   readonly before: number;
@@ -96,7 +105,12 @@ export interface FoundEvents {
    * All ranges of offsets whose events are missing from the log, because they were trimmed or skipped by a
    * restored snapshot.
    */
-  readonly gaps: ReadonlyArray<{ readonly from: number; readonly to: number; readonly reason: string }>;
+  readonly gaps: ReadonlyArray<{
+    readonly from: number;
+    readonly to: number;
+    readonly reason: string;
+    readonly time?: string;
+  }>;
   /** Offset of the last event in the log. */
   readonly offset: number;
   readonly logId: string;

@@ -105,3 +105,59 @@ test('events that were appended since the last search are found', async () => {
   log.last = 7;
   expect(await search({ nodes: ['web-1'] }, { after: 5 })).toMatchObject({ offsets: [7, 6], offset: 7 });
 });
+
+test('a timeline has each event once, in the order of observation, from either end and across blocks', async () => {
+  // Every 1,000th event happened long before it was written.
+  const observed = (offset: number) => (offset % 1_000 === 0 ? offset / 10 : offset);
+  const { search } = await indexed(10_000, (offset) => ({
+    Node: 'web',
+    ObservedAt: timeOf(observed(offset)),
+  }));
+  const period = { sinceWallMs: Date.parse(timeOf(150)), untilWallMs: Date.parse(timeOf(5_000)), limit: 700 };
+  const expected = Array.from({ length: 10_000 }, (_, at) => at + 1)
+    .filter((offset) => observed(offset) >= 150 && observed(offset) < 5_000)
+    .sort((a, b) => observed(a) - observed(b) || a - b);
+  for (const nodes of [[], ['web']])
+    for (const timeline of ['oldest', 'newest'] as const) {
+      const offsets: number[] = [];
+      for (let before: number | null = null; before !== 0; ) {
+        const found: { offsets: number[]; before: number } = await search(
+          { nodes },
+          { ...period, timeline, before },
+        );
+        offsets.push(...found.offsets);
+        before = found.before;
+      }
+      expect(timeline === 'oldest' ? offsets : offsets.reverse()).toEqual(expected);
+    }
+});
+
+test("a service's timeline has the events of a host only while it ran there, and a shown line is found", async () => {
+  const billing = { Service: 'billing-1', ServiceName: 'billing' };
+  const failure = { Kind: 'node.failed', From: 'alive', To: 'failed' } as const;
+  const events: Partial<HealthEvent>[] = [
+    failure,
+    { Kind: 'service.registered', ...billing },
+    failure,
+    { ...failure, Node: 'db' },
+    { Kind: 'check.changed', ...billing, Check: 'http', From: 'passing', To: 'critical' },
+    { Kind: 'service.deregistered', ...billing },
+    failure,
+  ];
+  const { search } = await indexed(7, (offset) => ({
+    Node: 'web',
+    Service: '',
+    ServiceName: '',
+    Check: '',
+    From: '',
+    To: '',
+    ...events[offset - 1],
+  }));
+  const found = async (filter: Partial<EventFilter>, text = '') =>
+    (await search(filter, { timeline: 'oldest', text })).offsets;
+  expect(await found({ services: ['billing'] })).toEqual([2, 3, 5, 6]);
+  expect((await search({ services: ['billing'] })).offsets).toEqual([6, 5, 2]);
+  expect(await found({}, 'billing failed')).toEqual([3]);
+  expect(await found({}, 'billing critical')).toEqual([5]);
+  expect(await found({}, 'web: http went from passing to critical.')).toEqual([5]);
+});

@@ -31,14 +31,20 @@ export const foundEvents = z.object({
         Titles: texts
           .optional()
           .describe('The present titles of the targets and cron jobs that the event names.'),
+        Services: z
+          .array(text)
+          .optional()
+          .describe('With `timeline`: the services that this event of a host has affected.'),
       }),
     )
-    .describe('Newest first.'),
+    .describe('Newest first, except with `timeline=oldest`.'),
   Before: count.describe(
     'The `before` of the request for older events; 0 if there are none. With `filter` or `q`, one request examines at most 10,000 events.',
   ),
   Since: text.describe("Time back to which the log was searched; '' if that is its very first event."),
-  Gaps: z.array(z.object({ From: count, To: count, Reason: text })).describe('All gaps of the log.'),
+  Gaps: z
+    .array(z.object({ From: count, To: count, Reason: text, Time: text.optional() }))
+    .describe('All gaps of the log.'),
   Offset: count.describe('Of the last event of the log.'),
   Log: text,
 });

@@ -15,7 +15,7 @@ import { parseEventFilter, parseOffset } from './event-request.ts';
 import type { ApiFoundEvents, ApiSnapshot } from './event-routes-schemas.ts';
 import { streamEvents } from './event-stream.ts';
 import { indexTimeoutMs } from './history.ts';
-import { clusterTimezone, timeOf } from './periods.ts';
+import { clusterTimezone, invalid, timeOf } from './periods.ts';
 
 const positionQuery = {
   after: 'Offset of the last event that you have read. The response begins with the next event.',
@@ -57,9 +57,12 @@ export const eventRoutes = defineRoutes(() => import('./event-routes-schemas.ts'
     access: { filtered: ['node:read', 'service:read'] },
     query: {
       ...eventFilter,
-      q: 'Only events that contain all of these words, in their names, their kind or their output.',
+      q: 'Only events that contain all of these words, in their names, kind, status or output.',
       since: 'Only events that were written at this time or later, such as `2026-11-01T03:00:00Z`.',
-      before: 'Only events before this offset.',
+      timeline:
+        '`newest` or `oldest`: sort by the time of observation, from that end. `since` then means that time, and `service` also selects what its hosts did to it.',
+      until: 'With `timeline`: only events that were observed before this time.',
+      before: 'Only events before this offset. With `timeline`: continue after this event.',
       after: 'Only events after this offset.',
       limit: 'Maximum number: at most 1,000; default 100.',
     },
@@ -90,7 +93,13 @@ async function search(
   { rpc, clock }: RouteContext,
 ): Promise<ApiResponse<ApiFoundEvents>> {
   const offsetOf = (name: string) => parseOffset(request.single(name) || '0', name);
-  const calendar = new Calendar(request.get('since') === '' ? 'UTC' : await clusterTimezone(rpc));
+  const calendar = new Calendar(
+    request.get('since') || request.get('until') ? await clusterTimezone(rpc) : 'UTC',
+  );
+  const untilWallMs = timeOf(request, 'until', calendar, clock.wallMs());
+  const timeline = (['newest', 'oldest'] as const).find((each) => each === request.get('timeline'));
+  if (timeline === undefined && (request.get('timeline') !== '' || untilWallMs !== null))
+    throw invalid('timeline', 'newest or oldest');
   const sinceWallMs = timeOf(request, 'since', calendar, clock.wallMs());
   const params = {
     filter: parseEventFilter(request),
@@ -98,18 +107,26 @@ async function search(
     after: offsetOf('after'),
     before: offsetOf('before') || null,
     ...(sinceWallMs !== null && { sinceWallMs }),
+    ...(untilWallMs !== null && { untilWallMs }),
+    ...(timeline && { timeline }),
     limit: Math.min(pageEventsMax, request.count('limit', 1) ?? searchLimitDefault),
   };
   const found = await rpc.call('events.search', params, { timeoutMs: indexTimeoutMs });
   return json({
-    Events: found.events.map(({ event, checkName, titles }) => ({
+    Events: found.events.map(({ event, checkName, titles, services }) => ({
       Event: event,
       CheckName: checkName,
       ...(titles && { Titles: titles }),
+      ...(services && { Services: services }),
     })),
     Before: found.before,
     Since: found.since,
-    Gaps: found.gaps.map(({ from, to, reason }) => ({ From: from, To: to, Reason: reason })),
+    Gaps: found.gaps.map(({ from, to, reason, time }) => ({
+      From: from,
+      To: to,
+      Reason: reason,
+      ...(time && { Time: time }),
+    })),
     Offset: found.offset,
     Log: found.logId,
   });

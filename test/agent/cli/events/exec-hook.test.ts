@@ -1,11 +1,10 @@
-import { type ChildProcess, execFileSync } from 'node:child_process';
-import { subscribe, unsubscribe } from 'node:diagnostics_channel';
+import { execFileSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest';
-import { runEventCommand } from '../../../../agent/cli/events/exec-hook.ts';
+import { afterEach, beforeEach, expect, test } from 'vitest';
+import { EventProgram } from '../../../../agent/cli/events/exec-hook.ts';
 import type { HealthEvent } from '../../../../proto/schema/event.ts';
 import { draftEvent } from '../../../../proto/schema/event-draft.ts';
 
@@ -21,6 +20,26 @@ beforeEach(() => {
   folder = mkdtempSync(join(tmpdir(), 'exec-'));
 });
 afterEach(() => rmSync(folder, { recursive: true }));
+
+const runEventCommand = (command: string, given: typeof event, timeoutMs: number) =>
+  new EventProgram(['/bin/sh', '-c', command], timeoutMs).run(given);
+
+test('each of many events has its own input and variables, also after a run has killed its group', async () => {
+  const file = join(folder, 'out');
+  const command = `case $ROLLCALL_OFFSET in 1) ;; 2) kill -KILL 0 ;; 3) kill 0 ;; *) cat >> ${file} ;; esac`;
+  const program = new EventProgram(['/bin/sh', '-c', command], 60_000);
+  const Output = ` $(id) \\n \` %s 'Ёʈ😀' ${'x'.repeat(100_000)}`;
+  const events = [1, 2, 3, 4, 5].map((Offset) => ({ ...event, Offset, Output }));
+  const kinds = [];
+  for (const each of events) kinds.push((await program.run(each)).kind);
+  expect(kinds).toEqual(['ok', 'failed', 'failed', 'ok', 'ok']);
+  expect(
+    readFileSync(file, 'utf8')
+      .trim()
+      .split('\n')
+      .map((line) => JSON.parse(line)),
+  ).toEqual(events.slice(3));
+});
 
 test('the command gets the event on standard input', async () => {
   const file = join(folder, 'out');
@@ -69,14 +88,7 @@ test('a command that times out is killed with its child processes', async () => 
   const file = join(folder, 'pid');
   const command = `sleep 300 & echo $! > ${file}; wait`;
   const result = runEventCommand(command, event, 300);
-  await new Promise<void>((resolve) => {
-    const onProcess = (message: unknown) => {
-      const child = (message as { process: ChildProcess }).process;
-      child.once('spawn', () => child.spawnargs.includes(command) && resolve());
-    };
-    subscribe('child_process', onProcess);
-    onTestFinished(() => void unsubscribe('child_process', onProcess));
-  });
+  await new Promise((resolve) => setImmediate(resolve));
   // While this process is blocked, its timer cannot kill the shell before the child has started.
   execFileSync('sh', ['-c', `until [ -s ${file} ]; do sleep 0.01; done`], { timeout: 60_000 });
   expect(await result).toEqual({ kind: 'failed', message: 'was killed after 300 ms' });
@@ -88,8 +100,8 @@ test('a command that times out is killed with its child processes', async () => 
 test('without a free file descriptor the command is not started, and that is not a failure of the command', () => {
   const program = `
     import { closeSync, openSync } from 'node:fs';
-    import { runEventCommand } from './dist/agent/cli/events/exec-hook.js';
-    const run = () => runEventCommand('exit 0', ${JSON.stringify(event)}, 10_000);
+    import { EventProgram } from './dist/agent/cli/events/exec-hook.js';
+    const run = () => new EventProgram(['true'], 10_000).run(${JSON.stringify(event)});
     await run();
     const open = [];
     try { for (;;) open.push(openSync('/dev/null')); } catch {}

@@ -1,7 +1,7 @@
-import { isRecord } from '../../../proto/encoding/type-guards.ts';
-import type { HealthEvent } from '../../../proto/schema/event.ts';
-import { readOutput } from '../../../proto/wording/check-output.ts';
-import { jobFailure } from '../../../proto/wording/problem-title.ts';
+import { isRecord } from '../encoding/type-guards.ts';
+import type { HealthEvent } from '../schema/event.ts';
+import { readOutput } from './check-output.ts';
+import { jobFailure } from './problem-title.ts';
 
 const pastTense: Readonly<Record<string, string>> = {
   'has not run': 'did not run',

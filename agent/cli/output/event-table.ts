@@ -1,0 +1,35 @@
+/** Events as a Markdown table, for a post-mortem. */
+import type { HealthEvent, StreamRecord } from '../../../proto/schema/event.ts';
+import { lateMs, observedAt } from '../../../proto/schema/event-time.ts';
+import { durationText } from '../../../proto/time/duration.ts';
+import { plainSentence } from '../../../proto/wording/event-sentence.ts';
+import { stripControlChars } from '../terminal.ts';
+import { formatRecord, outputLine } from './format-event.ts';
+import { cutEnd } from './width.ts';
+
+export const tableHead =
+  '| Time (UTC) | Event | Kind | What happened | Output |\n| --- | --- | --- | --- | --- |\n';
+
+export function tableRow(record: StreamRecord): string {
+  const cells = 'Kind' in record ? cellsOf(record) : ['', '', 'gap', literal(formatRecord(record)), ''];
+  return `| ${cells.join(' | ')} |`;
+}
+
+function cellsOf(event: HealthEvent): string[] {
+  const late = lateMs(event) > 0 ? ` (reported ${durationText(lateMs(event))} late)` : '';
+  const sentence = plainSentence(event, '').trim();
+  const output = sentence.includes(event.Output.trim()) ? '' : cutEnd(outputLine(event), 200);
+  const time = observedAt(event).slice(0, 19).replace('T', ' ');
+  return [time + late, `${event.Offset}`, event.Kind, literal(sentence), literal(output)];
+}
+
+/**
+ * Escapes what could end the cell or begin markup. A backslash does not stop a mention or the link to a bare
+ * address everywhere, so those become code.
+ */
+function literal(text: string): string {
+  return stripControlChars(text).replace(
+    /(?<![\w.+-])(?:[\w.+-]*@|[a-z][\w.+-]*:\/\/|www\.)[^\s`|\\]+|[\\`*_[\]<>|~&$#@]|:(?=\S)(?<!\d:)/gi,
+    (found) => (found.length > 1 ? `\`${found}\`` : `\\${found}`),
+  );
+}
