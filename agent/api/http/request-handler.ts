@@ -41,6 +41,7 @@ import { ConnectionBurst } from './connection-burst.ts';
 import { refuseForeignRequest } from './consul/foreign-data.ts';
 import { openApiRoutes } from './openapi/routes.ts';
 import { PipelinedRequests, stopParsing } from './pipelining.ts';
+import { RepeatedRequests } from './repeated-requests.ts';
 import { ApiRequest, decodePath, parseTarget, type RequestParts, type RequestTarget } from './request.ts';
 import { type ApiResponse, empty, type Headers, sendResponse, text } from './response.ts';
 import { type Route, type RouteContext, Router } from './route.ts';
@@ -117,6 +118,7 @@ export class RequestHandler {
   readonly #budget: ConnectionBudget;
   readonly #pipelined = new PipelinedRequests();
   readonly #queue = new PortQueue();
+  readonly #repeated = new RepeatedRequests();
   readonly #router: Router;
   readonly #uploads: Uploads;
   readonly #headers: Headers;
@@ -303,12 +305,16 @@ export class RequestHandler {
       // Handlers that stream the body do not wait, because their unread bytes would use memory that no budget
       // counts.
       if (this.burst.ended !== null && !route.streams) await this.burst.ended;
-      if (!exchange.needsTurn) return await route.handler(apiRequest, context);
+      const handle = () => route.handler(apiRequest, context);
+      // A caller without credentials must not push the answers to others out of the memory.
+      const answer =
+        isPublic || route.streams ? handle : () => this.#repeated.answer(request.method!, apiRequest, handle);
+      if (!exchange.needsTurn) return await answer();
       budgeted?.hold(apiRequest.body.length);
       const turn = await this.#waitForTurn(exchange);
       if (turn === null) throw new ExpectedError('CONNECTION_LOST');
       budgeted?.hold(-apiRequest.body.length);
-      const result = await route.handler(apiRequest, context);
+      const result = await answer();
       // These routes take the reports of cron jobs. Status 200 means that the leader has accepted the secret.
       if (route.access === 'anyone' && route.streams && result.status === 200) {
         turn.refund();
