@@ -46,10 +46,14 @@ export function feedEntries(
   const earlier = new Map(before.map((entry) => [entry.notice.ID, entry]));
   const ids = new Set(notices.map(({ ID }) => ID));
   const entries = notices.map((notice) => {
-    // A plan for several nodes has the id of the first, which may have left the plan.
+    // A plan for several nodes has the id of the first, which may have left the plan. The id of a repeated
+    // plan changes with its time.
     const last =
       earlier.get(notice.ID) ??
-      [...earlier.values()].find((entry) => !ids.has(entry.notice.ID) && isSamePlan(entry, notice));
+      [...earlier.values()].find(
+        (entry) =>
+          !ids.has(entry.notice.ID) && (isSamePlan(entry, notice) || isMoved(entry, notice, nowWallMs)),
+      );
     if (last !== undefined) earlier.delete(last.notice.ID);
     // Without the servers, an old copy in this agent's files may stand for a notice that has ended.
     return !isComplete && last?.isLast ? last : currentEntry(notice, last, nowWallMs);
@@ -78,6 +82,12 @@ function isAnnouncement({ ID }: Incident): boolean {
 function isSamePlan({ notice, isLast }: FeedEntry, other: Incident): boolean {
   const isSame = notice.Text === other.Text && isSameStart(Date.parse(notice.Start), Date.parse(other.Start));
   return isSame && !isLast && isAnnouncement(notice) && isAnnouncement(other);
+}
+
+function isMoved({ notice, isLast }: FeedEntry, other: Incident, nowWallMs: number): boolean {
+  const planOf = ({ ID }: Incident) => ID.replace(/-\d{13}$/, '');
+  const isAhead = stateOf(notice, nowWallMs) === 'Planned' && stateOf(other, nowWallMs) !== 'Resolved';
+  return isAhead && !isLast && isAnnouncement(notice) && planOf(notice) === planOf(other);
 }
 
 function currentEntry(notice: Incident, last: FeedEntry | undefined, nowWallMs: number): FeedEntry {

@@ -69,6 +69,19 @@ test('work is not cancelled when the first of its nodes leaves the plan', () => 
   expect(read(6, [])).toBe('Ended');
 });
 
+test('a weekly plan that is moved is updated, and not cancelled', () => {
+  const { read } = subscriber();
+  const weekly = (hour: number) => ({
+    ...work,
+    ID: `${work.ID}-${Date.parse(at(hour))}`,
+    Start: at(hour),
+    End: at(hour + 1),
+  });
+  read(0, [weekly(5)]);
+  expect(read(1, [weekly(29)])).toBe('Planned (updated)');
+  expect(read(2, [])).toBe('Cancelled');
+});
+
 test('work that goes on without its announcement is not said to be completed', () => {
   const before = feedEntries([], [work], true, Date.parse(at(6)));
   expect(feedEntries(before, [], true, Date.parse(at(6)), ['b'])).toMatchObject([{ label: 'Withdrawn' }]);
