@@ -67,7 +67,7 @@ export function followUp(pass: Pass, receiver: ReceiverInput, indexed: IndexedIn
   // The end of a critical problem is told at once, whether the check is passing or a warning afterwards.
   if (incident.kind === 'single' && stateOf(incident.members[0]!) === 'improved')
     return correct(pass, indexed);
-  const next = acknowledge(pass, indexed);
+  const next = acknowledge(pass, receiver, indexed);
   if (next !== null) return next;
   const recovery = isLate ? resolvePartly(pass, indexed, 0) : null;
   if (recovery !== null) return recovery;
@@ -146,7 +146,7 @@ function resolvePartly(
  * Tells the receiver that someone has acknowledged the incident. Sends nothing while any failure in the
  * incident is neither acknowledged nor suppressed.
  */
-function acknowledge(pass: Pass, indexed: IndexedIncident): Incident | null {
+function acknowledge(pass: Pass, receiver: ReceiverInput, indexed: IndexedIncident): Incident | null {
   const { incident, summary } = indexed;
   if (!summary.hasNewAcknowledgement || summary.needsAttention) return null;
   const added = new Set(alertsWith(indexed, (each) => each.hasNewAcknowledgement));
@@ -160,7 +160,12 @@ function acknowledge(pass: Pass, indexed: IndexedIncident): Incident | null {
       ? nextAlert(pass, incident.receiver, told, { kind: 'told of the acknowledgement' })
       : told,
   );
-  const listed = alerts.filter(isOpen);
+  // No message follows the short recoveries of a flapping check, so "is critical" would be untrue most of the time.
+  const shown = (told: ToldAlert) =>
+    receiver.isForPeople && told.flapping === 'yes'
+      ? { ...told, alert: { ...told.alert, status: 'flapping' } }
+      : told;
+  const listed = alerts.filter(isOpen).map(shown);
   const comments = [...added].map((told) => pass.commentFor(problemOf(pass, told), incident.receiver));
   const context = commentLines(comments).join('\n');
   return notify(

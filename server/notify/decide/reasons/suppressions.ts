@@ -93,6 +93,8 @@ export function recheck(pass: Pass, problem: Problem): Suppression | null {
     pass.hasReached(pass.now.clusterMs + recheckPollMs);
   }
   const isRecovering = kind === 'parent' && (releasedClusterMs ?? never) > pass.now.clusterMs;
+  // The status page shows the old result as an outage meanwhile, so the check also runs at the start of that time.
+  if (isRecovering && releasedClusterMs !== null && !isStale) isRechecked(problem, releasedClusterMs - 1);
   const reason = isRecovering
     ? 'it gets time to recover after its parent'
     : 'rollcall waits for a new result';
