@@ -175,6 +175,7 @@ export const problemCounts = z.object({
   Unrouted: count
     .optional()
     .describe('Those of `Open` that no route matches now. Missing if there are none.'),
+  Unreported: count.optional().describe('Hosts that have not yet reported since all servers were down.'),
   Severity: text.describe("The worst of the open problems; '' without any."),
   UnhealthyInstances: count,
   Nodes: z.object({ Alive: count, Expected: count }),

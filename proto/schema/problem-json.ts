@@ -25,6 +25,7 @@ export function problemJson(problem: ListedProblem, causes: readonly string[]): 
     ...(problem.healthyMs ? { HealthySeconds: Math.round(problem.healthyMs / 1_000) } : {}),
     ...(problem.title !== undefined && { Title: problem.title }),
     ...(problem.isFlapping && { Flapping: true }),
+    ...(problem.isPassing && { Passing: true }),
     Output: problem.output,
     ...(problem.notes !== undefined && { Notes: problem.notes }),
     Causes: causes,

@@ -71,8 +71,14 @@ export function causeLine(output: string): string {
   return (isError && lines.find((line) => statusLine.test(line))) || lines[0]!;
 }
 
+// biome-ignore lint/suspicious/noControlCharactersInRegex: A colour code begins with the escape character.
+const colourCode = /\u001b\[[\d;:]*[mK]|\u001b\(B/g;
+
+/** Removes the codes with which a script colours its output in a terminal. */
+export const withoutColours = (output: string): string => output.replace(colourCode, '');
+
 export function readOutput(output: string): ReadableOutput {
-  const text = output.trim();
+  const text = withoutColours(output).trim();
   const intro = introduction.exec(text)?.[0] ?? '';
   const agents = agentsLine.exec(text);
   const own = text.slice(intro.length, agents?.index);

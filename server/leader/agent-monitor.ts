@@ -44,6 +44,8 @@ const hintMs = 20_000;
  */
 const stallCalls = 2;
 const serverTimeoutMs = 1_500;
+/** After this long, an agent that has not reconnected is found to have failed, or to be out of sync. */
+const reconnectMsMax = 30_000;
 
 export class AgentMonitor {
   readonly #leader: LeaderContext;
@@ -72,6 +74,9 @@ export class AgentMonitor {
    */
   readonly #queued = new Set<string>();
   #lastPing = Promise.resolve(false);
+  /** The nodes whose agents have synced in this term. */
+  readonly #reported = new Set<string>();
+  #startMs = 0;
 
   constructor(leader: LeaderContext, presenceOf: PresenceOf) {
     this.#presenceOf = presenceOf;
@@ -88,6 +93,8 @@ export class AgentMonitor {
     this.#delays.clear();
     this.#queued.clear();
     this.#compared.clear();
+    this.#reported.clear();
+    this.#startMs = clock.nowMs();
     void every({ clock, signal, intervalMs: tickMs }, () => runSliced(clock, this.#findUnsynced(signal)));
     const unsubscribe = gossip.onStallHint((node) => void this.#verifyStall(node, signal));
     onAbort(signal, unsubscribe);
@@ -98,6 +105,7 @@ export class AgentMonitor {
    * and checks.
    */
   synced(node: string): void {
+    this.#reported.add(node);
     this.#remainingMs.delete(node);
     this.#overdueTicks.delete(node);
     this.#queued.delete(node);
@@ -125,6 +133,17 @@ export class AgentMonitor {
     const countedMs = before ? before.countedMs + Math.min(pingMsMax, nowMs - before.lastMs) : 0;
     this.#delays.set(node, { countedMs: countedMs % syncDelayMsMax, lastMs: nowMs });
     if (countedMs >= syncDelayMsMax) void this.#reportUnsynced(row);
+  }
+
+  /** Returns the hosts that may still have results from a time without servers, which has just ended. */
+  unreportedHosts(): string[] {
+    const { clock, state } = this.#leader;
+    if (clock.nowMs() - this.#startMs >= reconnectMsMax) return [];
+    const { catalog, servers, leaderless } = state();
+    // After an ordinary election, agents with nothing new send nothing.
+    if (servers.size > 1 && clock.wallMs() - (leaderless.at(-1)?.[1] ?? 0) >= reconnectMsMax) return [];
+    const alive = [...catalog.lookups.nodeState.nodes('alive').keys()];
+    return alive.filter((name) => !this.#reported.has(name) && !catalog.node(name)?.external);
   }
 
   /** Whether the node is alive, and its agent has compared all its checks with the catalog in this term. */
@@ -167,7 +186,14 @@ export class AgentMonitor {
       else if (member && !row.remote && this.#countMissingChange(member, passedMs) >= hintMs)
         void this.#verifyUnsynced(row.name);
     });
-    for (const byNode of [this.#remainingMs, this.#overdueTicks, this.#hints, this.#delays, this.#compared])
+    for (const byNode of [
+      this.#remainingMs,
+      this.#overdueTicks,
+      this.#hints,
+      this.#delays,
+      this.#compared,
+      this.#reported,
+    ])
       yield* forEachSliced(byNode.keys(), (node) => monitored.has(node) || byNode.delete(node));
   }
 

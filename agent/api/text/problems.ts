@@ -75,7 +75,8 @@ const pauseTexts = {
 };
 
 /** Returns the output to show for a problem. If the check has no current result, the text says why. */
-export function outputOf({ Kind, Node, Paused, Output }: ApiProblem): string {
+export function outputOf({ Kind, Node, Paused, Output, Passing }: ApiProblem): string {
+  if (Passing) return 'It passes now, and stays in this list until it has been steady for 5 minutes.';
   if (Kind === 'service' && Paused === 'deregistered') return 'No instance is registered now.';
   const text = outputText(Kind === 'node' ? plainFailure(Node, Output) : Output);
   return Paused === '' || Kind !== 'check'

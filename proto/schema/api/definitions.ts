@@ -31,6 +31,7 @@ export const definition = definitionSummary.extend({
   YAML: text.describe('A file for `rollcall apply` with this definition.'),
   PingPath: text.describe("The secret path to which a cron job reports, or '' if the token may not see it."),
   Crontab: text.describe("A line for a crontab that reports to that path, or ''."),
+  Protected: text.optional().describe('For an editor: why only an operator can change it, if that is so.'),
   Published: z
     .boolean()
     .describe('Whether the applied status page, or that in the files of this agent, has an entry for it.'),

@@ -27,6 +27,9 @@ const receiver = z.object({
   OpenIncidents: count,
   Delivered: count,
   Failed: count,
+  Undelivered: count
+    .optional()
+    .describe('Those of `Failed` that have not arrived since, and can be sent again.'),
   LastError: text,
   Type: text.optional(),
   Unrouted: z

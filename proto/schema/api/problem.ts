@@ -23,6 +23,7 @@ export const problem = z.object({
     .boolean()
     .optional()
     .describe('Such a problem is listed until it is steady, also while it passes.'),
+  Passing: z.boolean().optional().describe('True while a flapping problem passes.'),
   Title: text.optional().describe('Unless the kind is `server`: what has happened, for people.'),
   Output: text.describe('Of the last change of status.'),
   Causes: z

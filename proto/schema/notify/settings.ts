@@ -274,9 +274,11 @@ export const notifySchema = z
       ),
     heartbeat: z
       .strictObject({
-        url: httpUrl.describe(
-          'URL to which the leader sends a GET request at each interval, as long as the servers work.',
-        ),
+        url: z
+          .url({ protocol: /^https?$/, error: 'must be a URL such as https://hc-ping.com/ID' })
+          .describe(
+            'URL to which the leader sends a GET request at each interval, as long as the servers work.',
+          ),
         interval: duration(1_000, '1s')
           .optional()
           .describe('Time between two heartbeat requests. Default: 1m.'),

@@ -28,10 +28,15 @@ export const acknowledgementRpc = {
   /**
    * Records that a person has acknowledged an incident or a problem. `signature` comes from the
    * acknowledgement link in a notification, and authorizes the request. It is null if the caller's access was
-   * already checked. Returns who has acknowledged, which for a link may be an earlier person.
+   * already checked. Returns who has acknowledged, which may be an earlier person for a link, and with `keepsEarlier`.
    */
   'notify.acknowledge': call(
-    z.object({ ...target, signature: signature.nullable(), comment: boundedComment.exactOptional() }),
+    z.object({
+      ...target,
+      signature: signature.nullable(),
+      comment: boundedComment.exactOptional(),
+      keepsEarlier: z.boolean().exactOptional(),
+    }),
   ).returns<{
     by: string;
   }>(),

@@ -12,8 +12,10 @@ const seen = z.object({ id: z.string().max(64), revision: z.number().int().posit
 export const customerNoticesRpc = {
   /** `HasPage` is only about the applied page. */
   'customerNotice.list': call(noParams).returns<Omit<ApiCustomerNotices, 'Port'>>(),
-  /** `seen` is null for a new notice. The `data` of a BAD_REQUEST can be `ApiFieldErrors`. */
-  'customerNotice.put': call(z.object({ notice: noticeInput, seen: seen.nullable(), by })).returns<{
+  /** `seen` is null for a new notice, which gets `newId` if that is given. The `data` of a BAD_REQUEST can be `ApiFieldErrors`. */
+  'customerNotice.put': call(
+    z.object({ notice: noticeInput, seen: seen.nullable(), by, newId: seen.shape.id.optional() }),
+  ).returns<{
     id: string;
   }>(),
   'customerNotice.remove': call(z.object({ seen, by })).returns<Nothing>(),

@@ -21,6 +21,8 @@ export interface ShownDefinition {
   readonly source: string;
   /** Set if the applied status page has an entry for it. */
   readonly isPublished?: boolean;
+  /** Set if only an operator may change it, and the caller is an editor: the reason. */
+  readonly protection?: string;
   /** Set for a cron job whose secret the caller may see. */
   readonly job?: {
     readonly secret: string;

@@ -104,6 +104,8 @@ export interface Problem extends ProblemSubject {
   readonly improvedOffset?: number | undefined;
   /** Set only in lists for people, which keep a flapping problem open while its check passes. */
   readonly isFlapping?: boolean;
+  /** Set if such a problem is listed although it has recovered for the moment. */
+  readonly isPassing?: boolean;
   /** The reason why an open problem currently has no check result, or '' if it has a result. */
   readonly paused: '' | 'deregistered' | 'left' | 'pending';
   /**

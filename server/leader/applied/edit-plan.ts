@@ -62,6 +62,8 @@ export function* planEdit(
   if (!parsed.ok) throw invalidFields(parsed.errors);
   const { name } = parsed.definition.definition;
   const source = JSON.stringify(value);
+  // Browsers remove these from the path of a URL.
+  if (seen === null && /^\.\.?$/.test(name)) throw refuseName('must have a letter or a digit');
   if (seen !== null && name !== seen.name)
     throw refuseName('cannot be changed, because the history belongs to the name');
   if (takenName(state, { put: [{ kind, name, source }], remove: [] }) !== null) throw refuseName(inUse);

@@ -86,7 +86,7 @@ const problem = z.object({
   isMarked: flag,
   causes: list(text),
   ended: z.object({ atWallMs: number, status: text, output: text }).nullable(),
-} satisfies ShapeOf<Omit<Problem, 'site' | 'isFlapping'>>);
+} satisfies ShapeOf<Omit<Problem, 'site' | 'isFlapping' | 'isPassing'>>);
 
 const due = z.object({
   receiver: text,

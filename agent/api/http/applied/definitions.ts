@@ -161,7 +161,7 @@ function baseUrlOf(request: ApiRequest): string {
 }
 
 async function definitionJson(
-  { summary, source, job, isPublished }: ShownDefinition,
+  { summary, source, job, isPublished, protection }: ShownDefinition,
   baseUrl: string,
   config: RouteContext['config'],
 ): Promise<ApiDefinition> {
@@ -174,6 +174,7 @@ async function definitionJson(
     YAML: (await yaml()).toYaml(summary.Kind === 'receivers' ? { notify: list } : list),
     PingPath: path,
     Crontab: job === undefined ? '' : crontabLine(summary.Name, job.schedule, baseUrl + path),
+    ...(protection && { Protected: protection }),
     Published:
       isPublished || (summary.Kind !== 'receivers' && hasNodeEntry(config().statusPage, summary.Name)),
   };

@@ -52,6 +52,10 @@ export const ackRoutes = defineRoutes(schemas, {
     summary:
       "Acknowledges a problem, to say that somebody is working on it. No more reminders are sent for that problem. Only `operator:write` lets `By` replace a token's name.",
     access: { inHandler: silencePermissions },
+    query: {
+      first:
+        'Changes nothing if another person has acknowledged the problem, and returns that person as `By`.',
+    },
     body: 'commentedAck',
     answer: 'acknowledgement',
     handler: acknowledge,
@@ -85,9 +89,23 @@ async function acknowledge(
   context: RouteContext,
 ): Promise<ApiResponse<Acknowledgement>> {
   const { incident, node, check, by, comment } = await parseTarget(request, context, 'commentedAck');
-  const params = { incident, node, check, by, ...(comment && { comment }) };
-  await context.rpc.call('notify.acknowledge', { ...params, signature: null });
-  return json({ Incident: incident, Node: node, Check: check, By: by, ...(comment && { Comment: comment }) });
+  const params = {
+    incident,
+    node,
+    check,
+    by,
+    ...(comment && { comment }),
+    ...(request.flag('first') && { keepsEarlier: true }),
+  };
+  const answer = await context.rpc.call('notify.acknowledge', { ...params, signature: null });
+  const By = params.keepsEarlier ? answer.by : by;
+  return json({
+    Incident: incident,
+    Node: node,
+    Check: check,
+    By,
+    ...(comment && By === by && { Comment: comment }),
+  });
 }
 
 async function release(request: ApiRequest, context: RouteContext): Promise<ApiResponse<Release>> {

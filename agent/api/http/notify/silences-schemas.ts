@@ -56,6 +56,7 @@ export const silence = z.object({
   End: text,
   ActiveUntil: text.describe("End of the silence that applies now, or ''."),
   Next: text.describe("Start of the next one, or ''."),
+  Revision: text.optional().describe('In a list: the value for `cas`.'),
 });
 export type ApiSilence = JsonOf<typeof silence>;
 

@@ -26,7 +26,7 @@ export const customerNoticeRoutes = defineRoutes(schemas, {
     summary:
       'Posts a notice on the status page, and returns its `ID`. Mistakes get status 400 and JSON such as `{"Errors": [{"Path": ["Title"], "Message": "…"}]}`.',
     ...forEditors,
-    query: { by },
+    query: { by, id: '32 hexadecimal digits for the `ID`. If a notice has it already, the status is 409.' },
     body: 'noticeInput',
     answer: 'text',
     handler: saveHandler(() => null),
@@ -60,7 +60,10 @@ function saveHandler(readSeen: (request: ApiRequest) => ReturnType<typeof seenNo
       const Errors = error.issues.map(({ path, message }) => ({ Path: path, Message: message }));
       throw new ExpectedError('BAD_REQUEST', 'Invalid notice', { data: { Errors } });
     }
-    const params = { notice, seen: readSeen(request), by: request.get('by') };
+    const newId = request.get('id');
+    if (!/^([\da-f]{32})?$/.test(newId))
+      throw new ExpectedError('BAD_REQUEST', 'Invalid id: it must have 32 hexadecimal digits');
+    const params = { notice, seen: readSeen(request), by: request.get('by'), ...(newId && { newId }) };
     return json((await rpc.call('customerNotice.put', params)).id);
   };
 }

@@ -6,6 +6,7 @@
 import { canReadService } from '../../../../proto/acl/event-access.ts';
 import { requireSilencing } from '../../../../proto/acl/on-call.ts';
 import { ExpectedError } from '../../../../proto/errors.ts';
+import { runSliced } from '../../../../proto/runtime/slices/scheduler.ts';
 import { serfHealth } from '../../../../proto/schema/constants.ts';
 import { hasOnlyChecks } from '../../../../proto/schema/node-kind.ts';
 import { acknowledgementRpc } from '../../../../proto/schema/rpc/acknowledgements.ts';
@@ -13,6 +14,7 @@ import type { Problem } from '../../../../proto/schema/rpc/problems.ts';
 import { notFinalizedText } from '../../../../proto/version.ts';
 import { joinNames } from '../../../../proto/wording/join-names.ts';
 import { storedCheckId } from '../../../../proto/wording/plain-words.ts';
+import { notificationsOf } from '../../../notify/decide/withheld.ts';
 import { levelOf } from '../../../state/fsm/command.ts';
 import { type AckTarget, incidentAlerts } from '../../../state/fsm/problems/acknowledgements.ts';
 import { findOpenProblems } from '../../../state/fsm/problems/list.ts';
@@ -22,6 +24,7 @@ import { acknowledgedByLink, readLink, requireSignature } from './ack-link.ts';
 import { release } from './ack-release.ts';
 import { authorOf, proposeAs } from './definitions.ts';
 import { withFlapping } from './flapping.ts';
+import { oneAtATime } from './one-at-a-time.ts';
 
 export const acknowledgementMethods = defineMethods(acknowledgementRpc, {
   'notify.acknowledge': {
@@ -32,8 +35,8 @@ export const acknowledgementMethods = defineMethods(acknowledgementRpc, {
     },
     ...idempotentWrite,
     readBarrier: 'default',
-    handle: async ({ signature, ...params }, request) => {
-      const { consensus, caller } = request;
+    handle: async ({ signature, keepsEarlier, ...params }, request) => {
+      const { consensus, caller, context } = request;
       const { by, token } = signature === null ? authorOf(request, params.by) : { ...params, token: '' };
       const body = { ...params, by, ...(token !== '' && { token }) };
       const { raftNode, fsm } = consensus;
@@ -86,8 +89,16 @@ export const acknowledgementMethods = defineMethods(acknowledgementRpc, {
       // A link needs no token, so it writes only if there is something new to acknowledge.
       const known = signature === null ? '' : acknowledgedByLink(fsm.state, body.incident);
       if (known !== '') return { by: known };
-      await raftNode.propose({ kind: 'notify.acknowledge', ...body });
-      return { by: body.by };
+      return oneAtATime(request, `acknowledge ${problem?.key ?? body.incident}`, async () => {
+        if (keepsEarlier && problem !== undefined) {
+          const now = { clusterMs: raftNode.clusterMs, wallMs: context.clock.wallMs() };
+          const work = notificationsOf(fsm.state, [problem], context.notify.config(), now, true);
+          const { acknowledgedBy } = (await runSliced(context.clock, work))(problem);
+          if (![by, ''].includes(acknowledgedBy)) return { by: acknowledgedBy };
+        }
+        await raftNode.propose({ kind: 'notify.acknowledge', ...body });
+        return { by };
+      });
     },
   },
   // A link cannot release, because its holder could then page everybody again and again.

@@ -1,4 +1,5 @@
 /** Decides which entries of the status page a planned maintenance affects, and what is published about it. */
+
 import type { Access } from '../../../../proto/acl/access.ts';
 import type { ParamsOf, ResultOf } from '../../../../proto/rpc/rpc.ts';
 import { isSite } from '../../../../proto/schema/catalog.ts';
@@ -8,6 +9,7 @@ import { groupPlans } from '../../../../proto/status-page/plan-groups.ts';
 import { maintainedNodes } from '../../../leader/planned-maintenance.ts';
 import { anyService } from '../../../state/catalog/dependents.ts';
 import { servicesOn } from '../../../state/fsm/causes/declared.ts';
+import { membersOf as hostsOfTarget } from '../../../state/fsm/causes/member.ts';
 import { upcomingOccurrence } from '../../../state/fsm/silences/match.ts';
 import { membersOf } from '../../../state/fsm/site-members.ts';
 import type { State } from '../../../state/fsm/state.ts';
@@ -20,7 +22,8 @@ const pastOccurrencesMax = 200;
 
 /**
  * Returns the names of the readable entries that work on these nodes affects: the nodes, the members of a
- * site, the services of a host, and the targets and cron jobs that name any of these in `depends_on`.
+ * site, the services of a host, the targets and cron jobs that name any of these in `depends_on`, and the
+ * targets that depend on a host because they are at its address.
  */
 export function affectedEntries(
   state: Readonly<State>,
@@ -38,9 +41,17 @@ export function affectedEntries(
   const dependents = parents.flatMap((parent) =>
     [...catalog.lookups.dependents.of(parent)].map(([name]) => name),
   );
+  const hosts = new Set(nodes);
+  const atHosts = entries.flatMap(({ subject: node }) =>
+    catalog
+      .checksOf(node)
+      .some(({ id }) => hostsOfTarget({ state }, { node, check: id }).some((host) => hosts.has(host)))
+      ? node
+      : [],
+  );
   const affected = {
     service: services,
-    node: new Set([...nodes, ...dependents.filter((name) => catalog.node(name)?.external)]),
+    node: new Set([...nodes, ...atHosts, ...dependents.filter((name) => catalog.node(name)?.external)]),
   };
   const names = entries
     .filter(({ kind, subject }) => affected[kind].has(subject) && access.readsWhole(kind, subject))

@@ -38,6 +38,7 @@ import { prepareNotify, timezoneAfter } from './apply-notify.ts';
 import { leaderTasksOf, untilStopped } from './context.ts';
 import { publishedNotice } from './customer-notices.ts';
 import { authorOf, lossesOf } from './definitions.ts';
+import { dependentWarnings } from './edit-questions.ts';
 import {
   changesFor,
   editorOf,
@@ -194,6 +195,7 @@ export const appliedMethods = defineMethods(appliedRpc, {
       requireUnexposed(fsm.state, plan, editor);
       warnings.push(
         ...stillPublishedWarnings(fsm.state.appliedStatusPage, plan, fsm.state.statusKeysOfPage),
+        ...dependentWarnings(fsm.state, plan, request.caller.access()),
         ...(await lossesOf(plan, request)),
       );
       const effects = await runSliced(context.clock, effectsOf(fsm.state, plan));

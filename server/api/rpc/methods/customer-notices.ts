@@ -29,7 +29,7 @@ export const customerNoticeMethods = defineMethods(customerNoticesRpc, {
   'customerNotice.put': {
     ...write,
     handle: async (
-      { notice: { Kind: kind = 'incident', Title: title, Text: text, Start, End }, seen, by },
+      { notice: { Kind: kind = 'incident', Title: title, Text: text, Start, End }, seen, by, newId },
       request,
     ) => {
       const { consensus, context } = request;
@@ -39,7 +39,7 @@ export const customerNoticeMethods = defineMethods(customerNoticesRpc, {
       const endWallMs = End === '' ? null : End === 'now' ? nowWallMs : Date.parse(End);
       if (endWallMs !== null && endWallMs < startWallMs)
         throw invalidFields([{ path: ['End'], message: 'must not be before the start' }]);
-      const { id, revision } = seen ?? { id: makeUuid(context.random), revision: 0 };
+      const { id, revision } = seen ?? { id: newId ?? makeUuid(context.random), revision: 0 };
       const content = { title, text, startWallMs, endWallMs, ...(kind !== 'incident' && { kind }) };
       await consensus.raftNode.propose({ ...editBy(request, by), id, revision, content });
       return { id };

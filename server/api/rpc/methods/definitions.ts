@@ -10,6 +10,7 @@ import { definitionsRpc, type ShownDefinition } from '../../../../proto/schema/r
 import { entriesOfNode } from '../../../../proto/status-page/published-nodes.ts';
 import { isoTime } from '../../../../proto/time/iso-time.ts';
 import { editCommand, invalidFields, planEdit, requireUnchanged } from '../../../leader/applied/edit-plan.ts';
+import { whyProtected } from '../../../leader/applied/editor-rules.ts';
 import { effectsOf } from '../../../leader/applied/effects.ts';
 import type { Author, Plan } from '../../../leader/applied/plan.ts';
 import { findExposure } from '../../../leader/applied/status-page-edit.ts';
@@ -19,6 +20,7 @@ import { parsed } from '../../../state/fsm/applied/definitions.ts';
 import { editableRow, isPaused } from '../../../state/fsm/applied/edit-commands.ts';
 import { type AppliedRow, storedPage } from '../../../state/fsm/applied/state.ts';
 import type { CommandBody } from '../../../state/fsm/command.ts';
+import { parsedOrNull } from '../../../state/fsm/parsed-rows.ts';
 import type { State } from '../../../state/fsm/state.ts';
 import { defineMethods, leaderRead, type MethodRequest } from '../method.ts';
 import { findQuestions } from './edit-questions.ts';
@@ -78,8 +80,9 @@ export const definitionMethods = defineMethods(definitionsRpc, {
       const { plan, name } = edit;
       const message = receiversRefusal(plan.given[0]!.definition, context.notify.config() ?? noRules);
       if (message !== null) throw invalidFields([{ path: ['receivers'], message }]);
-      const exposure = author.isEditor ? findExposure(state, plan) : null;
-      if (exposure !== null) throw invalidFields([{ path: [exposure.key], message: exposure.message }]);
+      const exposure = findExposure(state, plan);
+      if (exposure !== null && (author.isEditor || exposure.key === 'title'))
+        throw invalidFields([{ path: [exposure.key], message: exposure.message }]);
       const questions = await runSliced(context.clock, findQuestions(state, plan.given[0]!));
       const losses = [...questions, ...(await lossesOf(plan, request))];
       const effects = await runSliced(context.clock, effectsOf(state, plan));
@@ -181,7 +184,10 @@ function shown(row: AppliedRow, request: MethodRequest): ShownDefinition {
   const { state } = request.consensus.fsm;
   const editor = editorOf(request);
   const run = maySeeJobSecret(row, editor) ? state.cronRuns.get(row.name) : undefined;
+  const address = row.kind === 'targets' ? parsedOrNull('targets', row)?.address : undefined;
+  const protection = editor !== null && whyProtected(row, address);
   return {
+    ...(protection && { protection }),
     summary: summaryOf(state, row),
     source: sourceFor(editor, row.source),
     ...(entriesOfNode(storedPage(state), row.name).length > 0 && { isPublished: true }),

@@ -1,6 +1,8 @@
-/** Finds the likely mistakes in a valid target, about which the web page asks before it saves. */
+/** Finds the likely mistakes in a valid change, about which the web page asks first. */
+import type { Access } from '../../../../proto/acl/access.ts';
 import type { Work } from '../../../../proto/runtime/slices/scheduler.ts';
-import type { Given } from '../../../leader/applied/plan.ts';
+import { joinNames } from '../../../../proto/wording/join-names.ts';
+import type { Given, Plan } from '../../../leader/applied/plan.ts';
 import { agentNodes } from '../../../state/fsm/applied/definitions.ts';
 import { mayCheckTarget } from '../../../state/fsm/applied-selection.ts';
 import { parsedOrNull, type SourceRow } from '../../../state/fsm/parsed-rows.ts';
@@ -30,4 +32,17 @@ export function* findQuestions(state: Readonly<State>, given: Given): Work<strin
     yield;
   }
   return [];
+}
+
+/** Names what depends on the targets and cron jobs that a plan removes. */
+export function dependentWarnings({ catalog }: Readonly<State>, { removed }: Plan, access: Access): string[] {
+  const gone = new Set(removed.flatMap(({ kind, name }) => (kind === 'fleet_checks' ? [] : name)));
+  const titleOf = (name: string) => catalog.titleOf(name) || name;
+  return [...gone].flatMap((parent) => {
+    const names = new Set(Array.from(catalog.lookups.dependents.of({ node: parent }), ([name]) => name));
+    const left = [...names].filter((name) => !gone.has(name) && access.allows('node:read', name));
+    if (left.length === 0) return [];
+    const verb = left.length === 1 ? 'depends' : 'depend';
+    return `${joinNames(left.map(titleOf))} ${verb} on ${titleOf(parent)}, whose failure will no longer hold messages back`;
+  });
 }

@@ -20,7 +20,9 @@ export function withFlapping(
     const row = phase === 'yes' && rowWithKey(state, key);
     // A warning that flaps must not hide that its check is critical now.
     if (!row || (severity === 'warning' && row.ended === null && row.status !== 'warning')) continue;
-    flapping.set(key, { ...listedProblem(state, row, now), ended: null, isFlapping: true });
+    const { ended, ...problem } = listedProblem(state, row, now);
+    const isPassing = ended?.status === 'passing' || ended?.status === 'alive';
+    flapping.set(key, { ...problem, ended: null, isFlapping: true, ...(isPassing && { isPassing }) });
   }
   return [...open.filter(({ key }) => !flapping.has(key)), ...flapping.values()];
 }

@@ -26,6 +26,7 @@ import { listServices } from '../../lists/service-list.ts';
 import { defineMethods, leaderRead, type MethodRequest } from '../method.ts';
 import { askAgent } from './agents.ts';
 import type { MethodContext } from './context.ts';
+import { leaderTasksOf } from './context.ts';
 import { readProblems, requireProblemRead } from './problems.ts';
 
 const allHosts = { node: '', service: '', kind: '' } as const;
@@ -118,8 +119,10 @@ export const listMethods = defineMethods(listRpc, {
         Related: related.map((each) => problemJson(each, each.causes)),
         RelatedCount: relatedCount,
       }));
+      const unreported = leaderTasksOf(request.context).agentMonitor.unreportedHosts();
+      const Unreported = unreported.filter((node) => access.allows('node:read', node)).length;
       return {
-        Counts: page.counts,
+        Counts: { ...page.counts, ...(Unreported > 0 && { Unreported }) },
         Matching: page.matching,
         Rows: await runSliced(request.context.clock, rows, 'reads'),
       };

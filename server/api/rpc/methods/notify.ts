@@ -100,6 +100,7 @@ export const notifyMethods = defineMethods(notifyRpc, {
       const owner = pageReceivers.has(heartbeatKey) ? 'page' : 'file';
       const { pageUrl, timezone, fromFile } = context.notify.messageSettings();
       const recent = recordsOf<RecentNotification>(notify, 'recent').sort((a, b) => b.atWallMs - a.atWallMs);
+      const failed = recordsOf<FailedNotification>(notify, 'failed');
       const { monitor } = leaderTasksOf(context);
       const running = leaderTasksOf(context).notify.decider;
       return {
@@ -135,6 +136,7 @@ export const notifyMethods = defineMethods(notifyRpc, {
           running?.status().map((each) => ({
             ...receiverJson(monitor?.withFailures(each) ?? each),
             Type: receivers.find(({ name }) => name === each.name)?.type ?? '',
+            Undelivered: failed.filter(({ notice }) => notice.receiver === each.name).length,
             Unrouted: !routed.has(each.name),
             Gets: brief ? '' : shareText(each.name, rules, definitions),
           })) ?? [],
