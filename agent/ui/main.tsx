@@ -1,13 +1,16 @@
 /** The web page at `/ui` of every agent. */
+
 import { render } from 'preact';
 import { nodeKinds } from '../../proto/schema/node-kind.ts';
+import { OrphanedOutcome } from './action/action.tsx';
+import { OpenQuestion } from './action/question.tsx';
 import { HeldBackReader } from './data/held-back.ts';
 import { problemCounts, useAllProblems } from './data/lists.ts';
-import { hasData, isStale, startLive } from './data/live.ts';
+import { hasData, isStale, isWaking, startLive } from './data/live.ts';
 import { startRights } from './data/rights.ts';
 import { isSigningIn, resumeSignIn, signInError } from './data/sign-in.ts';
 import { startSilences } from './data/silences.ts';
-import { startStatus } from './data/status.ts';
+import { isLost, startStatus } from './data/status.ts';
 import { forms } from './edit/forms.ts';
 import { CheckPage } from './pages/check.tsx';
 import { Cluster } from './pages/cluster.tsx';
@@ -91,9 +94,22 @@ function Page() {
       {list !== '' && hasData.value && <ProblemCounter />}
       {Boolean(problemCounts.value?.ExpectedReasons?.maintenance) && <HeldBackReader />}
       <TroubleBanner />
-      <main id="main" class={isStale.value && list !== 'cluster' ? 'stale' : ''}>
+      <main
+        id="main"
+        class={
+          (
+            list === 'cluster'
+              ? isWaking.value || isLost.value
+              : isStale.value || problemCounts.value?.Unreported
+          )
+            ? 'stale'
+            : ''
+        }
+      >
         <ReadOnlyNotice />
+        <OrphanedOutcome />
         {showsLogin ? <Login /> : <View />}
+        <OpenQuestion />
       </main>
       <footer>
         <Freshness />

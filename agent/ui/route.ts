@@ -1,6 +1,9 @@
 /** Client-side routing. Each view has a shareable URL that includes its search and filters. */
+
 import { computed, signal } from '@preact/signals';
+import { useEffect } from 'preact/hooks';
 import { percentDecoded } from '../../proto/parse/percent-decoded.ts';
+import type { NodeKind } from '../../proto/schema/node-kind.ts';
 import { root } from './data/root.ts';
 
 const base = `${root}/ui`;
@@ -14,6 +17,18 @@ export const path = computed(() =>
     .filter((part) => part !== '')
     .map(percentDecoded),
 );
+
+/** What the URL of a node's page does not tell the tab and the navigation. */
+export const shownNode = signal<{ Title?: string | undefined; Kind?: NodeKind | undefined } | null>(null);
+
+export function useShownNode(Title: string | undefined, Kind?: NodeKind): void {
+  useEffect(() => {
+    shownNode.value = { Title, Kind };
+    return () => {
+      shownNode.value = null;
+    };
+  }, [Title, Kind]);
+}
 
 export function query(name: string): string {
   return url.value.searchParams.get(name) ?? '';

@@ -33,6 +33,8 @@ describeWithNamespace('editing on the web page', ['chromium'], () => {
   const control = (name: string) =>
     page.locator('main').locator(`:is(a, button, summary):text-is("${name}")`);
   const press = (name: string) => control(name).click();
+  const confirm = (name: string) =>
+    page.getByRole('dialog').getByRole('button', { name, exact: true }).click();
   const seeMistake = (label: string) => field(label).and(page.locator('[aria-invalid=true]:focus')).waitFor();
 
   async function logIn(role: string, name: string): Promise<Page> {
@@ -89,6 +91,7 @@ describeWithNamespace('editing on the web page', ['chromium'], () => {
     await field('berlin-*').check();
     await press('Save');
     await see('No host matches');
+    await confirm('Go back');
     await field('Check from these hosts').fill('');
     await field('berlin-*').click();
     await press('Save');
@@ -187,7 +190,7 @@ describeWithNamespace('editing on the web page', ['chromium'], () => {
     await see(line!);
     await press('Edit');
     await press('Remove …');
-    await page.getByRole('button', { name: 'Remove Backup' }).click();
+    await confirm('Remove Backup');
     await see('There are none yet.');
     await open('/events');
     await see('Ada removed Backup.');
@@ -272,7 +275,7 @@ describeWithNamespace('editing on the web page', ['chromium'], () => {
     expect(await field('Link in messages').inputValue()).toBe('');
     await field('Time zone of messages').fill('Europe/Berlin');
     await press('Use these values');
-    await control('Use these values').waitFor({ state: 'detached' });
+    await see('Messages use them.');
     await open('');
     await press('Add a website');
     await field('URL').fill(`http://${address}/shop`);
@@ -309,6 +312,7 @@ describeWithNamespace('editing on the web page', ['chromium'], () => {
     expect(await findBarriers(page, 'dark', 'light')).toEqual([]);
     await press('Edit the status page');
     await page.getByRole('button', { name: 'Take off Bike shop' }).click();
+    await confirm('Take it off');
     await page.getByRole('heading', { name: 'Shopping' }).waitFor({ state: 'detached' });
     await page.close();
     page = editorsTab;
@@ -328,25 +332,27 @@ status_page: {groups: [{name: Web, services: [{node: api, name: Orders}]}]}`,
     await field('Reason').fill('new database');
     await field('Announce it on the status page, for Orders').check();
     await press('Plan maintenance');
-    await seeMistake('First start');
+    await seeMistake('Start');
     const localNow =
       'new Date(Date.now() - new Date().getTimezoneOffset() * 60_000).toISOString().slice(0, 16)';
-    await field('First start').fill(await page.evaluate<string>(localNow));
+    await field('Start').fill(await page.evaluate<string>(localNow));
+    await field('Text for customers').fill('Orders wait for an hour.');
     await field('Length').fill('long');
     await press('Plan maintenance');
     await seeMistake('Length');
     await field('Length').fill('1 hour');
-    await field('Text for customers').fill('Orders wait for an hour.');
     await photograph(page, 'maintenance-form');
     expect(await findBarriers(page, 'dark', 'light')).toEqual([]);
     await press('Plan maintenance');
     await page.locator('.lead', { hasText: 'maintenance' }).waitFor();
     await see('Ada planned and announced 1 h of repeated maintenance of api: new database');
     await photograph(page, 'maintenance-running');
-    await press('End it this time');
+    await press('End it this time …');
+    await confirm('End it this time');
     await see(/Maintenance is planned for 1 h every \w+day at \d\d:\d\d, by Ada/);
     await page.locator('.lead', { hasText: 'maintenance' }).waitFor({ state: 'detached' });
-    await press('Cancel all times');
+    await press('Cancel all times …');
+    await confirm('Cancel all times');
     await see('Ada cancelled the planned maintenance of api');
   });
 
@@ -379,7 +385,8 @@ status_page: {groups: [{name: Web, services: [{node: api, name: Orders}]}]}`,
     await field('server-1 host').uncheck();
     await press('Save');
     await rows.filter({ hasText: /running.*api\s*until.*for 1 h 30 min/ }).waitFor();
-    await press('End maintenance');
+    await press('End maintenance …');
+    await confirm('End maintenance');
     await see('Nothing is planned.');
   });
 
@@ -553,14 +560,17 @@ status_page: {groups: [{name: Web, services: [{node: api, name: Orders}]}]}`,
       await press('Save');
       await see(outcome);
     };
-    await edit('k-api', { Title: 'Mine' }, /only an operator can change/);
-    await see(/have no field here.* method, body/);
+    await open('/nodes/k-api/edit');
+    await see(/only an operator can change/);
+    expect(await page.locator('form').count()).toBe(0);
     await photograph(page, 'imported-website');
     await edit('k-shop', { URL: 'elsewhere.example' }, /needs its secret again/i);
     await edit('k-shop', { Title: 'Shop' }, 'Saved by Di');
     await edit('k-dns', { 'DNS name': 'b.test' }, 'Saved by Di');
     await page.close();
     page = await logIn('--policy-name=global-management', 'Otto');
+    await open('/nodes/k-api/edit');
+    await see(/have no field here.* method, body/);
     await edit('k-api', { Labels: 'city=Bonn, Kiel, tier=1', Notes: 'One\nThree' }, 'Saved by Otto');
     await open('/notifications');
     await page.getByRole('link', { name: 'Edit hook' }).click();

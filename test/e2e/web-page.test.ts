@@ -110,7 +110,9 @@ describeWithPeers('the web page', ['chromium'], () => {
     await open('/ui/report', 'Report');
     const download = page.waitForEvent('download');
     await page.getByText('Download as CSV').click();
-    expect(await readFile(await (await download).path(), 'utf8')).toMatch(/^kind,name,.*\nservice,shop,/s);
+    expect(await readFile(await (await download).path(), 'utf8')).toMatch(
+      /^\uFEFFkind,name,.*\nservice,shop,/s,
+    );
   });
 
   test.each([
@@ -204,6 +206,7 @@ describeWithPeers('the web page', ['chromium'], () => {
     await page.getByText(/passing after \d+ ms: empty/).waitFor();
     await submit('Silence …');
     await page.getByText('by Ada: new disk').waitFor();
+    await press('End the silence …');
     await press('End the silence');
     await page.getByText('by Ada: new disk').waitFor({ state: 'detached' });
     await open('/ui/services/shop', 'shop');

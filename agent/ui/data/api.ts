@@ -14,6 +14,9 @@ export const ssoKey = `rollcall-sso${root}`;
 
 /** Storage key of the user's name. The page behind the link in a notification reads it too. */
 export const userKey = 'rollcall-user';
+export const author = () => localStorage.getItem(userKey) ?? '';
+
+export const isToken = (text: string) => /^[!-~]+$/.test(text) && !/^["'`]/.test(text);
 
 /** The ACL token that the user entered, or '' if there is none. All tabs share it until the user logs out. */
 export const token = localStorage.getItem(tokenKey) ?? '';
@@ -76,26 +79,36 @@ export class ApiError extends Error {
 
 const timeoutMsDefault = 20_000;
 
+export const pause = (ms: number) => new Promise<void>((resolve) => setTimeout(resolve, ms));
+
+export const randomId = () =>
+  Array.from(crypto.getRandomValues(new Uint8Array(16)), (byte) => byte.toString(16).padStart(2, '0')).join(
+    '',
+  );
+
+interface RequestOptions {
+  readonly method?: string;
+  readonly body?: unknown;
+  readonly timeoutMs?: number;
+  readonly signal?: AbortSignal;
+  readonly headers?: Readonly<Record<string, string>>;
+}
+
 /**
  * Sends a request to the agent and returns the parsed JSON. Rejects with `ApiError` for an error status, and
  * with another error if the agent does not respond.
  */
 export async function request<T>(
   path: string,
-  {
-    method = 'GET',
-    body,
-    timeoutMs = timeoutMsDefault,
-    signal: stop,
-  }: { method?: string; body?: unknown; timeoutMs?: number; signal?: AbortSignal } = {},
+  { method = 'GET', body, timeoutMs = timeoutMsDefault, signal: stop, headers }: RequestOptions = {},
 ): Promise<T> {
   const response = await fetch(root + path, {
     method,
     // With this `Accept`, a login proxy answers 401 instead of beginning a new login for each request.
-    headers: { Accept: 'application/json', ...(token !== '' && { 'X-Consul-Token': token }) },
+    headers: { Accept: 'application/json', ...(token !== '' && { 'X-Consul-Token': token }), ...headers },
     signal: AbortSignal.any([AbortSignal.timeout(timeoutMs), ...(stop ? [stop] : [])]),
     ...(body === undefined ? {} : { body: JSON.stringify(body) }),
-  });
+  }).catch(() => Promise.reject(new Error('the agent does not respond')));
   isProxySessionOver.value = response.status === 401 && !response.headers.has(errorCodeHeader);
   if (isProxySessionOver.value) throw new ApiError(401, 'Your session has expired. Reload the page.', null);
   isReadOnly.value = response.headers.has('X-Rollcall-Read-Only');
@@ -105,6 +118,27 @@ export async function request<T>(
   if (code === 'TOKEN_UNKNOWN' || code === 'PERMISSION_DENIED') needsToken.value = true;
   if (!response.ok) throw new ApiError(response.status, text, code);
   return (text === '' ? undefined : JSON.parse(text)) as T;
+}
+
+const repeatAfterMs = [200, 1_500];
+let changes = 0;
+export const changesSent = () => changes;
+
+/** Sends a change, and repeats it if no answer arrives. The agent knows a repetition by its key. */
+export async function change<T = void>(path: string, options: RequestOptions = {}): Promise<T> {
+  const headers = { 'Idempotency-Key': randomId() };
+  changes += 1;
+  for (let attempt = 0; ; attempt++) {
+    try {
+      return await request<T>(path, { method: 'PUT', ...options, headers });
+    } catch (error) {
+      // An error of the agent has a code, unlike that of a proxy which has lost the answer.
+      if (error instanceof ApiError && (error.status < 502 || error.code !== null)) throw error;
+      if (attempt === repeatAfterMs.length)
+        throw new Error('no answer has arrived, so it may have been done.');
+      await pause(repeatAfterMs[attempt]!);
+    }
+  }
 }
 
 /**

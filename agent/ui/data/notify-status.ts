@@ -5,8 +5,7 @@ import { isLocalUrl } from '../text/addresses.ts';
 import { usePolled } from './polled.ts';
 
 export function useStoredSettings(): NotifyStatus['Settings'] {
-  const [status] = usePolled<NotifyStatus>('/v1/notify/status', 600_000);
-  return typeof status === 'object' ? status.Settings : undefined;
+  return usePolled<NotifyStatus>('/v1/notify/status', 600_000)[1]?.Settings;
 }
 
 /** The address of this page for other computers. Through an SSH tunnel, that is the link in messages. */

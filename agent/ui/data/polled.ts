@@ -1,36 +1,90 @@
-import { useEffect, useState } from 'preact/hooks';
-import { requestInTurn } from './api.ts';
+/** Repeats the reads of the page: at an interval, after events, and after the user has changed something. */
+import { useEffect, useRef, useState } from 'preact/hooks';
+import { messageOf } from '../../../proto/errors.ts';
+import { pause, requestInTurn } from './api.ts';
+
+/** After an event, a read rests this multiple of its duration, which limits the load from slow queries. */
+const restFactor = 10;
+/** The default interval. What is read this often also follows events, so that it is as fresh as the statuses. */
+const currentMsMax = 10_000;
+const everyMsHidden = 15_000;
+const retryMs = 3_000;
+const tickMs = 100;
+
+const readers = new Set<{ readonly isCurrent: boolean; read(): Promise<void> }>();
+let eventRounds = 0;
+
+export function noteEvents(): void {
+  eventRounds += 1;
+}
+
+/** Reads everything again. Resolves when the current state is on the screen, or has failed to load. */
+export async function reload(): Promise<void> {
+  const current = [...readers].filter(({ isCurrent }) => isCurrent).map((each) => each.read());
+  for (const each of readers) if (!each.isCurrent) void each.read();
+  await Promise.all(current);
+  await pause(0);
+}
+
+export interface ReadOptions<T> {
+  readonly everyMs?: number;
+  /** If true, keep reading while the browser tab is hidden. */
+  readonly always?: boolean;
+  /** Loads the value. By default it requests the path. `previous` is the last result for this path. */
+  read?(signal: AbortSignal, previous: T | undefined): Promise<T>;
+}
+
+/** Calls `onResult` after each read, until `stop`. `error` is '', or says why `value` is an older one. */
+export async function follow<T>(
+  path: string,
+  { everyMs = currentMsMax, always, read = (signal) => requestInTurn<T>(path, signal) }: ReadOptions<T>,
+  stop: AbortSignal,
+  onResult: (value: T | undefined, error: string) => void,
+): Promise<void> {
+  let [value, error, running] = [undefined as T | undefined, '', new AbortController()];
+  let [startMs, endMs, eventsSeen, newest] = [0, Infinity, 0, Promise.resolve()];
+  const readOnce = async (): Promise<void> => {
+    // A read that began before a change must not overwrite a later one.
+    running.abort();
+    running = new AbortController();
+    const signal = AbortSignal.any([stop, running.signal]);
+    [startMs, endMs, eventsSeen] = [performance.now(), Infinity, eventRounds];
+    const [result] = await Promise.allSettled([read(signal, value)]);
+    if (signal.aborted) return stop.aborted ? undefined : newest;
+    [value, error] = result.status === 'fulfilled' ? [result.value, ''] : [value, messageOf(result.reason)];
+    endMs = performance.now();
+    onResult(value, error);
+  };
+  const reader = { isCurrent: everyMs <= currentMsMax, read: () => (newest = readOnce()) };
+  const restMs = () => {
+    if (document.hidden) return always ? everyMsHidden : Infinity;
+    if (error !== '') return reader.isCurrent ? retryMs : currentMsMax;
+    if (eventRounds === eventsSeen || !reader.isCurrent) return everyMs;
+    return Math.min(everyMs, restFactor * (endMs - startMs));
+  };
+  readers.add(reader);
+  for (void reader.read(); !stop.aborted; await pause(tickMs))
+    if (performance.now() - endMs >= restMs()) void reader.read();
+  readers.delete(reader);
+}
 
 /**
- * Hook that polls an API path. It reads the path now, whenever `version` changes, and every `everyMs` while
- * the browser tab is visible. It returns the value or the error message, and a function that reads again.
+ * Polls an API path, and reads it at once when `version` changes. Returns the value or the error message, and the
+ * last value, with which a failed read does not close an open form.
  */
-export function usePolled<T extends object>(
-  path: string,
-  everyMs: number,
-  version?: unknown,
-): readonly [T | string | undefined, () => void] {
-  const [value, setValue] = useState<T | string>();
-  const [round, setRound] = useState(0);
+export function usePolled<T extends object>(path: string, everyMs = currentMsMax, version?: unknown) {
+  const [found, setFound] = useState<readonly [now?: T | string | undefined, last?: T | undefined]>([]);
   useEffect(() => {
     const stop = new AbortController();
-    let isReading = false;
-    const read = async () => {
-      // Skip this poll if the previous request is still running, as it can be while there is no leader.
-      if (isReading) return;
-      isReading = true;
-      const found = await requestInTurn<T>(path, stop.signal).catch((error: Error) => error.message);
-      isReading = false;
-      if (!stop.signal.aborted) setValue(found);
-    };
-    const readIfVisible = () => document.hidden || void read();
-    void read();
-    const timer = setInterval(readIfVisible, everyMs);
-    document.addEventListener('visibilitychange', readIfVisible, { signal: stop.signal });
-    return () => {
-      stop.abort();
-      clearInterval(timer);
-    };
-  }, [path, everyMs, round, version]);
-  return [value, () => setRound(round + 1)];
+    void follow<T>(path, { everyMs }, stop.signal, (value, error) => setFound([error || value, value]));
+    return () => stop.abort();
+  }, [path, everyMs, version]);
+  return found;
+}
+
+/** Keeps the first value of `usePolled`, so that a form notices every change since it was opened. */
+export function useFirst<T>(found: T): T {
+  const first = useRef(found);
+  if (typeof first.current !== 'object') first.current = found;
+  return first.current;
 }

@@ -2,13 +2,11 @@
  * What the token allows, so that the page offers only actions that can succeed. It offers none until it
  * knows.
  */
+
 import { computed, signal } from '@preact/signals';
 import type { Rights } from '../../api/http/ui/cluster-status-schemas.ts';
 import { ApiError, isReadOnly, isTokenUnknown, request, userKey } from './api.ts';
-
-/** The rights are read again at this interval, because a token can be changed or deleted, or can expire. */
-const everyMs = 30_000;
-const retryMs = 3_000;
+import { follow } from './polled.ts';
 
 /** Null before the first response. */
 export const rights = signal<Rights | null>(null);
@@ -30,16 +28,16 @@ export const userName = computed(() => rights.value?.Name ?? '');
 
 /** Keeps `rights` and `isTokenUnknown` current. While no server responds, they keep their last values. */
 export function startRights(): void {
-  request<Rights>('/v1/status/rights').then(
-    (answer) => {
-      rights.value = answer;
-      if (answer.Name !== '') localStorage.setItem(userKey, answer.Name);
-      isTokenUnknown.value = false;
-      setTimeout(startRights, everyMs);
-    },
-    (error: unknown) => {
+  const path = '/v1/status/rights';
+  const read = (stop: AbortSignal) =>
+    request<Rights>(path, { signal: stop }).catch((error: unknown) => {
       if (error instanceof ApiError && error.code === 'TOKEN_UNKNOWN') isTokenUnknown.value = true;
-      setTimeout(startRights, retryMs);
-    },
-  );
+      throw error;
+    });
+  void follow(path, { always: true, read }, new AbortController().signal, (answer, error) => {
+    if (answer === undefined || error !== '') return;
+    rights.value = answer;
+    if (answer.Name !== '') localStorage.setItem(userKey, answer.Name);
+    isTokenUnknown.value = false;
+  });
 }

@@ -1,34 +1,28 @@
-/** Which silence applies to a failure. */
-
+/** Which silence applies to something. */
 import { ownValue } from '../../../proto/encoding/type-guards.ts';
 import { matchesGlob } from '../../../proto/parse/glob.ts';
-import type { ListedCheck } from '../../../proto/schema/lists.ts';
-import { ownersOfItem } from '../../../proto/wording/plain-words.ts';
+import type { ListedCheck, ListedNode } from '../../../proto/schema/lists.ts';
+import { checkPattern, ownersOfItem } from '../../../proto/wording/plain-words.ts';
 import type { ApiSilence } from '../../api/http/notify/silences-schemas.ts';
 
-interface Subject {
-  readonly node: string;
-  readonly site?: string | undefined;
-  /** Undefined for the node itself. */
-  readonly check: ListedCheck | undefined;
-}
+/** A check, or those of its fields that a node, a service or an instance has. */
+export type Silenceable = Partial<ListedCheck> & { readonly site?: string | undefined };
 
-/** Returns the active silence that matches. */
-export function findSilence(all: readonly ApiSilence[], subject: Subject): ApiSilence | undefined {
-  return all.find((silence) => silence.ActiveUntil !== '' && coversSubject(silence, subject));
+export function ofNode({ Name, Kind, Remote, Meta, Labels = {} }: ListedNode): Silenceable {
+  return { Node: Name, Labels, site: Kind === 'site' ? Name : Kind === 'host' ? Remote?.Site : Meta.site };
 }
 
 /** Whether the silence matches, at whatever time. As on the servers, a pattern never matches an empty name. */
-export function coversSubject(silence: ApiSilence, { node, site = '', check }: Subject): boolean {
-  const matches = (pattern: string, names: readonly string[]) =>
-    pattern === '' || names.some((name) => name !== '' && matchesGlob(pattern, name));
+export function covers(silence: ApiSilence, { Node, site, ID = '', ...of }: Silenceable): boolean {
+  const matches = (pattern: string, names: ReadonlyArray<string | undefined> = []) =>
+    pattern === '' || names.some((name) => name && matchesGlob(pattern, name));
   return (
-    matches(silence.Node, [node, site]) &&
-    matches(silence.Service, [check?.ServiceID ?? '', check?.ServiceName ?? '']) &&
-    matches(silence.Check, [check?.ID ?? '', check?.Name ?? '', ...ownersOfItem(check?.ID ?? '')]) &&
-    matches(silence.Tag, check?.Tags ?? []) &&
+    matches(silence.Node, [Node, site]) &&
+    matches(silence.Service, [of.ServiceID, of.ServiceName]) &&
+    matches(checkPattern(silence.Check), [ID, of.Name, ...ownersOfItem(ID)]) &&
+    matches(silence.Tag, of.Tags) &&
     Object.entries(silence.Labels).every(([name, pattern]) =>
-      matches(pattern, [ownValue(check?.Labels ?? {}, name) ?? '', name === 'site' ? site : '']),
+      matches(pattern, [ownValue(of.Labels ?? {}, name), name === 'site' ? site : '']),
     )
   );
 }

@@ -1,28 +1,29 @@
-/** Silences (`/v1/silences`): matching problems send no notifications. */
+/** The silences: matching problems send no notifications. */
+
 import { signal } from '@preact/signals';
 import type { ApiSilence } from '../../api/http/notify/silences-schemas.ts';
-import { request } from './api.ts';
-import { reload } from './live.ts';
+import { ApiError, requestInTurn } from './api.ts';
+import { followLive } from './live.ts';
+import { covers, type Silenceable } from './silence-match.ts';
+import { status } from './status.ts';
 
-const everyMs = 30_000;
-
-export const silences = signal<readonly ApiSilence[]>([]);
-
-/**
- * Loads the silences. If the request fails, for example without permission, the list keeps its previous
- * value.
- */
-export async function loadSilences(): Promise<void> {
-  silences.value = await request<ApiSilence[]>('/v1/silences').catch(() => silences.peek());
-}
-
-/** Reloads the silences and all parts of the page. Call it after adding or removing a silence. */
-export function reloadSilences(): Promise<void> {
-  reload();
-  return loadSilences();
-}
+export const silencesPath = '/v1/silences';
+/** Undefined before the first response. */
+export const silences = signal<readonly ApiSilence[] | undefined>(undefined);
 
 export function startSilences(): void {
-  void loadSilences();
-  setInterval(() => document.hidden || void loadSilences(), everyMs);
+  const read = (stop: AbortSignal) =>
+    requestInTurn<ApiSilence[]>(silencesPath, stop).catch((error: unknown) => {
+      if (error instanceof ApiError && error.status === 403) return [];
+      throw error;
+    });
+  followLive(silencesPath, { read }, new AbortController().signal, (all) => (silences.value = all));
+}
+
+/** Returns the active silences of something, without planned maintenance. The one that ends last is first. */
+export function silencesOf(subject: Silenceable): ApiSilence[] {
+  const Labels = { datacenter: status.peek()?.Datacenter ?? '', ...subject.Labels };
+  return (silences.value ?? [])
+    .filter((each) => each.ActiveUntil !== '' && !each.Maintenance && covers(each, { ...subject, Labels }))
+    .sort((a, b) => b.ActiveUntil.localeCompare(a.ActiveUntil));
 }

@@ -2,15 +2,15 @@
  * Polls the state of the agent and the servers every few seconds, so that the page never shows old data as if
  * it were current.
  */
+
 import { computed, signal } from '@preact/signals';
 import type { ClusterStatus, ServerState } from '../../api/http/ui/cluster-status-schemas.ts';
 import { request } from './api.ts';
+import { follow } from './polled.ts';
 import { root } from './root.ts';
 import { describeTrouble, type Trouble } from './trouble.ts';
 
 const everyMs = 4_000;
-const everyMsHidden = 15_000;
-const everyMsLost = 1_500;
 const serversKey = `rollcall-pages${root}`;
 
 export const status = signal<ClusterStatus | null>(null);
@@ -52,18 +52,14 @@ export interface OtherPage {
  */
 export const otherPages = signal<readonly OtherPage[]>(JSON.parse(localStorage.getItem(serversKey) ?? '[]'));
 
-async function ask(): Promise<void> {
-  try {
-    const answer = await request<ClusterStatus>('/v1/status/cluster', { timeoutMs: 8_000 });
-    status.value = answer;
-    heardWallMs.value = Date.now();
-    if (answer.Leader !== '') leaderSeenWallMs.value = Date.now();
-    isLost.value = false;
-    clockSkewMs.value = Date.parse(answer.Time) - Date.now();
-    remember(answer);
-  } catch {
-    isLost.value = true;
-  }
+function onStatus(answer: ClusterStatus | undefined, error: string): void {
+  isLost.value = error !== '';
+  if (answer === undefined || error !== '') return;
+  status.value = answer;
+  heardWallMs.value = Date.now();
+  if (answer.Leader !== '') leaderSeenWallMs.value = Date.now();
+  clockSkewMs.value = Date.parse(answer.Time) - Date.now();
+  remember(answer);
 }
 
 function remember({ Agent, Servers }: ClusterStatus): void {
@@ -82,12 +78,7 @@ export function startStatus(): void {
   setInterval(() => {
     nowWallMs.value = Date.now();
   }, 1_000);
-  const repeat = async () => {
-    await ask();
-    setTimeout(repeat, isLost.peek() ? everyMsLost : document.hidden ? everyMsHidden : everyMs);
-  };
-  void repeat();
-  document.addEventListener('visibilitychange', () => {
-    if (!document.hidden) void ask();
-  });
+  const path = '/v1/status/cluster';
+  const read = (stop: AbortSignal) => request<ClusterStatus>(path, { timeoutMs: 8_000, signal: stop });
+  void follow(path, { everyMs, always: true, read }, new AbortController().signal, onStatus);
 }

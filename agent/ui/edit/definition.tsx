@@ -1,8 +1,9 @@
 /** What an editor sees on the page of a website, a device or a cron job. */
 
-import { useEffect, useState } from 'preact/hooks';
+import { useState } from 'preact/hooks';
 import type { ApiDefinition } from '../../../proto/schema/api/definitions.ts';
 import type { ListedNode } from '../../../proto/schema/lists.ts';
+import { ActionButton } from '../action/action.tsx';
 import { useSharedAddress } from '../data/notify-status.ts';
 import { usePolled } from '../data/polled.ts';
 import { mayEdit, mayOperate } from '../data/rights.ts';
@@ -15,34 +16,27 @@ import { CopyBox } from './copy.tsx';
 import { textOf } from './draft.ts';
 import { requiredTextField } from './forms.ts';
 import { listHref } from './links.tsx';
-import { base, definitionPath, justSaved, removeDefinition } from './requests.ts';
-import { RemovalQuestion, Sentences } from './who-is-told.tsx';
-
-const everyMs = 10_000;
+import { base, definitionPath, removeDefinition, useJustSaved } from './requests.ts';
+import { removalQuestion, Sentences } from './who-is-told.tsx';
 
 export const ownedByFile = 'This is defined in a file, so it cannot be changed on this page.';
 
 export function DefinitionActions({ node }: { node: ListedNode }) {
   const name = node.Name;
-  const [answer] = usePolled<ApiDefinition>(definitionPath(name), everyMs, node.Maintenance);
-  const [saved] = useState(justSaved.peek()?.Name === name ? justSaved.peek() : null);
+  const [, found] = usePolled<ApiDefinition>(definitionPath(name));
+  const saved = useJustSaved();
   const [showsCrontab, showCrontab] = useState(saved !== null);
-  useEffect(() => {
-    justSaved.value = null;
-  }, []);
-  // A node that was registered through the catalog's API has no definition.
-  const found = typeof answer === 'object' ? answer : undefined;
   return (
     <>
       <NodeActions node={node} definition={found}>
-        {found?.Owner === 'page' && (
+        {found?.Owner === 'page' && !found.Protected && (
           <a class="button" href={href('nodes', name, 'edit')}>
             Edit
           </a>
         )}
-        {found?.Owner === 'file' && (
-          <button type="button" disabled title={ownedByFile}>
-            Defined in a file
+        {(found?.Owner === 'file' || found?.Protected) && (
+          <button type="button" disabled title={found.Owner === 'file' ? ownedByFile : found.Protected}>
+            {found.Owner === 'file' ? 'Defined in a file' : 'Only an operator can edit it'}
           </button>
         )}
         {found?.Crontab && (
@@ -61,7 +55,7 @@ export function DefinitionActions({ node }: { node: ListedNode }) {
 }
 
 export function RequiredText({ name }: { name: string }) {
-  const [found] = usePolled<ApiDefinition>(definitionPath(name), everyMs);
+  const [found] = usePolled<ApiDefinition>(definitionPath(name));
   const text = typeof found === 'object' && textOf(requiredTextField, found.Definition);
   return text ? <Fact name="Must contain">“{text}”</Fact> : null;
 }
@@ -77,7 +71,7 @@ export function DefinitionDetails({ name }: { name: string }) {
 }
 
 function Origin({ name }: { name: string }) {
-  const [found] = usePolled<ApiDefinition>(definitionPath(name), everyMs);
+  const [found] = usePolled<ApiDefinition>(definitionPath(name));
   if (typeof found !== 'object') return null;
   if (found.Owner === 'page')
     return (
@@ -96,24 +90,16 @@ function Origin({ name }: { name: string }) {
 
 /** The button below the form of a definition, which asks before it removes. */
 export function RemoveDefinition({ found }: { found: ApiDefinition }) {
-  const [isAsking, setAsking] = useState(false);
   const title = String(found.Definition.title ?? found.Name);
-  const remove = () => removeDefinition(found).then(() => navigate(listHref(found.Kind)));
+  const url = found.Kind === 'cron_jobs' ? ', and its secret URL will stop working' : '';
+  const effect = `rollcall will no longer monitor ${title}${url}. Its own silences and planned maintenance end.`;
+  const remove = () => removeDefinition(found).then(() => () => navigate(listHref(found.Kind)));
   return (
-    <>
-      <div class="actions">
-        <button type="button" aria-expanded={isAsking} onClick={() => setAsking(!isAsking)}>
-          Remove …
-        </button>
-      </div>
-      {isAsking && (
-        <RemovalQuestion of={found} title={title} remove={remove}>
-          rollcall will no longer monitor {title}
-          {found.Kind === 'cron_jobs' && ', and its secret URL will stop working'}. Its own silences and
-          planned maintenance end.
-        </RemovalQuestion>
-      )}
-    </>
+    <div class="actions">
+      <ActionButton work={remove} question={() => removalQuestion(found, title, effect)}>
+        Remove
+      </ActionButton>
+    </div>
   );
 }
 

@@ -28,7 +28,7 @@ export function formOf(kind: EditableKind, definition: Definition): Form {
   return [...forms.values(), ...addressForms].find(fits) ?? otherTarget;
 }
 
-function valueIn({ keys }: Field, definition: Definition): unknown {
+function valueIn({ keys = [] }: Field, definition: Definition): unknown {
   return keys
     .map((key) => key.split('.').reduce<unknown>((inner, part) => Object(inner)[part], definition))
     .find((found) => found !== undefined);
@@ -42,7 +42,7 @@ export function textOf(field: Field, definition: Definition): string {
 
 /** Returns the keys of a definition for which the form has no field, such as `method` and `header.X-Api-Key`. */
 export function keysWithoutField({ fields }: Form, definition: Definition): string[] {
-  const shown = ['name', 'type', 'checks.0.id', ...fields.flatMap(({ keys }) => keys)];
+  const shown = ['name', 'type', 'checks.0.id', ...fields.flatMap(({ keys = [] }) => keys)];
   const keysIn = (value: unknown, prefix: string): string[] =>
     Object.entries(Object(value)).flatMap(([key, inner]) => {
       const path = prefix + key;
@@ -59,7 +59,7 @@ export function keysWithoutField({ fields }: Form, definition: Definition): stri
 export function withEdits({ fields, kind }: Form, base: Definition, edits: Edits): Definition {
   const definition = structuredClone(base);
   for (const field of fields) {
-    const { label, keys, needs, keyFor, parse = String, compound } = field;
+    const { label, keys = [], needs, keyFor, parse = String, compound } = field;
     const isUnused = needs !== undefined && !(needs in definition);
     const text = isUnused ? '' : edits[label]?.trim();
     // The text of a field may say less than the stored value, so an edit that was undone writes nothing.
@@ -111,14 +111,11 @@ function nameFor(address: string): string {
   return (text.match(/[\w.-]+/g) ?? []).join('-').slice(0, 120);
 }
 
-/** Returns the mistakes that the servers cannot find or word. The path of each is the label of its field. */
-export function formMistakes(fields: readonly Field[], base: Definition, edits: Edits) {
+/** Returns the mistakes that the servers cannot see in a joined value. The path of each is a label. */
+export function compoundMistakes(fields: readonly Field[], base: Definition, edits: Edits) {
   return fields.flatMap((field) => {
     const { compound, label } = field;
-    const text = edits[label]?.trim();
-    const Message =
-      compound?.mistakes({ ...compound.split(valueIn(field, base)), ...edits })[label] ??
-      (text ? field.mistakeOf?.(text) : undefined);
+    const Message = compound?.mistakes({ ...compound.split(valueIn(field, base)), ...edits })[label];
     return Message === undefined ? [] : [{ Path: [label], Message }];
   });
 }
@@ -133,11 +130,11 @@ export function fieldAt(
   draft: Definition = {},
 ): Field | undefined {
   const at = `${path.join('.')}.`;
-  const exact = fields.filter(({ keys }) => keys.includes(path.join('.')));
+  const exact = fields.filter(({ keys }) => keys?.includes(path.join('.')));
   const found = (exact.length > 0 ? exact : fields).filter(
     ({ keys, label }) =>
-      label === path[0] || keys.some((key) => at.startsWith(`${key}.`) || key.startsWith(at)),
+      label === path[0] || keys?.some((key) => at.startsWith(`${key}.`) || key.startsWith(at)),
   );
-  if (new Set(found.map(({ keys }) => keys[0])).size !== 1) return undefined;
+  if (new Set(found.map(({ keys }) => keys?.[0])).size !== 1) return undefined;
   return found.find((field) => textOf(field, draft) !== '') ?? found[0];
 }

@@ -1,5 +1,5 @@
-import type { ComponentChildren, RefObject } from 'preact';
-import { useId, useLayoutEffect, useRef } from 'preact/hooks';
+import type { ComponentChildren } from 'preact';
+import { useId, useRef } from 'preact/hooks';
 import type { Field } from './forms.ts';
 
 export interface FieldProps {
@@ -16,18 +16,6 @@ const goDurationError = / \(time: .*\)$/;
 /** A message that begins with the user's value in quotes keeps the spelling of that value. */
 export const asSentence = (mistake: string) =>
   mistake.replace(goDurationError, '').replace(/^[a-z]/, (letter) => letter.toUpperCase());
-
-/**
- * Moves the focus to the first invalid field of `form`, or to a focusable alert, whenever `mistakes` is another value.
- * Opens each closed `details` that holds a mistake.
- */
-export function useMistakeFocus(form: RefObject<HTMLFormElement | null>, mistakes: unknown): void {
-  useLayoutEffect(() => {
-    const places = form.current?.querySelectorAll<HTMLElement>('[aria-invalid=true], [role=alert][tabindex]');
-    for (const place of places ?? []) place.closest('details')?.setAttribute('open', '');
-    places?.[0]?.focus();
-  }, [mistakes]);
-}
 
 /** With `new-password`, the browser does not fill in the token with which the user logs in to this page. */
 const password: object = { type: 'password', autocomplete: 'new-password' };
@@ -54,30 +42,40 @@ export function Switch({ isOn, onChange, children, ...attributes }: SwitchProps)
   );
 }
 
+export function Options({ choices }: { choices: NonNullable<Field['choices']> }) {
+  return Object.entries(choices).map(([value, label]) => (
+    <option key={value} value={value}>
+      {label}
+    </option>
+  ));
+}
+
 export function FieldInput({ field, text, mistake, onInput }: FieldProps) {
   const id = useId();
   const isHidden = text.includes('(hidden)');
   // An `input` would remove the line breaks of a stored text.
   const hasLines = useRef(field.input === 'lines');
   hasLines.current ||= text.includes('\n');
-  const shared = { id, name: field.name, 'aria-invalid': mistake !== '', 'aria-describedby': `${id}-help` };
+  const shared = { id, 'aria-invalid': mistake !== '', 'aria-describedby': `${id}-help` };
   return (
     <div class="field">
       {!field.isCheckbox && <label for={id}>{field.label}</label>}
       {field.choices ? (
         <select {...shared} value={text} onChange={(event) => onInput(event.currentTarget.value)}>
-          {Object.entries(field.choices).map(([value, label]) => (
-            <option key={value} value={value}>
-              {label}
-            </option>
-          ))}
+          <Options choices={field.choices} />
         </select>
       ) : field.isCheckbox ? (
         <Switch {...shared} isOn={text === 'true'} onChange={(isOn) => onInput(isOn ? 'true' : '')}>
           {field.label}
         </Switch>
       ) : hasLines.current ? (
-        <textarea {...shared} rows={6} value={text} onInput={(event) => onInput(event.currentTarget.value)} />
+        <textarea
+          {...shared}
+          rows={6}
+          maxLength={field.lengthMax}
+          value={text}
+          onInput={(event) => onInput(event.currentTarget.value)}
+        />
       ) : (
         <input
           {...shared}

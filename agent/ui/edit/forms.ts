@@ -5,6 +5,7 @@ import type { EditableKind } from '../../../proto/schema/api/definitions.ts';
 import { addressTypes } from '../../../proto/schema/check-type-table.ts';
 import type { ListedNode } from '../../../proto/schema/lists.ts';
 import { parseDuration } from '../../../proto/time/duration.ts';
+import { TimeZone } from '../../../proto/time/time-zone.ts';
 import { authorization, type Compound, jsonAssertion, parentNodes } from './compounds.ts';
 
 /** An entry of `targets` or `cron_jobs`, as in a file. */
@@ -13,12 +14,10 @@ export type Definition = Record<string, unknown>;
 export interface Field {
   readonly label: string;
   /** The paths at which a definition can have the value, such as `checks.0.http`. Only one of them is set. */
-  readonly keys: readonly string[];
+  readonly keys?: readonly string[];
   /** One line of words, several lines, or a date with a time. Default: one line without a spelling check. */
   readonly input?: 'prose' | 'lines' | 'time';
   readonly hint?: string;
-  /** The key of the field in the `FormData` of its form. */
-  readonly name?: string;
   readonly lengthMax?: number;
   /** What applies while the field is empty. */
   readonly placeholder?: string;
@@ -90,6 +89,11 @@ export const durationInput: Pick<Field, 'parse' | 'mistakeOf'> = {
   parse: duration,
   mistakeOf: (text) => (/^[1-9]\d*$/.test(text) ? `needs a unit (did you mean "${text}s"?)` : undefined),
 };
+export const zoneInput: Pick<Field, 'suggestions' | 'mistakeOf'> = {
+  suggestions: ['UTC', ...Intl.supportedValuesOf('timeZone')],
+  mistakeOf: (text) =>
+    TimeZone.named(text) ? undefined : 'must be a time zone such as UTC or Europe/Berlin',
+};
 /** Puts `https://` before an address that has no scheme. */
 export const withScheme = (text: string) => (/^\w+:?\/\/|^https?:/i.test(text) ? text : `https://${text}`);
 const isCron = (text: string) => /^@|\*|^\d(\S*\s+){4}/.test(text);
@@ -119,6 +123,8 @@ const interval: Field = {
   hint: 'Such as 30s, 5m or 1h.',
   isRequired: true,
   ...durationInput,
+  mistakeOf: (text) =>
+    /^[0.]+ *[a-z]*$/.test(text) ? 'must be at least 1s' : durationInput.mistakeOf!(text),
 };
 
 /** `ReceiverSwitches` shows this field. */
@@ -211,6 +217,10 @@ const website: Form = {
       hint: 'Such as example.com or http://intranet/health. You can leave the other fields as they are.',
       isRequired: true,
       parse: withScheme,
+      mistakeOf: (text) =>
+        Number(/^(?:\w+:\/\/)?[^/]*:(\d+)(?:[/?#]|$)/.exec(text)?.[1]) > 65_535
+          ? 'the port must be at most 65535'
+          : undefined,
     },
     title,
     groupField,
@@ -319,7 +329,7 @@ const cronJob: Form = {
       hint: 'Of the computer that runs the job, such as UTC or Europe/Berlin.',
       // With a wrong default, a job that runs on time would be reported as late.
       isRequired: true,
-      suggestions: ['UTC', ...Intl.supportedValuesOf('timeZone')],
+      ...zoneInput,
       needs: 'cron',
     },
     {

@@ -1,13 +1,14 @@
 /** The address and the time zone that messages use. */
-import { useState } from 'preact/hooks';
+import type { ComponentChildren } from 'preact';
 import type { NotifyStatus } from '../../../proto/schema/api/notify.ts';
-import { request } from '../data/api.ts';
-import { ChangeButton } from '../parts/actions.tsx';
+import { useForm } from '../action/form.tsx';
+import { change, request } from '../data/api.ts';
 import { isLocalUrl } from '../text/addresses.ts';
-import { FieldInput } from './field.tsx';
+import { browserZone } from '../text/plans.ts';
+import { type Field, zoneInput } from './forms.ts';
 import { base } from './requests.ts';
 
-type Settings = NonNullable<NotifyStatus['Settings']>;
+export type MessageSettings = NonNullable<NotifyStatus['Settings']>;
 
 const ownAddress = isLocalUrl(base) ? '' : base;
 
@@ -16,72 +17,69 @@ const fields = {
     label: 'Link in messages',
     hint: 'The address of this page, as recipients can open it, such as https://rollcall.example.com. That needs a reverse proxy or a VPN, and can wait. With it, a message has links that open and acknowledge the problem. Single sign-on needs it too.',
     proposed: ownAddress,
+    mistakeOf: (text: string) =>
+      isLocalUrl(text) ? 'this address leads each recipient to their own device' : undefined,
   },
   timezone: {
     label: 'Time zone of messages',
     hint: 'Such as Europe/Berlin. If it is empty, times are in UTC.',
-    proposed: Intl.DateTimeFormat().resolvedOptions().timeZone,
+    proposed: browserZone,
+    ...zoneInput,
   },
 };
 
 /** Returns the fields, which propose the values of the browser until something is saved, and their request. */
-export function useMessageSettings(settings: Settings | undefined) {
-  const [edits, setEdits] = useState<Record<string, string>>({});
-  if (settings === undefined) return undefined;
-  const stored: Record<string, string> = { page_url: settings.PageURL, timezone: settings.Timezone };
-  const values: Record<string, string> = {};
-  const view = Object.entries(fields).map(([key, { proposed, ...field }]) => {
-    if (settings.FromFile.includes(key))
-      return (
+export function settingsPart({ PageURL, Timezone, FromFile, Saved }: MessageSettings) {
+  const stored: Record<string, string> = { page_url: PageURL, timezone: Timezone };
+  const own = Object.entries(fields).filter(([key]) => !FromFile.includes(key));
+  const texts = Object.fromEntries(
+    own.map(([key, { label, proposed }]) => [label, Saved ? stored[key]! : proposed]),
+  );
+  const view = (input: (field: Field) => ComponentChildren) =>
+    Object.entries(fields).map(([key, field]) =>
+      FromFile.includes(key) ? (
         <p key={key}>
           {field.label}: <code>{stored[key]}</code> <span class="quiet">Defined in a file</span>
         </p>
-      );
-    values[key] = edits[key] ?? (settings.Saved ? stored[key]! : proposed);
-    const onInput = (text: string) => setEdits({ ...edits, [key]: text });
-    return (
-      <FieldInput
-        key={key}
-        field={{ ...field, keys: [key] }}
-        text={values[key]}
-        mistake={isLocalUrl(values[key]) ? 'This address leads each recipient to their own device. ' : ''}
-        onInput={onInput}
-      />
+      ) : (
+        input({ ...field, keys: [key] })
+      ),
     );
-  });
-  const isUnsaved = Object.entries(values).some(([key, text]) => text !== stored[key]);
-  const save = async () => {
-    if (!isUnsaved) return;
-    await request(`/v1/notify/settings?${new URLSearchParams(values)}`, { method: 'PUT' });
+  type Text = (label: string) => string;
+  const isUnsaved = (text: Text) => own.some(([key, { label }]) => text(label) !== stored[key]);
+  const save = async (text: Text) => {
+    const values = new URLSearchParams(own.map(([key, { label }]) => [key, text(label)]));
+    if (isUnsaved(text)) await change(`/v1/notify/settings?${values}`);
   };
-  const offersOwn = ownAddress !== '' && (values.page_url ?? ownAddress) !== ownAddress;
-  const takeOwn = offersOwn ? () => setEdits({ ...edits, page_url: ownAddress }) : undefined;
-  return { view, isUnsaved, save, takeOwn, reset: () => setEdits({}) };
+  return { texts, view, isUnsaved, save };
 }
 
-export function MessageSettings({ settings, reload }: { settings: Settings; reload(): void }) {
-  const { view, isUnsaved, save, takeOwn, reset } = useMessageSettings(settings)!;
+export function MessageSettingsForm({ settings }: { settings: MessageSettings }) {
+  const form = useForm<MessageSettings>({
+    stored: settings,
+    textsOf: (stored) => settingsPart(stored!).texts,
+    readNewest: async () => (await request<NotifyStatus>('/v1/notify/status')).Settings,
+  });
+  const { texts, view, isUnsaved, save } = settingsPart(settings);
+  const { label } = fields.page_url;
   return (
     <section>
       <h2>Links and times in messages</h2>
-      <div class="definition">
-        {view}
-        {(takeOwn || isUnsaved) && (
-          <p class="actions">
-            {takeOwn && (
-              <button type="button" onClick={takeOwn}>
-                Enter {ownAddress} as the link
-              </button>
-            )}
-            {isUnsaved && (
-              <>
-                <ChangeButton change={() => save().then(reload).then(reset)}>Use these values</ChangeButton>
-                <span class="quiet">Messages do not use them yet.</span>
-              </>
-            )}
-          </p>
-        )}
-      </div>
+      {form.view(
+        view(form.input),
+        'Use these values',
+        () => save(form.text).then(() => form.reset),
+        <>
+          {ownAddress !== '' && label in texts && form.text(label) !== ownAddress && (
+            <button type="button" onClick={() => form.set(label, ownAddress)}>
+              Enter {ownAddress} as the link
+            </button>
+          )}
+          <span class="quiet">
+            {isUnsaved(form.text) ? 'Messages do not use them yet.' : 'Messages use them.'}
+          </span>
+        </>,
+      )}
     </section>
   );
 }

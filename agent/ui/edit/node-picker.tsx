@@ -2,36 +2,32 @@
 import { useRef, useState } from 'preact/hooks';
 import type { ListedNode } from '../../../proto/schema/lists.ts';
 import { useList } from '../data/lists.ts';
-import { FieldInput, Switch } from './field.tsx';
-import type { Field } from './forms.ts';
+import { FieldInput, type FieldProps, Switch } from './field.tsx';
+import { list } from './forms.ts';
 
 const offeredMax = 24;
 /** More than are offered, because `offers` leaves some out. */
 const readMax = 500;
 const kindNames = { target: '', job: 'cron job', host: 'host', site: 'site' };
 
-interface Props {
-  readonly field: Field;
-  readonly mistake: string;
-  /** Each is shown, also if it is a pattern or the name of nothing. */
-  readonly chosen: readonly { readonly name: string; readonly title?: string }[];
-  /** `node` is undefined for a pattern, and may be for a name that was chosen before. */
-  onChange(name: string, isOn: boolean, node: ListedNode | undefined): void;
+interface Props extends FieldProps {
+  /** Gets each node that the picker has seen, by its name. */
+  readonly nodes?: Map<string, Pick<ListedNode, 'Title' | 'Kind'>>;
 }
 
-export function NodePicker({ field, mistake, chosen, onChange }: Props) {
+/** `text` has the chosen names. Each is shown, also if it is a pattern or the name of nothing. */
+export function NodePicker({ field, text: chosenText, mistake, onInput, nodes: given }: Props) {
+  const chosen = list(chosenText);
   const [text, setText] = useState('');
   const rows = useList('nodes', { q: text.replace(/[*?!]/g, ' '), limit: readMax })?.Rows ?? [];
   // A chosen node keeps its title during a search that does not find it.
-  const nodes = useRef(new Map<string, ListedNode>()).current;
-  const isChosen = (name: string) => chosen.some((each) => each.name === name);
-  for (const name of nodes.keys()) if (!isChosen(name)) nodes.delete(name);
+  const nodes = useRef<NonNullable<typeof given>>(given ?? new Map()).current;
+  const isChosen = (name: string) => chosen.includes(name);
   for (const row of rows) nodes.set(row.Name, row);
   const found = rows.filter((row) => field.offers?.(row) ?? true).map(({ Name }) => Name);
   if (field.takesPatterns && /[*?!]/.test(text)) found.unshift(text.trim());
-  const titleOf = (name: string) =>
-    nodes.get(name)?.Title ?? chosen.find((each) => each.name === name)?.title ?? name;
-  const names = [...new Set([...chosen.map(({ name }) => name), ...found.slice(0, offeredMax)])];
+  const titleOf = (name: string): string => nodes.get(name)?.Title ?? name;
+  const names = [...new Set([...chosen, ...found.slice(0, offeredMax)])];
   return (
     <div class="picker" data-unchosen={text.trim() && !found.some(isChosen) ? field.label : undefined}>
       <FieldInput
@@ -48,7 +44,9 @@ export function NodePicker({ field, mistake, chosen, onChange }: Props) {
             <Switch
               key={name}
               isOn={isChosen(name)}
-              onChange={(isOn) => onChange(name, isOn, nodes.get(name))}
+              onChange={(isOn) =>
+                onInput((isOn ? [...chosen, name] : chosen.filter((each) => each !== name)).join(', '))
+              }
             >
               {titleOf(name)} <span class="quiet">{kindNames[nodes.get(name)?.Kind ?? 'target']}</span>
             </Switch>

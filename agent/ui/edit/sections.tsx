@@ -1,32 +1,20 @@
 import type { ComponentChildren } from 'preact';
 import type { ListPage } from '../../../proto/schema/lists.ts';
-import { withParams } from '../data/api.ts';
 import { usePolled } from '../data/polled.ts';
 import type { Field } from './forms.ts';
 
 /** Shows fields under the headings of their sections. */
-export function Sections({
-  fields,
-  input,
-}: {
-  fields: readonly Field[];
-  input(field: Field): ComponentChildren;
-}) {
-  return (
-    <>
-      {[...new Set(fields.map(({ section }) => section))].map((name) => (
-        <div key={name} class="fields">
-          {name && <h2>{name}</h2>}
-          {fields.filter(({ section }) => section === name).map(input)}
-        </div>
-      ))}
-    </>
-  );
+export function inSections(fields: readonly Field[], input: (field: Field) => ComponentChildren) {
+  return [...new Set(fields.map(({ section }) => section))].map((name) => (
+    <div key={name} class="fields">
+      {name && <h2>{name}</h2>}
+      {fields.filter(({ section }) => section === name).map(input)}
+    </div>
+  ));
 }
 
 /** Returns up to 100 values of the label `group` that are in use. */
 export function useGroupNames(): string[] {
-  const [found] = usePolled<ListPage<never>>(withParams('/v1/lists/nodes', { group: 'group' }), 60_000);
-  const names = typeof found === 'object' ? found.Groups.map(({ Name }) => Name) : [];
-  return names.flatMap((name) => /^group=(.*)/.exec(name)?.[1] ?? []).sort();
+  const [, found] = usePolled<ListPage<never>>('/v1/lists/nodes?group=group', 60_000);
+  return found?.Groups.flatMap(({ Name }) => /^group=(.*)/.exec(Name)?.[1] ?? []).sort() ?? [];
 }

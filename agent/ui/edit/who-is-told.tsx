@@ -1,6 +1,4 @@
 /** Shows who is told of a host, a website, a device or a cron job, and changes that for the last three. */
-import type { ComponentChildren } from 'preact';
-import { useEffect, useRef, useState } from 'preact/hooks';
 import type { ApiDefinitionSummary } from '../../../proto/schema/api/definitions.ts';
 import type { NotifyStatus, ReceiverChoice } from '../../../proto/schema/api/notify.ts';
 import type { ApiApplyResult } from '../../api/http/applied/apply-schemas.ts';
@@ -8,18 +6,14 @@ import { request, withParams } from '../data/api.ts';
 import { usePolled } from '../data/polled.ts';
 import { status } from '../data/status.ts';
 import { Fact } from '../parts/about.tsx';
-import { ChangeButton } from '../parts/actions.tsx';
 import { nodeHref, serviceHref } from '../route.ts';
 import { asSentence, type FieldProps, Switch } from './field.tsx';
 import { list } from './forms.ts';
 
 /** Returns undefined while loading, and null without an answer. */
 export function useReceiverChoice(node: string): ReceiverChoice | null | undefined {
-  const [choice] = usePolled<ReceiverChoice>(withParams('/v1/notify/receivers', { node }), 10_000);
-  // A failed poll must not take the switches out of an open form.
-  const last = useRef<ReceiverChoice | null>(null);
-  if (typeof choice === 'object') last.current = choice;
-  return choice === undefined ? undefined : last.current;
+  const [choice, last] = usePolled<ReceiverChoice>(withParams('/v1/notify/receivers', { node }));
+  return choice === undefined ? undefined : (last ?? null);
 }
 
 /** The facts that decide who is told of a node. */
@@ -112,32 +106,12 @@ export function Unnotified({ status }: { status: NotifyStatus }) {
   return <Sentences texts={status.Unnotified ?? []} class="banner warn" />;
 }
 
-interface RemovalProps {
-  readonly of: ApiDefinitionSummary;
-  readonly title: string;
-  readonly children: ComponentChildren;
-  remove(): Promise<void>;
-}
-
-/** Offers the removal only after a dry run has said what follows from it. */
-export function RemovalQuestion({ of: { Kind, Name }, title, remove, children }: RemovalProps) {
-  const [answer, setAnswer] = useState<ApiApplyResult | Error>();
-  useEffect(() => {
-    const path = withParams('/v1/apply', { kind: Kind, name: Name, 'dry-run': true });
-    request<ApiApplyResult>(path, { method: 'DELETE' }).then(setAnswer, setAnswer);
-  }, [Kind, Name]);
-  if (answer === undefined) return <p>One moment …</p>;
-  if (answer instanceof Error)
-    return <Sentences texts={[`It cannot be removed: ${answer.message}`]} class="banner bad" />;
-  return (
-    <div class="banner bad">
-      <p>{children}</p>
-      <Sentences texts={answer.Warnings} />
-      <p class="actions">
-        <ChangeButton change={remove} isAllowed>
-          Remove {title}
-        </ChangeButton>
-      </p>
-    </div>
-  );
+/** Returns the question before a removal, with what a dry run says follows from it. */
+export async function removalQuestion({ Kind, Name }: ApiDefinitionSummary, title: string, effect: string) {
+  const path = withParams('/v1/apply', { kind: Kind, name: Name, 'dry-run': true });
+  const { Warnings } = await request<ApiApplyResult>(path, { method: 'DELETE' });
+  return {
+    text: [<p key="effect">{effect}</p>, <Sentences key="more" texts={Warnings} />],
+    yes: `Remove ${title}`,
+  };
 }

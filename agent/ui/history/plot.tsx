@@ -115,7 +115,8 @@ export function Plot(props: Props) {
         <li class="mean">Mean</li>
         <li class="band">Lowest to highest</li>
         {Object.entries(names).map(([kind, name]) => {
-          const count = chart.shades.filter((shade) => shade.kind === kind).length;
+          const count =
+            kind === 'outage' ? chart.outages : chart.shades.filter((shade) => shade.kind === kind).length;
           return count > 0 && <li key={kind} class={kind}>{`${name} (${count})`}</li>;
         })}
         {chart.limits.map(({ tone, value }) => (

@@ -1,6 +1,6 @@
 import { durationText } from '../../../proto/time/duration.ts';
 import { toneOf } from '../parts/status.tsx';
-import { type Period, periodOf, type Timeline } from '../text/history.ts';
+import { countOutages, type Period, periodOf, type Timeline } from '../text/history.ts';
 import { formatFull, formatTime } from '../text/time.ts';
 
 /**
@@ -11,11 +11,13 @@ export function StatusBar({ history, period }: { history: Timeline; period: Peri
   const spans = history.Spans.map((span) => ({ span, ...periodOf(span, history) })).filter(
     ({ toWallMs }) => toWallMs > period.fromWallMs,
   );
+  const bad =
+    countOutages(spans.map(({ span }) => span)) +
+    spans.filter(({ span }) => span.Status === 'flapping').length;
   // Draw failures last, so that the rectangle of the following status cannot cover a short failure. The same
   // holds for maintenance.
   const rank = (status: string) => (toneOf(status) === 'bad' ? 2 : Number(status === 'maintenance'));
   spans.sort((a, b) => rank(a.span.Status) - rank(b.span.Status));
-  const bad = spans.filter(({ span }) => toneOf(span.Status) === 'bad').length;
   const label = bad === 0 ? 'no failure' : `${bad} ${bad === 1 ? 'failure' : 'failures'}`;
   return (
     <div class="bar">

@@ -1,20 +1,24 @@
 /** The form that plans or changes maintenance, or pauses one website, device, cron job, host or site. */
+
 import { useEffect, useRef, useState } from 'preact/hooks';
+import { announcementLengthMax } from '../../../proto/schema/constants.ts';
 import type { ListedNode } from '../../../proto/schema/lists.ts';
 import { durationText, parseDuration } from '../../../proto/time/duration.ts';
-import type { PublishedEntries } from '../../api/http/notify/silences-schemas.ts';
-import { request } from '../data/api.ts';
+import { Calendar } from '../../../proto/time/period.ts';
+import type { ApiSilence, PublishedEntries } from '../../api/http/notify/silences-schemas.ts';
+import { useForm } from '../action/form.tsx';
+import { refusal } from '../action/mistakes.ts';
+import { author, randomId, request } from '../data/api.ts';
 import { mayEdit, mayMaintain } from '../data/rights.ts';
+import { silencesPath } from '../data/silences.ts';
 import { agentNowWallMs } from '../data/status.ts';
-import { FormButtons } from '../edit/buttons.tsx';
-import { FieldInput, Switch, useMistakeFocus } from '../edit/field.tsx';
-import { duration, type Field } from '../edit/forms.ts';
+import { Switch } from '../edit/field.tsx';
+import { duration, list, zoneInput } from '../edit/forms.ts';
 import { NodePicker } from '../edit/node-picker.tsx';
-import { NameField, rememberName } from '../parts/actions.tsx';
 import { href } from '../route.ts';
 import { browserZone, isWeekly, weeklyFrom } from '../text/plans.ts';
 import { inputTime } from '../text/time.ts';
-import { type Plan, type Subject, savePlan, subjectOfNode, subjectOfPlan } from './plans.ts';
+import { type Plan, plansIn, savePlan, subjectOfPlan } from './plans.ts';
 
 const dayMs = 24 * 3_600_000;
 const timedWays = { now: 'Now', later: 'Later', weekly: 'Every week' };
@@ -46,149 +50,134 @@ interface Props {
   onDone(): void;
 }
 
-/** Returns the times of the silence, or the name of a field and what is wrong with it. */
-function timesOf(way: Way, start: string, length: string) {
-  const first = new Date(start);
-  const hasStart = way === 'later' || way === 'weekly';
-  const parsed = parseDuration(duration(length));
-  const [ms, daysMax] = [parsed.ok ? parsed.ms : 0, way === 'weekly' ? 6 : 366];
-  if (hasStart && !(first.getFullYear() <= 9999)) return { field: 'start', text: 'Enter a date and a time.' };
-  if (ms < 1_000 || ms > daysMax * dayMs)
-    return { field: 'length', text: `Enter a length such as 30 min or 2 h, of at most ${daysMax} days.` };
-  if (way === 'later' && first.getTime() + ms <= agentNowWallMs.value)
-    return { field: 'start', text: 'This time is over already.' };
-  return {
-    For: duration(length),
-    ...(hasStart && { Start: first.toISOString() }),
-    ...(way === 'weekly' && weeklyFrom(first)),
-  };
-}
-
-/** Returns what the form shows at first. */
-function valuesOf(plan: Plan | undefined) {
-  const { For = '2h', Cron = '', Start = '', Next = '', Reason = '', Announcement = '' } = plan?.[0] ?? {};
+function textsOf(plan: Plan | undefined) {
+  const {
+    For = '2h',
+    Cron = '',
+    Start = '',
+    Next = '',
+    Timezone,
+    Reason = '',
+    Announcement = '',
+  } = plan?.[0] ?? {};
   const parsed = parseDuration(For);
   const way: Way = plan === undefined ? 'now' : Cron === '' ? 'later' : isWeekly(Cron) ? 'weekly' : 'kept';
   const isRound = parsed.ok && parsed.ms % (parsed.ms < dayMs ? 60_000 : 3_600_000) === 0;
-  const length = isRound ? durationText(parsed.ms) : For;
-  return { way, start: inputTime(Cron ? Next : Start), length, reason: Reason, announcement: Announcement };
+  const zone = Timezone || browserZone;
+  return {
+    What: plan?.map((each) => subjectOfPlan(each).name).join(', ') ?? '',
+    When: way,
+    Start: inputTime(Cron ? Next : Start, zone),
+    'Time zone': zone,
+    Length: isRound ? durationText(parsed.ms) : For,
+    Reason,
+    'Text for customers': Announcement,
+  };
 }
 
-/** Returns the entries of the status page that work on these subjects affects. */
-function useAffected(subjects: readonly Subject[]): string[] {
+/** Returns the entries of the status page that work on these nodes affects. */
+function useAffected(names: string): string[] {
   const [entries, setEntries] = useState<string[]>([]);
   useEffect(() => {
-    let isCurrent = true;
-    const read = ({ name }: Subject) =>
-      request<PublishedEntries>(`/v1/status/affected/${encodeURIComponent(name)}`).catch(() => ({
-        Entries: [],
-      }));
-    void Promise.all(subjects.map(read)).then(
-      (all) => isCurrent && setEntries([...new Set(all.flatMap(({ Entries }) => Entries))]),
+    const stop = new AbortController();
+    const read = (name: string) =>
+      request<PublishedEntries>(`/v1/status/affected/${encodeURIComponent(name)}`, stop).then(
+        ({ Entries }) => Entries,
+        () => [],
+      );
+    void Promise.all(list(names).map(read)).then(
+      (all) => stop.signal.aborted || setEntries([...new Set(all.flat())]),
     );
-    return () => {
-      isCurrent = false;
-    };
-  }, [subjects]);
+    return () => stop.abort();
+  }, [names]);
   return entries;
 }
 
-export function MaintenanceForm({ node, plan, startEndless, onDone }: Props) {
-  const { way: firstWay, ...first } = valuesOf(plan);
-  const [way, setWay] = useState<Way>(mayMaintain.value ? firstWay : 'endless');
-  const [subjects, setSubjects] = useState<readonly Subject[]>(
-    node ? [subjectOfNode(node)] : (plan?.map(subjectOfPlan) ?? []),
-  );
-  const [isAnnounced, setAnnounced] = useState(first.announcement !== '');
-  const [isBusy, setBusy] = useState(false);
-  const [typed, setTyped] = useState(first);
-  const [mistake, setMistake] = useState({ field: '', text: '' });
-  const ids = useRef(new Map(plan?.map((each) => [subjectOfPlan(each).name, each.ID])));
-  const form = useRef<HTMLFormElement>(null);
-  useMistakeFocus(form, mistake);
-  const entries = useAffected(subjects);
-  const offersAnnouncement =
-    way !== 'endless' && (first.announcement !== '' || (mayEdit.value && entries.length > 0));
-  const announces = isAnnounced && offersAnnouncement;
+export function MaintenanceForm({ node, plan: opened, startEndless, onDone }: Props) {
+  /** The ids of the silences that this form adds, by the names of their subjects. */
+  const ids = useRef(new Map<string, string>()).current;
+  const idOf = (name: string) => ids.set(name, ids.get(name) ?? randomId().slice(0, 8)).get(name)!;
+  const form = useForm<Plan>({
+    stored: opened,
+    textsOf,
+    readNewest: async (stored) => {
+      const own = [...(stored ?? []).map(({ ID }) => ID), ...ids.values()];
+      const all = own.length === 0 ? [] : await request<ApiSilence[]>(silencesPath);
+      return plansIn(all).find((each) => each.some(({ ID }) => own.includes(ID)));
+    },
+    changeText: ([{ By }]) => `${By} has changed this plan`,
+    version: node?.Maintenance,
+  });
+  const { stored: plan, text } = form;
+  const first = textsOf(plan);
+  const nodes = useRef(new Map<string, Pick<ListedNode, 'Title' | 'Kind'>>()).current;
+  for (const { name, title, isSite } of plan?.map(subjectOfPlan) ?? [])
+    if (!nodes.has(name)) nodes.set(name, { Title: title, Kind: isSite ? 'site' : 'target' });
+  const names = node ? [node.Name] : list(text('What'));
+  const way = mayMaintain.value ? (text('When') as Way) : 'endless';
+  const [hasStart, repeats] = [way === 'later' || way === 'weekly', way === 'weekly' || way === 'kept'];
+  const entries = useAffected(names.join(', '));
+  const wasAnnounced = first['Text for customers'] !== '';
+  const offersAnnouncement = way !== 'endless' && (wasAnnounced || (mayEdit.value && entries.length > 0));
+  const announces = offersAnnouncement && Boolean(form.edits.Announce ?? wasAnnounced);
   const withoutEnd = node && endless[node.Kind];
   const ways = {
-    ...(firstWay === 'kept' && { kept: 'As planned' }),
+    ...(first.When === 'kept' && { kept: 'As planned' }),
     ...(mayMaintain.value && timedWays),
     ...(plan?.[0].ActiveUntil && { later: 'Once' }),
     ...(startEndless && { endless: withoutEnd?.label }),
   };
 
-  const save = async (By: string) => {
-    const [reason, Announcement] = [typed.reason.trim(), announces ? typed.announcement.trim() : ''];
-    if (way === 'endless') return startEndless?.(reason, By);
-    if (subjects.length === 0) return { field: 'subjects', text: 'Choose what is maintained.' };
-    if (announces && !mayEdit.value && subjects.some(({ name }) => !ids.current.has(name)))
-      return { field: '', text: 'Only an editor can add to announced work. Plan the rest separately.' };
-    const times = timesOf(way, typed.start, typed.length);
-    if (times.field !== undefined) return times;
-    if (announces && Announcement === '')
-      return { field: 'announcement', text: 'Enter what customers should read.' };
-    const isMoved = way !== firstWay || typed.start !== first.start;
-    if (plan?.[0].ActiveUntil && isMoved && Date.parse(times.Start ?? '') > agentNowWallMs.value)
-      return {
-        field: 'start',
-        text: 'A later start would end the maintenance that is running. End it first.',
-      };
-    // A start that was not changed keeps its seconds and its time zone, and a running time goes on.
-    const { Start, Cron, Timezone, End } = plan?.[0] ?? {};
-    const stored =
-      plan && way === firstWay && (typed.start === first.start ? { Start, Cron, Timezone, End } : { End });
-    return savePlan(
-      subjects,
-      { ...times, ...stored, Reason: reason || 'planned work', By, Announcement },
-      ids.current,
-    );
+  const timesOf = (before: ApiSilence | undefined) => {
+    const [For, zone] = [duration(text('Length')), repeats ? text('Time zone') : browserZone];
+    const [parsed, daysMax] = [parseDuration(For), way === 'weekly' ? 6 : 366];
+    if (!parsed.ok || parsed.ms < 1_000 || parsed.ms > daysMax * dayMs)
+      throw refusal(`Enter a length such as 30 min or 2 h, of at most ${daysMax} days.`, 'Length');
+    const { Start, Cron, End } = (way === first.When && before) || {};
+    // A start that was not changed keeps its seconds, and a running time goes on.
+    if (Start && (way === 'kept' || (text('Start') === first.Start && zone === first['Time zone'])))
+      return { For, Start, Cron, End, Timezone: Cron && zone };
+    if (!hasStart) return { For };
+    const startMs = new Calendar(zone).parse(text('Start'), 0);
+    if (startMs === null) throw refusal('Enter a date and a time.', 'Start');
+    if (way === 'later' && startMs + parsed.ms <= agentNowWallMs.value)
+      throw refusal('This time is over already.', 'Start');
+    if (before?.ActiveUntil && startMs > agentNowWallMs.value)
+      throw refusal('A later start would end the maintenance that is running. End it first.', 'Start');
+    const weekly = repeats && { Cron: weeklyFrom(text('Start')), Timezone: zone, End };
+    return { For, Start: new Date(startMs).toISOString(), ...weekly };
   };
-  const submit = async (event: SubmitEvent) => {
-    event.preventDefault();
-    if (isBusy) return;
-    setBusy(true);
-    const wrong = await save(rememberName(new FormData(form.current!))).catch(({ message }: Error) => ({
-      field: /^Invalid Start|over already/.test(message)
-        ? 'start'
-        : /announcement/i.test(message)
-          ? 'announcement'
-          : '',
-      text: `That failed: ${message}`,
-    }));
-    setBusy(false);
-    if (wrong) setMistake(wrong);
-    else onDone();
+  const save = async (before: Plan | undefined) => {
+    if (way === 'endless') return startEndless?.(text('Reason'), author()).then(() => onDone);
+    if (announces && !mayEdit.value && names.some((name) => !list(first.What).includes(name)))
+      throw refusal('Only an editor can add to announced work. Plan the rest separately.');
+    const subjects = names.map((name) => ({ name, isSite: (node ?? nodes.get(name))?.Kind === 'site' }));
+    const Announcement = announces ? text('Text for customers') : '';
+    const fields = {
+      ...timesOf(plan?.[0]),
+      Reason: text('Reason') || 'planned work',
+      By: author(),
+      Announcement,
+    };
+    await savePlan(subjects, fields, before ?? [], idOf);
+    return onDone;
   };
-  const mistakeAt = (name: string) => (mistake.field === name ? mistake.text : '');
-  const field = (name: keyof typeof typed, label: string, hint: string, input?: Field['input']) => (
-    <FieldInput
-      field={{ label, hint, keys: [], ...(input && { input }) }}
-      text={typed[name]}
-      mistake={mistakeAt(name)}
-      onInput={(text) => setTyped((before) => ({ ...before, [name]: text }))}
-    />
-  );
-  const verb = way === 'later' || way === 'weekly' ? 'Plan' : 'Start';
-  return (
-    <form class="definition" ref={form} onSubmit={submit} autocomplete="off">
+  const startHint = repeats
+    ? 'It repeats on that weekday, at that time.'
+    : `In your time zone, ${browserZone}.`;
+  return form.view(
+    <>
       {!node && (
         <NodePicker
-          field={{ label: 'What', keys: [], hint: 'Choose one or more.' }}
-          chosen={subjects}
-          mistake={subjects.length === 0 ? mistakeAt('subjects') : ''}
-          onChange={(name, isOn, row) =>
-            setSubjects(
-              isOn ? [...subjects, subjectOfNode(row!)] : subjects.filter((each) => each.name !== name),
-            )
-          }
+          {...form.propsOf({ label: 'What', hint: 'Choose one or more.', isRequired: true })}
+          nodes={nodes}
         />
       )}
       <fieldset class="switches">
         <legend>When</legend>
         {Object.entries(ways).map(([value, label]) => (
           <label key={value} class="switch">
-            <input type="radio" name="way" checked={way === value} onInput={() => setWay(value as Way)} />
+            <input type="radio" name="way" checked={way === value} onInput={() => form.set('When', value)} />
             {label}
           </label>
         ))}
@@ -196,36 +185,38 @@ export function MaintenanceForm({ node, plan, startEndless, onDone }: Props) {
           {way === 'endless' ? withoutEnd?.effect : `${usualEffect} What still fails at the end is notified.`}
         </small>
       </fieldset>
-      {way === 'later' && field('start', 'Start', `In your time zone, ${browserZone}.`, 'time')}
-      {way === 'weekly' &&
-        field(
-          'start',
-          plan ? 'Next start' : 'First start',
-          `Repeats on that weekday, at that time in ${browserZone}.`,
-          'time',
-        )}
-      {way !== 'endless' && field('length', 'Length', 'Such as 30 min, 2 h or 1 day.')}
-      {field('reason', 'Reason', 'For your colleagues. It is never published.', 'prose')}
+      {hasStart && form.input({ label: 'Start', hint: startHint, input: 'time', isRequired: true })}
+      {repeats &&
+        form.input({
+          label: 'Time zone',
+          hint: 'In which the time repeats.',
+          isRequired: true,
+          ...zoneInput,
+        })}
+      {way !== 'endless' && form.input({ label: 'Length', hint: 'Such as 30 min, 2 h or 1 day.' })}
+      {form.input({ label: 'Reason', hint: 'For your colleagues. It is never published.', input: 'prose' })}
       {offersAnnouncement && mayEdit.value && (
-        <Switch isOn={isAnnounced} onChange={setAnnounced}>
+        <Switch isOn={announces} onChange={(isOn) => form.set('Announce', isOn ? 'true' : '')}>
           Announce it on the status page{entries.length > 0 && `, for ${entries.join(', ')}`}
         </Switch>
       )}
       {announces &&
         mayEdit.value &&
-        field(
-          'announcement',
-          'Text for customers',
-          'The status page shows it from now until the work ends, with the times.',
-          'lines',
-        )}
-      <NameField />
-      <FormButtons
-        label={plan ? 'Save' : way === 'endless' && withoutEnd === pause ? 'Pause' : `${verb} maintenance`}
-        mistake={mistakeAt('')}
-      >
-        {!node && <a href={href('maintenance')}>Back</a>}
-      </FormButtons>
-    </form>
+        form.input({
+          label: 'Text for customers',
+          hint: 'The status page shows it from now until the work ends, with the times.',
+          input: 'lines',
+          isRequired: true,
+          lengthMax: announcementLengthMax,
+        })}
+      {form.nameInput()}
+    </>,
+    plan
+      ? 'Save'
+      : way === 'endless' && withoutEnd === pause
+        ? 'Pause'
+        : `${hasStart ? 'Plan' : 'Start'} maintenance`,
+    save,
+    !node && <a href={href('maintenance')}>Back</a>,
   );
 }

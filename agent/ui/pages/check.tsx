@@ -7,15 +7,13 @@ import { Acknowledge } from '../parts/acknowledge.tsx';
 import { Actions, MaintenanceBanner } from '../parts/actions.tsx';
 import { ResultAge, resultText } from '../parts/check-list.tsx';
 import { Job } from '../parts/job.tsx';
-import { useKindInNavigation } from '../parts/navigation.tsx';
 import { Output } from '../parts/output.tsx';
 import { ProblemEntries } from '../parts/problem-list.tsx';
 import { SilenceNote } from '../parts/silence-note.tsx';
 import { Since } from '../parts/since.tsx';
 import { Status } from '../parts/status.tsx';
 import { TargetAgents } from '../parts/target-agents.tsx';
-import { nodeHref, serviceHref } from '../route.ts';
-import { useTabTitle } from '../title.ts';
+import { nodeHref, serviceHref, useShownNode } from '../route.ts';
 
 /**
  * Maximum number of characters of the check's output that the page requests. It is high, so that the page
@@ -27,9 +25,8 @@ export function CheckPage({ node, id }: { node: string; id: string }) {
   const selection = { node, check: id };
   const found = useList('checks', { ...selection, recorded: true, output: outputMax });
   const problems = useProblems(selection);
-  useKindInNavigation(found?.Rows[0]?.NodeKind);
   const nodeTitle = found?.Rows[0]?.NodeTitle;
-  useTabTitle(nodeTitle);
+  useShownNode(nodeTitle, found?.Rows[0]?.NodeKind);
   if (found === undefined) return <h1 tabIndex={-1}>Loading …</h1>;
   const [check] = found.Rows;
   const title = problems?.Rows.find(({ Problem }) => Problem.CheckID === id)?.Problem.Title;
@@ -74,11 +71,13 @@ export function CheckPage({ node, id }: { node: string; id: string }) {
           {problems?.Rows.map(({ Problem }) => (
             <Acknowledge key={Problem.ID} problem={Problem} />
           ))}
-          <SilenceNote node={node} check={check} />
+          <SilenceNote of={check} />
           <Actions
             node={node}
             check={id}
-            canRun={hasRuns(check) && check.NodeState === 'alive' && check.NodeKind === 'host'}
+            runnable={
+              hasRuns(check) && check.NodeState === 'alive' && check.NodeKind === 'host' ? check.Status : ''
+            }
           />
           {check.NodeKind === 'job' && <Job name={node} />}
           <NewestResult check={check} />

@@ -1,14 +1,14 @@
 import type { AutopilotState } from '../../api/http/consul/operator-schemas.ts';
 import { usePolled } from '../data/polled.ts';
-import { status } from '../data/status.ts';
+import { status, trouble } from '../data/status.ts';
 import { Gossip, memberColumns } from '../parts/gossip.tsx';
 import { Table } from '../parts/table.tsx';
 
-const everyMs = 5_000;
-
 export function Cluster() {
-  const [found] = usePolled<AutopilotState>('/v1/operator/autopilot/state', everyMs);
-  const autopilot = typeof found === 'object' && status.value?.Leader !== '' ? found : undefined;
+  const [found] = usePolled<AutopilotState>('/v1/operator/autopilot/state');
+  const isUnknown = status.value === null || trouble.value?.kind === 'agent gone';
+  const autopilot =
+    typeof found === 'object' && !isUnknown && status.value?.Leader !== '' ? found : undefined;
   const { Servers: servers = [], Leader = '', Term = 0, LastOffset = 0 } = status.value ?? {};
   const details = new Map(Object.values(autopilot?.Servers ?? {}).map((server) => [server.Name, server]));
   const newestIndex = Math.max(0, ...[...details.values()].map(({ LastIndex }) => LastIndex));
@@ -16,9 +16,11 @@ export function Cluster() {
     <>
       <h1 tabIndex={-1}>Cluster</h1>
       <p class="lead">
-        {Leader === ''
-          ? 'There is no leader.'
-          : `${Leader} is the leader${Term > 0 ? ` in term ${Term}` : ''}.`}{' '}
+        {isUnknown
+          ? 'The state of the servers is unknown.'
+          : Leader === ''
+            ? 'There is no leader.'
+            : `${Leader} is the leader${Term > 0 ? ` in term ${Term}` : ''}.`}{' '}
         {autopilot !== undefined && Leader !== '' && <Tolerance {...autopilot} />}{' '}
         {Term > 0 && <span class="quiet">{LastOffset.toLocaleString()} events so far.</span>}
       </p>
@@ -28,7 +30,11 @@ export function Cluster() {
         <>
           <Table
             rows={servers
-              .map((server) => ({ ...server, raft: details.get(server.Name) }))
+              .map((server) => ({
+                ...server,
+                ...(isUnknown && { State: '', Since: '' }),
+                raft: details.get(server.Name),
+              }))
               .sort((a, b) => a.Name.localeCompare(b.Name))}
             keyOf={({ Name }) => Name}
             columns={{

@@ -1,4 +1,5 @@
 /** The lists of all services, hosts, websites, cron jobs and checks. */
+
 import type { ListedCheck, ListedNode, ListedService } from '../../../proto/schema/lists.ts';
 import { type NodeKind, nodeKinds } from '../../../proto/schema/node-kind.ts';
 import { countText, kindCount } from '../../api/text/problems.ts';
@@ -7,6 +8,7 @@ import { AddLinks, applyKeys } from '../edit/links.tsx';
 import { FilteredList } from '../parts/filtered-list.tsx';
 import { NodeTable } from '../parts/node-tables.tsx';
 import { NetworkCheckPanel, NodePanel, Panel } from '../parts/panels.tsx';
+import { Silenced } from '../parts/silence-note.tsx';
 import { Since } from '../parts/since.tsx';
 import { Status } from '../parts/status.tsx';
 import { type Columns, Table } from '../parts/table.tsx';
@@ -17,7 +19,12 @@ const sitesMax = 10;
 
 const serviceColumns: Columns<ListedService> = {
   Status: (service) => <Status status={service.Status} />,
-  Service: ({ Name }) => <a href={serviceHref(Name)}>{serviceTitle(Name)}</a>,
+  Service: (row) => (
+    <>
+      <a href={serviceHref(row.Name)}>{serviceTitle(row.Name)}</a>
+      <Silenced of={{ ServiceName: row.Name, Tags: row.Tags }} />
+    </>
+  ),
   Healthy: ({ Healthy, Expected }) => `${Healthy} of ${Expected}`,
   Tags: ({ Tags, TagCount }) => listText(Tags, TagCount),
 };
@@ -95,7 +102,12 @@ const checkColumns: Columns<ListedCheck> = {
   // Show the node's state if it is not alive, because the catalog keeps the last, outdated status of a failed
   // node's checks.
   Status: (check) => <Status status={check.NodeState === 'alive' ? check.Status : check.NodeState} />,
-  Check: ({ Node, ID, Name }) => <a href={checkHref(Node, ID)}>{Name}</a>,
+  Check: (row) => (
+    <>
+      <a href={checkHref(row.Node, row.ID)}>{row.Name}</a>
+      <Silenced of={row} />
+    </>
+  ),
   'Belongs to': ({ Node, NodeTitle }) => NodeTitle ?? Node,
   Kind: ({ NodeKind }) => kindTitles[NodeKind],
   Service: ({ ServiceName }) => ServiceName,

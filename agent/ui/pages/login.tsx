@@ -1,7 +1,7 @@
 /** Offers single sign-on, or asks for an ACL token. The requested page opens afterwards. */
-import { useEffect } from 'preact/hooks';
+import { useEffect, useState } from 'preact/hooks';
 import { createTokenCommand } from '../../../proto/acl/refusal-advice.ts';
-import { isReadOnly, isTokenUnknown, setToken, token } from '../data/api.ts';
+import { isReadOnly, isToken, isTokenUnknown, setToken, token } from '../data/api.ts';
 import { hasData, isUnreadable } from '../data/live.ts';
 import {
   isSignedIn,
@@ -66,13 +66,22 @@ function Reason() {
 }
 
 function TokenLogin({ hasSso }: { hasSso: boolean }) {
+  const [isRefused, setRefused] = useState(false);
   const submit = (event: SubmitEvent) => {
     event.preventDefault();
+    const given = String(new FormData(event.currentTarget as HTMLFormElement).get('token') ?? '').trim();
+    // A browser cannot send such a header, which would look like an agent that does not respond.
+    if (!isToken(given)) return setRefused(true);
     setQuery('login', '');
-    setToken(String(new FormData(event.currentTarget as HTMLFormElement).get('token') ?? '').trim());
+    setToken(given);
   };
   return (
-    <form onSubmit={submit}>
+    <form onSubmit={submit} onInput={() => setRefused(false)}>
+      {isRefused && (
+        <p class="banner bad" role="alert">
+          This is no token: it has a quotation mark, a space or an invisible character. Copy it again.
+        </p>
+      )}
       <label>
         Token <input name="token" type="password" autocomplete="current-password" required />
       </label>

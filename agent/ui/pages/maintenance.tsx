@@ -1,7 +1,7 @@
 /** The table of planned maintenance, and the pages on which a plan is made or changed. */
-import { useEffect, useState } from 'preact/hooks';
+import { useState } from 'preact/hooks';
 import { mayMaintain } from '../data/rights.ts';
-import { loadSilences, silences } from '../data/silences.ts';
+import { silences } from '../data/silences.ts';
 import { MaintenanceForm } from '../maintenance/form.tsx';
 import { type Plan, plansIn, subjectOfPlan } from '../maintenance/plans.ts';
 import { PlanButtons } from '../parts/maintenance.tsx';
@@ -11,8 +11,6 @@ import { type Columns, Table } from '../parts/table.tsx';
 import { Turns } from '../parts/turns.tsx';
 import { href, navigate, nodeHref } from '../route.ts';
 import { lengthText } from '../text/plans.ts';
-
-const everyMs = 5_000;
 
 const columns: Columns<Plan> = {
   State: ([{ ActiveUntil }]) => (
@@ -46,18 +44,12 @@ const columns: Columns<Plan> = {
 
 /** `id` selects the form: for `new`, or for the plan with that silence. Without it, the page has the table. */
 export function Maintenance({ id }: { id: string | undefined }) {
-  const [isLoaded, setLoaded] = useState(false);
-  useEffect(() => {
-    void loadSilences().then(() => setLoaded(true));
-    const timer = setInterval(loadSilences, everyMs);
-    return () => clearInterval(timer);
-  }, []);
-  const plans = plansIn(silences.value);
+  const plans = silences.value && plansIn(silences.value);
   const title = id === undefined ? 'Maintenance' : id === 'new' ? 'Plan maintenance' : 'Change maintenance';
   return (
     <>
       <h1 tabIndex={-1}>{title}</h1>
-      {isLoaded && (id === undefined ? <Plans plans={plans} /> : <PlanForm key={id} id={id} plans={plans} />)}
+      {plans && (id === undefined ? <Plans plans={plans} /> : <PlanForm key={id} id={id} plans={plans} />)}
     </>
   );
 }

@@ -14,7 +14,6 @@ import { CheckList } from '../parts/check-list.tsx';
 import { KeyFigures } from '../parts/figures.tsx';
 import { Job } from '../parts/job.tsx';
 import { NodeActions } from '../parts/maintenance.tsx';
-import { useKindInNavigation } from '../parts/navigation.tsx';
 import { usePager } from '../parts/pager.tsx';
 import { ProblemList } from '../parts/problem-list.tsx';
 import { RemoteConnection, SiteHosts, SiteMembers } from '../parts/remote.tsx';
@@ -22,10 +21,9 @@ import { Resources } from '../parts/resources.tsx';
 import { Since, When } from '../parts/since.tsx';
 import { Status } from '../parts/status.tsx';
 import { TargetChecks } from '../parts/target-agents.tsx';
-import { serviceHref } from '../route.ts';
+import { serviceHref, useShownNode } from '../route.ts';
 import { kindLists, ownServices } from '../text/names.ts';
 import { resourceRank } from '../text/resources.ts';
-import { useTabTitle } from '../title.ts';
 
 const checksPerPage = 20;
 
@@ -33,9 +31,8 @@ export function NodePage({ name }: { name: string }) {
   const found = useList('nodes', { node: name, figures: true });
   const pager = usePager(checksPerPage);
   const checks = useList('checks', { node: name, ...pager.page });
-  useKindInNavigation(found?.Rows[0]?.Kind);
   const title = found?.Rows[0]?.Title;
-  useTabTitle(title);
+  useShownNode(title, found?.Rows[0]?.Kind);
   if (found === undefined) return <h1 tabIndex={-1}>{name}</h1>;
   const [node] = found.Rows;
   const version = `${node?.Status} ${node?.Since}`;
@@ -65,7 +62,7 @@ export function NodePage({ name }: { name: string }) {
         />
       )}
       {isFailed && <FailureStorySection node={name} isFailed />}
-      {node?.Kind === 'job' && <Job name={name} version={version} />}
+      {node?.Kind === 'job' && <Job name={name} />}
       {node?.Kind === 'site' && (
         <>
           <SiteHosts site={name} />
@@ -77,11 +74,7 @@ export function NodePage({ name }: { name: string }) {
         <section>
           <h2>Checks</h2>
           {checks.Rows.length > 0 &&
-            (isTarget ? (
-              <TargetChecks checks={checks.Rows} version={version} />
-            ) : (
-              <CheckList checks={checks.Rows} />
-            ))}
+            (isTarget ? <TargetChecks checks={checks.Rows} /> : <CheckList checks={checks.Rows} />)}
           {pager.buttons(checks.Matching)}
         </section>
       )}

@@ -1,19 +1,18 @@
 /** The pages on which an editor posts, updates, ends and deletes the notices for customers. */
-import { useState } from 'preact/hooks';
+
 import type { ApiCustomerNotice, ApiCustomerNotices } from '../../../proto/schema/api/customer-notices.ts';
 import { inPageOrder, labelOf, stateOf } from '../../../proto/status-page/incident-state.ts';
-import { usePolled } from '../data/polled.ts';
-import { mayEdit, mayOperate, rights } from '../data/rights.ts';
+import { ActionButton } from '../action/action.tsx';
+import { useFirst, usePolled } from '../data/polled.ts';
+import { mayOperate } from '../data/rights.ts';
 import { agentNowWallMs } from '../data/status.ts';
-import { NoticeForm } from '../notices/form.tsx';
-import { deleteNotice, noticesPath, saveNotice } from '../notices/requests.ts';
+import { changeNotice, NoticeForm, noticesPath } from '../notices/form.tsx';
 import { At } from '../parts/since.tsx';
+import { Restricted } from '../parts/token-form.tsx';
 import { Preview, PublicPort } from '../publishing/preview.tsx';
 import { StatusSettings } from '../publishing/settings.tsx';
 import { href } from '../route.ts';
 import { IncidentCard } from '../status-page/incident.tsx';
-
-const everyMs = 10_000;
 
 const titles = new Map([
   [undefined, 'Status page'],
@@ -24,30 +23,20 @@ const titles = new Map([
 
 /** `id` is a key of `titles`, or the id of the notice to update. */
 export function Notices({ id }: { id: string | undefined }) {
-  const isSettings = id === 'settings';
-  const view = isSettings ? (
-    <StatusSettings />
-  ) : id === 'preview' ? (
-    <Preview />
-  ) : (
-    <Content key={id} id={id} />
-  );
   return (
-    <>
-      <h1 tabIndex={-1}>{titles.get(id) ?? 'Update a notice'}</h1>
-      {(isSettings ? mayOperate : mayEdit).value
-        ? view
-        : rights.value && <p>Only an {isSettings ? 'operator' : 'editor'} can do this.</p>}
-    </>
+    <Restricted
+      title={titles.get(id) ?? 'Update a notice'}
+      to={id === 'settings' ? 'an operator' : 'an editor'}
+    >
+      {id === 'settings' ? <StatusSettings /> : id === 'preview' ? <Preview /> : <Content key={id} id={id} />}
+    </Restricted>
   );
 }
 
 function Content({ id }: { id: string | undefined }) {
-  const [found, readAgain] = usePolled<ApiCustomerNotices>(noticesPath, everyMs);
-  // The form keeps what was typed if a later read fails, or if a colleague deletes the notice.
-  const [first, setFirst] = useState<ApiCustomerNotices>();
-  if (first === undefined && typeof found === 'object') setFirst(found);
-  const shown = id === undefined ? found : (first ?? found);
+  const [found] = usePolled<ApiCustomerNotices>(noticesPath);
+  const first = useFirst(found);
+  const shown = id === undefined ? found : first;
   if (typeof shown !== 'object') return <p role="status">{shown ?? 'Loading …'}</p>;
   const opened = shown.Notices.find(({ ID }) => ID === id);
   return (
@@ -57,7 +46,7 @@ function Content({ id }: { id: string | undefined }) {
       ) : (
         <NoPage />
       )}
-      {id === undefined && <List notices={shown.Notices} onChange={readAgain} />}
+      {id === undefined && <List notices={shown.Notices} />}
       {id === undefined && <PublicPort />}
       {id !== undefined && (opened || id === 'new' ? <NoticeForm opened={opened} /> : <p>It was deleted.</p>)}
     </>
@@ -74,17 +63,15 @@ function NoPage() {
   );
 }
 
-function List({ notices, onChange }: { notices: readonly ApiCustomerNotice[]; onChange(): void }) {
-  const [deleting, setDeleting] = useState('');
-  const [error, setError] = useState({ of: '', text: '' });
+const deletion = ({ Title }: ApiCustomerNotice) => ({
+  text: `“${Title}” disappears from the status page. Its title stays in the feed for a week, and subscribers keep what they have received.`,
+  yes: 'Delete the notice',
+});
+
+function List({ notices }: { notices: readonly ApiCustomerNotice[] }) {
   const nowWallMs = agentNowWallMs.value;
-  const attempt = async (of: string, work: Promise<unknown>) => {
-    setError({ of, text: '' });
-    await work.catch(({ message }: Error) => setError({ of, text: `That failed: ${message}` }));
-    onChange();
-  };
   const card = (notice: ApiCustomerNotice) => {
-    const { ID, ChangedBy, Updated } = notice;
+    const { ID, ChangedBy, Updated, Revision } = notice;
     return (
       <IncidentCard key={ID} incident={notice} nowWallMs={nowWallMs} heading="h2">
         <div class="actions">
@@ -92,31 +79,21 @@ function List({ notices, onChange }: { notices: readonly ApiCustomerNotice[]; on
             Update
           </a>
           {stateOf(notice, nowWallMs) === 'Ongoing' && (
-            <button type="button" onClick={() => attempt(ID, saveNotice({ End: 'now' }, notice))}>
+            <ActionButton work={() => changeNotice(notice, { End: 'now' })} version={Revision}>
               End now
-            </button>
+            </ActionButton>
           )}
-          <button
-            type="button"
-            aria-expanded={deleting === ID}
-            onClick={() => setDeleting(deleting === ID ? '' : ID)}
+          <ActionButton
+            work={() => changeNotice(notice, null)}
+            version={Revision}
+            question={() => deletion(notice)}
           >
-            Delete …
-          </button>
+            Delete
+          </ActionButton>
           <span class="quiet">
             Saved{ChangedBy && ` by ${ChangedBy}`} at <At ms={Date.parse(Updated)} />
           </span>
-          <output class="bad">{error.of === ID && error.text}</output>
         </div>
-        {deleting === ID && (
-          <p class="banner bad actions">
-            The notice disappears from the status page. Its title stays in the feed for a week, and
-            subscribers keep what they have received.
-            <button type="button" onClick={() => attempt(ID, deleteNotice(notice))}>
-              Delete the notice
-            </button>
-          </p>
-        )}
       </IncidentCard>
     );
   };
@@ -147,7 +124,7 @@ function List({ notices, onChange }: { notices: readonly ApiCustomerNotice[]; on
 
 /** For editors on the overview: the ongoing notices, so that none is forgotten, or else a link to post one. */
 export function NoticeLinks({ hasProblems }: { hasProblems: boolean }) {
-  const [found] = usePolled<ApiCustomerNotices>(noticesPath, everyMs);
+  const [found] = usePolled<ApiCustomerNotices>(noticesPath);
   if (typeof found !== 'object' || !found.HasPage) return null;
   const ongoing = found.Notices.filter((notice) => labelOf(notice, agentNowWallMs.value) === 'Ongoing');
   if (ongoing.length > 0) {

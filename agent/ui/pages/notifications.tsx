@@ -3,15 +3,14 @@
  */
 
 import type { ApiNotification, NotifyStatus } from '../../../proto/schema/api/notify.ts';
-import type { ApiSilence } from '../../api/http/notify/silences-schemas.ts';
 import { countText } from '../../api/text/problems.ts';
 import { usePolled } from '../data/polled.ts';
 import { mayOperate } from '../data/rights.ts';
 import { silences } from '../data/silences.ts';
 import { Heartbeat } from '../edit/heartbeat.tsx';
-import { MessageSettings } from '../edit/message-settings.tsx';
+import { MessageSettingsForm } from '../edit/message-settings.tsx';
 import { Unnotified } from '../edit/who-is-told.tsx';
-import { EndSilence } from '../parts/silence-note.tsx';
+import { EndSilence, scopeOf } from '../parts/silence-note.tsx';
 import { When } from '../parts/since.tsx';
 import { Status } from '../parts/status.tsx';
 import { StillToSetUp } from '../parts/still-to-set-up.tsx';
@@ -20,20 +19,17 @@ import { notificationLines, statusOf } from '../text/notification-lines.ts';
 import { lengthText } from '../text/plans.ts';
 import { ReceiverList } from './receivers.tsx';
 
-const everyMs = 5_000;
 const overviewEveryMs = 30_000;
 
 export function Notifications() {
-  const [status, reload] = usePolled<NotifyStatus>('/v1/notify/status', everyMs);
+  const [status, last] = usePolled<NotifyStatus>('/v1/notify/status');
   return (
     <>
       <h1 tabIndex={-1}>Notifications</h1>
       {typeof status === 'string' && <p class="quiet">They cannot be loaded: {status}</p>}
-      {typeof status === 'object' && <ReceiverList status={status} reload={reload} />}
-      {typeof status === 'object' && status.Settings && mayOperate.value && (
-        <MessageSettings settings={status.Settings} reload={reload} />
-      )}
-      {typeof status === 'object' && mayOperate.value && <Heartbeat status={status} reload={reload} />}
+      {typeof status === 'object' && <ReceiverList status={status} />}
+      {last?.Settings && mayOperate.value && <MessageSettingsForm settings={last.Settings} />}
+      {last && mayOperate.value && <Heartbeat status={last} />}
       <Silences />
       {typeof status === 'object' && status.Configured && <Latest recent={status.Recent} />}
     </>
@@ -46,8 +42,12 @@ export function Notifications() {
  * A receiver whose failure is among the check names in `cards` needs no banner.
  */
 export function NotificationBanners({ unrouted, cards }: { unrouted: number; cards: string[] | undefined }) {
-  // The first receiver changes the count, so reading again ends the banner about receivers at the same time.
-  const [status] = usePolled<NotifyStatus>('/v1/notify/status', overviewEveryMs, unrouted);
+  // The count and the cards change together with the receivers, so the banners are as fresh as they are.
+  const [status] = usePolled<NotifyStatus>(
+    '/v1/notify/status',
+    overviewEveryMs,
+    `${unrouted} ${cards?.length}`,
+  );
   if (status === undefined) return null;
   const { Configured = true, Receivers = [], HeartbeatError } = typeof status === 'object' ? status : {};
   return (
@@ -107,23 +107,23 @@ function Latest({ recent }: { recent: readonly ApiNotification[] }) {
 }
 
 function Silences() {
-  const shown = silences.value.filter(
+  const shown = silences.value?.filter(
     ({ Maintenance, ActiveUntil, Next }) => !Maintenance && (ActiveUntil || Next),
   );
   return (
     <section>
       <h2>Silences</h2>
       <p class="quiet">
-        {shown.length === 0 &&
+        {shown?.length === 0 &&
           'There are none. The page of each host, website, cron job, service and check has a button for it. '}
         Planned work is under <a href={href('maintenance')}>Maintenance</a>.
       </p>
       <ul class="changes">
-        {shown.map((silence) => (
+        {shown?.map((silence) => (
           <li key={silence.ID}>
             <Status status="maintenance" short />
             <span>
-              <b>{describe(silence)}</b>{' '}
+              <b>{scopeOf(silence)}</b>{' '}
               {silence.ActiveUntil === '' ? (
                 <>
                   from <When ms={Date.parse(silence.Next)} isAhead />, {lengthText(silence)}
@@ -136,8 +136,8 @@ function Silences() {
               <span class="quiet">
                 by {silence.By}: {silence.Reason}
               </span>{' '}
-              <EndSilence id={silence.ID}>
-                End<span class="hidden-text"> the silence of {describe(silence)}</span>
+              <EndSilence silence={silence} of={`the silence of ${scopeOf(silence)}`}>
+                End
               </EndSilence>
             </span>
           </li>
@@ -145,12 +145,4 @@ function Silences() {
       </ul>
     </section>
   );
-}
-
-function describe({ Node, Title, Service, Check, Tag, Labels }: ApiSilence): string {
-  const patterns = Object.entries({ '': Title ?? Node, service: Service, check: Check, tag: Tag, ...Labels });
-  return patterns
-    .filter(([, pattern]) => pattern !== '')
-    .map(([name, pattern]) => `${name} ${pattern}`.trim())
-    .join(', ');
 }

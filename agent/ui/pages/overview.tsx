@@ -108,5 +108,8 @@ function headline(): { text: string; tone: string } {
   const counts = problemCounts.value;
   if (!counts?.Open && isStale.value) return { text: 'The current state is unknown', tone: 'quiet' };
   if (counts === null) return { text: 'Loading …', tone: 'quiet' };
-  return { text: headlineOf(counts), tone: toneOf(counts.Severity || 'passing') };
+  if (counts.Unreported && !counts.Open)
+    return { text: `Waiting for ${countText(counts.Unreported, 'host')} to report`, tone: 'quiet' };
+  const isStarting = counts.ExpectedReasons?.start_period;
+  return { text: headlineOf(counts), tone: toneOf(counts.Severity || (isStarting ? '' : 'passing')) };
 }

@@ -1,13 +1,17 @@
 /** The page on which an administrator gives colleagues their tokens, and takes them away. */
+
 import { useState } from 'preact/hooks';
-import { type GeneratedRole, rolePolicy } from '../../../proto/acl/roles.ts';
-import { isReadOnly, request } from '../data/api.ts';
+import { rolePolicy } from '../../../proto/acl/roles.ts';
+import { ActionButton, ActionOutput, useAction } from '../action/action.tsx';
+import { useForm } from '../action/form.tsx';
+import { refusal } from '../action/mistakes.ts';
+import { ask } from '../action/question.tsx';
+import { change, request } from '../data/api.ts';
 import { useSharedAddress } from '../data/notify-status.ts';
 import { usePolled } from '../data/polled.ts';
-import { mayInvite, rights } from '../data/rights.ts';
 import { CopyBox } from '../edit/copy.tsx';
-import { FieldInput } from '../edit/field.tsx';
-import { ChangeButton } from '../parts/actions.tsx';
+import { Options } from '../edit/field.tsx';
+import { Restricted } from '../parts/token-form.tsx';
 import { isLocalUrl } from '../text/addresses.ts';
 
 interface Token {
@@ -16,9 +20,10 @@ interface Token {
   readonly Description: string;
   readonly Policies?: ReadonlyArray<{ Name: string }>;
   readonly Roles?: readonly unknown[];
+  readonly AuthMethod?: string;
 }
 
-const everyMs = 30_000;
+const tokensPath = '/v1/acl/tokens?personal';
 const choices = { viewer: 'Viewer', 'on-call': 'On call', editor: 'Editor', operator: 'Operator' };
 type Role = keyof typeof choices;
 const hints: Record<Role, string> = {
@@ -37,25 +42,15 @@ function roleOf({ Policies = [], Roles = [] }: Token): string {
 
 export function People() {
   return (
-    <>
-      <h1 tabIndex={-1}>People</h1>
-      {mayInvite.value ? (
-        <PeopleList />
-      ) : (
-        rights.value && (
-          <p>
-            Only an administrator can add and remove people
-            {isReadOnly.value && ", at the page's main address"}.
-          </p>
-        )
-      )}
-    </>
+    <Restricted title="People" to="an administrator">
+      <PeopleList />
+    </Restricted>
   );
 }
 
 function PeopleList() {
-  const [tokens, reload] = usePolled<Token[]>('/v1/acl/tokens?personal', everyMs);
-  const [own] = usePolled<Token>('/v1/acl/token/self', everyMs);
+  const [tokens] = usePolled<Token[]>(tokensPath);
+  const [own] = usePolled<Token>('/v1/acl/token/self');
   const isLoaded = typeof tokens === 'object' && typeof own === 'object';
   const people = (isLoaded ? tokens : [])
     .filter(roleOf)
@@ -68,108 +63,90 @@ function PeopleList() {
       <ul class="checks people">
         {isLoaded &&
           people.map((each) => (
-            <Person
-              key={each.AccessorID}
-              token={each}
-              isOwn={each.AccessorID === own.AccessorID}
-              reload={reload}
-            />
+            <Person key={each.AccessorID} token={each} isOwn={each.AccessorID === own.AccessorID} />
           ))}
       </ul>
-      <AddPerson taken={people.map(({ Description }) => Description.toLowerCase())} reload={reload} />
+      <AddPerson people={isLoaded ? people : undefined} />
     </>
   );
 }
 
-function Person({ token, isOwn, reload }: { token: Token; isOwn: boolean; reload(): void }) {
-  const [isAsking, setAsking] = useState(false);
-  const name = token.Description;
-  const remove = () => request(`/v1/acl/token/${token.AccessorID}`, { method: 'DELETE' }).then(reload);
+function Person({ token, isOwn }: { token: Token; isOwn: boolean }) {
+  const [name, title, path] = [token.Description, roleOf(token), `/v1/acl/token/${token.AccessorID}`];
+  const role = Object.entries(choices).find(([, each]) => each === title)?.[0];
+  const action = useAction(title);
+  const setRole = async (to: Role) => {
+    await ask({
+      text: `${name} keeps the token, with the role “${choices[to]}”. ${hints[to]}`,
+      yes: 'Change the role',
+    });
+    await action.requireSeen();
+    await ensurePolicy(to);
+    await change(path, { body: { ...(await request<Token>(path)), Policies: [{ Name: to }] } });
+  };
+  const remove = async () => void (await change(path, { method: 'DELETE' }));
+  const text = `${name} will be logged out, and any script with this token stops working. Receivers that ${name} has added still get messages with links that acknowledge, and the URLs of cron jobs stay valid.`;
   return (
-    <li>
-      <div class="actions notified">
-        <span>
-          <b>{name}</b> <span class="quiet">{roleOf(token)}</span>
-        </span>
-        {isOwn ? (
-          <span class="quiet">You cannot remove your own login.</span>
-        ) : (
-          <button type="button" aria-expanded={isAsking} onClick={() => setAsking(!isAsking)}>
-            Remove<span class="hidden-text"> {name}</span> …
-          </button>
-        )}
-      </div>
-      {isAsking && (
-        <p class="banner bad">
-          {name} will be logged out, and any script with this token stops working. Receivers that {name} has
-          added still get messages with links that acknowledge, and the URLs of cron jobs stay valid.{' '}
-          <ChangeButton change={remove} isAllowed>
-            Remove {name}
-          </ChangeButton>
-        </p>
+    <li class="actions">
+      <b>{name}</b>
+      {role === undefined || isOwn || token.AuthMethod ? (
+        <span class="quiet">{title}</span>
+      ) : (
+        <select
+          aria-label={`Role of ${name}`}
+          value={role}
+          onChange={({ currentTarget: { value } }) => action.run(() => setRole(value as Role))}
+        >
+          <Options choices={choices} />
+        </select>
       )}
+      {isOwn ? (
+        <span class="quiet">You cannot remove your own login.</span>
+      ) : (
+        <ActionButton work={remove} seen={title} of={name} question={() => ({ text, yes: `Remove ${name}` })}>
+          Remove
+        </ActionButton>
+      )}
+      <ActionOutput action={action} />
     </li>
   );
 }
 
 /** Rejects if the policy exists with other rules, because the person would get other rights than promised. */
-async function ensurePolicy(role: GeneratedRole): Promise<void> {
+async function ensurePolicy(role: Role): Promise<void> {
+  if (role === 'on-call') return;
   const body = rolePolicy(role);
-  await request('/v1/acl/policy', { method: 'PUT', body }).catch(async (error: Error) => {
+  await change('/v1/acl/policy', { body }).catch(async (error: Error) => {
     if (!error.message.includes('already exists')) throw error;
     if ((await request<{ Rules: string }>(`/v1/acl/policy/name/${role}`)).Rules !== body.Rules)
       throw new Error(`the policy "${role}" exists with other rules than this role has`);
   });
 }
 
-function AddPerson({ taken, reload }: { taken: readonly string[]; reload(): void }) {
-  const [name, setName] = useState('');
-  const [role, setRole] = useState<Role>('on-call');
-  const [mistake, setMistake] = useState('');
-  const [isBusy, setBusy] = useState(false);
-  const [added, setAdded] = useState<Token>();
+function AddPerson({ people }: { people: readonly Token[] | undefined }) {
+  const form = useForm({ textsOf: () => ({ Role: 'on-call' }) });
+  const [created, setCreated] = useState<Token>();
+  const added = people?.every(({ AccessorID }) => AccessorID !== created?.AccessorID) ? undefined : created;
   const address = useSharedAddress();
+  const [name, role] = [form.text('Name'), form.text('Role') as Role];
   const add = async () => {
-    const body = { Description: name.trim(), Policies: [{ Name: role }] };
-    if (body.Description === '') throw new Error('must not be empty');
-    if (taken.includes(body.Description.toLowerCase())) throw new Error('somebody has this name already');
-    if (role !== 'on-call') await ensurePolicy(role);
-    setAdded(await request<Token>('/v1/acl/token', { method: 'PUT', body }));
-    setName('');
-    reload();
+    const others = (await request<Token[]>(tokensPath)).filter(roleOf);
+    if (others.some(({ Description }) => Description.toLowerCase() === name.toLowerCase()))
+      throw refusal('somebody has this name already. For a new token, remove that person first.', 'Name');
+    await ensurePolicy(role);
+    setCreated(
+      await change<Token>('/v1/acl/token', { body: { Description: name, Policies: [{ Name: role }] } }),
+    );
+    return form.reset;
   };
-  const submit = (event: SubmitEvent) => {
-    event.preventDefault();
-    setBusy(true);
-    add()
-      .then(
-        () => setMistake(''),
-        ({ message }: Error) => setMistake(message),
-      )
-      .finally(() => setBusy(false));
-  };
+  const fields = [
+    { label: 'Name', lengthMax: 100, isRequired: true },
+    { label: 'Role', choices, hint: hints[role] },
+  ];
   return (
     <section>
       <h2>Add a person</h2>
-      <form class="definition" onSubmit={submit}>
-        <FieldInput
-          field={{ label: 'Name', keys: [], lengthMax: 100 }}
-          text={name}
-          mistake={mistake}
-          onInput={setName}
-        />
-        <FieldInput
-          field={{ label: 'Role', keys: [], choices, hint: hints[role] }}
-          text={role}
-          mistake=""
-          onInput={(text) => setRole(text as Role)}
-        />
-        <p class="actions">
-          <button type="submit" class="primary" disabled={isBusy}>
-            Add
-          </button>
-        </p>
-      </form>
+      {form.view(fields.map(form.input), 'Add', add)}
       <div class={added && 'definition'} role="status">
         {added && (
           <>

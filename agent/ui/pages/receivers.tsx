@@ -1,72 +1,55 @@
 /** The list of receivers, and the page on which an operator adds or changes one. */
 
-import type { ComponentChildren } from 'preact';
-import { useEffect, useState } from 'preact/hooks';
+import { useState } from 'preact/hooks';
 import type { ApiDefinitionSummary } from '../../../proto/schema/api/definitions.ts';
 import type { ApiReceiver, NotifyStatus } from '../../../proto/schema/api/notify.ts';
-import { isReadOnly, request } from '../data/api.ts';
+import { ActionButton } from '../action/action.tsx';
+import { change } from '../data/api.ts';
 import { usePolled } from '../data/polled.ts';
-import { mayOperate, rights } from '../data/rights.ts';
+import { mayOperate } from '../data/rights.ts';
 import { LastChange } from '../edit/definition.tsx';
 import { FieldInput } from '../edit/field.tsx';
 import { DefinitionForm } from '../edit/form.tsx';
-import { useMessageSettings } from '../edit/message-settings.tsx';
 import { receiverForm, typeField } from '../edit/receiver-forms.ts';
-import { justSaved, removeDefinition, sendSample } from '../edit/requests.ts';
+import { removeDefinition, sendSample, useJustSaved } from '../edit/requests.ts';
 import { SampleAnswer } from '../edit/sample-answer.tsx';
-import { RemovalQuestion, Unnotified } from '../edit/who-is-told.tsx';
-import { ChangeButton } from '../parts/actions.tsx';
+import { removalQuestion, Sentences, Unnotified } from '../edit/who-is-told.tsx';
 import { Status } from '../parts/status.tsx';
+import { Restricted } from '../parts/token-form.tsx';
 import { href } from '../route.ts';
 import { StoredForm } from './edit.tsx';
 
-const everyMs = 5_000;
-
 /** Without `name`, the page adds a receiver. */
 export function ReceiverPage({ name }: { name?: string | undefined }) {
-  const form = name === undefined ? <NewReceiver /> : <StoredForm name={name} kind="receivers" />;
   return (
-    <>
-      <h1 tabIndex={-1}>{name === undefined ? 'Add a receiver' : `Edit the receiver ${name}`}</h1>
-      {mayOperate.value
-        ? form
-        : rights.value && (
-            <p>Only an operator can do this{isReadOnly.value && ", at the page's main address"}.</p>
-          )}
-    </>
+    <Restricted title={name === undefined ? 'Add a receiver' : `Edit the receiver ${name}`} to="an operator">
+      {name === undefined ? <NewReceiver /> : <StoredForm name={name} kind="receivers" />}
+    </Restricted>
   );
 }
 
 function NewReceiver() {
   const [type, setType] = useState('slack');
-  const [status] = usePolled<NotifyStatus>('/v1/notify/status', everyMs);
-  const settings = useMessageSettings(
-    typeof status === 'object' && !status.Configured && !status.Settings?.Saved ? status.Settings : undefined,
-  );
-  if (typeof status === 'object' && status.PageRefusal) {
-    const parts = status.PageRefusal.split('`').map((part, at) =>
-      at % 2 ? <code key={at}>{part}</code> : part,
+  const [, status] = usePolled<NotifyStatus>('/v1/notify/status');
+  const settings = status && !status.Configured && !status.Settings?.Saved ? status.Settings : undefined;
+  if (status?.PageRefusal)
+    return (
+      <Sentences texts={[`You cannot add a receiver here yet: ${status.PageRefusal}`]} class="banner warn" />
     );
-    return <p class="banner warn">You cannot add a receiver here yet: {parts}.</p>;
-  }
   return (
     <>
       <div class="definition">
         <FieldInput field={typeField} text={type} mistake="" onInput={setType} />
       </div>
-      <DefinitionForm key={type} form={receiverForm(type, true)} extra={settings} />
+      <DefinitionForm key={type} form={receiverForm(type, true)} settings={settings} />
     </>
   );
 }
 
-interface ListProps {
-  readonly status: NotifyStatus;
-  reload(): void;
-}
-
-export function ReceiverList({ status, reload }: ListProps) {
-  const failed = status.Receivers.reduce((sum, { Failed }) => sum + Failed, 0);
-  const retry = () => request('/v1/notify/retry', { method: 'PUT' }).then(reload);
+export function ReceiverList({ status }: { status: NotifyStatus }) {
+  const failed = status.Receivers.reduce((sum, { Undelivered = 0 }) => sum + Undelivered, 0);
+  const saved = useJustSaved();
+  const retry = async () => void (await change('/v1/notify/retry'));
   return (
     <>
       {!status.Configured && (
@@ -76,16 +59,17 @@ export function ReceiverList({ status, reload }: ListProps) {
         </p>
       )}
       <Unnotified status={status} />
+      {mayOperate.value && (
+        <div class="actions">
+          <a class="button primary" href={href('notifications', 'add')}>
+            Add a receiver
+          </a>
+          {failed > 0 && <ActionButton work={retry}>Send the failed ones again</ActionButton>}
+        </div>
+      )}
+      <Sentences texts={saved?.Warnings.map((text) => `Saved, but ${text}`) ?? []} class="banner warn" />
       {mayOperate.value ? (
-        <>
-          <div class="actions">
-            <a class="button primary" href={href('notifications', 'add')}>
-              Add a receiver
-            </a>
-            {failed > 0 && <ChangeButton change={retry}>Send the failed ones again</ChangeButton>}
-          </div>
-          <OperatorCards status={status} reload={reload} />
-        </>
+        <OperatorCards receivers={status.Receivers} />
       ) : (
         <Cards receivers={status.Receivers} />
       )}
@@ -93,34 +77,18 @@ export function ReceiverList({ status, reload }: ListProps) {
   );
 }
 
-function OperatorCards({ status, reload }: ListProps) {
-  const [listed] = usePolled<ApiDefinitionSummary[]>('/v1/definitions?kind=receivers', everyMs, status);
-  const [saved] = useState(justSaved.peek());
-  useEffect(() => {
-    justSaved.value = null;
-  }, []);
-  const definitions = typeof listed === 'object' ? listed : undefined;
+type CardsProps = { receivers: readonly ApiReceiver[]; definitions?: ApiDefinitionSummary[] | undefined };
+
+function OperatorCards({ receivers }: CardsProps) {
   return (
-    <>
-      {saved?.Warnings.map((text) => (
-        <p key={text} class="banner warn" role="alert">
-          Saved, but {text}
-        </p>
-      ))}
-      <Cards
-        receivers={status.Receivers}
-        actionsOf={(name) => <Actions {...{ name, definitions, reload }} />}
-      />
-    </>
+    <Cards
+      receivers={receivers}
+      definitions={usePolled<ApiDefinitionSummary[]>('/v1/definitions?kind=receivers')[1]}
+    />
   );
 }
 
-interface CardsProps {
-  readonly receivers: readonly ApiReceiver[];
-  actionsOf?(name: string): ComponentChildren;
-}
-
-function Cards({ receivers, actionsOf }: CardsProps) {
+function Cards({ receivers, definitions }: CardsProps) {
   // A receiver that rejects messages counts as reachable. The next delivery clears its error.
   const rows = receivers.map((each) => ({
     ...each,
@@ -128,7 +96,7 @@ function Cards({ receivers, actionsOf }: CardsProps) {
   }));
   return (
     <ul class="checks receivers">
-      {rows.map(({ Name, Type, works, Unrouted, Gets, Delivered, Waiting, Failed, LastError }) => (
+      {rows.map(({ Name, Type, works, Unrouted, Gets, Delivered, Waiting, Undelivered = 0, LastError }) => (
         <li key={Name} class={!works ? 'bad' : !Unrouted && Delivered > 0 ? 'good' : ''}>
           <div class="what">
             <Status
@@ -138,61 +106,41 @@ function Cards({ receivers, actionsOf }: CardsProps) {
             <span class="name">{Name}</span>
             <span class="quiet">
               {Type && Type !== Name && `${Type} · `}
-              {Delivered} delivered, {Waiting} waiting, {Failed} failed
+              {Delivered} delivered, {Waiting} waiting, {Undelivered} failed
             </span>
           </div>
           {LastError && <div>{LastError}</div>}
           <div>{Unrouted ? 'Off: it is told of no new problem' : Gets && `Gets ${Gets}`}</div>
-          {actionsOf?.(Name)}
+          {definitions && <Actions name={Name} stored={definitions.find((each) => each.Name === Name)} />}
         </li>
       ))}
     </ul>
   );
 }
 
-interface ActionsProps {
-  readonly name: string;
-  /** Undefined until they are loaded. */
-  readonly definitions: readonly ApiDefinitionSummary[] | undefined;
-  reload(): void;
-}
-
-function Actions({ name, definitions, reload }: ActionsProps) {
-  const [outcome, setOutcome] = useState<ComponentChildren>(null);
-  const [isRemoving, setRemoving] = useState(false);
-  const ofPage = definitions?.find(({ Name, Owner }) => Name === name && Owner === 'page');
-  const test = () => {
-    setOutcome(<p>Testing …</p>);
-    sendSample(name).then(
-      (results) => setOutcome(<SampleAnswer results={results} isSaved />),
-      ({ message }: Error) => setOutcome(<p>That failed: {message}</p>),
-    );
-  };
-  const which = <span class="hidden-text"> {name}</span>;
+function Actions({ name, stored }: { name: string; stored: ApiDefinitionSummary | undefined }) {
+  const ofPage = stored?.Owner === 'page' ? stored : undefined;
+  const test = async () => <SampleAnswer results={await sendSample(name)} isSaved />;
   return (
-    <>
-      <div class="actions">
-        <button type="button" onClick={test}>
-          Test{which}
-        </button>
-        {ofPage && (
-          <>
-            <a class="button" href={href('notifications', name, 'edit')}>
-              Edit{which}
-            </a>
-            <button type="button" aria-expanded={isRemoving} onClick={() => setRemoving(!isRemoving)}>
-              Remove{which} …
-            </button>
-          </>
-        )}
-        <span class="quiet">{ofPage ? <LastChange of={ofPage} /> : definitions && 'Defined in a file'}</span>
-      </div>
-      {ofPage && isRemoving && (
-        <RemovalQuestion of={ofPage} title={name} remove={() => removeDefinition(ofPage).then(reload)}>
-          {name} will get no more notifications.
-        </RemovalQuestion>
+    <div class="actions">
+      <ActionButton work={test} of={name} version={stored?.Revision}>
+        Test
+      </ActionButton>
+      {ofPage && (
+        <>
+          <a class="button" href={href('notifications', name, 'edit')}>
+            Edit<span class="hidden-text"> {name}</span>
+          </a>
+          <ActionButton
+            work={() => removeDefinition(ofPage)}
+            of={name}
+            question={() => removalQuestion(ofPage, name, `${name} will get no more notifications.`)}
+          >
+            Remove
+          </ActionButton>
+        </>
       )}
-      <div role="status">{outcome}</div>
-    </>
+      <span class="quiet">{ofPage ? <LastChange of={ofPage} /> : 'Defined in a file'}</span>
+    </div>
   );
 }

@@ -1,15 +1,17 @@
 /** Uptime, incidents and time to recovery of all services and nodes, as in `rollcall report`. */
-import { useState } from 'preact/hooks';
+
 import { reportKinds } from '../../../proto/schema/node-kind.ts';
 import type { Report as ApiReport } from '../../../proto/schema/report.ts';
 import { Calendar, localTimezone } from '../../../proto/time/period.ts';
 import { figureColumns, kindTitles, notesOf, periodText } from '../../api/text/report.ts';
+import { ActionButton } from '../action/action.tsx';
 import { type Params, request, withParams } from '../data/api.ts';
 import { usePolled } from '../data/polled.ts';
+import { zoneInput } from '../edit/forms.ts';
 import { usePager } from '../parts/pager.tsx';
-import { Choice } from '../parts/search.tsx';
+import { Choice, SearchBar } from '../parts/search.tsx';
 import { type Columns, Table } from '../parts/table.tsx';
-import { nodeHref, query, serviceHref, setQuery } from '../route.ts';
+import { nodeHref, query, serviceHref } from '../route.ts';
 import { formatShare } from '../text/time.ts';
 
 const everyMs = 60_000;
@@ -69,18 +71,11 @@ export function Report() {
   };
   const pager = usePager(rowsPerPage, JSON.stringify(params));
   const [report] = usePolled<ApiReport>(withParams('/v1/report', { ...params, ...pager.page }), everyMs);
-  const zones = [...new Set(['UTC', ...Intl.supportedValuesOf('timeZone')])];
+  const zones = [...new Set(zoneInput.suggestions)];
   return (
     <>
       <h1 tabIndex={-1}>Report</h1>
-      <search class="search">
-        <input
-          type="search"
-          aria-label="Search by name"
-          placeholder="Search by name"
-          value={query('q')}
-          onInput={(event) => setQuery('q', event.currentTarget.value)}
-        />
+      <SearchBar what="by name" statuses={[]}>
         <Choice
           name="month"
           label="Period"
@@ -90,7 +85,7 @@ export function Report() {
         />
         <Choice name="timezone" label="Time zone" none="Local time" options={zones} />
         <Choice name="kind" label="Kind" none="Any kind" options={reportKinds} titles={kindTitles} />
-      </search>
+      </SearchBar>
       {report === undefined && <p class="quiet">Loading the report …</p>}
       {typeof report === 'string' && <p role="alert">The report cannot be loaded: {report}</p>}
       {typeof report === 'object' && (
@@ -126,25 +121,18 @@ function months(): string[] {
  * header.
  */
 function Download({ params }: { params: Params }) {
-  const [problem, setProblem] = useState('');
   const download = async () => {
     const report = await request<ApiReport>(withParams('/v1/report', params));
     const { reportCsv } = await import('../../api/text/report-csv.ts');
-    const href = URL.createObjectURL(new Blob([reportCsv(report)], { type: 'text/csv' }));
+    // Without the byte order mark, Excel does not read the file as UTF-8.
+    const href = URL.createObjectURL(new Blob(['\uFEFF', reportCsv(report)], { type: 'text/csv' }));
     const name = `uptime-${params.month || report.Until.slice(0, 10)}.csv`;
     Object.assign(document.createElement('a'), { href, download: name }).click();
     URL.revokeObjectURL(href);
-    return '';
   };
   return (
-    <p>
-      <button
-        type="button"
-        onClick={() => download().then(setProblem, (error: Error) => setProblem(error.message))}
-      >
-        Download as CSV
-      </button>{' '}
-      {problem !== '' && <span role="alert">{problem}</span>}
+    <p class="actions">
+      <ActionButton work={download}>Download as CSV</ActionButton>
     </p>
   );
 }

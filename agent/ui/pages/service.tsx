@@ -2,6 +2,7 @@ import { consulServiceName } from '../../../proto/schema/constants.ts';
 import type { ListedInstance } from '../../../proto/schema/lists.ts';
 import { shutdownText } from '../../../proto/wording/shutdown-text.ts';
 import { useList } from '../data/lists.ts';
+import { silencesOf } from '../data/silences.ts';
 import { AvailabilityHistory } from '../history/history.tsx';
 import { RecordedEvents } from '../history/recorded-events.tsx';
 import { Values } from '../history/values.tsx';
@@ -11,6 +12,7 @@ import { CheckList } from '../parts/check-list.tsx';
 import { usePager } from '../parts/pager.tsx';
 import { ProblemList } from '../parts/problem-list.tsx';
 import { SearchBar, searchParams } from '../parts/search.tsx';
+import { SilenceNote } from '../parts/silence-note.tsx';
 import { Since } from '../parts/since.tsx';
 import { Status } from '../parts/status.tsx';
 import { href, nodeHref } from '../route.ts';
@@ -50,6 +52,7 @@ export function ServicePage({ name }: { name: string }) {
         </p>
       )}
       <AbsentHosts service={name} />
+      <SilenceNote of={{ ServiceName: name, Tags: service?.Tags ?? [] }} />
       {service !== undefined && <Actions service={name} />}
       <ProblemList selection={{ service: name }} />
       <AvailabilityHistory kind="service" name={name} version={service?.Status} />
@@ -92,6 +95,8 @@ function AbsentHosts({ service }: { service: string }) {
 
 function InstanceSection({ name, instance }: { name: string; instance: ListedInstance }) {
   const { Node, ID, Address, Checks, CheckCount } = instance;
+  const Tags = Checks.find(({ ServiceID }) => ServiceID === ID)?.Tags ?? [];
+  const subject = { Node, ServiceID: ID, ServiceName: name, Tags };
   return (
     <section>
       <div class="title">
@@ -105,6 +110,7 @@ function InstanceSection({ name, instance }: { name: string; instance: ListedIns
         <Status status={instance.Status} />
       </div>
       <MaintenanceBanner of={instance} />
+      {silencesOf(subject)[0] !== silencesOf({ ServiceName: name, Tags })[0] && <SilenceNote of={subject} />}
       {instance.NodeState === 'failed' ? (
         <p>The host does not respond.</p>
       ) : (
@@ -115,7 +121,11 @@ function InstanceSection({ name, instance }: { name: string; instance: ListedIns
               <a href={nodeHref(Node)}>{CheckCount - Checks.length} more checks</a>
             </p>
           )}
-          <Actions node={Node} service={ID} isMaintained={instance.HasOwnMaintenance} />
+          <Actions
+            node={Node}
+            service={ID}
+            maintenance={instance.HasOwnMaintenance ? instance.Maintenance : null}
+          />
         </>
       )}
     </section>

@@ -1,15 +1,18 @@
 /** Who was notified of problems, and the buttons that acknowledge and release them. */
+
 import { useState } from 'preact/hooks';
 import type { ApiProblemPage } from '../../../proto/schema/api/lists.ts';
 import type { ApiProblem } from '../../../proto/schema/api/problem.ts';
 import type { ProblemGroup } from '../../../proto/schema/lists.ts';
 import { notifiedText } from '../../../proto/wording/problem-summary.ts';
-import { type Params, request } from '../data/api.ts';
+import type { Acknowledgement } from '../../api/http/notify/acknowledge-schemas.ts';
+import { ActionOutput, useAction } from '../action/action.tsx';
+import { useForm } from '../action/form.tsx';
+import { refusal } from '../action/mistakes.ts';
+import { ApiError, author, change, type Params, request } from '../data/api.ts';
 import { problemsPath } from '../data/lists.ts';
-import { reload } from '../data/live.ts';
+import { isStale } from '../data/live.ts';
 import { maySilence, userName } from '../data/rights.ts';
-import { FormButtons } from '../edit/buttons.tsx';
-import { NameField, rememberName } from './actions.tsx';
 import { LoginToAcknowledge } from './token-form.tsx';
 
 /**
@@ -31,7 +34,11 @@ export function Acknowledge({
   // Warnings about the servers need no acknowledgement, because they are neither repeated nor escalated.
   const count = problem.Kind !== 'server' && described.some(isUnacknowledged) ? 1 : 0;
   const names = [...new Set(all.map(({ AcknowledgedBy }) => AcknowledgedBy).filter(Boolean))];
-  const badge = count === 0 && names.length > 0 ? `Acknowledged by ${names.join(', ')}` : '';
+  const comment = all.find(({ Comment }) => Comment)?.Comment;
+  const badge =
+    count === 0 && names.length > 0
+      ? `Acknowledged by ${names.join(', ')}${comment ? `: ${comment}` : ''}`
+      : '';
   const texts = described.map((each) => notifiedText(badge === '' ? each : { ...each, AcknowledgedBy: '' }));
   const canRelease = problem.Kind !== 'server' && names.length > 0;
   return (
@@ -40,6 +47,7 @@ export function Acknowledge({
       badge={badge}
       count={count}
       canRelease={canRelease}
+      isOwn={canRelease && names.includes(author())}
       load={async () => [problem, ...related.filter(followsCard)]}
     />
   );
@@ -107,32 +115,43 @@ interface FormProps {
   /** Number of unacknowledged problems. */
   readonly count: number;
   readonly canRelease: boolean;
+  /** Whether the user has acknowledged, and so can add a comment. */
+  readonly isOwn?: boolean;
   /** Fetches all problems of the card. */
   load(): Promise<readonly ApiProblem[]>;
 }
 
+const commentField = {
+  label: 'Comment',
+  input: 'prose',
+  lengthMax: 500,
+  hint: 'Optional. Colleagues see it, but no customer.',
+} as const;
+
 type Action = 'ack' | 'release';
 
-function Form({ texts, badge, count, canRelease, load }: FormProps) {
+function Form({ texts, badge, count, canRelease, isOwn, load }: FormProps) {
   const [asking, setAsking] = useState<Action | null>(null);
-  const [outcome, setOutcome] = useState('');
-  const labels = { ack: count > 1 ? `Acknowledge all ${count}` : 'Acknowledge', release: 'Release' };
-  const run = async (action: Action, by: string) => {
-    setAsking(null);
-    setOutcome('One moment …');
-    setOutcome(await load().then((problems) => changeAll(action, problems, by), failureText));
-    reload();
+  const action = useAction([badge, count]);
+  const form = useForm();
+  const labels = {
+    ack: ['Save the comment', 'Acknowledge'][count] ?? `Acknowledge all ${count}`,
+    release: 'Release',
   };
-  const submit = (event: SubmitEvent) => {
-    event.preventDefault();
-    void run(asking!, rememberName(new FormData(event.currentTarget as HTMLFormElement)));
+  const run = (kind: Action, Comment = '') => {
+    setAsking(null);
+    return action.run(async () => {
+      // The servers say who was first to acknowledge, so a tap waits for a read only if the page may be old.
+      if (kind === 'release' || isStale.peek()) await action.requireSeen();
+      await changeAll(kind, await load(), Comment);
+    });
   };
   // A release always asks first, because it pages the others again.
-  const opener = (action: Action, label: string) => (
+  const opener = (kind: Action, label: string) => (
     <button
       type="button"
-      aria-expanded={asking === action}
-      onClick={() => setAsking(asking === action ? null : action)}
+      aria-expanded={asking === kind}
+      onClick={() => setAsking(asking === kind ? null : kind)}
     >
       {label} …
     </button>
@@ -150,50 +169,58 @@ function Form({ texts, badge, count, canRelease, load }: FormProps) {
         ))}
       </div>
       {count > 0 && <LoginToAcknowledge />}
-      {count > 0 &&
-        maySilence.value &&
-        (userName.value === '' ? (
-          opener('ack', 'Acknowledge')
-        ) : (
-          <button type="button" onClick={() => run('ack', userName.value)}>
-            {labels.ack}
-          </button>
-        ))}
-      {canRelease && maySilence.value && opener('release', 'Release')}
-      {asking !== null && (
-        <form class="definition" onSubmit={submit}>
-          {asking === 'release' && (
-            <span>The problem is notified again, and reminders and escalation resume.</span>
-          )}
-          <NameField />
-          <FormButtons label={labels[asking]} />
-        </form>
+      {count > 0 && maySilence.value && userName.value !== '' && (
+        <button type="button" aria-disabled={action.busyText !== ''} onClick={() => run('ack')}>
+          {labels.ack}
+        </button>
       )}
-      <output class="outcome">{outcome}</output>
+      {(count > 0 || isOwn) &&
+        maySilence.value &&
+        opener('ack', count > 0 && userName.value === '' ? 'Acknowledge' : 'Comment')}
+      {canRelease && maySilence.value && opener('release', 'Release')}
+      {asking !== null &&
+        form.view(
+          <>
+            {asking === 'release' && (
+              <span>The problem is notified again, and reminders and escalation resume.</span>
+            )}
+            {form.nameInput()}
+            {asking === 'ack' && form.input(commentField)}
+          </>,
+          labels[asking],
+          async () => void run(asking, asking === 'ack' ? form.text(commentField.label) : ''),
+        )}
+      <ActionOutput action={action} />
     </div>
   );
 }
 
 /**
- * Acknowledges or releases each problem, and returns the last error message or ''. A request fails if its
- * problem has just ended. The loop continues after such an error, because the remaining problems would
- * otherwise stay as they are.
+ * Acknowledges or releases each problem, and rejects with the last error. A request fails if its problem has
+ * just ended, which must not keep the remaining problems as they are.
  */
-async function changeAll(action: Action, problems: readonly ApiProblem[], By: string): Promise<string> {
+async function changeAll(action: Action, problems: readonly ApiProblem[], Comment: string): Promise<void> {
   // Services come last, because the release of a service can also release causes that are on other cards.
   const changing = problems
-    .filter((each) => isUnacknowledged(each) === (action === 'ack'))
+    .filter(
+      (each) =>
+        isUnacknowledged(each) === (action === 'ack') || (Comment && each.AcknowledgedBy === author()),
+    )
     .sort((a, b) => Number(a.Kind === 'service') - Number(b.Kind === 'service'));
-  let outcome = '';
+  let failure: unknown;
   for (const { ID, Kind, Node, CheckID } of changing) {
-    const body = Kind === 'service' ? { Incident: ID, By } : { Node, Check: CheckID, By };
-    await request(`/v1/notify/${action}`, { method: 'PUT', body }).catch((error: Error) => {
-      outcome = failureText(error);
-    });
+    const target = Kind === 'service' ? { Incident: ID } : { Node, Check: CheckID };
+    const body = { ...target, By: author(), ...(Comment && { Comment }) };
+    await change<Acknowledgement>(`/v1/notify/${action}${action === 'ack' ? '?first' : ''}`, { body }).then(
+      ({ By }) => {
+        if (By !== body.By) failure = refusal(`${By} has acknowledged it before you.`);
+      },
+      (error: unknown) => {
+        // Without an answer, each further problem would wait as long.
+        if (!(error instanceof ApiError)) throw error;
+        failure = error;
+      },
+    );
   }
-  return outcome;
-}
-
-function failureText({ message }: Error): string {
-  return `That failed: ${message}`;
+  if (failure) throw failure;
 }

@@ -1,4 +1,5 @@
 /** Lists checks of one node, each with its newest result and a bar of its recent history. */
+
 import type { ComponentChildren } from 'preact';
 import { networkTypes } from '../../../proto/schema/check-type-table.ts';
 import type { ListedCheck } from '../../../proto/schema/lists.ts';
@@ -8,6 +9,7 @@ import { RecentBar } from '../history/recent-bar.tsx';
 import { checkHref } from '../route.ts';
 import { Checked } from './figures.tsx';
 import { Output } from './output.tsx';
+import { Silenced } from './silence-note.tsx';
 import { Relative, Since } from './since.tsx';
 import { Status } from './status.tsx';
 
@@ -34,6 +36,7 @@ export function CheckList({ checks, agentsOf }: Props) {
           <div class="value">
             <Output text={shortened(resultText(check, checks.length > 1)) || check.Notes} lines={3} />
             <ResultAge check={check} />
+            <Silenced of={check} />
             {agentsOf?.(check)}
           </div>
           <RecentBar history={check.History} />

@@ -1,7 +1,7 @@
 /** How old the data is, and what is wrong with the agent or the servers. */
 import { durationText } from '../../../proto/time/duration.ts';
 import { isProxySessionOver, isTokenUnknown } from '../data/api.ts';
-import { isStale, lastEventWallMs, loadError } from '../data/live.ts';
+import { isStale, isWaking, lastEventWallMs, loadError } from '../data/live.ts';
 import {
   heardWallMs,
   isLost,
@@ -16,7 +16,12 @@ import { formatClock, formatTime } from '../text/time.ts';
 
 export function TroubleBanner() {
   if (isProxySessionOver.value) return <ProxySessionBanner />;
-  const found = trouble.value;
+  const waking = {
+    kind: 'no leader',
+    title: 'Loading the current state',
+    text: 'Everything below may be old.',
+  };
+  const found = trouble.value ?? (isWaking.value ? waking : null);
   if (found === null) {
     // The login screen explains an unknown token.
     return loadError.value === '' || isTokenUnknown.value ? null : (

@@ -14,8 +14,6 @@ import { Since } from './since.tsx';
 import { Status } from './status.tsx';
 import { type Columns, Table } from './table.tsx';
 
-const everyMs = 5_000;
-
 type Member = GossipStatus['Members'][number];
 
 export const memberColumns: Columns<Readonly<Record<'Name' | 'State' | 'Since', string>>> = {
@@ -28,7 +26,7 @@ export const memberColumns: Columns<Readonly<Record<'Name' | 'State' | 'Since', 
 };
 
 export function Gossip() {
-  const [found] = usePolled<GossipStatus>('/v1/status/gossip', everyMs);
+  const [found] = usePolled<GossipStatus>('/v1/status/gossip');
   const gossip = typeof found === 'object' ? found : undefined;
   const failedNames = (gossip?.Members ?? [])
     .filter(({ State }) => State === 'failed')

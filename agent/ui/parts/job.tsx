@@ -1,8 +1,8 @@
 /** The schedule, the next deadline and the last runs of a cron job. */
 
-import { useState } from 'preact/hooks';
 import type { ApiCronJob } from '../../../proto/schema/api/applied.ts';
 import { durationText } from '../../../proto/time/duration.ts';
+import { ActionButton } from '../action/action.tsx';
 import { request, withParams } from '../data/api.ts';
 import { useSharedAddress } from '../data/notify-status.ts';
 import { usePolled } from '../data/polled.ts';
@@ -13,11 +13,8 @@ import { When } from './since.tsx';
 import { Status } from './status.tsx';
 import { Table } from './table.tsx';
 
-const everyMs = 5_000;
-
-/** The job is read again when `version` changes. */
-export function Job({ name, version }: { name: string; version?: string }) {
-  const [found] = usePolled<ApiCronJob[]>(withParams('/v1/cron-jobs', { name }), everyMs, version);
+export function Job({ name }: { name: string }) {
+  const [found] = usePolled<ApiCronJob[]>(withParams('/v1/cron-jobs', { name }));
   if (typeof found === 'string') return <p class="quiet">The schedule cannot be loaded: {found}</p>;
   const job = found?.[0];
   if (job === undefined) return null;
@@ -83,24 +80,15 @@ function Runs({ runs }: { runs: ApiCronJob['Runs'] }) {
 
 /** Shows the URL only on request, because whoever sees it can report for the job. */
 function ReportUrl({ name }: { name: string }) {
-  const [text, setText] = useState('');
   const address = useSharedAddress();
-  const load = () =>
-    request<Record<string, string>>('/v1/cron-jobs/paths').then(
-      (paths) => setText(address + paths[name]),
-      (error: Error) => setText(error.message),
-    );
+  const load = async () => (
+    <code>{address + (await request<Record<string, string>>('/v1/cron-jobs/paths'))[name]}</code>
+  );
   return (
     <>
       <dt>Reports to</dt>
       <dd>
-        {text === '' ? (
-          <button type="button" class="link" onClick={load}>
-            Show the secret URL
-          </button>
-        ) : (
-          <code>{text}</code>
-        )}
+        <ActionButton work={load}>Show the secret URL</ActionButton>
       </dd>
     </>
   );

@@ -1,19 +1,19 @@
 /** The maintenance and the buttons on the page of a website, device, cron job, host or site. */
+
 import type { ComponentChildren } from 'preact';
-import { useEffect } from 'preact/hooks';
 import type { ApiDefinition } from '../../../proto/schema/api/definitions.ts';
 import type { ListedNode } from '../../../proto/schema/lists.ts';
 import type { ApiSilence } from '../../api/http/notify/silences-schemas.ts';
-import { reload } from '../data/live.ts';
+import { ActionButton } from '../action/action.tsx';
 import { mayMaintain } from '../data/rights.ts';
-import { coversSubject } from '../data/silence-match.ts';
-import { loadSilences, silences } from '../data/silences.ts';
+import { covers, ofNode } from '../data/silence-match.ts';
+import { silences } from '../data/silences.ts';
 import { setPaused } from '../edit/requests.ts';
 import { MaintenanceForm } from '../maintenance/form.tsx';
-import { endSilences, type Plan } from '../maintenance/plans.ts';
+import { endSilences, type Plan, subjectOfPlan } from '../maintenance/plans.ts';
 import { href } from '../route.ts';
 import { lengthText } from '../text/plans.ts';
-import { Actions, ChangeButton, MaintenanceBanner, setMaintenanceMode } from './actions.tsx';
+import { Actions, MaintenanceBanner, setMaintenanceMode } from './actions.tsx';
 import { SilenceNote } from './silence-note.tsx';
 import { When } from './since.tsx';
 import { Turns } from './turns.tsx';
@@ -28,15 +28,9 @@ interface Props {
 
 export function NodeActions({ node, definition, children }: Props) {
   const { Name, Kind, Maintenance, MaintenanceUntil } = node;
-  // A plan begins and ends by itself.
-  useEffect(() => void loadSilences(), [node.Status]);
-  const subject = {
-    node: Name,
-    site: Kind === 'site' ? Name : Kind === 'host' ? node.Remote?.Site : node.Meta.site,
-    check: undefined,
-  };
-  const plans = silences.value.filter(
-    (each) => each.Maintenance && (each.ActiveUntil || each.Next) && coversSubject(each, subject),
+  const subject = ofNode(node);
+  const plans = (silences.value ?? []).filter(
+    (each) => each.Maintenance && (each.ActiveUntil || each.Next) && covers(each, subject),
   );
   plans.sort((a, b) => (a.ActiveUntil ? '' : a.Next).localeCompare(b.ActiveUntil ? '' : b.Next));
   // The plan of a site puts that site into maintenance mode.
@@ -51,22 +45,19 @@ export function NodeActions({ node, definition, children }: Props) {
   // The agent of a host keeps its maintenance mode.
   const maySetMode = isOwn || (mayMaintain.value && (Kind !== 'host' || node.State === 'alive'));
   const start = (reason: string, by: string) =>
-    (isOwn
+    isOwn
       ? setPaused(Name, true, reason)
-      : setMaintenanceMode(Name, { enable: true, reason: `${reason || 'planned work'} (${by})` })
-    ).then(reload);
+      : setMaintenanceMode(Name, { enable: true, reason: `${reason || 'planned work'} (${by})` });
   const end = () =>
-    (isOwn && definition.Paused ? setPaused(Name, false) : setMaintenanceMode(Name, { enable: false })).then(
-      reload,
-    );
+    isOwn && definition.Paused ? setPaused(Name, false) : setMaintenanceMode(Name, { enable: false });
   return (
     <>
       {isInMode && (
         <MaintenanceBanner of={node} isPaused={isPaused}>
           {maySetMode && (
-            <ChangeButton change={end} isAllowed>
+            <ActionButton work={end} seen={[Maintenance, MaintenanceUntil]}>
               {isPaused ? 'Resume' : 'End maintenance'}
-            </ChangeButton>
+            </ActionButton>
           )}
         </MaintenanceBanner>
       )}
@@ -74,7 +65,7 @@ export function NodeActions({ node, definition, children }: Props) {
         <PlanBanner key={plan.ID} plan={plan} name={Name} canEnd={!isInMode} />
       ))}
       {Kind === 'host' && <Turns node={Name} />}
-      <SilenceNote {...subject} />
+      <SilenceNote of={subject} />
       <Actions
         node={Name}
         maintenanceForm={
@@ -130,27 +121,26 @@ function PlanBanner({ plan, name, canEnd }: { plan: ApiSilence; name: string; ca
 /** A repeated plan has one button for the running occurrence, and one for the whole plan. */
 export function PlanButtons({ plan, canEnd = true }: { plan: Plan; canEnd?: boolean }) {
   const [{ ID, ActiveUntil, Cron }] = plan;
-  const end = (current?: true) =>
-    endSilences(
-      plan.map((each) => each.ID),
-      current,
-    );
+  if (!mayMaintain.value) return null;
+  const what = plan.map((each) => subjectOfPlan(each).title).join(', ');
+  const button = (yes: string, effect: string, current?: true) => (
+    <ActionButton
+      work={() => endSilences(plan, current)}
+      seen={plan}
+      question={() => ({ text: `The maintenance of ${what} (${plan[0].Reason}) ${effect}`, yes })}
+    >
+      {yes}
+    </ActionButton>
+  );
   const offersEnd = canEnd && ActiveUntil !== '';
+  const ends = 'ends now. What still fails is notified.';
   return (
     <span class="plan-buttons">
-      {mayMaintain.value && (
-        <a class="button" href={href('maintenance', ID)}>
-          Change
-        </a>
-      )}
-      {offersEnd && (
-        <ChangeButton change={() => end(Cron ? true : undefined)}>
-          {Cron ? 'End it this time' : 'End maintenance'}
-        </ChangeButton>
-      )}
-      {(Cron !== '' || !offersEnd) && (
-        <ChangeButton change={end}>{Cron ? 'Cancel all times' : 'Cancel the plan'}</ChangeButton>
-      )}
+      <a class="button" href={href('maintenance', ID)}>
+        Change
+      </a>
+      {offersEnd && (Cron ? button('End it this time', ends, true) : button('End maintenance', ends))}
+      {(Cron !== '' || !offersEnd) && button(Cron ? 'Cancel all times' : 'Cancel the plan', 'is deleted.')}
     </span>
   );
 }

@@ -1,14 +1,12 @@
 /** The header: the mark, and one row of links. The pages that do not fit, or are seldom needed, are under "More". */
 import { signal } from '@preact/signals';
-import { useEffect } from 'preact/hooks';
-import type { NodeKind } from '../../../proto/schema/node-kind.ts';
 import { isReadOnly } from '../data/api.ts';
 import { problemCounts } from '../data/lists.ts';
 import { isStale } from '../data/live.ts';
 import { mayEdit, mayInvite } from '../data/rights.ts';
 import { status } from '../data/status.ts';
 import { markUrl } from '../mark.ts';
-import { href, path } from '../route.ts';
+import { href, path, shownNode } from '../route.ts';
 import { kindLists } from '../text/names.ts';
 import { Menu } from './menu.tsx';
 import { toneOf } from './status.tsx';
@@ -43,20 +41,9 @@ function isOffered({ page }: Entry): boolean {
   return page === 'notices' ? mayEdit.value : page !== 'locks' || !isReadOnly.value;
 }
 
-const shownKind = signal<NodeKind | undefined>(undefined);
-
-/** Marks the list of this kind in the navigation. The URL of a node does not tell its kind. */
-export function useKindInNavigation(kind: NodeKind | undefined): void {
-  useEffect(() => {
-    shownKind.value = kind;
-    return () => {
-      shownKind.value = undefined;
-    };
-  }, [kind]);
-}
-
 export function Header() {
-  const current = shownKind.value ? kindLists[shownKind.value].page : (path.value[0] ?? '');
+  const kind = shownNode.value?.Kind;
+  const current = kind ? kindLists[kind].page : (path.value[0] ?? '');
   const link = ({ page, title }: Entry) => (
     <a
       key={page}

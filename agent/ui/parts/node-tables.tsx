@@ -1,4 +1,5 @@
 /** The tables of websites, hosts, cron jobs and sites, each with the figures that matter for its kind. */
+
 import type { ComponentChildren } from 'preact';
 import type { ApiCronJob } from '../../../proto/schema/api/applied.ts';
 import type { ListedCheck, ListedNode, NodeFigures, RecentHistory } from '../../../proto/schema/lists.ts';
@@ -6,12 +7,14 @@ import type { NodeKind } from '../../../proto/schema/node-kind.ts';
 import { causeOf } from '../../../proto/wording/check-output.ts';
 import { countText } from '../../api/text/problems.ts';
 import { heldBackNodes } from '../data/held-back.ts';
+import { ofNode, type Silenceable } from '../data/silence-match.ts';
 import { agentNowWallMs } from '../data/status.ts';
 import { periodTitle, RecentBar } from '../history/recent-bar.tsx';
 import { checkHref, nodeHref } from '../route.ts';
 import { listText, ownServices } from '../text/names.ts';
 import { formatFull } from '../text/time.ts';
 import { Certificate, responseText, Usage, uptimeText } from './figures.tsx';
+import { Silenced } from './silence-note.tsx';
 import { Relative, Since } from './since.tsx';
 import { Status, toneOf } from './status.tsx';
 import { type Columns, Table } from './table.tsx';
@@ -46,6 +49,7 @@ export function NodeTable({
       name={node.Title ?? node.Name}
       link={nodeHref(node.Name)}
       note={noteOf(node)}
+      of={ofNode(node)}
     />
   );
   return (
@@ -61,11 +65,14 @@ export function NodeTable({
 
 /** Shows checks with which single hosts test an address, in the same form as websites. */
 export function NetworkCheckTable({ rows }: { rows: readonly ListedCheck[] }) {
-  const Name = ({ Node, NodeState, ID, Name, Status: status, Output, Figures }: ListedCheck) => {
+  const Name = (check: ListedCheck) => {
+    const { Node, NodeState, ID, Name, Status: status, Output, Figures } = check;
     const failure = status === 'passing' ? '' : causeOf(Figures?.Output ?? Output);
     const isAway = NodeState !== 'alive';
     const note = isAway ? `no results from ${Node}` : `from ${Node}${failure && `: ${failure}`}`;
-    return <RowName status={isAway ? '' : status} name={Name} link={checkHref(Node, ID)} note={note} />;
+    return (
+      <RowName status={isAway ? '' : status} name={Name} link={checkHref(Node, ID)} note={note} of={check} />
+    );
   };
   const columns: Columns<ListedCheck> = {
     Name,
@@ -88,17 +95,14 @@ function RowName({
   name,
   link,
   note,
-}: {
-  status: string;
-  name: string;
-  link: string;
-  note: ComponentChildren;
-}) {
+  of,
+}: Record<'status' | 'name' | 'link', string> & { note: ComponentChildren; of: Silenceable }) {
   return (
     <div class="row-name">
       <Status status={status} short />
       <div>
         <a href={link}>{name}</a> <small class={toneOf(status)}>{note}</small>
+        <Silenced of={of} />
       </div>
     </div>
   );

@@ -62,11 +62,16 @@ function Card({ row, selection }: { row: Row; selection: Params }) {
   const [isOpen, setOpen] = useState(false);
   const isService = problem.Kind === 'service';
   const notes = (isService ? Related[0] : problem)?.Notes;
+  const passes = problem.Passing && group === null;
   const members = { ...selection, expected: problem.Expected, 'in-group': group?.Key, output: 0 };
   return (
-    <li class={problem.Expected ? 'is-expected' : toneOf(problem.Severity)}>
+    <li class={problem.Expected ? 'is-expected' : toneOf(passes ? 'warning' : problem.Severity)}>
       <div class="what">
-        <Status status={problem.Status} short={group === null && problem.Title !== undefined} />
+        {passes ? (
+          <Status status="warning" label="passes now" />
+        ) : (
+          <Status status={problem.Status} short={group === null && problem.Title !== undefined} />
+        )}
         <Title row={row} />
         {(group === null ? Related : [problem, ...Related]).some(({ Flapping }) => Flapping) && (
           <span class="badge">flapping</span>
@@ -82,7 +87,12 @@ function Card({ row, selection }: { row: Row; selection: Params }) {
       {Related.length > 0 && (
         <ul class="related">
           {Related.map((each) => (
-            <RelatedItem key={each.ID} problem={each} isAlone={RelatedCount === 1} />
+            <RelatedItem
+              key={each.ID}
+              problem={each}
+              isAlone={RelatedCount === 1}
+              ofNode={problem.Kind === 'node'}
+            />
           ))}
           {!isService && RelatedCount > Related.length && (
             <li>
@@ -142,6 +152,7 @@ function Title({ row: { Problem: problem, NodeKind, Group: group } }: { row: Row
     return (
       <a class="name" href={hrefOf(problem)}>
         {problem.Title}
+        {Kind === 'check' && ServiceName && !problem.Title.includes(CheckName) && ` (check “${CheckName}”)`}
       </a>
     );
   }
@@ -183,7 +194,15 @@ function cardOutput({ Problem: problem, Related, Group: group }: Row): string {
  * Shows a check that makes the card's service fail, a failing service that the card's host or check affects,
  * or a check or node that the card's problem has made fail.
  */
-function RelatedItem({ problem, isAlone }: { problem: ApiProblem; isAlone: boolean }) {
+function RelatedItem({
+  problem,
+  isAlone,
+  ofNode,
+}: {
+  problem: ApiProblem;
+  isAlone: boolean;
+  ofNode: boolean;
+}) {
   const { Kind, Node, ServiceName, CheckName, CheckID, Status: status } = problem;
   if (Kind === 'service') {
     return (
@@ -215,7 +234,7 @@ function RelatedItem({ problem, isAlone }: { problem: ApiProblem; isAlone: boole
       <Status status={status} short={status === 'critical'} />{' '}
       <a href={hrefOf(problem)}>{CheckName || CheckID}</a> on{' '}
       <a href={nodeHref(Node)}>{problem.NodeTitle ?? Node}</a>
-      <Output text={outputOf(problem)} lines={3} />
+      {!ofNode && <Output text={outputOf(problem)} lines={3} />}
     </li>
   );
 }
@@ -238,6 +257,7 @@ function GroupNodes({ members }: { members: Params }) {
 }
 
 /** Shows for how long a problem has had its severity. */
-function ProblemSince({ Since: since, CriticalSince, HealthySeconds }: ApiProblem) {
+function ProblemSince({ Since: since, CriticalSince, HealthySeconds, Passing }: ApiProblem) {
+  if (Passing) return null;
   return <Since ms={Date.parse(CriticalSince ?? since)} exceptSeconds={CriticalSince ? 0 : HealthySeconds} />;
 }

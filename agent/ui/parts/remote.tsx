@@ -13,11 +13,10 @@ import { Status } from './status.tsx';
 import { Table } from './table.tsx';
 
 /** Interval at which the contacts are polled. They change without any event. */
-const everyMs = 5_000;
 const rowsPerPage = 50;
 
 function useRemoteHosts(params: Params): ListPage<ListedNode> | undefined {
-  return useLive(withParams('/v1/lists/nodes', { ...params, contacts: true }), { everyMs });
+  return useLive(withParams('/v1/lists/nodes', { ...params, contacts: true }));
 }
 
 export function RemoteConnection({ host }: { host: string }) {

@@ -1,40 +1,70 @@
-/** Says who has silenced something until when, with a button that ends the silence. */
-
-import type { ComponentChildren } from 'preact';
-import type { ListedCheck } from '../../../proto/schema/lists.ts';
-import { request } from '../data/api.ts';
-import { findSilence } from '../data/silence-match.ts';
-import { reloadSilences, silences } from '../data/silences.ts';
-import { ChangeButton } from './actions.tsx';
+/** Says that something is silenced and until when, with a button that ends the silence. */
+import type { ApiSilence } from '../../api/http/notify/silences-schemas.ts';
+import { countText } from '../../api/text/problems.ts';
+import { ActionButton } from '../action/action.tsx';
+import { maySilence } from '../data/rights.ts';
+import type { Silenceable } from '../data/silence-match.ts';
+import { silencesOf } from '../data/silences.ts';
+import { endSilences } from '../maintenance/plans.ts';
+import { href } from '../route.ts';
+import { formatTime } from '../text/time.ts';
 import { When } from './since.tsx';
 
-export function EndSilence({ id, children }: { id: string; children: ComponentChildren }) {
-  const path = `/v1/silences/${encodeURIComponent(id)}`;
+export function scopeOf({ Node, Title, Service, Check, Tag, Labels }: ApiSilence): string {
+  const patterns = Object.entries({ '': Title ?? Node, service: Service, check: Check, tag: Tag, ...Labels });
+  return patterns
+    .flatMap(([name, pattern]) => (pattern === '' ? [] : `${name} ${pattern}`.trim()))
+    .join(', ');
+}
+
+export function EndSilence({
+  silence,
+  of = '',
+  children,
+}: {
+  silence: ApiSilence;
+  of?: string;
+  children: string;
+}) {
+  if (!maySilence.value) return null;
+  const times = silence.Cron ? ', with all its later times,' : '';
+  const text = `The silence ends${times} for everything that matches “${scopeOf(silence)}”. What fails there is notified.`;
   return (
-    <ChangeButton change={() => request(path, { method: 'DELETE' }).then(reloadSilences)}>
+    <ActionButton
+      work={() => endSilences([silence])}
+      seen={silence}
+      of={of}
+      question={() => ({ text, yes: 'End the silence' })}
+    >
       {children}
-    </ChangeButton>
+    </ActionButton>
   );
 }
 
-export function SilenceNote({
-  node,
-  site,
-  check,
-}: {
-  node: string;
-  site?: string;
-  check: ListedCheck | undefined;
-}) {
-  const silence = findSilence(
-    silences.value.filter((each) => !each.Maintenance),
-    { node, site, check },
-  );
+export function SilenceNote({ of }: { of: Silenceable }) {
+  const [silence, ...others] = silencesOf(of);
   if (silence === undefined) return null;
   return (
-    <p class="banner">
-      Silenced until <When ms={Date.parse(silence.ActiveUntil)} isAhead />, by {silence.By}: {silence.Reason}{' '}
-      <EndSilence id={silence.ID}>End the silence</EndSilence>
+    <p key={silence.ID} class="banner plan">
+      <span>
+        Silenced until <When ms={Date.parse(silence.ActiveUntil)} isAhead />, by {silence.By}:{' '}
+        {silence.Reason}
+        <span class="line quiet">
+          For {scopeOf(silence)}.{' '}
+          {others.length > 0 && (
+            <a href={href('notifications')}>{countText(others.length, 'more silence')}</a>
+          )}
+        </span>
+      </span>
+      <EndSilence silence={silence}>End the silence</EndSilence>
     </p>
   );
+}
+
+/** For a row of a list. */
+export function Silenced({ of }: { of: Silenceable }) {
+  const until = silencesOf(of)[0]?.ActiveUntil;
+  return until ? (
+    <small class="silenced"> silenced until {formatTime(Date.parse(until), Date.now())}</small>
+  ) : null;
 }

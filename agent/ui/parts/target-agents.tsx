@@ -11,11 +11,9 @@ import { nodeHref } from '../route.ts';
 import { CheckList } from './check-list.tsx';
 import { Status } from './status.tsx';
 
-const everyMs = 5_000;
-
-/** Returns a function that shows the agents of one check. They are read again when `version` changes. */
-function useAgents(target: string, version?: string) {
-  const [found] = usePolled<ApiTarget>(`/v1/targets/${encodeURIComponent(target)}`, everyMs, version);
+/** Returns a function that shows the agents of one check. */
+function useAgents(target: string) {
+  const [found] = usePolled<ApiTarget>(`/v1/targets/${encodeURIComponent(target)}`);
   return ({ ID, Figures, Output }: ListedCheck) => {
     if (typeof found === 'string') return <p class="agents quiet">The agents cannot be loaded: {found}</p>;
     const check = found?.Checks.find(({ CheckID }) => CheckID === ID);
@@ -50,6 +48,6 @@ export function TargetAgents({ check }: { check: ListedCheck }) {
   return useAgents(check.Node)(check);
 }
 
-export function TargetChecks({ checks, version }: { checks: readonly ListedCheck[]; version: string }) {
-  return <CheckList checks={checks} agentsOf={useAgents(checks[0]!.Node, version)} />;
+export function TargetChecks({ checks }: { checks: readonly ListedCheck[] }) {
+  return <CheckList checks={checks} agentsOf={useAgents(checks[0]!.Node)} />;
 }

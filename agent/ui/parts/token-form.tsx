@@ -1,7 +1,8 @@
 /** Says who is logged in and what they may do, with the buttons to log in and out. */
+import type { ComponentChildren } from 'preact';
 import { deniesByDefault, isReadOnly, needsToken, token } from '../data/api.ts';
 import { hasData } from '../data/live.ts';
-import { mayEdit, maySilence, rights, userName } from '../data/rights.ts';
+import { mayEdit, mayInvite, mayOperate, maySilence, rights, userName } from '../data/rights.ts';
 import { logOut } from '../data/sign-in.ts';
 import { setQuery } from '../route.ts';
 
@@ -51,5 +52,18 @@ export function ReadOnlyNotice() {
       <strong>This port is read-only.</strong> To acknowledge or silence a problem, open the page at its main
       address.
     </p>
+  );
+}
+
+const roles = { 'an editor': mayEdit, 'an operator': mayOperate, 'an administrator': mayInvite };
+
+/** A page that only some people can use. */
+export function Restricted(props: { title: string; to: keyof typeof roles; children: ComponentChildren }) {
+  const refusal = `Only ${props.to} can do this${isReadOnly.value ? ", at the page's main address" : ''}.`;
+  return (
+    <>
+      <h1 tabIndex={-1}>{props.title}</h1>
+      {roles[props.to].value ? props.children : rights.value && <p>{refusal}</p>}
+    </>
   );
 }

@@ -3,11 +3,9 @@ import { usePolled } from '../data/polled.ts';
 import { nodeHref } from '../route.ts';
 import { When } from './since.tsx';
 
-const everyMs = 5_000;
-
 /** Says which hosts have their turn (`rollcall maint --wait`), and which wait for whom. `node` selects one host. */
 export function Turns({ node }: { node?: string }) {
-  const [found] = usePolled<ApiTurn[]>('/v1/health/turns', everyMs);
+  const [found] = usePolled<ApiTurn[]>('/v1/health/turns');
   const turns = typeof found === 'object' ? found.filter(({ Node }) => (node ?? Node) === Node) : [];
   if (turns.length === 0) return null;
   return (

@@ -1,46 +1,52 @@
 /** The list of what the status page shows, in which an operator adds and removes entries. */
 import type { ComponentChildren } from 'preact';
-import { useState } from 'preact/hooks';
 import type { ApiStatusSettings } from '../../../proto/schema/api/status-settings.ts';
 import type { ListedNode, ListPage } from '../../../proto/schema/lists.ts';
 import { type PublicGroups, withNodeIn, withoutEntries } from '../../../proto/status-page/published-nodes.ts';
-import { withParams } from '../data/api.ts';
+import { ActionButton } from '../action/action.tsx';
+import { useForm } from '../action/form.tsx';
+import { refusal } from '../action/mistakes.ts';
+import { request, withParams } from '../data/api.ts';
 import { usePolled } from '../data/polled.ts';
-import { FormButtons } from '../edit/buttons.tsx';
-import { asSentence, FieldInput } from '../edit/field.tsx';
-import type { Field } from '../edit/forms.ts';
-import { mistakesOf } from '../edit/requests.ts';
 import { nodeHref, serviceHref } from '../route.ts';
 import { EntriesInFile, groupField } from './fields.tsx';
 import { changeGroups, saveSettings } from './requests.ts';
 
 const nameField = {
   label: 'Name',
-  keys: [],
+  keys: ['groups'],
   isRequired: true,
-  hint: 'Of a host, or of something that a file defines. Other things have “Show on the status page” in their form.',
+  hint: 'The name or title of a host, website, device or cron job.',
 };
 
 const publicNameField = {
   label: 'Public name',
-  keys: [],
   hint: 'Without it, customers see the title, or else the name.',
 };
 
-export function Entries({ settings, onChange }: { settings: ApiStatusSettings; onChange(): void }) {
-  const [added, setAdded] = useState({ name: '', publicName: '', heading: '' });
-  const [error, setError] = useState('');
+/** Returns the node with this name, or else the only one with this title. */
+async function findNode(text: string): Promise<ListedNode> {
+  const read = async (params: object) =>
+    (await request<ListPage<ListedNode>>(withParams('/v1/lists/nodes', { ...params }))).Rows;
+  const [named] = await read({ node: text });
+  if (named) return named;
+  const titled = (await read({ q: text, limit: 500 })).filter(
+    ({ Title }) => Title?.toLowerCase() === text.toLowerCase(),
+  );
+  if (titled.length === 1) return titled[0]!;
+  const names = titled.map(({ Name }) => Name).join(', ');
+  throw refusal(
+    names ? `several have this title: enter one of ${names}` : 'nothing has this name or title',
+    'Name',
+  );
+}
+
+export function Entries({ settings }: { settings: ApiStatusSettings }) {
+  const form = useForm();
   const groups = (settings.Values.groups ?? []) as PublicGroups;
   const isInFile = settings.FromFile.includes('groups');
-  const attempt = (work: Promise<void>) =>
-    work
-      .then(
-        () => setError(''),
-        (error: unknown) => setError(mistakesOf(error)[0]!.Message),
-      )
-      .finally(onChange);
   const takeOff = (entry: object) =>
-    attempt(saveSettings({ groups: withoutEntries(groups, (each) => each === entry) }, { groups }));
+    saveSettings({ groups: withoutEntries(groups, (each) => each === entry) }, { groups });
   /** `within` is the list of groups, or the entries of one group. */
   const upButton = (within: readonly object[], item: object, name: string) => {
     const at = within.indexOf(item);
@@ -49,32 +55,30 @@ export function Entries({ settings, onChange }: { settings: ApiStatusSettings; o
       within === groups
         ? moved
         : groups.map((each) => (each.services === within ? { ...each, services: moved } : each));
-    const move = () => attempt(saveSettings({ groups: changed }, { groups }));
     return (
       !isInFile &&
       at > 0 && (
-        <button type="button" aria-label={`Move up ${name}`} onClick={move}>
+        <ActionButton work={() => saveSettings({ groups: changed }, { groups })} version={groups} of={name}>
           Move up
-        </button>
+        </ActionButton>
       )
     );
   };
   const field = groupField(settings);
-  const add = (event: SubmitEvent) => {
-    event.preventDefault();
-    const work = changeGroups((all) =>
-      withNodeIn(all, added.name.trim(), added.heading.trim() || field.placeholder, added.publicName.trim()),
-    );
-    void attempt(work.then(() => setAdded({ ...added, name: '', publicName: '' })));
+  const add = async () => {
+    const [{ Name, Title, Kind }, name] = [
+      await findNode(form.text('Name')),
+      form.text(publicNameField.label),
+    ];
+    if (Kind === 'target' && !Title && name === '')
+      throw refusal('must not be empty, because it has no title', publicNameField.label);
+    await changeGroups((all) => withNodeIn(all, Name, form.text(field.label) || field.placeholder, name));
+    return form.reset;
   };
-  const input = (key: keyof typeof added, of: Field) => (
-    <FieldInput
-      field={of}
-      text={added[key]}
-      mistake=""
-      onInput={(text) => setAdded({ ...added, [key]: text })}
-    />
-  );
+  const question = (title: string) => ({
+    text: `Customers will no longer see ${title}.`,
+    yes: 'Take it off',
+  });
   return (
     <section>
       <h2>Entries</h2>
@@ -90,9 +94,14 @@ export function Entries({ settings, onChange }: { settings: ApiStatusSettings; o
                 <>
                   {upButton(group.services, entry, title)}
                   {!isInFile && (
-                    <button type="button" aria-label={`Take off ${title}`} onClick={() => takeOff(entry)}>
+                    <ActionButton
+                      work={() => takeOff(entry)}
+                      version={groups}
+                      of={title}
+                      question={() => question(title)}
+                    >
                       Take off
-                    </button>
+                    </ActionButton>
                   )}
                 </>
               )}
@@ -100,19 +109,14 @@ export function Entries({ settings, onChange }: { settings: ApiStatusSettings; o
           ))}
         </div>
       ))}
-      <p role="status" class="bad">
-        {asSentence(error)}
-      </p>
       {isInFile ? (
         <EntriesInFile />
       ) : (
-        <form class="definition" onSubmit={add}>
-          <h3>Add an entry</h3>
-          {input('name', nameField)}
-          {input('publicName', publicNameField)}
-          {input('heading', field)}
-          <FormButtons label="Add the entry" />
-        </form>
+        form.view(
+          [<h3 key="">Add an entry</h3>, [nameField, publicNameField, field].map(form.input)],
+          'Add the entry',
+          add,
+        )
       )}
     </section>
   );

@@ -1,16 +1,14 @@
 /** The page on which an operator sets the title, the description, the link and the logo of the status page. */
-import { useRef, useState } from 'preact/hooks';
+import { useState } from 'preact/hooks';
 import type { ApiStatusSettings } from '../../../proto/schema/api/status-settings.ts';
 import { logoBytesMax, logoRule, readLogo } from '../../../proto/status-page/logo.ts';
-import { ApiError } from '../data/api.ts';
+import { useForm } from '../action/form.tsx';
 import { useStoredSettings } from '../data/notify-status.ts';
-import { FormButtons } from '../edit/buttons.tsx';
-import { asSentence, FieldInput, useMistakeFocus } from '../edit/field.tsx';
-import { withScheme } from '../edit/forms.ts';
-import { type Mistakes, mistakesOf } from '../edit/requests.ts';
+import { asSentence } from '../edit/field.tsx';
+import { withScheme, zoneInput } from '../edit/forms.ts';
 import { href, navigate } from '../route.ts';
 import { Entries } from './entries.tsx';
-import { saveSettings, useStatusSettings } from './requests.ts';
+import { readSettings, saveSettings, useStatusSettings } from './requests.ts';
 
 const fields = {
   title: { label: 'Title', input: 'prose', placeholder: 'Status' },
@@ -23,65 +21,46 @@ const fields = {
   timezone: {
     label: 'Time zone',
     hint: 'In which the days begin, such as Europe/Berlin. If it is empty, that of the host.',
+    ...zoneInput,
   },
   logo: { label: 'Logo' },
 } as const;
 type Key = keyof typeof fields;
-type Texts = Partial<Record<Key, string | null>>;
+const keys = Object.keys(fields) as Key[];
 
 export function StatusSettings() {
-  const [settings, readAgain] = useStatusSettings();
-  if (typeof settings !== 'object') return <p role="status">{settings ?? 'Loading …'}</p>;
+  const [answer, settings] = useStatusSettings();
+  if (settings === undefined) return <p role="status">{answer ?? 'Loading …'}</p>;
   return (
     <>
-      <HeaderForm settings={settings} onConflict={readAgain} />
-      <Entries settings={settings} onChange={readAgain} />
+      <HeaderForm settings={settings} />
+      <Entries settings={settings} />
     </>
   );
 }
 
-function HeaderForm({
-  settings: { Values, FromFile },
-  onConflict,
-}: {
-  settings: ApiStatusSettings;
-  onConflict(): void;
-}) {
-  const [typed, setEdits] = useState<Texts>({});
-  const timezone = useStoredSettings()?.Timezone;
-  const edits: Texts = { ...(timezone && !Values.timezone && { timezone }), ...typed };
-  // The stored value of each field when the user began to change it.
-  const [seen, setSeen] = useState<Texts>(Values.timezone ? {} : { timezone: null });
-  const [mistakes, setMistakes] = useState<Mistakes>([]);
-  const element = useRef<HTMLFormElement>(null);
-  useMistakeFocus(element, mistakes);
-  const keys = Object.keys(fields) as Key[];
-  const changed = keys.filter((key) => key in edits);
-  const edit = (key: Key, text: string) => {
-    setSeen({ [key]: Values[key] ?? null, ...seen });
-    setEdits({ ...edits, [key]: text });
-  };
-  const valuesOf = (of: (key: Key) => string | null | undefined) =>
-    Object.fromEntries(changed.map((key) => [key, of(key) || null]));
-  const [hasConflict, setConflict] = useState(false);
-  const save = async (event: SubmitEvent) => {
-    event.preventDefault();
+function HeaderForm({ settings }: { settings: ApiStatusSettings }) {
+  const proposed: Partial<Record<Key, string | undefined>> = { timezone: useStoredSettings()?.Timezone };
+  const form = useForm<ApiStatusSettings>({
+    stored: settings,
+    textsOf: (stored) =>
+      Object.fromEntries(keys.map((key) => [fields[key].label, stored!.Values[key] ?? proposed[key] ?? ''])),
+    readNewest: readSettings,
+  });
+  const { Values, FromFile } = form.stored!;
+  const save = async () => {
+    const text = (key: Key) => form.text(fields[key].label);
+    const changed = keys.filter((key) => !FromFile.includes(key) && text(key) !== (Values[key] ?? ''));
+    const valuesOf = (of: (key: Key) => string | undefined) =>
+      Object.fromEntries(changed.map((key) => [key, of(key) || null]));
     // With a scheme before it, an e-mail address would be a URL with a user.
-    const link = edits.link?.trim().replace(/^[^@]+$/, withScheme);
-    try {
-      await saveSettings(
-        valuesOf((key) => (key === 'link' ? link : edits[key]?.trim())),
-        valuesOf((key) => (hasConflict ? Values : seen)[key]),
-      );
-      navigate(href('notices', 'preview'));
-    } catch (error) {
-      setMistakes(mistakesOf(error));
-      if (!(error instanceof ApiError) || error.status !== 409) return;
-      setConflict(true);
-      onConflict();
-    }
+    const typed = (key: Key) => (key === 'link' ? text(key).replace(/^[^@]+$/, withScheme) : text(key));
+    await saveSettings(
+      valuesOf(typed),
+      valuesOf((key) => Values[key]),
+    );
+    return () => navigate(href('notices', 'preview'));
   };
-  const mistakeAt = (key?: Key) => mistakes.find(({ Path }) => Path[0] === key)?.Message ?? '';
   const input = (key: Key) => {
     const { label } = fields[key];
     if (FromFile.includes(key))
@@ -90,31 +69,21 @@ function HeaderForm({
           <b>{label}</b> {key !== 'logo' && Values[key]} <span class="quiet">Defined in a file</span>
         </p>
       );
-    const props = { text: edits[key] ?? Values[key] ?? '', onInput: (text: string) => edit(key, text) };
-    if (key === 'logo') return <LogoField key={key} {...props} />;
-    const isChangedMeanwhile = hasConflict && key in edits && (Values[key] ?? null) !== seen[key];
-    const mistake = isChangedMeanwhile ? `it is now “${Values[key] ?? ''}”. Save again to replace that.` : '';
-    return (
-      <FieldInput
-        key={key}
-        field={{ ...fields[key], keys: [] }}
-        mistake={mistakeAt(key) || mistake}
-        {...props}
-      />
-    );
+    if (key !== 'logo') return form.input({ ...fields[key], keys: [key] });
+    return <LogoField key={key} text={form.text(label)} onInput={(url) => form.set(label, url)} />;
   };
-  return (
-    <form class="definition" ref={element} onSubmit={save} noValidate>
+  return form.view(
+    <>
       {keys.map(input)}
       {FromFile.some((key) => key in fields) && (
         <p class="quiet">
           <code>rollcall apply --for-page FILE</code> gives the settings of a file to this page.
         </p>
       )}
-      <FormButtons label="Save" mistake={mistakeAt()}>
-        <a href={href('notices')}>Cancel</a>
-      </FormButtons>
-    </form>
+    </>,
+    'Save',
+    save,
+    <a href={href('notices')}>Cancel</a>,
   );
 }
 

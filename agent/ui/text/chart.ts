@@ -1,7 +1,7 @@
 /** Decides what a chart shows: its values, gaps, scale and shaded times. All times are Unix seconds. */
 import { parseRange } from '../../../proto/parse/nagios-range.ts';
 import type { ApiValue } from '../../api/http/ui/check-values-schemas.ts';
-import { periodOf, type Range, type Timeline } from './history.ts';
+import { countOutages, periodOf, type Range, type Timeline } from './history.ts';
 
 interface Interval {
   readonly from: number;
@@ -25,6 +25,7 @@ export interface Shade extends Interval {
 export interface Chart extends Interval {
   /** The samples, oldest first. Those of one list are joined by a line. */
   readonly lines: ReadonlyArray<readonly Sample[]>;
+  readonly outages: number;
   readonly shades: readonly Shade[];
   /** Of the whole period; null without samples. */
   readonly figures: Pick<Sample, 'low' | 'mean' | 'high'> | null;
@@ -64,7 +65,10 @@ export function chartOf(
     (limit) => limit.value >= bottom && limit.value <= Math.max(topMin, highest * 3),
   );
   const top = Math.max(topMin, highest, ...limits.map((limit) => limit.value)) || 1;
-  return { ...period, lines: splitAtGaps(samples, shades), shades, figures, bottom, top, limits };
+  const outages = countOutages(
+    history?.Spans.filter((span) => periodOf(span, history).toWallMs > period.from * 1_000) ?? [],
+  );
+  return { ...period, outages, lines: splitAtGaps(samples, shades), shades, figures, bottom, top, limits };
 }
 
 export function hasRange({ Periods }: ApiValue, range: Range): boolean {

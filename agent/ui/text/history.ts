@@ -42,6 +42,15 @@ export function uptimeOf(days: readonly Day[]): number | null {
   return known === 0 ? null : sum('UpSeconds') / known;
 }
 
+/** Counts as the report does: an outage goes on through unknown time and maintenance, until something passes. */
+export function countOutages(spans: readonly Span[]): number {
+  const isDown = (status = '') => ['critical', 'failed', 'stale'].includes(status);
+  const known = spans
+    .map(({ Status }) => Status)
+    .filter((each) => isDown(each) || /^(passing|warning|degraded|alive|flapping)$/.test(each));
+  return known.filter((status, at) => isDown(status) && !isDown(known[at - 1])).length;
+}
+
 export function periodOf({ From, To }: Span, { Until }: Timeline): Period {
   return { fromWallMs: Date.parse(From), toWallMs: Date.parse(To === '' ? Until : To) };
 }

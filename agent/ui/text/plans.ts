@@ -6,9 +6,10 @@ const weekdays = ['Sunday', 'Monday', 'Tuesday', 'Wednesday', 'Thursday', 'Frida
 
 export const browserZone = Intl.DateTimeFormat().resolvedOptions().timeZone;
 
-/** Returns the fields of a silence that repeats at the weekday and local time of `first`. */
-export function weeklyFrom(first: Date) {
-  return { Cron: `${first.getMinutes()} ${first.getHours()} * * ${first.getDay()}`, Timezone: browserZone };
+/** Returns the cron expression for the weekday and the time of day of a `datetime-local` value. */
+export function weeklyFrom(start: string): string {
+  const first = new Date(`${start}Z`);
+  return `${first.getUTCMinutes()} ${first.getUTCHours()} * * ${first.getUTCDay()}`;
 }
 
 export function isWeekly(cron: string): boolean {

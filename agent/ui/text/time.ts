@@ -1,4 +1,5 @@
 /** Times for people: in the time zone and the language of the browser. */
+import { Calendar, localTimezone } from '../../../proto/time/period.ts';
 import { formatJobTimes } from '../../../proto/wording/job-times.ts';
 
 const minuteMs = 60_000;
@@ -12,7 +13,14 @@ const clock = new Intl.DateTimeFormat(undefined, {
   hourCycle: 'h23',
 });
 const day = new Intl.DateTimeFormat(undefined, { weekday: 'short', day: 'numeric', month: 'short' });
-const dateTime = new Intl.DateTimeFormat(undefined, { dateStyle: 'medium', timeStyle: 'short' });
+const dateTime = new Intl.DateTimeFormat(undefined, {
+  year: 'numeric',
+  month: 'short',
+  day: 'numeric',
+  hour: 'numeric',
+  minute: '2-digit',
+  timeZoneName: 'short',
+});
 const full = new Intl.DateTimeFormat(undefined, { dateStyle: 'full', timeStyle: 'long' });
 
 /** Formats a time such as `20:41:07`, with the date if it is not today. */
@@ -75,7 +83,6 @@ export function formatShare(share: number): string {
 }
 
 /** Converts RFC 3339 to the value of a `datetime-local` input. */
-export function inputTime(time: string): string {
-  const date = new Date(time);
-  return time && new Date(date.getTime() - date.getTimezoneOffset() * 60_000).toISOString().slice(0, 16);
+export function inputTime(time: string, zone = localTimezone()): string {
+  return time && new Calendar(zone).text(Date.parse(time)).slice(0, 16).replace(' ', 'T');
 }

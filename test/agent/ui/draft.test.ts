@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import {
+  compoundMistakes,
   type Edits,
   fieldAt,
-  formMistakes,
   formOf,
   keysWithoutField,
   textOf,
@@ -136,7 +136,7 @@ test.each<[Edits, string[]]>([
 ])('with a stored password, the edits %j have mistakes at %j', (edits, labels) => {
   const { fields } = forms.get('website')!;
   const stored = check({ http: 'https://a.test', header: { Authorization: ['Basic (hidden)'] } });
-  const mistakes = formMistakes(fields, stored, edits);
+  const mistakes = compoundMistakes(fields, stored, edits);
   expect(mistakes.map(({ Path }) => fieldAt(fields, Path)?.label)).toEqual(labels);
 });
 
@@ -191,8 +191,8 @@ test.each([
   ['0 3 1 1 1', false],
   ['@daily', false],
 ])('the schedule %j is answered with both forms: %s', (Schedule, isWrong) => {
-  const mistake = { Path: ['Schedule'], Message: expect.stringMatching(/0 3 \* \* \*.*15m/) };
-  expect(formMistakes(forms.get('cron-job')!.fields, {}, { Schedule })).toEqual(isWrong ? [mistake] : []);
+  const mistake = fieldAt(forms.get('cron-job')!.fields, ['Schedule'])!.mistakeOf!(Schedule);
+  expect(mistake).toEqual(isWrong ? expect.stringMatching(/0 3 \* \* \*.*15m/) : undefined);
 });
 
 test.each([
@@ -206,7 +206,15 @@ test.each([
 });
 
 test.each(['Check every', 'Timeout'])('a number in “%s” is answered with a unit', (label) => {
-  expect(formMistakes(forms.get('website')!.fields, {}, { [label]: '60' })).toEqual([
-    { Path: [label], Message: 'needs a unit (did you mean "60s"?)' },
-  ]);
+  const field = fieldAt(forms.get('website')!.fields, [label])!;
+  expect(field.mistakeOf!('60')).toBe('needs a unit (did you mean "60s"?)');
+});
+
+test.each([
+  ['Check every', '0s', 'must be at least 1s'],
+  ['Check every', '0.5m', undefined],
+  ['URL', 'example.com:99999/a', 'the port must be at most 65535'],
+  ['URL', 'https://example.com:8443/a:99999', undefined],
+])('“%s” answers %j with %j', (label, text, mistake) => {
+  expect(fieldAt(forms.get('website')!.fields, [label])!.mistakeOf!(text)).toBe(mistake);
 });
