@@ -39,7 +39,6 @@ export function launcherFlagsOf(isServer: boolean, checkout = ownCheckout): stri
 export function nodeFlagsOf(isServer: boolean, checkout = ownCheckout): string[] {
   const flags = launcherFlagsOf(isServer, checkout);
   if (Number.parseInt(process.versions.node, 10) >= 24) return flags;
-  // With --disable-sigusr1, the agent would set the flags of Node.js 24 by itself.
   return flags.filter((flag) => /^--(v8-pool|max-semi)/.test(flag));
 }
 

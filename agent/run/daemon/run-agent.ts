@@ -31,7 +31,6 @@ import { openCheckHost, openHost } from './real-host.ts';
 import { type ServiceManager, serviceManager } from './service-manager.ts';
 import { Signals } from './signals.ts';
 import { TlsReloader } from './tls-reloader.ts';
-import { adaptV8ToWork } from './v8-mode.ts';
 
 type Reload = (options: Pick<LoadRequest, 'files' | 'isStarting'>) => Promise<LoadedConfig>;
 
@@ -61,7 +60,6 @@ export async function runAgent(
 ): Promise<{ reason: string; exitCode: number }> {
   if (config.remote === null) startThreadEarly();
   const logger = makeLogger(config);
-  adaptV8ToWork(logger, config.server);
   const manager = serviceManager(logger);
   const uncaught = handleUncaughtErrors(logger);
   const tls = new TlsReloader();
