@@ -7,22 +7,22 @@ import { Semaphore } from '../../proto/runtime/disk/semaphore.ts';
 import { StoredEvent } from './event-cache.ts';
 
 export const pagesHeldMax = 256;
-/** Maximum number of simultaneous disk reads for pages of one size. Their events are sent in the same turn. */
+/** Maximum number of simultaneous disk reads for subscribers. Their events are sent in the same turn. */
 export const diskReadsMax = 2;
 
 export class DiskPages {
   /** The pages in use, oldest first. */
   readonly #held = new Set<StoredEvent[]>();
-  /** The waiting reads by their size, so that a first, small page does not wait behind long backlogs. */
-  readonly #reads = new Map<number, Semaphore>();
+  /** Each subscriber has at most one read that waits here. */
+  readonly #reads = new Semaphore(diskReadsMax);
 
   /**
    * Calls `read` when another read may start, and returns the page. If too many pages are in use, the oldest
-   * is emptied, and its subscriber must read the remaining events again.
+   * is emptied, and its subscriber must read the remaining events again. A subscriber's first page does not
+   * wait behind the backlogs of others.
    */
-  read(limit: number, read: () => Promise<readonly StoredEvent[]>): Promise<readonly StoredEvent[]> {
-    if (!this.#reads.has(limit)) this.#reads.set(limit, new Semaphore(diskReadsMax));
-    return this.#reads.get(limit)!.run(async () => {
+  read(read: () => Promise<readonly StoredEvent[]>, isFirst: boolean): Promise<readonly StoredEvent[]> {
+    return this.#reads.run(async () => {
       // Copy the bytes, because a view would keep the whole page in memory for the one event that is being
       // sent.
       const page = (await read()).map(({ offset, json }) => new StoredEvent(offset, Buffer.from(json)));
@@ -33,7 +33,7 @@ export class DiskPages {
         this.release(oldest!);
       }
       return page;
-    });
+    }, isFirst);
   }
 
   /** Call this method when a page is no longer used. Pages that did not come from `read` are ignored. */

@@ -221,7 +221,7 @@ class Cursor {
     try {
       const limits = this.#pages++ === 0 ? firstPage : page;
       const read = async () => (this.#signal.aborted ? [] : source.read(this.#at, limits));
-      return source.readRecent(this.#at, page) ?? (await source.diskPages.read(limits.limit, read));
+      return source.readRecent(this.#at, page) ?? (await source.diskPages.read(read, limits === firstPage));
     } catch (error) {
       // The events were trimmed in the meantime. The next iteration of `readOn` tells the subscriber that
       // they are gone.

@@ -11,9 +11,9 @@ export class Semaphore {
    * Runs `operation` as soon as a slot is free. The queue needs no size limit, because each caller has only
    * one operation at a time and limits what it buffers meanwhile.
    */
-  async run<Result>(operation: () => Promise<Result>): Promise<Result> {
+  async run<Result>(operation: () => Promise<Result>, goesFirst = false): Promise<Result> {
     if (this.#free > 0) this.#free--;
-    else await new Promise<void>((resolve) => this.#waiting.push(resolve));
+    else await new Promise<void>((resolve) => this.#waiting[goesFirst ? 'unshift' : 'push'](resolve));
     try {
       return await operation();
     } finally {

@@ -22,6 +22,8 @@ import { type SnapshotHeader, SnapshotReader, type SnapshotSource } from './snap
  * Default limit for a decompressed archive: 1 GiB. In the servers' memory the state takes several times that.
  */
 const archiveBytesMax = 1024 ** 3;
+/** Each chunk of zlib costs a turn of the event loop. */
+const chunkBytes = 256 * 1024;
 /** Limit for `meta.json` and `SHA256SUMS`. */
 const textBytesMax = 1024 ** 2;
 
@@ -42,7 +44,8 @@ export interface ArchiveHandler {
 
 /** Returns the compressed archive. */
 export function writeArchive(content: ArchiveContent): Readable {
-  return pipeline(packTar(content), createGzip(), () => {});
+  // Higher levels take three times as long, and make the archive only a little smaller.
+  return pipeline(packTar(content), createGzip({ level: 1, chunkSize: chunkBytes }), () => {});
 }
 
 /**
@@ -55,7 +58,7 @@ export async function readArchive(
   handler: ArchiveHandler,
   bytesMax: number = archiveBytesMax,
 ): Promise<void> {
-  const gunzip = pipeline(bytes, createGunzip(), () => {});
+  const gunzip = pipeline(bytes, createGunzip({ chunkSize: chunkBytes }), () => {});
   const files = ReadableStream.from(limitSize(gunzip, bytesMax)).pipeThrough(
     createTarDecoder({ strict: true }),
   );

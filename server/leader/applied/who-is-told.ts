@@ -17,7 +17,7 @@ import {
   writtenRoutes,
 } from '../../../proto/schema/notify/settings.ts';
 import type { Subject } from '../../notify/decide/routing/route-match.ts';
-import { isSentToNobody, recipientsOf } from '../../notify/decide/routing/routing.ts';
+import { recipientsOf, routesToNobody } from '../../notify/decide/routing/routing.ts';
 import { receiverHint } from '../../notify/deliver/sample.ts';
 import { destinationOf } from '../../notify/records/renamed-receivers.ts';
 import { agentNodes } from '../../state/fsm/applied/definitions.ts';
@@ -127,9 +127,10 @@ export function subjectsOf(state: Readonly<State>, definition: Definition, datac
  * so people are still told when that loses its receivers.
  */
 function reachesNobody(routes: readonly RouteConfig[], subject: Subject, isHost = false): boolean {
-  const choices = isHost ? routes : routes.filter(({ match }) => Object.keys(match).length > 0);
+  const isChoice = ({ match }: RouteConfig) => isHost || Object.keys(match).length > 0;
   return (
-    recipientsOf(routes, subject, 'critical').length === 0 && !isSentToNobody(choices, subject, 'critical')
+    recipientsOf(routes, subject, 'critical').length === 0 &&
+    !routesToNobody(routes, subject, 'critical').some(isChoice)
   );
 }
 

@@ -1,6 +1,6 @@
 /**
- * Encodes the records of an event stream (events, gaps, positions and errors) as text. The same record goes
- * to many subscribers, so its JSON is cached until the record is garbage collected.
+ * Encodes the records of an event stream (events, gaps, positions and errors) as text. A record of a batch
+ * goes to many subscribers, so its JSON is cached. Caching those of backlogs too would cause long pauses of the garbage collector.
  */
 
 import type { StreamRecord } from '../../../../proto/schema/event.ts';
@@ -12,12 +12,7 @@ import type { Headers } from '../response.ts';
 const cache = new WeakMap<StreamRecord | LocalRecord, string>();
 
 export function jsonOf(record: StreamRecord | LocalRecord): string {
-  let text = cache.get(record);
-  if (text === undefined) {
-    text = JSON.stringify(record);
-    cache.set(record, text);
-  }
-  return text;
+  return cache.get(record) ?? JSON.stringify(record);
 }
 
 export type TextForm = 'lines' | 'server-sent';
@@ -61,6 +56,7 @@ export class EventBatch {
 
   constructor(records: readonly StreamRecord[]) {
     this.records = records;
+    for (const record of records) cache.set(record, JSON.stringify(record));
   }
 
   bytes(form: TextForm): Buffer {

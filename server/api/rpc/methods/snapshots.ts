@@ -16,6 +16,8 @@ import { defineMethods, idempotentWrite, type MethodRequest } from '../method.ts
 
 type Save = RpcStreams['snapshot.save'];
 
+const keptBytesMax = 128 * 1024 * 1024;
+
 export const snapshotMethods = defineMethods(snapshotRpc, {
   'snapshot.save': {
     access: 'acl:write',
@@ -34,8 +36,8 @@ export const snapshotMethods = defineMethods(snapshotRpc, {
 });
 
 /**
- * Streams a snapshot: first its metadata, then its bytes. The state is encoded twice, because the size and
- * checksum must be sent before the content. The encoding pauses now and then, so that other work can run in
+ * Streams a snapshot: first its metadata, then its bytes. The size and checksum must be sent before the content, so a state
+ * that is too large to keep is encoded twice. The encoding pauses now and then, so that other work can run in
  * between.
  */
 async function* save(
@@ -60,9 +62,12 @@ async function* save(
     snapshotBytes(header, iterateSliced(context.clock, encodeState({ ...view, records: records() })));
   const hash = createHash('sha256');
   let size = 0;
+  let kept: Uint8Array[] | null = [];
   for await (const part of bytes()) {
     hash.update(part);
     size += part.length;
+    if (size > keptBytesMax) kept = null;
+    kept?.push(part);
     if (signal.aborted) return;
   }
   yield {
@@ -75,7 +80,7 @@ async function* save(
     knownLeader: raftNode.softState.leader !== null,
     lastContactMs: Math.round(raftNode.lastContactMs),
   };
-  for await (const part of bytes()) yield { bytes: part };
+  for await (const part of kept ?? bytes()) yield { bytes: part };
 }
 
 function commandOf(params: ParamsOf<'snapshot.restore'>, level: number): CommandBody {

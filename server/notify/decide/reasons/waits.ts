@@ -8,7 +8,7 @@ import { furtherFindingClusterMs } from '../alerts/warnings.ts';
 import { isOnlyNamed } from '../incidents/named.ts';
 import type { Pass } from '../reconcile/pass.ts';
 import { forRoutes } from '../routing/named-receivers.ts';
-import { defaultDelayMs, isSentToNobody } from '../routing/routing.ts';
+import { defaultDelayMs, routesToNobody } from '../routing/routing.ts';
 import { delayLeftMs, verdictLeftMs } from './delays.ts';
 import type { Question, Wait } from './reason.ts';
 import { notifiedCause } from './service-causes.ts';
@@ -19,7 +19,7 @@ export function noRoute(pass: Pass, { problem, recipient }: Question): Wait | nu
   const why = () => {
     if (pass.recipients(problem).length > 0) return 'outside the hours of its routes';
     const { state, config } = pass.input;
-    const isChosen = isSentToNobody(config.routes, forRoutes(state, problem), problem.severity);
+    const isChosen = routesToNobody(config.routes, forRoutes(state, problem), problem.severity).length > 0;
     return isChosen ? 'a route sends it to nobody' : 'no route matches';
   };
   return { untilClusterMs: never, why };

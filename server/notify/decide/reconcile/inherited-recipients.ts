@@ -147,7 +147,7 @@ export function problemsHeldBy(pass: Pass, root: Problem): Problem[] {
   const { state } = pass.input;
   const read = noChanges();
   const children = behind(state, root, read);
-  pass.inputs.add(inputOf('dependents', ''));
+  pass.inputs.add(inputOf('dependents', children.length > 0 ? 'some' : 'none'));
   for (const name of read.services) pass.inputs.add(inputOf('services', name));
   const cutOff = new Set(cutOffWith(state, root).map(({ node }) => node));
   const rows = children.map(({ node, check }) => state.problems.get(node)?.get(check));

@@ -20,7 +20,7 @@ import { MultiMap } from './multi-map.ts';
 /**
  * Returns the name of an input. Besides the kinds of `Inputs`, there are `key` for the problems and alerts
  * with another key, `failedStarts` for those of a service, `hours` for the route with that number,
- * `dependents` for all entries of `depends_on`, and `definitions` for all applied definitions.
+ * `dependents` for all entries of `depends_on`, named by whether the reader had `some` or `none`, and `definitions` for all applied definitions.
  * The readers of `heldBy` are the keys for which the alert of another key stands.
  */
 export function inputOf(

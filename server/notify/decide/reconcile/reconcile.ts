@@ -18,6 +18,7 @@
 import { groupBy } from '../../../../proto/runtime/group-by.ts';
 import { runAtOnce } from '../../../../proto/runtime/slices/scheduler.ts';
 import type { Problem } from '../../../../proto/schema/rpc/problems.ts';
+import { behind } from '../../../state/fsm/causes/graph.ts';
 import type { Incident, ToldAlert } from '../../../state/fsm/notify/table.ts';
 import { isSameData } from '../../../state/fsm/plain-data.ts';
 import type { ProblemChanges } from '../../../state/fsm/problems/change-feed.ts';
@@ -279,7 +280,12 @@ export class Reconciler {
     ];
     // A target can also depend on the host at its address without `depends_on`.
     const version = state.catalog.lookups.dependents.version + state.appliedRevision;
-    if (version !== this.#dependentsVersion) inputs.push(inputOf('dependents', ''));
+    if (version !== this.#dependentsVersion) {
+      inputs.push(inputOf('dependents', 'some'));
+      // Most problems have nothing behind them, before and after, and finding that out is cheap.
+      for (const key of this.#readers.of(inputOf('dependents', 'none')))
+        if (this.#hasDependents(state, key)) keys.add(key);
+    }
     this.#dependentsVersion = version;
     if (state.appliedRevision !== this.#appliedRevision) inputs.push(inputOf('definitions', ''));
     this.#appliedRevision = state.appliedRevision;
@@ -309,6 +315,10 @@ export class Reconciler {
       this.#updates.progress.set(id, null);
       this.#updates.subscriberUpdates.push([endWithoutProblem(`problem ${id}`), `progress/${id}`]);
     }
+  }
+
+  #hasDependents(state: Readonly<State>, key: string): boolean {
+    return this.#problems.withKey(key).some((stored) => behind(state, storedSubjectOf(stored)).length > 0);
   }
 
   #mark(key: string, keys: Set<string>): void {

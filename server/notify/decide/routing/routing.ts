@@ -68,13 +68,13 @@ export function recipientsOf(
   return found;
 }
 
-/** Whether a route sends the problem to nobody in so many words. */
-export function isSentToNobody(
+/** Returns the routes that send the problem to nobody in so many words. */
+export function routesToNobody(
   routes: readonly RouteConfig[],
   subject: Subject,
   severity: Severity,
-): boolean {
-  return matchingRoutes(routes, subject, severity).some(
+): RouteConfig[] {
+  return matchingRoutes(routes, subject, severity).filter(
     ({ receivers, nameable }) => !nameable && receivers.length === 0,
   );
 }
