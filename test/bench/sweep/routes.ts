@@ -115,7 +115,7 @@ const examples: Array<[RegExp, Example]> = [
   [/agent\/maintenance/, withQuery('enable=false')],
   [/catalog\/register/, withBody((Node) => ({ Node, Address: '10.9.0.1', Service: { Service: 'added' } }))],
   [/catalog\/deregister/, created('/v1/catalog/register', (Node) => ({ Node, Address: '10.9.0.1' }))],
-  [/events\/notes/, withBody((Text) => ({ Text }))],
+  [/events\/notes/, withBody((text) => ({ text }))],
   [/coordinate\/node\//, () => ({ param: 'server' })],
   [
     /coordinate\/update/,

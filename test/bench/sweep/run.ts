@@ -10,6 +10,7 @@
  *                      path of a built checkout; default: rollcall,consul
  *     --only PATTERN   a regular expression for the names of the operations
  *     --rounds 3  --scales 1,10
+ *     --three-servers  adds two servers to each of rollcall, whose work does not count; an election fails the operation
  *     --keep FOLDER    keeps the filled servers there for the next run
  *     --profile FOLDER writes a CPU profile of the server for each operation, which makes the figures worse
  */
@@ -36,6 +37,7 @@ const { values } = parseArgs({
     only: { type: 'string', default: '' },
     rounds: { type: 'string', default: '3' },
     scales: { type: 'string', default: '1,10' },
+    'three-servers': { type: 'boolean' },
     keep: { type: 'string' },
     profile: { type: 'string' },
   },
@@ -82,6 +84,7 @@ async function startServer(product: string, scale: number, port: number): Promis
   }
   writeFiles(server, scale);
   await server.start();
+  if (values['three-servers'] && !isConsul) await server.addServers();
   await server.becomeIdle();
   return server;
 }
@@ -99,7 +102,10 @@ async function timeAll({ name, run }: Operation, servers: readonly Server[], sca
       if (costs instanceof Error) continue;
       const measure = (work: () => Promise<unknown>) => server.measure(work, at === 0 ? profile : '');
       try {
+        const term = await server.term();
         costs.push(await run({ server, scale, name: `bench-${trials++}`, measure }));
+        if (!name.startsWith('restart') && term !== (await server.term()))
+          throw new Error('there was an election');
       } catch (error) {
         results[at] = new Error(messageOf(error).replace(/\s+/g, ' '));
       }

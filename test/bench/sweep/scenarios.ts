@@ -29,21 +29,33 @@ async function outage(trial: Trial): Promise<Cost> {
   return cost;
 }
 
-/** 1,000 subscribers ask for the whole log, and never read. Meanwhile another one reads an old event. */
-async function backlog({ server, measure }: Trial): Promise<Cost> {
-  const [{ Offset }] = await server.json('GET', '/v1/events?last=1');
+/**
+ * 1,000 subscribers ask for the whole log, and never read. The elapsed time is the longest wait of two other
+ * readers: for an old event, and for a change, including its write.
+ */
+async function backlog(trial: Trial): Promise<Cost> {
+  const { server } = trial;
   const head = `GET /v1/events/stream?after=0 HTTP/1.1\r\nHost: 127.0.0.1\r\nX-Consul-Token: ${server.token}\r\n\r\n`;
   const sockets = numbers(1_000).map(() => connect(server.port, '127.0.0.1').on('error', () => {}));
   await Promise.all(sockets.map((socket) => once(socket, 'connect')));
-  let readMs = 0;
-  const cost = await measure(async () => {
-    for (const socket of sockets) socket.write(head);
-    await pause(2_000);
+  let longestMs = 0;
+  const time = async (work: () => Promise<unknown>) => {
     const startMs = performance.now();
-    await server.call('GET', `/v1/events?after=${Offset - 15_000}&limit=1`);
-    readMs = performance.now() - startMs;
-  }).finally(() => sockets.map((socket) => socket.destroy()));
-  return { ...cost, wallMs: readMs };
+    await work();
+    longestMs = Math.max(longestMs, performance.now() - startMs);
+  };
+  const crowd = async () => {
+    for (const socket of sockets) socket.write(head);
+    for (const status of ['warning', 'passing', 'warning', 'passing']) {
+      const [{ Offset }] = await server.json('GET', '/v1/events?last=1');
+      const change = server.call('GET', `/v1/events?after=${Offset}&wait=60s&kind=check.changed&node=host-0`);
+      await pause(2_000);
+      await time(() => server.call('GET', `/v1/events?after=${Offset - 15_000}&limit=1`));
+      await time(() => Promise.all([setStatus(trial, 1, status), change]));
+    }
+  };
+  const end = () => sockets.map((socket) => socket.destroy());
+  return { ...(await trial.measure(() => crowd().finally(end))), wallMs: longestMs };
 }
 
 async function blockingQueries(trial: Trial): Promise<Cost> {

@@ -5,7 +5,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { execa } from 'execa';
 import { Agent, request } from 'undici';
 import { childrenCpuMs, cpuMs } from '../support/figures.ts';
-import { Program, until } from '../support/program.ts';
+import { Program, temporaryFolder, until } from '../support/program.ts';
 
 export interface Cost {
   /** Of the server, and of the commands that ran. */
@@ -57,8 +57,8 @@ export class Server {
     return { ...process.env, ...api, HOME: home, BENCH_PROBE: join(home, 'probe'), NO_COLOR: '1' };
   }
 
-  /** Writes the configuration of a new cluster. */
-  async setUp(): Promise<void> {
+  /** Writes the configuration of a new cluster, or of a further server of the cluster of `first`. */
+  async setUp(first?: Server): Promise<void> {
     const { home, port } = this;
     const [data, config] = [join(home, 'data'), join(home, 'config')];
     const limits = { http_max_conns_per_client: 15_000 };
@@ -73,8 +73,10 @@ export class Server {
     const settings = { log_level: 'error', limits, ...(this.isConsul ? ofConsul : ofRollcall) };
     writeFileSync(join(config, 'agent.json'), JSON.stringify(settings));
     const ports = `--http-port ${port} --serf-port ${port + 1} --server-port ${port + 2} --dns-port ${port + 3}`;
-    const options = `--config ${config} --data-dir ${data} --node server --bind 127.0.0.1 ${ports}`;
-    if (!this.isConsul) await this.run(['init', ...options.split(' ')]);
+    const options = `--config ${config} --data-dir ${data} --node ${first ? `server-${port}` : 'server'} --bind 127.0.0.1 ${ports}`;
+    const token = await first?.run(['join-token', 'create', '--role', 'server']);
+    const command = token ? ['enroll', /rollcall1-\S+/.exec(token)![0]] : ['init'];
+    if (!this.isConsul) await this.run([...command, ...options.split(' ')]);
   }
 
   /** Resolves with the cost of the start, until the failing checks are listed. */
@@ -104,6 +106,21 @@ export class Server {
       beforeMs = cpuMs(pid);
       await pause(5_000);
     }
+  }
+
+  /** Adds two voters. */
+  async addServers(): Promise<void> {
+    for (const number of [1, 2]) {
+      const other = new Server(this.launcher, false, temporaryFolder(), this.port + number * 1_000);
+      await other.setUp(this);
+      await other.start();
+    }
+    const voters = async () => (await this.json('GET', '/v1/status/peers')).length === 3 || undefined;
+    await until('three servers vote', voters, 300_000);
+  }
+
+  async term(): Promise<string> {
+    return (await this.json('GET', '/v1/agent/self')).Stats.raft.term;
   }
 
   stop(signal: NodeJS.Signals): Promise<void> {
