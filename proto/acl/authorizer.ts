@@ -16,10 +16,17 @@ const ignoresCase: ReadonlySet<Resource> = new Set(['agent', 'node', 'service', 
 
 /**
  * The resources that the default policy `allow` does not cover. As in Consul, only an explicit rule grants
- * `acl`. Rules for `check`, `cron_job`, `editor` and `oncall` override other rules, so granting them by
+ * `acl`. Rules for `check`, `cron_job`, `definitions`, `editor` and `oncall` override other rules, so granting them by
  * default would bypass those rules.
  */
-const needsRule: ReadonlySet<Resource> = new Set(['acl', 'check', 'cron_job', 'editor', 'oncall']);
+const needsRule: ReadonlySet<Resource> = new Set([
+  'acl',
+  'check',
+  'cron_job',
+  'definitions',
+  'editor',
+  'oncall',
+]);
 
 export class Authorizer {
   readonly #default: DefaultPolicy;

@@ -1,4 +1,7 @@
-/** Who may edit targets and cron jobs. An operator may store any definition, and an editor only harmless ones. */
+/**
+ * Who may read and change definitions. An operator may store any, an editor only harmless targets and cron jobs, and
+ * a reviewer may compare all with files.
+ */
 import type { Access } from './access.ts';
 
 export const editPermissions = ['editor:write', 'operator:write'] as const;
@@ -12,7 +15,25 @@ export function mayEdit(access: Access): boolean {
 export function requireEditing(access: Access): void {
   if (mayEdit(access)) return;
   access.require('editor:write');
-  throw access.denied(access.allowsAll('node:read') ? 'service:read' : 'node:read', 'all names');
+  throw mustReadAll(access);
+}
+
+function mustReadAll(access: Access): Error {
+  return access.denied(access.allowsAll('node:read') ? 'service:read' : 'node:read', 'all names');
+}
+
+export const readPermissions = ['definitions:read', ...editPermissions] as const;
+
+/** Whether the token may read all kinds of definitions, but none of their secrets. */
+export function isReviewer(access: Access): boolean {
+  return !access.allows('operator:write') && access.allows('definitions:read') && access.readsAll;
+}
+
+/** Throws PERMISSION_DENIED unless the token may read at least targets and cron jobs. */
+export function requireDefinitionsRead(access: Access): void {
+  if (mayEdit(access) || isReviewer(access)) return;
+  if (!access.allows('editor:write')) access.require('definitions:read');
+  throw mustReadAll(access);
 }
 
 /** Whether the limits of an editor apply to a token that may edit. */

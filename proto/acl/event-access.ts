@@ -7,6 +7,7 @@ import { hasNoNames } from '../schema/affected.ts';
 import type { Affected, HealthEvent, ProblemEvidence } from '../schema/event.ts';
 import { joinNames } from '../wording/join-names.ts';
 import type { Access } from './access.ts';
+import { isReviewer } from './editor.ts';
 
 type NamesOfEvent = Pick<HealthEvent, 'Node' | 'Service' | 'ServiceName'> & {
   readonly Kind?: string;
@@ -32,6 +33,8 @@ export function canReadEvent(access: Access, event: NamesOfEvent): boolean {
  */
 export function readableEvent(access: Access, event: HealthEvent): HealthEvent | null {
   const isReadable = canReadEvent(access, event);
+  if (isReadable && event.Kind === 'definitions.applied')
+    return access.allows('operator:write') || isReviewer(access) ? event : withoutDefinitions(event);
   if (access.readsAll || !event.Kind.startsWith('alert.')) return isReadable ? event : null;
   const Evidence = { ...(event.Evidence as ProblemEvidence) };
   // A whole service has the tags and labels of an instance on any node.
@@ -60,6 +63,12 @@ export function readableEvent(access: Access, event: HealthEvent): HealthEvent |
     Output: `${sentence}. This token may not read the details.`,
     Evidence: { ID, Kind, Since, Tags: [], Labels: {}, Affects },
   };
+}
+
+/** Returns a `definitions.applied` event without the old and new values. */
+export function withoutDefinitions<Event extends Pick<HealthEvent, 'Evidence'>>(event: Event): Event {
+  const { Changes, ...Evidence } = Object(event.Evidence);
+  return Changes === undefined ? event : { ...event, Evidence };
 }
 
 /**

@@ -1,6 +1,6 @@
 /**
  * The resources that ACL rules can grant access to. The names are those of Consul's rule language, except
- * `check`, `cron_job`, `cursor`, `editor` and `oncall`, which rollcall adds.
+ * `check`, `cron_job`, `cursor`, `definitions`, `editor` and `oncall`, which rollcall adds.
  */
 
 export const resources = [
@@ -9,6 +9,7 @@ export const resources = [
   'check',
   'cron_job',
   'cursor',
+  'definitions',
   'editor',
   'event',
   'key',
@@ -26,6 +27,7 @@ export type Resource = (typeof resources)[number];
 /** Resources whose rules take no name, as in `operator = "read"`. */
 export const unnamedResources: ReadonlySet<Resource> = new Set([
   'acl',
+  'definitions',
   'editor',
   'keyring',
   'oncall',

@@ -34,6 +34,7 @@ export function tokenOptionsFor(message: string): string {
   if (permission === 'cursor:write') return `--subscriber ${shellWord(name)}`;
   if (permission === 'service:write') return `--service-identity ${shellWord(name)}`;
   if (permission === 'oncall:write') return '--on-call';
+  if (permission === 'definitions:read') return '--reviewer';
   if (permission === 'editor:write') return '--editor';
   // The commands of an operator also read, for example to check the name of a node.
   if (permission === 'operator:write') return `--viewer ${allowOption(permission)}`;

@@ -5,6 +5,7 @@ import { viewedResources } from './refusal-advice.ts';
 /** What a role may write. The policy `on-call` is built in, and these are created when they are first used. */
 const written = {
   viewer: [],
+  reviewer: [],
   editor: ['oncall', 'editor'],
   // With `node:write`, an operator could register any check on any host, whatever that host allows.
   operator: ['oncall', 'operator'],
@@ -14,6 +15,7 @@ export type GeneratedRole = keyof typeof written;
 export function rolePolicy(role: GeneratedRole, writes: readonly Resource[] = written[role]) {
   const rules = [
     ...viewedResources.filter((each) => !writes.includes(each)).map((each) => rule(each, 'read', '', true)),
+    ...(role === 'reviewer' ? [rule('definitions', 'read', '', true)] : []),
     ...writes.map((each) => rule(each, 'write', '', true)),
   ];
   return { Name: role, Description: `Created for --${role}`, Rules: rules.join('\n') };

@@ -3,6 +3,7 @@
  * log gets an `alert.changed` with an unchanged severity. For a subscriber that selects only the added entries,
  * that event is the `alert.opened`. Each event has all that is needed to tell, so a reconnect changes nothing.
  */
+import { withoutDefinitions } from '../acl/event-access.ts';
 import type { EventFilter } from '../rpc/rpc.ts';
 import { hasNoNames } from '../schema/affected.ts';
 import type { HealthEvent, ProblemEvidence } from '../schema/event.ts';
@@ -18,6 +19,8 @@ export function eventView(filter: EventFilter, matches: (event: HealthEvent) => 
     // The agents and servers that pass the whole log on name no kinds, and need every event.
     const isAddition = event.Kind === 'alert.changed' && event.From === event.To;
     const selected = !(isAddition && filter.kinds.length > 0) && matches(event) ? event : null;
+    if (selected?.Kind === 'definitions.applied' && filter.hidesDefinitions)
+      return withoutDefinitions(selected);
     const entries = event.Kind.startsWith('alert.') && (event.Evidence as ProblemEvidence | null)?.Affects;
     if (!entries || entries.at(-1)?.Added === undefined) return selected;
     const opened: HealthEvent = { ...event, Kind: 'alert.opened', From: '', Ref: 0 };

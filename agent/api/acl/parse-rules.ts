@@ -105,6 +105,11 @@ function levelOf(key: string, value: SourceNode): PolicyRule['access'] {
       'Invalid oncall policy: it must be "write"; operator = "read" allows listing silences',
     );
   }
+  if (key === 'definitions' && level === 'write')
+    throw wrong(
+      value.at,
+      'Invalid definitions policy: it must be "read"; operator = "write" allows applying',
+    );
   if (key === 'editor' && level === 'read')
     throw wrong(value.at, 'Invalid editor policy: it must be "write" or "deny"');
   return level;

@@ -12,6 +12,7 @@ import { Exit, exitFailed, exitUsage } from '../terminal.ts';
 
 export interface GeneratedPolicyOptions {
   readonly viewer?: boolean;
+  readonly reviewer?: boolean;
   readonly editor?: boolean;
   readonly operator?: boolean;
   /** The name of the subscriber's cursor. */
@@ -31,6 +32,7 @@ export interface GeneratedPolicy {
 /** Returns the policies that the options ask for. Throws `Exit` if an option is invalid. */
 export function generatePolicies({
   viewer,
+  reviewer,
   editor,
   operator,
   subscriber,
@@ -40,6 +42,7 @@ export function generatePolicies({
   const readAll = (resource: Resource) => rule(resource, 'read', '', true);
   const policies = allow.map((text) => policy(`allow ${text}`, [ruleOfAllow(text)]));
   if (viewer) policies.push(rolePolicy('viewer'));
+  if (reviewer) policies.push(rolePolicy('reviewer'));
   if (editor) policies.push(rolePolicy('editor'));
   if (operator) policies.push(rolePolicy('operator'));
   if (subscriber !== undefined) {

@@ -39,6 +39,7 @@ export function addTokenCommands(tokens: Command, io: Io): void {
     command
       .option('--description <text>', 'description of the token; for a person, their name')
       .option('--viewer', 'may look at the web page, lists and metrics, but not at keys, and change nothing')
+      .option('--reviewer', 'like --viewer, and may also run `apply --dry-run` and `export`, without secrets')
       .option('--on-call', 'like --viewer, and may also acknowledge, silence, and start and end maintenance')
       .option('--editor', 'like --on-call, and may also edit websites, devices and cron jobs')
       .option(
@@ -85,7 +86,7 @@ export function addTokenCommands(tokens: Command, io: Io): void {
     withId(
       add(
         'update',
-        'Change a token. --viewer, --on-call, --editor, --operator, --subscriber, --cron-job and --allow add rights; other options replace the values of their kind.',
+        'Change a token. --viewer, --reviewer, --on-call, --editor, --operator, --subscriber, --cron-job and --allow add rights; other options replace the values of their kind.',
       ),
     ),
   )

@@ -5,7 +5,6 @@
  */
 
 import { Command, Option } from 'commander';
-import { isRecord } from '../../../proto/encoding/type-guards.ts';
 import { definitionKindNames } from '../../../proto/schema/constants.ts';
 import type { ApiApplyResult } from '../../api/http/applied/apply-schemas.ts';
 import { readAppliedFiles } from '../../config/definitions/applied-files.ts';
@@ -13,11 +12,13 @@ import { formatProblem } from '../../config/problems.ts';
 import { apiOf, authorName, printJson, type SharedOptions, withAgent } from '../common-options.ts';
 import { changeHider, withHiddenSecrets } from '../definition-secrets.ts';
 import { parseJson } from '../http-api.ts';
+import { differences } from '../output/differences.ts';
 import { Exit, exitFailed, exitUsage, type Io, stripControlChars } from '../terminal.ts';
 import { hasPassed, requestTests, testLines } from '../test-applied.ts';
 
 interface Options extends SharedOptions {
   readonly dryRun?: boolean;
+  readonly exitCode?: boolean;
   readonly test?: boolean;
   readonly prune?: boolean;
   readonly forPage?: boolean;
@@ -25,12 +26,14 @@ interface Options extends SharedOptions {
 }
 
 type Change = ApiApplyResult['Changes'][number];
-type Hide = ReturnType<typeof changeHider>;
+
+const exitDifferent = 3;
 
 export function command(io: Io): Command {
   return withAgent(new Command())
     .argument('<path...>', 'files, or directories of .yaml, .yml and .json files; - reads standard input')
     .option('--dry-run', 'only show the differences and the hosts that they affect')
+    .option('--exit-code', 'with --dry-run: exit with 3 if there are differences or warnings')
     .addOption(
       new Option('--test', 'only run the new and changed checks once on their hosts').conflicts('dryRun'),
     )
@@ -41,6 +44,7 @@ export function command(io: Io): Command {
       'the author, for the event (default: the name of your personal token, or your user name)',
     )
     .action(async (paths: string[], options: Options) => {
+      if (options.exitCode && !options.dryRun) throw new Exit(exitUsage, '--exit-code needs --dry-run');
       if (paths.indexOf('-') !== paths.lastIndexOf('-'))
         throw new Exit(exitUsage, '- can be given only once');
       if (paths.includes('-') && process.stdin.isTTY)
@@ -89,14 +93,15 @@ export function command(io: Io): Command {
         if (!Tests.every(hasPassed)) throw new Exit(exitFailed);
         return;
       }
-      if (options.format === 'json') return printJson(io, withHiddenSecrets(answer));
       const lines = [
         ...answer.Changes.flatMap(linesOf),
         ...reroutedLines(answer, options),
         summary(answer, options),
       ];
-      await io.print(`${lines.map(stripControlChars).join('\n')}\n`);
-      await printWarnings();
+      if (options.format === 'json') await printJson(io, withHiddenSecrets(answer));
+      else await io.print(`${lines.map(stripControlChars).join('\n')}\n`).then(printWarnings);
+      if (options.exitCode && answer.Changes.length + answer.Warnings.length + problems.length > 0)
+        throw new Exit(exitDifferent);
     });
 }
 
@@ -173,30 +178,6 @@ function hostsText({ Count, Names }: AffectedHosts['Gaining']): string {
   if (Count === 0) return 'no host';
   const more = Count > Names.length ? ` and ${Count - Names.length} more` : '';
   return `${hostCount(Count)}: ${Names.join(', ')}${more}`;
-}
-
-/** One line for each value that differs: `    checks[0].interval: 30s → 1m`. */
-function differences(before: unknown, after: unknown, path: string, hide: Hide): string[] {
-  if (Array.isArray(before) && Array.isArray(after)) {
-    const length = Math.max(before.length, after.length);
-    return Array.from({ length }, (_, at) =>
-      differences(before[at], after[at], `${path}[${at}]`, hide),
-    ).flat();
-  }
-  if (isRecord(before) && isRecord(after)) {
-    const keys = new Set([...Object.keys(before), ...Object.keys(after)]);
-    return [...keys].flatMap((key) =>
-      differences(before[key], after[key], path === '' ? key : `${path}.${key}`, hide),
-    );
-  }
-  return JSON.stringify(before) === JSON.stringify(after)
-    ? []
-    : [`    ${path}: ${shown(before, hide)} → ${shown(after, hide)}`];
-}
-
-function shown(value: unknown, hide: Hide): string {
-  if (value === undefined) return '(none)';
-  return typeof value === 'string' ? String(hide(value)) : JSON.stringify(hide(value));
 }
 
 function summary({ Changes, Unchanged, Offset }: ApiApplyResult, { dryRun }: Options): string {

@@ -7,6 +7,7 @@ import { normalizeKey } from '../../../proto/wording/suggest.ts';
 import { toYaml } from '../../config/yaml-text.ts';
 import { type AgentOptions, apiOf, withConnection } from '../common-options.ts';
 import type { Api } from '../http-api.ts';
+import { unlessFailed } from '../names.ts';
 import { type Io, stripControlChars } from '../terminal.ts';
 
 interface Options extends AgentOptions {
@@ -25,6 +26,10 @@ export function command(io: Io): Command {
       const definitions = {
         ...(await api.json('/v1/apply', { 'with-secrets': options.withSecrets ? '' : undefined })),
       };
+      const isPartial = api.wasFiltered;
+      // An empty list would say that there are none.
+      if (isPartial) delete definitions.fleet_checks;
+      const status = await unlessFailed(api.json('/v1/notify/status'));
       const notify: { receivers?: unknown[]; heartbeat?: unknown } = Object(definitions.notify);
       const lists = { ...definitions, receivers: notify.receivers };
       const ofPage = await definitionsOfPage(api, notify.receivers !== undefined);
@@ -49,12 +54,22 @@ export function command(io: Io): Command {
       for (const key of options.onlyFiles ? pageKeys : []) delete page[key];
       if (Object.keys(page).length === 0) delete definitions.status_page;
       const taken = [...ofPage.map(({ Name }) => Name), ...pageKeys.map((key) => `status_page.${key}`)];
-      if (notify.heartbeat && (await api.json('/v1/notify/status')).Heartbeat === 'page') {
+      if (notify.heartbeat && (status ?? (await api.json('/v1/notify/status'))).Heartbeat === 'page') {
         taken.push('the heartbeat');
         if (options.onlyFiles) delete notify.heartbeat;
       }
       if (Object.keys(notify).length === 0) delete definitions.notify;
       await io.print(toYaml(definitions, comments));
+      const { Configured, Applied, Settings } = status ?? {};
+      const omitted = [
+        isPartial &&
+          'fleet_checks, notify and status_page, which this token may not read (a token from --reviewer may)',
+        Configured && !Applied && 'the notify that the servers have in their own files',
+        Settings?.Saved && 'the address and time zone for messages that the web page has set',
+        options.onlyFiles && taken.length > 0 && `what belongs to the web page: ${joinNames(taken)}`,
+      ];
+      for (const what of omitted)
+        if (what) await io.printError(`note: this output leaves out ${stripControlChars(what)}.\n`);
       if (taken.length > 0 && !options.onlyFiles)
         await io.printError(
           `note: if you apply this output, your file takes over ${stripControlChars(joinNames(taken))} from the web page. To avoid that, export with --only-files.\n`,

@@ -4,6 +4,7 @@ import { lateMs, observedAt } from '../../../proto/schema/event-time.ts';
 import { durationText } from '../../../proto/time/duration.ts';
 import { plainSentence } from '../../../proto/wording/event-sentence.ts';
 import { stripControlChars } from '../terminal.ts';
+import { differences } from './differences.ts';
 import { formatRecord, outputLine } from './format-event.ts';
 import { cutEnd } from './width.ts';
 
@@ -18,9 +19,20 @@ export function tableRow(record: StreamRecord): string {
 function cellsOf(event: HealthEvent): string[] {
   const late = lateMs(event) > 0 ? ` (reported ${durationText(lateMs(event))} late)` : '';
   const sentence = plainSentence(event, '').trim();
-  const output = sentence.includes(event.Output.trim()) ? '' : cutEnd(outputLine(event), 200);
+  const output = sentence.includes(event.Output.trim()) ? changedValues(event) : outputLine(event);
   const time = observedAt(event).slice(0, 19).replace('T', ' ');
-  return [time + late, `${event.Offset}`, event.Kind, literal(sentence), literal(output)];
+  return [time + late, `${event.Offset}`, event.Kind, literal(sentence), literal(cutEnd(output, 200))];
+}
+
+function changedValues({ Kind, Evidence }: HealthEvent): string {
+  const changes: Array<{ Name: string; Before: unknown; After: unknown }> =
+    (Kind === 'definitions.applied' && Object(Evidence).Changes) || [];
+  return changes
+    .flatMap(({ Name, Before, After }) =>
+      Before && After ? differences(Before, After, Name, (value) => value) : [],
+    )
+    .map((line) => line.trim())
+    .join('; ');
 }
 
 /**

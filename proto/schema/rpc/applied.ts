@@ -202,6 +202,8 @@ export const appliedRpc = {
     definitions: readonly DefinitionSource[];
     notify: string;
     statusPage?: string;
+    /** Set if the token may read only targets and cron jobs. */
+    isPartial?: boolean;
   }>(),
   /**
    * Returns the JSON of the applied `status_page` without its logo, or '', and the posted notices to the agent of

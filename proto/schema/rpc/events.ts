@@ -20,6 +20,8 @@ export const eventFilter = z.object({
   labels: names,
   /** Expression in Consul's filter language. */
   expression: z.string(),
+  /** Leaves the values out of `definitions.applied`, whatever the token may read. */
+  hidesDefinitions: z.boolean().exactOptional(),
 });
 /** Selects events. Empty lists and '' select all. */
 export type EventFilter = Readonly<z.infer<typeof eventFilter>>;

@@ -24,7 +24,7 @@ import type { State } from '../../state/fsm/state.ts';
 import { checksOf, classOf, entriesOf, entryOf } from './editor-keys.ts';
 import { hostToAdd } from './local-targets.ts';
 import { needsOf } from './obstacles.ts';
-import { hasSameRequests, hasVisibleSecret, keepSecrets } from './target-secrets.ts';
+import { hasSameRequests, hasVisibleSecret, hideSecrets, keepSecrets } from './target-secrets.ts';
 import { definitionWithZones } from './timezones.ts';
 
 /** The id of the author's token or login if the author is only an editor, and null for an operator. */
@@ -42,11 +42,14 @@ export interface Submitted<Kind extends DefinitionKind> {
   /** The host that was added as `from`, because the target has a loopback address. */
   readonly addedHost?: string;
   readonly keptZone?: string | undefined;
+  /** Set in a review if the definition has values that may differ from the stored ones unnoticed. */
+  readonly isUncompared?: true;
 }
 
 /**
  * Parses a definition, puts its hidden secrets back, and applies the limits of an editor. `through` is the host
- * whose agent has submitted the definition, and `timezone` that of the cluster.
+ * whose agent has submitted the definition, and `timezone` that of the cluster. A review compares only what
+ * is not hidden, so that its answer confirms no guess.
  */
 export function parseSubmitted<Kind extends DefinitionKind>(
   state: Readonly<State>,
@@ -56,6 +59,7 @@ export function parseSubmitted<Kind extends DefinitionKind>(
   isForPage = false,
   through?: string,
   timezone?: string,
+  isReview = false,
 ): ParsedDefinition<Submitted<Kind>> {
   const isFleetCheck = kind === 'fleet_checks';
   const name = (isFleetCheck ? entryOf(given, 'id')[1] : undefined) ?? entryOf(given, 'name')[1];
@@ -68,7 +72,7 @@ export function parseSubmitted<Kind extends DefinitionKind>(
   const addedHost = kind === 'targets' && hostToAdd(state, definition as Target, value, through);
   if (addedHost) {
     const local = { ...(given as object), [entryOf(given, 'from')[0]]: { select: { node: addedHost } } };
-    const result = parseSubmitted(state, kind, local, editor, isForPage, undefined, timezone);
+    const result = parseSubmitted(state, kind, local, editor, isForPage, undefined, timezone, isReview);
     return result.ok ? { ...result, definition: { ...result.definition, addedHost } } : result;
   }
   const before = state.applied[kind].get(definition.name);
@@ -76,13 +80,25 @@ export function parseSubmitted<Kind extends DefinitionKind>(
     timezone === undefined ? { value: given } : definitionWithZones(given, valueIn(before), timezone);
   const { keptZone } = zoned;
   if (!isDeepStrictEqual(zoned.value, given)) {
-    const result = parseSubmitted(state, kind, zoned.value, editor, isForPage);
+    const result = parseSubmitted(
+      state,
+      kind,
+      zoned.value,
+      editor,
+      isForPage,
+      undefined,
+      undefined,
+      isReview,
+    );
     return result.ok ? { ...result, definition: { ...result.definition, keptZone } } : result;
   }
   // A secret that an editor writes out always counts as new. Otherwise the answer would confirm a guess.
   const isComparable = before !== undefined && (editor === null || !hasVisibleSecret(given));
+  const compared = (each: unknown) => (isReview && each ? hideSecrets(each, false) : each);
   const isUnchanged =
-    isComparable && (before.isFromPage === true) === isForPage && isDeepStrictEqual(valueIn(before), value);
+    isComparable &&
+    (before.isFromPage === true) === isForPage &&
+    isDeepStrictEqual(compared(valueIn(before)), compared(value));
   if (editor !== null && !isUnchanged) {
     const refused = findForbidden(value, definition);
     const reason = before && whyProtected(before, 'address' in definition ? definition.address : '');
@@ -92,7 +108,10 @@ export function parseSubmitted<Kind extends DefinitionKind>(
   const refusals = parsed.warnings.filter(({ isRefused }) => isRefused);
   if (refusals.length > 0) return { ok: false, errors: refusals };
   // The restriction follows whoever chose the requests, so it stays when an operator applies an export.
-  const isRestricted = isComparable && hasSameRequests(stored, value) ? before.isRestricted : editor !== null;
+  const isRestricted =
+    isComparable && hasSameRequests(compared(stored), compared(value))
+      ? before.isRestricted
+      : editor !== null;
   const creator = editor && (before === undefined ? editor : before.creator);
   const marks = { ...(isRestricted && { isRestricted }), ...(creator ? { creator } : {}) };
   const marked =
@@ -107,6 +126,7 @@ export function parseSubmitted<Kind extends DefinitionKind>(
       isForPage,
       marks,
       keptZone,
+      ...(before && isReview && !isDeepStrictEqual(compared(given), given) && { isUncompared: true }),
     },
   };
 }

@@ -2,6 +2,7 @@
  * Hides the secrets of applied receivers and of the heartbeat, and puts them back when an exported file is
  * applied.
  */
+import { randomBytes } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
 import { isRecord } from '../../../proto/encoding/type-guards.ts';
 import { hiddenValue, plainValueAt } from '../../../proto/schema/notify/applied.ts';
@@ -44,6 +45,45 @@ export function hideSecrets(destination: unknown, before?: unknown): unknown {
   return mapSecrets(destination, (secret, path) =>
     isDeepStrictEqual(plainValueAt(before, path) ?? secret, secret) ? hiddenValue : '(hidden, changed)',
   );
+}
+
+/**
+ * Returns a reviewer's `notify` in which no answer can depend on a written secret. The stored secret takes its
+ * place. If there is none, a destination is changed, because an equal one would count as a renamed receiver.
+ */
+export function withoutGuesses(given: unknown, stored: NotifySettings) {
+  const uncompared = new Set<string>();
+  const replace = (name: string, destination: unknown, before: unknown) =>
+    mapSecrets(destination, (value, path) => {
+      if (typeof value === 'string' && value.includes('(hidden')) return value;
+      const secret = plainValueAt(before, path);
+      if (secret !== undefined && !onlyReference.test(String(secret))) {
+        uncompared.add(name);
+        return secret;
+      }
+      if (typeof value !== 'string' || !/^(?:urls?|args|routing_key)$/.test(`${path[0]}`)) return value;
+      const salt = randomBytes(16).toString('hex');
+      return path[0] === 'routing_key' ? salt : `${value}/${salt}`;
+    });
+  const { receivers, heartbeat } = Object(given);
+  const ofReceiver = (receiver: unknown) => {
+    const name = plainValueAt(receiver, ['name']);
+    return isRecord(receiver)
+      ? replace(
+          `${name}`,
+          receiver,
+          stored.receivers?.find((each) => each.name === name),
+        )
+      : receiver;
+  };
+  const block = isRecord(given)
+    ? {
+        ...given,
+        ...(Array.isArray(receivers) && { receivers: receivers.map(ofReceiver) }),
+        ...(isRecord(heartbeat) && { heartbeat: replace('heartbeat', heartbeat, stored.heartbeat) }),
+      }
+    : given;
+  return { source: JSON.stringify(block ?? null), uncompared: [...uncompared].map((name) => ({ name })) };
 }
 
 /** Returns the applied block as `rollcall export` prints it. */

@@ -30,9 +30,11 @@ import type { State } from '../../state/fsm/state.ts';
 import { detectionTimeOf } from '../targets/detection-time.ts';
 import { type Editor, parseSubmitted, type Submitted } from './editor-rules.ts';
 import type { NotifyPlan } from './notify-plan.ts';
+import { hiddenChange } from './target-secrets.ts';
 
 /** Maximum number of names that the event lists for each action (added, changed, removed). */
 const namesMax = 100;
+const valuesLengthMax = 32 * 1024;
 export const cronCheckName = 'Cron job';
 
 /** A definition from the request, together with the stored row that it replaces. */
@@ -64,6 +66,7 @@ export function* planApply(
   isForPage = false,
   through?: string,
   timezone?: string,
+  isReview = false,
 ): Work<Plan> {
   const after = state.appliedRevision;
   // This needs no parsing, which takes long. A target has at least one check.
@@ -81,6 +84,7 @@ export function* planApply(
       isForPage && kind !== 'fleet_checks',
       through,
       timezone,
+      isReview,
     );
     if (!result.ok) {
       const { path, message } = result.errors[0]!;
@@ -247,7 +251,35 @@ function hasSameTimes(before: CronJob | null, job: CronJob): boolean {
   return before?.graceMs === job.graceMs && isDeepStrictEqual(before.schedule, job.schedule);
 }
 
-/** Builds the `definitions.applied` event. It lists only names, because definitions may contain passwords. */
+/** Returns the old and new values without their secrets, of as many changes as an event has room for. */
+function valuesOf({ changed, removed }: Pick<Plan, 'changed' | 'removed'>, ofBlocks: NotifyPlan['changes']) {
+  const ofDefinitions = [
+    ...changed.map(({ kind, definition: { name }, before, source }) => ({
+      kind,
+      name,
+      before: before?.source ?? null,
+      after: source,
+    })),
+    ...removed.map(({ kind, name, source }) => ({ kind, name, before: source, after: null })),
+  ];
+  let room = valuesLengthMax;
+  return [
+    ...ofBlocks,
+    ...ofDefinitions.slice(0, namesMax).map((each) => hiddenChange(each, false, true)),
+  ].flatMap(({ kind, name, before, after }) => {
+    const length = `${name}${before}${after}`.length;
+    if (length > room) return [];
+    room -= length;
+    return {
+      Kind: kind,
+      Name: name,
+      Before: JSON.parse(before ?? 'null'),
+      After: JSON.parse(after ?? 'null'),
+    };
+  });
+}
+
+/** Builds the `definitions.applied` event. */
 function eventOf(
   { changed, removed }: Pick<Plan, 'changed' | 'removed'>,
   ofBlocks: NotifyPlan['changes'],
@@ -276,6 +308,11 @@ function eventOf(
   ]);
   return {
     Output: `${by || (isEditor ? 'An editor' : 'The operator')} ${what.join('; ')}`,
-    Evidence: { By: by, AccessorID: token, ...Object.fromEntries(lists) },
+    Evidence: {
+      By: by,
+      AccessorID: token,
+      ...Object.fromEntries(lists),
+      Changes: valuesOf({ changed, removed }, ofBlocks),
+    },
   };
 }

@@ -10,6 +10,13 @@ function warn(rows: ReadonlyArray<{ name: string }>, text: string): string[] {
   return rows.length === 0 ? [] : [`${joinNames(rows.map(({ name }) => name))}: ${text}`];
 }
 
+export function uncomparedWarnings(rows: ReadonlyArray<{ name: string }>): string[] {
+  return warn(
+    rows,
+    `what may be a secret was not compared, because this token may not test it. Write \${file:PATH} or \${env:NAME} in its place, or (hidden) as \`rollcall export\` does`,
+  );
+}
+
 export function takeoverWarnings(state: Readonly<State>, { changed }: Plan): string[] {
   const taken = changed.flatMap(({ before, isForPage }) =>
     before?.isFromPage && !isForPage ? [before] : [],

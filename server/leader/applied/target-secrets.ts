@@ -48,6 +48,18 @@ function hideValue(key: string, value: unknown): unknown {
   return classOf(key, value) === undefined ? hideWhole(value) : hideInSetting(key, value, 'author');
 }
 
+/** Hides the secrets in both versions of a definition. A mark for a changed secret would confirm a guess. */
+export function hiddenChange<Change extends { before: string | null; after: string | null }>(
+  change: Change,
+  isEditor: boolean,
+  marksChanges: boolean,
+): Change {
+  const [before, after] = [change.before, change.after].map((source) => source && JSON.parse(source));
+  const [old, next] = [before, after].map((value) => value && hideSecrets(value, isEditor));
+  const marked = marksChanges && before && after ? markChanged(next, before, after) : next;
+  return { ...change, before: old && JSON.stringify(old), after: marked && JSON.stringify(marked) };
+}
+
 /** Writes `(hidden, changed)` where `after` differs from `before`, but looks the same when both are hidden. */
 export function markChanged(shown: unknown, before: unknown, after: unknown): unknown {
   if (before === undefined || isDeepStrictEqual(before, after)) return shown;

@@ -3,6 +3,9 @@
  * reads and writes. Each of those has a version that is always 1, and some have a twin for each later field.
  */
 
+import { withoutDefinitions } from '../../../proto/acl/event-access.ts';
+import type { HealthEvent } from '../../../proto/schema/event.ts';
+
 /** A command as it is in the Raft log. `catalog.register` is a list. */
 export type StoredBody = Named | readonly unknown[];
 
@@ -38,7 +41,10 @@ export function todaysBody(stored: StoredBody): StoredBody {
 export function bodyAtLevel(level: number, body: StoredBody): StoredBody {
   if (level >= 8) return body;
   if (isList(body)) return [1, ...body];
-  const { kind: _, ...fields } = body;
+  const { kind: _, ...fields } = body as Named & { event?: HealthEvent };
+  // A server of 1.6 would show the values of definitions to every viewer.
+  if (body.kind === 'definitions.store' || body.kind === 'fleet.edit')
+    fields.event &&= withoutDefinitions(fields.event);
   return { kind: twinOf(body), v: 1, ...fields };
 }
 

@@ -7,7 +7,7 @@ import { rolePolicy } from '../../../proto/acl/roles.ts';
 import type { AclPolicy } from '../../../proto/schema/acl.ts';
 import type { CheckRow } from '../../../proto/schema/catalog.ts';
 import { ownersOfItem } from '../../../proto/wording/plain-words.ts';
-import { policiesOf } from '../fsm/acl/state.ts';
+import { isStorable, policiesOf } from '../fsm/acl/state.ts';
 import { resultOf } from '../fsm/availability/failed-parents.ts';
 import { forgetOtherKind } from '../fsm/availability/record.ts';
 import { keepTitle } from '../fsm/catalog/nodes.ts';
@@ -36,6 +36,7 @@ export const level8: Step = {
     // A service that went with the shutdown of its host was not expected back.
     was(awaitServices, () => {}),
     was(limitedReceiversIn, () => []),
+    was(isStorable, (resource) => resource !== 'definitions'),
     was(ownersOfItem, () => []),
   ],
   migrate(state) {

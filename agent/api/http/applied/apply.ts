@@ -4,7 +4,12 @@
  */
 
 import type { IncomingMessage } from 'node:http';
-import { editPermissions, requireEditing } from '../../../../proto/acl/editor.ts';
+import {
+  editPermissions,
+  readPermissions,
+  requireDefinitionsRead,
+  requireEditing,
+} from '../../../../proto/acl/editor.ts';
 import { ExpectedError } from '../../../../proto/errors.ts';
 import { lazyImport } from '../../../../proto/runtime/lazy-import.ts';
 import { definitionKinds } from '../../../../proto/schema/constants.ts';
@@ -42,6 +47,11 @@ const forEditors = {
   rights: 'the token needs `operator:write`, or `editor:write` for targets and cron jobs.',
 } as const;
 
+const forReaders = {
+  access: { inHandler: readPermissions },
+  rights: `${forEditors.rights} \`definitions:read\` is enough to read them, and for \`dry-run\`.`,
+} as const;
+
 const applying = {
   query: {
     'dry-run': 'Only report what would change.',
@@ -59,21 +69,21 @@ export const applyRoutes = defineRoutes(schemas, {
   'PUT /v1/apply': {
     summary:
       'Stores definitions on the servers, as `rollcall apply` does. A definition describes a fleet check (a check that many hosts run), a target (a website or device without an agent), a cron job, a receiver of notifications, another key of `notify`, or a key of `status_page`. Either all definitions of the request are stored, or none.',
-    ...forEditors,
+    ...forReaders,
     ...applying,
     handler: (request, context) => apply(request, context, false),
   },
   'PUT /v1/apply/for-page': {
     summary:
       'Like `PUT /v1/apply`, but gives the targets, cron jobs, receivers and the status page to the web page, as `rollcall apply --for-page` does.',
-    access: 'operator:write',
+    access: { inHandler: ['operator:write', 'definitions:read'] },
     ...applying,
     handler: (request, context) => apply(request, context, true),
   },
   'GET /v1/apply': {
     summary:
       'Returns all definitions that `rollcall apply` or the web page has stored. What may be a secret is `(hidden)`, which `PUT /v1/apply` replaces with the stored value.',
-    ...forEditors,
+    ...forReaders,
     query: {
       'with-secrets': 'Show the secrets of checks, but not those in `notify`. Needs `operator:write`.',
     },
@@ -110,7 +120,6 @@ export const applyRoutes = defineRoutes(schemas, {
 });
 
 async function readDefinitions(request: ApiRequest): Promise<unknown> {
-  requireEditing(request.access);
   return decodeJsonBody(await readBody(request.stream as IncomingMessage, bodyBytesMax), bodyValuesMax);
 }
 
@@ -124,6 +133,7 @@ async function test(
   request: ApiRequest,
   context: RouteContext,
 ): Promise<ApiResponse<ApiTargetTest | ApiChangesTest>> {
+  requireEditing(request.access);
   const body = await readDefinitions(request);
   if (definitionKinds.some((kind) => kind in Object(body)))
     return json(await testChanges(sourcesOf((await schemas()).parseDefinitions(body)), request, context));
@@ -148,6 +158,11 @@ async function apply(
   { rpc, config }: RouteContext,
   isForPage: boolean,
 ): Promise<ApiResponse<ApiApplyResult>> {
+  const { access } = request;
+  if (request.flag('dry-run')) requireDefinitionsRead(access);
+  else if (isForPage) access.require('operator:write');
+  // The servers tell a viewer which right these definitions need.
+  else if (!access.readsAll) requireEditing(access);
   const body = (await schemas()).parseDefinitions(await readDefinitions(request));
   const definitions = sourcesOf(body);
   const [prune, dryRun] = [request.flag('prune'), request.flag('dry-run')];
@@ -263,15 +278,18 @@ function changeJson({
 }
 
 async function list(request: ApiRequest, { rpc }: RouteContext): Promise<ApiResponse<ApiDefinitions>> {
-  requireEditing(request.access);
-  const { definitions, notify, statusPage } = await rpc.call('fleet.list', {
+  requireDefinitionsRead(request.access);
+  const { definitions, notify, statusPage, isPartial } = await rpc.call('fleet.list', {
     withSecrets: request.flag('with-secrets'),
   });
   const ofKind = (wanted: string) =>
     definitions.filter(({ kind }) => kind === wanted).map(({ source }) => JSON.parse(source));
-  return json({
-    ...Object.fromEntries(definitionKinds.map((kind) => [kind, ofKind(kind)])),
-    ...(notify !== '' && { notify: JSON.parse(notify) }),
-    ...(statusPage !== undefined && { status_page: JSON.parse(statusPage) }),
-  });
+  return json(
+    {
+      ...Object.fromEntries(definitionKinds.map((kind) => [kind, ofKind(kind)])),
+      ...(notify !== '' && { notify: JSON.parse(notify) }),
+      ...(statusPage !== undefined && { status_page: JSON.parse(statusPage) }),
+    },
+    isPartial ? { 'X-Consul-Results-Filtered-By-ACLs': 'true' } : {},
+  );
 }

@@ -65,6 +65,7 @@ export function parseEventFilter(request: ApiRequest): EventFilter {
     tags: request.all('tag'),
     labels: request.all('label'),
     expression: request.get('filter'),
+    ...(request.isReadOnly && { hidesDefinitions: true }),
   };
   // Compile the filter only to validate it. Once a stream has started, it is too late to respond with an
   // error status.

@@ -70,7 +70,7 @@ export class EventSubscriber implements FanOutTarget {
     this.#position = start.position;
     this.#mustReadDirectly = start.position > start.lastOffset;
     this.#after = cursor === undefined ? start.position : after;
-    this.#wantsAll = Object.values(filter).every((part) => part.length === 0);
+    this.#wantsAll = Object.values(filter).every((part) => part !== true && !Object(part).length);
     const canAttach = cursor === undefined && !needsCatalog(filter);
     this.#view = canAttach
       ? eventView(

@@ -1,5 +1,5 @@
 /** The routes with which the web page edits and previews the status page. */
-import { requireEditing } from '../../../../proto/acl/editor.ts';
+import { readPermissions, requireDefinitionsRead, requireEditing } from '../../../../proto/acl/editor.ts';
 import { ExpectedError } from '../../../../proto/errors.ts';
 import { isLoopback } from '../../../../proto/parse/address.ts';
 import { editablePageKeys } from '../../../../proto/schema/constants.ts';
@@ -16,10 +16,10 @@ export const statusSettingsRoutes = defineRoutes(
   {
     'GET /v1/status/settings': {
       summary: 'Returns the settings and the entries of the status page, and who owns them.',
-      ...forEditors,
+      access: { inHandler: readPermissions },
       answer: 'statusSettings',
       handler: async (request: ApiRequest, context: RouteContext) => {
-        requireEditing(request.access);
+        requireDefinitionsRead(request.access);
         return json(await readSettings(context));
       },
     },

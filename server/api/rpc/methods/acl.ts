@@ -7,9 +7,10 @@ import type { ParamsOf } from '../../../../proto/rpc/rpc.ts';
 import type { AclAuthMethod, AclPolicy } from '../../../../proto/schema/acl.ts';
 import { aclRpc, type LinkedToken } from '../../../../proto/schema/rpc/acl.ts';
 import { makeSecret } from '../../../../proto/secrets/own-secrets.ts';
+import { notFinalizedText } from '../../../../proto/version.ts';
 import { requireInitialized } from '../../../authority.ts';
 import type { AclState } from '../../../state/fsm/acl/state.ts';
-import { type PolicyState, policiesOf } from '../../../state/fsm/acl/state.ts';
+import { isStorable, type PolicyState, policiesOf } from '../../../state/fsm/acl/state.ts';
 import { isPersonal, isSignedIn, userNameOf } from '../../../state/fsm/acl/user-name.ts';
 import { ruleOf } from '../../../state/fsm/former-rules.ts';
 import { bind, checkBindingRule } from '../../acl/binding-rules.ts';
@@ -144,6 +145,9 @@ export const aclMethods = defineMethods(aclRpc, {
     handle: async ({ command }, request) => {
       const { context, consensus } = request;
       tokensOf(context);
+      const rules = command.kind === 'acl.policy.put' ? command.policy.parsedRules : [];
+      if (!rules.every(({ resource }) => ruleOf(consensus.fsm.state, isStorable)(resource)))
+        throw new ExpectedError('BAD_REQUEST', notFinalizedText('The right to review definitions'));
       if (command.kind === 'acl.authMethod.put') await context.jwts.checkConfig(command.method.config);
       if (command.kind === 'acl.bindingRule.put') {
         await consensus.raftNode.readBarrier('default');

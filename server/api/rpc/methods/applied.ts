@@ -3,6 +3,7 @@
  * hosts or URLs without an agent that other agents check (targets), and cron jobs.
  */
 
+import { isReviewer } from '../../../../proto/acl/editor.ts';
 import { ExpectedError } from '../../../../proto/errors.ts';
 import { mapSliced } from '../../../../proto/runtime/slices/lists.ts';
 import { runSliced } from '../../../../proto/runtime/slices/scheduler.ts';
@@ -22,6 +23,7 @@ import {
   replacementWarnings,
   restrictionWarnings,
   takeoverWarnings,
+  uncomparedWarnings,
   unprunedWarnings,
 } from '../../../leader/applied/takeover.ts';
 import { costOf } from '../../../leader/rate-limits.ts';
@@ -43,7 +45,9 @@ import {
   changesFor,
   editorOf,
   editors,
+  isReview,
   maySeeJobSecret,
+  readers,
   requireApplying,
   requireRemovable,
   requireUnexposed,
@@ -64,17 +68,16 @@ function sortedNames(rows: ReadonlyMap<string, unknown>): string[] {
 
 export const appliedMethods = defineMethods(appliedRpc, {
   'fleet.put': {
-    access: editors,
+    access: requireApplying,
     runsOn: 'leader',
     // Repeating the call is harmless, because the second attempt finds no differences.
     idempotency: 'idempotent',
     readBarrier: 'default',
     handle: async (params, request) => {
-      requireApplying(params, request);
       const { definitions, prune, dryRun, by } = params;
       const { context, consensus } = request;
       const { fsm, raftNode } = consensus;
-      const editor = editorOf(request);
+      const editor = isReview(params, request) ? null : editorOf(request);
       const plan = await runSliced(
         context.clock,
         planApply(
@@ -85,6 +88,7 @@ export const appliedMethods = defineMethods(appliedRpc, {
           params.isForPage,
           params.through,
           timezoneAfter(params, request),
+          isReview(params, request),
         ),
       );
       const { changes, warnings } = await runSliced(context.clock, effectsOf(fsm.state, plan));
@@ -111,6 +115,7 @@ export const appliedMethods = defineMethods(appliedRpc, {
           ...restrictionWarnings(plan),
           ...(prune && editor !== null ? unprunedWarnings(fsm.state, plan) : []),
           ...warnings,
+          ...uncomparedWarnings(plan.given.flatMap((each) => (each.isUncompared ? each.definition : []))),
           ...notify.warnings,
           ...unknownOnPage,
           ...(page.names.length === 0 ? stillPublishedWarnings(page.source, plan, page.statusKeys) : []),
@@ -141,12 +146,12 @@ export const appliedMethods = defineMethods(appliedRpc, {
     },
   },
   'fleet.list': {
-    access: editors,
+    access: readers,
     ...leaderRead,
     handle: async ({ withSecrets }, request) => {
       const { context, consensus, caller } = request;
       if (withSecrets) caller.access().require('operator:write');
-      const editor = editorOf(request);
+      const editor = isReviewer(caller.access()) ? null : editorOf(request);
       const rows = definitionKinds.flatMap((kind) => sortedEntries(consensus.fsm.state.applied[kind]));
       const readable = rows.filter(([, { kind }]) => editor === null || kind !== 'fleet_checks');
       const definitions = await runSliced(
@@ -156,7 +161,7 @@ export const appliedMethods = defineMethods(appliedRpc, {
           source: withSecrets ? source : sourceFor(editor, source),
         })),
       );
-      if (editor !== null) return { definitions, notify: '' };
+      if (editor !== null) return { definitions, notify: '', isPartial: true };
       const { appliedNotify, appliedStatusPage } = consensus.fsm.state;
       return {
         definitions,

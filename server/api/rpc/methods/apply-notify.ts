@@ -20,12 +20,14 @@ import {
   serverWarningsOf,
 } from '../../../leader/applied/notify-effects.ts';
 import { type NotifyPlan, partsOf, planNotify } from '../../../leader/applied/notify-plan.ts';
+import { withoutGuesses } from '../../../leader/applied/notify-secrets.ts';
 import type { Plan } from '../../../leader/applied/plan.ts';
 import { appliedBlock } from '../../../leader/applied/receiver-plan.ts';
+import { uncomparedWarnings } from '../../../leader/applied/takeover.ts';
 import { findLosses, noRules, type Rules } from '../../../leader/applied/who-is-told.ts';
 import { listOpenProblemsInSteps } from '../../../state/fsm/problems/list.ts';
 import type { MethodRequest } from '../method.ts';
-import { editorOf } from './editor-access.ts';
+import { editorOf, isReview } from './editor-access.ts';
 
 const examineTimeoutMs = 3_000;
 
@@ -45,8 +47,8 @@ export async function prepareNotify(
   request: MethodRequest,
 ): Promise<NotifyPlan & { rerouted: Rerouted }> {
   const { context, consensus, caller } = request;
-  const { notify: source, isForPage = false } = params;
-  const prune = params.prune && editorOf(request) === null;
+  const { isForPage = false } = params;
+  const prune = params.prune && (isReview(params, request) || editorOf(request) === null);
   const { clock, datacenter, notify } = context;
   const { state } = consensus.fsm;
   const current = notify.config();
@@ -62,13 +64,16 @@ export async function prepareNotify(
       { prune: params.prune, dryRun: params.dryRun && !params.isStrict },
     );
   }
-  if (source === undefined) {
+  if (params.notify === undefined) {
     const kept = `the files have no notify, so --prune keeps the applied receivers and routes. To remove them, apply \`notify: ${useFiles}\``;
     const warnings = prune && partsOf(appliedBlock(state)).size > state.pageReceivers.size ? [kept] : [];
     warnings.push(...(await runSliced(clock, checkReceivers(before))));
     return { block: null, changes: [], unchanged: 0, warnings, rerouted: { count: 0, problems: [] } };
   }
-  const plan = planNotify(state, source, {
+  const review = isReview(params, request)
+    ? withoutGuesses(tryParseJson(params.notify), appliedBlock(state))
+    : null;
+  const plan = planNotify(state, review?.source ?? params.notify, {
     prune,
     datacenter,
     isForPage,
@@ -81,7 +86,10 @@ export async function prepareNotify(
       plan.block?.receivers?.some((each) => each.name === old.name && isDeepStrictEqual(each, old)),
     );
   const replaced = current && keepsReceivers ? { ...current, receivers: [] } : current;
-  const ofServers = serverWarningsOf(plan.block, replaced, await askServers(plan.block ?? {}, request));
+  // A reviewer must not make the servers read their files and variables.
+  const ofServers = review
+    ? uncomparedWarnings(review.uncompared)
+    : serverWarningsOf(plan.block, replaced, await askServers(plan.block ?? {}, request));
   const after = (plan.block === null ? notify.configInFiles() : notify.configOf(plan.block)) ?? noRules;
   // The file alone may be clear, while a receiver that has been limited stays so.
   const isRerouted = plan.changes.some(({ kind, name }) => kind === 'receivers' || name === 'routes');

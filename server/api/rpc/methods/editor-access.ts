@@ -1,5 +1,10 @@
 /** What the RPC methods for definitions let an editor do and see. */
-import { isOnlyEditor, requireEditing } from '../../../../proto/acl/editor.ts';
+import {
+  isOnlyEditor,
+  isReviewer,
+  requireDefinitionsRead,
+  requireEditing,
+} from '../../../../proto/acl/editor.ts';
 import type { ParamsOf } from '../../../../proto/rpc/rpc.ts';
 import { mapSliced } from '../../../../proto/runtime/slices/lists.ts';
 import { runSliced } from '../../../../proto/runtime/slices/scheduler.ts';
@@ -7,7 +12,7 @@ import type { AppliedChange } from '../../../../proto/schema/rpc/applied.ts';
 import { type Editor, whyProtected } from '../../../leader/applied/editor-rules.ts';
 import type { Plan } from '../../../leader/applied/plan.ts';
 import { findExposure } from '../../../leader/applied/status-page-edit.ts';
-import { hideSecrets, markChanged } from '../../../leader/applied/target-secrets.ts';
+import { hiddenChange, hideSecrets } from '../../../leader/applied/target-secrets.ts';
 import type { AppliedRow } from '../../../state/fsm/applied/state.ts';
 import type { State } from '../../../state/fsm/state.ts';
 import { denied } from '../../acl/denied.ts';
@@ -18,6 +23,15 @@ export function editors(_: unknown, { caller }: MethodRequest): void {
   requireEditing(caller.access());
 }
 
+export function readers(_: unknown, { caller }: MethodRequest): void {
+  requireDefinitionsRead(caller.access());
+}
+
+/** Whether this `apply` is the dry run of somebody who may neither store the definitions nor know their secrets. */
+export function isReview({ dryRun }: { readonly dryRun?: boolean }, { caller }: MethodRequest): boolean {
+  return dryRun === true && isReviewer(caller.access());
+}
+
 /** A person who signs in gets a new token each time, but the hash of their login stays the same. */
 export function editorOf({ caller, consensus }: MethodRequest): Editor {
   const access = caller.access();
@@ -26,20 +40,25 @@ export function editorOf({ caller, consensus }: MethodRequest): Editor {
 }
 
 /**
- * Throws PERMISSION_DENIED if an editor applies more than targets and cron jobs, or applies for the web page.
+ * Throws PERMISSION_DENIED, with the right that these definitions need, unless the token has that right.
  * With `prune`, an empty status page stands for files that have none.
  */
 export function requireApplying(
-  { definitions, notify, statusPage = '{}', isForPage }: Omit<ParamsOf<'fleet.put'>, 'dryRun'>,
-  { caller }: MethodRequest,
+  params: Omit<ParamsOf<'fleet.put'>, 'dryRun'> & { readonly dryRun?: boolean },
+  request: MethodRequest,
 ): void {
+  const { definitions, notify, statusPage = '{}', isForPage, dryRun } = params;
+  const access = request.caller.access();
+  if (access.allows('operator:write') || isReview(params, request)) return;
+  if (dryRun) requireDefinitionsRead(access);
   if (
     isForPage ||
     notify !== undefined ||
     statusPage !== '{}' ||
     definitions.some(({ kind }) => kind === 'fleet_checks')
   )
-    caller.access().require('operator:write');
+    throw access.denied(dryRun ? 'definitions:read' : 'operator:write', '');
+  requireEditing(access);
 }
 
 /** Throws PERMISSION_DENIED if one of the definitions is protected from editors. */
@@ -68,16 +87,9 @@ export function sourceFor(editor: Editor, source: string): string {
 export async function changesFor(
   editor: Editor,
   changes: readonly AppliedChange[],
-  { context }: MethodRequest,
+  { context, caller }: MethodRequest,
 ): Promise<readonly AppliedChange[]> {
-  const hide = (change: AppliedChange) => {
-    const [before, after] = [change.before, change.after].map(
-      (source) => source && sourceFor(editor, source),
-    );
-    // The mark would confirm the guess of an editor.
-    if (editor !== null || !before || !after) return { ...change, before: before!, after: after! };
-    const marked = markChanged(JSON.parse(after), JSON.parse(change.before!), JSON.parse(change.after!));
-    return { ...change, before, after: JSON.stringify(marked) };
-  };
+  const hide = (change: AppliedChange) =>
+    hiddenChange(change, editor !== null, caller.access().allows('operator:write'));
   return runSliced(context.clock, mapSliced(changes, hide));
 }

@@ -1,5 +1,6 @@
 /** RPC methods with which an operator reads, tests and changes single receivers. No result has a secret. */
 
+import { isReviewer } from '../../../../proto/acl/editor.ts';
 import { ExpectedError } from '../../../../proto/errors.ts';
 import { tryParseJson } from '../../../../proto/parse/try-parse-json.ts';
 import { runSliced } from '../../../../proto/runtime/slices/scheduler.ts';
@@ -49,6 +50,9 @@ const write = { ...read, idempotency: 'notIdempotent' } as const;
 export const receiverMethods = defineMethods(receiversRpc, {
   'receiver.list': {
     ...read,
+    access: (_, { caller }) => {
+      if (!isReviewer(caller.access())) caller.access().require('operator:write');
+    },
     handle: ({ name }, { consensus: { fsm } }) =>
       (appliedBlock(fsm.state).receivers ?? [])
         .filter((each) => name === '' || each.name === name)

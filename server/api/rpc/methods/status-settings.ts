@@ -8,11 +8,11 @@ import { storedPage } from '../../../state/fsm/applied/state.ts';
 import type { State } from '../../../state/fsm/state.ts';
 import { defineMethods, leaderRead } from '../method.ts';
 import { authorOf } from './definitions.ts';
-import { editors } from './editor-access.ts';
+import { readers } from './editor-access.ts';
 
 export const statusSettingsMethods = defineMethods(statusSettingsRpc, {
   'statusPage.read': {
-    access: editors,
+    access: readers,
     ...leaderRead,
     handle: (_, { consensus: { fsm } }) => ({
       source: fsm.state.appliedStatusPage,

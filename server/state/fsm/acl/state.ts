@@ -83,8 +83,8 @@ export const builtInPolicies: ReadonlyMap<string, AclPolicy> = new Map([
       name: 'global-management',
       description: 'Builtin Policy that grants unlimited access',
     },
-    // `operator:write` includes editing, so this policy needs no rule for `editor`.
-    { read: [], write: resources.filter((resource) => resource !== 'editor') },
+    // `operator:write` includes what the rules for `editor` and `definitions` allow.
+    { read: [], write: resources.filter((resource) => resource !== 'editor' && resource !== 'definitions') },
   ),
   builtInPolicy(
     {
@@ -95,6 +95,11 @@ export const builtInPolicies: ReadonlyMap<string, AclPolicy> = new Map([
     { read: viewedResources, write: ['oncall'] },
   ),
 ]);
+
+/** Whether all servers can read a policy with a rule for this resource. */
+export function isStorable(resource: Resource): boolean {
+  return resources.includes(resource);
+}
 
 const anonymousToken: AclToken = {
   accessorId: anonymousId,
