@@ -3,7 +3,7 @@
  * exit code 0. So the command is the child of a shell, which exits with 128 plus the number of any signal
  * that has ended the command.
  */
-import type { ChildProcess } from 'node:child_process';
+import { type ChildProcess, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { constants } from 'node:os';
 import { outliveSignals } from '../../checks/host/process/script-shell.ts';
@@ -17,6 +17,12 @@ export const requireProgram = [
   `case $1 in */*) [ -e "$1" ] ;; *) command -v -- "$1" >/dev/null ;; esac || refuse "$1" 'command not found' 127`,
   `case $1 in */*) [ -f "$1" ] && [ -x "$1" ] ;; esac || refuse "$1" 'Permission denied' 126`,
 ].join('; ');
+
+/** Returns why the program cannot be started, or ''. */
+export function findProgramError(program: string): string {
+  const { stderr } = spawnSync('/bin/sh', ['-c', requireProgram, 'rollcall', program], { encoding: 'utf8' });
+  return (stderr ?? '').replace('rollcall: ', '').trim();
+}
 
 /**
  * The shell's own standard error is discarded, because it would print words such as "Terminated". Without

@@ -56,6 +56,7 @@ const commands: Readonly<Record<string, readonly [summary: string, load: () => P
   maint: ['Control maintenance mode of a node or service.', () => import('./commands/maint.ts')],
   ack: ['Acknowledge a problem to stop its reminders, or release it.', () => import('./commands/ack.ts')],
   note: ['Write a note into the event log, as for a deployment.', () => import('./commands/note.ts')],
+  repair: ['Run a command when a check of this host is critical.', () => import('./commands/repair.ts')],
   silence: ['Stop notifications for some time.', () => import('./commands/silence.ts')],
   kv: ['Read and write keys.', () => import('./commands/kv.ts')],
   lock: ['Run a command while holding a lock.', () => import('./commands/lock.ts')],
@@ -95,7 +96,7 @@ const commands: Readonly<Record<string, readonly [summary: string, load: () => P
  */
 const sections = {
   'See what is happening:': 'status problems checks members top events history why report',
-  'Respond to a problem:': 'ack note silence maint notify retire',
+  'Respond to a problem:': 'ack note silence maint repair notify retire',
   'Define what is checked:': 'discover apply remove export targets cron-jobs check',
   'Add and remove hosts:': 'init join-token enroll leave force-leave',
   'Run the agent of a host:': 'doctor validate reload config info agent',

@@ -26,6 +26,7 @@ import { MaintCommands, type MaintPorts } from './maint-commands.ts';
 import type { SavedMaintenance } from './maintenance.ts';
 import { PersistedValues } from './persisted-values.ts';
 import { type ApiRegistrations, Registrations } from './registrations.ts';
+import { Repairs } from './repairs.ts';
 import { JournalReplay, reconcileCheckStates } from './restore-state.ts';
 import { readValues, writeValues } from './value-file.ts';
 import { ValueSaver } from './value-saver.ts';
@@ -93,6 +94,7 @@ export class LocalRuntime {
   readonly state: LocalState;
   readonly services: LocalServices;
   readonly works: MaintCommands;
+  readonly repairs: Repairs;
   readonly valueSaver: ValueSaver;
   readonly #ports: LocalRuntimePorts;
   readonly #clock: Clock;
@@ -170,6 +172,7 @@ export class LocalRuntime {
           onRun: (report) => {
             onRun(report);
             this.works.receive(report);
+            this.repairs.receive(report);
           },
           outputBytesMax: config.checkOutputBytesMax,
           discardOutput: config.discardCheckOutput,
@@ -177,6 +180,12 @@ export class LocalRuntime {
         runner.restore(reconcileCheckStates(this.#states.read() ?? [], found, clock.wallMs()), hasRebooted);
         return runner;
       },
+    });
+    this.repairs = new Repairs({
+      clock,
+      state: this.state,
+      saved: store.value('repairs'),
+      services: this.services,
     });
     const { runner, maintenance } = this.services;
     this.works = new MaintCommands({
@@ -258,6 +267,7 @@ export class LocalRuntime {
   start(settings: LocalSettings, fleetChecks: readonly CheckDefinition[] = []): void {
     this.services.start(settings, fleetChecks);
     this.works.restore();
+    this.repairs.restore();
     const losses = this.store.corruptFiles.map(
       ({ file }) => `${file} was damaged and is not used.${adviceByFile[basename(file)] ?? ''}`,
     );
@@ -285,6 +295,7 @@ export class LocalRuntime {
     this.#stopping.abort();
     this.journal.onLossDelivered = null;
     this.works.stop();
+    this.repairs.stop();
     await this.services.stop();
     this.#extraSave?.cancel();
     this.#save();

@@ -648,8 +648,8 @@ export class LocalServices {
     for (const { id } of state.ownServices()) {
       if (registrations.service(id) === undefined) state.removeService(id);
     }
-    for (const { id, definition } of state.ownChecks()) {
-      if (isMaintenanceId(id) || this.agentChecks.lastReport(id) !== undefined) continue;
+    for (const { id, type, definition } of state.ownChecks()) {
+      if (isMaintenanceId(id) || type === 'repair' || this.agentChecks.lastReport(id) !== undefined) continue;
       if (registrations.check(definition.ItemOf ?? id) !== undefined) continue;
       this.#items.removeAllOf(id);
       state.removeCheck(id);

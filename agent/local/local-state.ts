@@ -153,6 +153,18 @@ export class LocalState {
     this.#notifyCheckListeners(id);
   }
 
+  /** Has the servers write the event `repair.started` or `repair.ended`. */
+  recordRepair(id: string, step: 'started' | 'ended', text: string): void {
+    const { status = 'passing', output = '' } = this.#checks.get(id) ?? {};
+    this.#record({
+      kind: 'check.output',
+      check: id,
+      status: status as CheckStatus,
+      output: cutToLength(output),
+      repair: { step, text },
+    });
+  }
+
   /** Subscribes to status changes, and returns a function that unsubscribes. */
   onStatusChange(listener: (change: StatusTransition) => void): () => void {
     this.#statusListeners.add(listener);

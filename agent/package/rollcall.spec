@@ -78,6 +78,7 @@ fi
 /usr/lib/systemd/system/rollcall.service
 /usr/lib/systemd/system/rollcall-ping.socket
 /usr/lib/systemd/system/rollcall-ping@.service
+/usr/lib/systemd/system/rollcall-repair@.service
 /usr/lib/systemd/system/rollcall-subscriber@.service
 /usr/share/bash-completion/completions/rollcall
 /usr/share/fish/vendor_completions.d/rollcall.fish

@@ -6,11 +6,13 @@ import { matchesStars } from '../../proto/parse/glob.ts';
 import { tryParseJson } from '../../proto/parse/try-parse-json.ts';
 import type { CertificateFacts, HttpResponse } from '../../proto/runtime/check-host.ts';
 import type { HttpAssertion, JsonExpectation } from '../../proto/schema/definitions.ts';
+import type { Metric } from '../perfdata.ts';
 import { daysLeft, defaultWarningDays, validityText } from './certificate-expiry.ts';
 import { bodyText, headerText } from './http-text.ts';
 
 /** Maximum number of characters of a header, body or JSON value that are quoted in the check's output. */
 const shownLengthMax = 200;
+const measuredMax = 16;
 export const bodyAssertedBytesMax = 1_048_576;
 const tooLong = 'the body is longer than 1 MiB, and only its first MiB is checked';
 
@@ -26,8 +28,12 @@ export interface TimedResponse {
   readonly wallMs: number;
 }
 
-/** Returns all the ways in which the response fails the assertion. */
-export function assertResponse(assertion: HttpAssertion | null, timed: TimedResponse): Failure[] {
+/** Returns all the ways in which the response fails the assertion, and adds the asserted numbers to `metrics`. */
+export function assertResponse(
+  assertion: HttpAssertion | null,
+  timed: TimedResponse,
+  metrics: Metric[] = [],
+): Failure[] {
   if (assertion === null) return [];
   const { response, latencyMs, wallMs } = timed;
   const { bodyError } = response;
@@ -39,7 +45,7 @@ export function assertResponse(assertion: HttpAssertion | null, timed: TimedResp
       : [
           ...bodyFailures(assertion, response),
           ...wholeBodyFailures(assertion, response),
-          ...jsonFailures(assertion, response),
+          ...jsonFailures(assertion, response, metrics),
         ]),
     ...latencyFailures(assertion, latencyMs),
     ...certificateFailures(assertion, response, wallMs),
@@ -148,30 +154,75 @@ function alternatives(values: readonly unknown[]): string {
   return values.map((value) => JSON.stringify(value)).join(' or ');
 }
 
-function jsonFailures({ json }: HttpAssertion, response: HttpResponse): Failure[] {
+function jsonFailures({ json }: HttpAssertion, response: HttpResponse, metrics: Metric[]): Failure[] {
   if (json.length === 0) return [];
   if (response.body.length > bodyAssertedBytesMax) return [failure(tooLong)];
   const root = tryParseJson(bodyText(response));
   if (root === undefined) return [failure('body is not JSON')];
   return json.flatMap((expected) => {
-    let values: unknown[] = [root];
+    let found: Found[] = [['$', root]];
     // An API that answers with either a list or `{"error": …}` may well have that key in the items of the list.
     const entersLists = expected.exists !== false;
-    for (const key of expected.path) values = values.flatMap((value) => valuesUnder(value, key, entersLists));
-    let difference = values.length === 0 ? compareMissing(expected) : null;
-    for (const value of values) difference ??= compareJson(expected, value);
-    return difference === null ? [] : [failure(`${expected.text} ${difference}`)];
+    for (const key of expected.path) found = found.flatMap((each) => valuesUnder(each, key, entersLists));
+    const missing = found.length === 0 && compareMissing(expected);
+    if (missing) return [failure(`${expected.text} ${missing}`)];
+    measure(expected, found, metrics);
+    for (const [status, wanted] of [
+      ['critical', expected],
+      ['warning', expected.warning ?? {}],
+    ] as const)
+      for (const [place, value] of found) {
+        const difference = compareJson(wanted, value);
+        if (difference !== null)
+          return [
+            {
+              status,
+              text: `${expected.path.includes(null) ? truncate(place) : expected.text} ${difference}`,
+            },
+          ];
+      }
+    return [];
   });
 }
 
+type Found = readonly [path: string, value: unknown];
+
 /** Follows one step of a path. With `entersLists`, a name after a list means that key in each item that has it. */
-function valuesUnder(value: unknown, key: string | number, entersLists: boolean): unknown[] {
-  if (typeof value === 'string' && key === 'length') return [[...value].length];
+function valuesUnder([path, value]: Found, key: string | number | null, entersLists: boolean): Found[] {
+  if (typeof value === 'string' && key === 'length') return [[`${path}.length`, [...value].length]];
   if (typeof value !== 'object' || value === null) return [];
-  if (Object.hasOwn(value, key)) return [(value as Record<string | number, unknown>)[key]];
-  if (key === 'length') return [Object.keys(value).length];
+  const under = (name: string | number): Found => [
+    Array.isArray(value) && name !== 'length' ? `${path}[${name}]` : `${path}.${name}`,
+    Object(value)[name],
+  ];
+  if (key === null) return Object.keys(value).map(under);
+  if (Object.hasOwn(value, key)) return [under(key)];
+  if (key === 'length') return [[`${path}.length`, Object.keys(value).length]];
   if (!entersLists || !Array.isArray(value) || typeof key === 'number') return [];
-  return value.filter((item) => isRecord(item) && Object.hasOwn(item, key)).map((item) => item[key]);
+  return value.flatMap((item, at): Found[] =>
+    isRecord(item) && Object.hasOwn(item, key) ? [[`${path}[${at}].${key}`, item[key]]] : [],
+  );
+}
+
+/** Adds the numbers that have a limit to `metrics`, each named by its path. */
+function measure(expected: JsonExpectation, found: readonly Found[], metrics: Metric[]): void {
+  const [warning = '', critical = ''] = [expected.warning ?? {}, expected].map(
+    ({ above, below, min = above, max = below }) =>
+      (min ?? max) === undefined ? '' : `${min ?? '~'}:${max ?? ''}`,
+  );
+  if (warning + critical === '' && typeof expected.equals !== 'number') return;
+  for (const [path, given] of found.slice(0, measuredMax - metrics.length)) {
+    const [name, value] = [truncate(path), numberOf(given)];
+    if (Number.isFinite(value) && !metrics.some((each) => each.name === name))
+      metrics.push({ name, value, unit: '', warning, critical, min: null, max: null });
+  }
+}
+
+/** Many APIs put large and decimal numbers in strings. Returns NaN for any other value. */
+function numberOf(value: unknown): number {
+  return typeof value === 'number' || (typeof value === 'string' && /^-?\d+(?:\.\d+)?$/.test(value))
+    ? Number(value)
+    : Number.NaN;
 }
 
 function compareMissing({ path, text, exists, noneOf, ...others }: JsonExpectation): string | null {
@@ -180,7 +231,7 @@ function compareMissing({ path, text, exists, noneOf, ...others }: JsonExpectati
   return isOptional ? null : 'is missing';
 }
 
-function compareJson(expected: JsonExpectation, value: unknown): string | null {
+function compareJson(expected: Partial<JsonExpectation>, value: unknown): string | null {
   const { equals, not, oneOf, noneOf, pattern, exists } = expected;
   const is = `is ${truncate(JSON.stringify(value))}`;
   if (equals !== undefined && value !== equals) return `${is}, expected ${JSON.stringify(equals)}`;
@@ -198,11 +249,10 @@ function compareJson(expected: JsonExpectation, value: unknown): string | null {
   return range === null ? null : `${is}, expected ${range}`;
 }
 
-function missedRange({ min, max, above, below }: JsonExpectation, value: unknown): string | null {
+function missedRange({ min, max, above, below }: Partial<JsonExpectation>, value: unknown): string | null {
   if ((min ?? max ?? above ?? below) === undefined) return null;
-  // Many APIs put large and decimal numbers in strings.
-  const number = typeof value === 'string' && /^-?\d+(?:\.\d+)?$/.test(value) ? Number(value) : value;
-  if (typeof number !== 'number') return 'a number';
+  const number = numberOf(value);
+  if (Number.isNaN(number)) return 'a number';
   if (min !== undefined && number < min) return `at least ${min}`;
   if (above !== undefined && number <= above) return `more than ${above}`;
   if (below !== undefined && number >= below) return `less than ${below}`;

@@ -14,6 +14,7 @@ import { nodeHttp } from '../../proto/runtime/network/node-http.ts';
 import type { SpecOf } from '../../proto/schema/definitions.ts';
 import { hideInUrl } from '../../proto/secrets/shown.ts';
 import { firstBytes } from '../output-buffer.ts';
+import type { Metric } from '../perfdata.ts';
 import type { ResultStatus } from '../status-machine.ts';
 import type { CheckResult, CheckType, RunContext } from './check-type.ts';
 import {
@@ -193,7 +194,8 @@ function resultOf(
 ): CheckResult {
   const { status, statusText, bodyError } = response;
   const timed = { response, latencyMs, wallMs };
-  const failures = assertResponse(assertion, timed);
+  const metrics: Metric[] = [];
+  const failures = assertResponse(assertion, timed, metrics);
   // A stream of events says that it never ends.
   const isStream =
     bodyError?.code === 'ETIMEDOUT' && /^text\/event-stream\b/i.test(response.headers['content-type'] ?? '');
@@ -221,6 +223,7 @@ function resultOf(
     output: lines.join('\n'),
     hasAnswered: true,
     details: { httpStatus: status, latencyMs },
+    ...(metrics.length > 0 && { metrics: metrics.map((each) => ({ ...each, name: redact(each.name) })) }),
     certificateEndWallMs: response.certificate?.validToWallMs,
   };
 }

@@ -29,8 +29,8 @@ const statusesOfKind: Partial<Record<EventKind, readonly string[]>> = {
 };
 
 /** The kinds whose events can have a `Service`, and those that can also have a `Check`. */
-const kindsWithService = /^(alert|problem|check|service|maintenance|incident|note)\./;
-const kindsWithCheck = /^(alert|problem|check|maintenance|incident)\./;
+const kindsWithService = /^(alert|problem|check|service|maintenance|incident|note|repair)\./;
+const kindsWithCheck = /^(alert|problem|check|maintenance|incident|repair)\./;
 
 const everyStatus = ['', ...new Set(Object.values(statusesOfKind).flat())];
 

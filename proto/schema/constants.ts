@@ -26,6 +26,8 @@ export const eventKinds = [
   'check.added',
   'check.removed',
   'check.changed',
+  'repair.started',
+  'repair.ended',
   'service.registered',
   'service.deregistered',
   'service.changed',

@@ -68,6 +68,8 @@ export const journalRecord = z.discriminatedUnion('kind', [
     check: boundedCheckId,
     status: checkStatus,
     output: shortenedText,
+    /** A step of `rollcall repair`. It travels in this record, because a server of any level accepts that. */
+    repair: z.object({ step: z.enum(['started', 'ended']), text: shortenedText }).optional(),
   }),
   z.object({ kind: z.literal('check.remove'), ...observed, check: boundedCheckId, accessorId }),
   z.object({ kind: z.literal('service.put'), ...observed, service: ownService }),

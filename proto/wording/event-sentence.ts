@@ -78,6 +78,14 @@ export function eventSentence<Part>(
     case 'check.removed':
       if (isTie) return ['The agents no longer disagreed about ', node, '.'];
       return [node, `: ${Check} was removed.`];
+    case 'repair.started':
+    case 'repair.ended':
+      return [
+        node,
+        ': the repair of ',
+        check,
+        ` ${Kind === 'repair.started' ? 'began' : 'ended'}: ${output}.`,
+      ];
     case 'service.registered':
       return [node, ' was added to ', service, '.'];
     case 'service.deregistered':

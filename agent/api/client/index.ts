@@ -37,6 +37,7 @@ export type {
 } from './event-types.ts';
 export type { EventSelection } from './query.ts';
 export type { Gap, GapRecord, PositionRecord } from './records.ts';
+export { sampleAlert } from './sample-alert.ts';
 
 import type { ConnectOptions } from './agent-list.ts';
 import { Client } from './client.ts';

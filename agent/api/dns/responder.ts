@@ -37,6 +37,8 @@ import type { Lease, Read } from './result-cache.ts';
 import { shuffled, stableOrder } from './selection.ts';
 
 export interface DnsContext {
+  /** Called with the response code of each answer. */
+  onAnswer?(code: number): void;
   readonly clock: Clock;
   readonly random: Random;
   readonly rpc: Rpc;

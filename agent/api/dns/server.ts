@@ -83,7 +83,9 @@ function lazyAnswer(context: DnsContext): Answer {
   return async (packet, transport) => {
     responder ??= loadSafely(() => import('./responder.ts')).then(({ Responder }) => new Responder(context));
     try {
-      return await (await responder).answer(packet, transport);
+      const response = await (await responder).answer(packet, transport);
+      if (response !== null) context.onAnswer?.(response[3]! & 0xf);
+      return response;
     } catch (error) {
       // The code could not be loaded, for example without free file descriptors. The next query tries again.
       responder = undefined;

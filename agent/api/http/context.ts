@@ -18,6 +18,7 @@ import type { CronReports } from '../../local/applied/cron-reports.ts';
 import type { ObservedAddress } from '../../local/gossip-messages.ts';
 import type { LocalServices } from '../../local/local-services.ts';
 import type { MaintCommands } from '../../local/maint-commands.ts';
+import type { Repairs } from '../../local/repairs.ts';
 import type { AgentLogger } from '../../logger.ts';
 import type { AccessControl } from '../acl/access-control.ts';
 import type { AgentTokens } from '../acl/agent-tokens.ts';
@@ -83,6 +84,7 @@ export interface HttpContext {
   readonly rpc: Rpc;
   readonly local: LocalServices;
   readonly works: Pick<MaintCommands, 'report' | 'find'>;
+  readonly repairs: Pick<Repairs, 'begin' | 'end'>;
   readonly cronReports: Pick<CronReports, 'submit'>;
   readonly savedFeeds: Pick<StoredValue<SavedFeeds>, 'read' | 'write'>;
   /** Returns the state of this agent's connections to the servers. Null on a server. */
@@ -102,6 +104,8 @@ export interface HttpContext {
    * has its own counters.
    */
   refusedConnections(): Readonly<Record<string, number>>;
+  /** The number of DNS answers since the start, by response code. */
+  readonly dnsAnswers: readonly number[];
   /** Returns how many processes the agent has killed because a script check had left them running. */
   orphansKilled(): number;
   /** Examines the host for `rollcall doctor`. Concurrent calls share one examination. */

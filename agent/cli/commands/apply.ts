@@ -44,7 +44,6 @@ export function command(io: Io): Command {
       'the author, for the event (default: the name of your personal token, or your user name)',
     )
     .action(async (paths: string[], options: Options) => {
-      if (options.exitCode && !options.dryRun) throw new Exit(exitUsage, '--exit-code needs --dry-run');
       if (paths.indexOf('-') !== paths.lastIndexOf('-'))
         throw new Exit(exitUsage, '- can be given only once');
       if (paths.includes('-') && process.stdin.isTTY)

@@ -5,6 +5,7 @@ import { realCheckHost } from '../../../checks/host/real-check-host.ts';
 import { checkTypes } from '../../../checks/types/index.ts';
 import { ExpectedError } from '../../../proto/errors.ts';
 import { hostClock } from '../../../proto/runtime/host-clock.ts';
+import { filesNamedIn } from '../../../proto/schema/applied-rights.ts';
 import type { CheckDefinition } from '../../../proto/schema/definitions.ts';
 import { suggest } from '../../../proto/wording/suggest.ts';
 import { formatProblem } from '../../config/problems.ts';
@@ -112,7 +113,11 @@ function findCheck(checks: readonly CheckInFile[], id: string): CheckDefinition 
       exitFailed,
       `"${chosen.id}" is a TTL check: it gets its status from outside and cannot be run`,
     );
-  if (definition === null || definition.spec.type === 'refused')
+  if (
+    definition === null ||
+    definition.spec.type === 'refused' ||
+    (obstacle !== null && filesNamedIn(definition.spec).length > 0)
+  )
     throw new Exit(exitFailed, `"${chosen.id}" cannot be run: ${obstacle}`);
   return definition;
 }

@@ -31,7 +31,12 @@ export async function startApi(
   const { current, host, onBug } = context;
   const { acl, agentTokens, rpc } = parts;
   const { clock, random } = host;
-  await startHttpServers(context, httpContext(context, parts, cluster, agent), parts.apiPorts);
+  const dnsAnswers = new Array<number>(16).fill(0);
+  await startHttpServers(
+    context,
+    { ...httpContext(context, parts, cluster, agent), dnsAnswers },
+    parts.apiPorts,
+  );
   // DNS leaves out the nodes that gossip knows to have failed.
   if (cluster.gossip === null) return;
   const { membership } = cluster.gossip;
@@ -39,6 +44,7 @@ export async function startApi(
     clock,
     random,
     onBug,
+    onAnswer: (code) => dnsAnswers[code]!++,
     ...(acl === null
       ? { rpc, membership }
       : readable({ rpc, membership }, acl, () => agentTokens?.current().dns ?? '')),
@@ -46,7 +52,12 @@ export async function startApi(
   });
 }
 
-function httpContext(context: AgentContext, parts: Parts, cluster: Cluster, agent: Commands): HttpContext {
+function httpContext(
+  context: AgentContext,
+  parts: Parts,
+  cluster: Cluster,
+  agent: Commands,
+): Omit<HttpContext, 'dnsAnswers'> {
   const { config, current, host, folder, logger, running, onBug, onEnd } = context;
   const { local, acl, agentTokens, rpc, sync } = parts;
   const { gossip, link, server } = cluster;
@@ -87,6 +98,7 @@ function httpContext(context: AgentContext, parts: Parts, cluster: Cluster, agen
     rpc,
     local: local.services,
     works: local.works,
+    repairs: local.repairs,
     cronReports,
     savedFeeds: local.store.value('feeds'),
     onBug,

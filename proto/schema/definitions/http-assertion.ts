@@ -3,6 +3,13 @@ import * as z from 'zod';
 import { formatDuration } from '../../time/duration.ts';
 import { duration, orderedLimits, type Refuse, textOrList } from './fields.ts';
 
+const range = {
+  min: z.number().optional().describe('Lowest allowed number.'),
+  max: z.number().optional().describe('Highest allowed number.'),
+  above: z.number().optional().describe('The number has to be greater than this.'),
+  below: z.number().optional().describe('The number has to be less than this.'),
+};
+
 const scalar = z.union([z.string(), z.number(), z.boolean(), z.null()]);
 
 /**
@@ -14,10 +21,11 @@ const expectation = z.union(
     z.strictObject({
       equals: scalar.optional().describe('Required value.'),
       not: scalar.optional().describe('Forbidden value.'),
-      min: z.number().optional().describe('Lowest allowed number.'),
-      max: z.number().optional().describe('Highest allowed number.'),
-      above: z.number().optional().describe('The number has to be greater than this.'),
-      below: z.number().optional().describe('The number has to be less than this.'),
+      ...range,
+      warning: z
+        .strictObject(range)
+        .optional()
+        .describe('A number outside this range is a warning, as with `{ max: 100 }`.'),
       one_of: z.array(scalar).min(1).optional().describe('Allowed values.'),
       none_of: z
         .array(scalar)
@@ -36,7 +44,7 @@ const expectation = z.union(
   ],
   {
     error:
-      'must be a value, or a map with equals, not, min, max, above, below, one_of, none_of, pattern or exists',
+      'must be a value, or a map with equals, not, min, max, above, below, warning (such as {max: 100}), one_of, none_of, pattern or exists',
   },
 );
 
@@ -80,7 +88,7 @@ export const assertion = z
       .record(z.string(), expectation)
       .optional()
       .describe(
-        'Requirements for a JSON body, as a map from a path to a value or a condition. Examples are `$.status: green` and `"$.queue[0].depth": { max: 100 }`. A path that ends in `.length` gives the length of a list or a string, or the number of keys of an object.',
+        'Requirements for a JSON body, as a map from a path to a value or a condition. Examples are `$.status: green` and `"$.queue[0].depth": { max: 100 }`. A path that ends in `.length` gives the length of a list or a string, or the number of keys of an object. `*` stands for every key or item. A number with a limit is also a measured value.',
       ),
     latency: z
       .strictObject({
@@ -122,8 +130,8 @@ export interface StatusRange {
 type Conditions = Extract<z.output<typeof expectation>, object>;
 
 export interface JsonExpectation extends Readonly<Omit<Conditions, 'one_of' | 'none_of'>> {
-  /** Keys and list indexes of the path. */
-  readonly path: ReadonlyArray<string | number>;
+  /** Keys and list indexes of the path, and null for `*`. */
+  readonly path: ReadonlyArray<string | number | null>;
   /** Path as written in the definition. */
   readonly text: string;
   readonly oneOf?: ReadonlyArray<string | number | boolean | null>;
@@ -206,22 +214,28 @@ function jsonExpectation(
   if (bounds.min !== undefined && bounds.max !== undefined && bounds.min > bounds.max) {
     refuse(['assert', 'json', text, 'min'], `must not be above max (${bounds.max})`);
   }
+  const { warning } = bounds;
+  if (
+    warning &&
+    (Object.keys(warning).length === 0 || warning.max! >= bounds.max! || warning.min! <= bounds.min!)
+  )
+    refuse(['assert', 'json', text, 'warning'], 'must have a limit that is reached before the critical one');
   return { path, text, ...bounds, ...(oneOf && { oneOf }), ...(noneOf && { noneOf }) };
 }
 
 function statusRange(text: string | number, refuse: Refuse): StatusRange {
   const family = /^([1-5])xx$/i.exec(String(text));
   if (family) return { from: Number(family[1]) * 100, to: Number(family[1]) * 100 + 99 };
-  const range = /^([1-5]\d\d)(?:-([1-5]\d\d))?$/.exec(String(text));
-  if (range) return { from: Number(range[1]), to: Number(range[2] ?? range[1]) };
+  const span = /^([1-5]\d\d)(?:-([1-5]\d\d))?$/.exec(String(text));
+  if (span) return { from: Number(span[1]), to: Number(span[2] ?? span[1]) };
   refuse(['assert', 'status'], `"${text}" is not a status such as 200, "2xx" or "200-204"`);
   return { from: 0, to: 0 };
 }
 
 /** Parses `$.a.b[0]["odd key"]`; the `$` is optional. */
-function jsonPath(text: string, refuse: Refuse): Array<string | number> {
-  const path: Array<string | number> = [];
-  const step = /\.?([\p{L}\p{N}_-]+)|\[(\d+)\]|\["([^"]*)"\]/uy;
+function jsonPath(text: string, refuse: Refuse): Array<string | number | null> {
+  const path: Array<string | number | null> = [];
+  const step = /\.?([\p{L}\p{N}_-]+)|\[(\d+)\]|\["([^"]*)"\]|(?:^|\.)\*(?=$|[.[])|\[\*\]/uy;
   step.lastIndex = text.startsWith('$') ? 1 : 0;
   while (step.lastIndex < text.length) {
     const found = step.exec(text);
@@ -229,7 +243,7 @@ function jsonPath(text: string, refuse: Refuse): Array<string | number> {
       refuse(['assert', 'json'], `"${text}" is not a path such as $.status or $.queue[0].depth`);
       return path;
     }
-    path.push(found[2] === undefined ? (found[1] ?? found[3]!) : Number(found[2]));
+    path.push(found[2] === undefined ? (found[1] ?? found[3] ?? null) : Number(found[2]));
   }
   return path;
 }

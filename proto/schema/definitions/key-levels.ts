@@ -18,6 +18,8 @@ import { definedTypeNames, factsOf } from '../check-type-table.ts';
  */
 export const keyLevels: Record<string, number> = {
   'check.allow_incomplete_body': 8,
+  'check.assert.json.*.warning': 8,
+  'check.assert.json=wildcard': 8,
 };
 
 // The key that selects a new check type has the name of the type.
@@ -32,10 +34,17 @@ export function levelOfKeys(subject: 'check' | 'targets' | 'cron_jobs' | 'notify
   for (const [entry, level] of Object.entries(keyLevels)) {
     const [path = '', value] = entry.split('=');
     const found = path.split('.').reduce(valuesOfKey, [{ [subject]: decoded }] as unknown[]);
-    if (found.some((each) => value === undefined || each === value || typeof each === value))
+    if (found.some((each) => value === undefined || each === value || typeOf(each) === value))
       needed = Math.max(needed, level);
   }
   return needed;
+}
+
+/** A map of paths is of the type `wildcard` if one of them has a `*` outside quotes. */
+function typeOf(value: unknown): string {
+  return isRecord(value) && Object.keys(value).some((key) => key.replace(/"[^"]*"/g, '').includes('*'))
+    ? 'wildcard'
+    : typeof value;
 }
 
 /** Returns the values that these objects have under the key. A list counts as its items, and `*` is any key. */

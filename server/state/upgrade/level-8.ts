@@ -10,6 +10,7 @@ import { ownersOfItem } from '../../../proto/wording/plain-words.ts';
 import { isStorable, policiesOf } from '../fsm/acl/state.ts';
 import { resultOf } from '../fsm/availability/failed-parents.ts';
 import { forgetOtherKind } from '../fsm/availability/record.ts';
+import { emitRepair } from '../fsm/catalog/journal.ts';
 import { keepTitle } from '../fsm/catalog/nodes.ts';
 import {
   entriesOf,
@@ -33,6 +34,7 @@ export const level8: Step = {
     was(orphansOfFleetCheck, () => null),
     was(forgetOtherKind, () => {}),
     was(keepTitle, () => {}),
+    was(emitRepair, () => {}),
     // A service that went with the shutdown of its host was not expected back.
     was(awaitServices, () => {}),
     was(limitedReceiversIn, () => []),

@@ -318,3 +318,84 @@ test('an overflow of the journal causes a warning for an hour after the servers 
   await host.acknowledge();
   expect(host.row('_agent_data')!.status).toBe('passing');
 });
+
+test('the values before a failure survive a crash, and a healthy host does not write them', async () => {
+  const host = new Host();
+  const valuesAfterCrash = async (status: 'passing' | 'critical') => {
+    host.kinds.tookMs = 20;
+    await host.clock.settleFor(20 * 60_000);
+    host.kinds.status = status;
+    await host.clock.settleFor(30_000);
+    host.crash();
+    host.kinds.tookMs = 5_000;
+    await host.start();
+    return host.runtime.services.values.of('door')[0]?.periods[0]?.points.length ?? 0;
+  };
+  await host.start();
+  expect(await valuesAfterCrash('passing')).toBe(0);
+  expect(await valuesAfterCrash('critical')).toBeGreaterThanOrEqual(20);
+});
+
+/** Acts as `rollcall repair door --at-most 3/15m` for some minutes, and returns the number of attempts. */
+async function repairFor(host: Host, minutes: number, command = () => {}): Promise<number> {
+  const stop = new AbortController();
+  const { repairs } = host.runtime;
+  let attempts = 0;
+  void (async () => {
+    while (!stop.signal.aborted) {
+      const limits = { attemptsMax: 3, windowMs: 15 * 60_000, timeoutMs: 60_000 };
+      if (!(await repairs.begin('door', limits, stop.signal)).isGranted) continue;
+      attempts += 1;
+      command();
+      await repairs.end('door', 'succeeded');
+    }
+  })();
+  await host.clock.settleFor(minutes * 60_000);
+  stop.abort();
+  return attempts;
+}
+
+test('a repair waits for the start period and for maintenance, and gives up at a limit that outlasts a crash', async () => {
+  const host = new Host();
+  host.kinds.status = 'critical';
+  await host.start();
+  expect(await repairFor(host, 0.9)).toBe(0);
+  host.runtime.services.setMaintenance(null, true, 'kernel');
+  expect(await repairFor(host, 5)).toBe(0);
+  host.runtime.services.setMaintenance(null, false, '');
+  // The second caller must not cut the start of the service short.
+  expect([await repairFor(host, 0.5), await repairFor(host, 0.3), await repairFor(host, 5)]).toEqual([
+    1, 0, 2,
+  ]);
+  const givenUp = { status: 'critical', output: expect.stringContaining('has given up') };
+  expect(host.row('door:repair')).toMatchObject(givenUp);
+  host.crash();
+  await host.start();
+  expect(await repairFor(host, 5)).toBe(0);
+  expect(host.row('door:repair')).toMatchObject(givenUp);
+  expect(await repairFor(host, 6, () => Object.assign(host.kinds, { status: 'passing' }))).toBe(1);
+  expect(host.row('door:repair')).toMatchObject({
+    status: 'warning',
+    output: 'door has needed 4 repairs in 24 hours.',
+  });
+});
+
+test('a repair leaves alone what works again, and its warning ends a day after the attempts', async () => {
+  const host = new Host();
+  await host.start([every10s({ id: 'door', interval: '1h' })]);
+  const fail = async () => {
+    host.kinds.status = 'critical';
+    void host.runtime.services.runCheck('door');
+    await host.clock.settleFor(120_000);
+  };
+  const heal = () => void Object.assign(host.kinds, { status: 'passing' });
+  await fail();
+  heal();
+  expect([host.row('door')!.status, await repairFor(host, 1)]).toEqual(['critical', 0]);
+  for (const status of [undefined, undefined, 'warning']) {
+    await fail();
+    expect([await repairFor(host, 1, heal), host.row('door:repair')?.status]).toEqual([1, status]);
+  }
+  await host.clock.settleFor(25 * 3_600_000);
+  expect(host.row('door:repair')).toBeUndefined();
+});

@@ -1,6 +1,8 @@
 import { expect, test } from 'vitest';
+import type { Metric } from '../../../checks/perfdata.ts';
 import { assertResponse } from '../../../checks/types/http-assertion.ts';
 import type { HttpResponse } from '../../../proto/runtime/check-host.ts';
+import { levelOfKeys } from '../../../proto/schema/definitions/key-levels.ts';
 import type { HttpAssertion, SpecOf } from '../../../proto/schema/definitions.ts';
 import { define } from '../fakes.ts';
 
@@ -213,4 +215,31 @@ test('a text matches as the browser shows it, and a failure mentions upper and l
   expect(failures({ body: 'welcome' }, page)).toEqual([
     'critical: body lacks "welcome" (upper and lower case differ)',
   ]);
+});
+
+test('an asserted number is measured and can warn, and * stands for every key', () => {
+  const body = Buffer.from('{"parts":{"db":{"up":true,"depth":150},"mail":{"up":false,"depth":"3"}}}');
+  const depth = (max: number) => ({ json: { '$.parts.*.depth': { max, warning: { max: 100 } } } });
+  expect(failures(depth(1_000), { body })).toEqual([
+    'warning: $.parts.db.depth is 150, expected at most 100',
+  ]);
+  expect(failures(depth(120), { body })).toEqual(['critical: $.parts.db.depth is 150, expected at most 120']);
+  expect(failures({ json: { '$.parts.*.up': true } }, { body })).toEqual([
+    'critical: $.parts.mail.up is false, expected true',
+  ]);
+  expect(() => assertion(depth(100))).toThrow('before the critical one');
+  const metrics: Metric[] = [];
+  assertResponse(
+    assertion(depth(1_000)),
+    { response: { ...response, body }, latencyMs: 1, wallMs: 0 },
+    metrics,
+  );
+  expect(metrics).toMatchObject([
+    { name: '$.parts.db.depth', value: 150, warning: '~:100', critical: '~:1000' },
+    { name: '$.parts.mail.depth', value: 3 },
+  ]);
+  const levelOf = (json: object) => levelOfKeys('check', { assert: { json } });
+  expect(
+    [{ 'a[*]': 1 }, { a: { warning: { max: 1 } } }, { '$["*"]': 1 }].map((json) => levelOf(json) > 0),
+  ).toEqual([true, true, false]);
 });

@@ -59,10 +59,13 @@ const kinds: Readonly<Record<EventKind, string>> = {
     'A person has acknowledged a problem. In `Evidence`, `Incident` identifies the problem, `By` names the person, and `AccessorID` identifies the ACL token. It is empty for the link in a notification. `Comment` is optional.',
   'incident.released':
     'A person has released an acknowledged problem. `Evidence` is as in `incident.acknowledged`.',
+  'repair.started':
+    '[`rollcall repair`](../how-to/restart-a-failed-service.md) runs its command. `Output` counts the attempt.',
+  'repair.ended': '`Output` says how the command has ended, and whether the check works again.',
   'note.added':
     '`rollcall note TEXT` has written `Output`: one line of up to 500 characters. That needs `oncall:write`. `Evidence` has `By` and `AccessorID`.',
   'definitions.applied':
-    '`rollcall apply` has changed [fleet checks, targets](fleet.md) or cron jobs. In `Evidence`, `By` is the author, and `AccessorID` identifies the ACL token. `Added`, `Changed` and `Removed` each have the number of definitions (`Count`) and the first 100 of their names (`Names`). If a person has changed a [notice for customers](web-page.md#notices-and-the-feed), `Notice` has its id instead. A change of the link or time zone of messages has only `By` and `AccessorID`.',
+    '`rollcall apply` has changed [fleet checks, targets](fleet.md) or cron jobs. In `Evidence`, `By` is the author, and `AccessorID` identifies the ACL token. `Added`, `Changed` and `Removed` each have the number of definitions (`Count`) and the first 100 of their names (`Names`). If a person has changed a [notice for customers](web-page.md#notices-and-the-feed), `Notice` has its id instead. For a token that may read all definitions, `Changes` has up to 32 KiB of their values `Before` and `After`, without secrets. A change of the link or time zone of messages has only `By` and `AccessorID`.',
   'session.ended':
     'A session that held a lock has ended. `Cause` is `probe` (its node has failed), `check`, `ttl`, `leave`, `reap` or `operator`, and `Ref` is the offset of the event that ended the session, if there is one. `Evidence` has the id (`Session`), `Name` and `Behavior` of the session, the number of keys that it had locked (`KeyCount`), and the first 10 of them (`Keys`).',
   'journal.lost':

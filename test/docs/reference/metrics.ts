@@ -46,6 +46,7 @@ export async function sampleMetrics(): Promise<{ agent: Metric[]; cluster: Metri
     local: { checks: () => [check], measured: () => [{ metrics: [{}] }] },
     gossip: { membership: { members: () => [], stats: async () => ({}) } },
     refusedConnections: () => ({}),
+    dnsAnswers: [],
     journalLength: () => 0,
     linkStatus: () => ({ used: null }),
     raftStatus: () => ({ state: 'Leader' }),

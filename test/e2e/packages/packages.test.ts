@@ -157,6 +157,7 @@ describeWithPeers('the Debian package', ['dpkg-deb'], () => {
       '/usr/lib/systemd/system-generators/rollcall-generator',
       '/usr/lib/systemd/system/rollcall-ping.socket',
       '/usr/lib/systemd/system/rollcall-ping@.service',
+      '/usr/lib/systemd/system/rollcall-repair@.service',
       '/usr/lib/systemd/system/rollcall-subscriber@.service',
       '/usr/lib/rollcall/sbom.cdx.json',
       '/usr/lib/rollcall/examples/apply.schema.json',

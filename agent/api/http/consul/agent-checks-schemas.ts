@@ -25,4 +25,23 @@ export const checkRun = z.object({
 });
 export type ApiCheckRun = JsonOf<typeof checkRun>;
 
+export const repairStep = z.strictObject({
+  attempts: z.int().min(1).max(100).describe('The most attempts within `WindowMs`.'),
+  windowMs: z.number().positive(),
+  timeoutMs: z.number().positive().describe('How long the command may run.'),
+  outcome: text
+    .max(200)
+    .default('')
+    .describe('After an attempt: how its command has ended, such as `succeeded`.'),
+});
+
+export const repairAnswer = z.object({
+  Run: z.boolean().describe('Whether the caller must run its command now, and then send its `Outcome`.'),
+  Detail: text,
+  Node: text,
+  Service: text,
+  Output: text.describe('Of the check.'),
+});
+export type ApiRepairAnswer = JsonOf<typeof repairAnswer>;
+
 export const checksById = z.record(z.string(), localCheck);

@@ -12,7 +12,7 @@ import { filter } from '../openapi/parameters.ts';
 import type { ApiRequest } from '../request.ts';
 import { type ApiResponse, empty, json } from '../response.ts';
 import { defineRoutes, type Handler, type RouteContext } from '../route.ts';
-import type { ApiCheckRun } from './agent-checks-schemas.ts';
+import type { ApiCheckRun, ApiRepairAnswer } from './agent-checks-schemas.ts';
 import { applyFilter } from './filter-fields.ts';
 import { shapeLocalCheck, shapeRun } from './json-shapes.ts';
 import {
@@ -63,6 +63,15 @@ export const agentCheckRoutes = defineRoutes(schemas, {
     rights: `${updateRights} With \`operator:write\`, or \`node:write\` for this node, it may run every check.`,
     answer: 'checkRun',
     handler: persisted(run),
+  },
+  'PUT /v1/agent/check/repair/{check_id}': {
+    summary:
+      'Waits up to 30 seconds for an attempt of `rollcall repair`, or takes its outcome and waits for the check.',
+    access: { inHandler: ['agent:write', 'node:write', 'service:write', 'check:write'] },
+    rights: `${updateRights} \`agent:write\` for this node allows every check.`,
+    body: 'repairStep',
+    answer: 'repairAnswer',
+    handler: repair,
   },
   'PUT /v1/agent/check/pass/{check_id}': ttlRoute('passing'),
   'PUT /v1/agent/check/warn/{check_id}': ttlRoute('warning'),
@@ -156,6 +165,31 @@ async function run(request: ApiRequest, context: RouteContext): Promise<ApiRespo
     throw new ExpectedError('BAD_REQUEST', message);
   }
   return json(shapeRun(id, result, context.config().pendingStatus));
+}
+
+async function repair(request: ApiRequest, context: RouteContext): Promise<ApiResponse<ApiRepairAnswer>> {
+  const { facts, local, repairs } = context;
+  const id = request.required('CheckID missing', 500);
+  // The token that root has on every enrolled host needs no server.
+  if (!request.access.allows('agent:write', facts.node)) requireCheckUpdate(request, context, id);
+  const {
+    attempts: attemptsMax,
+    outcome,
+    ...limits
+  } = await parseBody(request, (await schemas()).repairStep);
+  if (local.runner.view(id) === undefined) throw unknownCheck(id);
+  const { isGranted, detail } =
+    outcome === ''
+      ? await repairs.begin(id, { attemptsMax, ...limits }, request.signal)
+      : { isGranted: false, detail: await repairs.end(id, outcome) };
+  const { definition, output = '' } = local.runner.view(id) ?? {};
+  return json({
+    Run: isGranted,
+    Detail: detail,
+    Node: facts.node,
+    Service: definition?.serviceId ?? '',
+    Output: output,
+  });
 }
 
 function ttlRoute(status: Status) {

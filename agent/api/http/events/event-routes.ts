@@ -44,6 +44,8 @@ export const eventRoutes = defineRoutes(() => import('./event-routes-schemas.ts'
     query: {
       ...positionQuery,
       cursor: 'Continue after the acknowledged offset of this cursor.',
+      confirms:
+        'With `cursor`: the subscriber acknowledges its events. If it leaves one unacknowledged for 10 s, a waiting subscriber gets the cursor.',
       open: 'With `cursor`, for a subscriber that begins with the open problems: a record with `Takeover` says when the stream has got the cursor, and only a `PUT` creates the cursor.',
       warn_after:
         'Sets how long an event may wait for the cursor before the servers warn: a duration, or `never`. A new cursor has `5m`.',

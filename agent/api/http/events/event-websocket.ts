@@ -88,7 +88,12 @@ async function serve(
     (readOnly ? readOnlyReason('GET', path, query) : null);
   if (denied !== null) throw new ExpectedError('BAD_REQUEST', denied, { status: 403 });
   const { headers } = request;
-  const apiRequest = await authenticate(context, { query, headers, makeSignal: () => signal });
+  const apiRequest = await authenticate(context, {
+    query,
+    headers,
+    makeSignal: () => signal,
+    isReadOnly: readOnly,
+  });
   if (isTrusted({ filtered: ['node:read', 'service:read'] }, apiRequest)) budgeted?.release();
   else {
     budgeted?.hold(webSocketBytes);

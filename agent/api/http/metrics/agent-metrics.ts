@@ -2,13 +2,22 @@
 import { checkStatuses } from '../../../../proto/schema/constants.ts';
 import type { Membership } from '../../../gossip/core/membership.ts';
 import type { HttpContext } from '../context.ts';
-import { countByState, counter, gauge, type Metric, stateSet } from './metric.ts';
+import { countByState, counter, gauge, type Metric, stateSet, sumByState } from './metric.ts';
 
 type Context = Pick<
   HttpContext,
-  'local' | 'gossip' | 'facts' | 'journalLength' | 'linkStatus' | 'raftStatus' | 'refusedConnections'
+  | 'local'
+  | 'gossip'
+  | 'facts'
+  | 'journalLength'
+  | 'linkStatus'
+  | 'raftStatus'
+  | 'refusedConnections'
+  | 'dnsAnswers'
 >;
 
+/** The response codes of DNS, in the order of their numbers. */
+const dnsResults = ['noerror', 'formerr', 'servfail', 'nxdomain', 'notimp', 'refused'];
 const memberStates = ['alive', 'suspect', 'failed', 'leaving', 'left'];
 
 export async function agentMetrics(context: Context): Promise<Metric[]> {
@@ -31,6 +40,17 @@ export async function agentMetrics(context: Context): Promise<Metric[]> {
       'rollcall_connections_refused_total',
       'Number of incoming connections that the agent has closed because of a connection limit. On the RPC port of a server, failed handshakes count too.',
       Object.entries(refused).map(([port, value]) => ({ labels: { port }, value })),
+    ),
+    counter(
+      'rollcall_dns_answers_total',
+      'Number of DNS answers of this agent, by response code.',
+      sumByState(
+        'result',
+        dnsResults,
+        context.dnsAnswers.flatMap((count, code) =>
+          count ? [[dnsResults[code] ?? '', count] as const] : [],
+        ),
+      ),
     ),
     gauge(
       'rollcall_journal_unacknowledged',
@@ -69,9 +89,13 @@ function residentBytes(): number | [] {
   }
 }
 
-function checkMetrics({ local }: Context): Metric[] {
+function checkMetrics({ local, facts: { node } }: Context): Metric[] {
   const checks = local.checks();
-  const labelsOf = ({ id, serviceName }: (typeof checks)[number]) => ({ check: id, service: serviceName });
+  const labelsOf = ({ id, serviceName }: (typeof checks)[number]) => ({
+    node,
+    check: id,
+    service: serviceName,
+  });
   const changed = checks.filter(({ changedAtWallMs }) => changedAtWallMs > 0);
   const timed = checks.flatMap((check) =>
     check.durationMs === null ? [] : [{ labels: labelsOf(check), value: check.durationMs / 1_000 }],
@@ -79,7 +103,7 @@ function checkMetrics({ local }: Context): Metric[] {
   const values = local
     .measured()
     .flatMap(({ check, service, metrics }) =>
-      metrics.map(({ name, value, unit }) => ({ labels: { check, service, name, unit }, value })),
+      metrics.map(({ name, value, unit }) => ({ labels: { node, check, service, name, unit }, value })),
     );
   return [
     gauge(

@@ -27,6 +27,7 @@ import { maintenanceAuthor } from '../acl/user-name.ts';
 import type { AppliedSelectors } from '../applied-selection.ts';
 import { type RecordChange, recordNode } from '../availability/record.ts';
 import type { Change } from '../change.ts';
+import { ruleOf } from '../former-rules.ts';
 import type { ApplyResult } from '../outcome.ts';
 import { startsAnew } from '../problems/checks.ts';
 import type { ProblemsState } from '../problems/state.ts';
@@ -282,6 +283,7 @@ function applyRecord(
       return;
     case 'check.output':
       if (!isReservedCheckId(record.check)) rows.putOutput(record.check, record.status, record.output);
+      if (record.repair) ruleOf(change.state, emitRepair)(change, node, record.check, record.repair, marks);
       return;
     case 'check.put':
       if (checkRowError('agent', record.check) !== null) return;
@@ -335,6 +337,27 @@ function applyRecord(
       return;
     }
   }
+}
+
+export function emitRepair(
+  change: Change,
+  Node: string,
+  Check: string,
+  { step, text }: { step: 'started' | 'ended'; text: string },
+  marks: Pick<EventMeta, 'ObservedAt' | 'Revision'>,
+): void {
+  const { serviceId: Service = '', serviceName: ServiceName = '' } = change.catalog.check(Node, Check) ?? {};
+  change.emit({
+    Kind: `repair.${step}`,
+    Node,
+    Service,
+    ServiceName,
+    Check,
+    Output: text,
+    Cause: 'check',
+    Life: lifeOf(change, Node),
+    ...marks,
+  });
 }
 
 /**

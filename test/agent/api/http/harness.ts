@@ -151,6 +151,8 @@ export async function startApi(
     },
     rpc: server,
     local,
+    repairs: { begin: async () => ({ isGranted: false, detail: '' }), end: async () => '' },
+    dnsAnswers: [3, 0, 0, 1],
     works: {
       find: () => undefined,
       report() {
