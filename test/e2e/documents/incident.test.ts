@@ -2,6 +2,7 @@
 import { once } from 'node:events';
 import { existsSync, rmSync } from 'node:fs';
 import { createServer } from 'node:http';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, expect, test } from 'vitest';
 import { type EnrolledWalkthrough, GuideCluster } from '../../docs/enrolled-walkthrough.ts';
 import { describeWithPeers } from '../../peers.ts';
@@ -44,12 +45,14 @@ describeWithPeers('guides to an incident', ['curl'], () => {
     await server.host.agent!.kill();
     rmSync(pidFile);
     await expect.poll(() => existsSync(pidFile)).toBe(true);
-    await expect.poll(web.host.log).toMatch(/server-1.*failed/);
+    // The log may leave out an absence of less than 8 seconds.
+    await sleep(10_000);
     const until = new Date().toISOString();
     await server.systemctl('start');
     await server.follow(repairGuide, '3. See that it worked');
     const timeline = await server.host.runInProcess('events', '--since', since, '--until', until);
     expect(timeline).toMatch(/→ critical.*repair\.started/s);
+    expect(timeline).toMatch(/→ critical +\(reported \d+ s late\)/);
     expect(timeline).not.toContain('leader.elected');
   });
 
@@ -61,11 +64,5 @@ describeWithPeers('guides to an incident', ['curl'], () => {
     await expect
       .poll(() => server.host.runInProcess('events', '--kind', 'alert.opened'), { interval: 1_000 })
       .toContain('The repair has given up');
-    console.log(
-      server.host.read('timeline.md'),
-      await server.host.runInProcess('events', '--since', '1h'),
-      await server.host.runInProcess('problems'),
-      await server.host.runInProcess('why', 'server-1'),
-    );
   });
 });
