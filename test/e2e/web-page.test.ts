@@ -186,6 +186,21 @@ describeWithPeers('the web page', ['chromium'], () => {
     expect(await isOpen()).toBe(false);
   });
 
+  test('a pasted line of the events is found, and a period has an address', async () => {
+    await open('/ui/events?status=critical', 'Events');
+    const lines = page.locator('.events > li');
+    const sentence = await lines.first().locator('> span').nth(1).innerText();
+    await open('/ui/events', 'Events');
+    await page.getByLabel('Search events').fill(`${sentence} 20:41:07, 3 min ago`);
+    await expect
+      .poll(async () => new Set(await lines.locator('> span:nth-child(2)').allInnerTexts()))
+      .toEqual(new Set([sentence]));
+    await page.getByLabel('Until').fill('2020-01-01T10:00');
+    await page.reload();
+    await page.getByText('No events.').waitFor();
+    expect(await page.getByLabel('Until').inputValue()).toBe('2020-01-01T10:00');
+  });
+
   test('the events drop a selected status that no problem can have', async () => {
     await open('/ui/events?status=failed', 'Events');
     await page.getByLabel('Kind').selectOption('problem.*');

@@ -18,6 +18,7 @@ import type { PersistedRows } from '../../agent/local/local-state.ts';
 import type { SavedMaintCommand } from '../../agent/local/maint-commands.ts';
 import type { SavedMaintenance } from '../../agent/local/maintenance.ts';
 import type { ApiRegistrations } from '../../agent/local/registrations.ts';
+import type { SavedRepair } from '../../agent/local/repairs.ts';
 import type { SavedSeries } from '../../agent/local/value-history.ts';
 import type { SavedCheck } from '../../checks/saved-check.ts';
 import type * as exchange from '../../proto/enrollment/exchange.ts';
@@ -80,6 +81,7 @@ export interface Formats extends RaftCommands, RpcMethods {
   'file local/feeds.state.json': SavedFeeds;
   'file local/key-rotation.state.json': SavedRotation | null;
   'file local/maintenance.state.json': SavedMaintenance;
+  'file local/repairs.state.json': readonly SavedRepair[];
   'file local/work.state.json': readonly SavedMaintCommand[];
   'file local/refused-records.state.json': readonly unknown[];
   'file local/registrations.state.json': ApiRegistrations;

@@ -163,7 +163,13 @@ async function apply(
   else if (isForPage) access.require('operator:write');
   // The servers tell a viewer which right these definitions need.
   else if (!access.readsAll) requireEditing(access);
-  const body = (await schemas()).parseDefinitions(await readDefinitions(request));
+  const { parseDefinitions } = await schemas();
+  const body = await readDefinitions(request)
+    .then(parseDefinitions)
+    .catch((error: unknown) => {
+      if (!request.flag('dry-run')) requireEditing(access);
+      throw error;
+    });
   const definitions = sourcesOf(body);
   const [prune, dryRun] = [request.flag('prune'), request.flag('dry-run')];
   const hasNoList = definitionKinds.every((kind) => body[kind] === undefined);

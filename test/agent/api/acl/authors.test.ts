@@ -73,6 +73,7 @@ const steps: Array<[route: string, kind: string, rest?: string | (() => Promise<
   ['PUT /v1/notify/settings', 'definitions.applied', '?page_url=https://rollcall.example.com'],
   ['PUT /v1/notify/ack', 'incident.acknowledged', '', { Node: 'web-1', Check: 'disk' }],
   ['PUT /v1/notify/release', 'incident.released', '', { Node: 'web-1', Check: 'disk' }],
+  ['PUT /v1/events/notes', 'note.added', '', { Text: 'Deployed' }],
   ['PUT /v1/silences', 'silence.changed', '', silence],
   ['PUT /v1/silences/{id}', 'silence.changed', 'one', silence],
   ['PUT /v1/silences/{id}', 'silence.changed', 'one', { ...silence, For: '1s' }],

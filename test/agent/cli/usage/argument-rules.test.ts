@@ -41,6 +41,8 @@ function samplesOf({ argChoices, parseArg, description }: Option | Argument): st
     '12',
     '11h',
     '12h',
+    '1/11h',
+    '2/12h',
     '192.0.2.1',
     '192.0.2.2',
     'group:a',

@@ -563,9 +563,9 @@ test('no token manages the cluster, or acts for a node, through the remote port'
     'events.read',
     'maintenance.list',
     'maintenance.timeLeft',
+    'note.add',
     'notify.acknowledge',
     'notify.release',
-    'note.add',
     'silence.list',
   ]);
   expect(allowed).toEqual(expect.arrayContaining(['kv.write', 'session.create', 'cursor.acknowledge']));

@@ -40,6 +40,7 @@ const fullTold: Required<ToldAlert> = {
   ...told,
   alert: fullAlert,
   earlierHealthyMs: -6,
+  commentOffset: 8,
   warning: { endsAfterMs: 7, findings: ['0a1b2c3d'], addedClusterMs: null },
 };
 
