@@ -60,7 +60,8 @@ export function listenersCheck(ports: Ports): CheckType<SpecOf<'listeners'>> {
         const excuse = await whyNotAccepted(listener, cgroup, ports, context);
         if (excuse !== null) return passing(`${output}. ${excuse}`, { isInconclusive: true });
         const waitMs = longestWaitMs(queue, nowMs);
-        const oldest = waitMs === null ? '' : `. The oldest has waited for at least ${durationText(waitMs)}`;
+        const oldest =
+          waitMs === null ? '' : `. The oldest has waited for at least ${durationText(waitMs, 'cut')}`;
         return warning(`${output}${oldest}${waiting > limit ? '. No more fit into the queue' : ''}`);
       }
 

@@ -82,14 +82,17 @@ function decimal(value: number): string {
 }
 
 /**
- * Formats a duration for people: `45 s`, `12 min`, `3 h 20 min`, `2 days 4 h`, `34 days`. A negative duration
- * is `0 s`. A setting or a measurement must be `exact`, which keeps all units: `1 min 30 s`, `1.5 s`, `250 ms`.
+ * Formats a duration for people: `45 s`, `12 min`, `3 h 20 min`, `2 days 4 h`, `34 days`. 117 s are `2 min`, or
+ * `1 min` if they are `cut`. A negative duration is `0 s`.
+ * A setting or a measurement must be `exact`, which keeps all units: `1 min 30 s`, `1.5 s`, `250 ms`.
  */
-export function durationText(ms: number, precision: 'rounded' | 'exact' = 'rounded'): string {
+export function durationText(ms: number, precision: 'rounded' | 'cut' | 'exact' = 'rounded'): string {
   const isExact = precision === 'exact';
   if (isExact && ms > 0 && ms < 10_000)
     return ms < 1_000 ? `${Math.round(ms)} ms` : `${Math.round(ms / 100) / 10} s`;
-  const seconds = Math.max(0, Math.round(ms / 1_000));
+  const wholeSeconds = Math.max(0, Math.round(ms / 1_000));
+  const seconds =
+    precision !== 'rounded' || wholeSeconds < 60 ? wholeSeconds : Math.round(wholeSeconds / 60) * 60;
   const hours = Math.floor(seconds / 3_600);
   const days = hours < 48 ? 0 : Math.floor(hours / 24);
   const parts = [

@@ -25,11 +25,11 @@ const causes: Readonly<Record<AbsenceReason, string>> = {
  * For example: `Gone for 12 min: the host lost power or crashed, and has booted again.` Returns '' if the
  * reason is not known.
  */
-export function absenceSentence(evidence: AbsenceEvidence | null | undefined): string {
+export function absenceSentence(evidence: AbsenceEvidence | null | undefined, precision?: 'cut'): string {
   if (evidence?.Absence === undefined) return '';
   const { Absence, AbsentMs } = evidence;
   const cause = (Absence === 'agent_killed' && killText(evidence)) || causes[Absence];
-  return `${AbsentMs === undefined ? 'Was gone' : `Gone for ${durationText(AbsentMs)}`}: ${cause}.`;
+  return `${AbsentMs === undefined ? 'Was gone' : `Gone for ${durationText(AbsentMs, precision)}`}: ${cause}.`;
 }
 
 /** Returns '' if the service manager has not said how the process ended. */

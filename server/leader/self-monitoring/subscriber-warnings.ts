@@ -79,7 +79,7 @@ function textOf(name: string, { pendingProblems, warnAfterMs }: CursorRow, isTak
     ? 'Its subscriber was connected, but did not acknowledge them.'
     : 'No subscriber was connected when this warning began.';
   return [
-    `Events have waited for the cursor ${JSON.stringify(name)} for at least ${durationText(warnAfterMs!)}.`,
+    `Events have waited for the cursor ${JSON.stringify(name)} for at least ${durationText(warnAfterMs!, 'cut')}.`,
     pendingProblems > 0
       ? 'Its subscriber has not handled all problems that were open at its start.'
       : ofStream,

@@ -6,6 +6,7 @@
 import { rolePolicy } from '../../../proto/acl/roles.ts';
 import type { AclPolicy } from '../../../proto/schema/acl.ts';
 import type { CheckRow } from '../../../proto/schema/catalog.ts';
+import { absenceSentence } from '../../../proto/wording/absence-sentence.ts';
 import { ownersOfItem } from '../../../proto/wording/plain-words.ts';
 import { isStorable, policiesOf } from '../fsm/acl/state.ts';
 import { resultOf } from '../fsm/availability/failed-parents.ts';
@@ -40,6 +41,7 @@ export const level8: Step = {
     was(limitedReceiversIn, () => []),
     was(isStorable, (resource) => resource !== 'definitions'),
     was(ownersOfItem, () => []),
+    was(absenceSentence, (evidence) => absenceSentence(evidence, 'cut')),
   ],
   migrate(state) {
     const { acl, applied, catalog } = state;

@@ -60,7 +60,7 @@ export function applyNodeAbsence(
     From: state,
     To: 'alive',
     Life: life + 1,
-    ...returnFields(body.evidence),
+    ...returnFields(change.state, body.evidence),
     ...returned,
   });
   if (!losesRows) return {};

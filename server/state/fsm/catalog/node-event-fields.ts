@@ -4,6 +4,7 @@ import { absenceEvidence, type HealthEvent } from '../../../../proto/schema/even
 import { type FailureEvidence, failureEvidence, gossipEvidence } from '../../../../proto/schema/failure.ts';
 import { absenceSentence } from '../../../../proto/wording/absence-sentence.ts';
 import { failureSentence, noEvidence } from '../../../../proto/wording/failure-sentence.ts';
+import { type RuledState, ruleOf } from '../former-rules.ts';
 
 /**
  * The fields of `node.failed` and `node.evidence`. An agent can send any JSON as evidence, but subscribers
@@ -22,8 +23,8 @@ export function failureFields(
  * The fields of `node.recovered` and `node.joined`. `Output` is '' unless the evidence says why the node was
  * gone.
  */
-export function returnFields(evidence: unknown): Pick<HealthEvent, 'Output' | 'Evidence'> {
+export function returnFields(state: RuledState, evidence: unknown): Pick<HealthEvent, 'Output' | 'Evidence'> {
   // Most joins have no evidence, and a failed parse is slow.
   const Evidence = evidence === null ? null : (absenceEvidence.safeParse(evidence).data ?? null);
-  return { Output: absenceSentence(Evidence), Evidence };
+  return { Output: ruleOf(state, absenceSentence)(Evidence), Evidence };
 }

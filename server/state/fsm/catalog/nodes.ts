@@ -197,7 +197,7 @@ function comeAlive(
     From: before?.state ?? '',
     To: 'alive',
     Cause: 'join',
-    ...returnFields(evidence),
+    ...returnFields(change.state, evidence),
     Life: row.life,
   });
   updateSerfHealth(change, row.name, 'passing', aliveOutput);

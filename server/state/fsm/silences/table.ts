@@ -200,7 +200,7 @@ export function emitSilenceChange(
     // The other patterns can name services, which a token that may read the node need not be allowed to read.
     Node: what === `node=${node}` && !/[*?]/.test(node) ? node : '',
     Cause: 'operator',
-    Output: `${change.author?.By || 'The operator'} ${Action} the silence of ${what} (${durationText(row.durationMs)}${when}): ${row.reason}`,
+    Output: `${change.author?.By || 'The operator'} ${Action} the silence of ${what} (${durationText(row.durationMs, 'cut')}${when}): ${row.reason}`,
     Evidence: { ID: row.id, Action, Start },
   });
 }
@@ -214,7 +214,7 @@ function applyMaintenancePut(
   if ('error' in result) return result;
   const { startWallMs, durationMs, recurring, by } = silence;
   const verb = startWallMs === null && recurring === null ? 'started' : 'planned';
-  const what = `${durationText(durationMs)} of ${recurring === null ? '' : 'repeated '}maintenance`;
+  const what = `${durationText(durationMs, 'cut')} of ${recurring === null ? '' : 'repeated '}maintenance`;
   const evidence = { Action: 'added', By: by, AccessorID: accessorId, Start: isoTime(startWallMs) };
   emitPlanChange(change, silence, `${verb}${announced ? ' and announced' : ''} ${what}`, evidence);
   return result;

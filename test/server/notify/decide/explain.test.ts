@@ -43,7 +43,7 @@ test('a problem says who has got it, or why not', () => {
   run.answer = () => ({ kind: 'delivered', detail: '' });
   run.core.deliveries.retryFailed();
   run.seconds(5);
-  expect(why()).toBe('[ops] boss will be told in 14 min');
+  expect(why()).toBe('[ops] boss will be told in 15 min');
   run.write(acknowledge(disk));
   expect(why()).toBe('[ops] acknowledged by ann');
   run.check('new', { status: 'critical' });

@@ -106,7 +106,7 @@ test('a message names the failing one of several checks and its note, and the se
     messageAfter(() => run.fsm.failed('web', 1)),
   ]).toEqual([
     ['shop on web is down: OOM', 'Check: Accepts writes', 'Note: Call Ada'],
-    ['Accepts writes (shop) on web has recovered after 1 min'],
+    ['Accepts writes (shop) on web has recovered after 2 min'],
     ['web has failed', 'Affects: shop'],
   ]);
 });

@@ -143,7 +143,7 @@ test('each step of an alert has the title that a receiver gets', () => {
   step(() => scenario.disk('warning'));
   expect(titles).toEqual([
     'shop on web is down: OOM',
-    'shop on web has recovered after 1 min',
+    'shop on web has recovered after 2 min',
     'web has failed',
     expect.stringContaining('web has recovered after'),
     'disk on web is critical',
