@@ -24,6 +24,7 @@ import type {
 } from '../records/records.ts';
 import { summaryLane } from '../records/records.ts';
 import { summaryOf } from '../word/message-text.ts';
+import { nodeFactsOf } from '../word/node-facts.ts';
 import { isAboutAny, summarize, summaryWithout } from '../word/summary.ts';
 import { type Attempt, Outbox } from './outbox.ts';
 
@@ -200,7 +201,9 @@ export class Deliveries {
       const start = this.#failedStartOf(attempt.queued)?.result;
       if (start === undefined) return true;
       const reason = `not sent, because the first notification failed: ${start.detail}`;
-      this.settle(attempt, start.title, { kind: 'rejected', reason }, now);
+      const { catalog } = this.#options.state();
+      const alerts = attempt.shown.alerts.map((alert) => ({ ...alert, ...nodeFactsOf(catalog, alert) }));
+      this.settle(attempt, summaryOf({ ...attempt.shown, alerts }), { kind: 'rejected', reason }, now);
       return false;
     });
   }

@@ -48,6 +48,13 @@ export function fire(
   // This comes first, because each new alert marks its problem as told.
   if (pending.length === 0 && kept.filter(isOpen).length + rest.length < pass.input.config.outage.min)
     return [];
+  // The receiver knows that these flap, and is told when they have failed for a minute.
+  const isToldAsFlapping = (told: ToldAlert | undefined) => (told?.flapping ?? 'no') !== 'no';
+  if (
+    pending.length === 0 &&
+    [...kept.filter(isOpen), ...rest.map(({ known }) => known?.told)].every(isToldAsFlapping)
+  )
+    return [];
   const others = fittingAlerts(pass, receiver, group, rest, [...added, ...kept]);
   const alerts = [...added, ...kept, ...others];
   const failing = alerts.filter(isOpen);

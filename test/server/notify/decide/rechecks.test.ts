@@ -60,3 +60,19 @@ test.each([
   while (!rechecks.isDone(problem!, 0)) await clock.settleFor(1_000);
   expect(clock.nowMs() / 1_000).toBe(seconds);
 });
+
+test('a check runs at once when the maintenance of its parent ends, although it still has time to recover', () => {
+  const run = new Scenario();
+  const asked = new Set<string>();
+  run.isRechecked = ({ check }) => !asked.add(check);
+  run.restart();
+  run.fleet.addHost('db');
+  run.fleet.setMaintenance('db', true);
+  run.fleet.setCheck('web', 'cart', 'critical', { depends_on: [{ node: 'db' }] });
+  run.seconds(100);
+  asked.clear();
+  run.fleet.setMaintenance('db', false);
+  run.seconds(1);
+  expect([...asked]).toEqual(['cart']);
+  expect(run.titles()).toEqual([]);
+});

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { Deliveries } from '../../../../server/notify/deliver/deliveries.ts';
+import type { RecentNotification } from '../../../../server/notify/records/records.ts';
 import { type QueuedNotification, RecordChanges } from '../../../../server/notify/records/records.ts';
 import { recordsOf } from '../../../../server/state/fsm/notify/table.ts';
 import { emptyState } from '../../../../server/state/fsm/state.ts';
@@ -145,4 +146,13 @@ test('a mail that one recipient keeps deferring does not hold back the next one 
   run.disk('warning', 5);
   run.disk('critical', 40);
   expect(run.titles()).toContain('ops disk on web is critical');
+});
+
+test('a recovery that is not sent because its failure was rejected is listed with its own title', () => {
+  const run = new Scenario();
+  run.answer = () => ({ kind: 'rejected', reason: 'HTTP 400' });
+  run.disk('critical', 20);
+  run.disk('passing', 20);
+  const recent = recordsOf<RecentNotification>(run.fsm.fsm.state.notify, 'recent');
+  expect(recent.find(({ kind }) => kind === 'resolved')?.title).toBe('disk on web has recovered after 20 s');
 });
