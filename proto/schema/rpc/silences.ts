@@ -95,7 +95,12 @@ export interface SilenceStatus extends Silence {
   readonly nextWallMs: number | null;
   /** In a list: the title of the node that the silence names. */
   readonly title?: string;
+  /** In a list: the value for `seen`. A server that sends none ignores `seen`. */
+  readonly revision?: string;
 }
+
+/** The write rejects with INDEX_CHANGED unless the silence has this `revision`. */
+const seen = z.string().max(64).optional();
 
 export const silenceRpc = {
   /** Stores a silence. Returns it together with the number of nodes and checks that it currently matches. */
@@ -104,6 +109,7 @@ export const silenceRpc = {
       silence: silenceDraft,
       isMaintenance: z.boolean().optional(),
       announcement: announcementText.optional(),
+      seen,
     }),
   ).returns<{
     silence: SilenceStatus;
@@ -115,7 +121,7 @@ export const silenceRpc = {
    * unknown ID.
    */
   'silence.remove': call(
-    z.object({ id: z.string(), by: silence.shape.by.optional(), keepsLater: z.boolean().optional() }),
+    z.object({ id: z.string(), by: silence.shape.by.optional(), keepsLater: z.boolean().optional(), seen }),
   ).returns<Nothing>(),
   /** Returns all silences, or with `host` only those that this host has added for itself. */
   'silence.list': call(z.object({ host: pattern.optional() })).returns<{

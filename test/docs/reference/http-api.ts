@@ -56,7 +56,8 @@ export function httpApiPage(): string {
   return page(
     'HTTP API',
     `Every agent serves the HTTP API, by default at \`http://127.0.0.1:8500\`. With [access control](access-control.md), send your token in the
-header \`X-Consul-Token\`. [Errors](errors.md) lists the responses to requests that fail.`,
+header \`X-Consul-Token\`. [Errors](errors.md) lists the responses to requests that fail. For five minutes, an agent
+answers a repeated change with the same header \`Idempotency-Key\` as before, and does not do it again.`,
     `For requests and responses in JSON, this page lists only the outer keys. Each agent serves the complete schemas at \`/v1/openapi.json\`, from which you can generate a client. In a
 request, you can also spell a key as Consul does, such as \`ServiceID\` for \`service_id\`.`,
     `A flag in a query, such as \`hosts\`, is true without a value or with \`true\` or \`1\`, and false with \`false\` or \`0\`. An unclear value such as \`no\` gives status 400.

@@ -25,6 +25,9 @@ const schemas = lazyImport(() => import('./silences-schemas.ts'));
 /** A host may silence itself with `node:write`. The servers decide whether a silence is within that right. */
 const changeAccess = { inHandler: [...silencePermissions, 'node:write'] } as const;
 
+const cas = 'The `Revision` that you have read. If the silence has another one, the status is 409.';
+const seenOf = (request: ApiRequest) => request.get('cas') !== '' && { seen: request.get('cas') };
+
 export const silenceRoutes = defineRoutes(schemas, {
   'GET /v1/silences': {
     summary:
@@ -57,6 +60,7 @@ export const silenceRoutes = defineRoutes(schemas, {
   'PUT /v1/silences/{id}': {
     summary: 'Replaces a silence or a planned maintenance, or creates one with this id.',
     access: { inHandler: silencePermissions },
+    query: { cas },
     body: 'silenceBody',
     answer: 'addedSilence',
     handler: (request, context) => {
@@ -74,6 +78,7 @@ export const silenceRoutes = defineRoutes(schemas, {
       current:
         'Ends only the running occurrence of a maintenance, so that repeated maintenance stays planned.',
       by: 'Who ends a maintenance, for the event log.',
+      cas,
     },
     handler: remove,
   },
@@ -94,7 +99,11 @@ async function add(
 ): Promise<ApiResponse<AddedSilence>> {
   requireChange(request, context);
   const params = await parseSilence(request, context, id);
-  const { silence: stored, nodes, checks } = await context.rpc.call('silence.put', params);
+  const {
+    silence: stored,
+    nodes,
+    checks,
+  } = await context.rpc.call('silence.put', { ...params, ...seenOf(request) });
   return json({ ...silenceJson(stored), Nodes: nodes, Checks: checks });
 }
 
@@ -109,6 +118,7 @@ async function remove(request: ApiRequest, context: RouteContext): Promise<ApiRe
     id,
     ...(by !== '' && { by }),
     ...(keepsLater && { keepsLater }),
+    ...seenOf(request),
   });
   return empty();
 }
@@ -204,5 +214,6 @@ function silenceJson({ match, recurring, ...silence }: SilenceStatus): ApiSilenc
     End: isoTime(recurring?.endWallMs ?? null),
     ActiveUntil: isoTime(silence.activeUntilWallMs),
     Next: isoTime(silence.nextWallMs),
+    ...(silence.revision && { Revision: silence.revision }),
   };
 }

@@ -1,5 +1,6 @@
 /** Silences of notifications. */
 
+import { hash } from 'node:crypto';
 import type { Access } from '../../../../proto/acl/access.ts';
 import { requireEditing } from '../../../../proto/acl/editor.ts';
 import { maySilence, requireRemoteMaintenance } from '../../../../proto/acl/on-call.ts';
@@ -20,6 +21,7 @@ import type { State } from '../../../state/fsm/state.ts';
 import { defineMethods, idempotentWrite, leaderRead, type MethodRequest } from '../method.ts';
 import { leaderTasksOf } from './context.ts';
 import { authorOf, callerText, proposeAs } from './definitions.ts';
+import { oneAtATime } from './one-at-a-time.ts';
 
 export const silenceMethods = defineMethods(silenceRpc, {
   'silence.put': {
@@ -34,7 +36,7 @@ export const silenceMethods = defineMethods(silenceRpc, {
     },
     ...idempotentWrite,
     readBarrier: 'default',
-    handle: async ({ silence, isMaintenance, announcement = '' }, request) => {
+    handle: async ({ silence, isMaintenance, announcement = '', seen }, request) => {
       requireSilenceId(silence.id);
       const { clock } = request.context;
       const { fsm } = request.consensus;
@@ -51,7 +53,7 @@ export const silenceMethods = defineMethods(silenceRpc, {
             kind: 'silence.put',
             silence: { ...silence, by: authorOf(request, silence.by).by },
           } as const);
-      await write(request, silence.by, silence.match.node, command);
+      await ifSeen(request, silence.id, seen, () => write(request, silence.by, silence.match.node, command));
       log(request, silence.by, 'has set', silence);
       const stored = fsm.state.silences.get(silence.id);
       if (stored === undefined)
@@ -69,7 +71,7 @@ export const silenceMethods = defineMethods(silenceRpc, {
     runsOn: 'leader',
     idempotency: 'notIdempotent',
     readBarrier: 'default',
-    handle: async ({ id, by = '', keepsLater = false }, request) => {
+    handle: async ({ id, by = '', keepsLater = false, seen }, request) => {
       const access = request.caller.access();
       const stored = request.consensus.fsm.state.silences.get(id);
       const host = stored?.host ?? '';
@@ -79,7 +81,9 @@ export const silenceMethods = defineMethods(silenceRpc, {
           : 'remove only the silences that it has added',
       );
       if (stored === undefined) throw new ExpectedError('NOT_FOUND', `No silence "${id}"`);
-      await write(request, by, host, removalCommand(stored, by, keepsLater, request));
+      await ifSeen(request, id, seen, () =>
+        write(request, by, host, removalCommand(stored, by, keepsLater, request)),
+      );
       log(request, by, 'has ended', stored);
       return {};
     },
@@ -97,12 +101,35 @@ export const silenceMethods = defineMethods(silenceRpc, {
             const { node } = silence.match;
             const title =
               caller.access().allows('node:read', node) && consensus.fsm.state.catalog.node(node)?.title;
-            return { ...statusOf(silence, nowWallMs), ...(title && { title }) };
+            return {
+              ...statusOf(silence, nowWallMs),
+              revision: revisionOf(silence),
+              ...(title && { title }),
+            };
           }),
       };
     },
   },
 });
+
+const revisions = new WeakMap<Silence, string>();
+
+/** Changes with whatever a person can change. */
+function revisionOf(row: Silence): string {
+  const { by, reason, match, startWallMs, durationMs, recurring, announcement } = row;
+  const content = [by, reason, match, startWallMs, durationMs, recurring, announcement?.text];
+  if (!revisions.has(row)) revisions.set(row, hash('sha256', JSON.stringify(content)).slice(0, 12));
+  return revisions.get(row)!;
+}
+
+/** Rejects with INDEX_CHANGED, and does not write, if `seen` is given and is not the revision of the silence. */
+function ifSeen(request: MethodRequest, id: string, seen: string | undefined, write: () => Promise<unknown>) {
+  return oneAtATime(request, `silence ${id}`, async () => {
+    const stored = request.consensus.fsm.state.silences.get(id);
+    if (seen === undefined || (stored && revisionOf(stored) === seen)) return write();
+    throw new ExpectedError('INDEX_CHANGED', `it was ${stored ? 'changed' : 'ended'} in the meantime`);
+  });
+}
 
 function log(
   request: MethodRequest,
