@@ -5,6 +5,7 @@ import type { ListedProblem } from '../schema/rpc/problems.ts';
 export interface CountedProblem {
   readonly ID: string;
   readonly Kind: string;
+  readonly Node: string;
   readonly Severity: string;
   readonly ServiceName: string;
   readonly Causes: readonly string[];
@@ -69,6 +70,7 @@ export interface CombinedProblem<Problem> {
  * - A failed host that takes three services down is one entry: the host, with the three services in
  *   `related`. The same applies to a failing check of the host. A service that also has a critical check of
  *   its own keeps its own entry.
+ * - The checks of a failed host belong to that host, also if they failed first. Their results are old.
  * - A root, such as a failed site or a database, is one entry with all that it has caused in `related`.
  */
 export function combineProblems<Problem extends CountedProblem>(
@@ -79,8 +81,11 @@ export function combineProblems<Problem extends CountedProblem>(
   );
   const byId = new Map(problems.map((problem) => [problem.ID, problem]));
   const entries = new Map(problems.map((problem) => [problem, { problem, related: [] as Problem[] }]));
+  const hosts = new Map(problems.flatMap((each) => (each.Kind === 'node' ? [[each.Node, each]] : [])));
   const rootOf = (problem: Problem) =>
-    (problem.Kind === 'service' ? undefined : byId.get(problem.Causes[0] ?? '')) ?? problem;
+    (problem.Kind === 'service' ? undefined : byId.get(problem.Causes[0] ?? '')) ??
+    (problem.Kind === 'check' ? hosts.get(problem.Node) : undefined) ??
+    problem;
   const entriesById = new Map<string, { related: Problem[] }>();
   for (const problem of problems) {
     // Follow two steps, in case the cause is a site that has a cause too.

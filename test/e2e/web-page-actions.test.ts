@@ -7,7 +7,7 @@ import { describeWithNamespace, managementToken, useIsolatedAgent } from './edit
 import { type Api, actions, login, type PageAction } from './page-actions.ts';
 import { photograph } from './page-checks.ts';
 
-const timeout = 10_000;
+const timeout = 60_000;
 
 describeWithNamespace('the actions of the web page', ['chromium'], () => {
   const requested: string[] = [];

@@ -255,7 +255,8 @@ describeWithNamespace('editing on the web page', ['chromium'], () => {
     await see('Saved by Ada');
     await see('The cause is found.');
     await page.locator('a[href="mailto:help@example.com"]').waitFor();
-    await press('End now');
+    await press('End now …');
+    await confirm('End the notice');
     await see('Resolved');
     await press('Delete …');
     await photograph(page, 'notices');
@@ -284,6 +285,10 @@ describeWithNamespace('editing on the web page', ['chromium'], () => {
     await field('Public group').fill('Shopping');
     await press('Save');
     await see(/^Saved/);
+    await press('Edit');
+    await field('Title').fill('');
+    await press('Save');
+    await seeMistake('Title');
 
     await open('/notices');
     await see('status-port.yaml');
@@ -604,6 +609,9 @@ status_page: {groups: [{name: Web, services: [{node: api, name: Orders}]}]}`,
     await press('Add a heartbeat');
     await page.getByRole('button', { name: /^Enter http:..mon.test/ }).click();
     expect(await field('Link in messages').inputValue()).toContain('mon.test');
+    await field('Heartbeat URL').fill('hc-ping.com');
+    await button('Test').click();
+    await see('a URL such as https://hc-ping.com');
     await field('Heartbeat URL').fill(`http://${address}/wrong`);
     await button('Test').click();
     await see('The test has failed: HTTP 401');
@@ -641,6 +649,7 @@ status_page: {groups: [{name: Web, services: [{node: api, name: Orders}]}]}`,
     expect(await findBarriers(page, 'light')).toEqual([]);
     await button('Remove Flo').click();
     await expect.poll(async () => (await askRights()).status).toBe(403);
+    await page.locator('pre.output').waitFor({ state: 'detached' });
   });
 
   test('a colleague on call is not offered to edit', async () => {
@@ -683,5 +692,10 @@ status_page: {groups: [{name: Web, services: [{node: api, name: Orders}]}]}`,
     await open('/notifications');
     await page.locator('.receivers .bad', { hasText: /chat.*HTTP 400/ }).waitFor();
     await photograph(page, 'receiver-rejects');
+    await page.locator('.receivers li', { hasText: /chat.*[1-9] failed/ }).waitFor();
+    receivers[0]!.url = `http://${address}/beat`;
+    await writeFile(file, JSON.stringify({ notify: { receivers }, targets }));
+    await asAdmin('apply', file);
+    await page.locator('.receivers li', { hasText: /chat.* 0 failed/ }).waitFor();
   });
 });

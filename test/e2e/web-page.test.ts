@@ -540,6 +540,64 @@ targets: [{name: blog, checks: [{id: home, http: "${server.url}/ui", interval: 1
     await locked.process.kill();
   });
 
+  test('a flapping check that passes says so, without its old output and its colour codes', async () => {
+    const agent = await fleet.start('flapping', ['--dev']);
+    const set = (Status: string) =>
+      agent.fetch('PUT', '/v1/catalog/register', {
+        Node: 'db',
+        Address: '192.0.2.1',
+        Check: {
+          CheckID: 'disk',
+          Status,
+          Output: '\u001b[31mfull\u001b[0m',
+          Definition: { StartPeriodMs: 0 },
+        },
+      });
+    await fleet.until(
+      'the agent leads',
+      async () => (await set('critical').catch(() => null))?.status === 200,
+    );
+    await page.goto(`${agent.url}/ui`);
+    await page
+      .locator('.problems')
+      .getByText(/disk.*: full$/)
+      .waitFor();
+    // A failure counts once it is an alert.
+    const alerts = async () =>
+      (await agent.get<{ Events: unknown[] }>('/v1/events/search?kind=alert.*'))?.Events;
+    for (const [count, status] of ['passing', 'critical', 'passing', 'critical', 'passing'].entries()) {
+      await fleet.until('the change is an alert', async () => (await alerts())?.[count]);
+      await set(status);
+    }
+    await page.locator('.problems > li.warn', { hasText: 'passes now' }).waitFor();
+    expect(await page.locator('.problems').textContent()).not.toMatch(/full|for \d+ s/);
+    await photograph(page, 'flapping');
+
+    // The page of a server that has died does not show it as the leader.
+    await page.goto(`${agent.url}/ui/cluster`);
+    await page.getByText('flapping is the leader').waitFor();
+    await agent.process.kill();
+    await page.getByText('The state of the servers is unknown').waitFor();
+    expect(await page.locator('main .status.good').count()).toBe(0);
+    await photograph(page, 'cluster-unknown');
+  });
+
+  test("on a phone, a day's details stay on the screen, and Acknowledge is easy to tap", async () => {
+    await page.setViewportSize({ width: 390, height: 844 });
+    await open('/ui', '1 problem');
+    const button = page.getByRole('button', { name: 'Acknowledge …' });
+    expect((await button.boundingBox())!.height).toBeGreaterThanOrEqual(44);
+    await open('/status', 'Example status');
+    await page.getByText(/^From .* (UTC|GMT\S*|[A-Z]{3,4})$/).waitFor();
+    const days = await page.locator('.days li').all();
+    for (const day of [days[0]!, days[44]!, days[46]!, days.at(-1)!]) {
+      await day.hover();
+      const { x, width } = (await day.locator('.tip').boundingBox())!;
+      expect([x >= 0, x + width <= 390]).toEqual([true, true]);
+    }
+    await photograph(page, 'status-day');
+  });
+
   test('says that nothing is recorded when the servers are gone, and then that its agent is gone', async () => {
     await open('/ui', '1 problem');
     await server.process.kill();

@@ -174,7 +174,7 @@ function Conflict({ title, before, now }: { title: string; before: Edits; now: E
       <strong>Not saved: {title} in the meantime.</strong>
       {changed.map(([label, text]) => (
         <p key={label}>
-          “{label}” is now {text.startsWith('data:') ? 'another image' : text || 'empty'}.
+          “{label}” is now {text.startsWith('data:') ? 'another image' : text || 'empty'}
         </p>
       ))}
       <p>

@@ -1,7 +1,6 @@
 /**
- * Keeps the data of the web page current. Each component fetches only the data that it shows, and fetches it
- * again after events and at a regular interval. So the cost of an open page depends neither on the size of
- * the cluster nor on the number of changes.
+ * Says whether the data of the web page is current. Each component fetches only what it shows, so the cost of
+ * an open page depends neither on the size of the cluster nor on the number of changes.
  */
 import { computed, signal } from '@preact/signals';
 import { useEffect, useState } from 'preact/hooks';

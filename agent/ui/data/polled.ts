@@ -42,17 +42,17 @@ export async function follow<T>(
   onResult: (value: T | undefined, error: string) => void,
 ): Promise<void> {
   let [value, error, running] = [undefined as T | undefined, '', new AbortController()];
-  let [startMs, endMs, eventsSeen, newest] = [0, Infinity, 0, Promise.resolve()];
+  let [startMs, endMs, eventsSeen, newest] = [0, Number.NaN, 0, Promise.resolve()];
   const readOnce = async (): Promise<void> => {
     // A read that began before a change must not overwrite a later one.
     running.abort();
     running = new AbortController();
     const signal = AbortSignal.any([stop, running.signal]);
-    [startMs, endMs, eventsSeen] = [performance.now(), Infinity, eventRounds];
+    [startMs, endMs, eventsSeen] = [Date.now(), Number.NaN, eventRounds];
     const [result] = await Promise.allSettled([read(signal, value)]);
     if (signal.aborted) return stop.aborted ? undefined : newest;
     [value, error] = result.status === 'fulfilled' ? [result.value, ''] : [value, messageOf(result.reason)];
-    endMs = performance.now();
+    endMs = Date.now();
     onResult(value, error);
   };
   const reader = { isCurrent: everyMs <= currentMsMax, read: () => (newest = readOnce()) };
@@ -64,7 +64,8 @@ export async function follow<T>(
   };
   readers.add(reader);
   for (void reader.read(); !stop.aborted; await pause(tickMs))
-    if (performance.now() - endMs >= restMs()) void reader.read();
+    // Unlike `performance.now`, this clock goes on while a phone sleeps. `endMs` is NaN during a read.
+    if (Math.abs(Date.now() - endMs) >= restMs()) void reader.read();
   readers.delete(reader);
 }
 

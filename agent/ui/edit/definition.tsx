@@ -1,7 +1,7 @@
 /** What an editor sees on the page of a website, a device or a cron job. */
 
 import { useState } from 'preact/hooks';
-import type { ApiDefinition } from '../../../proto/schema/api/definitions.ts';
+import type { ApiDefinition, ApiDefinitionSummary } from '../../../proto/schema/api/definitions.ts';
 import type { ListedNode } from '../../../proto/schema/lists.ts';
 import { ActionButton } from '../action/action.tsx';
 import { useSharedAddress } from '../data/notify-status.ts';
@@ -55,8 +55,8 @@ export function DefinitionActions({ node }: { node: ListedNode }) {
 }
 
 export function RequiredText({ name }: { name: string }) {
-  const [found] = usePolled<ApiDefinition>(definitionPath(name));
-  const text = typeof found === 'object' && textOf(requiredTextField, found.Definition);
+  const [, found] = usePolled<ApiDefinition>(definitionPath(name));
+  const text = found && textOf(requiredTextField, found.Definition);
   return text ? <Fact name="Must contain">“{text}”</Fact> : null;
 }
 
@@ -73,12 +73,7 @@ export function DefinitionDetails({ name }: { name: string }) {
 function Origin({ name }: { name: string }) {
   const [found] = usePolled<ApiDefinition>(definitionPath(name));
   if (typeof found !== 'object') return null;
-  if (found.Owner === 'page')
-    return (
-      <div>
-        <LastChange of={found} />
-      </div>
-    );
+  if (found.Owner === 'page') return <LastChange of={found} />;
   return (
     <details>
       <summary>Show the definition</summary>
@@ -89,11 +84,17 @@ function Origin({ name }: { name: string }) {
 }
 
 /** The button below the form of a definition, which asks before it removes. */
-export function RemoveDefinition({ found }: { found: ApiDefinition }) {
+export function RemoveDefinition({ opened, newest }: Record<'opened' | 'newest', ApiDefinition>) {
+  // After a conflict, the user knows of the newer version.
+  const [wasTried, setTried] = useState(false);
+  const found = wasTried ? newest : opened;
   const title = String(found.Definition.title ?? found.Name);
   const url = found.Kind === 'cron_jobs' ? ', and its secret URL will stop working' : '';
   const effect = `rollcall will no longer monitor ${title}${url}. Its own silences and planned maintenance end.`;
-  const remove = () => removeDefinition(found).then(() => () => navigate(listHref(found.Kind)));
+  const remove = () =>
+    removeDefinition(found)
+      .then(() => () => navigate(listHref(found.Kind)))
+      .finally(() => setTried(true));
   return (
     <div class="actions">
       <ActionButton work={remove} question={() => removalQuestion(found, title, effect)}>
@@ -126,14 +127,10 @@ function Crontab({ job }: { job: ApiDefinition }) {
   );
 }
 
-export function LastChange({
-  of: { ChangedAt, ChangedBy },
-}: {
-  of: Pick<ApiDefinition, 'ChangedAt' | 'ChangedBy'>;
-}) {
+export function LastChange({ of: { ChangedAt, ChangedBy } }: { of: ApiDefinitionSummary }) {
   return (
-    <>
+    <div class="quiet">
       Saved{ChangedBy && ` by ${ChangedBy}`} at <When ms={Date.parse(ChangedAt)} />
-    </>
+    </div>
   );
 }

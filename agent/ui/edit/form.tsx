@@ -87,7 +87,8 @@ export function DefinitionForm({ form: shape, opened, settings }: Props) {
     const found = compoundMistakes(fields, base, edits);
     if (found.length > 0) throw invalid(found);
     // Without a title, customers would read the name, which is made from the address.
-    if (publishing?.showsTitle && !draft.title)
+    const isInAgentFile = stored?.Published && base.title && !publishing?.isListed;
+    if ((publishing?.showsTitle || isInAgentFile) && !draft.title)
       throw refusal('must not be empty, because customers see it', 'title');
   };
   const bodyFor = (name: string) => ({ Kind: kind, Definition: { ...draft, name } });

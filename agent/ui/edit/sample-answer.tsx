@@ -5,13 +5,13 @@ import { Status } from '../parts/status.tsx';
 export function SampleAnswer({ results, isSaved }: { results: readonly SampleResult[]; isSaved: boolean }) {
   const { Delivered, Answer } = results.at(-1)!;
   return (
-    <p class={isSaved ? '' : 'story'}>
+    <span>
       <Status
         status={Delivered ? 'passing' : 'failed'}
         label={`The test message was ${Delivered ? 'accepted' : 'not accepted'}:`}
       />{' '}
       {Answer}
       {!isSaved && <span class="quiet"> · Nothing is saved yet.</span>}
-    </p>
+    </span>
   );
 }

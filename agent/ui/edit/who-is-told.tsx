@@ -1,6 +1,6 @@
 /** Shows who is told of a host, a website, a device or a cron job, and changes that for the last three. */
 import type { ApiDefinitionSummary } from '../../../proto/schema/api/definitions.ts';
-import type { NotifyStatus, ReceiverChoice } from '../../../proto/schema/api/notify.ts';
+import type { ReceiverChoice } from '../../../proto/schema/api/notify.ts';
 import type { ApiApplyResult } from '../../api/http/applied/apply-schemas.ts';
 import { request, withParams } from '../data/api.ts';
 import { usePolled } from '../data/polled.ts';
@@ -89,21 +89,13 @@ export function ReceiverSwitches({
 
 /** Shows texts of the servers, in which backticks enclose code. */
 export function Sentences({ texts, class: className }: { texts: readonly string[]; class?: string }) {
-  return (
-    <>
-      {texts.map((text) => (
-        <p key={text} class={className}>
-          {asSentence(text.replace(/[^.?]$/, '$&.'))
-            .split('`')
-            .map((part, at) => (at % 2 ? <code key={at}>{part}</code> : part))}
-        </p>
-      ))}
-    </>
-  );
-}
-
-export function Unnotified({ status }: { status: NotifyStatus }) {
-  return <Sentences texts={status.Unnotified ?? []} class="banner warn" />;
+  return texts.map((text) => (
+    <p key={text} class={className}>
+      {asSentence(text.replace(/[^.?]$/, '$&.'))
+        .split('`')
+        .map((part, at) => (at % 2 ? <code key={at}>{part}</code> : part))}
+    </p>
+  ));
 }
 
 /** Returns the question before a removal, with what a dry run says follows from it. */

@@ -12,8 +12,8 @@ import { outputText } from '../../../proto/wording/check-output.ts';
 import type { ApiHistory, ApiSpan } from '../../api/http/events/history-schemas.ts';
 import { withParams } from '../data/api.ts';
 import { usePolled } from '../data/polled.ts';
-import { useMore } from '../parts/more.tsx';
 import { Output } from '../parts/output.tsx';
+import { usePaged } from '../parts/pager.tsx';
 import { Status, toneOf } from '../parts/status.tsx';
 import {
   checkRanges,
@@ -169,7 +169,7 @@ export function RangeChoice({
 }
 
 function Changes({ history }: { history: ApiHistory }) {
-  const { shown, more } = useMore<ApiSpan>(history.Spans.toReversed());
+  const { shown, more } = usePaged<ApiSpan>(history.Spans.toReversed());
   const untilWallMs = Date.parse(history.Until);
   return (
     <>

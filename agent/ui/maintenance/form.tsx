@@ -1,6 +1,6 @@
 /** The form that plans or changes maintenance, or pauses one website, device, cron job, host or site. */
 
-import { useEffect, useRef, useState } from 'preact/hooks';
+import { useRef } from 'preact/hooks';
 import { announcementLengthMax } from '../../../proto/schema/constants.ts';
 import type { ListedNode } from '../../../proto/schema/lists.ts';
 import { durationText, parseDuration } from '../../../proto/time/duration.ts';
@@ -9,6 +9,7 @@ import type { ApiSilence, PublishedEntries } from '../../api/http/notify/silence
 import { useForm } from '../action/form.tsx';
 import { refusal } from '../action/mistakes.ts';
 import { author, randomId, request } from '../data/api.ts';
+import { useLive } from '../data/live.ts';
 import { mayEdit, mayMaintain } from '../data/rights.ts';
 import { silencesPath } from '../data/silences.ts';
 import { agentNowWallMs } from '../data/status.ts';
@@ -76,21 +77,13 @@ function textsOf(plan: Plan | undefined) {
 }
 
 /** Returns the entries of the status page that work on these nodes affects. */
-function useAffected(names: string): string[] {
-  const [entries, setEntries] = useState<string[]>([]);
-  useEffect(() => {
-    const stop = new AbortController();
-    const read = (name: string) =>
-      request<PublishedEntries>(`/v1/status/affected/${encodeURIComponent(name)}`, stop).then(
-        ({ Entries }) => Entries,
-        () => [],
-      );
-    void Promise.all(list(names).map(read)).then(
-      (all) => stop.signal.aborted || setEntries([...new Set(all.flat())]),
-    );
-    return () => stop.abort();
-  }, [names]);
-  return entries;
+function useAffected(names: readonly string[]): string[] {
+  const readOne = (name: string) =>
+    request<PublishedEntries>(`/v1/status/affected/${encodeURIComponent(name)}`).catch(() => ({
+      Entries: [],
+    }));
+  const found = useLive(names.join(), { everyMs: 600_000, read: () => Promise.all(names.map(readOne)) });
+  return [...new Set(found?.flatMap(({ Entries }) => Entries))];
 }
 
 export function MaintenanceForm({ node, plan: opened, startEndless, onDone }: Props) {
@@ -116,7 +109,7 @@ export function MaintenanceForm({ node, plan: opened, startEndless, onDone }: Pr
   const names = node ? [node.Name] : list(text('What'));
   const way = mayMaintain.value ? (text('When') as Way) : 'endless';
   const [hasStart, repeats] = [way === 'later' || way === 'weekly', way === 'weekly' || way === 'kept'];
-  const entries = useAffected(names.join(', '));
+  const entries = useAffected(names);
   const wasAnnounced = first['Text for customers'] !== '';
   const offersAnnouncement = way !== 'endless' && (wasAnnounced || (mayEdit.value && entries.length > 0));
   const announces = offersAnnouncement && Boolean(form.edits.Announce ?? wasAnnounced);

@@ -74,7 +74,7 @@ export function CheckPage({ node, id }: { node: string; id: string }) {
           <SilenceNote of={check} />
           <Actions
             node={node}
-            check={id}
+            check={check.NodeKind === 'job' ? '' : id}
             runnable={
               hasRuns(check) && check.NodeState === 'alive' && check.NodeKind === 'host' ? check.Status : ''
             }

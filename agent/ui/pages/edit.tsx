@@ -32,7 +32,8 @@ export function EditPage({ name }: { name: string }) {
 }
 
 export function StoredForm({ name, kind }: { name: string; kind?: 'receivers' }) {
-  const found = useFirst(usePolled<ApiDefinition>(definitionPath(name, kind))[0]);
+  const [answer, newest] = usePolled<ApiDefinition>(definitionPath(name, kind));
+  const found = useFirst(answer);
   if (typeof found !== 'object') return <p>{found ?? 'Loading …'}</p>;
   if (found.Owner === 'file') return <p>{ownedByFile}</p>;
   if (found.Protected) return <Sentences texts={[found.Protected]} />;
@@ -42,7 +43,7 @@ export function StoredForm({ name, kind }: { name: string; kind?: 'receivers' })
   return (
     <>
       <DefinitionForm form={form} opened={found} />
-      {!kind && <RemoveDefinition found={found} />}
+      {!kind && <RemoveDefinition opened={found} newest={newest!} />}
     </>
   );
 }

@@ -63,33 +63,30 @@ function NoPage() {
   );
 }
 
-const deletion = ({ Title }: ApiCustomerNotice) => ({
-  text: `“${Title}” disappears from the status page. Its title stays in the feed for a week, and subscribers keep what they have received.`,
-  yes: 'Delete the notice',
-});
+const ending = 'is shown as over, and subscribers are told.';
+const deletion = 'disappears from the status page. Its title stays in the feed for a week.';
 
 function List({ notices }: { notices: readonly ApiCustomerNotice[] }) {
   const nowWallMs = agentNowWallMs.value;
   const card = (notice: ApiCustomerNotice) => {
-    const { ID, ChangedBy, Updated, Revision } = notice;
+    const { ID, ChangedBy, Updated, Revision, Title } = notice;
+    const button = (label: string, effect: string, changes: object | null) => (
+      <ActionButton
+        work={() => changeNotice(notice, changes)}
+        version={Revision}
+        question={() => ({ text: `“${Title}” ${effect}`, yes: `${changes ? 'End' : 'Delete'} the notice` })}
+      >
+        {label}
+      </ActionButton>
+    );
     return (
       <IncidentCard key={ID} incident={notice} nowWallMs={nowWallMs} heading="h2">
         <div class="actions">
           <a class="button" href={href('notices', ID)}>
             Update
           </a>
-          {stateOf(notice, nowWallMs) === 'Ongoing' && (
-            <ActionButton work={() => changeNotice(notice, { End: 'now' })} version={Revision}>
-              End now
-            </ActionButton>
-          )}
-          <ActionButton
-            work={() => changeNotice(notice, null)}
-            version={Revision}
-            question={() => deletion(notice)}
-          >
-            Delete
-          </ActionButton>
+          {stateOf(notice, nowWallMs) === 'Ongoing' && button('End now', ending, { End: 'now' })}
+          {button('Delete', deletion, null)}
           <span class="quiet">
             Saved{ChangedBy && ` by ${ChangedBy}`} at <At ms={Date.parse(Updated)} />
           </span>

@@ -9,7 +9,7 @@ import { mayOperate } from '../data/rights.ts';
 import { silences } from '../data/silences.ts';
 import { Heartbeat } from '../edit/heartbeat.tsx';
 import { MessageSettingsForm } from '../edit/message-settings.tsx';
-import { Unnotified } from '../edit/who-is-told.tsx';
+import { Sentences } from '../edit/who-is-told.tsx';
 import { EndSilence, scopeOf } from '../parts/silence-note.tsx';
 import { When } from '../parts/since.tsx';
 import { Status } from '../parts/status.tsx';
@@ -49,10 +49,11 @@ export function NotificationBanners({ unrouted, cards }: { unrouted: number; car
     `${unrouted} ${cards?.length}`,
   );
   if (status === undefined) return null;
-  const { Configured = true, Receivers = [], HeartbeatError } = typeof status === 'object' ? status : {};
+  const known = typeof status === 'object' ? status : undefined;
+  const { Configured = true, Receivers = [], Unnotified = [], HeartbeatError } = known ?? {};
   return (
     <>
-      {typeof status === 'object' && <StillToSetUp status={status} />}
+      {known && <StillToSetUp status={known} />}
       {Receivers.filter(({ Name, Reachable }) => !Reachable && !cards?.includes(`Delivery to ${Name}`)).map(
         ({ Name, LastError }) => (
           <p key={Name} class="banner warn">
@@ -68,7 +69,7 @@ export function NotificationBanners({ unrouted, cards }: { unrouted: number; car
           <a href={href('notifications')}>Heartbeat</a>: {HeartbeatError}
         </p>
       )}
-      {typeof status === 'object' && <Unnotified status={status} />}
+      <Sentences texts={Unnotified} class="banner warn" />
       {!Configured && unrouted > 0 && (
         <p class="banner warn">
           Nobody is notified of {countText(unrouted, 'open problem')}: there is no receiver.

@@ -51,22 +51,19 @@ export function People() {
 function PeopleList() {
   const [tokens] = usePolled<Token[]>(tokensPath);
   const [own] = usePolled<Token>('/v1/acl/token/self');
-  const isLoaded = typeof tokens === 'object' && typeof own === 'object';
-  const people = (isLoaded ? tokens : [])
-    .filter(roleOf)
-    .sort((a, b) => a.Description.localeCompare(b.Description));
+  const people = typeof tokens === 'object' && typeof own === 'object' ? tokens.filter(roleOf) : undefined;
+  people?.sort((a, b) => a.Description.localeCompare(b.Description));
   return (
     <>
       {/* A failed read must not close the form, which may show a new token. */}
-      {!isLoaded && <p>{[tokens, own].find((each) => typeof each === 'string') ?? 'Loading …'}</p>}
-      {isLoaded && people.length === 0 && <p class="quiet">Nobody has a token of their own yet.</p>}
+      {!people && <p>{[tokens, own].find((each) => typeof each === 'string') ?? 'Loading …'}</p>}
+      {people?.length === 0 && <p class="quiet">Nobody has a token of their own yet.</p>}
       <ul class="checks people">
-        {isLoaded &&
-          people.map((each) => (
-            <Person key={each.AccessorID} token={each} isOwn={each.AccessorID === own.AccessorID} />
-          ))}
+        {people?.map((each) => (
+          <Person key={each.AccessorID} token={each} isOwn={each.AccessorID === Object(own).AccessorID} />
+        ))}
       </ul>
-      <AddPerson people={isLoaded ? people : undefined} />
+      <AddPerson people={people} />
     </>
   );
 }

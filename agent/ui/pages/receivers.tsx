@@ -13,7 +13,7 @@ import { DefinitionForm } from '../edit/form.tsx';
 import { receiverForm, typeField } from '../edit/receiver-forms.ts';
 import { removeDefinition, sendSample, useJustSaved } from '../edit/requests.ts';
 import { SampleAnswer } from '../edit/sample-answer.tsx';
-import { removalQuestion, Sentences, Unnotified } from '../edit/who-is-told.tsx';
+import { removalQuestion, Sentences } from '../edit/who-is-told.tsx';
 import { Status } from '../parts/status.tsx';
 import { Restricted } from '../parts/token-form.tsx';
 import { href } from '../route.ts';
@@ -58,7 +58,7 @@ export function ReceiverList({ status }: { status: NotifyStatus }) {
           {!mayOperate.value && ' An operator can add one.'}
         </p>
       )}
-      <Unnotified status={status} />
+      <Sentences texts={status.Unnotified ?? []} class="banner warn" />
       {mayOperate.value && (
         <div class="actions">
           <a class="button primary" href={href('notifications', 'add')}>
@@ -140,7 +140,7 @@ function Actions({ name, stored }: { name: string; stored: ApiDefinitionSummary 
           </ActionButton>
         </>
       )}
-      <span class="quiet">{ofPage ? <LastChange of={ofPage} /> : 'Defined in a file'}</span>
+      {ofPage ? <LastChange of={ofPage} /> : <span class="quiet">Defined in a file</span>}
     </div>
   );
 }

@@ -101,7 +101,9 @@ export function Report() {
             Uptime leaves out maintenance and unknown time. Recovery is the mean time from going down to
             working again.
           </p>
-          <Download params={params} />
+          <p class="actions">
+            <ActionButton work={() => download(params)}>Download as CSV</ActionButton>
+          </p>
         </>
       )}
     </>
@@ -116,23 +118,13 @@ function months(): string[] {
   );
 }
 
-/**
- * Button that downloads the report as CSV. A plain link would not work, because the request needs the token
- * header.
- */
-function Download({ params }: { params: Params }) {
-  const download = async () => {
-    const report = await request<ApiReport>(withParams('/v1/report', params));
-    const { reportCsv } = await import('../../api/text/report-csv.ts');
-    // Without the byte order mark, Excel does not read the file as UTF-8.
-    const href = URL.createObjectURL(new Blob(['\uFEFF', reportCsv(report)], { type: 'text/csv' }));
-    const name = `uptime-${params.month || report.Until.slice(0, 10)}.csv`;
-    Object.assign(document.createElement('a'), { href, download: name }).click();
-    URL.revokeObjectURL(href);
-  };
-  return (
-    <p class="actions">
-      <ActionButton work={download}>Download as CSV</ActionButton>
-    </p>
-  );
+/** A plain link would not work, because the request needs the token header. */
+async function download(params: Params): Promise<void> {
+  const report = await request<ApiReport>(withParams('/v1/report', params));
+  const { reportCsv } = await import('../../api/text/report-csv.ts');
+  // Without the byte order mark, Excel does not read the file as UTF-8.
+  const href = URL.createObjectURL(new Blob(['\uFEFF', reportCsv(report)], { type: 'text/csv' }));
+  const name = `uptime-${params.month || report.Until.slice(0, 10)}.csv`;
+  Object.assign(document.createElement('a'), { href, download: name }).click();
+  URL.revokeObjectURL(href);
 }

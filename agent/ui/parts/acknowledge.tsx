@@ -20,13 +20,8 @@ import { LoginToAcknowledge } from './token-form.tsx';
  * acknowledges them all. Usually either a service or its cause is notified, and the card then does not say
  * why the other one was not.
  */
-export function Acknowledge({
-  problem,
-  related = [],
-}: {
-  problem: ApiProblem;
-  related?: readonly ApiProblem[];
-}) {
+export function Acknowledge(props: { problem: ApiProblem; related?: readonly ApiProblem[] }) {
+  const { problem, related = [] } = props;
   const all = [problem, ...related];
   const notified = all.filter(wasNotified);
   const causes = problem.Kind === 'service' && related.length > 0 ? related : [problem];
@@ -144,6 +139,7 @@ function Form({ texts, badge, count, canRelease, isOwn, load }: FormProps) {
       // The servers say who was first to acknowledge, so a tap waits for a read only if the page may be old.
       if (kind === 'release' || isStale.peek()) await action.requireSeen();
       await changeAll(kind, await load(), Comment);
+      return form.reset;
     });
   };
   // A release always asks first, because it pages the others again.

@@ -39,3 +39,9 @@ export function usePager(limit: number, selection = ''): Pager {
   };
   return { page: { offset, limit }, buttons };
 }
+
+/** The same for a list that the page has as a whole, so that thousands of rows do not slow down the browser. */
+export function usePaged<Item>(items: readonly Item[]) {
+  const { page, buttons } = usePager(100);
+  return { shown: items.slice(page.offset, page.offset + page.limit), more: buttons(items.length) };
+}

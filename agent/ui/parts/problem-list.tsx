@@ -67,11 +67,10 @@ function Card({ row, selection }: { row: Row; selection: Params }) {
   return (
     <li class={problem.Expected ? 'is-expected' : toneOf(passes ? 'warning' : problem.Severity)}>
       <div class="what">
-        {passes ? (
-          <Status status="warning" label="passes now" />
-        ) : (
-          <Status status={problem.Status} short={group === null && problem.Title !== undefined} />
-        )}
+        <Status
+          status={passes ? 'warning' : problem.Status}
+          short={group === null && problem.Title !== undefined}
+        />
         <Title row={row} />
         {(group === null ? Related : [problem, ...Related]).some(({ Flapping }) => Flapping) && (
           <span class="badge">flapping</span>
@@ -213,19 +212,12 @@ function RelatedItem({
       </li>
     );
   }
-  // The card already names the cause, so a device or job behind a link needs no output.
-  if (problem.Causes.length > 0 && problem.Title !== undefined) {
+  // The card already names the cause, so what fails behind it needs no output, which may be old.
+  if (Kind === 'node' || ((ofNode || problem.Causes.length > 0) && problem.Title !== undefined)) {
     return (
       <li>
         <Status status={status} short />
-        <a href={hrefOf(problem)}>{problem.Title}</a>
-      </li>
-    );
-  }
-  if (Kind === 'node') {
-    return (
-      <li>
-        <Status status={status} /> <a href={nodeHref(Node)}>{Node}</a>
+        <a href={hrefOf(problem)}>{problem.Title ?? Node}</a>
       </li>
     );
   }
@@ -234,7 +226,7 @@ function RelatedItem({
       <Status status={status} short={status === 'critical'} />{' '}
       <a href={hrefOf(problem)}>{CheckName || CheckID}</a> on{' '}
       <a href={nodeHref(Node)}>{problem.NodeTitle ?? Node}</a>
-      {!ofNode && <Output text={outputOf(problem)} lines={3} />}
+      <Output text={outputOf(problem)} lines={3} />
     </li>
   );
 }

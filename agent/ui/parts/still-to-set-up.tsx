@@ -1,6 +1,8 @@
 /** The overview's list of what a new installation lacks before a failure reaches a person. */
+
 import { useState } from 'preact/hooks';
 import type { NotifyStatus } from '../../../proto/schema/api/notify.ts';
+import { ignoreSecondClick } from '../action/double-click.ts';
 import { mayOperate } from '../data/rights.ts';
 import { root } from '../data/root.ts';
 import { status as cluster } from '../data/status.ts';
@@ -26,6 +28,7 @@ export function StillToSetUp({ status: { Configured, Settings, Heartbeat } }: { 
     (key) => isMissing[key] && !dismissed.includes(key),
   );
   const dismiss = (key: string) => {
+    ignoreSecondClick();
     localStorage.setItem(storageKey, [...dismissed, key].join(' '));
     setDismissed([...dismissed, key]);
   };

@@ -1,7 +1,7 @@
 /** A table. On a phone, each row is laid out on several lines, so that no column is out of view. */
 import type { ComponentChildren } from 'preact';
 import { groupsIn } from '../text/groups.ts';
-import { useMore } from './more.tsx';
+import { usePaged } from './pager.tsx';
 
 /**
  * The content of each cell, by the heading of its column. The first two columns are the status and the name.
@@ -19,7 +19,7 @@ export interface TableProps<Item> {
 }
 
 export function Table<Item>({ rows, keyOf, columns, layout, groupOf }: TableProps<Item>) {
-  const { shown, more } = useMore(rows);
+  const { shown, more } = usePaged(rows);
   return (
     <>
       <table class={layout}>

@@ -129,11 +129,11 @@ interface EntryProps {
 
 /** Shows an entry by the name that customers see. */
 function Entry({ entry: { node, service, name }, children }: EntryProps) {
-  const [found] = usePolled<ListPage<ListedNode>>(
+  const [, found] = usePolled<ListPage<ListedNode>>(
     withParams('/v1/lists/nodes', { node, limit: node ? 1 : 0 }),
     600_000,
   );
-  const title = name ?? (typeof found === 'object' ? found.Rows[0]?.Title : undefined) ?? node ?? service!;
+  const title = name ?? found?.Rows[0]?.Title ?? node ?? service!;
   return (
     <div class="title">
       <a href={node ? nodeHref(node) : serviceHref(service!)}>{title}</a>

@@ -71,5 +71,5 @@ export function publishingPart(settings: ApiStatusSettings, name: string, form: 
       return { ...saved, Warnings: [...saved.Warnings, text] };
     }
   };
-  return { view, save, showsTitle: isShown && publicName === undefined };
+  return { view, save, isListed: group !== undefined, showsTitle: isShown && publicName === undefined };
 }

@@ -67,6 +67,7 @@ export function* problemPage(list: ProblemList, nodeOf: NodeLookup, query: Probl
   const counted = yield* mapSliced(problems, (problem) => ({
     ID: problem.id,
     Kind: problem.kind,
+    Node: problem.node,
     Severity: problem.severity,
     ServiceName: problem.serviceName,
     Causes: causesOf(problem),

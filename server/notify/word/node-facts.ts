@@ -76,6 +76,8 @@ export function listedTitle(
   // A flapping problem is also listed while its check passes, so "is down" would be untrue.
   return {
     ...ofNode,
-    title: titleText({ ...title, phrase: 'is flapping' }) + (title.around ? ' (flapping)' : ''),
+    title:
+      titleText({ ...title, phrase: 'is flapping', ...(problem.isPassing && { cause: '' }) }) +
+      (title.around ? ' (flapping)' : ''),
   };
 }

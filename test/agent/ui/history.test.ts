@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { ApiHistory } from '../../../agent/api/http/events/history-schemas.ts';
-import { daysOfCheck, uptimeOf } from '../../../agent/ui/text/history.ts';
+import { countOutages, daysOfCheck, uptimeOf } from '../../../agent/ui/text/history.ts';
 import { formatShare } from '../../../agent/ui/text/time.ts';
 
 const hourMs = 3_600_000;
@@ -32,4 +32,12 @@ test('a short outage is never rounded to 100 %', () => {
   expect(formatShare(1)).toBe('100 %');
   expect(formatShare(0.999999)).toBe('99.99 %');
   expect(formatShare(0)).toBe('0 %');
+});
+
+test.each([
+  [['critical', '', 'critical', 'passing', 'critical'], 2],
+  [['critical', 'failed', 'maintenance', 'critical'], 1],
+  [['passing', '', 'passing'], 0],
+])('the statuses %j are %i outages, as in the report', (statuses, count) => {
+  expect(countOutages(statuses.map((status, at) => span(status, at, at + 1)))).toBe(count);
 });

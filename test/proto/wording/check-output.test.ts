@@ -18,3 +18,9 @@ test.each([
 ])('a failed ping of %s names the address that it has tried: %s', (host, line, cause) => {
   expect(outputText(`ICMP ${host}: no response\n${line}`)).toBe(`${cause}\nICMP ${host}`);
 });
+
+test('the colour codes of a script are left out', () => {
+  expect(outputText('\u001b[1;31mCRITICAL\u001b[0m: disk [31m] is full')).toBe(
+    'CRITICAL: disk [31m] is full',
+  );
+});

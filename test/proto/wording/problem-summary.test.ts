@@ -5,6 +5,7 @@ const problem = (ID: string, Kind: string, ...Causes: string[]) => ({
   ID,
   Kind,
   Causes,
+  Node: Kind === 'service' ? '' : ID.split('/')[0]!,
   Severity: 'critical',
   ServiceName: Kind === 'service' ? ID : '',
   Expected: false,
@@ -32,5 +33,13 @@ test('a failed site is one entry with its hosts, its targets and their services'
 test('the link of the servers takes over what is behind a site', () => {
   expect(combined(...behindSite, problem('lisbon', 'node', 'link'), problem('link', 'server'))).toEqual({
     link: ['lisbon', 'printer', 'till', 'till-1', 'till-2'],
+  });
+});
+
+test('a failed host is one entry with the checks that had failed on it before', () => {
+  const checks = ['web-1/disk', 'web-1/mail', 'web-2/disk'].map((id) => problem(id, 'check'));
+  expect(combined(...checks, problem('web-1', 'node'))).toEqual({
+    'web-1': ['web-1/disk', 'web-1/mail'],
+    'web-2/disk': [],
   });
 });
