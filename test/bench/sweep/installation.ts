@@ -46,7 +46,7 @@ export function statusChange(host: number, checks: readonly number[], status: st
 }
 
 export function websiteOf(name: string): object {
-  return { name, checks: [{ id: 'home', http: `${webUrl}/${name}`, interval: '1h' }] };
+  return { name, checks: [{ id: 'home', http: `${webUrl}/${name}`, interval: '2m' }] };
 }
 
 export function definitionsOf(scale: number) {
@@ -55,11 +55,8 @@ export function definitionsOf(scale: number) {
     targets: numbers(200 * scale).map((number) => websiteOf(`website-${number}`)),
     cron_jobs: numbers(100 * scale).map((number) => ({ name: `job-${number}`, every: '7d', grace: '1h' })),
     notify: {
-      receivers: teams.map((name) => ({ name, type: 'webhook', url: `${webUrl}/${name}` })),
-      routes: [
-        ...teams.map((team) => ({ receiver: team, match: { meta: { team } } })),
-        { receiver: 'nobody' },
-      ],
+      receivers: teams.map((name) => ({ name, type: 'webhook', url: `${webUrl}/${name}`, default: false })),
+      routes: teams.map((team) => ({ receiver: team, match: { meta: { team } } })),
     },
     status_page: {
       title: 'Status',
@@ -100,17 +97,8 @@ export async function fill(server: Server, scale: number): Promise<void> {
   if (!server.isConsul) {
     await put('/v1/apply', definitionsOf(scale));
     await put('/v1/snapshot', await withYearOfUptime(await server.call('GET', '/v1/snapshot')));
-    // Each check has a warning four times, which gives each host about 100 events.
-    for (const status of [
-      'warning',
-      'passing',
-      'warning',
-      'passing',
-      'warning',
-      'passing',
-      'warning',
-      'passing',
-    ])
+    // Each check has a warning twice, which gives each host about 100 events.
+    for (const status of ['warning', 'passing', 'warning', 'passing'])
       await forEach(hosts, (host) =>
         put('/v1/catalog/register', statusChange(host, numbers(10), status, scale)),
       );

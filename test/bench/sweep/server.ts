@@ -136,7 +136,8 @@ export class Server {
       body: typeof body === 'string' || body instanceof Buffer ? body : (JSON.stringify(body) ?? null),
     });
     const bytes = Buffer.from(await response.body.arrayBuffer());
-    if (response.statusCode >= 400)
+    // The status of these routes is that of the checks.
+    if (response.statusCode >= 400 && !path.startsWith('/v1/agent/health/'))
       throw new Error(`${method} ${path}: ${response.statusCode} ${bytes.subarray(0, 200)}`);
     return bytes;
   }

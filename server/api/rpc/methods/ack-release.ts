@@ -21,6 +21,7 @@ export async function release(
   const { problems } = await readProblems(request, ({ kind }) => kind !== 'server', {
     access: fullAccess,
     keepsFlapping: true,
+    isBrief: true,
   });
   request.authorize();
   const named = namedProblems(fsm.state, problems, target);
