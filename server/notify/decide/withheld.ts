@@ -32,7 +32,7 @@ import { counts } from './subscribers/problem-events.ts';
 /**
  * Returns a function that tells, for any of the open `problems`, which receivers were notified, or why the
  * notification was held back. A receiver counts as notified once it has accepted the notification. With
- * `isBrief`, it only tells whether the problem is expected.
+ * `isBrief`, it only tells whether the problem is expected or acknowledged.
  */
 export function* notificationsOf(
   state: Readonly<State>,
@@ -60,8 +60,9 @@ export function* notificationsOf(
   const before = { problems: known, incidents, progress, flap };
   const pass = new Pass(previewInput(state, config, now), before, suppressionOf);
   return (problem) => {
+    const { by = '', comment } = pass.acknowledgement(problem) ?? {};
     if (isBrief)
-      return { notified: [], withheld: null, acknowledgedBy: '', isExpected: isExpected(pass, problem) };
+      return { notified: [], withheld: null, acknowledgedBy: by, isExpected: isExpected(pass, problem) };
     const notified = new Set<string>();
     const waiting = new Set<string>();
     const rejecting = new Set<string>();
@@ -84,7 +85,6 @@ export function* notificationsOf(
       ...groupBy([...waiting], (name) => (rejecting.has(name) ? 'rejected by' : 'not yet delivered to')),
     ].map(([phrase, names]) => `${phrase} ${names.join(', ')}`);
     const withheld = withheldOf(pass, problem, notified, undelivered, namesParents);
-    const { by = '', comment } = pass.acknowledgement(problem) ?? {};
     return {
       ...listedTitle(state.catalog, problem),
       notified: [...notified].sort(),
