@@ -55,7 +55,12 @@ export function definitionsOf(scale: number) {
     targets: numbers(200 * scale).map((number) => websiteOf(`website-${number}`)),
     cron_jobs: numbers(100 * scale).map((number) => ({ name: `job-${number}`, every: '7d', grace: '1h' })),
     notify: {
-      receivers: teams.map((name) => ({ name, type: 'webhook', url: `${webUrl}/${name}`, default: false })),
+      receivers: teams.map((name) => ({
+        name,
+        type: 'webhook',
+        url: `${webUrl}/${name}`,
+        default: name === 'team-0',
+      })),
       routes: teams.map((team) => ({ receiver: team, match: { meta: { team } } })),
     },
     status_page: {
