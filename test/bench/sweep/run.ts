@@ -85,7 +85,6 @@ async function startServer(product: string, scale: number, port: number): Promis
   writeFiles(server, scale);
   await server.start();
   if (values['three-servers'] && !isConsul) await server.addServers();
-  await server.becomeIdle();
   return server;
 }
 
@@ -158,6 +157,7 @@ for (const scale of scales) {
     servers.push(await startServer(product, scale, 19_000 + scale * 40 + at * 5));
   bySize.push(servers);
 }
+await Promise.all(bySize.flat().map((server) => server.becomeIdle()));
 const columns = ['usual', 'large', 'growth', 'block', 'elapsed'].map((title) => title.padStart(8));
 console.log(
   'Milliseconds of CPU time at both sizes. The rest is of the large size; ratios are CPU time / elapsed time.',

@@ -100,7 +100,7 @@ export class Server {
     const { pid } = this.#program!;
     for (
       let [seconds, beforeMs] = [0, -Infinity];
-      seconds < 120 && cpuMs(pid) - beforeMs > 150;
+      seconds < 120 && cpuMs(pid) - beforeMs > 400;
       seconds += 5
     ) {
       beforeMs = cpuMs(pid);
