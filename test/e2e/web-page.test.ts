@@ -189,7 +189,7 @@ describeWithPeers('the web page', ['chromium'], () => {
   test('a pasted line of the events is found, and a period has an address', async () => {
     await open('/ui/events?status=critical', 'Events');
     const lines = page.locator('.events > li');
-    const sentence = await lines.first().locator('> span').nth(1).innerText();
+    const [sentence] = await lines.locator('> span:nth-child(2)').allInnerTexts();
     await open('/ui/events', 'Events');
     await page.getByLabel('Search events').fill(`${sentence} 20:41:07, 3 min ago`);
     await expect

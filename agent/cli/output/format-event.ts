@@ -74,7 +74,9 @@ function formatEvent(event: HealthEvent | LocalEvent, { display, isLive }: Event
       lines.push(`${last}  ${part}`);
     else lines.push(last.trimEnd(), indent + cut(part, display.columns - indent.length));
   };
-  for (const fact of facts) if (fact !== '') add(stripControlChars(fact), cutMiddle);
+  const given = facts.filter((fact) => fact !== '');
+  for (const part of isTerminal(display) ? given : [given.join('  ')])
+    add(stripControlChars(part), cutMiddle);
   lines.push(lines.pop()!.trimEnd());
   // These outputs are sentences of rollcall that end with what matters, such as the keys of a session, so
   // they are not cut.
@@ -85,11 +87,21 @@ function formatEvent(event: HealthEvent | LocalEvent, { display, isLive }: Event
   return display.colors ? text.replace(/(?<=→ )\w+/, (status) => paintStatus(status)) : text;
 }
 
+/** Checks repeat their outputs, and rewording one takes longer than all else in a line. */
+const knownLines = new Map<string, string>();
+const knownLinesMax = 1_000;
+
 export function outputLine(event: HealthEvent | LocalEvent): string {
-  const lines = outputOf(event)
+  const key = event.Kind.startsWith('check.') ? `${event.To} ${event.Output}` : '';
+  let line = key === '' ? undefined : knownLines.get(key);
+  if (line !== undefined) return line;
+  const parts = outputOf(event)
     .split('\n')
-    .map((line) => line.trim());
-  return stripControlChars(lines.filter(Boolean).join(' ⏎ '));
+    .map((part) => part.trim());
+  line = stripControlChars(parts.filter(Boolean).join(' ⏎ '));
+  if (knownLines.size >= knownLinesMax) knownLines.clear();
+  knownLines.set(key, line);
+  return line;
 }
 
 /** The event `journal.lost` has no output, and its number is in the evidence. */
