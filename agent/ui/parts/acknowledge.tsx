@@ -26,8 +26,10 @@ export function Acknowledge(props: { problem: ApiProblem; related?: readonly Api
   const notified = all.filter(wasNotified);
   const causes = problem.Kind === 'service' && related.length > 0 ? related : [problem];
   const described = notified.length > 0 ? notified : causes;
+  // An acknowledged check says nothing about a later failure of its host.
+  const host = problem.Kind === 'node' ? [problem] : [];
   // Warnings about the servers need no acknowledgement, because they are neither repeated nor escalated.
-  const count = problem.Kind !== 'server' && described.some(isUnacknowledged) ? 1 : 0;
+  const count = problem.Kind !== 'server' && [...described, ...host].some(isUnacknowledged) ? 1 : 0;
   const names = [...new Set(all.map(({ AcknowledgedBy }) => AcknowledgedBy).filter(Boolean))];
   const comment = all.find(({ Comment }) => Comment)?.Comment;
   const badge =
@@ -56,22 +58,19 @@ const followsCard = (related: ApiProblem) =>
   !isHeldBack(related) || wasNotified(related) || !isUnacknowledged(related);
 const isUnacknowledged = ({ AcknowledgedBy }: ApiProblem) => AcknowledgedBy === '';
 
+interface GroupProps {
+  readonly newest: ApiProblem;
+  readonly group: ProblemGroup;
+  readonly members: Params;
+  readonly services: readonly ApiProblem[];
+}
+
 /**
  * Shows who was notified of a group of problems (the same failure on many nodes), with a button that
  * acknowledges them all. `members` holds the query parameters that list the problems in the group. `services`
  * are the problems of the services on the same card, which the button also acknowledges.
  */
-export function AcknowledgeGroup({
-  newest,
-  group,
-  members,
-  services,
-}: {
-  newest: ApiProblem;
-  group: ProblemGroup;
-  members: Params;
-  services: readonly ApiProblem[];
-}) {
+export function AcknowledgeGroup({ newest, group, members, services }: GroupProps) {
   const texts = group.Notifications.map(({ Text, Count }) =>
     Count === group.Count ? Text : `${Text} (${Count} of ${group.Count})`,
   );

@@ -86,12 +86,7 @@ function Card({ row, selection }: { row: Row; selection: Params }) {
       {Related.length > 0 && (
         <ul class="related">
           {Related.map((each) => (
-            <RelatedItem
-              key={each.ID}
-              problem={each}
-              isAlone={RelatedCount === 1}
-              ofNode={problem.Kind === 'node'}
-            />
+            <RelatedItem key={each.ID} problem={each} isAlone={RelatedCount === 1} root={problem} />
           ))}
           {!isService && RelatedCount > Related.length && (
             <li>
@@ -213,11 +208,12 @@ function RelatedItem({
     );
   }
   // The card already names the cause, so what fails behind it needs no output, which may be old.
-  if (Kind === 'node' || ((ofNode || problem.Causes.length > 0) && problem.Title !== undefined)) {
+  const old = root.Kind === 'node' && root.Node === Node && `${CheckName || CheckID} was ${status}`;
+  if (Kind === 'node' || old || (problem.Causes.length > 0 && problem.Title !== undefined)) {
     return (
       <li>
         <Status status={status} short />
-        <a href={hrefOf(problem)}>{problem.Title ?? Node}</a>
+        <a href={hrefOf(problem)}>{old || (problem.Title ?? Node)}</a>
       </li>
     );
   }

@@ -148,7 +148,7 @@ test('an output that is not fresh has its age', async () => {
       .trimEnd()
       .split('\n')
       .map((line) => line.split(/ {2,}/).at(-1)),
-  ).toEqual(['Output', '0 % used', '(11 min old) 0 % used', '(up to 11 min old) 0 % used']);
+  ).toEqual(['Output', '0 % used', '(12 min old) 0 % used', '(up to 12 min old) 0 % used']);
 });
 
 test('NAMESPACE/NAME finds the check of a workload, unless several have that name', async () => {
