@@ -191,11 +191,11 @@ function cardOutput({ Problem: problem, Related, Group: group }: Row): string {
 function RelatedItem({
   problem,
   isAlone,
-  ofNode,
+  root,
 }: {
   problem: ApiProblem;
   isAlone: boolean;
-  ofNode: boolean;
+  root: ApiProblem;
 }) {
   const { Kind, Node, ServiceName, CheckName, CheckID, Status: status } = problem;
   if (Kind === 'service') {
