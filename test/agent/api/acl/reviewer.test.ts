@@ -30,7 +30,7 @@ status_page: {title: Status}`;
 beforeAll(async () => {
   harness.write(`acl: {enabled: true, default_policy: deny, tokens: {initial_management: ${tokens.root}}}`);
   await harness.start();
-  await vi.waitFor(async () => expect((await run("root", "checks")).out).toContain("web-1"), 60_000);
+  await vi.waitFor(async () => expect((await run('root', 'checks')).out).toContain('web-1'), 60_000);
   for (const role of ['reviewer', 'viewer', 'editor'] as const)
     expect((await run('root', 'acl', 'token', 'create', `--${role}`, '--secret', tokens[role])).error).toBe(
       '',
