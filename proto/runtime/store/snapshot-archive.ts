@@ -12,7 +12,7 @@ import { createHash, type Hash } from 'node:crypto';
 import { pipeline, type Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { ReadableStream } from 'node:stream/web';
-import { createGunzip, createGzip } from 'node:zlib';
+import { constants, createGunzip, createGzip } from 'node:zlib';
 import { createTarDecoder, createTarPacker, type ParsedTarEntry } from 'modern-tar';
 import { ExpectedError, isExpected, messageOf } from '../../errors.ts';
 import type { SnapshotMeta } from '../../raft/raft.ts';
@@ -45,7 +45,11 @@ export interface ArchiveHandler {
 /** Returns the compressed archive. */
 export function writeArchive(content: ArchiveContent): Readable {
   // Higher levels take three times as long, and make the archive only a little smaller.
-  return pipeline(packTar(content), createGzip({ level: 1, chunkSize: chunkBytes }), () => {});
+  return pipeline(
+    packTar(content),
+    createGzip({ level: constants.Z_BEST_SPEED, chunkSize: chunkBytes }),
+    () => {},
+  );
 }
 
 /**

@@ -3,22 +3,24 @@ import { expect, test } from 'vitest';
 import { matchesPatterns } from '../../../proto/parse/glob.ts';
 import { indexRules } from '../../../proto/parse/pattern-index.ts';
 
-const selectorsOf = (rule) =>
+type Fields = Record<string, string[] | undefined>;
+
+const selectorsOf = (rule: Fields) =>
   Object.entries(rule).map(([field, patterns]) => ({
     field,
-    patterns,
-    valuesOf: (subject) => subject[field],
+    patterns: patterns!,
+    valuesOf: (subject: Fields) => subject[field]!,
   }));
 
 test('every rule that matches is found, once and in order', () => {
-  const text = (letters) => fc.string({ unit: fc.constantFrom(...letters), maxLength: 3 });
+  const text = (letters: string) => fc.string({ unit: fc.constantFrom(...letters), maxLength: 3 });
   const patterns = fc.array(text('abB*?!'), { minLength: 1, maxLength: 2 });
   const values = fc.array(text('aAb'), { maxLength: 2 });
   const rules = fc.array(fc.record({ node: patterns, tag: patterns }, { requiredKeys: [] }));
   fc.assert(
-    fc.property(rules, fc.record({ node: values, tag: values }), (all, subject) => {
-      const matches = (rule) =>
-        Object.entries(rule).every(([field, each]) => matchesPatterns(each, subject[field]));
+    fc.property(rules, fc.record({ node: values, tag: values }), (all, subject: Fields) => {
+      const matches = (rule: Fields) =>
+        Object.entries(rule).every(([field, each]) => matchesPatterns(each!, subject[field]!));
       const found = indexRules(all, selectorsOf)(subject);
       expect(found.filter(matches).map((rule) => all.indexOf(rule))).toEqual(
         all.flatMap((rule, at) => (matches(rule) ? at : [])),

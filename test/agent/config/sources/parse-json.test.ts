@@ -4,7 +4,7 @@ import { formatProblem, Problems } from '../../../../agent/config/problems.ts';
 import { parseConfigText } from '../../../../agent/config/sources/parse.ts';
 import { toPlain } from '../../../../agent/config/sources/source-tree.ts';
 
-function parse(json) {
+function parse(json: string) {
   const problems = new Problems();
   const tree = parseConfigText('a.json', json, problems);
   return { value: tree && toPlain(tree), problems: problems.sorted([]).map(formatProblem) };

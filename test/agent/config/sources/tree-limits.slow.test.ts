@@ -3,7 +3,7 @@ import { loadConfig } from '../../../../agent/config/load.ts';
 import { formatProblem, Problems } from '../../../../agent/config/problems.ts';
 import { parseConfigText } from '../../../../agent/config/sources/parse.ts';
 
-async function problemsOf(path, text) {
+async function problemsOf(path: string, text: string) {
   const files = [{ path, text, isInFolder: false }];
   const { problems } = await loadConfig({ paths: [], files, flags: { dev: true } });
   return problems.map(formatProblem);
@@ -27,7 +27,7 @@ test.each([
 
 test('many for_each that are each within their limit get one message', async () => {
   const values = `[${Array.from({ length: 900 }, (_, number) => number)}]`;
-  const check = (_, number) =>
+  const check = (_: unknown, number: number) =>
     `  - {for_each: ${values}, id: "${number}-\${each}", tcp: "a:1", interval: 9s}\n`;
   expect(await problemsOf('each.yaml', `checks:\n${Array.from({ length: 60 }, check).join('')}`)).toEqual([
     'each.yaml:57:16: error: checks[55].for_each: all for_each together make more than 50000 definitions',

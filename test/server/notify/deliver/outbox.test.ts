@@ -1,11 +1,14 @@
 import { expect, test } from 'vitest';
 import { Outbox } from '../../../../server/notify/deliver/outbox.ts';
+import type { DeliveryResult } from '../../../../server/notify/notification.ts';
+import type { QueuedNotification } from '../../../../server/notify/records/records.ts';
 
 const now = { clusterMs: 0, wallMs: 0 };
-const queued = (sequence, lane, check) => ({
-  ...{ sequence, lane, kind: 'firing', severity: 'critical', createdWallMs: 0, total: 1 },
-  alerts: [{ node: 'web', service: '', check }],
-});
+const queued = (sequence: number, lane: string, check: string) =>
+  ({
+    ...{ sequence, lane, kind: 'firing', severity: 'critical', createdWallMs: 0, total: 1 },
+    alerts: [{ node: 'web', service: '', check }],
+  }) as unknown as QueuedNotification;
 
 test.each([{ kind: 'delivered' }, { kind: 'retry', reason: 'HTTP 500' }])(
   'a failure that is sent again waits for one attempt at the warning before it: $kind',
@@ -14,7 +17,7 @@ test.each([{ kind: 'delivered' }, { kind: 'retry', reason: 'HTTP 500' }])(
     outbox.addAgain([queued(1, 'warnings', 'disk'), queued(2, 'disk', 'disk'), queued(3, 'load', 'load')]);
     const first = outbox.take(now, 3);
     expect(first.map((each) => each.queued.sequence)).toEqual([1, 3]);
-    outbox.settle(first[0], result, 0);
+    outbox.settle(first[0]!, result as DeliveryResult, 0);
     expect(outbox.take(now, 3).map((each) => each.queued.sequence)).toEqual([2]);
   },
 );
