@@ -27,7 +27,7 @@ import { encodeError } from '../../proto/rpc/error-codec.ts';
 import { encodeFrame, type FrameKind, frameKinds } from '../../proto/rpc/frames.ts';
 import { protocolMin } from '../../proto/rpc/handshake/handshake.ts';
 import { MemoryDisk } from '../../proto/runtime/disk/memory-disk.ts';
-import { backupFormat } from '../../proto/runtime/store/backup-file.ts';
+import { backupFormat, formatWithoutEvents } from '../../proto/runtime/store/backup-file.ts';
 import { layoutFormat } from '../../proto/runtime/store/data-dir.ts';
 import { partsWithChecksum } from '../../proto/runtime/store/json-checksum.ts';
 import { recordHeaderBytes, writeRecord } from '../../proto/runtime/store/record.ts';
@@ -66,7 +66,8 @@ export async function samples(): Promise<Record<string, string[]>> {
     'format numbers': [
       `data directory = ${layoutFormat}`,
       `snapshot = ${(viewState(emptyState('log')).records[0]![1] as { format: number }).format}`,
-      `backup = ${backupFormat}`,
+      `backup = ${formatWithoutEvents}`,
+      `backup with events = ${backupFormat}`,
       `oldest RPC protocol = ${protocolMin}`,
     ],
     MessagePack: [hex(encode({ text: 'é', numbers: [1, -1, 0.5, 2 ** 40], bytes, none: null, flag: true }))],

@@ -97,7 +97,7 @@ export interface Formats extends RaftCommands, RpcMethods {
     skippedEntries?: readonly SkippedEntry[];
     failedEntry?: FailedEntry | null;
   };
-  'file of rollcall backup, backup.json': Omit<Backup, 'snapshot' | 'files'>;
+  'file of rollcall backup, backup.json': Omit<Backup, 'snapshot' | 'events' | 'files'>;
   'file raft/*.log': { head: SegmentHead; hardState: HardState };
   'file *.log marker': Marker;
 }

@@ -23,7 +23,7 @@ import { earlyFormatAdvice } from '../../version.ts';
 /** Version of the backup file. Increase it when an older rollcall would misread a newer file. */
 export const backupFormat = 5;
 /** The format of a backup without events. A cluster below `eventsLevel` gets it, so that the previous release can restore it. */
-const formatWithoutEvents = 4;
+export const formatWithoutEvents = 4;
 export const eventsLevel = 8;
 /** Limit for a decompressed backup, which is held in memory: a snapshot of 1 GiB, the events and the files. */
 const backupBytesMax = 1.25 * 1024 ** 3;

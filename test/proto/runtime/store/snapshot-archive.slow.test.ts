@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto';
-import { gunzipSync, gzipSync } from 'node:zlib';
+import { promisify } from 'node:util';
+import { gunzip, gunzipSync, gzipSync } from 'node:zlib';
 import { expect, test } from 'vitest';
 import { readArchive, writeArchive } from '../../../../proto/runtime/store/snapshot-archive.ts';
 import { type SnapshotHeader, snapshotBytes } from '../../../../proto/runtime/store/snapshot-file.ts';
@@ -76,6 +77,9 @@ test('rejects an archive with one flipped bit, inside the compression and outsid
     if (at >= 3 && at < 10) continue;
     const flipped = Buffer.from(good);
     flipped[at]! ^= 1 << (at % 8);
+    // A few bits of the compressed data are padding, or choose between equal texts.
+    const content = await promisify(gunzip)(flipped).catch(() => null);
+    if (content?.equals(gunzipSync(good))) continue;
     await expect(read(flipped), `byte ${at}`).rejects.toMatchObject({ code: 'BAD_REQUEST', status: 500 });
   }
   const tar = gunzipSync(good);
