@@ -143,7 +143,7 @@ async function run(file: string, options: Options, io: Io): Promise<void> {
       `Wrote ${file === '-' ? 'to standard output' : file}: the snapshot (nodes: ${facts.Nodes}, checks: ${facts.Checks}, keys: ${facts.Keys}), ${events ? `${events.count} events` : 'no events until the upgrade is finalized'}, the CA, the gossip key, and these files:\n\n${Files.map((path) => `  ${path}\n`).join('')}\n${cursorsText(cursors)}`,
     );
   }
-  await io.printError(encrypt ? encryptedNote : plainWarning);
+  await io.printError((events?.warning ?? '') + (encrypt ? encryptedNote : plainWarning));
   // Fail, so that a nightly job reports this now, and not the operator who needs the backup.
   const faults = [...configuration.errors, ...leftOut.map((text) => `left out ${text}`)];
   if (faults.length > 0)
