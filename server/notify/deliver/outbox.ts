@@ -271,7 +271,9 @@ export class Outbox {
     for (const queued of notifications) {
       const waiting = this.#add(queued, false);
       const keys = queued.alerts.map(keyOf);
-      waiting.after = [...new Set(keys.flatMap((key) => newest.get(key) ?? []))];
+      // The others wait for a summary, so it must not wait for them.
+      if (queued.lane !== summaryLane)
+        waiting.after = [...new Set(keys.flatMap((key) => newest.get(key) ?? []))];
       for (const key of keys) newest.set(key, waiting);
     }
   }
@@ -383,8 +385,10 @@ export class Outbox {
   }
 
   #followsAnother({ queued, after }: Waiting): boolean {
-    if (after.some((each) => each.attempts === 0 && this.#lanes.get(each.queued.lane)?.includes(each)))
-      return true;
+    for (const earlier of after) {
+      const lane = this.#lanes.get(earlier.queued.lane);
+      if (lane?.includes(earlier) && lane[0]!.attempts === 0) return true;
+    }
     if (isAboutAny(queued, this.#returned?.failing)) return true;
     return queued.lane !== summaryLane && isAboutAny(queued, this.#unsentSummary?.alerts);
   }

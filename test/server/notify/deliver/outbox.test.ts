@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { Outbox } from '../../../../server/notify/deliver/outbox.ts';
 import type { DeliveryResult } from '../../../../server/notify/notification.ts';
-import type { QueuedNotification } from '../../../../server/notify/records/records.ts';
+import { type QueuedNotification, summaryLane } from '../../../../server/notify/records/records.ts';
 
 const now = { clusterMs: 0, wallMs: 0 };
 const queued = (sequence: number, lane: string, check: string) =>
@@ -21,3 +21,16 @@ test.each([{ kind: 'delivered' }, { kind: 'retry', reason: 'HTTP 500' }])(
     expect(outbox.take(now, 3).map((each) => each.queued.sequence)).toEqual([2]);
   },
 );
+
+test('a summary that is sent again does not wait for the failure that waits for it', () => {
+  const outbox = new Outbox(() => 0.5, 50);
+  outbox.addAgain([queued(1, 'disk', 'disk'), queued(2, summaryLane, 'disk')]);
+  expect(outbox.take(now, 2).map((each) => each.queued.sequence)).toEqual([2]);
+});
+
+test('a failure does not wait for a warning that is stuck behind another notification', () => {
+  const outbox = new Outbox(() => 0.5, Infinity);
+  outbox.addAgain([queued(1, 'warnings', 'load'), queued(2, 'warnings', 'disk'), queued(3, 'disk', 'disk')]);
+  outbox.settle(outbox.take(now, 3)[0]!, { kind: 'retry', reason: 'HTTP 500' }, 0);
+  expect(outbox.take(now, 3).map((each) => each.queued.sequence)).toEqual([3]);
+});
