@@ -13,6 +13,7 @@ import type { Clock, Disk, Random, StoredValue, Timer } from '../../proto/runtim
 import type { Logger } from '../../proto/runtime/logger.ts';
 import type { DataFolder } from '../../proto/runtime/store/data-dir.ts';
 import { every } from '../../proto/runtime/tasks/tasks.ts';
+import { isMaintenanceId } from '../../proto/schema/built-in-checks.ts';
 import type { CheckDefinition } from '../../proto/schema/definitions.ts';
 import type { JournalDraft } from '../../proto/schema/journal.ts';
 import { durationText } from '../../proto/time/duration.ts';
@@ -181,11 +182,21 @@ export class LocalRuntime {
         return runner;
       },
     });
+    const rpc: MaintPorts['rpc'] =
+      ports.rpc ?? (() => ({ call: () => Promise.reject(new ExpectedError('NO_LEADER')) }));
     this.repairs = new Repairs({
       clock,
       state: this.state,
       saved: store.value('repairs'),
       services: this.services,
+      askPlannedUntil: () =>
+        rpc()
+          .call('maintenance.list', { node: config.nodeName }, { timeoutMs: 1_000 })
+          .then(
+            ({ rows }) =>
+              Math.max(0, ...rows.map((row) => (row.isPlanned ? (row.untilWallMs ?? Infinity) : 0))),
+            () => null,
+          ),
     });
     const { runner, maintenance } = this.services;
     this.works = new MaintCommands({
@@ -197,7 +208,7 @@ export class LocalRuntime {
       journal,
       runner,
       maintenance,
-      rpc: ports.rpc ?? (() => ({ call: () => Promise.reject(new ExpectedError('NO_LEADER')) })),
+      rpc,
     });
   }
 
@@ -229,7 +240,8 @@ export class LocalRuntime {
   record(draft: JournalDraft): void {
     this.journal.append(draft);
     if (draft.kind === 'check.status') this.valueSaver.note(draft.check, draft.status);
-    if (draft.kind === 'check.put') this.valueSaver.note(draft.check.id, draft.check.status);
+    if (draft.kind === 'check.put' && !isMaintenanceId(draft.check.id))
+      this.valueSaver.note(draft.check.id, draft.check.status);
     if (draft.kind === 'check.remove') this.valueSaver.note(draft.check, 'passing');
   }
 

@@ -34,6 +34,8 @@ interface Ports {
   readonly state: LocalState;
   readonly saved: StoredValue<readonly SavedRepair[]>;
   readonly services: Pick<LocalServices, 'runCheck' | 'runner'>;
+  /** Asks the servers until when the plans for this host or its site run: 0 without one. Null without an answer. */
+  askPlannedUntil(): Promise<number | null>;
 }
 
 const dayMs = 24 * 3_600_000;
@@ -43,6 +45,8 @@ const retryMs = 2_000;
 /** Even without a start period, a program needs a moment to listen again. */
 const settleMsMin = 5_000;
 const waitMs = 30_000;
+/** The further pause after an obstacle that took a request or a run to find. */
+const restMs = 10_000;
 
 export class Repairs {
   readonly #ports: Ports;
@@ -53,6 +57,8 @@ export class Repairs {
   readonly #settling = new Set<string>();
   readonly #stopping = new AbortController();
   #isAging = false;
+  /** The last answer of `askPlannedUntil`, which holds while no server answers. */
+  #plannedUntilWallMs = 0;
 
   constructor(ports: Ports) {
     this.#ports = ports;
@@ -78,9 +84,13 @@ export class Repairs {
     this.#stopping.abort();
   }
 
+  /** Begins the start periods again, as the runner does after a suspend. */
+  afterPause(): void {
+    for (const id of this.#startedMs.keys()) this.#startedMs.set(id, this.#ports.clock.nowMs());
+  }
+
   receive({ definition, result }: RunReport): void {
-    if (result.status !== 'critical' && this.#startedMs.has(definition.id))
-      this.#startedMs.set(definition.id, -Infinity);
+    if (works(result) && this.#startedMs.has(definition.id)) this.#startedMs.set(definition.id, -Infinity);
   }
 
   /**
@@ -101,16 +111,24 @@ export class Repairs {
     if (!repair.isRunning) Object.assign(repair, limits);
     const obstacle = () =>
       isCritical() ? this.#obstacleOf(repair, state.check(id)!) : 'the check is not critical';
+    const rest = (detail: string) => sleep(clock, restMs, signal).then(() => ({ isGranted: false, detail }));
+    // Also while the check passes, so that a plan is known if the servers are gone when it fails.
+    if (!isCritical()) await this.#isInPlan();
     if (obstacle() !== '') return { isGranted: false, detail: obstacle() };
     const count = this.#countOf(repair, limits.windowMs);
     const limit = `${limits.attemptsMax} in ${durationText(limits.windowMs, 'exact')}`;
     const paused = { isGranted: false, detail: `paused at the limit of ${limit}` };
     if (count >= limits.attemptsMax && state.check(rowId(id))?.status === 'critical') return paused;
+    if (await this.#isInPlan()) return rest(inMaintenance);
     // The status may be minutes old, and somebody may have repaired the service since.
     const run = await services.runCheck(id);
     // Another caller has begun the first attempt meanwhile.
     if ((this.#all.get(id) ?? repair) !== repair) return { isGranted: false, detail: '' };
-    const hasPassed = typeof run === 'object' && run.result.status !== 'critical';
+    const result = typeof run === 'object' ? run.result : undefined;
+    if (result?.cannotCheck) return rest('the check cannot be run, so the service may well work');
+    if (result && result.status !== 'critical' && !works(result))
+      return rest('waiting for a conclusive result');
+    const hasPassed = result !== undefined && works(result);
     if (hasPassed || obstacle() !== '' || signal.aborted)
       return { isGranted: false, detail: obstacle() || 'the check works again' };
     if (this.#countOf(repair, limits.windowMs) >= limits.attemptsMax) {
@@ -154,8 +172,9 @@ export class Repairs {
     const endMs = clock.nowMs() + Math.max(settleMsMin, row ? startPeriodOf(row) : 0);
     for (const { signal } = this.#stopping; !signal.aborted; await sleep(clock, retryMs, signal)) {
       const run = await services.runCheck(id);
-      const status = typeof run === 'object' ? run.result.status : state.check(id)?.status;
-      if (status !== 'critical') return true;
+      const result = typeof run === 'object' ? run.result : state.check(id);
+      if (result === undefined) break;
+      if (works(result)) return true;
       if (clock.nowMs() >= endMs) break;
     }
     return false;
@@ -164,12 +183,17 @@ export class Repairs {
   #obstacleOf({ check, isRunning, attemptsWallMs, timeoutMs }: SavedRepair, row: OwnCheck): string {
     const { clock, state } = this.#ports;
     if (state.check(nodeMaintenance) ?? state.check(serviceMaintenancePrefix + row.serviceId))
-      return 'waiting for the end of the maintenance';
+      return inMaintenance;
     if (clock.nowMs() - this.#startedMs.get(check)! < startPeriodOf(row))
       return 'waiting for the end of the start period';
     // A caller that was killed never reports the end of its command.
     const mayRun = isRunning && Math.abs(clock.wallMs() - attemptsWallMs.at(-1)!) < timeoutMs + settleMsMin;
     return mayRun || this.#settling.has(check) ? 'waiting for the previous attempt' : '';
+  }
+
+  async #isInPlan(): Promise<boolean> {
+    this.#plannedUntilWallMs = (await this.#ports.askPlannedUntil()) ?? this.#plannedUntilWallMs;
+    return this.#ports.clock.wallMs() < this.#plannedUntilWallMs;
   }
 
   #countOf({ attemptsWallMs }: SavedRepair, windowMs: number): number {
@@ -183,7 +207,6 @@ export class Repairs {
     const { state, services } = this.#ports;
     const [repair, row, own] = [this.#all.get(id), state.check(id), state.check(rowId(id))];
     if (own !== undefined && own.type !== 'repair') return;
-    // A unit or container that a pattern has found has a row only while it fails.
     const definition = services.runner.view(id)?.definition;
     if (repair === undefined || (row ?? definition) === undefined) {
       state.removeCheck(rowId(id));
@@ -240,6 +263,19 @@ export class Repairs {
   #save(): void {
     this.#ports.saved.write(structuredClone([...this.#all.values()]));
   }
+}
+
+const inMaintenance = 'waiting for the end of the maintenance';
+
+/** A unit or container that is still starting has an inconclusive result. */
+function works({
+  status,
+  isInconclusive,
+}: {
+  status: string;
+  isInconclusive?: boolean | undefined;
+}): boolean {
+  return status !== 'critical' && !isInconclusive;
 }
 
 /** With this id, the routes and silences that name the repaired check also select the check of its repair. */

@@ -140,6 +140,7 @@ export async function startRemoteCluster(context: AgentContext, parts: LocalPart
     logger.info(`this agent has not run for ${Math.round(pauseMs / 1_000)} s`);
     // The network and the services of a host that wakes up need time, as after a boot.
     local.services.runner.afterPause(suspendedMs);
+    local.repairs.afterPause();
     servers.doubt();
   };
   const lookForPause = monitorPauses(

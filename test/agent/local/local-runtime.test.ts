@@ -29,6 +29,8 @@ class Host {
   readonly disk = new SimDisk({ random: new SeededRandom('runtime'), clock: this.clock });
   readonly lines: string[] = [];
   runtime!: LocalRuntime;
+  /** What the servers answer about the maintenance of this host; null if none runs. */
+  plans: Array<{ isPlanned: true; untilWallMs: number }> | null = null;
   #starts = 0;
   #crashes = 0;
 
@@ -47,6 +49,10 @@ class Host {
       disk,
       clock,
       checkTypes: kinds,
+      rpc: () =>
+        ({
+          call: async () => (this.plans ? { rows: this.plans } : Promise.reject(new Error('no leader'))),
+        }) as never,
       folder: { part: (name: string) => name } as DataFolder,
       random: new SeededRandom(`start ${this.#starts}`),
       logger: { debug: line, info: line, warn: line, error: line },
@@ -378,6 +384,16 @@ test('a repair waits for the start period and for maintenance, and gives up at a
     status: 'warning',
     output: 'door has needed 4 repairs in 24 hours.',
   });
+});
+
+test('a repair waits for the end of a plan, also if the servers are gone by then', async () => {
+  const host = new Host();
+  host.plans = [{ isPlanned: true, untilWallMs: host.clock.wallMs() + 10 * 60_000 }];
+  await host.start();
+  expect(await repairFor(host, 2)).toBe(0);
+  host.plans = null;
+  host.kinds.status = 'critical';
+  expect([await repairFor(host, 7.5), await repairFor(host, 1)]).toEqual([0, 1]);
 });
 
 test('a repair leaves alone what works again, and its warning ends a day after the attempts', async () => {

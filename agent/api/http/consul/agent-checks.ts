@@ -178,6 +178,12 @@ async function repair(request: ApiRequest, context: RouteContext): Promise<ApiRe
     ...limits
   } = await parseBody(request, (await schemas()).repairStep);
   if (local.runner.view(id) === undefined) throw unknownCheck(id);
+  const { itemOf } = local.runner.view(id)!.definition;
+  if (itemOf !== undefined)
+    throw new ExpectedError(
+      'BAD_REQUEST',
+      `"${id}" was found by the check "${itemOf}", and may be forgotten when it works: give it a check of its own`,
+    );
   const { isGranted, detail } =
     outcome === ''
       ? await repairs.begin(id, { attemptsMax, ...limits }, request.signal)
