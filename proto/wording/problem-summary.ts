@@ -10,6 +10,8 @@ export interface CountedProblem {
   readonly ServiceName: string;
   readonly Causes: readonly string[];
   readonly Expected: boolean;
+  /** True for a flapping problem while it passes. */
+  readonly Passing?: boolean | undefined;
   readonly Withheld?: { readonly Reason: string } | null;
 }
 
@@ -81,7 +83,9 @@ export function combineProblems<Problem extends CountedProblem>(
   );
   const byId = new Map(problems.map((problem) => [problem.ID, problem]));
   const entries = new Map(problems.map((problem) => [problem, { problem, related: [] as Problem[] }]));
-  const hosts = new Map(problems.flatMap((each) => (each.Kind === 'node' ? [[each.Node, each]] : [])));
+  const hosts = new Map(
+    problems.flatMap((each) => (each.Kind === 'node' && !each.Passing ? [[each.Node, each]] : [])),
+  );
   const rootOf = (problem: Problem) =>
     (problem.Kind === 'service' ? undefined : byId.get(problem.Causes[0] ?? '')) ??
     (problem.Kind === 'check' ? hosts.get(problem.Node) : undefined) ??

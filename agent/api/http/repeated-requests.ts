@@ -1,8 +1,11 @@
 /** Answers a change that is sent again with the same `Idempotency-Key` as before, without doing it twice. */
+
 import { hash } from 'node:crypto';
 import { LRUCache } from 'lru-cache';
+import { estimateBytes } from '../../../proto/runtime/slices/size.ts';
 import { secretOf } from './access/authorize.ts';
 import { readMethods } from './access/blocked-requests.ts';
+import { JsonBody } from './json/json-body.ts';
 import type { ApiRequest } from './request.ts';
 import type { ApiResponse } from './response.ts';
 
@@ -10,7 +13,7 @@ type Answer = ApiResponse<unknown>;
 
 const answersMax = 200;
 const keptMs = 5 * 60_000;
-/** An answer can repeat its request, so this limits the memory of both. */
+/** For a request and for its answer. */
 const bodyBytesMax = 128 * 1024;
 
 export class RepeatedRequests {
@@ -41,7 +44,15 @@ export class RepeatedRequests {
     const answer = Promise.resolve().then(handle);
     answers.set(key, answer);
     const forget = () => answers.delete(key);
-    answer.then(({ status, write }) => (status < 300 && write === undefined) || forget(), forget);
+    answer.then((each) => (each.status < 300 && isSmall(each)) || forget(), forget);
     return answer;
   }
+}
+
+function isSmall({ json, text, write }: Answer): boolean {
+  return (
+    write === undefined &&
+    !(json instanceof JsonBody) &&
+    estimateBytes([json, text], bodyBytesMax) <= bodyBytesMax
+  );
 }

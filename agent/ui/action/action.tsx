@@ -63,7 +63,7 @@ export function useAction(version?: unknown) {
   /** Rejects if the servers have another version than the page showed when the action began. */
   const requireSeen = async () => {
     const shownPath = path.peek();
-    await reload();
+    if (!(await reload())) throw refusal('Not done: the page cannot read the current state. Try again.');
     if (self.version !== seen || (self.isGone && path.peek() === shownPath))
       throw refusal('Not done: this has changed in the meantime. The page now shows the current state.');
   };

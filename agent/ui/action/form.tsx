@@ -16,6 +16,8 @@ interface Options<Stored> {
   textsOf?(stored: Stored | undefined): Edits;
   /** Reads the current version. For a new thing, that is what an attempt without an answer has added. */
   readNewest?(stored: Stored | undefined): Promise<Stored | undefined>;
+  /** Whether such a new thing was added or changed by somebody else. */
+  isOfOthers?(newest: Stored): boolean;
   /** Names the last author and the thing, such as `Ben has changed this website`. */
   changeText?(newest: Stored): string;
   /** As for `useAction`. */
@@ -31,6 +33,7 @@ export function useForm<Stored>({
   textsOf = () => ({}),
   readNewest,
   changeText,
+  isOfOthers,
   ...given
 }: Options<Stored> = {}) {
   const action = useAction(given.version);
@@ -76,7 +79,7 @@ export function useForm<Stored>({
     if (given.version !== undefined) await action.requireSeen();
     const newest = await readNewest?.(stored);
     const isSame = newest && JSON.stringify(textsOf(newest)) === JSON.stringify(textsOf(stored));
-    if (stored && readNewest && !isSame) return showConflict(newest);
+    if (stored ? readNewest && !isSame : newest && isOfOthers?.(newest)) return showConflict(newest);
     return save(stored ?? newest).catch(async (error: unknown) => {
       if (!readNewest || !stored || !(error instanceof ApiError) || error.status !== 409) throw error;
       const now = await readNewest(stored);
@@ -109,7 +112,9 @@ export function useForm<Stored>({
       void submit(save);
     };
     const isCurrent = sent.current === edits;
-    const others = action.mistakes.filter(({ Path }) => isCurrent && !fieldAt(shown, Path));
+    const others = action.mistakes.filter(
+      ({ Path }) => (isCurrent || Path.length === 0) && !fieldAt(shown, Path),
+    );
     return (
       <form class="definition" ref={element} onSubmit={onSubmit} autocomplete="off" noValidate>
         {fields}

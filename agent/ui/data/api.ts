@@ -120,25 +120,28 @@ export async function request<T>(
   return (text === '' ? undefined : JSON.parse(text)) as T;
 }
 
-const repeatAfterMs = [200, 1_500];
+const repeatAfterMs = [0, 200, 1_500];
+/** The agent forgets a key after five minutes, and a phone may sleep for longer between two attempts. */
+const repeatsMsMax = 240_000;
 let changes = 0;
 export const changesSent = () => changes;
 
 /** Sends a change, and repeats it if no answer arrives. The agent knows a repetition by its key. */
 export async function change<T = void>(path: string, options: RequestOptions = {}): Promise<T> {
   const headers = { 'Idempotency-Key': randomId() };
+  const untilMs = Date.now() + repeatsMsMax;
   changes += 1;
-  for (let attempt = 0; ; attempt++) {
+  for (const waitMs of repeatAfterMs) {
+    if (waitMs > 0) await pause(waitMs);
+    if (Date.now() > untilMs) break;
     try {
       return await request<T>(path, { method: 'PUT', ...options, headers });
     } catch (error) {
       // An error of the agent has a code, unlike that of a proxy which has lost the answer.
       if (error instanceof ApiError && (error.status < 502 || error.code !== null)) throw error;
-      if (attempt === repeatAfterMs.length)
-        throw new Error('no answer has arrived, so it may have been done.');
-      await pause(repeatAfterMs[attempt]!);
     }
   }
+  throw new Error('no answer has arrived, so it may have been done.');
 }
 
 /**

@@ -1,7 +1,7 @@
 /** Repeats the reads of the page: at an interval, after events, and after the user has changed something. */
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { messageOf } from '../../../proto/errors.ts';
-import { pause, requestInTurn } from './api.ts';
+import { ApiError, pause, requestInTurn } from './api.ts';
 
 /** After an event, a read rests this multiple of its duration, which limits the load from slow queries. */
 const restFactor = 10;
@@ -11,19 +11,20 @@ const everyMsHidden = 15_000;
 const retryMs = 3_000;
 const tickMs = 100;
 
-const readers = new Set<{ readonly isCurrent: boolean; read(): Promise<void> }>();
+const readers = new Set<{ readonly isCurrent: boolean; read(): Promise<boolean> }>();
 let eventRounds = 0;
 
 export function noteEvents(): void {
   eventRounds += 1;
 }
 
-/** Reads everything again. Resolves when the current state is on the screen, or has failed to load. */
-export async function reload(): Promise<void> {
+/** Reads everything again. Resolves when the current state is on the screen, with false if the agent or the servers did not answer. */
+export async function reload(): Promise<boolean> {
   const current = [...readers].filter(({ isCurrent }) => isCurrent).map((each) => each.read());
   for (const each of readers) if (!each.isCurrent) void each.read();
-  await Promise.all(current);
+  const answers = await Promise.all(current);
   await pause(0);
+  return !answers.includes(false);
 }
 
 export interface ReadOptions<T> {
@@ -42,18 +43,19 @@ export async function follow<T>(
   onResult: (value: T | undefined, error: string) => void,
 ): Promise<void> {
   let [value, error, running] = [undefined as T | undefined, '', new AbortController()];
-  let [startMs, endMs, eventsSeen, newest] = [0, Number.NaN, 0, Promise.resolve()];
-  const readOnce = async (): Promise<void> => {
+  let [startMs, endMs, eventsSeen, newest] = [0, Number.NaN, 0, Promise.resolve(true)];
+  const readOnce = async (): Promise<boolean> => {
     // A read that began before a change must not overwrite a later one.
     running.abort();
     running = new AbortController();
     const signal = AbortSignal.any([stop, running.signal]);
     [startMs, endMs, eventsSeen] = [Date.now(), Number.NaN, eventRounds];
     const [result] = await Promise.allSettled([read(signal, value)]);
-    if (signal.aborted) return stop.aborted ? undefined : newest;
+    if (signal.aborted) return stop.aborted || newest;
     [value, error] = result.status === 'fulfilled' ? [result.value, ''] : [value, messageOf(result.reason)];
     endMs = Date.now();
     onResult(value, error);
+    return result.status === 'fulfilled' || (result.reason instanceof ApiError && result.reason.status < 500);
   };
   const reader = { isCurrent: everyMs <= currentMsMax, read: () => (newest = readOnce()) };
   const restMs = () => {
@@ -62,7 +64,8 @@ export async function follow<T>(
     if (eventRounds === eventsSeen || !reader.isCurrent) return everyMs;
     return Math.min(everyMs, restFactor * (endMs - startMs));
   };
-  readers.add(reader);
+  // What is read only once, such as the title of each row, does not change by an action.
+  if (Number.isFinite(everyMs)) readers.add(reader);
   for (void reader.read(); !stop.aborted; await pause(tickMs))
     // Unlike `performance.now`, this clock goes on while a phone sleeps. `endMs` is NaN during a read.
     if (Math.abs(Date.now() - endMs) >= restMs()) void reader.read();

@@ -7,7 +7,8 @@ import type { ApiTargetTest } from '../../api/http/applied/apply-schemas.ts';
 import { useForm } from '../action/form.tsx';
 import { invalid, refusal } from '../action/mistakes.ts';
 import { ask } from '../action/question.tsx';
-import { ApiError, request } from '../data/api.ts';
+import { ApiError, request, userKey } from '../data/api.ts';
+import { userName } from '../data/rights.ts';
 import { Output } from '../parts/output.tsx';
 import { Status } from '../parts/status.tsx';
 import { publishingPart } from '../publishing/fields.tsx';
@@ -65,6 +66,7 @@ export function DefinitionForm({ form: shape, opened, settings }: Props) {
         ? undefined
         : request<ApiDefinition>(definitionPath(name, kind)).catch(unlessMissing);
     },
+    isOfOthers: ({ ChangedBy }) => !['', userName.value, localStorage.getItem(userKey)].includes(ChangedBy),
     changeText: ({ ChangedBy }) => `${ChangedBy || 'somebody else'} has changed this ${shape.noun}`,
   });
   // Saving too early would leave out `default`.

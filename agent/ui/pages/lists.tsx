@@ -22,7 +22,7 @@ const serviceColumns: Columns<ListedService> = {
   Service: (row) => (
     <>
       <a href={serviceHref(row.Name)}>{serviceTitle(row.Name)}</a>
-      <Silenced of={{ ServiceName: row.Name, Tags: row.Tags }} />
+      <Silenced of={{ ServiceName: row.Name }} />
     </>
   ),
   Healthy: ({ Healthy, Expected }) => `${Healthy} of ${Expected}`,

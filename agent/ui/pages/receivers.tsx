@@ -47,7 +47,7 @@ function NewReceiver() {
 }
 
 export function ReceiverList({ status }: { status: NotifyStatus }) {
-  const failed = status.Receivers.reduce((sum, { Undelivered = 0 }) => sum + Undelivered, 0);
+  const failed = status.Receivers.reduce((sum, { Failed, Undelivered = Failed }) => sum + Undelivered, 0);
   const saved = useJustSaved();
   const retry = async () => void (await change('/v1/notify/retry'));
   return (
@@ -96,24 +96,37 @@ function Cards({ receivers, definitions }: CardsProps) {
   }));
   return (
     <ul class="checks receivers">
-      {rows.map(({ Name, Type, works, Unrouted, Gets, Delivered, Waiting, Undelivered = 0, LastError }) => (
-        <li key={Name} class={!works ? 'bad' : !Unrouted && Delivered > 0 ? 'good' : ''}>
-          <div class="what">
-            <Status
-              status={!works ? 'failed' : Unrouted ? 'off' : Delivered > 0 ? 'passing' : 'pending'}
-              short
-            />
-            <span class="name">{Name}</span>
-            <span class="quiet">
-              {Type && Type !== Name && `${Type} · `}
-              {Delivered} delivered, {Waiting} waiting, {Undelivered} failed
-            </span>
-          </div>
-          {LastError && <div>{LastError}</div>}
-          <div>{Unrouted ? 'Off: it is told of no new problem' : Gets && `Gets ${Gets}`}</div>
-          {definitions && <Actions name={Name} stored={definitions.find((each) => each.Name === Name)} />}
-        </li>
-      ))}
+      {rows.map(
+        ({
+          Name,
+          Type,
+          works,
+          Unrouted,
+          Gets,
+          Delivered,
+          Waiting,
+          Failed,
+          Undelivered = Failed,
+          LastError,
+        }) => (
+          <li key={Name} class={!works ? 'bad' : !Unrouted && Delivered > 0 ? 'good' : ''}>
+            <div class="what">
+              <Status
+                status={!works ? 'failed' : Unrouted ? 'off' : Delivered > 0 ? 'passing' : 'pending'}
+                short
+              />
+              <span class="name">{Name}</span>
+              <span class="quiet">
+                {Type && Type !== Name && `${Type} · `}
+                {Delivered} delivered, {Waiting} waiting, {Undelivered} failed
+              </span>
+            </div>
+            {LastError && <div>{LastError}</div>}
+            <div>{Unrouted ? 'Off: it is told of no new problem' : Gets && `Gets ${Gets}`}</div>
+            {definitions && <Actions name={Name} stored={definitions.find((each) => each.Name === Name)} />}
+          </li>
+        ),
+      )}
     </ul>
   );
 }

@@ -52,7 +52,7 @@ export function ServicePage({ name }: { name: string }) {
         </p>
       )}
       <AbsentHosts service={name} />
-      <SilenceNote of={{ ServiceName: name, Tags: service?.Tags ?? [] }} />
+      <SilenceNote of={{ ServiceName: name }} />
       {service !== undefined && <Actions service={name} />}
       <ProblemList selection={{ service: name }} />
       <AvailabilityHistory kind="service" name={name} version={service?.Status} />
@@ -110,7 +110,7 @@ function InstanceSection({ name, instance }: { name: string; instance: ListedIns
         <Status status={instance.Status} />
       </div>
       <MaintenanceBanner of={instance} />
-      {silencesOf(subject)[0] !== silencesOf({ ServiceName: name, Tags })[0] && <SilenceNote of={subject} />}
+      {silencesOf(subject)[0] !== silencesOf({ ServiceName: name })[0] && <SilenceNote of={subject} />}
       {instance.NodeState === 'failed' ? (
         <p>The host does not respond.</p>
       ) : (

@@ -4,6 +4,7 @@ import { useState } from 'preact/hooks';
 import type { ApiProblemPage } from '../../../proto/schema/api/lists.ts';
 import type { ApiProblem } from '../../../proto/schema/api/problem.ts';
 import type { ProblemGroup } from '../../../proto/schema/lists.ts';
+import { commentLengthMax } from '../../../proto/text/comment.ts';
 import { notifiedText } from '../../../proto/wording/problem-summary.ts';
 import type { Acknowledgement } from '../../api/http/notify/acknowledge-schemas.ts';
 import { ActionOutput, useAction } from '../action/action.tsx';
@@ -118,7 +119,7 @@ interface FormProps {
 const commentField = {
   label: 'Comment',
   input: 'prose',
-  lengthMax: 500,
+  lengthMax: commentLengthMax,
   hint: 'Optional. Colleagues see it, but no customer.',
 } as const;
 
@@ -133,12 +134,13 @@ function Form({ texts, badge, count, canRelease, isOwn, load }: FormProps) {
     release: 'Release',
   };
   const run = (kind: Action, Comment = '') => {
+    if (action.busyText !== '') throw refusal('Not saved yet: try again in a moment.');
     setAsking(null);
     return action.run(async () => {
       // The servers say who was first to acknowledge, so a tap waits for a read only if the page may be old.
       if (kind === 'release' || isStale.peek()) await action.requireSeen();
       await changeAll(kind, await load(), Comment);
-      return form.reset;
+      return Comment && form.reset;
     });
   };
   // A release always asks first, because it pages the others again.
@@ -165,7 +167,11 @@ function Form({ texts, badge, count, canRelease, isOwn, load }: FormProps) {
       </div>
       {count > 0 && <LoginToAcknowledge />}
       {count > 0 && maySilence.value && userName.value !== '' && (
-        <button type="button" aria-disabled={action.busyText !== ''} onClick={() => run('ack')}>
+        <button
+          type="button"
+          aria-disabled={action.busyText !== ''}
+          onClick={() => action.busyText || run('ack')}
+        >
           {labels.ack}
         </button>
       )}

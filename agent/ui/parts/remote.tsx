@@ -12,7 +12,6 @@ import { When } from './since.tsx';
 import { Status } from './status.tsx';
 import { Table } from './table.tsx';
 
-/** Interval at which the contacts are polled. They change without any event. */
 const rowsPerPage = 50;
 
 function useRemoteHosts(params: Params): ListPage<ListedNode> | undefined {

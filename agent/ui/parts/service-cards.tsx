@@ -7,7 +7,7 @@ import { Status, toneOf } from './status.tsx';
 export function ServiceCards({ services }: { services: readonly ListedService[] }) {
   return (
     <ul class="cards">
-      {services.map(({ Name, Healthy, Expected, Status: status, Tags }) => (
+      {services.map(({ Name, Healthy, Expected, Status: status }) => (
         <li key={Name} class={toneOf(status)}>
           <a href={serviceHref(Name)}>
             <Status status={status} short />
@@ -16,7 +16,7 @@ export function ServiceCards({ services }: { services: readonly ListedService[] 
               {Healthy} of {Expected}
               <span class="hidden-text"> instances are healthy</span>
             </span>
-            <Silenced of={{ ServiceName: Name, Tags }} />
+            <Silenced of={{ ServiceName: Name }} />
           </a>
         </li>
       ))}

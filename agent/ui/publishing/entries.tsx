@@ -131,7 +131,7 @@ interface EntryProps {
 function Entry({ entry: { node, service, name }, children }: EntryProps) {
   const [, found] = usePolled<ListPage<ListedNode>>(
     withParams('/v1/lists/nodes', { node, limit: node ? 1 : 0 }),
-    600_000,
+    Infinity,
   );
   const title = name ?? found?.Rows[0]?.Title ?? node ?? service!;
   return (

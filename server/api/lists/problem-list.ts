@@ -73,6 +73,7 @@ export function* problemPage(list: ProblemList, nodeOf: NodeLookup, query: Probl
     Causes: causesOf(problem),
     listed: problem,
     Expected: problem.isExpected,
+    Passing: problem.isPassing,
     Withheld: problem.withheld && { Reason: problem.withheld.reason },
   }));
   const counts = countProblems({

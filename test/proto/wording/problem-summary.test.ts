@@ -43,3 +43,8 @@ test('a failed host is one entry with the checks that had failed on it before', 
     'web-2/disk': [],
   });
 });
+
+test('a host that flaps hides no failing check while it is back', () => {
+  const host = { ...problem('web-1', 'node'), Passing: true };
+  expect(combined(host, problem('web-1/disk', 'check'))).toEqual({ 'web-1': [], 'web-1/disk': [] });
+});

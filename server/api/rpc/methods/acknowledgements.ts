@@ -92,7 +92,7 @@ export const acknowledgementMethods = defineMethods(acknowledgementRpc, {
       return oneAtATime(request, `acknowledge ${problem?.key ?? body.incident}`, async () => {
         if (keepsEarlier && problem !== undefined) {
           const now = { clusterMs: raftNode.clusterMs, wallMs: context.clock.wallMs() };
-          const work = notificationsOf(fsm.state, [problem], context.notify.config(), now, true);
+          const work = notificationsOf(fsm.state, [problem], context.notify.config(), now, false, true);
           const { acknowledgedBy } = (await runSliced(context.clock, work))(problem);
           if (![by, ''].includes(acknowledgedBy)) return { by: acknowledgedBy };
         }

@@ -25,8 +25,7 @@ import { type AskServers, type Contacts, withContacts } from '../../lists/remote
 import { listServices } from '../../lists/service-list.ts';
 import { defineMethods, leaderRead, type MethodRequest } from '../method.ts';
 import { askAgent } from './agents.ts';
-import type { MethodContext } from './context.ts';
-import { leaderTasksOf } from './context.ts';
+import { leaderTasksOf, type MethodContext } from './context.ts';
 import { readProblems, requireProblemRead } from './problems.ts';
 
 const allHosts = { node: '', service: '', kind: '' } as const;
