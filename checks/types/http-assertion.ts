@@ -163,7 +163,17 @@ function jsonFailures({ json }: HttpAssertion, response: HttpResponse, metrics: 
     let found: Found[] = [['$', root]];
     // An API that answers with either a list or `{"error": …}` may well have that key in the items of the list.
     const entersLists = expected.exists !== false;
-    for (const key of expected.path) found = found.flatMap((each) => valuesUnder(each, key, entersLists));
+    for (const [at, key] of expected.path.entries()) {
+      const next = found.map((each) => valuesUnder(each, key, entersLists));
+      // After a `*`, a component that reports only an error must not pass because the others have the key.
+      const lacking =
+        key !== null &&
+        expected.path.slice(0, at).includes(null) &&
+        found.find((_, n) => next[n]!.length === 0);
+      if (lacking && compareMissing(expected))
+        return [failure(`${truncate(`${lacking[0]}.${key}`)} is missing`)];
+      found = next.flat();
+    }
     const missing = found.length === 0 && compareMissing(expected);
     if (missing) return [failure(`${expected.text} ${missing}`)];
     measure(expected, found, metrics);

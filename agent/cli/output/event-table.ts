@@ -31,6 +31,9 @@ function changedValues({ Kind, Evidence }: HealthEvent): string {
     .flatMap(({ Name, Before, After }) =>
       Before && After ? differences(Before, After, Name, (value) => value) : [],
     )
+    .concat(
+      Object(Evidence).ChangesOmitted ? `${Object(Evidence).ChangesOmitted} changes without values` : [],
+    )
     .map((line) => line.trim())
     .join('; ');
 }

@@ -37,13 +37,13 @@ export function readYaml(
 
 /** Counts just past `valuesMax`. The parser would need a kilobyte for each value, and the lexer needs nothing. */
 function countValues(text: string): number {
-  const brackets: string[] = [];
-  let count = 0;
+  let [count, brackets] = [0, 0];
   for (const lexeme of new Lexer().lex(text)) {
-    if (lexeme === '[' || lexeme === '{') brackets.push(lexeme);
-    else if (lexeme === ']' || lexeme === '}') brackets.pop();
-    else if (lexeme === ':' || lexeme === '-' || (lexeme === ',' && brackets.at(-1) === '[')) count++;
-    if (count > valuesMax || brackets.length > depthMax) break;
+    if (lexeme === ']' || lexeme === '}') brackets--;
+    else if (lexeme === '[' || lexeme === '{') brackets++;
+    // In brackets, each entry follows the opening bracket or a comma.
+    if (lexeme.length === 1 && (brackets > 0 ? '[{,' : ':-?').includes(lexeme)) count++;
+    if (count > valuesMax || brackets > depthMax) break;
   }
   return count;
 }

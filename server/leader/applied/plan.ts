@@ -306,13 +306,16 @@ function eventOf(
     action,
     { Count: names.length, Names: names.slice(0, namesMax).map(({ kind, name }) => `${kind}/${name}`) },
   ]);
+  const Changes = valuesOf({ changed, removed }, ofBlocks);
+  const omitted = changed.length + removed.length + ofBlocks.length - Changes.length;
   return {
     Output: `${by || (isEditor ? 'An editor' : 'The operator')} ${what.join('; ')}`,
     Evidence: {
       By: by,
       AccessorID: token,
       ...Object.fromEntries(lists),
-      Changes: valuesOf({ changed, removed }, ofBlocks),
+      Changes,
+      ...(omitted > 0 && { ChangesOmitted: omitted }),
     },
   };
 }

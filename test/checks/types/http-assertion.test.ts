@@ -217,6 +217,14 @@ test('a text matches as the browser shows it, and a failure mentions upper and l
   ]);
 });
 
+test('after a *, each part must have the key', () => {
+  const body = Buffer.from(JSON.stringify({ parts: { db: { error: 'down' }, cache: { status: 'UP' } } }));
+  expect(failures({ json: { '$.parts.*.status': 'UP' } }, { body })).toEqual([
+    'critical: $.parts.db.status is missing',
+  ]);
+  expect(failures({ json: { '$.parts.*.fatal': { exists: false } } }, { body })).toEqual([]);
+});
+
 test('an asserted number is measured and can warn, and * stands for every key', () => {
   const body = Buffer.from('{"parts":{"db":{"up":true,"depth":150},"mail":{"up":false,"depth":"3"}}}');
   const depth = (max: number) => ({ json: { '$.parts.*.depth': { max, warning: { max: 100 } } } });

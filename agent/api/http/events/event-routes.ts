@@ -1,5 +1,6 @@
 /** `/v1/events…`: the event log, and a snapshot of the catalog to start from. */
 
+import { ExpectedError } from '../../../../proto/errors.ts';
 import { filterSliced, mapSliced } from '../../../../proto/runtime/slices/lists.ts';
 import { runSliced, type Work } from '../../../../proto/runtime/slices/scheduler.ts';
 import { shapeCatalogService, shapeCheck, shapeNode } from '../../../../proto/schema/consul-shapes.ts';
@@ -114,6 +115,11 @@ async function search(
     limit: Math.min(pageEventsMax, request.count('limit', 1) ?? searchLimitDefault),
   };
   const found = await rpc.call('events.search', params, { timeoutMs: indexTimeoutMs });
+  if (timeline && !found.isTimeline)
+    throw new ExpectedError(
+      'VERSION_TOO_OLD',
+      'a server of the previous release cannot select events by the time of observation: upgrade the servers',
+    );
   return json({
     Events: found.events.map(({ event, checkName, titles, services }) => ({
       Event: event,

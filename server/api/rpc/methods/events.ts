@@ -87,7 +87,12 @@ async function searchWholeLog(
   const found = await searchEvents(ports, search, caller.access());
   const reason = 'these events are missing on the server that answered';
   const lacking = missing === null ? [] : [{ from: missing.from, to: events.first - 1, reason }];
-  return { ...found, gaps: [...lacking, ...fsm.state.events.gaps], logId: events.logId };
+  return {
+    ...found,
+    ...(search.timeline && { isTimeline: true }),
+    gaps: [...lacking, ...fsm.state.events.gaps],
+    logId: events.logId,
+  };
 }
 
 async function* readUntil(

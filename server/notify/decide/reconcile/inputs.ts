@@ -8,7 +8,7 @@ import type { RouteConfig } from '../../../../proto/schema/notify/settings.ts';
 import type { Silence } from '../../../../proto/schema/rpc/silences.ts';
 import { type Acknowledgement, releaseKey } from '../../../state/fsm/problems/acknowledgements.ts';
 import type { Inputs } from '../../../state/fsm/problems/change-feed.ts';
-import { covers, statusOf } from '../../../state/fsm/silences/match.ts';
+import { silencesFor, statusOf } from '../../../state/fsm/silences/match.ts';
 import { namedOf, nodesOf, silenceSubjectOf } from '../../../state/fsm/silences/planned-suppression.ts';
 import { type State, tableIndex } from '../../../state/fsm/state.ts';
 import { earliest, never } from '../../now.ts';
@@ -96,8 +96,11 @@ export class SilenceTracker {
     this.#fromWallMs = wallMs;
     this.untilWallMs = earliest(statuses, (each) => each.activeUntilWallMs ?? each.nextWallMs ?? never);
     if (isFirstCall || changed.length === 0) return [];
+    // The earlier and the later version of an edited silence have the same id.
+    const numbered = new Map(changed.map((each, at) => [`${at}`, each]));
     const keys: string[] = [];
-    const nodes = new Set(changed.flatMap((silence) => nodesOf(state, silence)));
+    const byNodes = new Map(changed.map((each) => [`${each.host} ${each.match.node}`, each]));
+    const nodes = new Set([...byNodes.values()].flatMap((silence) => nodesOf(state, silence)));
     const services = new Set(
       [...nodes].flatMap((node) => state.catalog.servicesOf(node).map(({ name }) => name)),
     );
@@ -113,7 +116,7 @@ export class SilenceTracker {
       if (row !== undefined && !isSite(row) && !nodes.has(node)) continue;
       const subject = silenceSubjectOf(state, namedOf(storedSubjectOf(stored)));
       // A silence can also affect a whole service through any of its instances, and a site through its hosts.
-      if (subject.node === '' || isSite(row) || changed.some((each) => covers(each, subject)))
+      if (subject.node === '' || isSite(row) || silencesFor(numbered, subject).length > 0)
         keys.push(stored.key);
     }
     return keys;

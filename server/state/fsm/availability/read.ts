@@ -110,7 +110,12 @@ export function* readReport(
   // is paused.
   const lists = kinds.map((kind) => {
     const { present, removed } = state.tracks[kind];
-    return { kind, tracks: [...present, ...removed] };
+    if (query.names.length === 0) return { kind, tracks: [...present, ...removed] };
+    const named = [...new Set(query.names)].map((name) => [name, trackOf(state.tracks[kind], name)] as const);
+    return {
+      kind,
+      tracks: named.flatMap(([name, row]): Array<[string, Track]> => (row ? [[name, row]] : [])),
+    };
   });
   const forgottenRecordedMs = Math.max(...kinds.map((kind) => state.tracks[kind].forgottenRecordedMs));
   const isWanted = selectionOf(query);

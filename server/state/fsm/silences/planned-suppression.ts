@@ -129,6 +129,7 @@ export function markOf(
 /** Returns the nodes of the catalog on which a silence can be for anything. */
 export function nodesOf(state: MemberState, { host, match }: Silence): readonly string[] {
   if (host !== undefined) return [host];
+  if (match.node === '') return state.catalog.names();
   const named = [...state.catalog.lookups.nodeName.nodes(match.node.toLowerCase()).keys()];
   if (named.length > 0 && !/[*?]/.test(match.node))
     return [...new Set(named.flatMap((name) => [name, ...membersOf(state, name)]))];

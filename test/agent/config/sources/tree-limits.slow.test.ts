@@ -14,6 +14,7 @@ const tooDeep = 'is nested more than 64 levels deep';
 
 test.each([
   ['list.yaml', () => `retry_join: [${'a,'.repeat(500_000)}a]`, tooMany],
+  ['map.yaml', () => `retry_join: {${'a,'.repeat(500_000)}a}`, tooMany],
   ['list.json', () => `{"retry_join": [${'"a",'.repeat(500_000)}"a"]}`, tooMany],
   ['list.hcl', () => `retry_join = [${'"a",'.repeat(500_000)}"a"]`, tooMany],
   ['deep.yaml', () => `a: ${'['.repeat(100_000)}`, tooDeep],
