@@ -1,4 +1,4 @@
-/** All scenarios by name. Each has a row in docs/reference/failure-modes.md. */
+/** All scenarios by name. docs/reference/failure-modes.md has their results. */
 import type { Scenario } from '../scenario.ts';
 import { filteredPackets } from './filtered-packets.ts';
 import { ownFailures } from './own-failures.ts';
