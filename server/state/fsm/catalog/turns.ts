@@ -1,6 +1,8 @@
 /**
  * Decides when a host may begin work that it announces with `rollcall maint --wait`. A group is the hosts of
  * a service, the hosts without one, the servers, or the hosts with the same value of a key in `node_meta`.
+ * For a remote host, that key and the lack of a service count only within its site. A host that sleeps, or is
+ * in its closing hours, blocks others only during its own turn.
  *
  * A turn is a time limit among those of `maintenance-limits.ts`, so it lasts through a reboot and ends by
  * itself. The state machine admits the host, so that two hosts are never admitted together, even by two
