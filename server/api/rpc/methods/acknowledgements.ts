@@ -88,7 +88,15 @@ export const acknowledgementMethods = defineMethods(acknowledgementRpc, {
         );
       // A link needs no token, so it writes only if there is something new to acknowledge.
       const known = signature === null ? '' : acknowledgedByLink(fsm.state, body.incident);
-      if (known !== '') return { by: known };
+      if (known !== '') {
+        if ([undefined, fsm.state.acknowledgements.get(body.incident)?.comment].includes(body.comment))
+          return { by: known };
+        throw new ExpectedError(
+          'BAD_REQUEST',
+          `${known} has already acknowledged this, so your comment was not stored. Open the problem to add it: ${body.comment}`,
+          { status: 409 },
+        );
+      }
       return oneAtATime(request, `acknowledge ${problem?.key ?? body.incident}`, async () => {
         if (keepsEarlier && problem !== undefined) {
           const now = { clusterMs: raftNode.clusterMs, wallMs: context.clock.wallMs() };

@@ -56,6 +56,12 @@ notify:
   );
   expect(await press('%3Cann')).toMatch(/Disk on web-1 is critical.*Acknowledged by &lt;ann/s);
   expect(await show()).not.toContain('<form');
+  // Bob had opened the form before Ann pressed the button.
+  const late = await fetch(harness.url + link, { method: 'POST', body: 'by=bob&comment=<b>Disk+3' });
+  expect([late.status, await late.text()]).toEqual([
+    409,
+    expect.stringMatching(/&lt;ann has already acknowledged.*not stored.*&lt;b&gt;Disk 3/),
+  ]);
   await harness.request('PUT', '/v1/notify/release', { Node: 'web-1', Check: 'disk', By: 'ann' });
   expect(await show()).toContain('<form');
   expect(await press('')).toContain('Acknowledged by somebody through ops');
