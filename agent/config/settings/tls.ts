@@ -84,9 +84,11 @@ export const tlsSettings = {
           'TLS settings that apply to both RPC and HTTPS, unless `tls.internal_rpc` or `tls.https` sets the same key.',
         ),
         internal_rpc: tls.describe(
-          'TLS settings for the RPC connections to servers. They override `tls.defaults`.',
+          'TLS settings for the RPC connections to servers. Accepts the keys of `tls.defaults`, and overrides them.',
         ),
-        https: tls.describe('TLS settings for the HTTP API on `ports.https`. They override `tls.defaults`.'),
+        https: tls.describe(
+          'TLS settings for the HTTP API on `ports.https`. Accepts the keys of `tls.defaults`, and overrides them.',
+        ),
       })
       .partial(),
     convert: (_, { tree, folder }) => resolveTls(tree, folder),

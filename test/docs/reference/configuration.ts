@@ -11,7 +11,8 @@ const schema: Schema = schemaOf('config');
 const topKeyOf = ({ path }: Key) => path.split(/[.[]/)[0]!;
 
 export function configurationPage(): string {
-  const keys = keysOf(schema);
+  const all = keysOf(schema);
+  const keys = all.filter((key) => !repeatsTlsDefault(key, all));
   const inside = (block: Key) => keys.filter((key) => key !== block && topKeyOf(key) === block.path);
   const topKeys = keys.filter((key) => key.path === topKeyOf(key));
   const blocks = topKeys.filter((key) => inside(key).length > 0);
@@ -33,6 +34,12 @@ The keys of [checks and services](checks.md) have their own page.`,
   );
 }
 
+/** The rows of `tls.internal_rpc` and `tls.https` say that these blocks have the keys of `tls.defaults`. */
+function repeatsTlsDefault({ path, description }: Key, all: readonly Key[]): boolean {
+  const inDefaults = path.replace(/^tls\.(internal_rpc|https)\./, 'tls.defaults.');
+  return inDefaults !== path && all.some((key) => key.path === inDefaults && key.description === description);
+}
+
 function tableWithDefaults(keys: readonly Key[]): string {
   const defaults = keys.map(({ path, type }) => {
     const value = valueAt(defaultLayer(), path.split('.'));
@@ -48,6 +55,7 @@ function tableWithDefaults(keys: readonly Key[]): string {
 export function checksPage(): string {
   const { check = {}, service = {} } = schema.$defs ?? {};
   const isCommon = (key: Key) => checkTypeSchemas.every(({ keys }) => !(topKeyOf(key) in keys));
+  const firstTypeOf = new Map<string, string>();
   return page(
     'Checks and services',
     'This page lists the keys that you can use under `checks:` and `services:` in a [configuration file](configuration.md). The folder [examples/checks](../../examples/checks/) has complete examples.',
@@ -57,10 +65,26 @@ export function checksPage(): string {
     keyTable(keysOf(check).filter(isCommon)),
     ...checkTypeSchemas.flatMap(({ type, chosenBy, keys }) => [
       `### ${type}`,
-      `A check is of the type ${code(type)} if it has the key ${chosenBy.map(code).join(' or ')}. Such a check accepts these keys:`,
-      keyTable(keysOf(z.toJSONSchema(z.object(keys), { io: 'input' }) as Schema)),
+      `A check is of this type if it has the key ${chosenBy.map(code).join(' or ')}.`,
+      ...ownAndShared(type, keysOf(z.toJSONSchema(z.object(keys), { io: 'input' }) as Schema), firstTypeOf),
     ]),
     '## Services',
     keyTable(keysOf(service)),
   );
+}
+
+/** A key that an earlier type has with the same meaning is only named, with a link to that type. */
+function ownAndShared(type: string, keys: readonly Key[], firstTypeOf: Map<string, string>): string[] {
+  const keysByType = new Map<string, Key[]>();
+  for (const key of keys) {
+    const first = firstTypeOf.get(JSON.stringify(key)) ?? type;
+    firstTypeOf.set(JSON.stringify(key), first);
+    keysByType.set(first, [...(keysByType.get(first) ?? []), key]);
+  }
+  const shared = [...keysByType]
+    .filter(([first]) => first !== type)
+    .map(
+      ([first, same]) => `As for [${first}](#${first}): ${same.map(({ path }) => code(path)).join(', ')}.`,
+    );
+  return [keyTable(keysByType.get(type) ?? []), ...shared];
 }
