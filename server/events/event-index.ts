@@ -20,7 +20,7 @@ export type IndexSource = Pick<EventSource, 'logId' | 'first' | 'last' | 'read'>
 
 const page: PageLimits = { limit: 1_000, bytesMax: 1024 * 1024 };
 /**
- * Default for the maximum number of indexed events, which take 120 MB. If the log is longer, its oldest
+ * Default for the maximum number of indexed events, which take 140 MB. If the log is longer, its oldest
  * events are not indexed.
  */
 const eventsMaxDefault = 5_000_000;

@@ -1,5 +1,5 @@
 /**
- * Stores the indexed fields of each event compactly in typed arrays. An event takes 24 bytes, and each
+ * Stores the indexed fields of each event compactly in typed arrays. An event takes 28 bytes, and each
  * distinct name is stored only once.
  */
 import type { HealthEvent, ProblemEvidence } from '../../proto/schema/event.ts';
@@ -36,8 +36,8 @@ class Block {
   readonly nodes = new Uint32Array(blockEvents);
   readonly subjects = new Uint32Array(blockEvents);
   readonly changes = new Uint32Array(blockEvents);
-  /** Distance in offsets to the previous event of the same node; 0 if there is none. */
-  readonly previous = new Uint32Array(blockEvents);
+  /** Offset of the previous event of the same node, or 0. A restore skips more offsets than 32 bits can count. */
+  readonly previous = new Float64Array(blockEvents);
   readonly timesWallMs = new Float64Array(blockEvents);
   /** The latest `Time` of the events, in Unix milliseconds. */
   writtenWallMsMax = -Infinity;
@@ -125,8 +125,7 @@ export class IndexColumns {
     if (!this.#blocks.has(number)) this.#blocks.set(number, new Block());
     const block = this.#blocks.get(number)!;
     const at = Offset % blockEvents;
-    const previous = this.#nodes.lastOffset(Node);
-    block.previous[at] = previous === 0 || Offset - previous >= 2 ** 32 ? 0 : Offset - previous;
+    block.previous[at] = this.#nodes.lastOffset(Node);
     block.nodes[at] = this.#nodes.use(Node, Node, Offset);
     const subjectKey = JSON.stringify([Service, ServiceName, Check]);
     block.subjects[at] = this.#subjects.use(subjectKey, { Service, ServiceName, Check }, Offset);
@@ -200,10 +199,9 @@ export class IndexColumns {
   *ofNode(node: string): Generator<IndexedEvent> {
     for (let offset = this.#nodes.lastOffset(node); offset >= this.#first; ) {
       const block = this.#blocks.get(Math.floor(offset / blockEvents))!;
-      const distance = block.previous[offset % blockEvents]!;
       yield this.#event(block, offset);
-      if (distance === 0) return;
-      offset -= distance;
+      offset = block.previous[offset % blockEvents]!;
+      if (offset === 0) return;
     }
   }
 

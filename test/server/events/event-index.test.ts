@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { runAtOnce } from '../../../proto/runtime/slices/scheduler.ts';
 import { EventIndex } from '../../../server/events/event-index.ts';
+import { IndexColumns } from '../../../server/events/index-columns.ts';
 import { timelinesOf } from '../../../server/events/timelines.ts';
 import { VirtualClock } from '../../sim/machine/clock.ts';
 import { checkOf, FsmHarness, put, turned } from '../fsm-harness.ts';
@@ -121,4 +122,12 @@ test('many new events are indexed at once, while they are still in memory', asyn
   expect([await indexedAfter(999), await indexedAfter(1_000)]).toEqual([0, 1_000]);
   stopped.abort();
   await following;
+});
+
+test('the events of a node reach back across the gap of a restore', () => {
+  const harness = flapping(1);
+  const columns = new IndexColumns(1);
+  const offsets = [71, 79, 17_991_854_268_943];
+  for (const Offset of offsets) columns.add({ ...harness.events.at(-1), Offset });
+  expect([...columns.ofNode('web-1')].map(({ Offset }) => Offset)).toEqual(offsets.toReversed());
 });
