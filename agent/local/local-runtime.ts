@@ -188,13 +188,17 @@ export class LocalRuntime {
       clock,
       state: this.state,
       saved: store.value('repairs'),
+      plannedUntil: store.value('planned-until'),
       services: this.services,
       askPlannedUntil: () =>
         rpc()
           .call('maintenance.list', { node: config.nodeName }, { timeoutMs: 1_000 })
           .then(
             ({ rows }) =>
-              Math.max(0, ...rows.map((row) => (row.isPlanned ? (row.untilWallMs ?? Infinity) : 0))),
+              Math.max(
+                0,
+                ...rows.map((row) => (row.isPlanned ? (row.untilWallMs ?? Number.MAX_SAFE_INTEGER) : 0)),
+              ),
             () => null,
           ),
     });

@@ -36,6 +36,8 @@ interface Ports {
   readonly services: Pick<LocalServices, 'runCheck' | 'runner'>;
   /** Asks the servers until when the plans for this host or its site run: 0 without one. Null without an answer. */
   askPlannedUntil(): Promise<number | null>;
+  /** The last answer of `askPlannedUntil`, which holds while no server answers, also after a reboot. */
+  readonly plannedUntil: StoredValue<number>;
 }
 
 const dayMs = 24 * 3_600_000;
@@ -57,8 +59,6 @@ export class Repairs {
   readonly #settling = new Set<string>();
   readonly #stopping = new AbortController();
   #isAging = false;
-  /** The last answer of `askPlannedUntil`, which holds while no server answers. */
-  #plannedUntilWallMs = 0;
 
   constructor(ports: Ports) {
     this.#ports = ports;
@@ -192,8 +192,10 @@ export class Repairs {
   }
 
   async #isInPlan(): Promise<boolean> {
-    this.#plannedUntilWallMs = (await this.#ports.askPlannedUntil()) ?? this.#plannedUntilWallMs;
-    return this.#ports.clock.wallMs() < this.#plannedUntilWallMs;
+    const { clock, plannedUntil, askPlannedUntil } = this.#ports;
+    const answer = await askPlannedUntil();
+    if (answer !== null && answer !== (plannedUntil.read() ?? 0)) plannedUntil.write(answer);
+    return clock.wallMs() < (plannedUntil.read() ?? 0);
   }
 
   #countOf({ attemptsWallMs }: SavedRepair, windowMs: number): number {

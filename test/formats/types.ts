@@ -82,6 +82,7 @@ export interface Formats extends RaftCommands, RpcMethods {
   'file local/key-rotation.state.json': SavedRotation | null;
   'file local/maintenance.state.json': SavedMaintenance;
   'file local/repairs.state.json': readonly SavedRepair[];
+  'file local/planned-until.state.json': number;
   'file local/work.state.json': readonly SavedMaintCommand[];
   'file local/refused-records.state.json': readonly unknown[];
   'file local/registrations.state.json': ApiRegistrations;

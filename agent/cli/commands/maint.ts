@@ -123,12 +123,14 @@ async function set(options: Options, io: Io): Promise<void> {
       ? ''
       : ` It ends by itself in ${durationText(options.for)}, at ${timeOf(Until)}.`;
   await io.print(`Maintenance mode of the ${what} is ${enable ? 'on' : 'off'}.${end}\n`);
-  if (!enable) await printPlans(io, await plansOf(api, node));
+  if (!enable) await printPlans(io, await plansOf(api, node, io));
 }
 
 /** Returns the maintenance that is no maintenance mode of this node: a plan, or that of its site. */
-async function plansOf(api: Api, node: string | undefined): Promise<ApiMaintenance[]> {
+async function plansOf(api: Api, node: string | undefined, io: Io): Promise<ApiMaintenance[]> {
   const cluster = await unlessFailed(api.json('/v1/status/cluster'));
+  if (cluster?.Leader === '')
+    await io.printError('rollcall: planned maintenance is not shown, because no leader can be reached\n');
   if (!cluster?.Leader) return [];
   const all = await unlessFailed(api.json(`/v1/health/maintenance/${pathSegment(node ?? cluster.Agent)}`));
   return all?.filter(({ Planned }) => Planned) ?? [];
@@ -198,7 +200,7 @@ async function show(options: Options, io: Io): Promise<void> {
   const { site, node = site } = options;
   const all =
     node === undefined
-      ? [...(await localMaintenance(api)), ...(await plansOf(api, node))]
+      ? [...(await localMaintenance(api)), ...(await plansOf(api, node, io))]
       : await api.json(`/v1/health/maintenance/${pathSegment(node)}`);
   if (options.format === 'json') return printJson(io, all);
   if (all.length === 0)

@@ -386,13 +386,15 @@ test('a repair waits for the start period and for maintenance, and gives up at a
   });
 });
 
-test('a repair waits for the end of a plan, also if the servers are gone by then', async () => {
+test('a repair waits for the end of a plan, also if the servers are gone and the agent has restarted', async () => {
   const host = new Host();
   host.plans = [{ isPlanned: true, untilWallMs: host.clock.wallMs() + 10 * 60_000 }];
   await host.start();
   expect(await repairFor(host, 2)).toBe(0);
   host.plans = null;
   host.kinds.status = 'critical';
+  host.crash();
+  await host.start();
   expect([await repairFor(host, 7.5), await repairFor(host, 1)]).toEqual([0, 1]);
 });
 
