@@ -8,6 +8,7 @@ import { commentLengthMax } from '../../../proto/text/comment.ts';
 import { notifiedText } from '../../../proto/wording/problem-summary.ts';
 import type { Acknowledgement } from '../../api/http/notify/acknowledge-schemas.ts';
 import { ActionOutput, useAction } from '../action/action.tsx';
+import { ignoreSecondClick } from '../action/double-click.ts';
 import { useForm } from '../action/form.tsx';
 import { refusal } from '../action/mistakes.ts';
 import { ApiError, author, change, type Params, request } from '../data/api.ts';
@@ -148,7 +149,10 @@ function Form({ texts, badge, count, canRelease, isOwn, load }: FormProps) {
     <button
       type="button"
       aria-expanded={asking === kind}
-      onClick={() => setAsking(asking === kind ? null : kind)}
+      onClick={() => {
+        if (asking !== kind) ignoreSecondClick();
+        setAsking(asking === kind ? null : kind);
+      }}
     >
       {label} …
     </button>

@@ -5,6 +5,7 @@ import { useRef, useState } from 'preact/hooks';
 import { causeOf } from '../../../proto/wording/check-output.ts';
 import type { NodeCheckRun } from '../../api/http/ui/node-actions-schemas.ts';
 import { ActionButton } from '../action/action.tsx';
+import { ignoreSecondClick } from '../action/double-click.ts';
 import { useForm } from '../action/form.tsx';
 import { author, change, type Params, withParams } from '../data/api.ts';
 import { mayMaintain, mayOperate, maySilence } from '../data/rights.ts';
@@ -66,7 +67,10 @@ export function Actions({ runnable, maintenance, maintenanceForm, children, ...t
       type="button"
       data-form
       aria-expanded={form === name}
-      onClick={() => setForm(form === name ? null : name)}
+      onClick={() => {
+        if (form !== name) ignoreSecondClick();
+        setForm(form === name ? null : name);
+      }}
     >
       {label}
     </button>
