@@ -4,7 +4,7 @@ import { expect } from 'vitest';
 import type { HealthEvent } from '../../proto/schema/event.ts';
 import { eventLog, put } from './cluster.ts';
 import type { Host } from './host.ts';
-import type { Subscriber } from './receivers.ts';
+import { forSubscriber, type Subscriber } from './receivers.ts';
 
 export class Load {
   /** The ids of the services whose registration an agent has confirmed. Each must get an event. */
@@ -47,7 +47,9 @@ export class Load {
         .toEqual(events);
     // A subscriber gets an event again if its agent stops before the cursor is stored.
     const received = async () => new Map((await subscriber.events()).map((event) => [event.Offset, event]));
-    await expect.poll(async () => [...(await received()).values()].slice(0, events.length)).toEqual(events);
+    await expect
+      .poll(async () => [...(await received()).values()].slice(0, events.length))
+      .toEqual(forSubscriber(events));
     return events;
   }
 

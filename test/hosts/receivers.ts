@@ -82,3 +82,11 @@ export class Subscriber {
     return records.filter((record) => !('Position' in record));
   }
 }
+
+/** Returns the events as the `Subscriber` must get them. Its token may not read old and new definitions. */
+export function forSubscriber(events: readonly HealthEvent[]): HealthEvent[] {
+  return events.map((event) => {
+    const { Changes, ...Evidence } = Object(event.Evidence);
+    return event.Kind === 'definitions.applied' && Changes ? { ...event, Evidence } : event;
+  });
+}

@@ -25,7 +25,7 @@ import {
 import { documentedBlock, documentedCommand, follow } from '../documents.ts';
 import type { Host } from '../host.ts';
 import { install } from '../packages.ts';
-import { Subscriber, Webhook } from '../receivers.ts';
+import { forSubscriber, Subscriber, Webhook } from '../receivers.ts';
 import { Scenario } from '../scenario.ts';
 
 const scenario = new Scenario('readme');
@@ -285,6 +285,6 @@ async function eventsOfSubscriber() {
   const log = await eventLog(server1);
   await expect.poll(async () => (await subscriber.events()).length).toBeGreaterThanOrEqual(log.length);
   const events = await subscriber.events();
-  expect(events.slice(0, log.length)).toEqual(log);
+  expect(events.slice(0, log.length)).toEqual(forSubscriber(log));
   return events;
 }

@@ -55,9 +55,11 @@ test('the values that checks have measured', async () => {
   ];
   await api.request('/v1/agent/check/run/disk', { method: 'PUT' });
   const text = (await api.request('/v1/agent/metrics?format=prometheus')).text;
-  expect(text).toContain('rollcall_check_value{check="disk",service="",name="used",unit="%"} 85\n');
+  expect(text).toContain(
+    'rollcall_check_value{node="client1",check="disk",service="",name="used",unit="%"} 85\n',
+  );
   const { Gauges } = (await api.request('/v1/agent/metrics')).json() as { Gauges: unknown[] };
-  const labels = { check: 'disk', service: '', name: 'used', unit: '%' };
+  const labels = { node: 'client1', check: 'disk', service: '', name: 'used', unit: '%' };
   expect(Gauges).toContainEqual({ Name: 'rollcall.check.value', Value: 85, Labels: labels });
 });
 
@@ -67,9 +69,15 @@ test('/metrics has the status of each check, and one series per status', async (
   await api.request('/v1/agent/check/warn/beat', { method: 'PUT' });
   const { text, type } = await api.request('/metrics');
   expect(type).toMatch(/^text\/plain; version=0\.0\.4/);
-  expect(text).toContain('rollcall_check_status{check="beat",service="",status="warning"} 1\n');
-  expect(text).toContain('rollcall_check_status{check="beat",service="",status="passing"} 0\n');
-  expect(text).toMatch(/rollcall_check_status_changed_timestamp_seconds\{check="beat",service=""\} 1\d{9}/);
+  expect(text).toContain(
+    'rollcall_check_status{node="client1",check="beat",service="",status="warning"} 1\n',
+  );
+  expect(text).toContain(
+    'rollcall_check_status{node="client1",check="beat",service="",status="passing"} 0\n',
+  );
+  expect(text).toMatch(
+    /rollcall_check_status_changed_timestamp_seconds\{node="client1",check="beat",service=""\} 1\d{9}/,
+  );
   expect(text).toContain('# TYPE rollcall_gossip_probes_total counter\n');
   expect(text).toContain('rollcall_server_connected 0\n');
 });
