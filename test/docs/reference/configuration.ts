@@ -4,15 +4,16 @@ import { schemaOf } from '../../../agent/cli/commands/schema.ts';
 import { defaultLayer } from '../../../agent/config/defaults.ts';
 import { toPlain, valueAt } from '../../../agent/config/sources/source-tree.ts';
 import { checkTypeSchemas } from '../../../proto/schema/definitions/check-types.ts';
-import { code, page, table } from './markdown.ts';
-import { type Key, keysOf, keyTable, type Schema } from './schema-keys.ts';
+import { code, page } from './markdown.ts';
+import { type Key, keyList, keysOf, type Schema } from './schema-keys.ts';
 
 const schema: Schema = schemaOf('config');
 const topKeyOf = ({ path }: Key) => path.split(/[.[]/)[0]!;
 
 export function configurationPage(): string {
   const all = keysOf(schema);
-  const keys = all.filter((key) => !repeatsTlsDefault(key, all));
+  const olderNames = all.filter(({ description }) => description.startsWith('Older name of '));
+  const keys = all.filter((key) => !olderNames.includes(key) && !repeatsTlsDefault(key, all));
   const inside = (block: Key) => keys.filter((key) => key !== block && topKeyOf(key) === block.path);
   const topKeys = keys.filter((key) => key.path === topKeyOf(key));
   const blocks = topKeys.filter((key) => inside(key).length > 0);
@@ -29,8 +30,9 @@ effect only after a restart, \`rollcall reload\` names that key. \`rollcall doct
 The keys of [checks and services](checks.md) have their own page.`,
     `Blocks: ${blocks.map(({ path }) => `[${path}](#${path})`).join(' · ')}`,
     '## Single keys',
-    tableWithDefaults(topKeys.filter((key) => !blocks.includes(key))),
-    ...blocks.flatMap((block) => [`## ${block.path}`, block.description, tableWithDefaults(inside(block))]),
+    listWithDefaults(topKeys.filter((key) => !blocks.includes(key))),
+    `Consul's older names of keys work too: ${olderNames.map(({ path }) => code(path)).join(', ')}.`,
+    ...blocks.flatMap((block) => [`## ${block.path}`, block.description, ...contentOf(block, inside(block))]),
   );
 }
 
@@ -40,15 +42,29 @@ function repeatsTlsDefault({ path, description }: Key, all: readonly Key[]): boo
   return inDefaults !== path && all.some((key) => key.path === inDefaults && key.description === description);
 }
 
-function tableWithDefaults(keys: readonly Key[]): string {
-  const defaults = keys.map(({ path, type }) => {
-    const value = valueAt(defaultLayer(), path.split('.'));
-    return value === undefined || type === 'map' ? '' : code(toPlain(value));
-  });
-  if (defaults.every((value) => value === '')) return keyTable(keys);
-  return table(
-    ['key', 'type', 'default', 'meaning'],
-    keys.map(({ path, type, description }, index) => [code(path), type, defaults[index]!, description]),
+function contentOf(block: Key, keys: readonly Key[]): string[] {
+  const names = (prefix: string) =>
+    keys
+      .filter(({ path }) => path.startsWith(prefix))
+      .map(({ path }) => code(path.slice(prefix.length)))
+      .join(', ');
+  if (block.path === 'defaults')
+    return [
+      `\`defaults.check\` takes these [keys of a check](checks.md#checks): ${names('defaults.check.')}.`,
+    ];
+  const variants = [...new Set(keys.flatMap(({ only }) => only ?? []))];
+  return [
+    listWithDefaults(keys.filter(({ only }) => only === undefined)),
+    ...variants.flatMap((variant) => [`${variant}:`, keyList(keys.filter(({ only }) => only === variant))]),
+  ];
+}
+
+function listWithDefaults(keys: readonly Key[]): string {
+  return keyList(
+    keys.map((key) => {
+      const value = valueAt(defaultLayer(), key.path.split('.'));
+      return value === undefined || key.type === 'map' ? key : { ...key, default: code(toPlain(value)) };
+    }),
   );
 }
 
@@ -61,15 +77,15 @@ export function checksPage(): string {
     'This page lists the keys that you can use under `checks:` and `services:` in a [configuration file](configuration.md). The folder [examples/checks](../../examples/checks/) has complete examples.',
     `Check types: ${checkTypeSchemas.map(({ type }) => `[${type}](#${type})`).join(' · ')}`,
     '## Checks',
-    'The keys in this table apply to every type of check. Each type has further keys, which the sections below list.',
-    keyTable(keysOf(check).filter(isCommon)),
+    'These keys apply to every type of check. The key with the name of a type, such as `http`, selects that type.',
+    ...ownAndShared('checks', keysOf(check).filter(isCommon), firstTypeOf),
     ...checkTypeSchemas.flatMap(({ type, chosenBy, keys }) => [
       `### ${type}`,
-      `A check is of this type if it has the key ${chosenBy.map(code).join(' or ')}.`,
+      ...(chosenBy.includes(type) ? [] : [`The key ${chosenBy.map(code).join(' or ')} selects this type.`]),
       ...ownAndShared(type, keysOf(z.toJSONSchema(z.object(keys), { io: 'input' }) as Schema), firstTypeOf),
     ]),
     '## Services',
-    keyTable(keysOf(service)),
+    ...ownAndShared('services', keysOf(service), firstTypeOf),
   );
 }
 
@@ -86,5 +102,5 @@ function ownAndShared(type: string, keys: readonly Key[], firstTypeOf: Map<strin
     .map(
       ([first, same]) => `As for [${first}](#${first}): ${same.map(({ path }) => code(path)).join(', ')}.`,
     );
-  return [keyTable(keysByType.get(type) ?? []), ...shared];
+  return [keyList(keysByType.get(type) ?? []), ...shared];
 }

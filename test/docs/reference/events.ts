@@ -3,8 +3,8 @@
 import { schemaOf } from '../../../agent/cli/commands/schema.ts';
 import { eventCauses, eventKinds } from '../../../proto/schema/constants.ts';
 import type { EventCause, EventKind } from '../../../proto/schema/event.ts';
-import { code, page, table } from './markdown.ts';
-import { keysOf, keyTable, type Schema } from './schema-keys.ts';
+import { code, list, page } from './markdown.ts';
+import { keyList, keysOf, type Schema } from './schema-keys.ts';
 
 const kinds: Readonly<Record<EventKind, string>> = {
   'alert.opened':
@@ -123,28 +123,23 @@ export function eventsPage(): string {
     'Events',
     'The servers record every change of health as an event. This page lists the kinds of events and their fields. [The event log](event-log.md) explains offsets, cursors, streams and filters. `rollcall schema record` prints the JSON Schema of the records in an event stream, including events.',
     '## Kinds',
-    table(
-      ['kind', 'meaning'],
-      eventKinds.map((kind) => [code(kind), kinds[kind]]),
-    ),
+    list(eventKinds.map((kind) => `${code(kind)}: ${kinds[kind]}`)),
     '## Fields',
-    keyTable(keysOf(event)),
+    keyList(keysOf(event)),
     '## Evidence of a problem',
     'A [problem](problems.md) is something that is wrong, such as a critical check. In the events `problem.*` and `alert.*`, the field `Evidence` identifies the problem with these keys:',
-    keyTable(keysOf(ProblemEvidence)),
+    keyList(keysOf(ProblemEvidence)),
     '## Evidence of a failure',
     'In the events `node.failed` and `node.evidence`, the field `Evidence` says how the failure of the host was detected. The field always has these keys:',
-    keyTable(keysOf(FailureEvidence)),
+    keyList(keysOf(FailureEvidence).filter(({ path }) => !path.startsWith('Gossip.'))),
+    '`rollcall schema record` explains the keys inside `Gossip`.',
     '## Evidence of a return',
     'In the events `node.recovered` and `node.joined`, the field `Evidence` says [why the host was gone](liveness.md#why-a-host-was-gone), for example because of a reboot. The field is null, or has some of these keys:',
-    keyTable(keysOf(AbsenceEvidence)),
+    keyList(keysOf(AbsenceEvidence)),
     '## Causes',
-    table(
-      ['cause', 'meaning'],
-      eventCauses.map((cause) => [code(cause), causes[cause]]),
-    ),
+    list(eventCauses.map((cause) => `${code(cause)}: ${causes[cause]}`)),
     '## Other records in a stream',
     'Besides events, an event stream contains three other kinds of records: `Gap` reports missing events, `Position` reports how far the stream has read the log, and `Error` reports why the stream has ended. To distinguish events from these records, test for the key `Offset`, which only events have.',
-    keyTable([gap, position, error].flatMap((record) => keysOf(record))),
+    keyList([gap, position, error].flatMap((record) => keysOf(record))),
   );
 }

@@ -7,8 +7,12 @@ export function page(title: string, ...paragraphs: readonly string[]): string {
 
 export function table(header: readonly string[], rows: ReadonlyArray<readonly string[]>): string {
   return [header, header.map(() => '---'), ...rows]
-    .map((cells) => `| ${cells.map(escaped).join(' | ')} |`)
+    .map((cells) => `| ${cells.map((cell) => escaped(cell).replaceAll('|', '\\|')).join(' | ')} |`)
     .join('\n');
+}
+
+export function list(items: readonly string[]): string {
+  return items.map((item) => `- ${escaped(item)}`).join('\n');
 }
 
 export function code(text: unknown): string {
@@ -16,8 +20,6 @@ export function code(text: unknown): string {
 }
 
 /** Descriptions are plain text, except for their code spans. */
-function escaped(cell: string): string {
-  return cell
-    .replace(/`[^`]*`|[*<$]/g, (found) => (found.length === 1 ? `\\${found}` : found))
-    .replaceAll('|', '\\|');
+function escaped(text: string): string {
+  return text.replace(/`[^`]*`|[*<$]/g, (found) => (found.length === 1 ? `\\${found}` : found));
 }

@@ -1,5 +1,5 @@
 /** Flattens a JSON Schema into a list of keys. */
-import { code, table } from './markdown.ts';
+import { code, list } from './markdown.ts';
 
 export interface Schema {
   readonly type?: string | readonly string[];
@@ -20,6 +20,9 @@ export interface Key {
   readonly path: string;
   readonly type: string;
   readonly description: string;
+  readonly default?: string;
+  /** The variants of its map that have the key, unless all do. */
+  readonly only?: string;
 }
 
 /** All keys, also nested ones. References are not followed. */
@@ -40,11 +43,16 @@ export function keysOf(schema: Schema, path = ''): Key[] {
   ];
 }
 
-export function keyTable(keys: readonly Key[]): string {
-  return table(
-    ['key', 'type', 'meaning'],
-    keys.map(({ path, type, description }) => [code(path), type, description]),
-  );
+/** Lists keys as Consul's documents do. Keys with the same meaning share one item. */
+export function keyList(keys: readonly Key[]): string {
+  const pathsByText = new Map<string, string[]>();
+  for (const { path, type, default: value, description } of keys) {
+    if (description === '') throw new Error(`the key ${path} needs .describe() in its schema`);
+    const facts = [...(type === 'any' ? [] : [type]), ...(value === undefined ? [] : [`default ${value}`])];
+    const text = `${facts.length === 0 ? '' : ` (${facts.join('; ')})`}: ${description}`;
+    pathsByText.set(text, [...(pathsByText.get(text) ?? []), code(path)]);
+  }
+  return list([...pathsByText].map(([text, paths]) => paths.join(', ') + text));
 }
 
 /** For maps whose keys depend on their `type`. A key that several variants share is listed once. */
@@ -63,9 +71,7 @@ function variantKeys(variants: readonly Schema[], path: string): Key[] {
     }
   }
   const keys = [...found.values()].map(({ key, names }) =>
-    names.length === variants.length || key.description === ''
-      ? key
-      : { ...key, description: `${typesText(names, variants.map(nameOf))}: ${key.description}` },
+    names.length === variants.length ? key : { ...key, only: typesText(names, variants.map(nameOf)) },
   );
   return [typeKey, ...keys];
 }
@@ -74,8 +80,8 @@ function variantKeys(variants: readonly Schema[], path: string): Key[] {
 function typesText(names: readonly string[], all: readonly string[]): string {
   const others = all.filter((name) => !names.includes(name));
   return others.length < names.length
-    ? `For all types except ${new Intl.ListFormat('en-GB').format(others)}`
-    : `For ${names.join(' and ')}`;
+    ? `For all receivers except ${new Intl.ListFormat('en-GB').format(others)}`
+    : `For receivers of the type ${names.join(' and ')}`;
 }
 
 const typeNames: Readonly<Record<string, string>> = { object: 'map', array: 'list' };
