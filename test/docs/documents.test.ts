@@ -44,9 +44,22 @@ test('the README has fewer than 150 lines', () => {
   expect(read('README.md').split('\n').length).toBeLessThan(150);
 });
 
-test('the index links to every document', () => {
-  const linked = ['README.md', ...linksOf(read('docs/README.md'))].map((link) => `docs/${link}`);
+test('the index links to every document, and CONTRIBUTING.md to the internal ones', () => {
+  const linked = [
+    ...['README.md', ...linksOf(read('docs/README.md'))].map((link) => `docs/${link}`),
+    ...linksOf(read('CONTRIBUTING.md')).filter((link) => link.startsWith('docs/internals/')),
+  ];
   expect(documents.filter((path) => path.startsWith('docs/') && !linked.includes(path))).toEqual([]);
+});
+
+test('no installed page links to a page for contributors, which the packages leave out', () => {
+  for (const path of documents.filter((each) => /^docs\/(?!internals\/)/.test(each)))
+    expect
+      .soft(
+        linksOf(read(path)).filter((link) => /internals\/|CONTRIBUTING/.test(link)),
+        path,
+      )
+      .toEqual([]);
 });
 
 test('each guide and tutorial with commands is named by a test that follows documents', () => {

@@ -48,6 +48,14 @@ test('SHA256SUMS has the checksum of every package', async () => {
   );
 });
 
+test('the packages have the manual, but no page for contributors', async () => {
+  for (const archive of ['rollcall-[0-9]*.tgz', 'rollcall-*-linux-*.tar.gz']) {
+    const files = await shell(folder, `tar -tzf ${archive}`);
+    expect(files).toContain('docs/how-to/upgrade.md');
+    expect(files).not.toMatch(/docs\/internals|CONTRIBUTING/);
+  }
+});
+
 test('the npm package has an SBOM with versions only for the libraries that it contains', async () => {
   const text = await shell(folder, 'tar -xzOf rollcall-[0-9]*.tgz package/dist/sbom.cdx.json');
   const components: Component[] = JSON.parse(text).components;
