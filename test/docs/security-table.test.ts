@@ -1,9 +1,7 @@
-/**
- * Each row of the table in the security reference ends with one or more comments `<!-- FILE: TITLE -->`,
- * which name its tests.
- */
+/** Each row of the table in the security reference needs a test, which `security-table.ts` names. */
 import { expect, test } from 'vitest';
 import { read, sectionOf } from './documents.ts';
+import { testsOfRows } from './security-table.ts';
 
 const section = sectionOf(read('docs/reference/security.md'), 'What a stolen host and a stranger can do');
 const [introduction = '', body = ''] = section.split('| --- | --- | --- |\n');
@@ -13,16 +11,25 @@ test('the section has one table, and each row names a defined attacker and has o
   const attackers = introduction.match(/(?<=^- An? \*\*)[^*]+/gm)!.join('|');
   const form = new RegExp(`^\\| (${attackers}) \\| (\\*\\*can\\*\\*|cannot) \\| ([^.|]|\\.\\S)+\\. \\|$`);
   expect(rows.length).toBeGreaterThan(30);
-  for (const row of rows) expect.soft(row.replace(/<!--.*?--> /g, '')).toMatch(form);
+  for (const row of rows) expect.soft(row).toMatch(form);
 });
 
-test('each row names a test that exists', () => {
+test('each row has one entry in the list of tests', () => {
+  const phrases = Object.keys(testsOfRows);
   for (const row of rows) {
-    const references = [...row.matchAll(/<!-- (\S+): (.+?) -->/g)];
-    expect.soft(references, row).not.toEqual([]);
-    for (const [, file = '', title] of references) {
+    const found = phrases.filter((phrase) => row.includes(phrase));
+    expect.soft(found, row).toHaveLength(1);
+  }
+});
+
+test('each entry fits one row, and names tests that exist', () => {
+  for (const [phrase, tests] of Object.entries(testsOfRows)) {
+    const found = rows.filter((row) => row.includes(phrase));
+    expect.soft(found, phrase).toHaveLength(1);
+    expect.soft(tests, phrase).not.toEqual([]);
+    for (const [file, title] of tests) {
       expect.soft(file).toMatch(/^test\/.*\.test\.ts$/);
-      expect.soft(titlesIn(read(file)), row).toContain(title);
+      expect.soft(titlesIn(read(file)), phrase).toContain(title);
     }
   }
 });
