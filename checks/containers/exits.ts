@@ -2,6 +2,8 @@
  * Finds out whether a container was stopped on purpose or has crashed, from the events of Docker or Podman.
  * The exit code is not enough: `docker stop` results in 143, 137 or whatever the program chooses, and a
  * container that the kernel killed has 137 too.
+ *
+ * A stop can look like a crash if the agent was off at that time, and Docker has lost the events since.
  */
 import type { CheckMemory } from '../../proto/runtime/check-host.ts';
 import { recordsMax } from '../items/records.ts';

@@ -1,4 +1,9 @@
-/** Decides which mounts a `disk` check examines, and which of them belong to the same file system. */
+/**
+ * Decides which mounts a `disk` check examines, and which of them belong to the same file system.
+ *
+ * A pattern ignores the lines of /etc/fstab with `noauto`, but not those with `nofail`, which only lets the
+ * boot go on without a disk that is still meant to be there.
+ */
 import type { FstabEntry, HostMount, MountTable } from '../../proto/runtime/check-host.ts';
 import { groupBy } from '../../proto/runtime/group-by.ts';
 import type { ItemPattern } from '../../proto/schema/definitions/pattern.ts';

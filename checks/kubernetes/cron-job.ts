@@ -1,4 +1,10 @@
-/** Decides whether a CronJob is a problem. Its status records no failure, so the rules look at its Jobs. */
+/**
+ * Decides whether a CronJob is a problem. Its status records no failure, so the rules look at its Jobs.
+ *
+ * A success is overdue after three periods and at least 15 minutes, after about a day for a daily Job, and
+ * after one period for a rarer one. Without `timeZone`, a CronJob is late only if it is late in every zone
+ * that fits the times of its Jobs.
+ */
 import { type NextTime, parseCron } from '../../proto/time/cron.ts';
 import { parseDuration } from '../../proto/time/duration.ts';
 import { timeText } from '../../proto/time/iso-time.ts';

@@ -1,6 +1,10 @@
 /**
  * Decides whether a workload, such as a Deployment, is a problem. The rules look at pods and at the time,
  * because counts and conditions hide failures: a pod that crashes every minute is "available" in between.
+ *
+ * By default, a workload without a working pod is critical after 5 minutes, after 15 while its pods wait for
+ * a cordoned node, and after 10 if its owner is unknown, such as an operator. A pause, a partition and
+ * `OnDelete` excuse the old pods of a rollout, because they are meant to stay.
  */
 import { durationText } from '../../proto/time/duration.ts';
 import { critical, passing } from '../types/check-type.ts';

@@ -1,4 +1,9 @@
-/** Decides whether a node is a problem. */
+/**
+ * Decides whether a node is a problem.
+ *
+ * By default, a node may be not ready for 2 minutes. A cordoned or joining node gets 15, because it is
+ * expected to be away, and one that an autoscaler removes gets 30.
+ */
 import { joinNames } from '../../proto/wording/join-names.ts';
 import { critical, passing, warning } from '../types/check-type.ts';
 import { type BadTime, countBadTime, isProblemWhile } from './bad-time.ts';

@@ -1,6 +1,9 @@
 /**
  * Checks one container or service of Docker or Podman by its name, or all that match a pattern. This file
  * chooses the engine and reports its failures. The rules for containers are in `checks/containers/`.
+ *
+ * After a reboot, the check waits up to 3 minutes for the end of the boot, in which containers may still
+ * start.
  */
 
 import { type CheckMemory, type HttpClient, NetworkError } from '../../proto/runtime/check-host.ts';

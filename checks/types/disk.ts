@@ -1,6 +1,8 @@
 /**
  * The check type `disk`, for one path or for a pattern such as `*`. It finds the file systems, pools, RAID
  * arrays and quotas that the check selects. The files in `checks/disks/` observe each of these kinds.
+ *
+ * A file system that hangs makes only the checks critical that need it.
  */
 import { posix } from 'node:path';
 import { messageOf } from '../../proto/errors.ts';

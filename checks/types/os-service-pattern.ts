@@ -1,5 +1,8 @@
 /**
  * Checks all systemd units that match a pattern, such as `os_service: "*"`. The rules are in `checks/units/`.
+ *
+ * A pattern leaves the file systems of /etc/fstab to the `disk` check, so that a missing mount is one
+ * problem. Automounts are the exception, and so is a pattern that ends in `.mount`.
  */
 import type { HostFacts } from '../../proto/runtime/check-host.ts';
 import type { Clock } from '../../proto/runtime/host.ts';

@@ -8,8 +8,6 @@ export const testsOfRows: Readonly<Record<string, ReadonlyArray<readonly [file: 
       'test/agent/cli/commands/enroll.slow.test.ts',
       'a client gets no key of the CA and no certificate of a server, whatever name it chooses',
     ],
-  ],
-  'Pose as a server': [
     ['test/agent/cli/commands/enroll.slow.test.ts', 'the secret is not sent to %s, and nothing is written'],
   ],
   'List or change the gossip keys': [
@@ -45,8 +43,6 @@ export const testsOfRows: Readonly<Record<string, ReadonlyArray<readonly [file: 
       'test/e2e/enrollment.test.ts',
       'a removed node loses its open connection and its tokens, and comes back only with new ones',
     ],
-  ],
-  'Get a new gossip key': [
     [
       'test/e2e/rejoin.release.test.ts',
       'a server without a leader gives the key to an enrolled host, but not to a removed one',
@@ -96,7 +92,7 @@ export const testsOfRows: Readonly<Record<string, ReadonlyArray<readonly [file: 
       'a node at its limit of rows loses new checks, still reports a failure, and recovers after a removal',
     ],
   ],
-  'with an invalid address or port': [
+  'with an invalid address': [
     ['test/server/api/rpc/methods/enrollment.slow.test.ts', 'a host must state an IP address'],
     [
       'test/agent/gossip/runtime/transport.slow.test.ts',
@@ -106,8 +102,6 @@ export const testsOfRows: Readonly<Record<string, ReadonlyArray<readonly [file: 
       'test/agent/api/dns/responder.test.ts',
       'an instance with an impossible port or weight does not spoil the answer about the others',
     ],
-  ],
-  'End an agent with a gossip message': [
     [
       'test/proto/gossip/message-limits.test.ts',
       'every message except a member list has a size limit that includes padding',
@@ -122,8 +116,6 @@ export const testsOfRows: Readonly<Record<string, ReadonlyArray<readonly [file: 
       'test/server/api/rpc/host-budgets.test.ts',
       'the %s of all connections of a host share one memory limit',
     ],
-  ],
-  'Make a server decode': [
     ['test/server/api/rpc/dispatch.slow.test.ts', 'only an operator may send more values than a host'],
     ['test/server/api/rpc/methods/propose-unless-refused.test.ts', 'a refused request writes nothing: %s'],
   ],
@@ -150,8 +142,6 @@ export const testsOfRows: Readonly<Record<string, ReadonlyArray<readonly [file: 
       'test/server/api/rpc/dispatch.slow.test.ts',
       'no method tells a remote host of another node, service, key or address',
     ],
-  ],
-  'Learn a name outside its site': [
     [
       'test/sim/remote/turns.slow.test.ts',
       'a remote host takes turns, and learns only the names of its site',
@@ -225,8 +215,6 @@ export const testsOfRows: Readonly<Record<string, ReadonlyArray<readonly [file: 
   'Read gossip': [
     ['test/proto/gossip/packet.test.ts', 'missing encryption and a wrong key are different errors'],
     ['test/proto/gossip/stream.slow.test.ts', 'missing encryption, unexpected encryption and a wrong key'],
-  ],
-  'Send RPC requests': [
     [
       'test/proto/rpc/tls.slow.test.ts',
       'a foreign certificate, no certificate and plain RPC are rejected and reported',

@@ -10,6 +10,8 @@
  *
  * People who could not be reached first get one summary. The cause is often the uplink of the servers, and the
  * checks then need another run to recover. So the outbox collects what follows about the same checks for 90 s.
+ *
+ * A late message to people says that it is late, and calls nothing down that has recovered meanwhile.
  */
 
 import { Backoff } from '../../../proto/runtime/tasks/tasks.ts';

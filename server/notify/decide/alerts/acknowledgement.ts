@@ -1,4 +1,9 @@
-/** Decides whether an acknowledgement still applies to a problem. */
+/**
+ * Decides whether an acknowledgement still applies to a problem.
+ *
+ * The comment of an acknowledgement goes only to the receivers that get everything, with zero-width spaces
+ * that keep it from becoming a link or a mention.
+ */
 
 import type { Problem } from '../../../../proto/schema/rpc/problems.ts';
 import type { Incident, ToldAlert } from '../../../state/fsm/notify/table.ts';

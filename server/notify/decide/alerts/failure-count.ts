@@ -3,6 +3,9 @@
  *
  * A failure counts once an alert about it is due, also if that is only the alert of the event log. So
  * failures in maintenance or behind a failed parent do not make the next real failure look like flapping.
+ *
+ * If the third failure has already lasted a minute, or has outlasted a start period, when it counts, it is
+ * told as an ordinary failure, and flapping begins only with the fourth.
  */
 import type { Severity } from '../../../../proto/schema/notify/settings.ts';
 import { severitySinceWallMs } from '../../../../proto/schema/problem-json.ts';

@@ -6,6 +6,8 @@
  * - Its end is told when the check has passed for 15 minutes.
  *
  * With any route, a further kind of finding is told like a new warning, at most once an hour.
+ *
+ * A changed number or script output is no further finding, or each run would be one.
  */
 
 import { hash } from 'node:crypto';

@@ -1,6 +1,9 @@
 /**
  * The reasons of `list.ts` that apply to one receiver, in the order of that list. Times are cluster time in
  * milliseconds.
+ *
+ * The receiver of another team, whose own problem an acknowledged root holds back, is told of that root once,
+ * and without a link that acknowledges it.
  */
 
 import { earliest, never } from '../../now.ts';

@@ -1,4 +1,9 @@
-/** Decides whether the `match` block of a notification route applies to a problem. */
+/**
+ * Decides whether the `match` block of a notification route applies to a problem.
+ *
+ * The problem of a whole service matches if one of its instances fits `site`, `tag`, `labels`, `meta` and
+ * `datacenter`; see `instance-subjects.ts`.
+ */
 
 import { patternsMatcher } from '../../../../proto/parse/glob.ts';
 import { indexRules, type Selector } from '../../../../proto/parse/pattern-index.ts';

@@ -1,4 +1,8 @@
-/** Runs a program for each notification, with JSON on standard input. Exit code 0 means delivered. */
+/**
+ * Runs a program for each notification, with JSON on standard input. Exit code 0 means delivered.
+ *
+ * The program inherits only a few variables, because the agent's environment may contain secrets.
+ */
 import { durationText } from '../../../../proto/time/duration.ts';
 import type { DeliveryResult, Notification } from '../../notification.ts';
 import { toJson } from './common/notification-json.ts';

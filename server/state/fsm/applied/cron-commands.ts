@@ -1,4 +1,10 @@
-/** The commands that record the reports of cron jobs, and that mark a job as late. */
+/**
+ * The commands that record the reports of cron jobs, and that mark a job as late.
+ *
+ * After the maintenance of a site, or for a run that was due before a maintenance, the leader waits for the
+ * next run plus `grace` only if that is within 4 hours. Otherwise the job has its `grace`, but at most 4
+ * hours, so that a site that closes every night cannot hide a late job for ever.
+ */
 
 import * as z from 'zod';
 import { boundedName, shortenedText } from '../../../../proto/schema/bounded.ts';

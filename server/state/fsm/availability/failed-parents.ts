@@ -7,6 +7,9 @@
  * The checks of the target and of its parent run at different times. The target may therefore become critical
  * shortly before the parent, and stay critical for a short time after it. Both times are first recorded as
  * down, and corrected afterwards.
+ *
+ * A target that has worked 15 minutes after its parent failed has a fault of its own, and is down too
+ * (`../causes/same-failure.ts`).
  */
 
 import { isReservedCheckId } from '../../../../proto/schema/built-in-checks.ts';

@@ -1,6 +1,13 @@
 /**
  * Adds an absence to the event log after it has ended. The agent reports such an absence if no leader noticed
  * it, as in a power cut.
+ *
+ * The log misses a reboot only within 3 seconds after the recovery of its host. Two absences may look like
+ * one if the host was back for less than 5 seconds, or only while there was no leader. An orderly stop is
+ * logged as a failure if the disk is full, or if its announcement is lost. While a host is cut off from a
+ * majority of the servers, a shutdown does not show, and a restart may not, up to 10 seconds after the
+ * repair. If members cannot confirm a suspicion, the failure is logged late: at the latest when the agent
+ * runs again.
  */
 
 import * as z from 'zod';

@@ -1,6 +1,8 @@
 /**
  * Answers "what holds this problem back?" for notifications, events and lists. It adds silences and maintenance
  * to the walk of `graph.ts`. The state machine must not call it, because silences need time zone data.
+ *
+ * A host that was only shut down holds back nothing but its pings (`member.ts`).
  */
 
 import { isRemoteHost, isSite } from '../../../../proto/schema/catalog.ts';

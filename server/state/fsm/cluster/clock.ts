@@ -4,6 +4,9 @@
  * `clock.step` moves these times by the same amount (`Table.onClockStep`). For example, a token that expires
  * at 14:00 expires at 15:00 after the clock was set an hour ahead. `server/raft/consensus/wall-clock.ts`
  * makes sure that no server uses the new time before this command.
+ *
+ * After a step, a job with `cron` is late only by both the old and the new time, because nobody knows which
+ * of them its host follows.
  */
 import * as z from 'zod';
 import type { CheckRow } from '../../../../proto/schema/catalog.ts';

@@ -3,6 +3,9 @@
  * schedulers do. Removing a failed instance repairs nothing. So the instance counts as failed, in the problem
  * of its service and in the uptime history, until the service has enough instances again or an operator runs
  * `rollcall retire`.
+ *
+ * A deployment that is cancelled in its start period, before its instance counts as broken, leaves no
+ * problem.
  */
 
 import { startPeriodDefaultMs, stoppingMs } from '../../../../proto/schema/constants.ts';

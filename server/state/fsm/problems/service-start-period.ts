@@ -3,6 +3,8 @@
  * instances are still starting. For example, a service with `min_passing: 2` and one passing instance waits
  * for a second instance that was registered 10 s ago. The service does not wait for an instance that had
  * passed before and fails now, nor for an instance on a failed host.
+ *
+ * Instances that are not registered yet get one minute.
  */
 import { startPeriodDefaultMs, stoppingMs } from '../../../../proto/schema/constants.ts';
 import { type Failure, fail, isNodeKey, momentOf, put } from './lifecycle.ts';

@@ -17,6 +17,9 @@
  * The third slow restart or shutdown without a passing result ends the period. A period that has ended is not
  * carried over to a later problem, so the deployment that repairs a crash loop has a whole period again if it
  * comes more than 30 s after the last run.
+ *
+ * A target has a start period when all its agents have just started, but only once while it stays down, or
+ * agents that keep restarting would hide its failure.
  */
 import { startPeriodOf } from '../../../../proto/schema/check-labels.ts';
 import type { ProblemChange, ProblemRow, StartPeriod } from './state.ts';

@@ -1,4 +1,9 @@
-/** Stores the checks with `once_per_site`, and their items, on the node of the site. */
+/**
+ * Stores the checks with `once_per_site`, and their items, on the node of the site.
+ *
+ * Another agent takes such a check over within 15 s after a stop, or 50 s after a failure. Without a report,
+ * the check becomes `stale` after two minutes, or after twice `remote.failed_after` if that is longer.
+ */
 import * as z from 'zod';
 import { boundedCheckId, boundedName } from '../../../../proto/schema/bounded.ts';
 import { isReservedCheckId } from '../../../../proto/schema/built-in-checks.ts';
