@@ -1,5 +1,5 @@
 /**
- * Encrypts and decrypts messages with AES-GCM (`docs/internals/gossip-protocol.md`, Encryption).
+ * Encrypts and decrypts messages with AES-GCM.
  *
  *     version (1) | nonce (12) | ciphertext | tag (16)
  *

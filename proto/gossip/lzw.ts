@@ -1,7 +1,7 @@
 /**
- * LZW compression as memberlist uses it (Go's compress/lzw, `docs/internals/gossip-protocol.md`,
- * Compression): codes of 9 to 12 bits, least significant bit first. Code 256 clears the table, 257 ends the
- * data. `high` is the newest entry of the table; when it reaches a power of two, codes get one bit longer.
+ * LZW compression as memberlist uses it (Go's compress/lzw): codes of 9 to 12 bits, least significant bit
+ * first. Code 256 clears the table, 257 ends the data. `high` is the newest entry of the table; when it
+ * reaches a power of two, codes get one bit longer.
  */
 import { assert } from '../assert.ts';
 import { freeBuffer } from '../runtime/listeners/free-buffer.ts';

@@ -1,7 +1,6 @@
 /**
- * Encodes and decodes memberlist's messages: a type byte and a MessagePack struct
- * (`docs/internals/gossip-protocol.md`, memberlist messages). `packet.ts` (UDP) and `stream.ts` (TCP) add
- * labels, encryption and compression.
+ * Encodes and decodes memberlist's messages: a type byte and a MessagePack struct. `packet.ts` (UDP) and
+ * `stream.ts` (TCP) add labels, encryption and compression.
  */
 import { assert } from '../assert.ts';
 import { type Decoded, DecodeError, decodeOrError } from './decode-error.ts';

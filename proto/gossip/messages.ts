@@ -6,6 +6,9 @@
  * Byte fields of a decoded message are views into the packet: copy them to keep them. A field is null only
  * where memberlist distinguishes nil from empty. Text that is not valid UTF-8 is kept without loss
  * (`lossless-text.ts`).
+ *
+ * An IP address has 4 or 16 bytes. A member must pass it on with the same bytes, because memberlist compares
+ * addresses byte by byte.
  */
 import { assert } from '../assert.ts';
 import { DecodeError } from './decode-error.ts';

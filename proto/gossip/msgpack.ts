@@ -1,8 +1,8 @@
 /**
- * Reads and writes MessagePack in the old format that memberlist uses (`docs/internals/gossip-protocol.md`,
- * MessagePack). That format has one type for both text and bytes, so the caller must know which one a field
- * holds. The writer produces the same bytes as memberlist, and the reader accepts what memberlist accepts.
- * The reader never allocates memory for a length in a header before it has seen that much data.
+ * Reads and writes MessagePack in the old format that memberlist uses. That format has one type for both text
+ * and bytes, so the caller must know which one a field holds. The writer produces the same bytes as
+ * memberlist, and the reader accepts what memberlist accepts. The reader never allocates memory for a length
+ * in a header before it has seen that much data.
  */
 import { assert } from '../assert.ts';
 import { DecodeError } from './decode-error.ts';

@@ -1,10 +1,11 @@
 /**
- * UDP packets: one or more messages with optional layers around them (`docs/internals/gossip-protocol.md`,
- * UDP packets):
+ * UDP packets: one or more messages with optional layers around them:
  *
  *     label | encryption | checksum | compression | compound
  *
  * Decoding never throws: it returns the messages that could be decoded, and the errors.
+ *
+ * The checksum is only for receivers with memberlist protocol 5. A compound holds several messages.
  */
 import { crc32 } from 'node:zlib';
 import { assert } from '../assert.ts';

@@ -1,6 +1,5 @@
 /**
- * TCP streams: each side sends one message with optional layers around it
- * (`docs/internals/gossip-protocol.md`, TCP streams):
+ * TCP streams: each side sends one message with optional layers around it:
  *
  *     label (client only) | encryption with a length | compression | message
  *

@@ -1,6 +1,9 @@
 /**
  * The gossip port (8301 by default), which carries both UDP packets and TCP streams. It limits the number and
  * the duration of connections.
+ *
+ * Beyond the limits for the replies on open streams, a reply of more than 4 KiB is dropped. The addresses of
+ * one IPv6 /64 network count as one.
  */
 
 import type { RemoteInfo, Socket as UdpSocket } from 'node:dgram';

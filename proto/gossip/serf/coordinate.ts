@@ -1,6 +1,8 @@
 /**
- * Encodes and decodes network coordinates, the payload of acks (`docs/internals/gossip-protocol.md`,
- * Coordinates).
+ * Encodes and decodes network coordinates, the payload of acks.
+ *
+ * A member sends its coordinate in each ack to a direct ping. The distance between two coordinates estimates
+ * the round-trip time, in seconds.
  */
 import { assert } from '../../assert.ts';
 import { decodeOrError } from '../decode-error.ts';

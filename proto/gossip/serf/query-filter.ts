@@ -1,4 +1,4 @@
-/** Encodes and decodes the filters of a Serf query (`docs/internals/gossip-protocol.md`, Queries). */
+/** Encodes and decodes the filters of a Serf query. */
 
 import { DecodeError, decodeOrError } from '../decode-error.ts';
 import { encodeWithType, list, readOrZero, struct, text } from '../go-struct.ts';

@@ -1,7 +1,6 @@
 /**
- * Encodes and decodes Serf's messages (`docs/internals/gossip-protocol.md`, Serf messages). They are sent as
- * memberlist user messages, as the user state of a push/pull, and as payloads of internal queries and their
- * responses.
+ * Encodes and decodes Serf's messages. They are sent as memberlist user messages, as the user state of a
+ * push/pull, and as payloads of internal queries and their responses.
  */
 import { assert } from '../../assert.ts';
 import { type Decoded, DecodeError, decodeOrError } from '../decode-error.ts';

@@ -1,4 +1,4 @@
-/** Encodes and decodes tags, the meta field of alive messages (`docs/internals/gossip-protocol.md`, Tags). */
+/** Encodes and decodes tags, the meta field of alive messages. */
 import { ExpectedError } from '../../errors.ts';
 import { decodeOrError } from '../decode-error.ts';
 import { encodeWithType, mapCodec, readOrZero, text } from '../go-struct.ts';

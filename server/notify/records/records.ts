@@ -13,6 +13,10 @@
  * | `failed/SEQUENCE` | `FailedNotification`, until it is sent again |
  * | `recent/0` … `recent/99` | `RecentNotification`, the newest in place of the oldest |
  * | `receiver/NAME` | `ReceiverRecord` |
+ *
+ * Some stored names differ from the words of the code. `progress/ID` is the record of a problem, and its
+ * `due` says when its alerts became due. The `members` of an incident are its alerts. `notice/` is a queued
+ * notification. `announcements` are updates for subscribers, and `announced` is what those know.
  */
 
 import type { NotificationResult, ReceiverStatus } from '../../../proto/rpc/rpc.ts';

@@ -1,6 +1,9 @@
 /**
  * State that all roles share, and the transitions between roles. Only the files in this folder read and
  * change it.
+ *
+ * On a disk that is always slow, a server adds twice the time of a write to its timeouts, so that such a disk
+ * causes no elections.
  */
 import { assert } from '../../../proto/assert.ts';
 import type { HardState, RaftMessage, ServerId, SnapshotMeta } from '../../../proto/raft/raft.ts';

@@ -1,4 +1,13 @@
-/** Which data this version can open, and what it tells those who have older data or an older cluster. */
+/**
+ * Which data this version can open, and what it tells those who have older data or an older cluster.
+ *
+ * A data directory at level 5 or 6 is applied with its own rules, and the first leader raises the level to 7
+ * before it starts any task. A server exits with code 78 if it meets a running server of such a release, or
+ * if its newest snapshot, or without one its log, begins below level 5. A new server that is sent such
+ * entries exits before it applies one. A snapshot or backup below level 5 is refused, but the Raft entries
+ * with which 1.4 has restored one into a cluster at level 5 are still applied. A snapshot at level 5 can hold
+ * rows of releases 1.0 to 1.3, as `test/fixtures/releases/1.4.0-from-1.3/` does.
+ */
 import { programVersion } from '../../../proto/version.ts';
 
 /** This program lacks the rules of the levels before release 1.4. */

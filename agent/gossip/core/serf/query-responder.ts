@@ -1,4 +1,9 @@
-/** Receives queries of other members, checks their filters, and sends acks and responses. */
+/**
+ * Receives queries of other members, checks their filters, and sends acks and responses.
+ *
+ * Each member that matches all filters of a query responds directly to the sender, by UDP. A query beyond the
+ * limit for tag filters is gossiped on, but not answered.
+ */
 import { isExpected } from '../../../../proto/errors.ts';
 import { compileRegex, RegexEffort } from '../../../../proto/filter/regex.ts';
 import {

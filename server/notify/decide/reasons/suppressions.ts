@@ -1,4 +1,8 @@
-/** The reasons of `list.ts` that apply to all receivers, in the order of that list. */
+/**
+ * The reasons of `list.ts` that apply to all receivers, in the order of that list.
+ *
+ * After a restore, a problem waits at most 90 s for its agent to confirm it.
+ */
 
 import { lastedMs } from '../../../../proto/schema/problem-json.ts';
 import type { Problem } from '../../../../proto/schema/rpc/problems.ts';
