@@ -49,11 +49,11 @@ export function checkKeys(monitor: Monitor, note: Note, kuma: Kuma): Keys {
       return snmpKeys(monitor, note);
     case 'docker':
       note(
-        'A container that somebody has stopped passes. On its host, run "rollcall enroll --allow containers" and restart the agent.',
+        'A container that somebody has stopped is critical only after 5 minutes. On its host, run "rollcall enroll --allow containers" and restart the agent.',
       );
       return { container: monitor.docker_container };
     case 'system-service':
-      note('A unit that somebody has stopped passes. To be told of that too, add a process check.');
+      note('A unit that somebody has stopped is critical only after 5 minutes.');
       return { os_service: monitor.system_service_name.trim() };
     case 'postgres':
     case 'mysql':

@@ -121,7 +121,7 @@ const commonKeys = {
     .boolean()
     .optional()
     .describe(
-      'With true, a failure removes the service of the check, or else all services of its host, from DNS answers and from the results of `?passing`. With false, it only notifies. Default: true for a check of a service or a target, unless it has a pattern such as `disk: "*"`.',
+      'With true, a failure removes the service of the check, or else all services of its host, from DNS answers and from the results of `?passing`. With false, it only notifies. Default: true for a check of a service or a target, unless it has a pattern such as `disk: "*"`, or has only reached a threshold of `tls`, `disk`, `memory`, `load` or `snmp`.',
     ),
   once_per_site: z
     .boolean()

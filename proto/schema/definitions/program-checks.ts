@@ -127,7 +127,7 @@ export const container = checkTypeSchema({
       .string()
       .optional()
       .describe(
-        'Name of a Docker or Podman container. The check fails if the container has crashed, is unhealthy or keeps restarting. If the name contains `*`, the check reports each matching container that fails.',
+        'Name of a Docker or Podman container. The check fails if the container has crashed, is unhealthy, keeps restarting, or has been stopped for 5 minutes. If the name contains `*`, the check reports each matching container that fails, but none that somebody has stopped.',
       ),
     container_socket: z
       .string()
@@ -157,7 +157,7 @@ export const osService = checkTypeSchema({
       .string()
       .optional()
       .describe(
-        'Name of a systemd unit that must be active, and must not keep restarting. The same applies to the instances of the unit. A stop through systemd is critical only if the check belongs to a service. If the name contains `*`, the check reports each matching unit that has failed, keeps restarting, or should run and does not.',
+        'Name of a systemd unit that must be active, and must not keep restarting. The same applies to the instances of the unit. A stop through systemd is critical after 5 minutes, or at once if the check belongs to a service. If the name contains `*`, the check reports each matching unit that has failed, keeps restarting, or should run and does not.',
       ),
     exclude: excludeKey,
   },
