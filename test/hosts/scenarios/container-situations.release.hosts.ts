@@ -141,6 +141,8 @@ function recordingChecker(engine: EngineName) {
     if (onBodyPart)
       return http.request({ ...options, socketPath, onBodyPart: (part) => recordPart(part, onBodyPart) });
     const response = await http.request({ ...options, socketPath });
+    // The answer is no JSON, and the replay has its own.
+    if (options.url.endsWith('/_ping')) return response;
     const lines = textOf(response.body).split('\n').filter(Boolean);
     record(requestKey(options.url), [
       response.status,
