@@ -81,9 +81,11 @@ async function fill(server: EnrolledHost, number: number): Promise<void> {
     Service: { Service: 'printing', Port: 631, Tags: ['color'] },
     Check: { CheckID: 'paper', Name: 'Paper', ServiceID: 'printing', Status: 'critical', Output: 'empty' },
   });
-  // A session needs the node of the server, which returns to the catalog a moment after a restart.
-  await expect.poll(() => request(server, 'GET', 'catalog/node/server')).not.toBeNull();
-  await put('session/create', { Name: `session-${number}`, TTL: '1h' });
+  // A session needs the node of the server, which is alive again a moment after a restart.
+  await expect
+    .poll(() => put('session/create', { Name: `session-${number}`, TTL: '1h' }))
+    .toHaveProperty('ID');
+  await put('events/notes', { text: `Deployed version ${number}`, node: `printer-${number}` });
   await put('acl/policy', { Name: `reader-${number}`, Rules: 'key_prefix "" { policy = "read" }' });
   await put('acl/token', { Description: 'reader', Policies: [{ Name: `reader-${number}` }] });
   await put(`events/cursors/pager-${number}`, { Offset: number });
