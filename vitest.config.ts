@@ -16,26 +16,12 @@ const slow = [
 ];
 const simulations = 'test/sim/**/*.slow.test.ts';
 const realProcesses = 'test/{e2e,interop,torture}/**/*.test.ts';
-/** It builds rollcall twice, so it has its own project, which CI runs only on the oldest Node.js. */
+/** It builds rollcall twice, so it has its own project, with more time. */
 const npmGit = 'test/e2e/first-steps/npm-git.test.ts';
 const release = 'test/**/*.release.test.ts';
 
 /** Files of one worker share its modules: loading them for each file took more than half of the time. */
 const inSharedWorkers = { isolate: false, setupFiles: ['test/setup.ts'] };
-
-/**
- * Node.js 20 spends a third of its CPU time on optimizing code that runs only for seconds. These flags make
- * that cheaper and garbage collections rarer, which saves about a fifth. Later versions have a faster compiler.
- */
-const node20Flags = [
-  '--max-inlined-bytecode-size=60',
-  '--max-inlined-bytecode-size-cumulative=100',
-  '--interrupt-budget=200000',
-  '--no-flush-bytecode',
-  '--single-threaded-gc',
-  '--min-semi-space-size=64',
-  '--initial-old-space-size=1024',
-];
 
 const workers = (perCore: number) => Math.min(perCore * availableParallelism(), workersMax);
 
@@ -58,11 +44,10 @@ const report = process.env.ROLLCALL_TEST_REPORT;
 
 export default defineConfig({
   test: {
-    globalSetup: ['test/global-setup.js'],
+    globalSetup: ['test/global-setup.ts'],
     // Node.js imports the sources itself. Through Vite, loading takes several times as long, and simulations
     // run up to half as fast.
     experimental: { viteModuleRunner: false, nodeLoader: false },
-    execArgv: ['--import', new URL('test/strip-types.js', import.meta.url).href],
     maxWorkers: workers(1),
     sequence: { sequencer: LongestFirst },
     // Real processes take their time on a busy machine; what hangs is found all the same.
@@ -77,7 +62,7 @@ export default defineConfig({
           name: 'quick',
           include: ['test/**/*.test.ts'],
           exclude: [...slow, realProcesses, release],
-          execArgv: ['--max-semi-space-size=64', ...(process.version.startsWith('v20.') ? node20Flags : [])],
+          execArgv: ['--max-semi-space-size=64'],
           ...inSharedWorkers,
         },
       },

@@ -37,25 +37,14 @@ report() {
   node .ci/report.mjs "$reports" "$SECONDS" "$@"
 }
 
-# The Node.js of the packages, and the oldest one that the npm package supports.
+# The Node.js of the packages.
 shipped_node=$(node --print 'require("./agent/package/node.json").version')
-oldest_node=$(node --print 'require("./package.json").engines.node.replace(">=", "")')
 node_package=node-linux-$(node --print process.arch)
-
-node_folder() {
-  echo "$PWD/.rollcall/node-$1/node_modules/$node_package/bin"
-}
+node_folder=$PWD/.rollcall/node-$shipped_node/node_modules/$node_package/bin
 
 install_node() {
-  for version in "$shipped_node" "$oldest_node"; do
-    npm install --loglevel error --no-save --no-audit --prefix ".rollcall/node-$version" "$node_package@$version" || return
-    "$(node_folder "$version")/node" --version || return
-  done
-}
-
-# on_oldest_node COMMAND…
-on_oldest_node() {
-  PATH=$(node_folder "$oldest_node"):$PATH "$@"
+  npm install --loglevel error --no-save --no-audit --prefix ".rollcall/node-$shipped_node" "$node_package@$shipped_node" &&
+    "$node_folder/node" --version
 }
 
 # in_idle_time COMMAND…: runs the command with a low priority. That suits tests in virtual time, which a busy machine cannot disturb.
@@ -114,4 +103,4 @@ install_compose() {
     micromamba create --yes --quiet --prefix "$PWD/.rollcall/compose" --channel conda-forge docker-compose=2.40.1
 }
 
-PATH=$(node_folder "$shipped_node"):$PATH:$PWD/.rollcall/peers:$PWD/.rollcall/conda/bin:$PWD/.rollcall/oauth2-proxy/bin
+PATH=$node_folder:$PATH:$PWD/.rollcall/peers:$PWD/.rollcall/conda/bin:$PWD/.rollcall/oauth2-proxy/bin

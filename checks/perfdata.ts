@@ -45,7 +45,7 @@ const item = new RegExp([label, value, thresholds, end].map(({ source }) => sour
 export function parsePerfdata(output: string): Metric[] {
   const metrics = new Map<string, Metric>();
   for (const part of perfdataParts(removeCut(truncateOutput(output, perfdataBytesMax)))) {
-    for (let at = wordStart(part, 0); at < part.length; ) {
+    for (let at = wordStart(part, 0); at < part.length;) {
       item.lastIndex = at;
       const found = item.exec(part);
       const metric = found && toMetric(found);

@@ -7,7 +7,6 @@ import type { CheckMemory } from '../proto/runtime/check-host.ts';
 import type { Timer } from '../proto/runtime/host.ts';
 import { sleep } from '../proto/runtime/tasks/notifier.ts';
 import { afterRunning } from '../proto/runtime/tasks/running-time.ts';
-import { withKeys } from '../proto/runtime/with-keys.ts';
 import { startPeriodDefaultMs } from '../proto/schema/constants.ts';
 import type { CheckDefinition } from '../proto/schema/definitions.ts';
 import type { CheckStatus } from '../proto/schema/status.ts';
@@ -317,22 +316,23 @@ export class ScheduledCheck {
   }
 
   view(): CheckView {
-    return withKeys(recordOf(this.#state, this.#now().nowMs), {
+    return {
+      ...recordOf(this.#state, this.#now().nowMs),
       ...(this.#isWaitingForPass() && { status: 'pending' as const }),
       ...(this.#isWaitingForPass() && this.#restored && { output: rebootedOutput }),
       definition: this.definition,
       restored: this.#restored,
       lastResult: this.#lastRun?.result ?? null,
       durationMs: this.#lastRun?.durationMs ?? null,
-    });
+    };
   }
 
   save(): SavedCheck {
     const record = recordOf(this.#state, this.#now().nowMs);
     const awaits = this.#awaitsPass && { awaitsPass: true };
-    const saved = withKeys(record, { id: this.definition.id, fingerprint: this.fingerprint, ...awaits });
-    if (this.#ttl !== null) return withKeys(saved, { ttl: this.#ttl.save(this.#now(), !this.#stopped) });
-    return this.#memory.size === 0 ? saved : withKeys(saved, { memory: [...this.#memory] });
+    const saved = { ...record, id: this.definition.id, fingerprint: this.fingerprint, ...awaits };
+    if (this.#ttl !== null) return { ...saved, ttl: this.#ttl.save(this.#now(), !this.#stopped) };
+    return this.#memory.size === 0 ? saved : { ...saved, memory: [...this.#memory] };
   }
 
   /** Applies the result of a run to the status, according to the thresholds of the definition. */

@@ -2,8 +2,7 @@
  * Saves the compiled imports of a test file for later workers. Node.js writes its compile cache only when a
  * process exits by itself, and Vitest ends its workers with a signal.
  */
-import module from 'node:module';
+import { flushCompileCache } from 'node:module';
 import { beforeAll } from 'vitest';
 
-// Node.js 20 has no compile cache.
-beforeAll(() => (module as { flushCompileCache?(): void }).flushCompileCache?.());
+beforeAll(() => flushCompileCache());

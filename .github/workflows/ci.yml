@@ -11,12 +11,12 @@ jobs:
       fail-fast: false
       matrix:
         # Together, these are all parts of .ci/run.
-        parts: [npm-test types style, simulations slow, network node-20, hosts, e2e, kubernetes]
+        parts: [npm-test types style, simulations slow, network npm-git, hosts, e2e, kubernetes]
     runs-on: ubuntu-24.04
     timeout-minutes: 45
     # The tests install packages of Debian 12, and create namespaces, mounts and control groups.
     container:
-      image: node:24-bookworm
+      image: node:26-bookworm
       options: --privileged --init
     steps:
       - uses: actions/checkout@fbc6f3992d24b796d5a048ff273f7fcc4a7b6c09 # v5.1.0
@@ -31,24 +31,6 @@ jobs:
           GIT_CONFIG_COUNT: 1
           GIT_CONFIG_KEY_0: safe.directory
           GIT_CONFIG_VALUE_0: "*"
-  # .ci/run uses the Node.js of the packages. These are the oldest supported version and the current LTS.
-  node:
-    strategy:
-      fail-fast: false
-      matrix:
-        version: [20, 26]
-    runs-on: ubuntu-24.04
-    timeout-minutes: 15
-    steps:
-      - uses: actions/checkout@fbc6f3992d24b796d5a048ff273f7fcc4a7b6c09 # v5.1.0
-        with:
-          persist-credentials: false
-      - uses: actions/setup-node@a0853c24544627f65ddf259abe73b1d18a591444 # v5.0.0
-        with:
-          node-version: ${{ matrix.version }}
-          package-manager-cache: false
-      - run: npm ci
-      - run: npm test
   # This job has never run. Tests that need Linux are skipped here.
   macos:
     runs-on: macos-15
@@ -59,7 +41,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@a0853c24544627f65ddf259abe73b1d18a591444 # v5.0.0
         with:
-          node-version: 24
+          node-version: 26
           package-manager-cache: false
       - run: npm ci
       - run: npm test

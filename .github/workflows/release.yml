@@ -20,7 +20,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@a0853c24544627f65ddf259abe73b1d18a591444 # v5.0.0
         with:
-          node-version: 24
+          node-version: 26
           package-manager-cache: false
       - run: npm ci
       - run: agent/package/build-release "$RUNNER_TEMP/files"
@@ -51,6 +51,7 @@ jobs:
       - if: matrix.system == 'almalinux'
         run: |
           docker run --detach --name host --privileged --volume "$PWD/.ci:/ci:ro" --volume "$RUNNER_TEMP:$RUNNER_TEMP:ro" almalinux/9-init
+          docker exec host dnf install --assumeyes libatomic
           docker exec host /ci/try-package "$RUNNER_TEMP"/files/*.x86_64.rpm
   # This job can read the signing key, so it installs nothing from npm, restores no cache and starts no container.
   publish:

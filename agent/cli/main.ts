@@ -7,6 +7,9 @@ import '../no-debugger.ts';
 process.exitCode = 1;
 if (process.platform === 'win32') {
   console.error('rollcall does not run on Windows: it needs Linux or WSL 2.');
+} else if (Number.parseInt(process.versions.node, 10) < 26) {
+  // npm only warns of that, and the agent would fail much later.
+  console.error(`rollcall needs Node.js 26 or newer, but ${process.execPath} is ${process.version}.`);
 } else {
   if (process.argv[2] === 'agent') process.on('SIGHUP', keepReload);
   const loading = process.argv[2] === 'agent' ? import('./agent-main.ts') : import('./command-main.ts');

@@ -6,7 +6,6 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import { assert } from '../../proto/assert.ts';
-import { withKeys } from '../../proto/runtime/with-keys.ts';
 import type { OwnCheck, OwnService } from '../../proto/schema/catalog.ts';
 import type { JournalDraft } from '../../proto/schema/journal.ts';
 import { cutToLength } from '../../proto/schema/limits.ts';
@@ -200,7 +199,7 @@ export class LocalState {
   }
 
   #record(draft: WithoutTime<JournalDraft>): void {
-    this.#ports.record(withKeys(draft, { observedAtWallMs: this.#ports.wallMs() }));
+    this.#ports.record({ ...draft, observedAtWallMs: this.#ports.wallMs() });
   }
 }
 

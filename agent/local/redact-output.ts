@@ -5,7 +5,6 @@
 
 import { cutLine } from '../../checks/output-buffer.ts';
 import type { CheckType, CheckTypes } from '../../checks/types/check-type.ts';
-import { withKeys } from '../../proto/runtime/with-keys.ts';
 import type { CheckSpec } from '../../proto/schema/definitions.ts';
 import { type Redact, redactor } from '../../proto/secrets/redact.ts';
 import {
@@ -33,7 +32,7 @@ export function redactCheckOutput(checkTypes: CheckTypes, secrets: () => readonl
       const current = () =>
         secrets() === atStart ? known : redactor([...atStart, ...secrets(), ...credentialsOf(spec)]);
       const redactDuringRun: Redact = (text, cuts) => current()(text, cuts);
-      const result = await checkType.run(spec, withKeys(context, { redact: redactDuringRun }));
+      const result = await checkType.run(spec, { ...context, redact: redactDuringRun });
       const redact = current();
       if (result.items !== undefined) {
         const items = result.items.map((item) => redactResult(item, redact));

@@ -7,7 +7,6 @@
  */
 import { chmod, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join, relative } from 'node:path';
-import { pathToFileURL } from 'node:url';
 import { build } from 'esbuild';
 
 /** The libraries that most commands or agents load. Other packages stay in node_modules. */
@@ -38,7 +37,7 @@ const options = {
   bundle: true,
   platform: 'node',
   format: 'esm',
-  target: 'node20.19',
+  target: 'node26',
   // V8 keeps the source in memory. Names remain for stack traces.
   minifyWhitespace: true,
   minifySyntax: true,
@@ -124,25 +123,8 @@ const bundles = await Promise.all([
 ]);
 // esbuild keeps the mode of the file that the compiler has written.
 await chmod('dist/agent/cli/main.js', 0o755);
-await writeOpenApiDocument();
+await import('../api/http/openapi/write-document.ts');
 await writeBundledPackages(bundles.flatMap(({ metafile }) => Object.keys(metafile.inputs)));
-
-/**
- * Runs the step as a temporary bundle, because Node.js 20 cannot run TypeScript and `npm pack` compiles no
- * modules.
- */
-async function writeOpenApiDocument() {
-  const file = 'dist/agent/programs/write-document.js';
-  await build({
-    ...options,
-    entryPoints: ['agent/api/http/openapi/write-document.ts'],
-    outdir: undefined,
-    outfile: file,
-    packages: 'external',
-  });
-  await import(pathToFileURL(file));
-  await rm(file);
-}
 
 /**
  * Writes the list of the bundled packages for the SBOM, and their licenses, which must accompany each copy of

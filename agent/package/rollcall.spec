@@ -22,6 +22,7 @@ AutoReqProv: no
 Requires: libc.so.6(GLIBC_2.28)(64bit)
 Requires: libstdc++.so.6(CXXABI_1.3.11)(64bit)
 Requires: libgcc_s.so.1()(64bit)
+Requires: libatomic.so.1()(64bit)
 Requires(post): /usr/sbin/useradd
 Requires(post): /usr/bin/getent
 Requires(post): coreutils

@@ -32,18 +32,17 @@ export default defineConfig({
   base: './',
   logLevel: 'warn',
   plugins: [listBundledPackages],
-  // Without `legalComments`, Vite removes the license notices of `banner`.
-  esbuild: { jsx: 'automatic', jsxImportSource: 'preact', legalComments: 'inline' },
   build: {
     outDir: fileURLToPath(new URL('../../dist/agent/ui', import.meta.url)),
     emptyOutDir: true,
     // The security policy of the page allows no data in its style sheet.
     assetsInlineLimit: 0,
     modulePreload: { polyfill: false },
-    rollupOptions: {
+    rolldownOptions: {
       input: ['index.html', 'status.html'].map((file) => fileURLToPath(new URL(file, import.meta.url))),
       output: {
-        banner: ({ moduleIds }) =>
+        // The minifier would remove a `banner`.
+        postBanner: ({ moduleIds }) =>
           '/*! Contains Preact and @preact/signals, © 2015-present Jason Miller, MIT License */' +
           Object.entries(notices)
             .filter(([name]) => moduleIds.some((id) => id.includes(`/node_modules/${name}/`)))

@@ -4,7 +4,6 @@
  * are missing.
  */
 
-import { groupBy } from '../../proto/runtime/group-by.ts';
 import type { Clock } from '../../proto/runtime/host.ts';
 import type { Observation } from '../items/verdict.ts';
 import { loopWindowMs, restartsInLoopMin } from '../types/restart-history.ts';
@@ -66,7 +65,7 @@ export class TrackedSwarm {
     });
     if (service?.desired === 0) return observed('stopped', 'needs no replicas');
     const crashes = tasks.filter((task) => this.#hasCrashedLately(task));
-    for (const ofReplica of groupBy(crashes, ({ replica }) => replica).values()) {
+    for (const ofReplica of Map.groupBy(crashes, ({ replica }) => replica).values()) {
       if (ofReplica.length >= restartsInLoopMin)
         return observed('broken', `keeps restarting: ${ofReplica[0]!.observation.output}`);
     }

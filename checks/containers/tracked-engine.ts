@@ -1,6 +1,5 @@
 /** Reads the containers that one check selects, and returns the result of each container or service. */
 import type { CheckMemory } from '../../proto/runtime/check-host.ts';
-import { groupBy } from '../../proto/runtime/group-by.ts';
 import type { Clock } from '../../proto/runtime/host.ts';
 import type { SpecOf } from '../../proto/schema/definitions.ts';
 import type { ItemRecords } from '../items/records.ts';
@@ -54,7 +53,7 @@ export class TrackedEngine {
     const readings = await this.#read(members, run, records);
     const errors = readings.flatMap(({ details, observation }) => (details ? [] : [observation.output]));
     const others = readings.filter(({ kind }) => kind !== 'swarm');
-    const current = Array.from(groupBy(others, ({ replica }) => replica).values(), currentOf);
+    const current = Array.from(Map.groupBy(others, ({ replica }) => replica).values(), currentOf);
     const stopsWallMs = current.flatMap(({ details, observation }) =>
       observation.state === 'stopped' && details?.Status === 'exited' ? Date.parse(details.FinishedAt) : [],
     );
@@ -68,7 +67,7 @@ export class TrackedEngine {
     const needsSwarm = !run.isNamed || others.length === 0;
     const services = needsSwarm ? await this.#judgeSwarm(run, tasks, records, findings) : [];
     records.keepOnly([...others.map(({ replica }) => replica), ...services]);
-    const items = Array.from(groupBy(findings.items, ({ name }) => name).values(), worstOf);
+    const items = Array.from(Map.groupBy(findings.items, ({ name }) => name).values(), worstOf);
     return { ...findings, items: items.sort((a, b) => (a.name < b.name ? -1 : 1)) };
   }
 
@@ -139,7 +138,7 @@ export class TrackedEngine {
       return keys;
     }
     const byName = new Map(services.map((service) => [service.name, service]));
-    const tasksOf = groupBy(tasks, ({ item }) => item);
+    const tasksOf = Map.groupBy(tasks, ({ item }) => item);
     const selected = [...byName.keys()].filter((name) => this.#isSelected(name));
     const keys: string[] = [];
     for (const name of new Set([...tasksOf.keys(), ...selected])) {

@@ -5,7 +5,6 @@
  * boot go on without a disk that is still meant to be there.
  */
 import type { FstabEntry, HostMount, MountTable } from '../../proto/runtime/check-host.ts';
-import { groupBy } from '../../proto/runtime/group-by.ts';
 import type { ItemPattern } from '../../proto/schema/definitions/pattern.ts';
 import { innermost } from '../mount-points.ts';
 import { selectorOf } from '../types/items.ts';
@@ -149,5 +148,5 @@ export function groupsOf<Member>(
   members: readonly Member[],
   keyOf: (member: Member) => string,
 ): Group<Member>[] {
-  return [...groupBy(members, keyOf).values()];
+  return [...Map.groupBy(members, keyOf).values()] as Array<[Member, ...Member[]]>;
 }

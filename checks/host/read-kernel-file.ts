@@ -20,7 +20,7 @@ export async function readKernelFile(path: string, encoding: 'utf8' | 'latin1'):
   let buffer = spare ?? Buffer.allocUnsafeSlow(bufferBytes);
   spare = null;
   try {
-    for (let length = 0; ; ) {
+    for (let length = 0; ;) {
       if (length === buffer.length) buffer = Buffer.concat([buffer], 2 * length);
       const { bytesRead } = await read(fd, buffer, length, buffer.length - length, null);
       if (bytesRead === 0) return buffer.toString(encoding, 0, length);

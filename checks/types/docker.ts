@@ -120,7 +120,7 @@ function resultOf(
 function joinFrames(stream: Uint8Array, outputBytesMax: number): string {
   const output = new OutputBuffer(outputBytesMax);
   const frames = Buffer.from(stream);
-  for (let start = frameHeaderBytes; start <= frames.length; ) {
+  for (let start = frameHeaderBytes; start <= frames.length;) {
     const end = start + frames.readUInt32BE(start - 4);
     output.push(frames.subarray(start, end));
     start = end + frameHeaderBytes;

@@ -15,7 +15,7 @@ export function bodyText({ headers, body }: HttpResponse, bytes = body): string 
   // The JSON standard requires UTF-8, and some servers add their default charset to every content type.
   const isUtf8Json = type.includes('json') && isUtf8(body) && !body.includes(0);
   const transportLayerEncodingLabel = isUtf8Json ? 'utf-8' : (parameters.charset ?? '');
-  // `TextDecoder` of Node.js lacks some charsets, and in Node.js 20 loses the euro sign of windows-1252.
+  // `TextDecoder` of Node.js lacks some charsets.
   return legacyHookDecode(
     bytes,
     getEncoding(body, { transportLayerEncodingLabel, defaultEncoding: 'utf-8' }),

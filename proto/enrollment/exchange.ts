@@ -119,10 +119,7 @@ export type Refusal =
  * should repeat the request.
  */
 export type Answer =
-  | Grant
-  | RemoteGrant
-  | Refusal
-  | { readonly outcome: 'unavailable'; readonly message: string };
+  Grant | RemoteGrant | Refusal | { readonly outcome: 'unavailable'; readonly message: string };
 
 export interface RejoinRequest {
   readonly rejoin: true;

@@ -6,17 +6,10 @@
 
 const copiedBytesMax = 16 * 1024;
 
-/** A resizable ArrayBuffer. Node.js 20 supports it, but the ES2023 type definitions lack it. */
-type Resizable = ArrayBuffer & { resize(bytes: number): void };
-const Resizable = ArrayBuffer as unknown as new (
-  bytes: number,
-  options: { maxByteLength: number },
-) => Resizable;
-
 export class GrowingBuffer {
   readonly #bytesMax: number;
   #storage = new Uint8Array(0);
-  #resizable: Resizable | undefined;
+  #resizable: ArrayBuffer | undefined;
   #length = 0;
 
   constructor(bytesMax: number) {
@@ -48,7 +41,7 @@ export class GrowingBuffer {
     if (bytes <= copiedBytesMax) {
       this.#storage = new Uint8Array(bytes);
     } else {
-      this.#resizable ??= new Resizable(0, { maxByteLength: this.#bytesMax });
+      this.#resizable ??= new ArrayBuffer(0, { maxByteLength: this.#bytesMax });
       this.#resizable.resize(bytes);
       this.#storage = new Uint8Array(this.#resizable, 0, bytes);
     }

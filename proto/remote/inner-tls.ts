@@ -2,8 +2,6 @@
  * The mutual TLS inside the WebSocket. Both ends verify the other's certificate here and not in OpenSSL,
  * because they accept some wrong dates: OpenSSL reports only the last of several errors, so "expired" can
  * hide a wrong signature. OpenSSL still verifies that the other side has the private key of its certificate.
- *
- * Do not use `getPeerX509Certificate` here. Before Node.js 24, that method can leak memory.
  */
 import { constants, type KeyObject, X509Certificate } from 'node:crypto';
 import tls from 'node:tls';

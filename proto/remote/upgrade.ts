@@ -22,10 +22,7 @@ export function subprotocolOf(purpose: Purpose, caFingerprint: string): string {
 export const refusalHeader = 'x-upgrade-refused';
 
 export type Refusal =
-  | 'missing-upgrade'
-  | 'missing-connection'
-  | 'missing-subprotocol'
-  | 'unknown-subprotocol';
+  'missing-upgrade' | 'missing-connection' | 'missing-subprotocol' | 'unknown-subprotocol';
 
 /** The end of the path at which a reverse proxy checks whether a server has a leader. */
 export const healthPath = '/health';

@@ -41,7 +41,7 @@ export function readRequestHead(body: Uint8Array): { method: string; token: stri
   const count = (body[0] ?? 0) - listHeader;
   if (count < 2 || count > 4) throw new ExpectedError('PROTOCOL', 'a request must be a list of 2 to 4 items');
   const items: unknown[] = [];
-  for (let start = 1; items.length < count; ) {
+  for (let start = 1; items.length < count;) {
     const { values, end } = countPacked(body, operator.valuesMax, start);
     if (values > operator.valuesMax) throw beyondLimit(operator);
     items.push(items.length === 1 ? null : decodeUntrusted(body.subarray(start, end), small));

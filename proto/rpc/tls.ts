@@ -282,7 +282,7 @@ class TlsListener {
       clearTimeout(timer);
       reject(whenClosed);
     });
-    socket.once('data', (chunk) => {
+    socket.once('data', (chunk: Buffer) => {
       const isEnrollment = chunk[0] === enrollmentByte;
       if (this.#tls?.rules !== rules) this.#tls = { rules };
       if (chunk[0] === tlsHandshakeByte) {

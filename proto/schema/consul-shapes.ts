@@ -7,7 +7,6 @@
  * `RollcallStatus` holds the real status.
  */
 
-import { withKeys } from '../runtime/with-keys.ts';
 import { hideInCheck } from '../secrets/shown.ts';
 import { consulVersion } from '../version.ts';
 import type { CheckRow, NodeRow, OwnService, ServiceRow } from './catalog.ts';
@@ -79,7 +78,8 @@ export function metaOf({ id, meta }: ServiceRow): Readonly<Record<string, string
  */
 export function shapeInstance(service: ServiceRow) {
   const meta = metaOf(service);
-  return withKeys(service.kind === '' ? {} : { Kind: service.kind }, {
+  return {
+    ...(service.kind === '' ? {} : { Kind: service.kind }),
     ID: service.id,
     Service: service.name,
     Tags: service.tags,
@@ -93,7 +93,7 @@ export function shapeInstance(service: ServiceRow) {
     Connect: {},
     CreateIndex: service.createIndex,
     ModifyIndex: service.modifyIndex,
-  });
+  };
 }
 
 /**

@@ -6,7 +6,6 @@
 
 import { createHash } from 'node:crypto';
 import { runAtOnce, type Work } from '../runtime/slices/scheduler.ts';
-import { withKeys } from '../runtime/with-keys.ts';
 import type { OwnCheck, OwnService } from './catalog.ts';
 import type { AgentIdentity } from './journal.ts';
 
@@ -30,7 +29,7 @@ export function* hashRowsInSteps(
     yield;
   }
   for (const check of byId(checks)) {
-    hash.update(`\ncheck ${canonical(withKeys(check, { output: '' }))}`);
+    hash.update(`\ncheck ${canonical({ ...check, output: '' })}`);
     yield;
   }
   return hash.digest('hex');

@@ -54,7 +54,7 @@ export class Calendar {
   /** Returns `sinceWallMs`, followed by the start of each later day before `untilWallMs`. */
   dayStarts(sinceWallMs: number, untilWallMs: number): number[] {
     const starts: number[] = [];
-    for (let atWallMs = sinceWallMs; atWallMs < untilWallMs; ) {
+    for (let atWallMs = sinceWallMs; atWallMs < untilWallMs;) {
       starts.push(atWallMs);
       // Most days have 24 hours. Confirming that is five times faster than computing the start of the next
       // day.

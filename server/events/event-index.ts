@@ -110,7 +110,7 @@ export class EventIndex {
   skipOthers(after: number, kinds: ReadonlySet<string>): number {
     if (this.#source.logId !== this.#logId) return after;
     let at = after;
-    for (let kind = this.#columns.kindAt(at + 1); kind && !kinds.has(kind) && at - after < skippedMax; )
+    for (let kind = this.#columns.kindAt(at + 1); kind && !kinds.has(kind) && at - after < skippedMax;)
       kind = this.#columns.kindAt(++at + 1);
     return at;
   }

@@ -197,7 +197,7 @@ export class IndexColumns {
 
   /** The events of a node, newest first. Events may be added and trimmed during the iteration. */
   *ofNode(node: string): Generator<IndexedEvent> {
-    for (let offset = this.#nodes.lastOffset(node); offset >= this.#first; ) {
+    for (let offset = this.#nodes.lastOffset(node); offset >= this.#first;) {
       const block = this.#blocks.get(Math.floor(offset / blockEvents))!;
       yield this.#event(block, offset);
       offset = block.previous[offset % blockEvents]!;

@@ -143,7 +143,7 @@ async function* readAll(
     const stored = new Map<number, { readonly event: HealthEvent }>();
     // Several reads may be needed, because a read stops at a gap and at the first event that is cached in
     // memory.
-    for (let after = Math.min(...near) - 1; after < last; ) {
+    for (let after = Math.min(...near) - 1; after < last;) {
       const page = await index.read(after, { limit: last - after, bytesMax: 1024 * 1024 });
       for (const each of page) stored.set(each.offset, each);
       after = page.at(-1)?.offset ?? after + 1;

@@ -1,6 +1,5 @@
 /** Orders the alerts that share a notification or an incident, and limits their size. */
 
-import { groupBy } from '../../proto/runtime/group-by.ts';
 import type { Problem } from '../../proto/schema/rpc/problems.ts';
 import { withoutMiddle } from '../../proto/text/shorten.ts';
 import { causeLength } from '../../proto/wording/check-output.ts';
@@ -39,7 +38,7 @@ export function hostOfProblem({ node, nodes, causes }: Problem): string {
  */
 export function orderedAlerts(alerts: readonly Alert[], rankOf: (alert: Alert) => number): Alert[] {
   if (alerts.length <= 1) return [...alerts];
-  return [...groupBy(alerts, rankOf)]
+  return [...Map.groupBy(alerts, rankOf)]
     .sort(([a], [b]) => a - b)
     .flatMap(([, same]) =>
       inFairOrder(same, (alert) => `${alert.status} ${hostOfAlert(alert)}`, alertsPerHost),

@@ -31,8 +31,7 @@ import { stillLimited } from './records/limited-receivers.ts';
 
 /** A receiver or the heartbeat with its references resolved, or the reason why this server cannot use it. */
 export type Admitted<Destination> =
-  | { readonly resolved: Destination; readonly secrets: readonly string[] }
-  | { readonly reason: string };
+  { readonly resolved: Destination; readonly secrets: readonly string[] } | { readonly reason: string };
 
 /**
  * What the agent provides for applied rules. `makeReceiver` and `ping` connect only to the addresses that the

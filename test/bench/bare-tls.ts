@@ -10,7 +10,7 @@ import { once } from 'node:events';
 import net from 'node:net';
 import { setTimeout as pause } from 'node:timers/promises';
 import tls from 'node:tls';
-import { nodeFlagsOf } from './service-flags.ts';
+import { launcherFlagsOf } from './service-flags.ts';
 
 type KeyPair = { cert: string; key: string };
 const host = '127.0.0.1';
@@ -35,7 +35,9 @@ function serve(layers: number, pair: KeyPair): void {
 }
 
 async function measure(layers: number, pair: KeyPair, count: number): Promise<void> {
-  const server = fork(process.argv[1]!, [JSON.stringify([layers, pair])], { execArgv: nodeFlagsOf(false) });
+  const server = fork(process.argv[1]!, [JSON.stringify([layers, pair])], {
+    execArgv: launcherFlagsOf(false),
+  });
   const [{ port }] = await once(server, 'message');
   const usage = async () => server.send('usage') && (await once(server, 'message'))[0];
   const secureContext = tls.createSecureContext({ ...pair, ca: [] });

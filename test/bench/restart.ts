@@ -65,7 +65,7 @@ async function slice(leader: FleetAgent, perSecondMax?: number): Promise<LoadRes
 /** Writes until this many were accepted. Resolves with the write rates over time. */
 async function write(leader: FleetAgent, count: number): Promise<number[]> {
   const rates: number[] = [];
-  for (let done = 0; done < count; ) {
+  for (let done = 0; done < count;) {
     const { answers, perSecond } = await slice(leader);
     done += answers;
     rates.push(perSecond);

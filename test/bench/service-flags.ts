@@ -35,13 +35,6 @@ export function launcherFlagsOf(isServer: boolean, checkout = ownCheckout): stri
   return [...lines].flatMap(([, words]) => words!.split(' '));
 }
 
-/** Like `launcherFlagsOf`, but without the flags that an older Node.js than that of the packages lacks. */
-export function nodeFlagsOf(isServer: boolean, checkout = ownCheckout): string[] {
-  const flags = launcherFlagsOf(isServer, checkout);
-  if (Number.parseInt(process.versions.node, 10) >= 24) return flags;
-  return flags.filter((flag) => /^--(v8-pool|max-semi)/.test(flag));
-}
-
 /** The variables of the service that change the memory of an agent. */
 export function mallocEnvOfService(checkout = ownCheckout): Record<string, string> {
   const lines = readFileSync(join(checkout, unit), 'utf8').matchAll(/^Environment=(MALLOC_\w+)=(.*)$/gm);

@@ -5,16 +5,6 @@
  * seconds. It prints medians and ratios; on a shared machine, only ratios are meaningful.
  *
  *     npm run build && node dist/test/bench/writes.js [rounds = 5] [seconds = 5] [clients = 1,64,256]
- *
- * Ratios to etcd on two otherwise idle CPUs, by number of clients (2026-11-22, etcd 3.4.23, three seconds per
- * run):
- *
- *     1      writes 1.36, 1.30   p50 0.70, 0.73   p99 1.16, 1.21   Node 24, two runs of five rounds
- *     64            1.90, 1.98       0.49, 0.46       0.66, 0.85
- *     256           1.68, 1.87       0.55, 0.50       0.74, 0.74
- *     1      writes 1.03 to 1.17, p50 0.79 to 0.90, p99 1.57 to 1.99   Node 20, three runs
- *     64            1.36 to 1.64      0.56 to 0.70      0.82 to 1.07
- *     256           1.29 to 1.44      0.66 to 0.74      0.86 to 1.06
  */
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';

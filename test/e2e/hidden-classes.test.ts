@@ -18,7 +18,7 @@ function countClasses(rows: readonly object[]): number {
   return rows.filter((row, at) => rows.findIndex((other) => haveSameClass(row, other)) === at).length;
 }
 
-// See `withKeys`. With a class for each row, counting 5,000 nodes took 7 ms.
+// With a class for each row, counting 5,000 nodes took 7 ms.
 test('stored rows do not each have their own hidden class, which makes reading them slow', () => {
   const cluster = new ProblemsHarness();
   for (let at = 0; at < 100; at++) {

@@ -9,7 +9,7 @@
  *
  * A path has one line for each type or value that it can have, so adding a key or a value only adds lines.
  */
-import { API, type Checker, SymbolFlags, type Type, TypeFlags } from 'typescript/unstable/sync';
+import { API, type Checker, SymbolFlags, type Type, TypeFlags } from 'typescript/sync';
 import { z } from 'zod';
 
 /** The part of JSON Schema that describes structure. Limits, such as the length of a string, are left out. */
@@ -37,7 +37,9 @@ export function linesOfSchema(schema: z.ZodType): string[] {
 export function linesOfInterface(tsconfig: string, file: string, name: string): Map<string, string[]> {
   const api = new API();
   try {
-    const { program, checker } = api.updateSnapshot({ openProjects: [tsconfig] }).getProject(tsconfig)!;
+    const { program, checker } = api
+      .createSnapshot({ openProjects: [tsconfig] })
+      .getConfiguredProject(tsconfig)!;
     const exported = checker.getMemberInModuleExports(
       checker.getSymbolAtLocation(program.getSourceFile(file)!)!,
       name,

@@ -1,12 +1,9 @@
-/**
- * For `npm run formats` and `npm run fixtures`. They run in Vitest, because Node.js 20 cannot run TypeScript
- * itself.
- */
+/** For `npm run formats` and `npm run fixtures`, which use the harnesses of the tests. */
 import { defineConfig } from 'vitest/config';
 
 export default defineConfig({
   test: {
-    globalSetup: ['test/global-setup.js'],
+    globalSetup: ['test/global-setup.ts'],
     include: ['test/formats/*.write.ts'],
     testTimeout: 300_000,
     expect: { poll: { timeout: 60_000 } },

@@ -81,7 +81,7 @@ function throughStream(bare: Uint8Array, random: RandomInt): string {
   const input = labelled(bare, opening, random);
   const decoder = new StreamDecoder(random(2) === 0 ? 'client' : 'server', opening, limits);
   let progress = decoder.push(new Uint8Array(0));
-  for (let at = 0; at < input.length && progress.state === 'incomplete'; ) {
+  for (let at = 0; at < input.length && progress.state === 'incomplete';) {
     const end = at + 1 + random(random(2) === 0 ? 8 : 4096);
     progress = decoder.push(input.subarray(at, end));
     at = end;

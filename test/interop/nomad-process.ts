@@ -51,7 +51,8 @@ export class NomadProcess {
     });
     const nomad = new NomadProcess(`http://127.0.0.1:${ports.http}`, child);
     await until('Nomad is ready', async () => {
-      if (child.exitCode !== null) throw new Error(`Nomad has exited: ${(await child).message}`);
+      if (child.nodeChildProcess.exitCode !== null)
+        throw new Error(`Nomad has exited: ${(await child).message}`);
       const nodes = await nomad.call<Array<{ Status: string }>>('GET', 'nodes').catch(() => []);
       return nodes[0]?.Status === 'ready';
     });

@@ -108,7 +108,7 @@ export class WirePeer {
       socket.setTimeout(exchangeTimeoutMs, () => socket.destroy(new Error('no answer')));
       socket.on('error', reject);
       socket.on('close', () => resolve(decoder.end() ?? 'closed'));
-      socket.on('data', (chunk) => {
+      socket.on('data', (chunk: Buffer) => {
         const progress = decoder.push(chunk);
         if (progress.state === 'incomplete') return;
         resolve(progress.state === 'complete' ? progress.message : progress.reason);

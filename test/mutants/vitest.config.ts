@@ -10,7 +10,7 @@ export default defineConfig({
     include: ['test/**/*.test.ts'],
     experimental: { viteModuleRunner: false, nodeLoader: false },
     execArgv: ['--import', new URL('load-mutant.js', import.meta.url).href],
-    globalSetup: ['test/global-setup.js'],
+    globalSetup: ['test/global-setup.ts'],
     setupFiles: ['test/setup.ts'],
     testTimeout: 60_000,
     hookTimeout: 60_000,

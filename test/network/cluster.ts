@@ -8,7 +8,7 @@ import { once } from 'node:events';
 import { closeSync, mkdirSync, openSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { nodeFlagsOf } from '../bench/service-flags.ts';
+import { launcherFlagsOf } from '../bench/service-flags.ts';
 import { until } from '../bench/support/program.ts';
 import { Network } from './network.ts';
 
@@ -108,7 +108,7 @@ export class Cluster {
     const command =
       this.product === 'consul'
         ? [consul, 'agent', `-config-file=${file}`]
-        : [process.execPath, ...nodeFlagsOf(servers.includes(host)), rollcall, 'agent', '-c', file];
+        : [process.execPath, ...launcherFlagsOf(servers.includes(host)), rollcall, 'agent', '-c', file];
     const log = openSync(join(this.#logFolder, `${host}.log`), 'a');
     const child = spawn('ip', ['netns', 'exec', this.network.namespace(host), ...command], {
       stdio: ['ignore', log, log],

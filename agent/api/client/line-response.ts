@@ -28,29 +28,21 @@ export async function requestLines(
   url: string,
   { fetch, headers, signal }: RequestOptions,
 ): Promise<LineResponse> {
-  // Avoid `AbortSignal.any`: older versions of Node.js leak the signals that it combines.
-  const connection = new AbortController();
-  const abort = () => connection.abort();
-  if (signal?.aborted) abort();
-  signal?.addEventListener('abort', abort, { once: true });
-  const timer = setTimeout(abort, headersTimeoutMs);
-  const close = () => {
-    clearTimeout(timer);
-    signal?.removeEventListener('abort', abort);
-  };
+  const timeout = new AbortController();
+  const timer = setTimeout(() => timeout.abort(), headersTimeoutMs);
   try {
     const response = await fetch(url, {
       headers: { ...headers, accept: 'application/x-ndjson' },
-      signal: connection.signal,
+      signal: signal ? AbortSignal.any([signal, timeout.signal]) : timeout.signal,
     });
     if (!response.ok || response.body === null) throw requestErrorOf(response, await response.text());
     clearTimeout(timer);
-    return { headers: response.headers, lines: readLines(response.body, idleTimeoutMs, close) };
+    return { headers: response.headers, lines: readLines(response.body, idleTimeoutMs) };
   } catch (error) {
-    close();
+    clearTimeout(timer);
     if (error instanceof RequestError) throw error;
     // The timeout has no `cause`, because callers would report that instead: "This operation was aborted".
-    if (connection.signal.aborted && !signal?.aborted)
+    if (timeout.signal.aborted && !signal?.aborted)
       throw new ConnectionError(`no response within ${headersTimeoutMs / 1000} s; ${bufferingHint}`);
     throw new ConnectionError(reasonOf(error), { cause: error });
   }

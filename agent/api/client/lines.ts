@@ -8,7 +8,6 @@ const lineLengthMax = 16 * 1024 * 1024;
 export async function* readLines(
   body: ReadableStream<Uint8Array>,
   idleTimeoutMs: number,
-  onClosed?: () => void,
 ): AsyncGenerator<string, void, undefined> {
   const reader = body.getReader();
   const decoder = new TextDecoder();
@@ -25,7 +24,6 @@ export async function* readLines(
     }
   } finally {
     await reader.cancel().catch(() => {});
-    onClosed?.();
   }
 }
 

@@ -1,7 +1,6 @@
 /** Reads what DNS answers need from the catalog. */
 import { isExpected } from '../../../proto/errors.ts';
 import type { CatalogRows } from '../../../proto/rpc/rpc.ts';
-import { groupBy } from '../../../proto/runtime/group-by.ts';
 import { discoveryStatus, isForCommand, type PendingStatus } from '../../../proto/schema/consul-status.ts';
 import { QueryRate } from './query-rate.ts';
 import { itemsMax, type Lease, type Read, ResultCache, type ResultCacheOptions } from './result-cache.ts';
@@ -119,7 +118,7 @@ export class CatalogReader {
 
 function instancesOf({ nodes, services, checks }: CatalogRows, pending: PendingStatus): Instance[] {
   const nodeByName = new Map(nodes.map((node) => [node.name, node]));
-  const checksByNode = groupBy(checks, ({ node }) => node);
+  const checksByNode = Map.groupBy(checks, ({ node }) => node);
   return services.flatMap((service) => {
     const node = nodeByName.get(service.node);
     const ofNode = checksByNode.get(service.node) ?? [];

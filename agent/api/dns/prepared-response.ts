@@ -59,7 +59,7 @@ export class PreparedResponse {
   #findAnswers(): boolean {
     const bytes = this.#bytes;
     const count = bytes.readUInt16BE(6);
-    for (let start = this.#questionEnd; start < bytes.length; ) {
+    for (let start = this.#questionEnd; start < bytes.length;) {
       const target = bytes[start]! >= 0xc0 ? bytes.readUInt16BE(start) & pointerMax : 0;
       const nameEnd = target === 0 ? endOfName(bytes, start) : start + 2;
       const end = nameEnd + 10 + bytes.readUInt16BE(nameEnd + 8);

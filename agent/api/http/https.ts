@@ -47,7 +47,7 @@ export function createHttpsServer(
   server.on('connection', (socket: Socket) => {
     const timer = setTimeout(() => socket.destroy(), handshakeTimeoutMs);
     socket.on('error', () => {}).once('close', () => clearTimeout(timer));
-    socket.once('data', (chunk) => {
+    socket.once('data', (chunk: Buffer) => {
       if (chunk[0] !== tlsHandshakeByte) return void socket.on('data', freeBuffer).end(httpRequest);
       budget.find(socket)?.queueForTls(chunk, () => {
         clearTimeout(timer);

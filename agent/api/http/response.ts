@@ -81,9 +81,7 @@ export async function sendResponse(
   pretty: boolean,
   clock: Clock,
 ): Promise<void> {
-  // Use `Object.assign`, because Node.js 20 is slow at adding keys to an object literal that begins with a
-  // spread.
-  const headers: Record<string, string> = Object.assign({}, commonHeaders, varyHeader, ownHeaders);
+  const headers: Record<string, string> = { ...commonHeaders, ...varyHeader, ...ownHeaders };
   if (onSent !== undefined) response.once('close', onSent);
   if (write !== undefined) {
     response.writeHead(status, headers);

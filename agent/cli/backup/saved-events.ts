@@ -30,7 +30,7 @@ export async function downloadEvents(
   const pages: Uint8Array[] = [];
   let [count, size, warning] = [0, 0, ''];
   try {
-    for (let end = last; end >= first; ) {
+    for (let end = last; end >= first;) {
       const gap = gapAt(gaps, end);
       const after = gap
         ? gap.from - 1

@@ -1,6 +1,5 @@
 /** `rollcall problems`: what is wrong now, and who was notified. */
 import { Command, Option } from 'commander';
-import { groupBy } from '../../../proto/runtime/group-by.ts';
 import type { ApiProblem } from '../../../proto/schema/api/problem.ts';
 import { serfHealth } from '../../../proto/schema/constants.ts';
 import type { ProblemCounts } from '../../../proto/schema/lists.ts';
@@ -161,7 +160,7 @@ export function formatEntries(
 function behindLinkLines(problems: readonly ApiProblem[], kinds?: ReadonlyMap<string, NodeKind>): string[] {
   return nodeKinds.flatMap((kind) => {
     const ofKind = problems.filter(({ Node }) => (kinds?.get(Node) ?? 'host') === kind);
-    return [...groupBy(ofKind, ({ Status }) => Status)].map(([status, group]) => {
+    return [...Map.groupBy(ofKind, ({ Status }) => Status)].map(([status, group]) => {
       const names = [...new Set(group.map(({ Node }) => Node))].sort();
       return `${kindCount(names.length, kind)} (${status}): ${joinNames(names)}`;
     });

@@ -75,7 +75,7 @@ export class JobOutput {
       closeSync(writer);
       const bytesMax = readBytes + pipeBytesMax;
       await Promise.race([closed, pause(lateOutputMs)]);
-      for (let before = -1; before < readBytes && readBytes < bytesMax; ) {
+      for (let before = -1; before < readBytes && readBytes < bytesMax;) {
         await written;
         before = readBytes;
         // Between two turns of the event loop, Node.js reads the pipe unless the pipe is empty.

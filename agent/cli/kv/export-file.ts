@@ -61,7 +61,7 @@ export async function importEntries(
   entries: readonly Entry[],
   onWritten: (count: number) => void,
 ): Promise<void> {
-  for (let count = 0; count < entries.length; ) {
+  for (let count = 0; count < entries.length;) {
     const batch = firstBatch(entries.slice(count, count + batchOperationsMax));
     await write(api, batch).catch((error) => {
       const isRefused = error instanceof HttpError && (error.status < 500 || error.status === 507);

@@ -76,7 +76,7 @@ export class Lock {
     const endMs = clock.nowMs() + timeoutMs;
     const leftMs = () => Math.max(0, endMs - clock.nowMs());
     let held: Pair | undefined;
-    for (let isLast = false; !isLast && !signal.aborted; ) {
+    for (let isLast = false; !isLast && !signal.aborted;) {
       isLast = leftMs() === 0;
       try {
         held = await this.#request((api) => this.#attempt(api), signal);

@@ -20,7 +20,7 @@ export function restoreBlockingOutput(): void {
  * such as EPIPE or ENOSPC.
  */
 export async function writeAll(descriptor: number, bytes: Uint8Array): Promise<void> {
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     try {
       at += (await promisify(write)(descriptor, bytes.subarray(at))).bytesWritten;
     } catch (error) {

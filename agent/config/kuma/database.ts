@@ -2,19 +2,12 @@
 import { createReadStream, existsSync } from 'node:fs';
 import { access, constants, realpath, stat } from 'node:fs/promises';
 import { join } from 'node:path';
+import type { DatabaseSync } from 'node:sqlite';
 import { text } from 'node:stream/consumers';
 import { pathToFileURL } from 'node:url';
 import { messageOf } from '../../../proto/errors.ts';
 import { type Kuma, kumaSchema } from './schema.ts';
 import { Unconvertible } from './values.ts';
-
-/** The part of `node:sqlite` that is used here. The types of Node.js 20 lack that module. */
-interface Database {
-  prepare(sql: string): { all(): Array<Record<string, unknown>> };
-  exec(sql: string): void;
-  close(): void;
-}
-type Sqlite = { DatabaseSync: new (url: URL, options: { readOnly: true }) => Database };
 
 const sqliteHeader = 'SQLite format 3';
 /** SQLITE_CORRUPT and SQLITE_NOTADB. */
@@ -42,13 +35,8 @@ export async function findDatabase(path: string): Promise<string | null> {
 
 /** Reads the settings of Kuma, also while Kuma runs. Throws `Unconvertible` with a sentence about the file. */
 export async function readDatabase(path: string): Promise<Kuma> {
-  const sqlite = process.getBuiltinModule('node:sqlite') as Sqlite | undefined;
-  if (sqlite === undefined) {
-    throw new Unconvertible(
-      `cannot be read, because Node.js ${process.versions.node} lacks node:sqlite. Use Node.js 22.15 or newer, or the .deb, .rpm or tarball of rollcall, which contain their own Node.js`,
-    );
-  }
-  let database: Database | undefined;
+  const sqlite = await import('node:sqlite');
+  let database: DatabaseSync | undefined;
   try {
     // SQLite does not say why it cannot open a file.
     await access(path, constants.R_OK);
@@ -71,7 +59,7 @@ export async function readDatabase(path: string): Promise<Kuma> {
   }
 }
 
-function readTables(database: Database): Kuma {
+function readTables(database: DatabaseSync): Kuma {
   const rows = (sql: string) => database.prepare(sql).all();
   // In one transaction, all tables are from the same moment.
   database.exec('PRAGMA busy_timeout = 5000; BEGIN');

@@ -15,8 +15,7 @@ export type StreamFailure = 'refused' | 'unreachable' | 'timeout' | 'closed' | '
  * stream is closed, and only the accepting side may set it.
  */
 export type StreamStep =
-  | { readonly done: false }
-  | { readonly done: true; readonly reply: Uint8Array | null };
+  { readonly done: false } | { readonly done: true; readonly reply: Uint8Array | null };
 
 export const streamMore: StreamStep = { done: false };
 export const streamDone: StreamStep = { done: true, reply: null };

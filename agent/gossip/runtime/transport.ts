@@ -154,7 +154,7 @@ export class Transport implements Streams {
       reader.open?.();
       socket.write(request);
     });
-    socket.on('data', (bytes) => {
+    socket.on('data', (bytes: Buffer) => {
       if (!isFinished && reader?.receive(bytes).done) finish(null);
     });
     socket.on('error', (error) => finish(failureOf(error)));
@@ -193,7 +193,7 @@ export class Transport implements Streams {
       fail('timeout');
       socket.destroy();
     }, this.#options.streamTimeoutMs);
-    socket.on('data', (bytes) => {
+    socket.on('data', (bytes: Buffer) => {
       if (!isFinished) budgeted.hold(bytes.length);
       const step = isFinished || socket.destroyed ? null : reader.receive(bytes);
       freeBuffer(bytes);

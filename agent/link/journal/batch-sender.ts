@@ -6,7 +6,6 @@
 import { isExpected } from '../../../proto/errors.ts';
 import type { Rpc } from '../../../proto/rpc/rpc.ts';
 import type { Clock } from '../../../proto/runtime/host.ts';
-import { withKeys } from '../../../proto/runtime/with-keys.ts';
 import { batchLength } from '../../../proto/schema/batch-ends.ts';
 import type { AgentIdentity, JournalRecord } from '../../../proto/schema/journal.ts';
 import type { Journal } from './journal.ts';
@@ -108,7 +107,7 @@ export class BatchSender {
         identity,
         journalId,
         seenIndex: journal.seenIndex,
-        records: records.map((record) => withKeys(record, { ageMs: journal.ageMs(record) })),
+        records: records.map((record) => ({ ...record, ageMs: journal.ageMs(record) })),
         ...(attempt <= timedAttemptsMax && { sentAtWallMs: clock.wallMs() + this.#offsetMs }),
       });
       journal.seenIndex = index ?? journal.seenIndex;

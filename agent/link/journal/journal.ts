@@ -17,7 +17,6 @@ import type { Clock, Disk, Random } from '../../../proto/runtime/host.ts';
 import type { LogCorruption } from '../../../proto/runtime/store/disk-errors.ts';
 import type { LogRecord, StoredRecord } from '../../../proto/runtime/store/record.ts';
 import { SegmentLog } from '../../../proto/runtime/store/segment-log.ts';
-import { withKeys } from '../../../proto/runtime/with-keys.ts';
 import type { JournalDraft, JournalRecord } from '../../../proto/schema/journal.ts';
 import type { SignedIndex } from '../../../proto/schema/rpc/journal.ts';
 import {
@@ -152,7 +151,7 @@ export class Journal {
   append(draft: JournalDraft): JournalRecord {
     this.#run ??= makeUuid(this.#ports.random).slice(-12);
     const run = this.#run === this.id ? {} : { run: this.#run };
-    const record = withKeys(draft, { revision: this.lastRevision + 1, ...run }) as JournalRecord;
+    const record = { ...draft, revision: this.lastRevision + 1, ...run } as JournalRecord;
     void this.#write([encodeEntry(record)]);
     this.#madeMs.set(record.revision, this.#elapsedMs());
     this.#keepBounds();
@@ -246,7 +245,7 @@ export class Journal {
     // After a disk failure, nothing more is written to the file. The records are still assigned positions in
     // the file, but nothing uses those positions.
     const stored = this.#fault ? null : this.#log.append(records, head);
-    for (const record of records) this.#state.apply(withKeys(record, { position: position++ }));
+    for (const record of records) this.#state.apply({ ...record, position: position++ });
     const { id, last } = this.#state.head;
     if (!stored) {
       this.#onDurable(id, last);

@@ -46,7 +46,7 @@ export async function whileAnsweringPings<T>(
     const decoder = new StreamDecoder('client', options);
     const budgeted = budget.add(socket);
     socket.on('error', () => {});
-    socket.on('data', (chunk) => {
+    socket.on('data', (chunk: Buffer) => {
       budgeted.hold(chunk.length);
       const progress = decoder.push(chunk);
       if (progress.state === 'incomplete') return;

@@ -26,13 +26,7 @@ export interface PingOptions extends DecryptOptions {
 }
 
 export type TcpResult =
-  | 'ok'
-  | 'refused'
-  | 'unreachable'
-  | 'wrong-key'
-  | 'no-keys'
-  | 'not-encrypted'
-  | 'no-ack';
+  'ok' | 'refused' | 'unreachable' | 'wrong-key' | 'no-keys' | 'not-encrypted' | 'no-ack';
 
 const timeoutMs = 3_000;
 /** Interval at which a UDP ping is resent, so that a single lost packet is not reported as a fault. */

@@ -68,7 +68,7 @@ export function itemsOf(value: unknown): string[] {
 export function list(text: string, stored?: unknown): string[] {
   const known = itemsOf(stored).sort((a, b) => b.length - a.length);
   const items: string[] = [];
-  for (let rest = `${text},`; rest !== ''; ) {
+  for (let rest = `${text},`; rest !== '';) {
     const kept = known.find((each) => rest.startsWith(`${each},`));
     const item = kept ?? rest.slice(0, rest.indexOf(','));
     items.push(kept ?? item.trim());

@@ -80,7 +80,7 @@ export function AcknowledgeGroup({ newest, group, members, services }: GroupProp
   texts.push(...notified.map((service) => `Service ${service.ServiceName}: ${notifiedText(service)}`));
   const load = async () => {
     const problems: ApiProblem[] = [];
-    for (let count = 1; problems.length < count; ) {
+    for (let count = 1; problems.length < count;) {
       const page = await request<ApiProblemPage>(
         problemsPath({ ...members, offset: problems.length, limit: 1_000 }),
       );

@@ -1,7 +1,6 @@
 /** Expiry of the certificates that a TLS server presents. */
 import { X509Certificate } from 'node:crypto';
 import type { PeerCertificate, TLSSocket } from 'node:tls';
-import { LRUCache } from 'lru-cache';
 import type { CertificateFacts } from '../../../proto/runtime/check-host.ts';
 import type { LightAbortSignal } from '../../../proto/runtime/tasks/light-abort.ts';
 import type { TlsSettings } from '../../../proto/schema/definitions.ts';
@@ -20,9 +19,6 @@ const certificatesMax = 20;
  * authority was renewed with the same key, or was signed by two roots. A client needs only one valid path, so
  * the result is the first certificate to expire on the path that stays valid longest. If no path leads to a
  * trusted authority, which `tls_skip_verify` allows, the paths end where the server's certificates end.
- *
- * Call this function only once for a socket, because Node.js 20 forgets the certificates when all of them are
- * read.
  */
 export async function certificateOf(
   socket: TLSSocket,
@@ -48,7 +44,7 @@ export async function certificateOf(
   // also prefers a chain to a trusted issuer.
   const isTrusted = (certificate: X509Certificate) => certificate !== own && isInCaFile(certificate);
   if (firstToExpireOnBestPath(own, [...chain, ...trusted], isTrusted) === own) return facts;
-  const sent = [...chain, ...sentAuthoritiesOf(socket, [own, ...chain])];
+  const sent = [...chain, ...sentAuthoritiesOf(socket)];
   const isLast = (certificate: X509Certificate) =>
     certificate.checkIssued(certificate) || !sent.some((issuer) => hasIssued(issuer, certificate));
   const first =
@@ -142,32 +138,14 @@ function linkedChainOf(socket: TLSSocket): PeerCertificate[] {
 }
 
 /**
- * Caches the intermediate certificates that each server has sent, to limit a memory leak in Node.js before
- * version 24. In Node.js 20, each call of `getPeerX509Certificate` leaks about 5 kB for each authority. With
- * the cache, that method is called at most once an hour for a server.
- */
-const recentlySent =
-  Number.parseInt(process.versions.node, 10) < 24
-    ? new LRUCache<string, X509Certificate[]>({ max: 256, ttl: 3_600_000 })
-    : null;
-
-/**
  * Returns all certificates that the server has sent after its own, including those that are not in
- * `linkedChain`.
+ * its linked chain.
  */
-function sentAuthoritiesOf(socket: TLSSocket, linkedChain: readonly X509Certificate[]): X509Certificate[] {
-  const key = [
-    socket.remoteAddress,
-    socket.remotePort,
-    ...linkedChain.map((each) => each.fingerprint256),
-  ].join();
-  const known = recentlySent?.get(key);
-  if (known !== undefined) return known;
+function sentAuthoritiesOf(socket: TLSSocket): X509Certificate[] {
   const sent: X509Certificate[] = [];
   // Despite its name, `issuerCertificate` is here the next certificate that the server has sent.
   let next = socket.getPeerX509Certificate()?.issuerCertificate;
   for (; next !== undefined && sent.length < certificatesMax; next = next.issuerCertificate) sent.push(next);
-  recentlySent?.set(key, sent);
   return sent;
 }
 

@@ -91,7 +91,7 @@ async function* decompress(
   let yieldedBytes = 0;
   // zlib keeps its first buffer for the output until a full garbage collection, so that buffer is small.
   const options = { finishFlush, maxOutputLength: atOnceBytesMax, chunkSize: 4_096 };
-  for (let isSmall = true; isSmall && first.length < atOnceChunksMax; ) {
+  for (let isSmall = true; isSmall && first.length < atOnceChunksMax;) {
     const next = await source.next();
     if (next.done) return;
     first.push(next.value);

@@ -118,7 +118,7 @@ export class Http1Reader {
   }
 
   *#exactly(bytes: number): Parsing<void, Buffer> {
-    for (let missing = bytes; missing > 0; ) {
+    for (let missing = bytes; missing > 0;) {
       if (!(yield* this.#fill())) throw unexpectedEnd();
       const part = this.#take(missing);
       missing -= part.length;

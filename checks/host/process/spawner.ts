@@ -168,7 +168,7 @@ async function startSharedShell(first: SpawnRequest, pipes: PipePool): Promise<S
   return child === null ? error : new ShellProcess(child, undefined, { shared });
 }
 
-function startSh(request: SpawnRequest, input: Stdio, output: Stdio): Promise<Started<ChildProcess>> {
+function startSh(request: SpawnRequest, input: Stdio, output: Stdio): Promise<Started> {
   return start(['/bin/sh', '-s'], request, { argv0: shellName, stdio: ['pipe', output, 'pipe', input] });
 }
 
@@ -182,8 +182,8 @@ type Stdio = number | 'pipe' | 'ignore';
 async function startWithPipes(
   request: SpawnRequest,
   pipes: PipePool,
-  startWith: (input: Stdio, output: Stdio) => Promise<Started<ChildProcess>>,
-): Promise<Started<ChildProcess> & { streams: ProgramStreams }> {
+  startWith: (input: Stdio, output: Stdio) => Promise<Started>,
+): Promise<Started & { streams: ProgramStreams }> {
   const hasInput = request.input !== undefined;
   const input = hasInput ? await createInputPipe() : null;
   const output = request.isSystemTool ? null : await pipes.take(request.uid);
@@ -205,7 +205,7 @@ async function start(
   argv: readonly string[],
   request: SpawnRequest,
   more: { argv0?: string; stdio: Stdio[] },
-): Promise<Started<ChildProcess>> {
+): Promise<Started> {
   const { uid, gid, groups } = request;
   const { command, env } = groups ? withSetpriv(argv, request) : { command: argv, env: request.env };
   const [program, ...args] = command;
@@ -218,7 +218,7 @@ async function start(
     detached: true,
   };
   try {
-    let started: Started<ChildProcess>;
+    let started: Started;
     // The packages run `systemctl` on every host, and execa would add about 3 MiB to each of these agents.
     if (request.isSystemTool) started = await startedOrError(spawn(program!, args, options));
     else {
@@ -227,7 +227,7 @@ async function start(
       const all = { ...options, extendEnv: false, cleanup: false, buffer: false, reject: false };
       // The types of execa allow only the descriptors up to 9.
       const stdio = more.stdio as ['pipe', 'pipe', 'pipe'];
-      started = (await startProcess(() => execa(program!, args, { ...all, stdio }))) as Started<ChildProcess>;
+      started = await startProcess(() => execa(program!, args, { ...all, stdio }));
     }
     if (started.child !== null && request.nice) new ProcessGroup(started.child.pid).setPriority(request.nice);
     return started;
@@ -254,7 +254,7 @@ function withSetpriv(
 }
 
 /** Node.js reports common errors, such as a missing program, as an event, and throws the others. */
-async function startedOrError(child: ChildProcess): Promise<Started<ChildProcess>> {
+async function startedOrError(child: ChildProcess): Promise<Started> {
   if (child.pid !== undefined) return { child: child as ChildProcess & { pid: number }, error: null };
   const [error] = await once(child, 'error');
   return { child: null, error };

@@ -2,18 +2,15 @@
 import type { ChildProcess } from 'node:child_process';
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 
-type Subprocess = Promise<{ readonly cause?: unknown }> & { readonly pid?: number | undefined };
+type Subprocess = Promise<{ readonly cause?: unknown }> & { readonly nodeChildProcess: ChildProcess };
 
-/**
- * The started child process, or the reason why it did not start. The child is wrapped in an object because an
- * execa process is also a promise: returned directly, it would be awaited until it exits.
- */
-export type Started<Child> =
-  | { readonly child: Child & { readonly pid: number }; readonly error: null }
+/** The started child process, or the reason why it did not start. */
+export type Started =
+  | { readonly child: ChildProcess & { readonly pid: number }; readonly error: null }
   | { readonly child: null; readonly error: Error };
 
 /** Starts a process by calling `spawn`, which must call execa with `reject: false`. */
-export async function startProcess<Child extends Subprocess>(spawn: () => Child): Promise<Started<Child>> {
+export async function startProcess(spawn: () => Subprocess): Promise<Started> {
   let spawnError: Error | undefined;
   const onProcess = (message: unknown) => {
     const { process } = message as { readonly process: ChildProcess };
@@ -27,9 +24,10 @@ export async function startProcess<Child extends Subprocess>(spawn: () => Child)
   subscribe('child_process', onProcess);
   let failed: Promise<{ readonly cause?: unknown }>;
   try {
-    const child = spawn();
-    if (child.pid !== undefined) return { child: child as Child & { pid: number }, error: null };
-    failed = child;
+    const subprocess = spawn();
+    const child = subprocess.nodeChildProcess;
+    if (child.pid !== undefined) return { child: child as ChildProcess & { pid: number }, error: null };
+    failed = subprocess;
   } catch (cause) {
     failed = new Promise((resolve) => setImmediate(() => resolve({ cause })));
   } finally {

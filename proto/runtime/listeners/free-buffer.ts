@@ -3,7 +3,6 @@
  * garbage collector lets 32 to 64 MiB of them pile up. A remote caller could otherwise occupy that much
  * memory just by sending data that the agent discards.
  */
-import { MessageChannel, type MessagePort } from 'node:worker_threads';
 
 /**
  * Minimum size of a buffer that is freed. Smaller buffers trigger garbage collection often enough, and may be
@@ -11,19 +10,11 @@ import { MessageChannel, type MessagePort } from 'node:worker_threads';
  */
 const freedBytesMin = 16 * 1024;
 
-let closedPort: MessagePort | undefined;
-
 /**
  * Frees the memory of `bytes`, which may be empty afterwards, so no other code may still use it. Does nothing
  * for a small buffer or a view into a larger buffer.
  */
 export function freeBuffer(bytes: Uint8Array): void {
   if (bytes.length < freedBytesMin || bytes.length !== bytes.buffer.byteLength) return;
-  if (closedPort === undefined) {
-    closedPort = new MessageChannel().port1;
-    closedPort.close();
-  }
-  // Node.js 20 has no `ArrayBuffer.transfer`. Transferring the buffer to a closed MessagePort detaches it and
-  // releases its memory.
-  closedPort.postMessage(null, [bytes.buffer as ArrayBuffer]);
+  (bytes.buffer as ArrayBuffer).transfer(0);
 }

@@ -18,13 +18,7 @@ export type Work<Result> = Generator<void, Result, void>;
 export type SliceClock = Pick<Clock, 'nowMs'>;
 /** The kinds of work. `own` is the default, for the work of the process itself. */
 type Queue =
-  | 'own'
-  | 'reads'
-  | 'streams'
-  | 'backlog'
-  | 'answers'
-  | 'sync'
-  | `pings to ${'late' | 'punctual'} agents`;
+  'own' | 'reads' | 'streams' | 'backlog' | 'answers' | 'sync' | `pings to ${'late' | 'punctual'} agents`;
 
 /**
  * Time budget per turn of the event loop. New computations get this much time together, and so do paused

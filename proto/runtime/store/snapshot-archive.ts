@@ -181,7 +181,7 @@ class StateFile implements SnapshotSource {
 
   async read(_position: number, length: number): Promise<Uint8Array> {
     const parts: Uint8Array[] = [];
-    for (let missing = length; missing > 0; ) {
+    for (let missing = length; missing > 0;) {
       if (this.#buffered.length === 0) {
         const next = await this.#chunks.next();
         if (next.done) break;

@@ -1,5 +1,5 @@
 /**
- * A cheap replacement for AbortController, for code that creates hundreds per second. In Node.js 20, an
+ * A cheap replacement for AbortController, for code that creates hundreds per second. An
  * AbortSignal is expensive to create and to garbage-collect, and `abort` creates a DOMException with a stack
  * trace. Node.js's own functions do not accept the light signal.
  */

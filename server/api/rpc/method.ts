@@ -52,11 +52,7 @@ export type PerRequest<Params, Value> = Value | ((params: Params, request: Metho
  *     a function   throws PERMISSION_DENIED; it also runs without access control, with all rights
  */
 export type AccessRule<Params> =
-  | 'anyone'
-  | 'filtered'
-  | 'servers'
-  | Permission
-  | ((params: Params, request: MethodRequest) => void);
+  'anyone' | 'filtered' | 'servers' | Permission | ((params: Params, request: MethodRequest) => void);
 
 export interface MessageDefinition<Params> {
   readonly access: AccessRule<Params>;

@@ -11,7 +11,6 @@ import { forEachSliced } from '../../../proto/runtime/slices/lists.ts';
 import { runSliced, type Work } from '../../../proto/runtime/slices/scheduler.ts';
 import { Notifier, sleep } from '../../../proto/runtime/tasks/notifier.ts';
 import { every, idleWhile, onAbort } from '../../../proto/runtime/tasks/tasks.ts';
-import { withKeys } from '../../../proto/runtime/with-keys.ts';
 import { builtInChecks } from '../../../proto/schema/built-in-checks.ts';
 import type { NodeRow } from '../../../proto/schema/catalog.ts';
 import { serfHealth } from '../../../proto/schema/constants.ts';
@@ -301,7 +300,8 @@ export class Liveness {
     tracker.isHardToReach ||= catalog.check(node, builtInChecks.reachability.id) !== undefined;
     const own = member === undefined ? [] : [observationOf(member, name, wallMs)];
     const rowAgoMs = wallMs - lastChangeWallMs(state(), catalog.check(node, serfHealth));
-    return withKeys(tracked, {
+    return {
+      ...tracked,
       observations: [...own, ...tracked.observations],
       row,
       member,
@@ -323,7 +323,7 @@ export class Liveness {
       hasAccessControl,
       datacenter,
       wallMs,
-    });
+    };
   }
 
   #isExpired({ name, id, life }: NodeRow): boolean {

@@ -182,7 +182,7 @@ function fleetTotals(
 
 /** Iterates over all keys in chunks, because an iterator of the B-tree must not be used after a write. */
 function* keyRows({ keys }: Readonly<State>): Iterable<KeyRow> {
-  for (let from = ''; ; ) {
+  for (let from = ''; ;) {
     const last = keys.rows.maxKey();
     if (last === undefined || last < from) return;
     const pairs = keys.rows.getRange(from, last, true, keysPerStep);

@@ -10,7 +10,6 @@
  */
 
 import type { ReceiverStatus } from '../../../proto/rpc/rpc.ts';
-import { groupBy } from '../../../proto/runtime/group-by.ts';
 import { generalReceivers } from '../../../proto/schema/notify/audience.ts';
 import { defaultReceivers, type NotifyConfig } from '../../../proto/schema/notify/settings.ts';
 import {
@@ -182,7 +181,7 @@ export class Decider {
 
   status(): ReceiverStatus[] {
     const incidents = recordsOf<Incident>(this.#options.state().notify, 'incident');
-    const open = groupBy(
+    const open = Map.groupBy(
       incidents.filter(({ hasEnded }) => !hasEnded),
       ({ receiver }) => receiver,
     );
@@ -259,7 +258,10 @@ export class Decider {
     const dueClusterMs = lossMessageClusterMs(state(), this.#lossOffset);
     if (dueClusterMs > now.clusterMs) return dueClusterMs;
     this.#lossOffset = state().lostHistory.offset;
-    const incidents = groupBy([...this.#reconciler.notified().incident.values()], ({ receiver }) => receiver);
+    const incidents = Map.groupBy(
+      [...this.#reconciler.notified().incident.values()],
+      ({ receiver }) => receiver,
+    );
     // Alertmanager ends by itself what is not repeated.
     for (const each of receivers.filter(({ refreshMs }) => refreshMs === null))
       this.deliveries.add(lossMessage(state(), logId, each, incidents.get(each.name) ?? [], now), now);

@@ -1,6 +1,5 @@
 import { isExpected } from '../../../proto/errors.ts';
 import type { Rpc } from '../../../proto/rpc/rpc.ts';
-import { groupBy } from '../../../proto/runtime/group-by.ts';
 import type { Clock } from '../../../proto/runtime/host.ts';
 import { sleep } from '../../../proto/runtime/tasks/notifier.ts';
 import { isReservedCheckId } from '../../../proto/schema/built-in-checks.ts';
@@ -129,7 +128,7 @@ export class Rechecks {
       const waiting = open
         .flatMap((recheck) => this.#runsOf(recheck).map((run) => ({ ...run, recheck })))
         .filter(({ agent, recheck }) => !recheck.statuses.has(agent));
-      for (const [agent, runs] of groupBy(waiting, (run) => run.agent))
+      for (const [agent, runs] of Map.groupBy(waiting, (run) => run.agent))
         if (!this.#asked.has(agent)) void this.#ask(agent, runs.slice(0, outputChecksMax));
       // Ask at most 1,000 agents a second.
       await sleep(this.#ports.clock, Math.max(recheckPollMs, this.#asked.size), this.#signal);

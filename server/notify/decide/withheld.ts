@@ -2,7 +2,6 @@
  * Says for the lists of problems, as on the web page, who was told of a problem and why the others were not.
  */
 
-import { groupBy } from '../../../proto/runtime/group-by.ts';
 import { forEachSliced } from '../../../proto/runtime/slices/lists.ts';
 import type { Work } from '../../../proto/runtime/slices/scheduler.ts';
 import type { NotifyConfig } from '../../../proto/schema/notify/settings.ts';
@@ -82,7 +81,7 @@ export function* notificationsOf(
     for (const name of waiting)
       if (!config?.receivers.some((each) => each.name === name)) waiting.delete(name);
     const undelivered = [
-      ...groupBy([...waiting], (name) => (rejecting.has(name) ? 'rejected by' : 'not yet delivered to')),
+      ...Map.groupBy([...waiting], (name) => (rejecting.has(name) ? 'rejected by' : 'not yet delivered to')),
     ].map(([phrase, names]) => `${phrase} ${names.join(', ')}`);
     const withheld = withheldOf(pass, problem, notified, undelivered, namesParents);
     return {
@@ -166,8 +165,8 @@ function withheldOf(
     ? all.filter(({ reason }) => reason === 'delay')
     : all;
   const names = (waits: typeof all) => waits.map(({ receiver }) => receiver).join(', ');
-  const texts = [...groupBy(shown, ({ why }) => why('', '')).values()].map((same) => {
-    const who = [...groupBy(same, ({ when }) => when)].map(
+  const texts = [...Map.groupBy(shown, ({ why }) => why('', '')).values()].map((same) => {
+    const who = [...Map.groupBy(same, ({ when }) => when)].map(
       ([when, waits], at) => `${names(waits)}${at === 0 ? ' will be told' : ''} ${when}`,
     );
     return same[0]!.why(who.join(', '), names(same));

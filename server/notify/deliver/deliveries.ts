@@ -4,7 +4,6 @@
  */
 
 import type { ReceiverStatus } from '../../../proto/rpc/rpc.ts';
-import { groupBy } from '../../../proto/runtime/group-by.ts';
 import { findOpenWarning } from '../../state/fsm/cluster/server-warnings.ts';
 import { type Incident, incidentKey, recordsOf, type SavedRecords } from '../../state/fsm/notify/table.ts';
 import { isSameData } from '../../state/fsm/plain-data.ts';
@@ -134,7 +133,7 @@ export class Deliveries {
       const own = [...this.#failed.values()].filter(
         (each) => each.notice.receiver === receiver && !each.isPartlyAccepted,
       );
-      const due = [...groupBy(own, ({ notice }) => notice.incident).values()].flatMap((same) => {
+      const due = [...Map.groupBy(own, ({ notice }) => notice.incident).values()].flatMap((same) => {
         const { notice, result } = same.at(-1)!;
         const incident = notify.get(unitOf(notice)) as Incident | undefined;
         const isOpen = incident?.hasEnded === false;
@@ -236,7 +235,7 @@ export class Deliveries {
       this.#changes.remove(failedKey(queued.sequence));
     }
     const inOrder = failed.map(({ notice }) => notice).sort((a, b) => a.sequence - b.sequence);
-    for (const [name, own] of groupBy(inOrder, ({ receiver }) => receiver))
+    for (const [name, own] of Map.groupBy(inOrder, ({ receiver }) => receiver))
       this.outboxes.get(name)!.addAgain(own);
     return failed.length;
   }

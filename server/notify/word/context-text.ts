@@ -3,7 +3,6 @@
  * problems, or what is still failing.
  */
 
-import { groupBy } from '../../../proto/runtime/group-by.ts';
 import { outputAgeMsMax } from '../../../proto/schema/constants.ts';
 import type { Problem, ProblemSubject } from '../../../proto/schema/rpc/problems.ts';
 import { withoutMiddle } from '../../../proto/text/shorten.ts';
@@ -121,7 +120,7 @@ export function commentLines(all: ReadonlyArray<Acknowledgement | undefined>): s
 
 /** Returns up to three different notes of the checks. A note that not all of them have says whose it is. */
 export function noteLines(catalog: Catalog, alerts: readonly Alert[]): string[] {
-  const byNote = groupBy(alerts, (alert) => notesOf(catalog, alert));
+  const byNote = Map.groupBy(alerts, (alert) => notesOf(catalog, alert));
   const lines = [...byNote].flatMap(([note, own]) =>
     note === '' ? [] : `Note${byNote.size > 1 ? ` for ${subjectsText(catalog, own)}` : ''}: ${note}`,
   );
@@ -152,14 +151,16 @@ export function kubernetesLines(
 ): string[] {
   const hosts = alerts.filter((alert) => isAboutNode(alert) && dependencyOnHost(state, alert.node));
   const advice = namesWorkloads ? '' : ' To list them after a few minutes, run: rollcall problems';
-  return [...groupBy(hosts, ({ node }) => siteOf(state, node))].slice(0, clustersMax).map(([site, own]) => {
-    const [are, them] = own.length === 1 ? ['is a node', 'it'] : ['are nodes', 'them'];
-    const cluster = site === '' ? 'a Kubernetes cluster' : `the Kubernetes cluster ${site}`;
-    return (
-      `${joinNames(own.map(({ node }) => node))} ${are} of ${cluster}. Workloads that fail with ${them} ` +
-      `are not notified separately.${advice}`
-    );
-  });
+  return [...Map.groupBy(hosts, ({ node }) => siteOf(state, node))]
+    .slice(0, clustersMax)
+    .map(([site, own]) => {
+      const [are, them] = own.length === 1 ? ['is a node', 'it'] : ['are nodes', 'them'];
+      const cluster = site === '' ? 'a Kubernetes cluster' : `the Kubernetes cluster ${site}`;
+      return (
+        `${joinNames(own.map(({ node }) => node))} ${are} of ${cluster}. Workloads that fail with ${them} ` +
+        `are not notified separately.${advice}`
+      );
+    });
 }
 
 const pausedLines = {

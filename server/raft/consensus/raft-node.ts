@@ -10,7 +10,6 @@ import { ExpectedError, isExpected, messageOf } from '../../../proto/errors.ts';
 import type { Entry, RaftMessage, ServerId } from '../../../proto/raft/raft.ts';
 import type { IdempotencyKey } from '../../../proto/rpc/rpc.ts';
 import type { Clock } from '../../../proto/runtime/host.ts';
-import { withKeys } from '../../../proto/runtime/with-keys.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
 import { commandLevels, notFinalizedText } from '../../../proto/version.ts';
 import type { EventLog } from '../../events/event-log.ts';
@@ -495,7 +494,7 @@ export class RaftNode {
     const byPeer = new Map<ServerId, RaftMessage[]>();
     for (const each of messages) {
       const message =
-        each.type === 'appendResponse' && this.#readers > 0 ? withKeys(each, { hasReaders: true }) : each;
+        each.type === 'appendResponse' && this.#readers > 0 ? { ...each, hasReaders: true } : each;
       const batch = byPeer.get(message.to);
       if (batch === undefined) byPeer.set(message.to, [message]);
       else batch.push(message);
@@ -549,7 +548,7 @@ export class RaftNode {
     if (firstKept != null) events.trim(firstKept).catch((error: unknown) => this.#halt(error));
     for (const [i, entry] of committed.entries()) {
       const { result, events: caused } = applied[i]!;
-      this.#proposals.applied(entry, result && withKeys(result, { eventCount: caused.length }));
+      this.#proposals.applied(entry, result && { ...result, eventCount: caused.length });
     }
     this.#barriers.applied(fsm.state.index);
     snapshotter.applied(committed, applied);

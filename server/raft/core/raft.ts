@@ -19,7 +19,6 @@
 import { assert } from '../../../proto/assert.ts';
 import type { HardState, Membership, RaftMessage, ServerId, SnapshotMeta } from '../../../proto/raft/raft.ts';
 import type { Random } from '../../../proto/runtime/host.ts';
-import { withKeys } from '../../../proto/runtime/with-keys.ts';
 import { countOwnVote, startPreVote, stepCandidate } from './candidate.ts';
 import { completeConfig, leaseEndTicks, type RaftConfig } from './config.ts';
 import { respondToVote, stepFollower } from './follower.ts';
@@ -205,14 +204,15 @@ export class Raft {
     if (idle && !cancelFetch && committed.length === 0 && reads.length === 0) return null;
     state.reads = [];
     state.cancelsFetch = false;
-    return withKeys(state.messages.take(), {
+    return {
+      ...state.messages.take(),
       write,
       committed,
       reads,
       cancelFetch,
       fetchSnapshot,
       softState,
-    });
+    };
   }
 
   /** Reports that the write with this token and all earlier writes are durable. */

@@ -5,7 +5,6 @@
 
 import { assert } from '../../../proto/assert.ts';
 import type { ServiceName } from '../../../proto/rpc/rpc.ts';
-import { withKeys } from '../../../proto/runtime/with-keys.ts';
 import { isMaintenanceId } from '../../../proto/schema/built-in-checks.ts';
 import type { CheckRow, NodeRow, ServiceRow } from '../../../proto/schema/catalog.ts';
 import { Discovery } from './discovery.ts';
@@ -251,10 +250,10 @@ export class Catalog {
   ): void {
     const row = this.#nodes.get(name);
     assert(row !== undefined, () => `the journal of an unknown node ${name}`);
-    this.#nodes.set(
-      name,
-      withKeys(row, journalRuns ? { journalId, revision, journalRuns } : { journalId, revision }),
-    );
+    this.#nodes.set(name, {
+      ...row,
+      ...(journalRuns ? { journalId, revision, journalRuns } : { journalId, revision }),
+    });
   }
 
   /**

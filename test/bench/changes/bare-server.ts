@@ -29,7 +29,7 @@ function append(entry: Buffer, onDurable: () => void): void {
 
 function follow(): void {
   createServer({ noDelay: true }, (socket) => {
-    socket.on('data', (entries) => append(entries, () => socket.write(`${durableBytes}\n`)));
+    socket.on('data', (entries: Buffer) => append(entries, () => socket.write(`${durableBytes}\n`)));
   }).listen(Number(port), host);
 }
 
@@ -46,7 +46,7 @@ function lead(): void {
     }
   };
   const followers = followerPorts.map((followerPort) =>
-    connect({ host, port: Number(followerPort), noDelay: true }).on('data', (answers) => {
+    connect({ host, port: Number(followerPort), noDelay: true }).on('data', (answers: Buffer) => {
       replicatedBytes = Math.max(replicatedBytes, Number(String(answers).trim().split('\n').at(-1)));
       commit();
     }),

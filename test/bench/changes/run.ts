@@ -25,7 +25,7 @@ import { parseArgs } from 'node:util';
 import { CountingWebhook } from '../../e2e/counting-webhook.ts';
 import { type Agent, Cluster, host } from '../consul/cluster.ts';
 import { Catalog } from '../large-catalog/catalog.ts';
-import { nodeFlagsOf } from '../service-flags.ts';
+import { launcherFlagsOf } from '../service-flags.ts';
 import type { Block } from '../support/block-meter.ts';
 import { cpuMs, machineLine, median, quantile, rssMiB } from '../support/figures.ts';
 import { send } from '../support/http-request.ts';
@@ -225,7 +225,12 @@ async function measureBare(report: Run['report']): Promise<void> {
   const [logs, port] = [mkdtempSync(`${folder}/`), Number(values.port)];
   const file = fileURLToPath(new URL(`./bare-server${extension}`, import.meta.url));
   const start = (...ports: number[]) =>
-    new Program(process.execPath, [...nodeFlagsOf(false), file, `${logs}/${ports[0]}`, ...ports.map(String)]);
+    new Program(process.execPath, [
+      ...launcherFlagsOf(false),
+      file,
+      `${logs}/${ports[0]}`,
+      ...ports.map(String),
+    ]);
   const programs = [start(port + 1), start(port + 2)];
   await pause(2_000);
   programs.unshift(start(port, port + 1, port + 2));

@@ -32,7 +32,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { Cluster, put } from '../consul/cluster.ts';
-import { nodeFlagsOf } from '../service-flags.ts';
+import { launcherFlagsOf } from '../service-flags.ts';
 import { childrenCpuMs, cpuMs, machineLine, median, privateMiB, rssMiB } from '../support/figures.ts';
 import { Program, temporaryFolder } from '../support/program.ts';
 import { startGroupRecorder } from './key-exchange.ts';
@@ -99,7 +99,7 @@ async function start(product: string, at: number): Promise<Started> {
     const file = join(folder, `${product}.json`);
     writeFileSync(file, JSON.stringify(checks));
     const bare = fileURLToPath(new URL('bare.js', import.meta.url));
-    const program = new Program(process.execPath, [...nodeFlagsOf(false), bare, file, product]);
+    const program = new Program(process.execPath, [...launcherFlagsOf(false), bare, file, product]);
     return { program, failing: async () => 0 };
   }
   const cluster = new Cluster(

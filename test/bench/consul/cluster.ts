@@ -9,7 +9,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { mallocEnvOfService, nodeFlagsOf } from '../service-flags.ts';
+import { launcherFlagsOf, mallocEnvOfService } from '../service-flags.ts';
 import { machineLine, median } from '../support/figures.ts';
 import { Program, until } from '../support/program.ts';
 import type { LoadResult } from '../support/raw-client.ts';
@@ -132,7 +132,7 @@ export class Cluster {
       ? new Program(consul, ['agent', `-config-file=${file}`])
       : new Program(
           process.execPath,
-          [...nodeFlagsOf(server, tree), ...nodeFlags, rollcall, 'agent', '-c', file],
+          [...launcherFlagsOf(server, tree), ...nodeFlags, rollcall, 'agent', '-c', file],
           { ...process.env, ...mallocEnvOfService(tree) },
         );
     const agent = { program, port, dnsPort: port + 3 };

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { suspicionMinMs } from '../../../agent/gossip/core/formulas.ts';
 import type { Member } from '../../../agent/gossip/core/membership.ts';
-import { nodeFlagsOf } from '../service-flags.ts';
+import { launcherFlagsOf } from '../service-flags.ts';
 import { temporaryFolder, until } from '../support/program.ts';
 import { AgentsProcess } from './agents-process.ts';
 import { LogCounts } from './log-counts.ts';
@@ -40,7 +40,7 @@ export class Fleet {
     const ports = [0, 2, 4].map((offset) => options.port + offset);
     this.urls = ports.map((port) => `http://127.0.0.1:${port}`);
     this.servers = ports.map((http, at) =>
-      this.#process(`server-${at}`, nodeFlagsOf(true), {
+      this.#process(`server-${at}`, launcherFlagsOf(true), {
         ...options.serverConfig,
         server: true,
         bootstrap_expect: ports.length,

@@ -6,7 +6,7 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { fingerprintOf } from '../../../proto/enrollment/join-token.ts';
 import { RemoteDialer } from '../../../proto/remote/dialer.ts';
-import { nodeFlagsOf } from '../service-flags.ts';
+import { launcherFlagsOf } from '../service-flags.ts';
 import { Program, temporaryFolder, until } from '../support/program.ts';
 import { type Host, type Hosts, ports } from './flood.ts';
 
@@ -87,7 +87,7 @@ export async function startAndRegister(host: Host): Promise<void> {
 
 function startAgent(host: Host): void {
   const args = [program, 'agent', '--config', `${host.home}/etc`, '--log-level', 'error'];
-  running.set(host, new Program(process.execPath, [...nodeFlagsOf(host === hosts.server), ...args]));
+  running.set(host, new Program(process.execPath, [...launcherFlagsOf(host === hosts.server), ...args]));
 }
 
 /** Rejects unless a caller that knows the CA gets through the handshakes of the remote port. */

@@ -4,7 +4,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { nodeFlagsOf } from '../service-flags.ts';
+import { launcherFlagsOf } from '../service-flags.ts';
 import { Program, until } from './program.ts';
 
 const rollcall = fileURLToPath(new URL('../../../agent/cli/main.js', import.meta.url));
@@ -32,7 +32,7 @@ export async function startRollcall(folder: string): Promise<ComparedServers> {
     const data = join(folder, `rollcall-${number}`);
     const ports = ['--http-port', http(number), '--serf-port', 19_300 + number, '--server-port', rpc(number)];
     return new Program(process.execPath, [
-      ...nodeFlagsOf(true),
+      ...launcherFlagsOf(true),
       ...[rollcall, 'agent', '--server', '--bootstrap-expect', '3', '--node', `bench-${number}`],
       ...['--bind', '127.0.0.1', '--client', '127.0.0.1', '--join', '127.0.0.1:19301', '--data-dir', data],
       ...['--config', config],

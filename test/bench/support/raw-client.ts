@@ -80,7 +80,7 @@ function runClient(load: Load, endMs: number, nextSerial: () => number, reports:
     };
     socket.on('connect', send);
     socket.on('error', reject);
-    socket.on('data', (chunk) => {
+    socket.on('data', (chunk: Buffer) => {
       const status = answers.push(chunk);
       if (status === null) return;
       reports.onAnswer(performance.now() - sentMs, status === 200);

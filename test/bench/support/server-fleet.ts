@@ -6,7 +6,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { nodeFlagsOf } from '../service-flags.ts';
+import { launcherFlagsOf } from '../service-flags.ts';
 import { Program, until } from './program.ts';
 
 const rollcall = fileURLToPath(new URL('../../../agent/cli/main.js', import.meta.url));
@@ -26,7 +26,7 @@ export class FleetAgent {
     this.dataDir = join(folder, name);
     const where = ['--bind', address, '--client', address, '--data-dir', this.dataDir];
     this.#args = [
-      ...nodeFlagsOf(flags.includes('--server'), join(main, '../../../..')),
+      ...launcherFlagsOf(flags.includes('--server'), join(main, '../../../..')),
       main,
       'agent',
       '--node',

@@ -12,7 +12,7 @@ spreadOver(Number(process.argv[2]), process.argv.slice(3), async (url) => {
   const [host] = await resolve4(servername);
   const chunks: Buffer[] = [];
   connect({ host, port: 443, servername, secureContext })
-    .on('data', (chunk) => chunks.push(chunk))
+    .on('data', (chunk: Buffer) => chunks.push(chunk))
     .on('end', () => {
       const response = Buffer.concat(chunks);
       gunzipSync(response.subarray(response.indexOf('\r\n\r\n') + 4));

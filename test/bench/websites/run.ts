@@ -25,7 +25,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { sumOverTree } from '../checks/process-tree.ts';
-import { nodeFlagsOf } from '../service-flags.ts';
+import { launcherFlagsOf } from '../service-flags.ts';
 import { wholeCpuMs } from '../small/meters.ts';
 import { machineLine, median, privateMiB } from '../support/figures.ts';
 import { extractPreviousRelease, install, startSingleServer } from '../support/packages.ts';
@@ -103,7 +103,7 @@ async function startBlackbox(urls: readonly string[], port: number): Promise<Che
 }
 
 function startBare(urls: readonly string[]): Checker {
-  const program = new Program(node, [...nodeFlagsOf(true), fileOf('bare.js'), `${intervalMs}`, ...urls], {
+  const program = new Program(node, [...launcherFlagsOf(true), fileOf('bare.js'), `${intervalMs}`, ...urls], {
     ...env,
     MALLOC_MMAP_THRESHOLD_: '131072',
   });

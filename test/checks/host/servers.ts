@@ -70,7 +70,7 @@ export function http2Server(
   const server = http2.createServer();
   server.on('stream', (stream, headers) => {
     stream.on('error', () => {});
-    onStream(stream, headers);
+    onStream(stream as http2.ServerHttp2Stream, headers);
   });
   return listening(server);
 }

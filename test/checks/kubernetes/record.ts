@@ -2,7 +2,7 @@
  * Records what a real API server answers during `story.ts`, every 15 s for 12 minutes. Start a new test
  * cluster, boot node-3 and node-4, and run as root:
  *
- *     node --import ./test/strip-types.js test/checks/kubernetes/record.ts test/kubernetes/cluster
+ *     node test/checks/kubernetes/record.ts test/kubernetes/cluster
  */
 import { execFileSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';

@@ -81,7 +81,9 @@ export function checksPage(): string {
     ...ownAndShared('checks', keysOf(check).filter(isCommon), firstTypeOf),
     ...checkTypeSchemas.flatMap(({ type, chosenBy, keys }) => [
       `### ${type}`,
-      ...(chosenBy.includes(type) ? [] : [`The key ${chosenBy.map(code).join(' or ')} selects this type.`]),
+      ...(chosenBy.some((key: string) => key === type)
+        ? []
+        : [`The key ${chosenBy.map(code).join(' or ')} selects this type.`]),
       ...ownAndShared(type, keysOf(z.toJSONSchema(z.object(keys), { io: 'input' }) as Schema), firstTypeOf),
     ]),
     '## Services',

@@ -5,8 +5,9 @@
 import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
+import { DatabaseSync } from 'node:sqlite';
 import { afterAll, expect, test } from 'vitest';
-import { DatabaseSync, kumaFixture } from '../../agent/config/kuma/fixtures.ts';
+import { kumaFixture } from '../../agent/config/kuma/fixtures.ts';
 import { read } from '../../docs/documents.ts';
 import { type EnrolledWalkthrough, GuideCluster } from '../../docs/enrolled-walkthrough.ts';
 import { describeWithPeers } from '../../peers.ts';
@@ -178,9 +179,7 @@ describeWithPeers('guides to checks', ['curl', 'jq', 'check_disk'], () => {
     'moving-from-serf.md',
   ])('%s works on a server', (name) => server.follow(guide(name)));
 
-  test.skipIf(DatabaseSync === undefined)('a database of Uptime Kuma is converted and applied', () =>
-    moveFromKuma(server),
-  );
+  test('a database of Uptime Kuma is converted and applied', () => moveFromKuma(server));
 
   test('the read-only port shows the nodes once the anonymous token may read them', () =>
     openReadOnlyPort(server, readOnlyPort));

@@ -19,7 +19,6 @@ import { canCreateHosts, TestHost } from '../terminal/test-host.ts';
 import { relay } from './relay.ts';
 
 const relayMain = fileURLToPath(new URL('relay-main.ts', import.meta.url));
-const stripTypes = new URL('../../strip-types.js', import.meta.url).href;
 const website = { host: '10.99.0.1', port: 8080 };
 
 /** Only the agent can reach this address. */
@@ -56,8 +55,6 @@ export function useIsolatedAgent(serveWebsite: RequestListener) {
     await host.shell(`ip address add ${website.host}/32 dev lo`);
     void host.run([
       process.execPath,
-      '--import',
-      stripTypes,
       relayMain,
       JSON.stringify([
         [website, websiteSocket],
@@ -88,7 +85,8 @@ export function useIsolatedAgent(serveWebsite: RequestListener) {
         agent.log += chunk;
       });
     await until('the token works', async () => {
-      if (running.exitCode !== null) throw new Error(`the agent has exited: ${(await running).stderr}`);
+      if (running.nodeChildProcess.exitCode !== null)
+        throw new Error(`the agent has exited: ${(await running).stderr}`);
       return fetch(`${agent.url}/v1/acl/token/self?token=${managementToken}`).then(
         ({ ok }) => ok,
         () => false,

@@ -131,7 +131,8 @@ export async function expectWorkingServer(
   try {
     const token = (await readFile(join(folder, 'etc/operator.token'), 'utf8')).trim();
     await until('the server accepts its token', async () => {
-      if (agent.exitCode !== null) throw new Error(`the agent has exited:\n${(await agent).all}`);
+      if (agent.nodeChildProcess.exitCode !== null)
+        throw new Error(`the agent has exited:\n${(await agent).all}`);
       const headers = { 'X-Consul-Token': token };
       const response = await fetch(`${url}/v1/acl/token/self`, { headers }).catch(() => undefined);
       return response?.ok;

@@ -15,12 +15,7 @@ import { type Cluster, jobIntervalMs, jobs, paths, setClockOffset } from './setu
 
 type HostFaultKind = 'kill' | 'power cut' | 'split';
 type Victims =
-  | 'a client'
-  | 'a follower'
-  | 'the leader'
-  | 'the leader and a client'
-  | 'two servers'
-  | 'all hosts';
+  'a client' | 'a follower' | 'the leader' | 'the leader and a client' | 'two servers' | 'all hosts';
 
 const hostFaults: ReadonlyArray<readonly [HostFaultKind, Victims]> = [
   ['kill', 'a client'],

@@ -21,7 +21,7 @@ export class PeerProcess {
   }
 
   get running(): boolean {
-    return this.#child.exitCode === null && this.#child.signalCode === null;
+    return this.#child.nodeChildProcess.exitCode === null && this.#child.nodeChildProcess.signalCode === null;
   }
 
   /** Exit code, or undefined if a signal killed it. */

@@ -67,7 +67,7 @@ async function stayConnected(
     onBug: (error) => console.error(error),
   });
   const rows = { identity, journalId: node, revision: 0 };
-  for (let isRegistered = false; ; ) {
+  for (let isRegistered = false; ;) {
     let rpc: RpcConnection | undefined;
     try {
       const stream = await dialer.dial(token.servers[0]!, credentials);

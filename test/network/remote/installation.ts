@@ -9,7 +9,7 @@ import { mkdirSync, openSync, readFileSync, writeFileSync } from 'node:fs';
 import { get } from 'node:http';
 import { createInterface } from 'node:readline';
 import { setTimeout as pause } from 'node:timers/promises';
-import { nodeFlagsOf } from '../../bench/service-flags.ts';
+import { launcherFlagsOf } from '../../bench/service-flags.ts';
 import { until } from '../../bench/support/program.ts';
 import { root } from '../../docs/documents.ts';
 import { Network } from '../network.ts';
@@ -137,7 +137,7 @@ export class Installation {
       host,
       host,
       process.execPath,
-      ...nodeFlagsOf(false),
+      ...launcherFlagsOf(false),
       program,
       'agent',
       '--config',

@@ -24,7 +24,7 @@ async function run(name: string, { onTestFinished }: TestContext): Promise<void>
   rmSync(folder, { recursive: true, force: true });
   mkdirSync(folder, { recursive: true });
   const main = `${root}test/network/remote/main.ts`;
-  const child = spawnInNamespaces(['--import', `${root}test/strip-types.js`, main, name, folder]);
+  const child = spawnInNamespaces([main, name, folder]);
   onTestFinished(() => void child.kill('SIGKILL'));
   for (const stream of [child.stdout, child.stderr])
     stream.on('data', (data) => appendFileSync(`${folder}/report.txt`, data));

@@ -1,6 +1,6 @@
 import { deepStrictEqual } from 'node:assert';
 import { createRequire } from 'node:module';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import * as codecPackage from 'msgpackr/pack';
 import { expect, test } from 'vitest';
 import { CompactCodec, decode, encode } from '../../../proto/encoding/codec.ts';

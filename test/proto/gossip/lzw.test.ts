@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { DecodeError } from '../../../proto/gossip/decode-error.ts';
 import { compress, decompress } from '../../../proto/gossip/lzw.ts';

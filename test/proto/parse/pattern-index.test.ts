@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { matchesPatterns } from '../../../proto/parse/glob.ts';
 import { indexRules } from '../../../proto/parse/pattern-index.ts';

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import net from 'node:net';
 import { text } from 'node:stream/consumers';
 import tls from 'node:tls';
-import { expect, onTestFinished, test, vi } from 'vitest';
+import { expect, test } from 'vitest';
 import { fingerprintOf } from '../../../proto/enrollment/join-token.ts';
 import { RemoteDialer } from '../../../proto/remote/dialer.ts';
 import { ConnectionLimit } from '../../../proto/runtime/listeners/connection-limit.ts';
@@ -52,15 +52,6 @@ test.each([
   await roundTrip(await dialer.dialEnrollment(url, { ...own, caFingerprint: fingerprintOf(cluster.ca) }));
   const shown = seen.enrollments[0]!.certificate!();
   expect([shown?.isVerified ?? false, shown?.validUntilWallMs]).toEqual([false, undefined]);
-});
-
-test('neither end calls getPeerX509Certificate, which can leak memory before Node.js 24', async () => {
-  const leaking = vi.spyOn(tls.TLSSocket.prototype, 'getPeerX509Certificate');
-  onTestFinished(() => leaking.mockRestore());
-  const { url, seen } = await openPort(cluster.certificates);
-  await roundTrip(await dialer.dial(url, till));
-  expect(seen.streams[0]!.certificate!()).toMatchObject({ enrolledAs: 'till', isVerified: true });
-  expect(leaking).not.toHaveBeenCalled();
 });
 
 test('a stranger gets no WebSocket, and no answer or certificate has a name', async () => {

@@ -128,6 +128,6 @@ test('the events of a node reach back across the gap of a restore', () => {
   const harness = flapping(1);
   const columns = new IndexColumns(1);
   const offsets = [71, 79, 17_991_854_268_943];
-  for (const Offset of offsets) columns.add({ ...harness.events.at(-1), Offset });
+  for (const Offset of offsets) columns.add({ ...harness.events.at(-1)!, Offset });
   expect([...columns.ofNode('web-1')].map(({ Offset }) => Offset)).toEqual(offsets.toReversed());
 });

@@ -120,7 +120,7 @@ test('a timeline has each event once, in the order of observation, from either e
   for (const nodes of [[], ['web']])
     for (const timeline of ['oldest', 'newest'] as const) {
       const offsets: number[] = [];
-      for (let before: number | null = null; before !== 0; ) {
+      for (let before: number | null = null; before !== 0;) {
         const found: { offsets: number[]; before: number } = await search(
           { nodes },
           { ...period, timeline, before },

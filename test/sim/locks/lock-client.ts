@@ -93,7 +93,7 @@ export class LockClient extends StoreClient {
       await this.pause(20, 400)
     )
       await this.#acquire(session, key);
-    for (const endMs = this.nowMs + random.between(0, 2_000); session.holding !== null && !isOver(endMs); )
+    for (const endMs = this.nowMs + random.between(0, 2_000); session.holding !== null && !isOver(endMs);)
       await this.#work(session, key);
     isUsed = false;
     await this.#finish(session, key);

@@ -22,7 +22,7 @@ export function randomLongHistory(seed: number | string, days: number): History 
   const lengthS = (minS = 2) => Math.round(minS * ((21 * dayS) / minS) ** random.unit());
   const spans = (pauseDays: number, minS?: number) => {
     const all: Span[] = [];
-    for (let fromS = 0; ; ) {
+    for (let fromS = 0; ;) {
       fromS = (all.at(-1)?.toS ?? 0) + random.int(3_600, 2 * pauseDays * dayS);
       if (fromS >= lastS) return all;
       all.push({ fromS, toS: Math.min(fromS + lengthS(minS), lastS) });

@@ -1,4 +1,3 @@
-import { groupBy } from '../../../proto/runtime/group-by.ts';
 import { describe } from '../model/history.ts';
 import { judge } from '../model/judge.ts';
 import { LongPlay } from './play.ts';
@@ -21,7 +20,7 @@ export async function runLongSeed(seed: number | string, days: number) {
       'quiet times': history.quiets.length,
       'broken chats': observed.firstRefusedS.size,
       ...Object.fromEntries(
-        [...groupBy(observed.told, ({ kind }) => kind)].map(([kind, all]) => [kind, all.length]),
+        [...Map.groupBy(observed.told, ({ kind }) => kind)].map(([kind, all]) => [kind, all.length]),
       ),
     },
   };

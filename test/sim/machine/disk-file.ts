@@ -126,7 +126,7 @@ function persistSomeSectors(durable: Content, changes: readonly Change[], random
 function sectorsOf({ position, bytes }: Change): Change[] {
   const pieces: Change[] = [];
   if (bytes === null) return pieces;
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const end = Math.min(bytes.length, at + sectorBytes - ((position + at) % sectorBytes));
     pieces.push({ position: position + at, bytes: bytes.subarray(at, end) });
     at = end;

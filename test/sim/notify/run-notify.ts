@@ -94,7 +94,7 @@ class NotifySimulation {
     await this.#cluster.grow(3);
     await this.#cluster.settle(3_000);
     for (const node of nodes) await this.#fleet.recover(node);
-    for (let leftMs = durationMs; leftMs > 0 && this.#violations.none; ) {
+    for (let leftMs = durationMs; leftMs > 0 && this.#violations.none;) {
       leftMs -= await this.#round();
       await this.#converge(() => this.#difference());
       await this.#restoreOrSave();

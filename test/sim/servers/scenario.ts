@@ -11,8 +11,7 @@ import type { SimServer } from './server.ts';
 
 /** Answer or error of a write. */
 export type WriteResult =
-  | { readonly index: number; readonly offset: number }
-  | { readonly failed: ErrorCode };
+  { readonly index: number; readonly offset: number } | { readonly failed: ErrorCode };
 
 const noFaults: Configuration = {
   servers: 5,

@@ -3,7 +3,6 @@
  * converted in `proto/schema/consul-shapes.ts`.
  */
 
-import { withKeys } from '../../../../proto/runtime/with-keys.ts';
 import type { OwnService } from '../../../../proto/schema/catalog.ts';
 import { rollcallStatus, shapeWeights, withTaggedAddresses } from '../../../../proto/schema/consul-shapes.ts';
 import { consulStatus, type PendingStatus } from '../../../../proto/schema/consul-status.ts';
@@ -77,7 +76,8 @@ export function shapeRun(
  * are no indexes.
  */
 export function shapeLocalService(service: OwnService, datacenter: string): ApiLocalService {
-  return withKeys(service.kind === '' ? {} : { Kind: service.kind }, {
+  return {
+    ...(service.kind === '' ? {} : { Kind: service.kind }),
     ID: service.id,
     Service: service.name,
     Tags: service.tags,
@@ -88,7 +88,7 @@ export function shapeLocalService(service: OwnService, datacenter: string): ApiL
     Weights: shapeWeights(service),
     EnableTagOverride: service.enableTagOverride,
     Datacenter: datacenter,
-  });
+  };
 }
 
 /**

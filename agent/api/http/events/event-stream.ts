@@ -77,19 +77,16 @@ async function rejectIfFuture(
   { rpc, clock }: Pick<HttpContext, 'rpc' | 'clock'>,
   signal: AbortSignal,
 ): Promise<void> {
-  // Avoid `AbortSignal.any`: older versions of Node.js never free the signals that it combines.
   const abort = new AbortController();
   const stop = () => abort.abort();
-  signal.addEventListener('abort', stop, { once: true });
   const timer = clock.after(futureOffsetTimeoutMs, stop);
   // Leave out the cursor in this test read, because another subscriber may be using it.
   const feedRequest = { ...request, cursor: undefined, after: position, logId };
-  const feed = followEvents(rpc, feedRequest, { clock, signal: abort.signal });
+  const feed = followEvents(rpc, feedRequest, { clock, signal: AbortSignal.any([signal, abort.signal]) });
   try {
     await feed.next();
   } finally {
     timer.cancel();
-    signal.removeEventListener('abort', stop);
     stop();
     void feed.return().catch(() => {});
   }

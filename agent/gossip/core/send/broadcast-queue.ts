@@ -113,7 +113,7 @@ export class BroadcastQueue {
   }
 
   #prune(): void {
-    for (let tier = this.#tiers.length - 1; this.#size > this.#options.entriesMax; ) {
+    for (let tier = this.#tiers.length - 1; this.#size > this.#options.entriesMax;) {
       const dropped = this.#tiers[tier]!.pop();
       if (dropped === undefined) {
         tier -= 1;

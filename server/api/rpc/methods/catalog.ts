@@ -1,4 +1,3 @@
-import { withKeys } from '../../../../proto/runtime/with-keys.ts';
 import { limitRegisteredChecks } from '../../../../proto/schema/registration-limit.ts';
 import { catalogRpc } from '../../../../proto/schema/rpc/catalog.ts';
 import { costOf, type Writer } from '../../../leader/rate-limits.ts';
@@ -38,7 +37,7 @@ export const catalogMethods = defineMethods(catalogRpc, {
       refuseReservedWrite(body, consensus.fsm.state.catalog);
       const { rateLimits, sizeLimit } = leaderTasksOf(context);
       const allowed = limitedToRights(body, { caller, consensus });
-      const command = allowed.kind === 'catalog.register' ? withKeys(allowed, { limit: sizeLimit }) : allowed;
+      const command = allowed.kind === 'catalog.register' ? { ...allowed, limit: sizeLimit } : allowed;
       const [node, events] =
         body.kind === 'catalog.register' ? [body.node.name, body.checks.length + 2] : [body.node, 1];
       // A token without `node:write` has its own rate limit, so that it cannot use up the limit that the

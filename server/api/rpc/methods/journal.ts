@@ -186,7 +186,7 @@ async function proposeComparison(
   sentRows: number,
 ) {
   const { fsm } = request.consensus;
-  for (let repairs = 0; ; ) {
+  for (let repairs = 0; ;) {
     const events = sentRows + fsm.state.catalog.sizeOf(command.identity.node).rows;
     const result = await proposeForAgent(request, () => command, events);
     const { revision, refusals, worstChecks } = result;

@@ -10,7 +10,6 @@ import { compileEventFilter } from '../../../../proto/filter/event-filter.ts';
 import { eventView } from '../../../../proto/filter/event-view.ts';
 import { filterSliced, mapSliced, sortSliced } from '../../../../proto/runtime/slices/lists.ts';
 import { runSliced, type Work } from '../../../../proto/runtime/slices/scheduler.ts';
-import { withKeys } from '../../../../proto/runtime/with-keys.ts';
 import { isSite } from '../../../../proto/schema/catalog.ts';
 import { nodeNameKey } from '../../../../proto/schema/kubernetes-nodes.ts';
 import {
@@ -224,11 +223,12 @@ export async function readProblems(
     const linked = yield* mapSliced(open, (problem) => {
       const root = causingRootOf(state, problem, now.wallMs);
       const cause = root && (root.node === '' ? ofServers : state.problems.get(root.node)?.get(root.check));
-      return cause ? withKeys(problem, { causes: [cause.key] }) : problem;
+      return cause ? { ...problem, causes: [cause.key] } : problem;
     });
-    return yield* openProblems(linked, access, (problem) =>
-      withKeys(notifications(problem), eventsOf(problem)),
-    );
+    return yield* openProblems(linked, access, (problem) => ({
+      ...notifications(problem),
+      ...eventsOf(problem),
+    }));
   }
   return { problems: await runSliced(context.clock, steps(), 'reads'), ...counts };
 }
@@ -246,9 +246,10 @@ function* openProblems(
   detailsOf: (problem: Problem) => Omit<ListedProblem, keyof Problem>,
 ): Work<ListedProblem[]> {
   const readable = yield* filterSliced(open, (problem) => canRead(access, problem));
-  const listed = yield* mapSliced(readable, (problem) =>
-    withKeys(withReadableCauses(access, problem), detailsOf(problem)),
-  );
+  const listed = yield* mapSliced(readable, (problem) => ({
+    ...withReadableCauses(access, problem),
+    ...detailsOf(problem),
+  }));
   return yield* sortSliced(
     listed,
     (a, b) =>

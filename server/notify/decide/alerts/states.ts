@@ -24,13 +24,7 @@ import type { Pass } from '../reconcile/pass.ts';
 import { toldWarning } from './warnings.ts';
 
 export type AlertState =
-  | 'firing'
-  | 'flapping'
-  | 'acknowledged'
-  | 'worsened'
-  | 'improved'
-  | 'recovered'
-  | 'replaced';
+  'firing' | 'flapping' | 'acknowledged' | 'worsened' | 'improved' | 'recovered' | 'replaced';
 
 export function stateOf({ key, severity, current, flapping, isAcknowledged }: ToldAlert): AlertState {
   if (key === '') return 'replaced';

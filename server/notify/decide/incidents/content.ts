@@ -1,6 +1,5 @@
 /** Builds the content of a notification from the alerts of an incident. */
 
-import { groupBy } from '../../../../proto/runtime/group-by.ts';
 import { builtInChecks } from '../../../../proto/schema/built-in-checks.ts';
 import type { Problem, ProblemSubject } from '../../../../proto/schema/rpc/problems.ts';
 import { joinNames } from '../../../../proto/wording/join-names.ts';
@@ -53,11 +52,11 @@ function listedAlerts(all: readonly Alert[]): Alert[] {
   const sorted = orderedAlerts(all, isHealthy);
   if (sorted.length <= alertsMax) return sorted;
   const longest = sorted.reduce((a, b) => (downMsOf(b, 0) > downMsOf(a, 0) ? b : a));
-  const examples = [...groupBy(sorted, ({ name, status }) => `${status} ${name}`).values()].map(
+  const examples = [...Map.groupBy(sorted, ({ name, status }) => `${status} ${name}`).values()].map(
     (same) => same[0]!,
   );
   const firstOfEach = (keyOf: (alert: Alert) => string, count: number) =>
-    [...groupBy(examples, keyOf).values()].flatMap((same) => same.slice(0, count));
+    [...Map.groupBy(examples, keyOf).values()].flatMap((same) => same.slice(0, count));
   const preferred = new Set([
     longest,
     ...examples.filter(isAboutNode),

@@ -1,7 +1,6 @@
 /** Adds pending alerts to a new or existing incident, and creates the notification about them. */
 
 import { hash } from 'node:crypto';
-import { groupBy } from '../../../../proto/runtime/group-by.ts';
 import type { Incident, ToldAlert } from '../../../state/fsm/notify/table.ts';
 import { alertBytes, alertBytesMax } from '../../alert-list.ts';
 import { eventLogReceiver } from '../../notification.ts';
@@ -148,7 +147,7 @@ function fittingAlerts(
  */
 function rareFirst(pending: readonly PendingAlert[]): PendingAlert[] {
   if (pending.length === 1) return [...pending];
-  const byName = groupBy(pending, ({ problem }) => problem.checkName);
+  const byName = Map.groupBy(pending, ({ problem }) => problem.checkName);
   const sorted = [...byName.values()].sort((a, b) => a.length - b.length).flat();
   return sorted.sort((a, b) => Number(a.severity === 'warning') - Number(b.severity === 'warning'));
 }

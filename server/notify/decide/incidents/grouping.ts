@@ -3,7 +3,6 @@
  * Times are cluster time in milliseconds.
  */
 
-import { groupBy } from '../../../../proto/runtime/group-by.ts';
 import { severitySinceWallMs } from '../../../../proto/schema/problem-json.ts';
 import type { Incident } from '../../../state/fsm/notify/table.ts';
 import { alertBytesMax } from '../../alert-list.ts';
@@ -54,9 +53,9 @@ export function* groupsToSend(pass: Pass, receiver: ReceiverInput, queue: Pendin
     return merged([...updates, ...fresh.map((group) => combine(combined, group.pending, ''))]);
   }
   if (receiver.ungrouped) return ready;
-  const byReturn = groupBy(fresh, (group) => hasReturned(pass, group));
+  const byReturn = Map.groupBy(fresh, (group) => hasReturned(pass, group));
   const returned = collectReturned(pass, byReturn.get(true) ?? []);
-  const byKubernetes = groupBy(byReturn.get(false) ?? [], (group) => isAboutKubernetesNode(pass, group));
+  const byKubernetes = Map.groupBy(byReturn.get(false) ?? [], (group) => isAboutKubernetesNode(pass, group));
   const nodes = collectKubernetesNodes(pass, combined, byKubernetes.get(true) ?? []);
   const mass = limitMassFailures(pass, queue, combined, byKubernetes.get(false) ?? []);
   const outages = hasPending ? [] : newOutages(pass, receiver).map((scope) => combine(combined, [], scope));
@@ -159,7 +158,7 @@ function incidentKeyOf({ incident, lane, scope }: AlertGroup): Incident | string
 
 function merged(groups: readonly AlertGroup[]): AlertGroup[] {
   if (groups.length <= 1) return [...groups];
-  return [...groupBy(groups, incidentKeyOf).values()].map((same) => {
+  return [...Map.groupBy(groups, incidentKeyOf).values()].map((same) => {
     const first = same.find(({ scope }) => scope !== '') ?? same[0]!;
     return same.length === 1 ? first : { ...first, pending: same.flatMap(({ pending }) => pending) };
   });

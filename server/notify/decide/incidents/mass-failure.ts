@@ -12,7 +12,6 @@
  * Times are cluster time in milliseconds.
  */
 
-import { groupBy } from '../../../../proto/runtime/group-by.ts';
 import type { Incident } from '../../../state/fsm/notify/table.ts';
 import { hostOfProblem } from '../../alert-list.ts';
 import { earliest, never } from '../../now.ts';
@@ -117,7 +116,7 @@ function byKind(
   const times = [...queue.recent(fromClusterMs, min), ...unsent];
   pass.work += times.length;
   const hostsByKind = new Map(
-    [...groupBy(times, kindOf)].map(([kind, alike]) => [
+    [...Map.groupBy(times, kindOf)].map(([kind, alike]) => [
       kind,
       Math.min(min, new Set(alike.map(countedHostOf)).size),
     ]),
@@ -126,7 +125,7 @@ function byKind(
     const kind = kindOf(failure);
     return failure.problem.kind === 'node' || hostsByKind.get(kind) === min ? kind : failure.severity;
   };
-  return [...groupBy(groups, (group) => countedAs(mainAlertOf(group)))].map(([kind, alike]) => {
+  return [...Map.groupBy(groups, (group) => countedAs(mainAlertOf(group)))].map(([kind, alike]) => {
     if (hostsByKind.has(kind)) return { kind, alike, hosts: hostsByKind.get(kind)! };
     const firstClusterMs = earliest(alike, (group) => mainAlertOf(group).atClusterMs);
     const simultaneous = times.filter(

@@ -15,7 +15,6 @@
  * are evaluated. A change that arrives while the notifications are created is left to the next pass.
  */
 
-import { groupBy } from '../../../../proto/runtime/group-by.ts';
 import { runAtOnce } from '../../../../proto/runtime/slices/scheduler.ts';
 import type { Problem } from '../../../../proto/schema/rpc/problems.ts';
 import { behind } from '../../../state/fsm/causes/graph.ts';
@@ -508,7 +507,7 @@ export class Reconciler {
       if (!this.#receivers.get(receiver)!.outbox.isWaiting(lane)) incidents.add(indexed);
     }
     pass.work += incidents.size + this.#behindOutbox.size;
-    return groupBy(
+    return Map.groupBy(
       [...incidents].sort((a, b) => a.order - b.order),
       ({ head }) => head.receiver,
     );

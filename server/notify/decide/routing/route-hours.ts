@@ -41,7 +41,7 @@ function findPeriod(hours: RouteHours, fromWallMs: number): Period {
   const localTime = localTimeIn(hours.timezone);
   const limits = hours.ranges.flatMap(({ from, to }) => [from, to]);
   const active = includes(hours, localTime(fromWallMs));
-  for (let atWallMs = fromWallMs; atWallMs < fromWallMs + searchMs; ) {
+  for (let atWallMs = fromWallMs; atWallMs < fromWallMs + searchMs;) {
     const time = localTime(atWallMs);
     if (includes(hours, time) !== active) return { active, fromWallMs, untilWallMs: atWallMs };
     // Advance to the next start or end of the route's hours, or to the next quarter of an hour if that comes

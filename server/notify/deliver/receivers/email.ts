@@ -126,9 +126,9 @@ function composeMail(
   const { number, title, severity, kind } = notification;
   const first = messageId(config, notification, 1);
   return {
-    from: config.from,
-    to: [...config.to],
-    envelope: { from: config.from, to: [...recipients] },
+    from: partsOf(config.from),
+    to: config.to.map(partsOf),
+    envelope: { from: addressOf(config.from), to: [...recipients] },
     // A subject has no links, and mail filters must find `example.com` in it.
     subject: truncated(title.replaceAll(titleBreak, ''), subjectCharsMax),
     ...mailBody(notification),
@@ -156,9 +156,20 @@ function domainOf(mailbox: string): string {
  * Returns a mail address without its display name and with a normalized domain, so that addresses can be
  * compared.
  */
-function addressOf(mailbox: string): string {
+function addressOf(text: string): string {
+  const mailbox = unquoted(text);
   const user = mailbox.slice(mailbox.lastIndexOf('<') + 1, mailbox.lastIndexOf('@')).trim();
   return `${user}@${domainOf(mailbox)}`;
+}
+
+/** As one text, Nodemailer would refuse a display name that looks like another address. */
+function partsOf(mailbox: string): { name: string; address: string } {
+  const name = mailbox.slice(0, Math.max(0, mailbox.lastIndexOf('<')));
+  return { name: unquoted(name), address: addressOf(mailbox) };
+}
+
+function unquoted(text: string): string {
+  return text.trim().replace(/^"([^"]*)"$/, '$1');
 }
 
 /**

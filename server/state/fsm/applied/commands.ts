@@ -5,7 +5,6 @@
  */
 
 import * as z from 'zod';
-import { withKeys } from '../../../../proto/runtime/with-keys.ts';
 import {
   boundedCheckId,
   boundedName,
@@ -282,7 +281,7 @@ export function putNode(
   const { catalog } = change;
   const { address, meta, checks, title } = node;
   const host = { name, id: '', address, datacenter, taggedAddresses: null, meta, appliedAs: kind };
-  registerNode(change, withKeys(host, { skipUpdate: false }));
+  registerNode(change, { ...host, skipUpdate: false });
   const { title: before, ...row } = catalog.node(name)!;
   if (title !== before) catalog.putNode({ ...row, ...(title && { title }), modifyIndex: change.index });
   for (const { id } of catalog.checksOf(name)) {
@@ -296,11 +295,14 @@ export function putNode(
       hasAnswered,
       isPrediction,
     } = catalog.check(name, check.id) ?? {};
-    const row = checkInput(
-      change,
-      name,
-      withKeys(check, { status, output, hasAnswered, isPrediction, serviceId: '' }),
-    );
+    const row = checkInput(change, name, {
+      ...check,
+      status,
+      output,
+      hasAnswered,
+      isPrediction,
+      serviceId: '',
+    });
     putCheck(change, row, byOperator, 'newest');
   }
 }

@@ -5,7 +5,6 @@
  * agent does not know.
  */
 
-import { withKeys } from '../../../../proto/runtime/with-keys.ts';
 import { agentPrefix, builtInChecks } from '../../../../proto/schema/built-in-checks.ts';
 import type { NodeRow } from '../../../../proto/schema/catalog.ts';
 import type { WireBody } from '../../../../proto/schema/command.ts';
@@ -215,17 +214,16 @@ export function registerNode(change: Change, node: ExternalNode): void {
 
 function enterNode(change: Change, node: ExternalNode): void {
   const { skipUpdate: _, ...host } = node;
-  change.catalog.putNode(
-    withKeys(host, {
-      state: 'alive',
-      external: true,
-      life: 1,
-      incarnation: 0,
-      journalId: '',
-      revision: 0,
-      createIndex: change.index,
-      modifyIndex: change.index,
-    }),
-  );
+  change.catalog.putNode({
+    ...host,
+    state: 'alive',
+    external: true,
+    life: 1,
+    incarnation: 0,
+    journalId: '',
+    revision: 0,
+    createIndex: change.index,
+    modifyIndex: change.index,
+  });
   change.emit({ Kind: 'node.joined', Node: node.name, To: 'alive', Cause: 'operator', Life: 1 });
 }

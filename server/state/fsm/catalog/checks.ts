@@ -4,7 +4,6 @@
  * events, and `serfHealth` emits no events.
  */
 
-import { withKeys } from '../../../../proto/runtime/with-keys.ts';
 import { isMaintenanceId } from '../../../../proto/schema/built-in-checks.ts';
 import type { CheckRow } from '../../../../proto/schema/catalog.ts';
 import { serfHealth } from '../../../../proto/schema/constants.ts';
@@ -141,5 +140,5 @@ export function checkInput(
   check: Omit<CheckInput, 'node' | 'serviceName' | 'serviceTags'>,
 ): CheckInput {
   const service = check.serviceId === '' ? undefined : change.catalog.service(node, check.serviceId);
-  return withKeys(check, { node, serviceName: service?.name ?? '', serviceTags: service?.tags ?? [] });
+  return { ...check, node, serviceName: service?.name ?? '', serviceTags: service?.tags ?? [] };
 }

@@ -1,6 +1,5 @@
 /** Creates, updates and removes rows of nodes. */
 
-import { withKeys } from '../../../../proto/runtime/with-keys.ts';
 import { builtInChecks, builtInRow } from '../../../../proto/schema/built-in-checks.ts';
 import type { NodeRow } from '../../../../proto/schema/catalog.ts';
 import { serfHealth } from '../../../../proto/schema/constants.ts';
@@ -225,7 +224,7 @@ function resumeMaintenance(change: Change<ProblemsState>, node: string): void {
 function refreshNode(change: Change, row: NodeRow, host: HostFields): NodeRow {
   if (hasHostFields(row, host)) return row;
   const { settings: _, remote: _remote, ...kept } = row;
-  const next = withKeys(kept, { modifyIndex: change.index, ...host });
+  const next = { ...kept, modifyIndex: change.index, ...host };
   change.catalog.putNode(next);
   return next;
 }

@@ -2,7 +2,6 @@
  * Writes rows of services and emits their events. Removing a service also removes its checks, with one event.
  */
 
-import { withKeys } from '../../../../proto/runtime/with-keys.ts';
 import { type OwnService, ownService } from '../../../../proto/schema/catalog.ts';
 import type { Change } from '../change.ts';
 import { isSameData } from '../plain-data.ts';
@@ -22,13 +21,12 @@ export function hasService({ catalog }: Pick<Change, 'catalog'>, node: string, s
 export function writeService(change: Change, node: string, service: OwnService): boolean {
   if (hasService(change, node, service)) return false;
   const before = change.catalog.service(node, service.id);
-  change.catalog.putService(
-    withKeys(service, {
-      node,
-      createIndex: before?.createIndex ?? change.index,
-      modifyIndex: change.index,
-    }),
-  );
+  change.catalog.putService({
+    ...service,
+    node,
+    createIndex: before?.createIndex ?? change.index,
+    modifyIndex: change.index,
+  });
   for (const check of change.catalog.checksOfService(node, service.id)) {
     const copy = { ...check, serviceName: service.name, serviceTags: service.tags };
     if (!isSameData(check, copy)) change.catalog.putCheck({ ...copy, modifyIndex: change.index });

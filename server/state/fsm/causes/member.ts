@@ -3,7 +3,6 @@
  * host that checks it at `localhost`.
  */
 
-import { groupBy } from '../../../../proto/runtime/group-by.ts';
 import { isReservedCheckId } from '../../../../proto/schema/built-in-checks.ts';
 import { nodeDependenciesKey } from '../../catalog/dependents.ts';
 import { ruleOf } from '../former-rules.ts';
@@ -86,7 +85,10 @@ const caches = new WeakMap<object, { revision: number; targets: Map<string | und
 function targetsAt(state: CauseState, address: string): readonly string[] {
   const { applied, appliedRevision: revision } = state;
   if (caches.get(applied)?.revision !== revision) {
-    const targets = groupBy([...applied.targets.keys()].sort(), (name) => targetOf(state, name)?.hostAddress);
+    const targets = Map.groupBy(
+      [...applied.targets.keys()].sort(),
+      (name) => targetOf(state, name)?.hostAddress,
+    );
     caches.set(applied, { revision, targets });
   }
   return caches.get(applied)!.targets.get(address) ?? [];

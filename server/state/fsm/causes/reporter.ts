@@ -2,7 +2,6 @@
  * The parent of a late cron job or a stale target: the remote host or site that should deliver its result. Any
  * hosts are the parents of a stale target if they are all its agents, and have all failed or are in maintenance.
  */
-import { groupBy } from '../../../../proto/runtime/group-by.ts';
 import { isRemoteHost, isSite, type NodeRow } from '../../../../proto/schema/catalog.ts';
 import { nodeFailures } from './declared.ts';
 import { answeringHosts, checksOf, targetsOf } from './link.ts';
@@ -68,7 +67,7 @@ const jobsByState = new WeakMap<object, { index: number; jobs: Map<string | unde
 /** Returns the cron jobs that report through a remote host or a site. */
 function jobsOf(state: CauseState, node: string): readonly string[] {
   if (jobsByState.get(state)?.index !== state.index) {
-    const jobs = groupBy([...state.cronRuns.keys()].sort(), (job) => reportingNodeOf(state, job)?.name);
+    const jobs = Map.groupBy([...state.cronRuns.keys()].sort(), (job) => reportingNodeOf(state, job)?.name);
     jobsByState.set(state, { index: state.index, jobs });
   }
   return jobsByState.get(state)!.jobs.get(node) ?? [];

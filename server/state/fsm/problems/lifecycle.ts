@@ -10,7 +10,6 @@
  */
 
 import { hash } from 'node:crypto';
-import { withKeys } from '../../../../proto/runtime/with-keys.ts';
 import { stoppingMs } from '../../../../proto/schema/constants.ts';
 import type { HealthEvent } from '../../../../proto/schema/event.ts';
 import { withoutMiddle } from '../../../../proto/text/shorten.ts';
@@ -177,7 +176,7 @@ function continued(row: ProblemRow, { start }: Failure, at: Moment): ProblemRow 
   // The cluster time leaves out a stop of all servers, but a recovery before a long stop is not recent.
   if (at.wallMs - row.ended.atWallMs > reopenMs) return undefined;
   const healthyMs = (row.healthyMs ?? 0) + Math.max(0, at.wallMs - row.ended.atWallMs);
-  return withKeys(row, { start: null, healthyMs, reopenedWallMs: at.wallMs });
+  return { ...row, start: null, healthyMs, reopenedWallMs: at.wallMs };
 }
 
 /**
@@ -199,7 +198,8 @@ function newRow({ state, index }: ProblemChange, failure: Failure, at: Moment): 
   // The id includes a hash of the key. The offset of the event alone would not be unique, because one event
   // can begin the problems of a check and of several services.
   const digest = hash('sha256', `${index} ${key}`).slice(0, 8);
-  return withKeys(failure, {
+  return {
+    ...failure,
     key: isTaken ? `${key}/${at.offset}` : key,
     id: `${at.offset}-${digest}`,
     offset: at.offset,
@@ -216,7 +216,7 @@ function newRow({ state, index }: ProblemChange, failure: Failure, at: Moment): 
     isMarked: false,
     ended: null,
     expiresClusterMs: null,
-  });
+  };
 }
 
 /**

@@ -3,7 +3,6 @@
  * be in service discovery, and the problems of the checks that keep instances out of service discovery.
  */
 
-import { withKeys } from '../../../../proto/runtime/with-keys.ts';
 import type { CheckRow } from '../../../../proto/schema/catalog.ts';
 import { serfHealth } from '../../../../proto/schema/constants.ts';
 import type { ServiceInstances } from '../../catalog/discovery.ts';
@@ -40,7 +39,7 @@ export function instancesOf({ state, catalog }: ProblemChange, name: string): In
   const onMissingHosts = missingInstances(state, name);
   const removed = removedCount(state, name);
   const missing = onMissingHosts.concat(Array(removed).fill(state.removedInstances.get(name)));
-  if (registered !== undefined) return withKeys(registered, { missing, removed });
+  if (registered !== undefined) return { ...registered, missing, removed };
   if (missing.length === 0) return undefined;
   const minimums = new Map(missing.flatMap(({ minPassing }) => minPassing ?? []).map((value) => [value, 1]));
   return { up: new Set(), down: new Set(), maintenance: new Set(), minimums, missing, removed };

@@ -59,7 +59,7 @@ test('an instance whose address is a host name has the addresses of this name', 
 test('queries over TCP are forwarded over TCP', async () => {
   const server = createServer((socket) => {
     const reader = new MessageReader();
-    socket.on('data', (chunk) => {
+    socket.on('data', (chunk: Buffer) => {
       for (const query of reader.add(chunk)) {
         query.writeUInt16BE(0x8183, 2);
         socket.write(withLength(query));

@@ -4,11 +4,12 @@ import { mkdtempSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import type { AddressInfo } from 'node:net';
 import { hostname } from 'node:os';
 import { dirname, join } from 'node:path';
+import { DatabaseSync } from 'node:sqlite';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { parse } from 'yaml';
 import { AgentHarness } from '../../agent-harness.ts';
 import { rollcall } from '../../cli/harness.ts';
-import { DatabaseSync, kumaFixture } from './fixtures.ts';
+import { kumaFixture } from './fixtures.ts';
 import { website } from './website.ts';
 
 const harness = new AgentHarness(afterAll);
@@ -27,18 +28,7 @@ function open(path: string) {
   return database;
 }
 
-test('a Node.js without node:sqlite gets an explanation', async () => {
-  const { getBuiltinModule } = process;
-  const spy = vi.spyOn(process, 'getBuiltinModule');
-  spy.mockImplementation((name) => (name === 'node:sqlite' ? undefined : getBuiltinModule(name)));
-  onTestFinished(() => spy.mockRestore());
-  expect(await convert(save(kumaFixture('company')))).toMatchObject({
-    code: 1,
-    error: expect.stringMatching(/kuma\.db: error: .* lacks node:sqlite\. Use Node\.js 22/),
-  });
-});
-
-describe.skipIf(DatabaseSync === undefined)('on a Node.js with node:sqlite', () => {
+describe('with a running agent', () => {
   beforeAll(async () => {
     await once(website.listen(0, '127.0.0.1'), 'listening');
     harness.write('node_meta: {role: web}');
@@ -100,9 +90,9 @@ describe.skipIf(DatabaseSync === undefined)('on a Node.js with node:sqlite', () 
       .replaceAll(`node: ${hostname()}`, 'node: "*"');
     const notes = error.replace(/.*has an agent with the name.*/g, '');
     expect(await run('apply', save(text, 'kuma.yaml'))).toMatchObject({ code: 0 });
-    const rows: Array<{ name: string; status: number }> = open(path)
+    const rows = open(path)
       .prepare('SELECT DISTINCT name, status FROM monitor JOIN heartbeat ON monitor_id = monitor.id')
-      .all();
+      .all() as Array<{ name: string; status: number }>;
     const isUp = new Map(
       rows.map(({ name, status }) => [name.replace('\n', ' ').replaceAll('${', '$ {').trim(), status === 1]),
     );

@@ -8,7 +8,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { createInterface } from 'node:readline';
 import { promisify } from 'node:util';
 import { serviceNotifications } from '../../../e2e/service-notifications.ts';
-import { mallocEnvOfService, nodeFlagsOf } from '../../service-flags.ts';
+import { launcherFlagsOf, mallocEnvOfService } from '../../service-flags.ts';
 import { cpuMs } from '../../support/figures.ts';
 import { endWithBenchmark } from '../../support/program.ts';
 
@@ -71,7 +71,7 @@ export class Host {
   start(nodeFlags: readonly string[] = []): void {
     const { checkout, onLog } = this.#options;
     const args = [
-      ...nodeFlagsOf(this.name.startsWith('server-'), checkout),
+      ...launcherFlagsOf(this.name.startsWith('server-'), checkout),
       ...nodeFlags,
       this.#program,
       'agent',

@@ -231,8 +231,7 @@ test('SIGKILL for the agent ends its scripts, also under `timeout`', async () =>
     for (const runsMin of [0, Infinity])
       for (const argv of [script, ['timeout', '100', ...script]])
         hostSpawner(new ShellPool({ runsMin })).run({ ...${JSON.stringify(defaults)}, argv });`;
-  const loader = new URL('../../../strip-types.js', import.meta.url).href;
-  const agent = spawn(process.execPath, ['--import', loader, '--input-type=module', '-e', code], {
+  const agent = spawn(process.execPath, ['--input-type=module', '-e', code], {
     stdio: 'inherit',
   });
   onTestFinished(() => void agent.kill('SIGKILL'));

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Container } from '../../../../proto/runtime/slices/pieces.ts';
 
 const leaf = fc.constantFrom(null, undefined, 1.5, 'ä"\n', [], {}, 'x'.repeat(30_000), 'y'.repeat(70_000));

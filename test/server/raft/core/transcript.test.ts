@@ -51,7 +51,7 @@ class Transcript {
   }
 
   runUntil(isDone: () => boolean): void {
-    for (const start = this.#ticks; !isDone(); ) {
+    for (const start = this.#ticks; !isDone();) {
       expect(this.#ticks - start).toBeLessThan(100);
       this.#ticks++;
       this.cluster.run(1);

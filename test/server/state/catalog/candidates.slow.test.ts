@@ -1,5 +1,5 @@
 import { deepStrictEqual as same } from 'node:assert';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { Access, fullAccess } from '../../../../proto/acl/access.ts';
 import { Authorizer } from '../../../../proto/acl/authorizer.ts';

@@ -2,7 +2,7 @@
  * Random catalogs and queries, and their results from a plain scan of lists. It shares no code with the
  * catalog or the filters.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { CatalogRows, CatalogSelection } from '../../../../proto/rpc/rpc.ts';
 import type { CheckRow, NodeRow, ServiceRow } from '../../../../proto/schema/catalog.ts';
 import { Catalog } from '../../../../server/state/catalog/catalog.ts';

@@ -19,6 +19,17 @@
       ansible.builtin.include_tasks: wait-for-servers.yml
       when: rollcall_active.rc == 0
 
+- name: Look for the library libatomic, which Node.js needs
+  ansible.builtin.command: /sbin/ldconfig --print-cache
+  register: rollcall_libraries
+  changed_when: false
+  check_mode: false
+
+- name: Install libatomic
+  ansible.builtin.package:
+    name: "{{ 'libatomic' if ansible_facts.os_family == 'RedHat' else 'libatomic1' }}"
+  when: "'libatomic.so.1' not in rollcall_libraries.stdout"
+
 # Only root can write to /var/cache, so no other user can replace the file before it is installed.
 - name: Copy the package to the host
   ansible.builtin.copy:

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { test } from 'vitest';
 import { jsonTexts } from '../../../../../agent/api/http/json/json-text.ts';
 import { splitValue } from '../../../../../proto/runtime/slices/pieces.ts';

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { ipToText, sameBytes, textToIp } from '../../../../../agent/gossip/core/members/addresses.ts';
 import { unmapIPv4 } from '../../../../../proto/parse/address.ts';

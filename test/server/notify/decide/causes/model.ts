@@ -60,16 +60,7 @@ export type Problem = Node | Check | Service;
 type Failure = Node | Check | Instance;
 
 type Key =
-  | 'kind'
-  | 'severity'
-  | 'node'
-  | 'site'
-  | 'service'
-  | 'check'
-  | 'tag'
-  | 'datacenter'
-  | 'team'
-  | 'rack';
+  'kind' | 'severity' | 'node' | 'site' | 'service' | 'check' | 'tag' | 'datacenter' | 'team' | 'rack';
 /** One pattern for each key. `team` is a label, and `rack` is metadata of the node. */
 export type Match = Partial<Record<Key, string>>;
 type Values = Partial<Record<Key, string | undefined>>;

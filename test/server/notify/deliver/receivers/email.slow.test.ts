@@ -70,6 +70,19 @@ test('all mail about an incident is one thread, and a second attempt has the sam
   expect(mails[0]).toContain(`Acknowledge: ${firing.ackUrl}`);
 });
 
+test.each([
+  ['alerts@example.org <ops@example.com>', '"alerts@example.org" <ops@example.com>'],
+  ['Ops, Berlin <ops@example.com>', '"Ops, Berlin" <ops@example.com>'],
+  ['"Ops, Berlin" <ops@example.com>', '"Ops, Berlin" <ops@example.com>'],
+  ['"ops@example.com"', 'ops@example.com'],
+])('%s can be the sender and a recipient', async (written, header) => {
+  const { port, mails } = await mailServer();
+  const config = { ...mailbox, ...trusted, server: `localhost:${port}`, from: written, to: [written] };
+  expect(await send(config)).toMatchObject({ kind: 'delivered' });
+  expect(mails[0]).toContain(`From: ${header}\r\n`);
+  expect(mails[0]).toContain(`To: ${header}\r\n`);
+});
+
 test('a wrong password can be corrected, and is not in the result', async () => {
   const { port } = await mailServer();
   const config = { ...mailbox, ...trusted, server: `localhost:${port}`, password: 'wrong horse' };

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { encodeState, StateBuilder, viewState } from '../../../../../server/state/fsm/snapshot.ts';
 import { operationOf as op } from './fixtures.ts';

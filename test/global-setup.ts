@@ -2,8 +2,6 @@
  * Keeps the commands under test away from the developer's own cluster. They would otherwise find it through
  * variables such as CONSUL_HTTP_ADDR, or through the link to the tokens that `rollcall init` leaves in
  * `~/.config/rollcall`.
- *
- * This file is JavaScript because the main process of Vitest imports it, without `strip-types.js`.
  */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -16,8 +14,7 @@ export default function setUp() {
   const folder = mkdtempSync(join(tmpdir(), 'rollcall-user-config-'));
   process.env.XDG_CONFIG_HOME = folder;
   process.env.XDG_STATE_HOME = folder;
-  // The workers, agents and commands of a run load the same modules hundreds of times. Node.js 20 ignores
-  // this variable.
+  // The workers, agents and commands of a run load the same modules hundreds of times.
   process.env.NODE_COMPILE_CACHE = join(folder, 'compile-cache');
   return () => rmSync(folder, { recursive: true, force: true });
 }
