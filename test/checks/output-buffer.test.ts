@@ -47,8 +47,8 @@ test('invalid UTF-8 becomes replacement characters, and zeros stay', () => {
   expect(textOf(buffer.bytes())).toBe('a\ufffd\0b');
 });
 
-test('the result does not depend on the size of the chunks', () => {
-  fc.assert(
+test('the result does not depend on the size of the chunks', async () => {
+  await fc.assert(
     fc.property(
       fc.array(fc.uint8Array({ maxLength: 40 }), { maxLength: 12 }),
       fc.integer({ min: 2, max: 64 }),

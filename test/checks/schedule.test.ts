@@ -133,8 +133,8 @@ test('offsets are stable, multiples of 100 ms, and spread 1,000 checks evenly', 
   expect(Math.max(...perSlot.values())).toBeLessThan(26);
 });
 
-test('the next start is in the future, at the offset of the check, and within two intervals', () => {
-  fc.assert(
+test('the next start is in the future, at the offset of the check, and within two intervals', async () => {
+  await fc.assert(
     fc.property(
       fc.integer({ min: 1_000, max: 600_000 }),
       fc.double({ min: 0, max: 0.99, noNaN: true }),

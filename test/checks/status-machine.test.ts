@@ -141,8 +141,8 @@ const rules = fc
     failuresBeforeCritical: Math.max(a, b),
   }));
 
-test('enough equal results in a row decide the status', () => {
-  fc.assert(
+test('enough equal results in a row decide the status', async () => {
+  await fc.assert(
     fc.property(
       results,
       rules,
@@ -159,8 +159,8 @@ test('enough equal results in a row decide the status', () => {
   );
 });
 
-test('fewer than failures_before_critical failures never make a passing check critical', () => {
-  fc.assert(
+test('fewer than failures_before_critical failures never make a passing check critical', async () => {
+  await fc.assert(
     fc.property(rules, (rule) => {
       let state = apply(initialState(at(0)), rule, 'passing', 0);
       for (let i = 1; i < rule.failuresBeforeCritical; i++) {

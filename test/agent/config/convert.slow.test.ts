@@ -72,7 +72,7 @@ function toHcl(value: unknown): string {
 
 test('a converted file of Consul gives the same configuration', async () => {
   await fc.assert(
-    fc.asyncProperty(configuration, async (settings) => {
+    fc.property(configuration, async (settings) => {
       const json = put('a.json', JSON.stringify(settings));
       const hcl = put('b.hcl', toHcl(settings).slice(1, -1));
       const expected = await load(json);

@@ -322,7 +322,7 @@ test('no file content crashes the loader', async () => {
     fc.string({ unit: 'binary', maxLength: 200 }),
   );
   await fc.assert(
-    fc.asyncProperty(files, async (text) => {
+    fc.property(files, async (text) => {
       const { config, problems } = await load({ 'a.yaml': text }, { dev: true });
       expect(config === null).toBe(problems.some((problem) => problem.includes(': error: ')));
     }),

@@ -65,14 +65,14 @@ test('aliases are updated only when the worst status of the checks of the node c
   expect(updates.slice(1).toSorted()).toEqual(['a passing', 'alias passing']);
 });
 
-test('after any sequence of changes an alias has the result of a new alias', () => {
+test('after any sequence of changes an alias has the result of a new alias', async () => {
   const change = fc.record({
     id: fc.constantFrom('alias', 'mirror', 'a', 'b', 'c'),
     status: fc.constantFrom('passing', 'warning', 'critical', 'pending', 'stale', 'gone'),
     serviceId: fc.constantFrom('', 'shop', 'till'),
     isAlias: fc.boolean(),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(change, { maxLength: 20 }), (changes) => {
       const aliases = new LocalAliases(() => {});
       const rows = new Map<string, OwnCheck>();

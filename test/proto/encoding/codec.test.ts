@@ -36,8 +36,8 @@ function codeOf(run: () => unknown): string {
   }
 }
 
-test('plain data is unchanged after encoding and decoding', () => {
-  fc.assert(
+test('plain data is unchanged after encoding and decoding', async () => {
+  await fc.assert(
     fc.property(plain, (value) => {
       expect(decode(new Uint8Array(encode(value)))).toEqual(value);
     }),
@@ -66,10 +66,10 @@ test('later results do not overwrite earlier ones', () => {
   expect(new Uint8Array(first)).toEqual(copy);
 });
 
-test('the native module of msgpackr is not used and would not change results', () => {
+test('the native module of msgpackr is not used and would not change results', async () => {
   const other = new NativePackr({ useRecords: false, int64AsType: 'number' });
   expect(codecPackage).toHaveProperty('isNativeAccelerationEnabled', false);
-  fc.assert(
+  await fc.assert(
     fc.property(plain, (value) => {
       const bytes = encode(value);
       expect(new Uint8Array(other.pack(value))).toEqual(new Uint8Array(bytes));
@@ -86,8 +86,8 @@ test('a value above the size limit is refused when encoding and decoding', () =>
   expect(decode(encode(value, { bytesMax: 102 }), { bytesMax: 102 })).toBe(value);
 });
 
-test('random, truncated and extended input causes an expected error', () => {
-  fc.assert(
+test('random, truncated and extended input causes an expected error', async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 80 }), (bytes) => {
       expect(['nothing thrown', 'PROTOCOL']).toContain(codeOf(() => decode(bytes)));
     }),
@@ -132,11 +132,11 @@ test('a map keeps its entries when a value has a byte order mark', () => {
   expect(decode(encode(new Map([['p', payload]])))).toEqual({ p: payload });
 });
 
-test('the compact codec keeps plain data unchanged, whether or not an object has one of its shapes', () => {
+test('the compact codec keeps plain data unchanged, whether or not an object has one of its shapes', async () => {
   const shapes = [['a'], ['a', 'b'], ['b', 'c', 'a']];
   const [writer, reader] = [new CompactCodec(shapes), new CompactCodec(shapes)];
   const similar = fc.dictionary(fc.constantFrom('a', 'b', 'c'), plain, { noNullPrototype: true });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.oneof(plain, similar, fc.nat(200))), (value) => {
       expect(encode(reader.decode(writer.encode(value)))).toEqual(encode(value));
     }),

@@ -17,7 +17,7 @@ function count(value: unknown): number {
 
 const nested = (levels: number): unknown => (levels === 0 ? 1 : [nested(levels - 1)]);
 
-test('all plain data is counted exactly, and up to its end', () => {
+test('all plain data is counted exactly, and up to its end', async () => {
   const long = fc.constantFrom<unknown>(
     'x'.repeat(300),
     'x'.repeat(70_000),
@@ -33,7 +33,7 @@ test('all plain data is counted exactly, and up to its end', () => {
     fc.uint8Array(),
     long,
   ];
-  fc.assert(
+  await fc.assert(
     fc.property(fc.anything({ key: fc.string().map((key) => `k${key}`), values, maxDepth: 5 }), (value) => {
       const bytes = encode(value);
       expect(countPacked(bytes, 1_000_000)).toMatchObject({ values: count(value), end: bytes.length });

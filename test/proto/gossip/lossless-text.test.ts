@@ -16,7 +16,7 @@ test('names with different invalid bytes stay different and are encoded unchange
   expect(encodeText(decodeText(one))).toEqual(one);
 });
 
-test('any bytes are the same after decoding and encoding', () => {
+test('any bytes are the same after decoding and encoding', async () => {
   const bytes = fc.oneof(
     fc.uint8Array({ maxLength: 100 }),
     // Mostly valid UTF-8 with one invalid byte.
@@ -26,15 +26,15 @@ test('any bytes are the same after decoding and encoding', () => {
       return invalid;
     }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(bytes, (original) => {
       expect(encodeText(decodeText(original))).toEqual(original);
     }),
   );
 });
 
-test('invalid bytes are found where Node.js finds them', () => {
-  fc.assert(
+test('invalid bytes are found where Node.js finds them', async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 12 }), (bytes) => {
       const lossy = Buffer.from(bytes).toString('utf8');
       const valid = !lossy.includes('\ufffd');

@@ -13,14 +13,14 @@ function codes(...pairs: ReadonlyArray<readonly [code: number, width: number]>):
 }
 
 describe('compression and decompression', () => {
-  test('data is unchanged, with and without the initial clear code', () => {
+  test('data is unchanged, with and without the initial clear code', async () => {
     const data = fc.oneof(
       fc.uint8Array({ minLength: 1, maxLength: 400 }),
       fc
         .array(fc.constantFrom(1, 2, 3), { minLength: 1, maxLength: 3000 })
         .map((list) => Uint8Array.from(list)),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(data, fc.boolean(), (original, initialClear) => {
         expect(decompress(compress(original, initialClear), original.length)).toEqual(original);
       }),

@@ -161,8 +161,8 @@ describe('the reader accepts what Go accepts', () => {
   });
 });
 
-test('integers and bytes are read as they were written', () => {
-  fc.assert(
+test('integers and bytes are read as they were written', async () => {
+  await fc.assert(
     fc.property(
       fc.maxSafeInteger(),
       fc.uint8Array({ maxLength: 300 }),

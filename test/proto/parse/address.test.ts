@@ -45,8 +45,8 @@ test.each([
   expect(() => parseAddress(text, 8301)).toThrow(reason);
 });
 
-test('a formatted endpoint is parsed to the same endpoint', () => {
-  fc.assert(
+test('a formatted endpoint is parsed to the same endpoint', async () => {
+  await fc.assert(
     fc.property(
       fc.oneof(fc.ipV4(), fc.ipV6(), fc.domain()),
       fc.integer({ min: 1, max: 65_535 }),

@@ -12,12 +12,12 @@ const selectorsOf = (rule: Fields) =>
     valuesOf: (subject: Fields) => subject[field]!,
   }));
 
-test('every rule that matches is found, once and in order', () => {
+test('every rule that matches is found, once and in order', async () => {
   const text = (letters: string) => fc.string({ unit: fc.constantFrom(...letters), maxLength: 3 });
   const patterns = fc.array(text('abB*?!'), { minLength: 1, maxLength: 2 });
   const values = fc.array(text('aAb'), { maxLength: 2 });
   const rules = fc.array(fc.record({ node: patterns, tag: patterns }, { requiredKeys: [] }));
-  fc.assert(
+  await fc.assert(
     fc.property(rules, fc.record({ node: values, tag: values }), (all, subject: Fields) => {
       const matches = (rule: Fields) =>
         Object.entries(rule).every(([field, each]) => matchesPatterns(each!, subject[field]!));

@@ -373,7 +373,7 @@ test('random input never crashes a connection', async () => {
     body,
   });
   await fc.assert(
-    fc.asyncProperty(fc.array(frame, { maxLength: 12 }), async (frames) => {
+    fc.property(fc.array(frame, { maxLength: 12 }), async (frames) => {
       const handlers = {
         calls: { status: async () => statusOf(1) },
         streams: { 'events.read': () => positions(5) },

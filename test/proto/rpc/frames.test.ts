@@ -37,8 +37,8 @@ function thrown(run: () => unknown): { code: string; message: string } {
   throw new Error('no expected error was thrown');
 }
 
-test('frames are read correctly from any chunks', () => {
-  fc.assert(
+test('frames are read correctly from any chunks', async () => {
+  await fc.assert(
     fc.property(fc.array(anyFrame, { maxLength: 8 }), fc.integer({ min: 1, max: 64 }), (frames, piece) => {
       const bytes = Buffer.concat(frames.map(({ kind, id, body }) => encodeFrame(kind, id, body)));
       const reader = new FrameReader(frameBytesMax);

@@ -69,8 +69,8 @@ test('a JSON number is in nanoseconds', () => {
   expect(durationFromNanoseconds(15_000_000_000)).toBe(15_000);
 });
 
-test('a formatted duration is parsed to the same duration', () => {
-  fc.assert(
+test('a formatted duration is parsed to the same duration', async () => {
+  await fc.assert(
     fc.property(fc.integer({ min: -1e9, max: 1e9 }), (ms) => {
       expect(parseDuration(formatDuration(ms))).toEqual({ ok: true, ms: expect.closeTo(ms, 3) });
     }),

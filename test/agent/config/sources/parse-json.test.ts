@@ -29,12 +29,12 @@ test('a repeated key and an infinite number are named by their paths', () => {
   ]);
 });
 
-test('a text is valid, and has its value, exactly as for JSON.parse', () => {
+test('a text is valid, and has its value, exactly as for JSON.parse', async () => {
   const change = fc.tuple(
     fc.nat(200),
     fc.constantFrom('', ',', '"', '}', ']', ' ', '0', '-', '\\', '\n', 'e'),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.json(), change, (json, [at, sign]) => {
       const changed = `{"a": ${json.slice(0, at)}${sign}${json.slice(at + 1)}}`;
       const { value, problems } = parse(changed);

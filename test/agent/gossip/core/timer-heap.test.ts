@@ -2,8 +2,8 @@ import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { type HeapEntry, TimerHeap } from '../../../../agent/gossip/core/timer-heap.ts';
 
-test('entries are sorted by due time, then by order', () => {
-  fc.assert(
+test('entries are sorted by due time, then by order', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.integer({ min: 0, max: 9 })), (times) => {
       const heap = new TimerHeap<HeapEntry>();
       const entries = times.map((dueMs, order) => ({ dueMs, order }));

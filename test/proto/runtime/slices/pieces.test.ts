@@ -10,8 +10,8 @@ function join(pieces: readonly unknown[]) {
   return pieces.map((piece) => joiner.add(piece)).filter((value) => value !== undefined);
 }
 
-test('joined pieces are the original value, with its keys in order', () => {
-  fc.assert(
+test('joined pieces are the original value, with its keys in order', async () => {
+  await fc.assert(
     fc.property(
       largeValue,
       (value) => JSON.stringify(join(runAtOnce(splitValue(value)).pieces)) === JSON.stringify([value]),

@@ -8,9 +8,9 @@ import {
 
 const textOf = (value: unknown) => Buffer.concat([...partsWithChecksum(value)]).toString();
 
-test('the parts are the JSON of the value with its checksum', () => {
+test('the parts are the JSON of the value with its checksum', async () => {
   const isSame = (value: unknown) => textOf(value) === `${JSON.stringify(withChecksum({ value }))}\n`;
-  fc.assert(fc.property(fc.jsonValue(), isSame));
+  await fc.assert(fc.property(fc.jsonValue(), isSame));
   expect(isSame({ missing: undefined, list: [undefined], empty: {} })).toBe(true);
 });
 

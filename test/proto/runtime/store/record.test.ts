@@ -23,8 +23,8 @@ test('a record has the documented bytes', () => {
   );
 });
 
-test('a record is read at any offset', () => {
-  fc.assert(
+test('a record is read at any offset', async () => {
+  await fc.assert(
     fc.property(
       fc.uint8Array({ maxLength: 300 }),
       fc.nat(50),
@@ -79,8 +79,8 @@ describe('records after an unreadable one', () => {
     expect(findDurableBehind(bytes, 0, 42, () => {})).toBe(0);
   });
 
-  test('random bytes prove nothing', () => {
-    fc.assert(
+  test('random bytes prove nothing', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ minLength: 100, maxLength: 2000 }), (bytes) => {
         expect(findDurableBehind(Buffer.from(bytes), 0, 1, () => {})).toBe(0);
       }),

@@ -47,10 +47,10 @@ function ask(model: Model, query: CatalogQuery, access = fullAccess, nowMs = () 
 }
 
 /** Asks between the writes, so that outdated cached values are noticed. */
-function forAll<Question>(
+async function forAll<Question>(
   question: fc.Arbitrary<Question>,
   check: (model: Model, question: Question) => void,
-): void {
+): Promise<void> {
   const step = fc.tuple(fc.array(write, { maxLength: 4 }), question);
   const property = fc.property(fc.array(step, { maxLength: 80, size: 'max' }), (steps) => {
     const model = new Model();
@@ -59,7 +59,7 @@ function forAll<Question>(
       check(model, asked);
     }
   });
-  fc.assert(property, { numRuns: 25 });
+  await fc.assert(property, { numRuns: 25 });
 }
 
 const sometimes = <Value>(value: fc.Arbitrary<Value>) =>
@@ -120,15 +120,15 @@ function namesOf(services: CatalogRows['services']) {
   }));
 }
 
-test('selected nodes equal those of a scan', () => {
-  forAll(questionOn({ node: 'Node', address: 'Address', rack: 'Meta.rack' }), (model, question) => {
+test('selected nodes equal those of a scan', async () => {
+  await forAll(questionOn({ node: 'Node', address: 'Address', rack: 'Meta.rack' }), (model, question) => {
     const { access, select, expected } = prepare(model, question);
     same(ask(model, { of: 'nodes', select }, access).nodes, shown(model, expected.nodes));
   });
 });
 
-test('selected checks equal those of a scan, and the selection does not change whether rows count as hidden', () => {
-  forAll(
+test('selected checks equal those of a scan, and the selection does not change whether rows count as hidden', async () => {
+  await forAll(
     questionOn({ node: 'Node', service: 'ServiceName', tag: 'ServiceTags', status: 'Status' }),
     (model, question) => {
       const { access, select, expected } = prepare(model, question);
@@ -157,7 +157,7 @@ test('selected checks equal those of a scan, and the selection does not change w
   );
 });
 
-test('selected instances and service names equal those of a scan', () => {
+test('selected instances and service names equal those of a scan', async () => {
   const selectors = {
     node: 'Node',
     address: 'Address',
@@ -167,7 +167,7 @@ test('selected instances and service names equal those of a scan', () => {
     serviceRack: 'ServiceMeta.rack',
     tag: 'ServiceTags',
   };
-  forAll(questionOn(selectors), (model, question) => {
+  await forAll(questionOn(selectors), (model, question) => {
     const { access, select, expected } = prepare(model, question);
     same(ask(model, { of: 'services', select }, access).services, expected.services);
     same(
@@ -182,7 +182,7 @@ test('selected instances and service names equal those of a scan', () => {
   });
 });
 
-test('the selected health of a service has the instances of a scan, with their nodes and checks only', () => {
+test('the selected health of a service has the instances of a scan, with their nodes and checks only', async () => {
   const selectors = {
     node: 'Node.Node',
     address: 'Node.Address',
@@ -192,7 +192,7 @@ test('the selected health of a service has the instances of a scan, with their n
     tag: 'Service.Tags',
     status: 'Checks.Status',
   };
-  forAll(questionOn(selectors, true), (model, question) => {
+  await forAll(questionOn(selectors, true), (model, question) => {
     const { access, select, expected } = prepare(model, question);
     const wanted = spelling(
       model.services.map(({ name }) => name),
@@ -208,8 +208,8 @@ test('the selected health of a service has the instances of a scan, with their n
   });
 });
 
-test('addresses, node names in any case and counters agree with a scan', () => {
-  forAll(fc.record({ node: nodeName, address }), (model, { node, address }) => {
+test('addresses, node names in any case and counters agree with a scan', async () => {
+  await forAll(fc.record({ node: nodeName, address }), (model, { node, address }) => {
     const nodes = shown(model, model.nodes);
     const wanted = spelling(
       model.nodes.map(({ name }) => name),

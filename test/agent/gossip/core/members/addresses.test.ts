@@ -44,8 +44,8 @@ test('an address with a wrong number of bytes is not converted to text', () => {
   expect(() => textToIp('example.com')).toThrow('not an IP address');
 });
 
-test('every address is the same after conversion to bytes and back', () => {
-  fc.assert(
+test('every address is the same after conversion to bytes and back', async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ minLength: 16, maxLength: 16 }), (bytes) => {
       const host = ipToText(bytes)!;
       expect(ipToText(textToIp(host))).toBe(host);

@@ -12,7 +12,7 @@ function reloaded({ fsm }: KvHarness) {
   return builder.finish();
 }
 
-test('the index of a key or a prefix rises exactly when one of its keys changes', () => {
+test('the index of a key or a prefix rises exactly when one of its keys changes', async () => {
   const step = fc.tuple(
     fc.constantFrom('set', 'delete', 'delete-tree'),
     fc.constantFrom(...names),
@@ -35,7 +35,7 @@ test('the index of a key or a prefix rises exactly when one of its keys changes'
       expect(views().map(([found]) => found)).toEqual(expected);
     }
   });
-  fc.assert(property, { numRuns: 50 });
+  await fc.assert(property, { numRuns: 50 });
 });
 
 test('deleted keys need bounded memory, and no index falls when they are forgotten', () => {

@@ -19,9 +19,9 @@ function filled(count: number): KvHarness {
   return harness;
 }
 
-test('a prefix selects and deletes exactly the keys that begin with it', () => {
+test('a prefix selects and deletes exactly the keys that begin with it', async () => {
   const text = fc.string({ unit: fc.constantFrom('\0', 'a', 'b', '\ufffe', '\uffff'), maxLength: 3 });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.uniqueArray(text, { maxLength: 60 }), text, (keys, prefix) => {
       const { rows } = new KeyStore();
       for (const key of keys) rows.set(key, { key } as never);
