@@ -69,7 +69,7 @@ export interface Agent {
  */
 export async function startAgent(options: AgentOptions): Promise<Agent> {
   // A small Buffer keeps its whole pool in memory, and each closed TLS socket or zlib stream keeps a small
-  // Buffer until a full garbage collection. Newer versions of Node.js have pools of 64 KiB.
+  // Buffer until a full garbage collection. Node.js has pools of 64 KiB.
   Buffer.poolSize = 8_192;
   const context = agentContext(options);
   const { config, host, configSignature, running } = context;

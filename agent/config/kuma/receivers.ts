@@ -183,7 +183,10 @@ function ntfyKeys({
 
 function emailKeys(config: Config, note: Note): Keys {
   const addresses = (...lists: Array<string | undefined>) =>
-    addressparser(lists.join(','), { flatten: true }).flatMap(({ address }) => address || []);
+    addressparser(lists.join(','), { flatten: true }).flatMap(
+      // The parser returns a malformed entry as a name, although Kuma has delivered to it.
+      ({ address, name }) => address || (name.replace(/^.*</, '').match(/[^\s<>"]+@[^\s<>"]+/g) ?? []),
+    );
   if (config.smtpBCC)
     note('All recipients see the addresses of BCC. To hide them, give them their own receiver.');
   if (config.smtpDkimDomain) note('rollcall adds no DKIM signature. Let the mail server sign the mail.');

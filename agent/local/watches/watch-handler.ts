@@ -40,7 +40,8 @@ async function sendResponse(
 ): Promise<string | null> {
   const url = hideInUrl(handler.url, 'anyone');
   const { Agent, request } = await loadUndici();
-  const dispatcher = new Agent({ connect: { rejectUnauthorized: !handler.tlsSkipVerify } });
+  // HTTP/2 refuses some headers that a handler may have, such as a second `Content-Type`.
+  const dispatcher = new Agent({ allowH2: false, connect: { rejectUnauthorized: !handler.tlsSkipVerify } });
   try {
     const answer = await request(handler.url, {
       method: handler.method as 'POST',

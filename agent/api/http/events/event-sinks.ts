@@ -66,7 +66,7 @@ export class TextSink implements EventSink {
   }
 
   end(): void {
-    // Newer versions of Node.js drop data that is still corked when the response ends.
+    // Node.js drops data that is still corked when the response ends.
     this.#uncork();
     this.#response.end();
   }

@@ -169,7 +169,7 @@ function partsOf(mailbox: string): { name: string; address: string } {
 }
 
 function unquoted(text: string): string {
-  return text.trim().replace(/^"([^"]*)"$/, '$1');
+  return text.trim().replace(/^"((?:[^"\\]|\\.)*)"$/, (_, inner: string) => inner.replace(/\\(.)/g, '$1'));
 }
 
 /**

@@ -317,14 +317,14 @@ test.each([
       smtpSecure: false,
       smtpFrom: 'k@example.com',
       smtpTo: '"Doe, J" <j@example.com>',
-      smtpCC: 'c@example.com',
+      smtpCC: 'c@example.com, alerts@example.org <d@example.com>, "e@example.com", f@example.com Ops',
     },
     {
       type: 'email',
       server: 'mail:25',
       tls: 'optional',
       from: 'k@example.com',
-      to: ['j@example.com', 'c@example.com'],
+      to: ['j@example.com', 'c@example.com', 'd@example.com', 'e@example.com', 'f@example.com'],
     },
   ],
   [

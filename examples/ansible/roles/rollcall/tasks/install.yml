@@ -26,9 +26,18 @@
   check_mode: false
 
 - name: Install libatomic
-  ansible.builtin.package:
-    name: "{{ 'libatomic' if ansible_facts.os_family == 'RedHat' else 'libatomic1' }}"
   when: "'libatomic.so.1' not in rollcall_libraries.stdout"
+  block:
+    - name: Install libatomic with apt
+      ansible.builtin.apt:
+        name: libatomic1
+        update_cache: true
+      when: ansible_facts.os_family == 'Debian'
+
+    - name: Install libatomic on other systems
+      ansible.builtin.package:
+        name: "{{ 'libatomic' if ansible_facts.os_family == 'RedHat' else 'libatomic1' }}"
+      when: ansible_facts.os_family != 'Debian'
 
 # Only root can write to /var/cache, so no other user can replace the file before it is installed.
 - name: Copy the package to the host

@@ -74,6 +74,7 @@ test.each([
   ['alerts@example.org <ops@example.com>', '"alerts@example.org" <ops@example.com>'],
   ['Ops, Berlin <ops@example.com>', '"Ops, Berlin" <ops@example.com>'],
   ['"Ops, Berlin" <ops@example.com>', '"Ops, Berlin" <ops@example.com>'],
+  ['"Team \\"B\\"" <ops@example.com>', '"Team \\"B\\"" <ops@example.com>'],
   ['"ops@example.com"', 'ops@example.com'],
 ])('%s can be the sender and a recipient', async (written, header) => {
   const { port, mails } = await mailServer();
