@@ -119,7 +119,8 @@ class UsageError extends Error {
   readonly refusal: CommanderError;
 
   constructor(command: Command, refusal: CommanderError) {
-    super(refusal.message.replace(/^error: /, ''));
+    // Commander lists surplus arguments, among which can be a secret that the shell has split off.
+    super(refusal.message.replace(/^error: /, '').replace(/^(too many arguments.*? but got \d+):.*/s, '$1.'));
     this.command = command;
     this.refusal = refusal;
   }

@@ -121,7 +121,9 @@ step('the leader and a client agent come back by themselves after a reboot', asy
 
 step('installing the package again restarts the service, and keeps the event log', async () => {
   const before = { pid: await agentPid(server2), events: await eventLog(server2) };
-  await install(server2);
+  // apt would skip a version that is installed.
+  const command = documentedCommand('docs/how-to/upgrade.md', 'Upgrade the servers', /^sudo dpkg/);
+  await server2.run(command, { user: 'admin' });
   await waitUntilHealthy(servers, clients);
   expect(await agentPid(server2)).not.toBe(before.pid);
   expect((await eventLog(server2)).slice(0, before.events.length)).toEqual(before.events);
