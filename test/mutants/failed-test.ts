@@ -8,7 +8,7 @@ import { mutantVariables } from './mutated-source.ts';
 export async function failedTest(root: string, mutant: Mutant, file: string): Promise<string | null> {
   const { stdout, stderr } = await execa(
     'vitest',
-    ['run', '--config=test/mutants/vitest.config.ts', '--reporter=json', '--bail=1', '--silent=true', file],
+    ['run', '--config=test/mutants/vitest.config.ts', '--bail=1', '--silent=true', file],
     { cwd: root, env: await mutantVariables(root, mutant), preferLocal: true, reject: false },
   );
   const files = stdout === '' ? [] : (JSON.parse(stdout) as JsonTestResults).testResults;

@@ -12,6 +12,7 @@ export default defineConfig({
     execArgv: ['--import', new URL('load-mutant.js', import.meta.url).href],
     globalSetup: ['test/global-setup.ts'],
     setupFiles: ['test/setup.ts'],
+    reporters: [['json', { stdout: true }]],
     testTimeout: 60_000,
     hookTimeout: 60_000,
   },

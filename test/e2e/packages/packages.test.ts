@@ -67,8 +67,10 @@ test('the npm package has an SBOM with versions only for the libraries that it c
     "tar -xzOf rollcall-[0-9]*.tgz --wildcards '*/programs/*js' '*/chunks/*' | grep -aoE '[{]\"node_modules/(@[^/]+/)?[^/\"]+/' | sort -u",
   );
   const inCode = code.split('\n').map((line) => line.slice('{"node_modules/'.length, -1));
-  expect(inCode).toContain('commander');
-  expect(namesOf(true)).toEqual(expect.arrayContaining([...inCode, 'zod', ...librariesOfThePage]));
+  expect(inCode).toContain('pino');
+  expect(namesOf(true)).toEqual(
+    expect.arrayContaining([...inCode, 'commander', 'zod', ...librariesOfThePage]),
+  );
   const licenses = await shell(
     folder,
     'tar -xzOf rollcall-[0-9]*.tgz package/dist/agent/programs/LICENSES.txt',
