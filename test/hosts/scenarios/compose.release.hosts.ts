@@ -37,7 +37,7 @@ step('the hosts get Compose, the example and a base image', async () => {
     await host.run(`
       chmod -R a+rX examples
       systemctl stop docker
-      for name in docker containers; do mount --mkdir -t tmpfs -o size=2g tmpfs /var/lib/$name; done
+      for name in docker containers; do mount --mkdir -t tmpfs -o size=4g tmpfs /var/lib/$name; done
       sed -i s/vfs/overlay2/ /etc/docker/daemon.json
       sed -i s/vfs/overlay/ /etc/containers/storage.conf`);
   }
