@@ -21,8 +21,8 @@ export interface Installed {
 }
 
 /**
- * `name` is `previous`, `rollcall` for this checkout, or the path of another built checkout. All get the Node.js of
- * the previous release. `edit` changes the text of the launcher.
+ * `name` is `previous`, `rollcall` for this checkout, or the path of another built checkout. A checkout gets the
+ * Node.js that runs the benchmark. `edit` changes the text of the launcher.
  */
 export function install(name: string, previous: string, edit = (script: string) => script): Installed {
   const checkout = name === 'previous' ? previous : name === 'rollcall' ? ownCheckout : resolve(name);
@@ -31,7 +31,7 @@ export function install(name: string, previous: string, edit = (script: string) 
   const launcher = join(home, 'bin/rollcall');
   mkdirSync(join(home, 'bin'));
   writeFileSync(launcher, edit(readFileSync(join(checkout, bin, 'rollcall'), 'utf8')), { mode: 0o755 });
-  symlinkSync(join(previous, 'bin/node'), join(home, 'bin/node'));
+  symlinkSync(name === 'previous' ? join(previous, 'bin/node') : process.execPath, join(home, 'bin/node'));
   symlinkSync(join(checkout, 'dist'), join(home, 'dist'));
   return { launcher, defaultChecks: join(checkout, etc, 'checks.yaml') };
 }
