@@ -2,6 +2,7 @@
  * A cluster of rollcall and one of Consul with the same configuration, for the benchmarks of this folder.
  * `CONSUL` is the path of the program; the default is the `consul` in PATH. `.ci/install-consul` gets version
  * 1.8.7. With `CHECKOUT`, the path of another built checkout, `withClusters` compares with that instead.
+ * `CHECKOUT_NODE` is the path of the Node.js for that checkout; default: this one.
  */
 import { spawnSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
@@ -131,7 +132,7 @@ export class Cluster {
     const program = isConsul
       ? new Program(consul, ['agent', `-config-file=${file}`])
       : new Program(
-          process.execPath,
+          (tree !== ownTree && process.env.CHECKOUT_NODE) || process.execPath,
           [...launcherFlagsOf(server, tree), ...nodeFlags, rollcall, 'agent', '-c', file],
           { ...process.env, ...mallocEnvOfService(tree) },
         );

@@ -16,6 +16,9 @@ export interface ComparedServers {
   readonly httpPort: number;
   /** Internal RPC of the rollcall leader; gRPC of etcd. */
   readonly rpcPort: number;
+  /** The HTTP addresses of the other two servers. */
+  readonly followerPorts: readonly number[];
+  readonly pids: readonly number[];
   stop(): Promise<void>;
 }
 
@@ -44,7 +47,7 @@ export async function startRollcall(folder: string): Promise<ComparedServers> {
     const number = /:1980(\d)/.exec(await answer.text())?.[1];
     return number === undefined ? undefined : Number(number);
   });
-  return servers('rollcall', http(leader), rpc(leader), programs);
+  return servers('rollcall', leader, http, rpc, programs);
 }
 
 export async function startEtcd(folder: string): Promise<ComparedServers> {
@@ -70,19 +73,22 @@ export async function startEtcd(folder: string): Promise<ComparedServers> {
     }
     return undefined;
   });
-  return servers('etcd', client(leader), client(leader), programs);
+  return servers('etcd', leader, client, client, programs);
 }
 
 function servers(
   name: ComparedServers['name'],
-  httpPort: number,
-  rpcPort: number,
+  leader: number,
+  httpPortOf: (number: number) => number,
+  rpcPortOf: (number: number) => number,
   programs: readonly Program[],
 ): ComparedServers {
   return {
     name,
-    httpPort,
-    rpcPort,
+    httpPort: httpPortOf(leader),
+    rpcPort: rpcPortOf(leader),
+    followerPorts: numbers.filter((number) => number !== leader).map(httpPortOf),
+    pids: programs.map(({ pid }) => pid),
     stop: async () => void (await Promise.all(programs.map((program) => program.stop()))),
   };
 }
