@@ -250,6 +250,11 @@ export class RpcConnection implements Rpc {
     if (this.usable) this.#send('message', 0, this.#request(method, params, 0));
   }
 
+  /** Writes what has been sent so far, instead of waiting until the current event is handled. */
+  flush(): void {
+    this.#writeBuffer.flush();
+  }
+
   /** Sends a cluster id that was unknown during the handshake; the other side checks it. */
   announceCluster(clusterId: string): void {
     this.#send('cluster', 0, encode({ clusterId }));

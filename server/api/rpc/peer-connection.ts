@@ -91,6 +91,8 @@ export class PeerConnection {
     const connection = this.#connection;
     if (connection?.usable && connection.waitingBytes < waitingBytesMax) {
       connection.send('raft.messages', { messages: messages.map(packMessage) });
+      // The other server can then write or apply the entries while this one does the same.
+      connection.flush();
     } else if (this.#dialing !== undefined) {
       this.#batches.push(messages);
       if (this.#batches.length > batchesWaitingMax) this.#batches.shift();

@@ -2,9 +2,9 @@
  * Saves the Raft messages that only tell a follower the new commit index. The next append or heartbeat
  * carries that index too, so under load such a message is delayed or not sent at all:
  *
- *     a single write                                      sent at once
+ *     a reader waits on the follower, or a single write   sent at once
  *     two writes within 20 ms                             delayed by 5 ms, and dropped if another append follows
- *     steady load, and no reader waits on the follower    not sent
+ *     steady load                                         not sent
  *
  * Readers are subscribers and blocking queries. A follower without readers thus applies an entry at most one
  * heartbeat later than the leader, as in Consul.
@@ -73,8 +73,9 @@ export class AppendCoalescer {
     const newest = batch.at(-1);
     const last = this.#lastEntries.get(to);
     const isSteady = last !== undefined && last.sentMs - last.sinceMs >= steadyMs;
-    if (isSteady && !this.#withReaders.has(to) && batch.every(isCommitOnly)) return;
-    if (last?.isLoad && newest !== undefined && batch.every(isEmpty)) {
+    const canWait = !this.#withReaders.has(to);
+    if (canWait && isSteady && batch.every(isCommitOnly)) return;
+    if (canWait && last?.isLoad && newest !== undefined && batch.every(isEmpty)) {
       this.#held.set(to, newest);
       this.#timer ??= this.#clock.after(delayMs, () => this.#sendHeld());
       return;

@@ -47,6 +47,12 @@ test('under load, an append without entries is delayed, and only the newest one 
   expect(sent).toHaveLength(2);
 });
 
+test('a follower with readers is sent the commit index at once, also under load', () => {
+  appends.setHasReaders('b', true);
+  for (const to of ['b', 'c']) appends.send(to, [append(4)]);
+  expect(sent).toEqual(['b: 0 up to 4']);
+});
+
 test('a delayed append is dropped when another append follows', () => {
   appends.send('b', [append(4)]);
   appends.send('b', [append(4, 2)]);
