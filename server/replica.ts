@@ -337,8 +337,8 @@ export class Replica {
 
   receive(messages: readonly RaftMessage[]): void {
     if (this.consensus === null) return;
-    const { fsm, events, raftNode } = this.consensus;
-    const position = { index: fsm.state.index, offset: events.last };
+    const { fsm, publishedOffset, raftNode } = this.consensus;
+    const position = { index: fsm.state.index, offset: publishedOffset };
     const onFault = (error: unknown) => this.halt(error);
     raftNode.receive(
       this.guard!.admit(messages).filter((each) =>
@@ -395,7 +395,7 @@ export class Replica {
     const { logger, folder } = this.#ports;
     const { entry, body, cause } = failure;
     this.#hasFailedEntry = true;
-    const noted = this.#skipped.noteFailure(failure, this.consensus?.events.last ?? 0);
+    const noted = this.#skipped.noteFailure(failure, this.consensus?.publishedOffset ?? 0);
     const advice = repairAdvice(this.#skipped.failed!, dirname(folder.part('raft')));
     logger.error(`${failure.message}. ${advice}`, {
       index: entry.index,

@@ -137,8 +137,10 @@ type EventNames = Pick<HealthEvent, 'Kind' | 'Node' | 'Service' | 'ServiceName' 
  * The events of a problem carry their own tags and labels, so that a filter also matches the end of a check
  * that was removed.
  */
-function problemEvidenceOf({ Kind, Evidence }: EventNames): ProblemEvidence | undefined {
-  return isAboutProblem(Kind) ? ((Evidence ?? undefined) as ProblemEvidence | undefined) : undefined;
+function problemEvidenceOf(event: EventNames): ProblemEvidence | undefined {
+  return isAboutProblem(event.Kind)
+    ? ((event.Evidence ?? undefined) as ProblemEvidence | undefined)
+    : undefined;
 }
 
 /** Compiles only the lists of an event filter and ignores its expression. See `compileEventFilter`. */

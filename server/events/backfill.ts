@@ -7,13 +7,12 @@
 import { isExpected, messageOf } from '../../proto/errors.ts';
 import { everyEvent } from '../../proto/filter/event-filter.ts';
 import type { ServerId } from '../../proto/raft/raft.ts';
+import { asPageOrMessage, eventsOf, type StoredEvent } from '../../proto/rpc/event-page.ts';
 import type { Rpc } from '../../proto/rpc/rpc.ts';
 import type { Clock } from '../../proto/runtime/host.ts';
 import type { Logger } from '../../proto/runtime/logger.ts';
 import type { Subscribe } from '../../proto/runtime/tasks/notifier.ts';
 import { every, idleWhile } from '../../proto/runtime/tasks/tasks.ts';
-import type { HealthEvent } from '../../proto/schema/event.ts';
-import { StoredEvent } from './event-cache.ts';
 import type { EventLog } from './event-log.ts';
 
 export interface OtherServers {
@@ -31,18 +30,19 @@ export async function* fetchFromPeers(
   { otherServers, rpc }: OtherServers,
   { after, logId }: { readonly after: number; readonly logId: string },
   signal: AbortSignal,
-): AsyncGenerator<HealthEvent, void, undefined> {
+): AsyncGenerator<readonly StoredEvent[], void, undefined> {
   let at = after;
   for (const id of otherServers()) {
     try {
       const { firstOffset } = await rpc(id).call('status', {});
       if (firstOffset > at + 1) continue;
-      const params = { after: at, logId, filter: everyEvent };
+      const params = { after: at, logId, filter: everyEvent, pages: true };
       for await (const record of rpc(id).stream('events.read', params, { signal })) {
-        if ('Gap' in record) break;
-        if (!('Offset' in record)) continue;
-        at = record.Offset;
-        yield record;
+        const item = asPageOrMessage(record);
+        if ('Gap' in item) break;
+        if (!('Lines' in item)) continue;
+        at = item.Offsets.at(-1)!;
+        yield eventsOf(item);
       }
     } catch (error) {
       if (!isExpected(error)) throw error;
@@ -61,7 +61,7 @@ export interface BackfillOptions extends OtherServers {
 
 /** Time between two checks for missing events; a snapshot can arrive at any time. */
 const intervalMs = 1_000;
-/** Number of events per write. */
+/** Number of events from which a write begins. */
 const batchMax = 256;
 
 export function backfillEvents(options: BackfillOptions, signal: AbortSignal): Promise<void> {
@@ -91,12 +91,13 @@ async function fetchRange(
 ): Promise<void> {
   const { events } = options;
   let batch: StoredEvent[] = [];
-  for await (const event of fetchFromPeers(options, { after, logId: events.logId }, signal)) {
-    batch.push(StoredEvent.from(event));
-    if (batch.length < batchMax && event.Offset < to) continue;
+  for await (const page of fetchFromPeers(options, { after, logId: events.logId }, signal)) {
+    batch.push(...page);
+    const isLast = page.at(-1)!.offset >= to;
+    if (batch.length < batchMax && !isLast) continue;
     if (!(await keep(events, batch))) return;
     batch = [];
-    if (event.Offset >= to) return;
+    if (isLast) return;
   }
   if (batch.length > 0) await keep(events, batch);
 }

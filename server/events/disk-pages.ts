@@ -3,8 +3,8 @@
  * subscribers that ask for old events and then stop reading would retain its own page.
  */
 
+import type { StoredEvent } from '../../proto/rpc/event-page.ts';
 import { Semaphore } from '../../proto/runtime/disk/semaphore.ts';
-import { StoredEvent } from './event-cache.ts';
 
 export const pagesHeldMax = 256;
 /** Maximum number of simultaneous disk reads for subscribers. Their events are sent in the same turn. */
@@ -23,9 +23,7 @@ export class DiskPages {
    */
   read(read: () => Promise<readonly StoredEvent[]>, isFirst: boolean): Promise<readonly StoredEvent[]> {
     return this.#reads.run(async () => {
-      // Copy the bytes, because a view would keep the whole page in memory for the one event that is being
-      // sent.
-      const page = (await read()).map(({ offset, json }) => new StoredEvent(offset, Buffer.from(json)));
+      const page = [...(await read())];
       this.#held.add(page);
       if (this.#held.size > pagesHeldMax) {
         const [oldest] = this.#held;

@@ -1,29 +1,6 @@
 /** The newest events in memory, encoded once for all readers and bounded by bytes. */
 import { assert } from '../../proto/assert.ts';
-import type { HealthEvent } from '../../proto/schema/event.ts';
-
-/** An event as the log stores and sends it: JSON in UTF-8. */
-export class StoredEvent {
-  readonly offset: number;
-  readonly json: Uint8Array;
-  #event: HealthEvent | null;
-
-  constructor(offset: number, json: Uint8Array, event: HealthEvent | null = null) {
-    this.offset = offset;
-    this.json = json;
-    this.#event = event;
-  }
-
-  static from(event: HealthEvent): StoredEvent {
-    return new StoredEvent(event.Offset, Buffer.from(JSON.stringify(event)), event);
-  }
-
-  /** The parsed event; parsed at most once. */
-  get event(): HealthEvent {
-    this.#event ??= JSON.parse(Buffer.from(this.json).toString()) as HealthEvent;
-    return this.#event;
-  }
-}
+import type { StoredEvent } from '../../proto/rpc/event-page.ts';
 
 export interface PageLimits {
   /** Maximum number of events. */

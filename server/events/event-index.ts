@@ -5,15 +5,16 @@
 
 import { isRecord } from '../../proto/encoding/type-guards.ts';
 import { isExpected } from '../../proto/errors.ts';
+import type { StoredEvent } from '../../proto/rpc/event-page.ts';
 import type { LeaderLossTime } from '../../proto/rpc/rpc.ts';
 import type { Clock } from '../../proto/runtime/host.ts';
 import { forEachSliced } from '../../proto/runtime/slices/lists.ts';
 import { runSliced, type SliceClock } from '../../proto/runtime/slices/scheduler.ts';
 import { every } from '../../proto/runtime/tasks/tasks.ts';
 import type { HealthEvent } from '../../proto/schema/event.ts';
-import type { PageLimits, StoredEvent } from './event-cache.ts';
+import type { PageLimits } from './event-cache.ts';
 import type { EventLog } from './event-log.ts';
-import { IndexColumns } from './index-columns.ts';
+import { IndexColumns, type IndexedEvent } from './index-columns.ts';
 import type { EventSource } from './subscription.ts';
 
 export type IndexSource = Pick<EventSource, 'logId' | 'first' | 'last' | 'read'>;
@@ -113,6 +114,11 @@ export class EventIndex {
     for (let kind = this.#columns.kindAt(at + 1); kind && !kinds.has(kind) && at - after < skippedMax;)
       kind = this.#columns.kindAt(++at + 1);
     return at;
+  }
+
+  /** Returns the indexed fields of an event, or undefined if it is not indexed yet. */
+  entryAt(offset: number): IndexedEvent | undefined {
+    return this.#source.logId === this.#logId ? this.#columns.entryAt(offset) : undefined;
   }
 
   /** Reads one event; null if it has been trimmed. */

@@ -7,19 +7,20 @@
  * Raft log again. Events that are already stored are then compared with the stored copy instead of being
  * written twice.
  *
- * Each append starts its write at once. After a crash, only the stored events show which entries this server
- * had applied, and `operator recover` and `operator skip-entry` rely on that.
+ * So the events are written behind the Raft log, in batches. After a crash, the disk may lack the newest
+ * events that subscribers have seen. `RaftLogStore.publishedOffset` tells how far these went.
  */
 import { assert } from '../../proto/assert.ts';
 import { ExpectedError, isExpected } from '../../proto/errors.ts';
+import { StoredEvent } from '../../proto/rpc/event-page.ts';
 import type { Disk } from '../../proto/runtime/host.ts';
-import { WakeQueue } from '../../proto/runtime/slices/wake-queue.ts';
 import type { LogCorruption } from '../../proto/runtime/store/disk-errors.ts';
 import type { HealthEvent } from '../../proto/schema/event.ts';
 import { type Gap, gapAt, nextOffsetAfterGap } from '../state/fsm/offset-gaps.ts';
 import { DiskPages } from './disk-pages.ts';
-import { EventCache, type PageLimits, StoredEvent } from './event-cache.ts';
+import { EventCache, type PageLimits } from './event-cache.ts';
 import { LogRanges, type LogRangesOptions, type OffsetRange } from './log-ranges.ts';
+import { WaitingSubscribers } from './waiting-subscribers.ts';
 
 /** The event offsets as the state machine knows them: `State.events` of a snapshot or of a new cluster. */
 export interface LogPosition {
@@ -57,8 +58,7 @@ export class EventLog {
    */
   onFault: ((error: ExpectedError) => void) | null = null;
 
-  /** The subscribers that wait for the next append. */
-  readonly subscribers = new WakeQueue();
+  readonly subscribers = new WaitingSubscribers();
   readonly #disk: Disk;
   readonly #folder: string;
   readonly #options: EventLogOptions;
@@ -149,6 +149,7 @@ export class EventLog {
     if (gap.to <= this.last) return;
     assert(gap.from === this.last + 1, `a gap from ${gap.from} after ${this.last}`);
     this.#onWritten(this.#ranges.skip(gap.to + 1));
+    this.subscribers.wakeAll();
     this.#notify();
   }
 
@@ -165,6 +166,7 @@ export class EventLog {
     if (added.length === 0) return;
     this.#onWritten(this.#ranges.append(added));
     for (const event of added) this.#recent.append(event);
+    this.subscribers.announce(added);
     this.#notify();
   }
 
@@ -173,6 +175,7 @@ export class EventLog {
    * with their stored copy. Rejects after a fault.
    */
   async flushed(): Promise<void> {
+    this.#ranges.writeNow();
     await this.#written;
     await this.#comparing;
     if (this.#fault) throw this.#fault;
@@ -253,6 +256,7 @@ export class EventLog {
       await this.#ranges.destroy();
       await this.#open(position);
     }
+    this.subscribers.wakeAll();
     this.#notify();
   }
 
@@ -282,7 +286,6 @@ export class EventLog {
 
   #notify(): void {
     for (const listener of this.#listeners) listener();
-    this.subscribers.wakeAll();
   }
 
   /**

@@ -195,6 +195,11 @@ export class IndexColumns {
     return id ? this.#changes.value(id).Kind : undefined;
   }
 
+  entryAt(offset: number): IndexedEvent | undefined {
+    const block = offset < this.#first ? undefined : this.#blocks.get(Math.floor(offset / blockEvents));
+    return block?.nodes[offset % blockEvents] ? this.#event(block, offset) : undefined;
+  }
+
   /** The events of a node, newest first. Events may be added and trimmed during the iteration. */
   *ofNode(node: string): Generator<IndexedEvent> {
     for (let offset = this.#nodes.lastOffset(node); offset >= this.#first;) {

@@ -12,12 +12,14 @@
 import { crc32 } from 'node:zlib';
 import { assert } from '../../proto/assert.ts';
 import { ExpectedError, isExpected, messageOf } from '../../proto/errors.ts';
+import { StoredEvent } from '../../proto/rpc/event-page.ts';
 import type { Clock, Disk } from '../../proto/runtime/host.ts';
 import { type LogCorruption, readError, writeError } from '../../proto/runtime/store/disk-errors.ts';
 import { type LogLocation, listSegments, segmentPath } from '../../proto/runtime/store/segment-files.ts';
 import { SegmentLog } from '../../proto/runtime/store/segment-log.ts';
 import { type Gap, nextOffsetAfterGap } from '../state/fsm/offset-gaps.ts';
-import { type PageLimits, StoredEvent } from './event-cache.ts';
+import type { PageLimits } from './event-cache.ts';
+import { WriteBehind } from './write-behind.ts';
 
 /** Record type of an event stored as JSON. The value is written to files, so it must never change. */
 const eventType = 1;
@@ -26,8 +28,8 @@ export interface LogRangesOptions {
   /** Size of a segment file. Default 8 MiB. */
   readonly segmentBytes?: number;
   /**
-   * Clock for the delayed write of the commit hint, the file that tells how far the log is durable. Without a
-   * clock, the hint is written only when the log is closed.
+   * Clock for the delayed writes. Without a clock, events are written at once, and the commit hint (the file
+   * that tells how far the log is durable) only when the log is closed.
    */
   readonly clock?: Clock;
 }
@@ -57,6 +59,7 @@ export class LogRanges {
   #last = 0;
   /** Number to use in the file names of the next `SegmentLog` that is created. */
   #nextNumber = 1;
+  readonly #unwritten: WriteBehind<StoredEvent>;
   readonly #damage: LogCorruption[] = [];
   #changes: Promise<unknown> = Promise.resolve();
 
@@ -65,6 +68,9 @@ export class LogRanges {
     this.#folder = folder;
     this.#logId = logId;
     this.#options = options;
+    this.#unwritten = new WriteBehind(options.clock, (events) =>
+      this.#live.then((live) => appendTo(live, events)),
+    );
   }
 
   /**
@@ -145,7 +151,12 @@ export class LogRanges {
   append(events: readonly StoredEvent[]): Promise<void> {
     assert(this.last + 1 === events[0]?.offset, 'appended events follow the last one');
     this.#last = events.at(-1)!.offset;
-    return this.#live.then((live) => appendTo(live, events));
+    return this.#unwritten.add(events);
+  }
+
+  /** Starts the write of the events that wait for the next batch. */
+  writeNow(): void {
+    this.#unwritten.writeNow();
   }
 
   /**
@@ -224,6 +235,7 @@ export class LogRanges {
   }
 
   async #end(how: 'close' | 'destroy'): Promise<void> {
+    this.writeNow();
     // Ignore a failure to create the newest `SegmentLog`, because `#replaceLive` has already reported it to
     // its caller.
     await this.#live.catch(() => {});
@@ -238,6 +250,7 @@ export class LogRanges {
   }
 
   #replaceLive(first: number): Promise<SegmentLog> {
+    this.writeNow();
     this.#live = this.#live.then(async (old) => {
       await old.settled();
       return this.#openRange(first);

@@ -3,17 +3,21 @@
  * the next page when it is ready. Comparing its position with the last offset tells whether there are more
  * events, so no event can be missed between reading and waiting.
  *
- *   position < last ──▶ read a page          position = last ──▶ wait for an append; send the position regularly
+ *   position < last ──▶ read a page          position = last ──▶ wait for an event that may match
  */
 
 import { ExpectedError, isExpected } from '../../proto/errors.ts';
+import { anyEvent, type FilterKeys } from '../../proto/filter/filter-index.ts';
+import { type PageOrMessage, pageOf, type StoredEvent } from '../../proto/rpc/event-page.ts';
 import type { RpcCalls } from '../../proto/rpc/rpc.ts';
 import type { Clock } from '../../proto/runtime/host.ts';
 import { runPromptly } from '../../proto/runtime/slices/scheduler.ts';
 import { sleep } from '../../proto/runtime/tasks/notifier.ts';
-import type { HealthEvent, StreamMessage } from '../../proto/schema/event.ts';
-import { type PageLimits, StoredEvent } from './event-cache.ts';
+import type { StreamMessage } from '../../proto/schema/event.ts';
+import { keepaliveMs, skippedMax } from '../../proto/schema/stream-position.ts';
+import type { PageLimits } from './event-cache.ts';
 import type { EventLog } from './event-log.ts';
+import type { Wait } from './waiting-subscribers.ts';
 
 /** The part of `EventLog` that subscriptions use. */
 export type EventSource = Pick<
@@ -35,7 +39,7 @@ export interface SubscriptionPorts {
    */
   leaderLast(after: number): Promise<RpcCalls['events.last']['answer'] | null>;
   /** Events after `after` from another server, for events that this one does not have. */
-  fetchFromPeers(after: number, signal: AbortSignal): AsyncIterable<HealthEvent>;
+  fetchFromPeers(after: number, signal: AbortSignal): AsyncIterable<readonly StoredEvent[]>;
 }
 
 export interface SubscriptionRequest {
@@ -43,7 +47,10 @@ export interface SubscriptionRequest {
   readonly after: number | null;
   /** Id of the event log that `after` refers to; '' if the subscriber does not know it. */
   readonly logId: string;
-  readonly matches: (event: HealthEvent) => boolean;
+  /** Returns the event as the subscriber receives it, or null if the subscriber does not receive it. */
+  select(event: StoredEvent): StoredEvent | null;
+  /** The new events that `select` must be asked about. Default: all. */
+  readonly keys?: FilterKeys;
   /**
    * Whether to tell the subscriber which offset the stream has reached whenever the newest event did not
    * match the filter. Default: false.
@@ -51,27 +58,19 @@ export interface SubscriptionRequest {
   readonly positions?: boolean;
   /** Returns the offset up to which the events after `after` are known not to match, without reading them. */
   skip?(after: number): number;
+  /** Called when the subscriber has read the whole log, and begins to wait. */
+  onWait?(wait: Pick<Wait, 'quietOffset'>): void;
 }
 
-/**
- * One item of the stream: either an event, or a message that reports the offset that the stream
- * has reached or a range of offsets that is not available.
- */
-export type SubscriptionItem = { readonly event: StoredEvent } | { readonly message: StreamMessage };
-
-/** Size of one page of events. Even a slow subscriber needs no more memory than this. */
-const page: PageLimits = { limit: 256, bytesMax: 256 * 1024 };
+/** How much is read from the log at once. Even a slow subscriber needs no more memory than this. */
+const page: PageLimits = { limit: 1_024, bytesMax: 256 * 1024 };
 const firstPage: PageLimits = { ...page, limit: 16 };
-/**
- * After this many consecutive events that do not match the filter, the subscriber is told which offset the
- * stream has reached.
- */
-const skippedMax = 1_000;
-/**
- * If nothing was sent for this long, the stream sends its current offset, so that the subscriber knows that
- * it is still connected.
- */
-const quietMs = 15_000;
+/** A subscriber that is further behind than this number of events shares its time with others that are. */
+const backlogMin = 256;
+/** The size from which the selected events are sent. A subscriber whose socket is full keeps one such page. */
+const sentBytesMin = 32 * 1024;
+/** The time for which a filter runs without a pause. */
+const selectMsMax = 1;
 /** Delay before the other servers are asked again. */
 const retryMs = 1_000;
 
@@ -84,7 +83,7 @@ export async function* subscribe(
   ports: SubscriptionPorts,
   request: SubscriptionRequest,
   signal: AbortSignal,
-): AsyncGenerator<SubscriptionItem, void, undefined> {
+): AsyncGenerator<PageOrMessage, void, undefined> {
   const { source } = ports;
   if (request.logId !== '' && request.logId !== source.logId) {
     const text = `the offset belongs to log ${request.logId}, but this is log ${source.logId}`;
@@ -103,20 +102,18 @@ export async function* subscribe(
 
 class Cursor {
   readonly #ports: SubscriptionPorts;
-  readonly #matches: (event: HealthEvent) => boolean;
+  readonly #request: SubscriptionRequest;
   readonly #signal: AbortSignal;
   /** Last offset that was delivered or skipped. */
   #at: number;
   #skipped = 0;
   #pages = 0;
-  readonly #skip: SubscriptionRequest['skip'];
   /** Time at which the subscriber was last sent anything. */
   #toldMs: number;
 
   constructor(ports: SubscriptionPorts, request: SubscriptionRequest, signal: AbortSignal) {
     this.#ports = ports;
-    this.#matches = request.matches;
-    this.#skip = request.skip;
+    this.#request = request;
     this.#signal = signal;
     this.#at = request.after ?? ports.source.last;
     this.#toldMs = ports.clock.nowMs();
@@ -127,7 +124,7 @@ class Cursor {
    * Throws OFFSET_FUTURE if the subscriber is also ahead of the leader, unless the leader sends the
    * subscriber back with a gap.
    */
-  async *reach(after: number): AsyncGenerator<SubscriptionItem, void, undefined> {
+  async *reach(after: number): AsyncGenerator<PageOrMessage, void, undefined> {
     const { source } = this.#ports;
     while (after > source.last && !this.#signal.aborted) {
       const { last = null, rewindTo = null } = (await this.#ports.leaderLast(after)) ?? {};
@@ -144,9 +141,9 @@ class Cursor {
     }
   }
 
-  position(): SubscriptionItem {
+  position(): StreamMessage {
     this.#noteTold();
-    return { message: { Position: this.#at } };
+    return { Position: this.#at };
   }
 
   /** Whether the filter has skipped events since the subscriber was last sent anything. */
@@ -155,15 +152,15 @@ class Cursor {
   }
 
   /**
-   * Whether nothing has been sent for `quietMs`, so that the subscriber should be sent the current offset as
-   * a keepalive.
+   * Whether nothing has been sent for so long, or for so many events, that the subscriber should be sent the
+   * current offset.
    */
   get isQuiet(): boolean {
-    return this.#ports.clock.nowMs() - this.#toldMs >= quietMs;
+    return this.#skipped >= skippedMax || this.#ports.clock.nowMs() - this.#toldMs >= keepaliveMs;
   }
 
   /** Yields all events and gaps that are available now. */
-  async *readOn(): AsyncGenerator<SubscriptionItem, void, undefined> {
+  async *readOn(): AsyncGenerator<PageOrMessage, void, undefined> {
     const { source } = this.#ports;
     while (this.#at < source.last && !this.#signal.aborted) {
       const firstKept = this.#ports.firstRetained();
@@ -181,12 +178,8 @@ class Cursor {
       if (before + 1 < source.first) yield* this.#readElsewhere();
       const events = await this.#page();
       try {
-        for (const event of events) {
-          const taken = this.#take(event);
-          const item = taken instanceof Promise ? await taken : taken;
-          if (item !== undefined) yield item;
-          if (this.#signal.aborted) return;
-        }
+        yield* this.#selectFrom(events);
+        if (this.#signal.aborted) return;
       } finally {
         source.diskPages.release(events);
       }
@@ -201,19 +194,29 @@ class Cursor {
     if (this.#at < this.#ports.source.last) return;
     const quietForMs = this.#ports.clock.nowMs() - this.#toldMs;
     // Wait at least 1 ms. With a shorter wait the clock's rounding could keep the time from advancing, and
-    // `quietMs` would never be reached.
-    await this.#waitForAppend(Math.max(1, quietMs - quietForMs));
+    // `keepaliveMs` would never be reached.
+    const { keys = anyEvent, positions } = this.#request;
+    const quietOffset = await this.#waitForAppend(
+      Math.max(1, keepaliveMs - quietForMs),
+      positions ? anyEvent : keys,
+    );
+    this.#skipTo(quietOffset);
   }
 
   get #isBehind(): boolean {
-    return this.#ports.source.last - this.#at > page.limit;
+    return this.#ports.source.last - this.#at > backlogMin;
   }
 
   #skipAhead(): boolean {
-    const count = (this.#skip?.(this.#at) ?? this.#at) - this.#at;
-    this.#at += count;
-    this.#skipped += count;
-    return count > 0;
+    return this.#skipTo(this.#request.skip?.(this.#at) ?? 0);
+  }
+
+  /** Returns false if the subscriber has already reached this offset. */
+  #skipTo(offset: number): boolean {
+    if (offset <= this.#at) return false;
+    this.#skipped += offset - this.#at;
+    this.#at = offset;
+    return true;
   }
 
   async #page(): Promise<readonly StoredEvent[]> {
@@ -234,13 +237,11 @@ class Cursor {
    * Relays events that this server does not have from other servers, until the subscriber reaches the events
    * that this server stores.
    */
-  async *#readElsewhere(): AsyncGenerator<SubscriptionItem, void, undefined> {
+  async *#readElsewhere(): AsyncGenerator<PageOrMessage, void, undefined> {
     const { source } = this.#ports;
     try {
-      for await (const event of this.#ports.fetchFromPeers(this.#at, this.#signal)) {
-        if (event.Offset <= this.#at) continue;
-        const item = await this.#take(StoredEvent.from(event));
-        if (item !== undefined) yield item;
+      for await (const events of this.#ports.fetchFromPeers(this.#at, this.#signal)) {
+        yield* this.#selectFrom(events);
         if (this.#at + 1 >= source.first || this.#signal.aborted) return;
       }
     } catch (error) {
@@ -249,38 +250,60 @@ class Cursor {
   }
 
   /**
-   * Runs `#filter` under the time budget, because filters can be slow and one event wakes all subscribers.
+   * Yields what the subscriber must be sent of these events. The filter runs under the time budget, because
+   * filters can be slow and one event can wake all subscribers.
    */
-  #take(stored: StoredEvent): SubscriptionItem | undefined | Promise<SubscriptionItem | undefined> {
-    return runPromptly(this.#ports.clock, () => this.#filter(stored), this.#isBehind ? 'backlog' : 'streams');
-  }
-
-  /** Moves to an event, and returns what the subscriber must be sent, if anything. */
-  #filter(stored: StoredEvent): SubscriptionItem | undefined {
-    if (this.#signal.aborted) return undefined;
-    if (stored.offset > this.#at) this.#skipAhead();
-    if (stored.offset <= this.#at) return undefined;
-    this.#at = stored.offset;
-    if (this.#matches(stored.event)) {
-      this.#noteTold();
-      return { event: stored };
+  async *#selectFrom(events: readonly StoredEvent[]): AsyncGenerator<PageOrMessage, void, undefined> {
+    const { clock } = this.#ports;
+    let next = 0;
+    const selectSome = (): PageOrMessage | null => {
+      const selected: StoredEvent[] = [];
+      const endMs = clock.nowMs() + selectMsMax;
+      let bytes = 0;
+      while (
+        next < events.length &&
+        bytes < sentBytesMin &&
+        this.#skipped < skippedMax &&
+        !this.#signal.aborted
+      ) {
+        const shown = this.#select(events[next++]!);
+        if (shown !== null) selected.push(shown);
+        bytes += shown?.json.length ?? 0;
+        if (clock.nowMs() >= endMs) break;
+      }
+      if (selected.length === 0) return this.#skipped >= skippedMax ? this.position() : null;
+      this.#toldMs = clock.nowMs();
+      return pageOf(selected);
+    };
+    while (next < events.length && !this.#signal.aborted) {
+      const taken = runPromptly(clock, selectSome, this.#isBehind ? 'backlog' : 'streams');
+      const item = taken instanceof Promise ? await taken : taken;
+      if (item !== null) yield item;
     }
-    this.#skipped += 1;
-    return this.#skipped >= skippedMax ? this.position() : undefined;
   }
 
-  #trimmed(firstKept: number): SubscriptionItem {
+  /** Moves to an event, and returns it as the subscriber receives it. */
+  #select(stored: StoredEvent): StoredEvent | null {
+    if (stored.offset > this.#at) this.#skipAhead();
+    if (stored.offset <= this.#at) return null;
+    this.#at = stored.offset;
+    const shown = this.#request.select(stored);
+    this.#skipped = shown === null ? this.#skipped + 1 : 0;
+    return shown;
+  }
+
+  #trimmed(firstKept: number): StreamMessage {
     return this.#gap(
       firstKept - 1,
       `these events are no longer stored; the oldest available event is ${firstKept}`,
     );
   }
 
-  #gap(to: number, reason: string): SubscriptionItem {
+  #gap(to: number, reason: string): StreamMessage {
     const Gap = { From: this.#at + 1, To: to, Reason: reason };
     this.#at = to;
     this.#noteTold();
-    return { message: { Gap } };
+    return { Gap };
   }
 
   #noteTold(): void {
@@ -288,11 +311,15 @@ class Cursor {
     this.#toldMs = this.#ports.clock.nowMs();
   }
 
-  #waitForAppend(timeoutMs: number): Promise<void> {
+  /** Returns the offset up to which the events that were appended in the meantime lack these keys. */
+  async #waitForAppend(timeoutMs: number, keys = anyEvent): Promise<number> {
     const { source, clock } = this.#ports;
-    return sleep(clock, timeoutMs, this.#signal, (wake) => {
-      source.subscribers.waiting.add(wake);
-      return () => source.subscribers.waiting.delete(wake);
+    let wait: Wait | undefined;
+    await sleep(clock, timeoutMs, this.#signal, (wake) => {
+      wait = source.subscribers.wait(keys, wake);
+      if (keys !== anyEvent) this.#request.onWait?.(wait);
+      return wait.end;
     });
+    return wait?.quietOffset ?? 0;
   }
 }

@@ -11,11 +11,18 @@ export class CursorProgress {
   hasEarlierEvents = false;
   #lastExamined = 0;
   #lastSelected = 0;
+  #wait: { readonly quietOffset: number } | undefined;
 
   /** Notes whether the subscription selects the event at `offset`. */
   examine(offset: number, isSelected: boolean): void {
     this.#lastExamined = Math.max(this.#lastExamined, offset);
     if (isSelected) this.#lastSelected = Math.max(this.#lastSelected, offset);
+  }
+
+  /** Notes that the subscription waits at the end of the log, where it examines only the events that may match. */
+  noteWait(wait: { readonly quietOffset: number }): void {
+    this.examine(this.#wait?.quietOffset ?? 0, false);
+    this.#wait = wait;
   }
 
   /**
@@ -24,6 +31,6 @@ export class CursorProgress {
    */
   doneOffset(acknowledged: number): number {
     if (!this.hasEarlierEvents || this.#lastSelected > acknowledged) return acknowledged;
-    return Math.max(acknowledged, this.#lastExamined);
+    return Math.max(acknowledged, this.#lastExamined, this.#wait?.quietOffset ?? 0);
   }
 }

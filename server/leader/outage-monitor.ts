@@ -6,10 +6,10 @@
  */
 import { isExpected } from '../../proto/errors.ts';
 import { TimeSlices } from '../../proto/filter/time-slices.ts';
+import type { StoredEvent } from '../../proto/rpc/event-page.ts';
 import type { Work } from '../../proto/runtime/slices/scheduler.ts';
 import { every, idleWhile } from '../../proto/runtime/tasks/tasks.ts';
 import type { HealthEvent } from '../../proto/schema/event.ts';
-import type { StoredEvent } from '../events/event-cache.ts';
 import type { EventLog } from '../events/event-log.ts';
 import {
   type OutageReport,

@@ -24,6 +24,7 @@ import { formatJoinToken } from '../../proto/enrollment/join-token.ts';
 import { ExpectedError } from '../../proto/errors.ts';
 import { encodeRollcallMessage } from '../../proto/gossip/rollcall-messages.ts';
 import { encodeError } from '../../proto/rpc/error-codec.ts';
+import { StoredEvent } from '../../proto/rpc/event-page.ts';
 import { encodeFrame, type FrameKind, frameKinds } from '../../proto/rpc/frames.ts';
 import { protocolMin } from '../../proto/rpc/handshake/handshake.ts';
 import { MemoryDisk } from '../../proto/runtime/disk/memory-disk.ts';
@@ -34,7 +35,6 @@ import { recordHeaderBytes, writeRecord } from '../../proto/runtime/store/record
 import { writeArchive } from '../../proto/runtime/store/snapshot-archive.ts';
 import { snapshotBytes } from '../../proto/runtime/store/snapshot-file.ts';
 import { programVersion } from '../../proto/version.ts';
-import { StoredEvent } from '../../server/events/event-cache.ts';
 import { LogRanges } from '../../server/events/log-ranges.ts';
 import {
   entryRecord,

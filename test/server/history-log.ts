@@ -1,6 +1,6 @@
 /** An event log with two events per page that counts how much is read. */
 import { ExpectedError } from '../../proto/errors.ts';
-import { StoredEvent } from '../../server/events/event-cache.ts';
+import { StoredEvent } from '../../proto/rpc/event-page.ts';
 import type { FsmHarness } from './fsm-harness.ts';
 
 export function logOf(harness: FsmHarness, firstKept = 1) {

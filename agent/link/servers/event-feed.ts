@@ -4,11 +4,11 @@
  */
 
 import { type ErrorCode, ExpectedError, isExpected } from '../../../proto/errors.ts';
+import { asPageOrMessage, type PageOrMessage, pageAfter } from '../../../proto/rpc/event-page.ts';
 import type { EventFilter, Rpc, ServerStatus } from '../../../proto/rpc/rpc.ts';
 import type { Clock } from '../../../proto/runtime/host.ts';
 import { sleep } from '../../../proto/runtime/tasks/notifier.ts';
 import { Backoff } from '../../../proto/runtime/tasks/tasks.ts';
-import type { StreamRecord } from '../../../proto/schema/event.ts';
 import { positionOf } from '../../../proto/schema/stream-position.ts';
 
 /** Delay before the next attempt; doubled each time up to the maximum. */
@@ -78,10 +78,11 @@ export async function* followEvents(
   rpc: Rpc,
   request: EventStreamRequest,
   ports: EventFeedPorts,
-): AsyncGenerator<StreamRecord, void, undefined> {
+): AsyncGenerator<PageOrMessage, void, undefined> {
   const { clock, signal, retryFromStart = false } = ports;
   const { filter, cursor, warnAfterMs, confirms = false, opens = false, positions = false } = request;
   const options = {
+    pages: true,
     ...(cursor === undefined ? {} : { cursor, confirms, opens }),
     ...(warnAfterMs === undefined ? {} : { warnAfterMs }),
     ...(positions ? { positions } : {}),
@@ -99,14 +100,16 @@ export async function* followEvents(
     // The first record comes when the leader has given the cursor to this subscriber.
     let isTakeover = opens && cursor !== undefined;
     try {
-      for await (const record of rpc.stream(
+      for await (const received of rpc.stream(
         'events.read',
         { after, logId, filter, ...options },
         { signal },
       )) {
         hasStarted = true;
         backoff.reset();
-        if ('Offset' in record && after !== null && record.Offset <= after) continue;
+        const item = asPageOrMessage(received);
+        const record = 'Lines' in item ? pageAfter(item, after ?? 0) : item;
+        if (record === null) continue;
         after = positionOf(record, after);
         yield isTakeover && 'Position' in record ? { ...record, Takeover: true } : record;
         isTakeover = false;

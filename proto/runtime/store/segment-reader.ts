@@ -17,7 +17,9 @@ export interface ReadRange {
   readonly bytesMax: number;
 }
 
-const chunkBytes = 256 * 1024;
+/** A read also passes the headers of the records, and the records between an entry of the index and its start. */
+const extraBytes = 96 * 1024;
+const chunkBytesMax = 512 * 1024;
 
 /** Reads a range of records from a segment. `following` is the next segment, or null if this is the last. */
 export async function readSegment(
@@ -66,6 +68,7 @@ async function readRecords(
   let position = segment.first + stride * indexStride;
   let offset = index[stride]!;
   let bytes = 0;
+  const chunkBytes = Math.min(chunkBytesMax, bytesMax + extraBytes);
   let wanted = chunkBytes;
   while (position < until) {
     const chunk = asBuffer(await file.read(offset, Math.min(wanted, end - offset)));

@@ -3,6 +3,7 @@
  * check.
  */
 import * as z from 'zod';
+import type { EventPage } from '../../rpc/event-page.ts';
 import { cursorName } from '../command.ts';
 import type { HealthEvent, StreamRecord } from '../event.ts';
 import { call, type Nothing, stream } from './wire.ts';
@@ -45,6 +46,8 @@ const readParams = z.object({
    * every time the filter has skipped the newest event. By default, that message is sent only now and then.
    */
   positions: z.boolean().optional(),
+  /** Whether to send the events in pages. Version 2.0 neither asks for pages nor sends them. */
+  pages: z.boolean().optional(),
   /**
    * True if the subscriber acknowledges its events. If such a subscriber leaves received events
    * unacknowledged for 10 s, another subscriber that waits for the same named cursor may take the cursor
@@ -183,7 +186,7 @@ export interface HistoryAnswer {
 }
 
 export const eventRpc = {
-  'events.read': stream(readParams).yields<StreamRecord>(),
+  'events.read': stream(readParams).yields<EventPage | StreamRecord>(),
   /**
    * Returns the offset of the leader's last event, for a subscriber that wants to continue after the offset
    * `after`. If that offset shows that the servers have lost events, the leader first writes a gap that

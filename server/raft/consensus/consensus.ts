@@ -84,7 +84,7 @@ export class Consensus {
    */
   readonly now: () => Now;
 
-  private constructor(parts: Omit<Consensus, 'stop' | 'isDamaged'>) {
+  private constructor(parts: Omit<Consensus, 'stop' | 'isDamaged' | 'publishedOffset'>) {
     this.identity = parts.identity;
     this.fsm = parts.fsm;
     this.events = parts.events;
@@ -195,6 +195,11 @@ export class Consensus {
    */
   get isDamaged(): boolean {
     return this.storage.damage !== null;
+  }
+
+  /** The offset of the last event that subscribers may have seen from this server, also before a crash. */
+  get publishedOffset(): number {
+    return Math.max(this.events.last, this.storage.publishedOffset);
   }
 
   /**

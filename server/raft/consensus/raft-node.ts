@@ -43,7 +43,7 @@ export interface RaftNodePorts {
   readonly raft: Raft;
   readonly storage: Pick<RaftLogStore, 'damage' | 'write'>;
   readonly fsm: Fsm;
-  readonly events: Pick<EventLog, 'onFault' | 'skip' | 'append' | 'trim'>;
+  readonly events: Pick<EventLog, 'last' | 'onFault' | 'skip' | 'append' | 'trim'>;
   readonly snapshotter: Snapshotter;
   readonly indexNotifier: Pick<IndexNotifier, 'notify'>;
   send(to: ServerId, messages: readonly RaftMessage[]): void;
@@ -475,7 +475,7 @@ export class RaftNode {
     if (this.#ports.storage.damage !== null) return;
     this.#writes.begin(write.token, messages);
     this.#ports.storage
-      .write([write])
+      .write([write], this.#ports.events.last)
       .then(() => this.#onStored(write.token))
       .catch((error: unknown) => this.#halt(error));
   }

@@ -137,7 +137,10 @@ async function prepare(
   const { identity, storage, snapshots } = await open(folder, disk);
   const { nodeId } = folder.meta;
   try {
-    const seenOffset = await lastOffsetOf(folder, disk, identity, snapshots);
+    const seenOffset = Math.max(
+      storage.publishedOffset,
+      await lastOffsetOf(folder, disk, identity, snapshots),
+    );
     const { fsm, entries, committed, level, offset, wallMs } = await replay(
       folder,
       identity,
@@ -246,7 +249,7 @@ interface Replayed {
 
 /**
  * Applies the whole Raft log to a fresh state machine, and finds the last entry known to be committed.
- * `seenOffset` is the last event on this disk. Only committed entries produce stored events, so the entries
+ * `seenOffset` is the last event that this disk knows of. Only committed entries produce events, so the entries
  * up to that event are committed.
  */
 async function replay(

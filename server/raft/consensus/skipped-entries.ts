@@ -23,8 +23,8 @@ export interface FailedEntry extends SkippedEntry {
 }
 
 /**
- * How far a server has come: the index of its last applied entry, and the offset of the last event in its
- * event log.
+ * How far a server has come: the index of its last applied entry, and the offset of the last event that it
+ * has published.
  */
 export interface Position {
   readonly index: number;
@@ -70,8 +70,8 @@ export class SkippedEntries {
   }
 
   /**
-   * Saves the failed entry, so that an operator can `skip` it. `lastOffset` is the last event in this
-   * server's event log. Rejects with CANNOT_WRITE.
+   * Saves the failed entry, so that an operator can `skip` it. `lastOffset` is the last event that this
+   * server has published. Rejects with CANNOT_WRITE.
    */
   noteFailure({ entry, offset, body }: EntryFailure, lastOffset: number): Promise<void> {
     const { index } = entry;
@@ -140,7 +140,7 @@ export class SkippedEntries {
   ): boolean {
     const theirs = message.skipped ?? [];
     const missing = theirs.filter(({ index }) => !this.has(index));
-    // Also compare the event offset. After a restart, the event log can show that an entry was applied before
+    // Also compare the event offset. After a restart, it can show that an entry was applied before
     // the state machine has replayed that far.
     const applied = missing.find(({ index, offset }) => position.index >= index || position.offset > offset);
     if (applied === undefined && missing.length > 0) {

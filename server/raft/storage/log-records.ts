@@ -3,7 +3,7 @@
  *
  *   1 entry       u48 index, u48 term, u8 kind, data
  *   2 truncate    u48 index: all entries from here on are removed
- *   3 hard state  encoded value
+ *   3 hard state  encoded value, with `publishedOffset` if the server has published events
  *   4 reset       u48 index, u48 term: a snapshot replaces all entries before this record
  */
 import { assert } from '../../../proto/assert.ts';
@@ -86,11 +86,12 @@ export function parseTruncate(record: LogRecord): number {
   return asBuffer(record.body).readUIntLE(0, 6);
 }
 
-export function hardStateRecord(hardState: HardState): LogRecord {
-  return { type: recordType.hardState, body: encode(hardState) };
+export function hardStateRecord(hardState: HardState, publishedOffset = 0): LogRecord {
+  const value = publishedOffset === 0 ? hardState : { ...hardState, publishedOffset };
+  return { type: recordType.hardState, body: encode(value) };
 }
 
-export function parseHardState(record: LogRecord): HardState {
+export function parseHardState(record: LogRecord): HardState & { readonly publishedOffset?: number } {
   return decode(record.body) as HardState;
 }
 

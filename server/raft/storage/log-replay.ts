@@ -20,6 +20,8 @@ import {
 } from './log-records.ts';
 
 export class LogReplay {
+  /** See `RaftLogStore.publishedOffset`. */
+  publishedOffset = 0;
   #hardState: HardState = { term: 0, vote: null, commit: 0 };
   #baseIndex = 0;
   #baseTerm: number | undefined = 0;
@@ -83,9 +85,12 @@ export class LogReplay {
       case recordType.cut:
         this.#truncate(parseTruncate(record));
         return;
-      case recordType.hardState:
-        this.#hardState = parseHardState(record);
+      case recordType.hardState: {
+        const { term, vote, commit, publishedOffset = 0 } = parseHardState(record);
+        this.#hardState = { term, vote, commit };
+        this.publishedOffset = publishedOffset;
         return;
+      }
       case recordType.reset: {
         const { index, term } = parseReset(record);
         this.#reset(index, term);

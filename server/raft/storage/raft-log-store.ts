@@ -124,6 +124,14 @@ export class RaftLogStore implements LogView {
     return this.#stored.hardState;
   }
 
+  /**
+   * The offset of the last event that this server had published when it last wrote its hard state. After a
+   * crash, the event log can end before it, because events are written later.
+   */
+  get publishedOffset(): number {
+    return this.#stored.publishedOffset;
+  }
+
   /** The newest membership in the log or the snapshot; null on a new disk. */
   get membership(): IndexedMembership | null {
     const newest = this.#stored.membership;
@@ -172,11 +180,11 @@ export class RaftLogStore implements LogView {
    * Stores the writes, and resolves once they are durable and visible through `LogView`. Rejects with
    * CANNOT_WRITE, after which no write succeeds any more, or with DISK_DAMAGED if the log has `damage`.
    */
-  write(writes: readonly Write[]): Promise<void> {
+  write(writes: readonly Write[], publishedOffset = 0): Promise<void> {
     if (this.#damage) return Promise.reject(damageError(this.#damage));
     const before = this.#pendingHead;
     const records: RaftRecord[] = [];
-    for (const write of writes) this.#addRecords(write, records);
+    for (const write of writes) this.#addRecords(write, publishedOffset, records);
     // With nothing to write, return the promise of the previous write, so that the caller still waits until
     // all earlier entries are durable.
     if (records.length === 0) return this.#lastWrite;
@@ -225,7 +233,11 @@ export class RaftLogStore implements LogView {
     await this.#log.close();
   }
 
-  #addRecords({ truncateFrom, entries, hardState }: Write, records: RaftRecord[]): void {
+  #addRecords(
+    { truncateFrom, entries, hardState }: Write,
+    publishedOffset: number,
+    records: RaftRecord[],
+  ): void {
     let { lastIndex } = this.#pendingHead;
     if (truncateFrom !== null && truncateFrom <= lastIndex) {
       assert(
@@ -240,7 +252,7 @@ export class RaftLogStore implements LogView {
       assert(entry.index === lastIndex, 'entries have consecutive indexes');
       records.push(entryRecord(entry));
     }
-    if (hardState) records.push(hardStateRecord(hardState));
+    if (hardState) records.push(hardStateRecord(hardState, publishedOffset));
     this.#pendingHead = { hardState: hardState ?? this.#pendingHead.hardState, lastIndex };
   }
 

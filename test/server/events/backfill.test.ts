@@ -92,11 +92,7 @@ test('fetching from a peer ends before a gap', async () => {
   } as unknown as Rpc;
   const offsets: number[] = [];
   const servers = { otherServers: () => ['other'], rpc: () => other };
-  for await (const { Offset } of fetchFromPeers(
-    servers,
-    { after: 219, logId: '' },
-    new AbortController().signal,
-  ))
-    offsets.push(Offset);
+  for await (const page of fetchFromPeers(servers, { after: 219, logId: '' }, new AbortController().signal))
+    offsets.push(...page.map(({ offset }) => offset));
   expect(offsets).toEqual([220, 221]);
 });

@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest';
+import { StoredEvent } from '../../../proto/rpc/event-page.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
 import { draftEvent } from '../../../proto/schema/event-draft.ts';
-import { EventCache, StoredEvent } from '../../../server/events/event-cache.ts';
+import { EventCache } from '../../../server/events/event-cache.ts';
 
 function event(offset: number): HealthEvent {
   return {

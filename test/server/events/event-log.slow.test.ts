@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
+import { StoredEvent } from '../../../proto/rpc/event-page.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
 import { draftEvent } from '../../../proto/schema/event-draft.ts';
-import { StoredEvent } from '../../../server/events/event-cache.ts';
 import { EventLog, type EventLogOptions, type LogPosition } from '../../../server/events/event-log.ts';
 import { VirtualClock } from '../../sim/machine/clock.ts';
 import { SimDisk } from '../../sim/machine/disk.ts';
@@ -70,16 +70,19 @@ describe('appending and reading', () => {
     ]);
   });
 
-  test('events that follow each other closely are written at once, because the repair commands rely on them', async () => {
+  test.each([
+    ['is on disk at once if it follows a pause', 1, 1],
+    ['is on disk with the next batch if it follows another one', 2, 100],
+  ])('an event %s', async (_, last, waitMs) => {
     const clock = new VirtualClock();
     const disk = newDisk();
     const log = await open(disk, fresh, { clock });
-    for (const offset of [1, 2]) {
-      log.append([event(offset)]);
-      await clock.settleFor(1);
-    }
+    for (let offset = 1; offset <= last; offset++) log.append([event(offset)]);
+    await clock.settleFor(1);
+    expect(log.flushedOffset).toBe(1);
+    await clock.settleFor(waitMs);
     disk.crash('all');
-    expect((await open(disk)).last).toBe(2);
+    expect((await open(disk)).last).toBe(last);
   });
 
   test('an event with a wrong offset is a bug', async () => {

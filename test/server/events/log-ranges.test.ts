@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { ExpectedError } from '../../../proto/errors.ts';
-import { StoredEvent } from '../../../server/events/event-cache.ts';
+import { StoredEvent } from '../../../proto/rpc/event-page.ts';
 import { LogRanges } from '../../../server/events/log-ranges.ts';
 import { SimDisk } from '../../sim/machine/disk.ts';
 import { SeededRandom } from '../../sim/machine/random.ts';

@@ -1,11 +1,13 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { beforeEach, expect, test, vi } from 'vitest';
+import { StoredEvent } from '../../../proto/rpc/event-page.ts';
 import { wakesAtOnceMax } from '../../../proto/runtime/slices/wake-queue.ts';
 import type { HealthEvent, StreamRecord } from '../../../proto/schema/event.ts';
 import { draftEvent } from '../../../proto/schema/event-draft.ts';
 import { diskReadsMax, pagesHeldMax } from '../../../server/events/disk-pages.ts';
 import { EventLog } from '../../../server/events/event-log.ts';
 import { type SubscriptionRequest, subscribe } from '../../../server/events/subscription.ts';
+import { recordsOf } from '../../event-records.ts';
 import { VirtualClock } from '../../sim/machine/clock.ts';
 import { SimDisk } from '../../sim/machine/disk.ts';
 import { SeededRandom } from '../../sim/machine/random.ts';
@@ -40,14 +42,20 @@ function append(from: number, to: number): void {
   log.append(events);
 }
 
+const all = (stored: StoredEvent) => stored;
+
 class Reader {
   readonly abort = new AbortController();
   readonly records: StreamRecord[] = [];
   failure: unknown = null;
   readonly done: Promise<void>;
 
-  constructor(request: Partial<SubscriptionRequest>) {
-    this.done = this.#run({ after: null, logId: '', matches: () => true, ...request });
+  constructor({
+    matches = () => true,
+    ...request
+  }: Partial<SubscriptionRequest> & { matches?(event: HealthEvent): boolean }) {
+    const select = (stored: StoredEvent) => (matches(stored.event) ? stored : null);
+    this.done = this.#run({ after: null, logId: '', select, ...request });
   }
 
   async #run(request: SubscriptionRequest): Promise<void> {
@@ -57,12 +65,12 @@ class Reader {
       firstRetained: () => firstKept,
       leaderLast: async () => (leaderLast === null ? null : { last: leaderLast, rewindTo: null }),
       async *fetchFromPeers(after: number) {
-        for (const one of elsewhere) if (one.Offset > after) yield one;
+        for (const one of elsewhere) if (one.Offset > after) yield [StoredEvent.from(one)];
       },
     };
     try {
       for await (const item of subscribe(ports, request, this.abort.signal)) {
-        this.records.push('event' in item ? item.event.event : item.message);
+        this.records.push(...recordsOf(item));
       }
     } catch (error) {
       this.failure = error;
@@ -114,6 +122,33 @@ test('a subscriber without matching events gets its position on a busy log', asy
     await clock.settleFor(1_000);
   }
   expect(await reader.received()).toEqual([{ Position: 15 }, { Position: 30 }]);
+});
+
+function readerOfNode(node: string) {
+  const examined: number[] = [];
+  const matches = ({ Offset, Node }: HealthEvent) => examined.push(Offset) > 0 && Node === node;
+  return { examined, reader: new Reader({ after: 0, keys: { field: 'node', names: [node] }, matches }) };
+}
+
+test('a waiting subscriber examines only the events that have its keys', async () => {
+  const [odd, nobody] = [readerOfNode('web-1'), readerOfNode('nobody')];
+  for (let offset = 1; offset <= 6; offset++) {
+    await clock.settleFor(1);
+    append(offset, offset);
+  }
+  expect([await odd.reader.received(), odd.examined, nobody.examined]).toEqual([[1, 3, 5], [1, 3, 5], []]);
+  expect(await nobody.reader.received(15_000)).toEqual([{ Position: 6 }]);
+});
+
+test('a subscriber that has slept through events hears of a gap, and of its position after a thousand', async () => {
+  const { reader } = readerOfNode('nobody');
+  await clock.settleFor(1);
+  append(1, 5);
+  log.skip({ from: 6, to: 9, reason: 'restored' });
+  append(10, 11);
+  expect(await reader.received()).toEqual([{ Gap: { From: 6, To: 9, Reason: 'restored' } }]);
+  append(12, 2_000);
+  expect(await reader.received()).toEqual([{ Position: 1_009 }]);
 });
 
 test('trimmed events are reported as a gap', async () => {
@@ -219,7 +254,7 @@ test('an unreadable event is retried with a delay', async () => {
     leaderLast: async () => null,
     async *fetchFromPeers() {},
   };
-  const items = subscribe(ports, { after: 0, logId: '', matches: () => true }, abort.signal);
+  const items = subscribe(ports, { after: 0, logId: '', select: all }, abort.signal);
   const next = items.next();
   await clock.settleFor(5_000);
   abort.abort();
@@ -244,8 +279,9 @@ test('slow filters run in separate turns', async () => {
 });
 
 test('subscribers that stop reading retain a limited number of pages, and miss no event', async () => {
-  append(1, 3);
-  const stored = await log.read(0, { limit: 3, bytesMax: 10_000 });
+  // Each of these events is sent by itself.
+  log.append([1, 2, 3].map((offset) => ({ ...event(offset), Output: 'x'.repeat(40_000) })));
+  const stored = await log.read(0, { limit: 3, bytesMax: 200_000 });
   let [running, runningMax] = [0, 0];
   vi.spyOn(log, 'readRecent').mockReturnValue(undefined);
   const read = vi.spyOn(log, 'read').mockImplementation(async (after) => {
@@ -262,13 +298,13 @@ test('subscribers that stop reading retain a limited number of pages, and miss n
     async *fetchFromPeers() {},
   };
   const streams = Array.from({ length: pagesHeldMax + 1 }, () =>
-    subscribe(ports, { after: 0, logId: '', matches: () => true }, new AbortController().signal),
+    subscribe(ports, { after: 0, logId: '', select: all }, new AbortController().signal),
   );
   await Promise.all(streams.map((stream) => stream.next()));
   expect(runningMax).toBe(diskReadsMax);
   read.mockClear();
   for (const stream of [streams[1]!, streams[0]!])
-    expect((await stream.next()).value).toMatchObject({ event: { offset: 2 } });
+    expect((await stream.next()).value).toMatchObject({ Offsets: [2] });
   expect(read).toHaveBeenCalledOnce();
 });
 

@@ -1,8 +1,9 @@
 /** An event log of any length without a state machine, which counts the events that are read. */
 import { ExpectedError } from '../../../proto/errors.ts';
+import { StoredEvent } from '../../../proto/rpc/event-page.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
 import { draftEvent } from '../../../proto/schema/event-draft.ts';
-import { type PageLimits, StoredEvent } from '../../../server/events/event-cache.ts';
+import type { PageLimits } from '../../../server/events/event-cache.ts';
 
 export const timeOf = (offset: number) => new Date(Date.UTC(2026, 10, 22) + offset * 1_000).toISOString();
 

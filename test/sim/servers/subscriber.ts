@@ -1,10 +1,11 @@
 /** A subscriber that resumes at its last offset after its agent or server has failed. */
-import { followEvents } from '../../../agent/link/servers/event-feed.ts';
+
 import { isExpected } from '../../../proto/errors.ts';
 import { everyEvent } from '../../../proto/filter/event-filter.ts';
 import type { Rpc } from '../../../proto/rpc/rpc.ts';
 import type { Clock } from '../../../proto/runtime/host.ts';
 import type { StreamRecord } from '../../../proto/schema/event.ts';
+import { followRecords } from '../../event-records.ts';
 import type { SeededRandom } from '../machine/random.ts';
 
 export interface SubscriberPorts {
@@ -31,7 +32,7 @@ export async function subscribe(ports: SubscriberPorts): Promise<void> {
     }
     const request = { after: ports.position(), logId: '', filter: everyEvent };
     try {
-      const records = followEvents(source.rpc, request, { clock, signal: source.signal });
+      const records = followRecords(source.rpc, request, { clock, signal: source.signal });
       for await (const record of untilReset(records, source.signal)) {
         if (ports.stopped()) return;
         ports.receive(record);
@@ -47,7 +48,7 @@ export async function subscribe(ports: SubscriberPorts): Promise<void> {
 
 /**
  * Ends the stream when the agent is killed, like the connection of a real client. Promises of a killed
- * process never settle, so `followEvents` would wait for ever when the agent was connecting to another
+ * process never settle, so `followRecords` would wait for ever when the agent was connecting to another
  * server.
  */
 async function* untilReset<Item>(

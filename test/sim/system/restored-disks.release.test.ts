@@ -2,10 +2,11 @@
  * Servers and client agents that return with an old image of their disk. The seeds restore single hosts at
  * random too.
  */
+
 import { describe, expect, test } from 'vitest';
-import { followEvents } from '../../../agent/link/servers/event-feed.ts';
 import { everyEvent } from '../../../proto/filter/event-filter.ts';
 import type { StreamRecord } from '../../../proto/schema/event.ts';
+import { followRecords } from '../../event-records.ts';
 import { operationOf } from '../../server/state/fsm/kv/fixtures.ts';
 import type { SimDisk } from '../machine/disk.ts';
 import { WholeSystem } from './cluster.ts';
@@ -52,7 +53,7 @@ async function create(seed: string, servers: number, agents = 1) {
       const abort = new AbortController();
       const reading = async () => {
         const request = { after, logId: '', filter: everyEvent };
-        for await (const record of followEvents(api!.rpc, request, { clock, signal: abort.signal }))
+        for await (const record of followRecords(api!.rpc, request, { clock, signal: abort.signal }))
           records.push(record);
       };
       clock.after(2_000, () => abort.abort());

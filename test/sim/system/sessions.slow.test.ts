@@ -1,9 +1,10 @@
 /** Sessions and their locks while whole agents restart, stop and fail. */
+
 import { expect, test } from 'vitest';
 import { TableReader } from '../../../agent/link/reads/table-reader.ts';
-import { followEvents } from '../../../agent/link/servers/event-feed.ts';
 import { fullAccess } from '../../../proto/acl/access.ts';
 import { everyEvent } from '../../../proto/filter/event-filter.ts';
+import { followRecords } from '../../event-records.ts';
 import { operationOf, sessionOf } from '../../server/state/fsm/kv/fixtures.ts';
 import { SeededRandom } from '../machine/random.ts';
 import { WholeSystem } from './cluster.ts';
@@ -80,7 +81,7 @@ test('locks, writes, a blocking query and a subscriber go on while their agent m
   const offsets: number[] = [];
   void (async () => {
     const request = { after: 0, logId: '', filter: everyEvent, cursor: 'pager' };
-    for await (const record of followEvents(rpc, request, { clock, signal }))
+    for await (const record of followRecords(rpc, request, { clock, signal }))
       if ('Offset' in record) offsets.push(record.Offset);
   })();
   const writes: unknown[] = [];

@@ -1,19 +1,11 @@
-/**
- * Encodes the records of an event stream (events, gaps, positions and errors) as text. A record of a batch
- * goes to many subscribers, so its JSON is cached. Caching those of backlogs too would cause long pauses of the garbage collector.
- */
+/** Encodes the records of an event stream (events, gaps, positions and errors) as text. */
 
-import type { StreamRecord } from '../../../../proto/schema/event.ts';
+import { type EventPage, eventsOf } from '../../../../proto/rpc/event-page.ts';
+import type { StreamMessage } from '../../../../proto/schema/event.ts';
 import type { LocalRecord } from '../../../../proto/schema/local-event.ts';
 import { namesType } from '../accept.ts';
 import type { ApiRequest } from '../request.ts';
 import type { Headers } from '../response.ts';
-
-const cache = new WeakMap<StreamRecord | LocalRecord, string>();
-
-export function jsonOf(record: StreamRecord | LocalRecord): string {
-  return cache.get(record) ?? JSON.stringify(record);
-}
 
 export type TextForm = 'lines' | 'server-sent';
 
@@ -30,41 +22,32 @@ export function textForm(request: ApiRequest): { readonly form: TextForm; readon
   };
 }
 
-export function textOf(record: StreamRecord | LocalRecord, form: TextForm): string {
-  return form === 'lines' ? `${jsonOf(record)}\n` : serverSentEvent(record);
+export function textOf(record: StreamMessage | LocalRecord, form: TextForm): string {
+  return form === 'lines' ? `${JSON.stringify(record)}\n` : serverSentEvent(record);
 }
 
 /**
  * Formats a record as a server-sent event. The `id:` line is the offset, which browsers send back when they
  * reconnect. Ordinary events have no `event:` line, so that they arrive at `onmessage`.
  */
-function serverSentEvent(record: StreamRecord | LocalRecord): string {
-  const data = `data: ${jsonOf(record)}\n\n`;
-  if ('Offset' in record) return `id: ${record.Offset}\n${data}`;
+function serverSentEvent(record: StreamMessage | LocalRecord): string {
+  const data = `data: ${JSON.stringify(record)}\n\n`;
   if ('Gap' in record) return `event: gap\nid: ${record.Gap.To}\n${data}`;
   if ('Position' in record) return `event: position\nid: ${record.Position}\n${data}`;
   return 'Error' in record ? `event: error\n${data}` : data;
 }
 
-/**
- * A batch of event stream records that are sent together. The batch is encoded once and shared by all
- * subscribers that want every record in it.
- */
-export class EventBatch {
-  readonly records: readonly StreamRecord[];
-  readonly #bytes = new Map<TextForm, Buffer>();
+/** Many subscribers can receive one page, which is then converted only once. */
+const serverSentPages = new WeakMap<EventPage, Buffer>();
+const emptyLine = Buffer.from('\n\n');
 
-  constructor(records: readonly StreamRecord[]) {
-    this.records = records;
-    for (const record of records) cache.set(record, JSON.stringify(record));
-  }
-
-  bytes(form: TextForm): Buffer {
-    let bytes = this.#bytes.get(form);
-    if (bytes === undefined) {
-      bytes = Buffer.from(this.records.map((record) => textOf(record, form)).join(''));
-      this.#bytes.set(form, bytes);
-    }
-    return bytes;
-  }
+export function bytesOf(page: EventPage, form: TextForm): Uint8Array {
+  if (form === 'lines') return page.Lines;
+  const bytes =
+    serverSentPages.get(page) ??
+    Buffer.concat(
+      eventsOf(page).flatMap(({ offset, json }) => [Buffer.from(`id: ${offset}\ndata: `), json, emptyLine]),
+    );
+  serverSentPages.set(page, bytes);
+  return bytes;
 }

@@ -1,27 +1,24 @@
 /**
  * Sends one shared feed of events to many subscribers. A subscriber that has caught up with the feed attaches
- * to it, and each event then costs only one write per subscriber. A subscriber whose socket is full detaches
- * and reads the event log on its own until it has caught up again. So this class never buffers events for
+ * to it, and an event then costs only one write for each subscriber that selects it. A subscriber whose
+ * socket is full detaches and reads the event log on its own until it has caught up again. So this class never buffers events for
  * slow subscribers.
  */
 
 import { LRUCache } from 'lru-cache';
 import { isExpected } from '../../../../proto/errors.ts';
 import { everyEvent } from '../../../../proto/filter/event-filter.ts';
-import type { Rpc } from '../../../../proto/rpc/rpc.ts';
+import { type EventPage, eventsOf, type PageOrMessage } from '../../../../proto/rpc/event-page.ts';
+import type { EventFilter, Rpc } from '../../../../proto/rpc/rpc.ts';
 import type { Clock, Timer } from '../../../../proto/runtime/host.ts';
-import type { StreamRecord } from '../../../../proto/schema/event.ts';
+import type { StreamMessage } from '../../../../proto/schema/event.ts';
 import { positionOf } from '../../../../proto/schema/stream-position.ts';
 import { followEvents } from '../../../link/servers/event-feed.ts';
 import { withToken } from '../../../link/servers/with-token.ts';
-import { EventBatch } from './event-encoding.ts';
+import { FilterGroups } from './filter-groups.ts';
 
-/**
- * Minimum time between two writes to the subscribers. Events that arrive in between are collected and written
- * together.
- */
-const flushEveryMs = 5;
-const batchRecordsMax = 1_000;
+/** Waiting pages are sent once there are this many, even if the last writes took long. */
+const pendingMax = 100;
 /**
  * How long the feed stays open after the last subscriber has detached, because subscribers often reconnect.
  */
@@ -34,10 +31,17 @@ const tickMs = 1_000;
 const tokensMax = 1_000;
 
 export interface FanOutTarget {
-  /** Offset up to which every event was either sent to the subscriber or filtered out. */
+  /** It must not need the catalog. */
+  readonly filter: EventFilter;
+  /**
+   * Offset up to which every event was either sent to the subscriber or filtered out. It may be outdated while
+   * the subscriber is attached, because the subscriber does not hear of the events that it does not select.
+   */
   readonly position: number;
-  /** Delivers a batch to the subscriber. Returns false if its socket is full, which detaches it. */
-  receive(batch: EventBatch): boolean;
+  /** Delivers selected events or a gap. Returns false if the socket is full, which detaches the subscriber. */
+  receive(item: PageOrMessage): boolean;
+  /** Says that the feed has sent the subscriber all its events up to this offset. */
+  onPosition(offset: number): void;
   /**
    * Called when the subscriber was detached from the shared feed and must read the event log on its own.
    * `feedFailed` is true if the shared feed ended with an error; the subscriber's own read will then report
@@ -65,7 +69,7 @@ export function fanOutsByToken(rpc: Rpc, clock: Clock): (token: string | undefin
 export class EventFanOut {
   readonly #rpc: Rpc;
   readonly #clock: Clock;
-  readonly #attached = new Set<FanOutTarget>();
+  readonly #attached = new FilterGroups<FanOutTarget>();
   /** All subscribers, including those that are not attached to the feed. */
   readonly #targets = new Set<FanOutTarget>();
   #feed: AbortController | undefined;
@@ -75,8 +79,9 @@ export class EventFanOut {
    * shared feed closes, so that the next feed does not start at an older offset.
    */
   #position = 0;
-  #pending: StreamRecord[] = [];
-  #flushedMs = Number.NEGATIVE_INFINITY;
+  #pending: EventPage[] = [];
+  /** The time before which new pages are collected instead of being sent. */
+  #restUntilMs = Number.NEGATIVE_INFINITY;
   #timer: Timer | undefined;
 
   constructor(rpc: Rpc, clock: Clock) {
@@ -112,7 +117,9 @@ export class EventFanOut {
   }
 
   #detach(target: FanOutTarget): void {
-    if (!this.#attached.delete(target) || this.#attached.size > 0) return;
+    if (!this.#attached.delete(target)) return;
+    target.onPosition(this.#position);
+    if (this.#attached.size > 0) return;
     const feed = this.#feed;
     this.#clock.after(lingerMs, () => {
       if (this.#attached.size === 0 && this.#feed === feed) this.#close();
@@ -139,7 +146,8 @@ export class EventFanOut {
       for await (const record of followEvents(this.#rpc, request, ports)) {
         if (this.#feed !== feed) return;
         if ('Error' in record) break;
-        this.#add(record);
+        if ('Lines' in record) this.#add(record);
+        else this.#announce(record);
       }
     } catch (error) {
       if (!isExpected(error)) throw error;
@@ -150,37 +158,56 @@ export class EventFanOut {
   #detachAll(): void {
     this.#flush();
     this.#close();
-    for (const target of [...this.#attached]) {
+    for (const target of this.#attached.all()) {
       this.#attached.delete(target);
+      target.onPosition(this.#position);
       target.onDetached(true);
     }
   }
 
-  #add(record: StreamRecord): void {
-    this.#pending.push(record);
-    if (this.#pending.length === batchRecordsMax) this.#flush();
+  /**
+   * Sends a page at once, unless the agent is busy with its subscribers: after each round of writes, it rests
+   * for as long as that round took. So the writes leave half of the time to Raft and the checks, and under load
+   * one write carries several events.
+   */
+  #add(page: EventPage): void {
+    this.#pending.push(page);
+    const restMs = this.#restUntilMs - this.#clock.nowMs();
+    if (this.#pending.length === pendingMax) this.#flush();
     if (this.#pending.length !== 1) return;
-    const waitMs = this.#flushedMs + flushEveryMs - this.#clock.nowMs();
-    if (waitMs > 0) this.#clock.after(waitMs, () => this.#flush());
-    else setImmediate(() => this.#flush());
+    // A timer cannot be shorter than a millisecond. The next tick follows the pages that have arrived together.
+    if (restMs < 1) process.nextTick(() => this.#flush());
+    else this.#clock.after(restMs, () => this.#flush());
   }
 
   #flush(): void {
     if (this.#pending.length === 0) return;
-    const batch = new EventBatch(this.#pending);
-    this.#pending = [];
-    this.#flushedMs = this.#clock.nowMs();
-    for (const record of batch.records) this.#position = positionOf(record, this.#position);
-    for (const target of this.#attached) {
-      if (target.receive(batch)) continue;
-      this.#detach(target);
-      target.onDetached(false);
-    }
+    const startMs = this.#clock.nowMs();
+    const events = this.#pending.splice(0).flatMap(eventsOf);
+    this.#position = events.at(-1)!.offset;
+    for (const { page, subscribers } of this.#attached.select(events))
+      for (const target of subscribers) this.#send(target, page);
+    const endMs = this.#clock.nowMs();
+    this.#restUntilMs = endMs + (endMs - startMs);
+  }
+
+  /** A `Position` means that the servers have skipped events that the token may not read. Only a gap is passed on. */
+  #announce(message: StreamMessage): void {
+    this.#flush();
+    this.#position = positionOf(message, this.#position);
+    if ('Gap' in message) for (const target of this.#attached.all()) this.#send(target, message);
+  }
+
+  #send(target: FanOutTarget, item: PageOrMessage): void {
+    if (target.receive(item)) return;
+    this.#detach(target);
+    target.onDetached(false);
   }
 
   #startTimer(): Timer | undefined {
     return this.#clock.after(tickMs, () => {
       const nowMs = this.#clock.nowMs();
+      for (const target of this.#attached.all()) target.onPosition(this.#position);
       for (const target of this.#targets) target.onTick(nowMs);
       this.#timer = this.#targets.size > 0 ? this.#startTimer() : undefined;
     });

@@ -1,5 +1,6 @@
 import { requireEventRead } from '../../../../proto/acl/event-access.ts';
 import { ExpectedError, isExpected } from '../../../../proto/errors.ts';
+import { eventsOf, StoredEvent } from '../../../../proto/rpc/event-page.ts';
 import type { EventFilter } from '../../../../proto/rpc/rpc.ts';
 import type { HealthEvent, StreamMessage } from '../../../../proto/schema/event.ts';
 import { isRewind, positionOf } from '../../../../proto/schema/stream-position.ts';
@@ -8,7 +9,7 @@ import type { HttpContext } from '../context.ts';
 import type { ApiRequest } from '../request.ts';
 import { type ApiResponse, json, text } from '../response.ts';
 import type { RouteContext } from '../route.ts';
-import { textForm, textOf } from './event-encoding.ts';
+import { textForm } from './event-encoding.ts';
 import {
   futureOffsetTimeoutMs,
   isTrimmedStart,
@@ -94,15 +95,17 @@ export function pageResponse(
   const headers = positionHeaders(logId, position);
   if (textForm(request).form !== 'lines')
     return json(
-      records.filter((record) => 'Offset' in record),
+      records.flatMap((record) => (record instanceof StoredEvent ? [record.event] : [])),
       headers,
     );
-  const lines = [...records, { Position: position }].map((record) => textOf(record, 'lines'));
-  return text(200, lines.join(''), { 'Content-Type': 'application/x-ndjson', ...headers });
+  const lines = [...records, { Position: position }].map((record) =>
+    record instanceof StoredEvent ? record.text : JSON.stringify(record),
+  );
+  return text(200, `${lines.join('\n')}\n`, { 'Content-Type': 'application/x-ndjson', ...headers });
 }
 
 interface Page {
-  readonly records: ReadonlyArray<HealthEvent | GapNotice>;
+  readonly records: ReadonlyArray<StoredEvent | GapNotice>;
   /** Offset of the last event that was read, even if that event did not match the filter. */
   readonly position: number;
 }
@@ -114,7 +117,7 @@ interface Page {
 async function readPage(context: HttpContext, signal: AbortSignal, request: PageRequest): Promise<Page> {
   const { rpc, clock } = context;
   const { after, logId, lastOffset, waitMs, filter } = request;
-  const records: Array<HealthEvent | GapNotice> = [];
+  const records: Array<StoredEvent | GapNotice> = [];
   let events = 0;
   let position = after;
   const abort = new AbortController();
@@ -134,11 +137,12 @@ async function readPage(context: HttpContext, signal: AbortSignal, request: Page
         else if (position > after) break;
         else throw trimmed(record);
       }
-      position = positionOf(record, position);
-      if ('Offset' in record) {
-        records.push(record);
-        events += 1;
-      }
+      if ('Lines' in record) {
+        const taken = eventsOf(record).slice(0, request.limit - events);
+        records.push(...taken);
+        events += taken.length;
+        position = taken.at(-1)!.offset;
+      } else position = positionOf(record, position);
       if (events >= request.limit || abort.signal.aborted) break;
       if (position < lastOffset) continue;
       if (clock.nowMs() >= endMs) break;

@@ -6,9 +6,9 @@ import { compileEventFilter } from '../../../../proto/filter/event-filter.ts';
 import { requirePossibleMatch } from '../../../../proto/filter/possible-events.ts';
 import { requireProblemEnds } from '../../../../proto/filter/problem-ends.ts';
 import { parseCount } from '../../../../proto/parse/query-parameters.ts';
+import type { PageOrMessage } from '../../../../proto/rpc/event-page.ts';
 import type { EventFilter, ServerStatus } from '../../../../proto/rpc/rpc.ts';
 import { isCursorName } from '../../../../proto/schema/cursor-name.ts';
-import type { StreamRecord } from '../../../../proto/schema/event.ts';
 import { parseWarnAfter } from '../../../../proto/schema/warn-after.ts';
 import type { EventStreamRequest } from '../../../link/servers/event-feed.ts';
 import type { ApiRequest } from '../request.ts';
@@ -130,6 +130,6 @@ export function positionHeaders(logId: string, offset: number) {
  * Whether `record` reports the gap of trimmed events at the start of the log to a client that asked for
  * `after=0`. Such a client wants to start at the oldest available event, so the gap is not sent to it.
  */
-export function isTrimmedStart(after: number | null, record: StreamRecord): boolean {
+export function isTrimmedStart(after: number | null, record: PageOrMessage): boolean {
   return after === 0 && 'Gap' in record && record.Gap.From === 1;
 }

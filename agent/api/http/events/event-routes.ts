@@ -1,6 +1,7 @@
 /** `/v1/events…`: the event log, and a snapshot of the catalog to start from. */
 
 import { ExpectedError } from '../../../../proto/errors.ts';
+import { StoredEvent } from '../../../../proto/rpc/event-page.ts';
 import { filterSliced, mapSliced } from '../../../../proto/runtime/slices/lists.ts';
 import { runSliced, type Work } from '../../../../proto/runtime/slices/scheduler.ts';
 import { shapeCatalogService, shapeCheck, shapeNode } from '../../../../proto/schema/consul-shapes.ts';
@@ -176,5 +177,5 @@ async function openProblems(
   { rpc }: RouteContext,
 ): Promise<ApiResponse<readonly HealthEvent[]>> {
   const { events, offset, logId } = await rpc.call('problems.opened', { filter: parseEventFilter(request) });
-  return pageResponse(request, events, logId, offset);
+  return pageResponse(request, events.map(StoredEvent.from), logId, offset);
 }

@@ -1,15 +1,15 @@
 /** The destination to which a subscriber's events are written: a streamed HTTP response or a WebSocket. */
 import type { ServerResponse } from 'node:http';
+import type { Duplex } from 'node:stream';
 import type { WebSocket } from 'ws';
-import type { StreamRecord } from '../../../../proto/schema/event.ts';
+import { eventsOf, type PageOrMessage } from '../../../../proto/rpc/event-page.ts';
 import type { LocalRecord } from '../../../../proto/schema/local-event.ts';
-import { type EventBatch, jsonOf, type TextForm, textOf } from './event-encoding.ts';
+import { bytesOf, type TextForm, textOf } from './event-encoding.ts';
 
 export interface EventSink {
   readonly hasRoom: boolean;
-  /** `write` and `writeBatch` return the value of `hasRoom` after the write. */
-  write(record: StreamRecord): boolean;
-  writeBatch(batch: EventBatch): boolean;
+  /** Returns the value of `hasRoom` after the write. */
+  write(item: PageOrMessage): boolean;
   /** Resolves when the socket's buffer has room for more data, or when the client has disconnected. */
   drained(): Promise<void>;
   end(): void;
@@ -21,7 +21,6 @@ const bufferedBytesMax = 64 * 1024;
 export class TextSink implements EventSink {
   readonly #response: ServerResponse;
   readonly #form: TextForm;
-  #isCorked = false;
 
   constructor(response: ServerResponse, form: TextForm) {
     this.#response = response;
@@ -32,22 +31,11 @@ export class TextSink implements EventSink {
     return this.#response.writableLength < bufferedBytesMax;
   }
 
-  /**
-   * Writes one record to the response. Records that are written in the same turn of the event loop are sent
-   * together.
-   */
-  write(record: StreamRecord | LocalRecord): boolean {
-    if (!this.#isCorked) {
-      this.#isCorked = true;
-      this.#response.cork();
-      setImmediate(() => this.#uncork());
-    }
-    this.#response.write(textOf(record, this.#form));
-    return this.hasRoom;
-  }
-
-  writeBatch(batch: EventBatch): boolean {
-    this.#response.write(batch.bytes(this.#form));
+  write(item: PageOrMessage | LocalRecord): boolean {
+    // Without `uncork`, Node.js would keep the bytes until the next tick.
+    this.#response.cork();
+    this.#response.write('Lines' in item ? bytesOf(item, this.#form) : textOf(item, this.#form));
+    this.#response.uncork();
     return this.hasRoom;
   }
 
@@ -66,24 +54,19 @@ export class TextSink implements EventSink {
   }
 
   end(): void {
-    // Node.js drops data that is still corked when the response ends.
-    this.#uncork();
     this.#response.end();
-  }
-
-  #uncork(): void {
-    if (!this.#isCorked) return;
-    this.#isCorked = false;
-    this.#response.uncork();
   }
 }
 
 /** Writes records to a WebSocket, one record per message. */
 export class MessageSink implements EventSink {
   readonly #socket: WebSocket;
+  readonly #connection: Duplex;
   #wake: () => void = () => {};
 
-  constructor(socket: WebSocket) {
+  /** `connection` carries the WebSocket. */
+  constructor(socket: WebSocket, connection: Duplex) {
+    this.#connection = connection;
     this.#socket = socket;
     socket.on('close', () => this.#wake());
   }
@@ -92,15 +75,14 @@ export class MessageSink implements EventSink {
     return this.#socket.bufferedAmount < bufferedBytesMax;
   }
 
-  write(record: StreamRecord): boolean {
+  write(item: PageOrMessage): boolean {
     if (this.#socket.readyState !== this.#socket.OPEN) return false;
+    const messages = 'Lines' in item ? eventsOf(item).map(({ json }) => json) : [JSON.stringify(item)];
+    // All messages of a page share one system call.
+    this.#connection.cork();
     // The callback ignores errors, which only mean that the client has disconnected.
-    this.#socket.send(jsonOf(record), () => this.#wake());
-    return this.hasRoom;
-  }
-
-  writeBatch(batch: EventBatch): boolean {
-    for (const record of batch.records) this.write(record);
+    for (const message of messages) this.#socket.send(message, { binary: false }, () => this.#wake());
+    this.#connection.uncork();
     return this.hasRoom;
   }
 

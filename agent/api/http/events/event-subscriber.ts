@@ -1,26 +1,14 @@
 import { ExpectedError, isExpected } from '../../../../proto/errors.ts';
 import { needsCatalog } from '../../../../proto/filter/event-filter.ts';
-import { type EventView, eventView } from '../../../../proto/filter/event-view.ts';
-import { compileSubscription } from '../../../../proto/filter/problem-ends.ts';
-import type { StreamRecord } from '../../../../proto/schema/event.ts';
-import { isRewind, positionOf } from '../../../../proto/schema/stream-position.ts';
+import { type PageOrMessage, pageAfter } from '../../../../proto/rpc/event-page.ts';
+import type { EventFilter } from '../../../../proto/rpc/rpc.ts';
+import type { StreamMessage } from '../../../../proto/schema/event.ts';
+import { isRewind, keepaliveMs, positionOf, skippedMax } from '../../../../proto/schema/stream-position.ts';
 import { type EventStreamRequest, followEvents } from '../../../link/servers/event-feed.ts';
 import type { RouteContext } from '../route.ts';
-import type { EventBatch } from './event-encoding.ts';
 import type { EventFanOut, FanOutTarget } from './event-fan-out.ts';
 import { isTrimmedStart } from './event-request.ts';
 import type { EventSink } from './event-sinks.ts';
-
-/**
- * Keepalive interval of an event stream. When nothing was sent for this long, the agent sends the subscriber
- * its current offset, to show that the connection still works.
- */
-export const keepaliveMs = 15_000;
-/**
- * After the filter has skipped this many events in a row, the agent tells the subscriber which offset the
- * stream has reached.
- */
-const skippedMax = 1_000;
 
 export interface SubscriberStart {
   readonly request: EventStreamRequest;
@@ -38,20 +26,19 @@ export class EventSubscriber implements FanOutTarget {
   readonly #sink: EventSink;
   readonly #start: SubscriberStart;
   readonly #signal: AbortSignal;
-  readonly #wantsAll: boolean;
   /**
-   * The subscriber's filter, which this agent applies to the event feed that many subscribers share. Null if
-   * the subscriber can never use the shared feed: either it reads with a cursor, or it filters by tags or
-   * labels, which only the servers know.
+   * Whether the subscriber can use the event feed that many subscribers share. It cannot if it reads with a
+   * cursor, or if it filters by tags or labels, which only the servers know.
    */
-  readonly #view: EventView | null;
+  readonly #canAttach: boolean;
   /**
    * Offset after which the subscriber starts when it reads the event log directly from the servers. Null
    * means that it starts at the offset of its cursor, which the servers know.
    */
   #after: number | null;
   #position: number;
-  #skipped = 0;
+  /** The position that the client knows. */
+  #sentPosition: number;
   #sentMs: number;
   /**
    * True after the event feed that many subscribers share has failed, or if the servers must judge a start
@@ -67,18 +54,15 @@ export class EventSubscriber implements FanOutTarget {
     this.#sink = sink;
     this.#start = start;
     this.#signal = signal;
-    this.#position = start.position;
+    this.#position = this.#sentPosition = start.position;
     this.#mustReadDirectly = start.position > start.lastOffset;
     this.#after = cursor === undefined ? start.position : after;
-    this.#wantsAll = Object.values(filter).every((part) => part !== true && !Object(part).length);
-    const canAttach = cursor === undefined && !needsCatalog(filter);
-    this.#view = canAttach
-      ? eventView(
-          filter,
-          compileSubscription(filter, () => undefined),
-        )
-      : null;
+    this.#canAttach = cursor === undefined && !needsCatalog(filter);
     this.#sentMs = context.clock.nowMs();
+  }
+
+  get filter(): EventFilter {
+    return this.#start.request.filter;
   }
 
   get position(): number {
@@ -114,16 +98,14 @@ export class EventSubscriber implements FanOutTarget {
     }
   }
 
-  receive(batch: EventBatch): boolean {
-    const first = batch.records[0]!;
-    if (this.#wantsAll && 'Offset' in first && first.Offset > this.#position) {
-      for (const record of batch.records) this.#advance(record);
-      this.#sentMs = this.#context.clock.nowMs();
-      return this.#sink.writeBatch(batch);
-    }
-    let hasRoom = true;
-    for (const record of batch.records) hasRoom = this.#receive(record) && hasRoom;
-    return hasRoom;
+  /** What lies at or before this subscriber's position is ignored. */
+  receive(item: PageOrMessage): boolean {
+    if (positionOf(item, 0) <= this.#position && !isRewind(item)) return true;
+    return this.#send('Lines' in item ? pageAfter(item, this.#position)! : item);
+  }
+
+  onPosition(Position: number): void {
+    this.#advance({ Position });
   }
 
   onDetached(feedFailed: boolean): void {
@@ -132,11 +114,12 @@ export class EventSubscriber implements FanOutTarget {
   }
 
   onTick(nowMs: number): void {
-    if (nowMs - this.#sentMs >= keepaliveMs && this.#sink.hasRoom) this.#send({ Position: this.#position });
+    const isQuiet = nowMs - this.#sentMs >= keepaliveMs || this.#position - this.#sentPosition >= skippedMax;
+    if (isQuiet && this.#sink.hasRoom) this.#send({ Position: this.#position });
   }
 
   #isNearEnd(): boolean {
-    return this.#view !== null && this.#position >= this.#start.lastOffset;
+    return this.#canAttach && this.#position >= this.#start.lastOffset;
   }
 
   #untilDetached(): Promise<void> {
@@ -160,9 +143,10 @@ export class EventSubscriber implements FanOutTarget {
     const ports = { clock, signal: this.#signal, retryFromStart: true };
     const own = { ...request, after: this.#after, logId };
     for await (const record of followEvents(rpc, own, ports)) {
-      const hasRoom = isTrimmedStart(request.after, record) ? this.#skip(record) : this.#send(record);
+      if (isTrimmedStart(request.after, record)) this.#advance(record);
+      else this.#send(record);
       if ('Error' in record) return true;
-      if (!hasRoom) await this.#sink.drained();
+      if (!this.#sink.hasRoom) await this.#sink.drained();
       if (this.#signal.aborted) return false;
       this.#mustReadDirectly = false;
       if (this.#isNearEnd() && fanOut.hasCaughtUp(this, logId)) return false;
@@ -170,35 +154,19 @@ export class EventSubscriber implements FanOutTarget {
     return true;
   }
 
-  /** Handles one record of the shared feed. Records at or before this subscriber's position are ignored. */
-  #receive(record: StreamRecord): boolean {
-    if (positionOf(record, 0) <= this.#position && !isRewind(record)) return true;
-    // A `Position` record in the shared feed means that the servers have skipped events that the token may
-    // not read. Only remember the new offset here: `onTick` sends it to the client later.
-    if ('Position' in record) return this.#skip(record);
-    const shown = 'Offset' in record ? this.#view!(record) : record;
-    return shown === null ? this.#skip(record) : this.#send(shown);
-  }
-
-  #advance(record: StreamRecord): void {
-    this.#position = positionOf(record, this.#position);
+  #advance(item: PageOrMessage): void {
+    this.#position = positionOf(item, this.#position);
     this.#after = this.#position;
   }
 
-  #skip(record: StreamRecord): boolean {
-    this.#advance(record);
-    this.#skipped += 1;
-    return this.#skipped < skippedMax || this.#send({ Position: this.#position });
-  }
-
-  #send(record: StreamRecord): boolean {
-    if (!('Error' in record)) this.#advance(record);
-    this.#skipped = 0;
+  #send(item: PageOrMessage): boolean {
+    if (!('Error' in item)) this.#advance(item);
+    this.#sentPosition = this.#position;
     this.#sentMs = this.#context.clock.nowMs();
-    return this.#sink.write(record);
+    return this.#sink.write(item);
   }
 }
 
-function errorRecord({ code, message }: ExpectedError): StreamRecord {
+function errorRecord({ code, message }: ExpectedError): StreamMessage {
   return { Error: { Code: code, Message: message } };
 }

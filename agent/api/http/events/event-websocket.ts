@@ -110,7 +110,7 @@ async function serve(
   const fanOut = context.fanOutOf(apiRequest.token);
   await new EventSubscriber(
     { rpc: client.rpc, clock: context.clock, fanOut },
-    new MessageSink(webSocket),
+    new MessageSink(webSocket, socket),
     start,
     signal,
   ).run();

@@ -9,6 +9,7 @@ import { canReadEvent, requireEventRead } from '../../../../proto/acl/event-acce
 import { ExpectedError, isExpected } from '../../../../proto/errors.ts';
 import { compileEventFilter, kindsOf } from '../../../../proto/filter/event-filter.ts';
 import type { LocalEvent, LocalRecord } from '../../../../proto/schema/local-event.ts';
+import { keepaliveMs } from '../../../../proto/schema/stream-position.ts';
 import { localEventsKept, localKinds } from '../../../gossip/events/local-events.ts';
 import { namesType } from '../accept.ts';
 import { eventFilter } from '../openapi/parameters.ts';
@@ -19,7 +20,6 @@ import { defineRoutes, type RouteContext } from '../route.ts';
 import { textForm } from './event-encoding.ts';
 import { parseEventRequest } from './event-request.ts';
 import { TextSink } from './event-sinks.ts';
-import { keepaliveMs } from './event-subscriber.ts';
 
 export const localEventRoutes = defineRoutes(() => import('./local-events-schemas.ts'), {
   'GET /v1/events/local': {

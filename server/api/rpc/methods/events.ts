@@ -2,9 +2,10 @@
 
 import { readableEvent, requireEventRead } from '../../../../proto/acl/event-access.ts';
 import { ExpectedError, isExpected } from '../../../../proto/errors.ts';
-import { kindsOf } from '../../../../proto/filter/event-filter.ts';
 import { eventView } from '../../../../proto/filter/event-view.ts';
+import { keysOf, kindsToExamine } from '../../../../proto/filter/filter-index.ts';
 import { compileSubscription } from '../../../../proto/filter/problem-ends.ts';
+import { eventsOf, type PageOrMessage, type StoredEvent } from '../../../../proto/rpc/event-page.ts';
 import type { EventSearch, FoundEvents, RpcCalls, RpcStreams } from '../../../../proto/rpc/rpc.ts';
 import { runPromptly } from '../../../../proto/runtime/slices/scheduler.ts';
 import type { HealthEvent } from '../../../../proto/schema/event.ts';
@@ -14,6 +15,7 @@ import { fetchFromPeers } from '../../../events/backfill.ts';
 import { catalogLookups } from '../../../events/catalog-lookups.ts';
 import { searchEvents } from '../../../events/search.ts';
 import { subscribe } from '../../../events/subscription.ts';
+import { selectStored } from '../../../events/unparsed-events.ts';
 import type { CursorProgress } from '../../../leader/cursor-progress.ts';
 import type { Consensus } from '../../../raft/consensus/consensus.ts';
 import { holdMs } from '../../../raft/consensus/forward-to-leader.ts';
@@ -36,8 +38,12 @@ export const eventMethods = defineMethods(eventRpc, {
       if (cursor !== undefined) caller.access().require('cursor:write', cursor);
     },
     runsOn: ({ cursor }) => (cursor === undefined ? 'any' : 'leader'),
-    handle: (params, { context, consensus, caller }, signal) =>
-      untilStopped(context, signal, (ended) => readUntil(context, consensus, params, caller, ended)),
+    handle: (params, { context, consensus, caller }, signal) => {
+      const items = untilStopped(context, signal, (ended) =>
+        readUntil(context, consensus, params, caller, ended),
+      );
+      return params.pages ? items : oneByOne(items);
+    },
   },
   'events.last': {
     access: 'servers',
@@ -95,13 +101,20 @@ async function searchWholeLog(
   };
 }
 
+async function* oneByOne(items: AsyncIterable<PageOrMessage>): AsyncGenerator<Read['item'], void, undefined> {
+  for await (const item of items) {
+    if ('Lines' in item) for (const { event } of eventsOf(item)) yield event;
+    else yield item;
+  }
+}
+
 async function* readUntil(
   context: MethodContext,
   consensus: Consensus,
   params: ReadParams,
   caller: Caller,
   ended: AbortController,
-): AsyncGenerator<Read['item'], void, undefined> {
+): AsyncGenerator<PageOrMessage, void, undefined> {
   const { cursor } = params;
   const removeReader = consensus.raftNode.addReader();
   try {
@@ -124,23 +137,24 @@ async function* subscribeHere(
   caller: Caller,
   signal: AbortSignal,
   progress?: CursorProgress,
-): AsyncGenerator<Read['item'], void, undefined> {
+): AsyncGenerator<PageOrMessage, void, undefined> {
   const compile = () => compileSubscription(filter, ...catalogLookups(() => consensus.fsm.state));
   const view = eventView(filter, await runPromptly(context.clock, compile));
-  // `subscribe` yields a selected event before it examines the next one.
-  let selected: HealthEvent | null = null;
-  const matches = (event: HealthEvent) => {
+  const keys = await runPromptly(context.clock, () => keysOf(filter));
+  const readableView = (event: HealthEvent): HealthEvent | null => {
     const access = caller.access();
     const shown = readableEvent(access, event);
     // If the token has lost its permission to read events, end the stream instead of silently skipping the
     // event.
     if (shown === null) requireEventRead(access);
-    selected = shown && view(shown);
-    progress?.examine(event.Offset, selected !== null);
-    return selected !== null;
+    return shown && view(shown);
   };
-  // `eventView` shows some changes of an alert as its beginning.
-  const kinds = new Set([...filter.kinds.flatMap(kindsOf), 'alert.changed']);
+  const select = (stored: StoredEvent): StoredEvent | null => {
+    const selected = selectStored(stored, readableView, consensus.history.index);
+    progress?.examine(stored.offset, selected !== null);
+    return selected;
+  };
+  const kinds = new Set(kindsToExamine(filter));
   const skip = (from: number) => {
     const to = filter.kinds.length === 0 ? from : consensus.history.index.skipOthers(from, kinds);
     if (to > from) progress?.examine(to, false);
@@ -154,8 +168,8 @@ async function* subscribeHere(
     fetchFromPeers: (from: number, until: AbortSignal) =>
       fetchFromPeers(context, { after: from, logId: consensus.events.logId }, until),
   };
-  for await (const item of subscribe(ports, { after, logId, matches, positions, skip }, signal))
-    yield 'event' in item ? selected! : item.message;
+  const onWait = progress?.noteWait.bind(progress);
+  yield* subscribe(ports, { after, logId, select, keys, positions, skip, onWait }, signal);
 }
 
 /**
@@ -168,7 +182,7 @@ async function* readWhileLed(
   params: ReadParams,
   caller: Caller,
   ended: AbortController,
-): AsyncGenerator<Read['item'], void, undefined> {
+): AsyncGenerator<PageOrMessage, void, undefined> {
   let isLeft = false;
   const stopListening = onLeaderLost(consensus.raftNode, context.clock, holdMs, () => {
     isLeft = true;
@@ -200,7 +214,7 @@ async function* readWithCursor(
   params: ReadParams & { readonly cursor: string },
   caller: Caller,
   signal: AbortSignal,
-): AsyncGenerator<Read['item'], void, undefined> {
+): AsyncGenerator<PageOrMessage, void, undefined> {
   const { cursors } = leaderTasksOf(context);
   const { cursor } = params;
   const lease = await cursors.claim(cursor, signal, params.after);
@@ -237,7 +251,7 @@ async function* readWithCursor(
       signal,
       progress,
     )) {
-      lease.deliver('Offset' in record ? record.Offset : undefined);
+      lease.deliver('Offsets' in record ? record.Offsets.at(-1) : undefined);
       yield record;
       lease.accepted();
     }
@@ -253,7 +267,7 @@ async function* readWithCursor(
  * can tell whether the subscriber has left one of them unacknowledged.
  */
 async function examineEarlierEvents(
-  items: AsyncIterable<Read['item']>,
+  items: AsyncIterable<PageOrMessage>,
   until: number,
   progress: CursorProgress,
 ): Promise<void> {

@@ -5,6 +5,7 @@ import { encode } from '../../../../proto/encoding/codec.ts';
 import { ExpectedError } from '../../../../proto/errors.ts';
 import { applySelection } from '../../../../proto/filter/catalog-selection.ts';
 import { compileEventFilter } from '../../../../proto/filter/event-filter.ts';
+import { StoredEvent } from '../../../../proto/rpc/event-page.ts';
 import type {
   CatalogQuery,
   CursorStatus,
@@ -20,7 +21,7 @@ import type { HealthEvent, StreamRecord } from '../../../../proto/schema/event.t
 import type { AgentIdentity } from '../../../../proto/schema/journal.ts';
 import { eventMethods } from '../../../../server/api/rpc/methods/events.ts';
 import { listMethods } from '../../../../server/api/rpc/methods/lists.ts';
-import { type PageLimits, StoredEvent } from '../../../../server/events/event-cache.ts';
+import type { PageLimits } from '../../../../server/events/event-cache.ts';
 import { EventIndex } from '../../../../server/events/event-index.ts';
 import { remoteCounts } from '../../../../server/state/catalog/remote-counts.ts';
 import type { CommandBody } from '../../../../server/state/fsm/command.ts';

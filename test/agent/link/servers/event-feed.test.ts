@@ -1,8 +1,9 @@
 import { expect, test } from 'vitest';
-import { type EventStreamRequest, followEvents } from '../../../../agent/link/servers/event-feed.ts';
+import type { EventStreamRequest } from '../../../../agent/link/servers/event-feed.ts';
 import { GossipServers } from '../../../../agent/link/servers/gossip-servers.ts';
 import type { Rpc } from '../../../../proto/rpc/rpc.ts';
 import type { StreamRecord } from '../../../../proto/schema/event.ts';
+import { followRecords } from '../../../event-records.ts';
 import { VirtualClock } from '../../../sim/machine/clock.ts';
 import { SeededRandom } from '../../../sim/machine/random.ts';
 import { eventAt, FakeServers } from '../../fake-servers.ts';
@@ -36,7 +37,7 @@ function listen(rpc: Rpc, clock: VirtualClock, request: Partial<EventStreamReque
   const seen: StreamRecord[] = [];
   const abort = new AbortController();
   const done = (async () => {
-    const feed = followEvents(
+    const feed = followRecords(
       rpc,
       { after: 0, logId: '', filter, ...request },
       { clock, signal: abort.signal },

@@ -2,8 +2,8 @@
  * A host with a valid token for its own node sends false requests and answers to whole servers, in virtual
  * time.
  */
+
 import { expect, test } from 'vitest';
-import { followEvents } from '../../../../agent/link/servers/event-feed.ts';
 import { withToken } from '../../../../agent/link/servers/with-token.ts';
 import { ExpectedError } from '../../../../proto/errors.ts';
 import { everyEvent } from '../../../../proto/filter/event-filter.ts';
@@ -11,6 +11,7 @@ import { connectRpc, type Handlers, makeRpcHost } from '../../../../proto/rpc/cl
 import type { Observation } from '../../../../proto/rpc/rpc.ts';
 import type { PolicyRule } from '../../../../proto/schema/acl.ts';
 import type { StreamRecord } from '../../../../proto/schema/event.ts';
+import { followRecords } from '../../../event-records.ts';
 import { WholeSystem } from '../../../sim/system/cluster.ts';
 import type { SystemHost } from '../../../sim/system/host.ts';
 import { until } from '../../cluster.ts';
@@ -70,7 +71,7 @@ async function start() {
     const records: StreamRecord[] = [];
     const abort = new AbortController();
     const request = { after, cursor, logId: '', filter: everyEvent };
-    const feed = followEvents(withToken(follower(), 'subscriber'), request, {
+    const feed = followRecords(withToken(follower(), 'subscriber'), request, {
       clock: system.clock,
       signal: abort.signal,
     });

@@ -1,7 +1,8 @@
 /** A simulated cluster with subscribers that follow its events. */
+
 import { onTestFinished } from 'vitest';
-import { followEvents } from '../../../../agent/link/servers/event-feed.ts';
 import { everyEvent } from '../../../../proto/filter/event-filter.ts';
+import { followRecords } from '../../../event-records.ts';
 import { callLeader } from '../../../sim/system/applying.ts';
 import { startSystem } from './system.ts';
 
@@ -24,7 +25,7 @@ export async function start(servers: number) {
       warnAfterMs: 60_000,
     };
     const read = async () => {
-      for await (const record of followEvents(rpc, request, { clock: system.clock, signal: stop.signal })) {
+      for await (const record of followRecords(rpc, request, { clock: system.clock, signal: stop.signal })) {
         if (isWorking && 'Offset' in record)
           await rpc.call('cursor.acknowledge', { name: cursor, offset: record.Offset });
       }

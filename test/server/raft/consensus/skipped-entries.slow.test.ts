@@ -194,6 +194,28 @@ test('a server that has applied the entry is kept out of the cluster and reporte
   await expect(repair([leader], index)).rejects.toThrow('has applied it before');
 });
 
+test('a server that is killed before it has written its events still knows that it has applied the entry', async () => {
+  const { cluster, leader, immune, restart, skip } = await start();
+  for (const server of cluster.servers) immune.add(server);
+  const { raftNode, events } = leader.consensus;
+  let term = 1_000;
+  const write = (node: string) => raftNode.propose({ ...poison(term++), node });
+  // The first event is written at once, and the others wait for the next batch.
+  const writeAndKill = async () => {
+    await write('first');
+    const { index, offset } = await write('poison');
+    await write('last');
+    expect(events.flushedOffset).toBeLessThan(offset);
+    leader.crash(false);
+    return index;
+  };
+  const index = await until(cluster, writeAndKill());
+  immune.delete(leader);
+  await restart(leader);
+  await cluster.settle(5_000);
+  await expect(skip(leader, index)).rejects.toThrow('has applied it before');
+});
+
 test('a server that alone skips an entry which the others have applied is kept out and reported', async () => {
   const { cluster, leader, followers, immune, writePoison, repair, warnings, alarms } = await start();
   immune.add(leader).add(followers[0]);

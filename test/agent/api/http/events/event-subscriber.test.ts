@@ -1,12 +1,14 @@
 import { expect, onTestFinished, test } from 'vitest';
-import { EventBatch } from '../../../../../agent/api/http/events/event-encoding.ts';
 import { EventFanOut } from '../../../../../agent/api/http/events/event-fan-out.ts';
 import type { EventSink } from '../../../../../agent/api/http/events/event-sinks.ts';
-import { EventSubscriber, keepaliveMs } from '../../../../../agent/api/http/events/event-subscriber.ts';
+import { EventSubscriber } from '../../../../../agent/api/http/events/event-subscriber.ts';
 import { GossipServers } from '../../../../../agent/link/servers/gossip-servers.ts';
 import { everyEvent } from '../../../../../proto/filter/event-filter.ts';
+import type { PageOrMessage } from '../../../../../proto/rpc/event-page.ts';
 import type { EventFilter } from '../../../../../proto/rpc/rpc.ts';
 import type { StreamRecord } from '../../../../../proto/schema/event.ts';
+import { keepaliveMs } from '../../../../../proto/schema/stream-position.ts';
+import { recordsOf } from '../../../../event-records.ts';
 import { VirtualClock } from '../../../../sim/machine/clock.ts';
 import { SeededRandom } from '../../../../sim/machine/random.ts';
 import { FakeServers } from '../../../fake-servers.ts';
@@ -19,14 +21,9 @@ class FakeSink implements EventSink {
   ended = false;
   #wake = () => {};
 
-  write(record: StreamRecord): boolean {
-    this.records.push(record);
-    return this.hasRoom;
-  }
-
-  writeBatch(batch: EventBatch): boolean {
-    this.batches += 1;
-    for (const record of batch.records) this.write(record);
+  write(item: PageOrMessage): boolean {
+    if ('Lines' in item) this.batches += 1;
+    this.records.push(...recordsOf(item));
     return this.hasRoom;
   }
 
@@ -156,14 +153,29 @@ test('subscribers lose nothing when servers fail', async () => {
   for (const { sink } of subscribers) expect(sink.offsets).toEqual(upTo(1, 40));
 });
 
-test('a filtered subscriber gets its position after 1,000 skipped events', async () => {
+test('a filtered subscriber gets its position within a second after 1,000 skipped events', async () => {
   const { clock, subscribe, happen } = setUp();
   const { sink, subscriber } = subscribe(null, { nodes: ['nobody'] });
   await clock.settleFor(1);
-  await happen(2_500);
+  await happen(999);
+  await clock.settleFor(2_000);
+  await happen(1_501);
+  await clock.settleFor(1_000);
   expect(sink.offsets).toEqual([]);
-  expect(sink.records).toEqual([{ Position: 0 }, { Position: 1_000 }, { Position: 2_000 }]);
+  expect(sink.records).toEqual([{ Position: 0 }, { Position: 2_500 }]);
   expect(subscriber.position).toBe(2_500);
+});
+
+test('subscribers with equal and different filters each get their own events, from their own position', async () => {
+  const { clock, subscribe, happen, streams } = setUp();
+  await happen(2);
+  const web = [subscribe(null, { checks: ['web'] }), subscribe(null, { checks: ['web'] })];
+  const others = [subscribe(null, { checks: ['db'] }), subscribe(null, { expression: 'Offset == 5' })];
+  await clock.settleFor(1);
+  web[1]!.subscriber.onPosition(4);
+  await happen(4);
+  expect([...web, ...others].map(({ sink }) => sink.offsets)).toEqual([[3, 4, 5, 6], [5, 6], [], [5]]);
+  expect(streams()).toBe(1);
 });
 
 test('a quiet subscriber gets its position, unless its socket is full', async () => {
@@ -204,7 +216,6 @@ test('a gap before the position of a subscriber is not sent again', async () => 
   await happen(5);
   const { subscriber, sink } = subscribe(5);
   const gap = (From: number, To: number) => ({ Gap: { From, To, Reason: 'restored' } });
-  subscriber.receive(new EventBatch([gap(2, 4), gap(6, 8)]));
-  subscriber.receive(new EventBatch([gap(6, 8)]));
+  for (const each of [gap(2, 4), gap(6, 8), gap(6, 8)]) subscriber.receive(each);
   expect(sink.records).toEqual([gap(6, 8)]);
 });
