@@ -4,7 +4,7 @@
  */
 import type { Clock, Timer } from '../../proto/runtime/host.ts';
 
-/** The shortest time between two writes. A follower can be as far behind, because it is one heartbeat. */
+/** The shortest time between two writes. It is one heartbeat of Raft, by which a follower can lag anyway. */
 export const writeEveryMs = 100;
 
 export class WriteBehind<Item> {

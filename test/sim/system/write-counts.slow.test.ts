@@ -101,14 +101,14 @@ test('a single change and its problem event are two entries, and the message wit
   expect(counts).toEqual({ journal: 2, entries: 2, raftLogs: 6, eventLogs: 6, toFollowers, toLeader: 4 });
 });
 
-test('under steady load, the commit index needs no message', async () => {
+test('under steady load, the commit index needs no message, and the events of three changes share a write', async () => {
   const started = await start();
   await started.change(30);
   const counts = await countWrites(started, stepMs);
   // About six changes share one more entry for their problem events. That makes 3.5 writes to the three Raft
   // logs, which rounds either way.
   const raftLogs = expect.toBeOneOf([3, 4]);
-  expect(counts).toEqual({ journal: 2, entries: 1, raftLogs, eventLogs: 3, toFollowers: 2, toLeader: 2 });
+  expect(counts).toEqual({ journal: 2, entries: 1, raftLogs, eventLogs: 1, toFollowers: 2, toLeader: 2 });
 });
 
 test.each(Object.keys(readers))('%s on a follower does not wait for the next append', async (name) => {
