@@ -11,7 +11,7 @@ import type { OnSocket } from '../rpc/tcp.ts';
 import { tlsHandshakeByte } from '../rpc/tls.ts';
 import { type BudgetedConnection, waitForTurn } from '../runtime/listeners/connection-budget.ts';
 import { PortQueue } from '../runtime/listeners/time-budget.ts';
-import { nodeHttp } from '../runtime/network/node-http.ts';
+import { asksForWebSocket, nodeHttp } from '../runtime/network/node-http.ts';
 import { peerOf } from '../runtime/network/sockets.ts';
 import { type Deadline, startDeadline } from './deadline.ts';
 import { handshakeOf, portContext } from './inner-tls.ts';
@@ -48,11 +48,12 @@ export function acceptHttp(
     if (!waiting.delete(socket)) socket.destroy();
     return found;
   };
-  const server = nodeHttp.createServer({ requireHostHeader: false }, (request) => {
+  const options = { requireHostHeader: false, shouldUpgradeCallback: asksForWebSocket };
+  const server = nodeHttp.createServer(options, (request) => {
     if (take(request) === undefined) return;
     const { socket, headers, url = '' } = request;
     if (headers['sec-websocket-key'] !== undefined) {
-      const refusal = headers.upgrade === undefined ? 'missing-upgrade' : 'missing-connection';
+      const refusal = asksForWebSocket(request) ? 'missing-connection' : 'missing-upgrade';
       const remote = peerOf(socket);
       onRejected(remote, new HandshakeError('invalid', 'PROTOCOL', refusals[refusal][1]));
       refuseUpgrade(socket, refusal);

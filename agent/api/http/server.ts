@@ -1,6 +1,7 @@
 /** Opens the port of the HTTP API, sets its limits, and passes requests to the routes. */
 
 import { once } from 'node:events';
+import type { IncomingMessage } from 'node:http';
 import type { AddressInfo, Socket } from 'node:net';
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Endpoint } from '../../../proto/runtime/host.ts';
@@ -10,7 +11,7 @@ import {
   reportTo,
 } from '../../../proto/runtime/listeners/connection-budget.ts';
 import { connectionLimit } from '../../../proto/runtime/listeners/connection-limit.ts';
-import { nodeHttp } from '../../../proto/runtime/network/node-http.ts';
+import { asksForWebSocket, nodeHttp } from '../../../proto/runtime/network/node-http.ts';
 import { KeyWrites } from '../../../proto/runtime/slices/key-writes.ts';
 import { TableReader } from '../../link/reads/table-reader.ts';
 import { limitConnections } from './access/blocked-requests.ts';
@@ -79,6 +80,8 @@ export async function startHttp(
     keepAliveTimeout: keepAliveTimeoutMs,
     // Turn off the request timeout of Node.js, which would cut off the upload of a large snapshot.
     requestTimeout: 0,
+    shouldUpgradeCallback: (request: IncomingMessage) =>
+      !restrictions.statusPage && asksForWebSocket(request),
   };
   const report = reportTo(onRefused, `the HTTP port ${port}`);
   const budget = new ConnectionBudget(() => {

@@ -100,6 +100,12 @@ test('a server that is still loading closes connections before any handshake, an
   await roundTrip(await dialer.dial(url, till));
 });
 
+test('a health check that offers HTTP/2 is answered', async () => {
+  const { port, seen } = await openPort(cluster.certificates);
+  expect(await ask(port, '/health', 'Connection: Upgrade', 'Upgrade: h2c')).toContain(' 200 ');
+  expect(seen.rejected).toEqual([]);
+});
+
 test('the health check fails without a leader', async () => {
   const { port, seen } = await openPort(cluster.certificates);
   expect(await ask(port, '/health')).toContain(' 200 ');

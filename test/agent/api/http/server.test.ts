@@ -20,6 +20,24 @@ function raw(api: TestApi, text: string): Promise<string> {
   });
 }
 
+test.each([
+  ['with a length', 'Content-Length: 5\r\n\r\nhello'],
+  ['in chunks', 'Transfer-Encoding: chunked\r\n\r\n5\r\nhello\r\n0\r\n\r\n'],
+])('a request that offers HTTP/2 is served with its body %s, and so is the next one', async (_, body) => {
+  const api = await startApi();
+  const offer = 'HTTP/1.1\r\nHost: localhost\r\nUpgrade: h2c\r\nConnection: Upgrade';
+  const socket = net.connect(api.http.address.port, '127.0.0.1');
+  let received = '';
+  socket.setEncoding('utf8').on('data', (chunk) => {
+    received += chunk;
+  });
+  socket.write(`PUT /v1/event/fire/deploy ${offer}\r\n${body}`);
+  await expect.poll(() => received).toContain(`"Payload":"${btoa('hello')}"`);
+  socket.write(`GET /v1/agent/members ${offer}\r\n\r\n`);
+  await expect.poll(() => received).toContain('client1');
+  socket.destroy();
+});
+
 test('a malformed request gets an error status and does not disturb others', async () => {
   const api = await startApi();
   expect(await raw(api, '\x16\x03\x01 garbage\r\n\r\n')).toMatch(/^HTTP\/1\.1 400 Bad Request\r\n/);
