@@ -8,6 +8,7 @@ import { WebSocket } from 'ws';
 import { formatAddress } from '../parse/address.ts';
 import type { ByteStream } from '../rpc/byte-stream.ts';
 import { requestTunnel } from '../runtime/network/http-tunnel.ts';
+import { tlsNameOptions } from '../runtime/network/tls-name.ts';
 import { trustedPems } from '../runtime/network/trusted-pems.ts';
 import type { DialAttempt } from './dial.ts';
 import { failureOfConnect, failureOfError, failureOfUpgrade, otherCluster, type Route } from './failures.ts';
@@ -171,8 +172,7 @@ async function secure(
   const { host } = endpointOf(url);
   const secured = tls.connect({
     socket,
-    host,
-    ...(net.isIP(host) === 0 && { servername: host }),
+    ...tlsNameOptions(host),
     rejectUnauthorized: trusted !== null,
     // An empty list keeps Node.js from loading its root certificates, which cost memory.
     ...(trusted === null ? { ca: [] } : { secureContext: trusted }),

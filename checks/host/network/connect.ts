@@ -41,25 +41,31 @@ export function connectUnix(path: string, signal: LightAbortSignal): Promise<net
   return ready(net.connect({ path }), 'connect', signal);
 }
 
-/** Performs the TLS handshake on a connected socket. */
-export function startTls(
+/** Performs the TLS handshake on a connected socket. Destroys the socket if that fails. */
+export async function startTls(
   socket: net.Socket,
   options: tls.ConnectionOptions,
   signal: LightAbortSignal,
 ): Promise<tls.TLSSocket> {
-  const secured = ready(connectTls({ ...options, socket }), 'secureConnect', signal);
-  return withTimeoutText('TLS handshake timeout', signal, secured);
+  try {
+    const secured = ready(connectTls({ ...options, socket }), 'secureConnect', signal);
+    return await withTimeoutText('TLS handshake timeout', signal, secured);
+  } catch (error) {
+    socket.destroy();
+    throw error;
+  }
 }
 
 /** The certificates that Node.js has converted to objects in order to verify the name, by open connection. */
 const converted = new WeakMap<tls.TLSSocket, tls.PeerCertificate>();
 
 function connectTls(options: tls.ConnectionOptions): tls.TLSSocket {
+  const { checkServerIdentity = tls.checkServerIdentity } = options;
   const socket: tls.TLSSocket = tls.connect({
     ...options,
     checkServerIdentity: (name, certificate) => {
       converted.set(socket, certificate);
-      return tls.checkServerIdentity(name, certificate);
+      return checkServerIdentity(name, certificate);
     },
   });
   return socket.once('close', () => converted.delete(socket));

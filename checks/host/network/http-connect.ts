@@ -60,9 +60,9 @@ async function connectToProxy(proxy: URL, lookup: Lookup, signal: LightAbortSign
   if (proxy.protocol === 'socks5:') throw new NetworkError('PROXY', 'SOCKS proxies are not supported', true);
   const endpoint = endpointOf(proxy);
   try {
+    const options = proxy.protocol === 'http:' ? null : await tlsOptions(defaultTls, endpoint.host);
     const socket = await connectTcp(endpoint, lookup, signal);
-    if (proxy.protocol === 'http:') return socket;
-    return await startTls(socket, await tlsOptions(defaultTls, endpoint.host), signal);
+    return options === null ? socket : await startTls(socket, options, signal);
   } catch (error) {
     const { code, message } = networkError(error, 'tcp', endpoint);
     // Mark the error as a fault of this host. If the proxy cannot be reached, nothing is known about the

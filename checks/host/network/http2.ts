@@ -1,7 +1,7 @@
 /** HTTP/2 for checks. Every call uses its own connection. */
 import type http2 from 'node:http2';
 import type { Socket } from 'node:net';
-import { formatAddress } from '../../../proto/parse/address.ts';
+import { formatAddress, urlHost } from '../../../proto/parse/address.ts';
 import {
   type DialRequest,
   type Http2Client,
@@ -95,7 +95,7 @@ function post(session: http2.ClientHttp2Session, request: Http2Request): Promise
       ':method': 'POST',
       ':scheme': request.tls ? 'https' : 'http',
       // As in gRPC's own clients, the server name of TLS also selects the virtual host.
-      ':authority': request.tls?.serverName || formatAddress(request.target),
+      ':authority': urlHost(request.tls?.serverName ?? '') || formatAddress(request.target),
       ':path': request.path,
       ...request.headers,
     });

@@ -6,8 +6,8 @@
  */
 
 import { constants } from 'node:crypto';
-import { isIP } from 'node:net';
 import tls from 'node:tls';
+import { tlsNameOptions } from '../../../proto/runtime/network/tls-name.ts';
 import { type PemReader, trustedPems } from '../../../proto/runtime/network/trusted-pems.ts';
 import type { TlsSettings } from '../../../proto/schema/definitions.ts';
 
@@ -98,10 +98,5 @@ export function createContext(
  * The server's certificate must be valid for `settings.serverName` if that is set, and otherwise for `host`.
  */
 export function verifyOptions(settings: TlsSettings, host: string): tls.ConnectionOptions {
-  return {
-    host,
-    rejectUnauthorized: !settings.skipVerify,
-    // SNI does not allow IP addresses. Without a server name, Node verifies the certificate against `host`.
-    servername: settings.serverName || (isIP(host) === 0 ? host.replace(/\.$/, '') : ''),
-  };
+  return { ...tlsNameOptions(settings.serverName || host), rejectUnauthorized: !settings.skipVerify };
 }

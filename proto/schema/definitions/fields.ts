@@ -65,7 +65,7 @@ export const tlsKeys = {
     .string()
     .optional()
     .describe(
-      'Host name that is sent in the TLS handshake (SNI), and that the certificate of the server must contain; default: the host in the address.',
+      'Host name that is sent in the TLS handshake (SNI), and that the certificate of the server must contain; default: the host in the address. An IP address is only compared with the certificate.',
     ),
   tls_skip_verify: z.boolean().optional().describe('Do not verify the TLS certificate of the server.'),
   tls_ca_file: z

@@ -4,6 +4,7 @@ import { domainToASCII } from 'node:url';
 import type { NodemailerError, SendMailOptions } from 'nodemailer';
 import { parseAddress } from '../../../../proto/parse/address.ts';
 import { lazyImport } from '../../../../proto/runtime/lazy-import.ts';
+import { tlsNameOptions } from '../../../../proto/runtime/network/tls-name.ts';
 import type { ReceiverOf } from '../../../../proto/schema/notify/receivers.ts';
 import { titleBreak } from '../../../../proto/wording/node-title.ts';
 import type { DeliveryResult, Notification } from '../../notification.ts';
@@ -73,6 +74,7 @@ async function sendMail(
   const server = parseAddress(config.server, submissionPort);
   const mode = config.tls ?? defaultTls(server.port, config);
   const tls = tlsSettingsOf(config);
+  const tlsName = tls.serverName || server.host;
   const secureContext = await ports.secureContext(tls);
   // Open a new connection for each mail. Exim 4.96 delivers only ten mails per connection immediately, and
   // leaves the rest for its next queue run.
@@ -81,7 +83,9 @@ async function sendMail(
   signal.addEventListener('abort', close, { once: true });
   try {
     const transport = createTransport({
-      ...server,
+      // The connection is open already, so Nodemailer uses `host` only as the name for TLS.
+      host: tlsName,
+      port: server.port,
       connection,
       name: config.hello ?? helloName(ports.hostname, config),
       secure: mode === 'implicit',
@@ -95,7 +99,7 @@ async function sendMail(
         // If TLS is optional and no CA file is set, accept any certificate, which is still better than no
         // encryption. Many local relays use a self-signed certificate.
         rejectUnauthorized: !tls.skipVerify && (mode !== 'optional' || tls.caFile !== ''),
-        ...(tls.serverName === '' ? {} : { servername: tls.serverName }),
+        ...tlsNameOptions(tlsName),
       },
       ...(config.username === undefined
         ? {}

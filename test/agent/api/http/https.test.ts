@@ -1,6 +1,7 @@
 /** The HTTP API over TLS, and the commands that use it. */
 import { copyFileSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
 import tls from 'node:tls';
 import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
@@ -46,6 +47,23 @@ test('commands connect over HTTPS if they know the CA', async () => {
   }
   const unverified = { CONSUL_HTTP_ADDR: address, CONSUL_HTTP_SSL_VERIFY: 'false' };
   expect((await rollcall(['members'], unverified)).code).toBe(0);
+});
+
+test('--tls-server-name may be an IP address, which the certificate must contain', async () => {
+  const { port } = await startHttps();
+  const command = ['members', '--http-addr', `https://127.0.0.1:${port}`, '--ca-file', file('ca.pem')];
+  expect((await rollcall([...command, '--tls-server-name', '::1'])).code).toBe(0);
+  const refused = await rollcall(command, { CONSUL_TLS_SERVER_NAME: '192.0.2.1' });
+  expect(refused.error).toContain("192.0.2.1 is not in the cert's list");
+});
+
+test('a request that offers another protocol than WebSocket is answered', async () => {
+  const { port } = await startHttps();
+  const socket = tls.connect({ host: '127.0.0.1', port, ca: pem('ca.pem') });
+  socket.write(
+    'GET /v1/agent/members HTTP/1.1\r\nHost: localhost\r\nUpgrade: h2c\r\nConnection: Upgrade, close\r\n\r\n',
+  );
+  expect(await text(socket)).toMatch(/^HTTP\/1\.1 200 .*client1/s);
 });
 
 test('a certificate of an unknown CA: the message names the option for its file', async () => {

@@ -1,7 +1,18 @@
+import { createServer } from 'node:tls';
 import { afterAll, expect, test } from 'vitest';
 import { hostLookup } from '../../../../checks/host/dns/lookup.ts';
+import { connectTcp, startTls } from '../../../../checks/host/network/connect.ts';
 import { hostDialer } from '../../../../checks/host/network/dialer.ts';
-import { closedPort, closeServers, httpsServer, tcpServer, trustTestCa, udpServer } from '../servers.ts';
+import {
+  certificate,
+  closedPort,
+  closeServers,
+  httpsServer,
+  listening,
+  tcpServer,
+  trustTestCa,
+  udpServer,
+} from '../servers.ts';
 
 const dialer = hostDialer(hostLookup());
 afterAll(closeServers);
@@ -19,6 +30,31 @@ test('a closed port refuses the connection', async () => {
   await expect(dialer.tcp(at(port))).rejects.toMatchObject({
     message: `dial tcp 127.0.0.1:${port}: connect: connection refused`,
   });
+});
+
+test('an IP address as server name is compared with the certificate, and is not sent', async () => {
+  const names: string[] = [];
+  const server = createServer({
+    ...certificate('good'),
+    SNICallback: (name, done) => {
+      names.push(name);
+      done(null);
+    },
+  });
+  const port = await listening(server);
+  const dial = (serverName: string, skipVerify = false) =>
+    dialer.tcp({ ...at(port, 'localhost'), tls: { ...trustTestCa, serverName, skipVerify } });
+  for (const name of ['127.0.0.1', '::1', '[::1]', 'good.test.']) await dial(name);
+  await expect(dial('192.0.2.1')).rejects.toMatchObject({ code: 'ERR_TLS_CERT_ALTNAME_INVALID' });
+  await dial('192.0.2.1', true);
+  expect(names).toEqual(['good.test']);
+});
+
+test('the connection is closed if Node.js refuses the options of TLS', async () => {
+  const { signal } = new AbortController();
+  const socket = await connectTcp(at(await tcpServer()).target, hostLookup(), signal);
+  await expect(startTls(socket, { minDHSize: 0 }, signal)).rejects.toThrow('minDHSize');
+  expect(socket.destroyed).toBe(true);
 });
 
 test('with TLS, the certificate is verified and returned', async () => {

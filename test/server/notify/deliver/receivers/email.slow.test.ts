@@ -99,6 +99,27 @@ test('an unknown certificate authority names the setting for it', async () => {
   });
 });
 
+test.each(['starttls', 'implicit'] as const)(
+  'with tls: %s, an IP address as tls_server_name is verified, and no name is sent',
+  async (tls) => {
+    const names: string[] = [];
+    const { port } = await mailServer({
+      secure: tls === 'implicit',
+      SNICallback: (name, done) => {
+        names.push(name);
+        done(null);
+      },
+    });
+    const config = { ...mailbox, ...trusted, server: `localhost:${port}`, tls };
+    expect(await send({ ...config, tls_server_name: '::1' })).toMatchObject({ kind: 'delivered' });
+    expect(await send({ ...config, tls_server_name: '192.0.2.1' })).toMatchObject({
+      reason: expect.stringContaining("192.0.2.1 is not in the cert's list"),
+    });
+    expect(await send({ ...config, tls_server_name: 'good.test' })).toMatchObject({ kind: 'delivered' });
+    expect(names).toEqual(['good.test']);
+  },
+);
+
 test('a port that does not begin with TLS is named', async () => {
   const { port } = await mailServer();
   const config = { ...mailbox, ...trusted, server: `localhost:${port}`, tls: 'implicit' } as const;
