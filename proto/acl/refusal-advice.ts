@@ -31,7 +31,7 @@ export function tokenOptionsFor(message: string): string {
   const [resource, access] = permission.split(':') as [Resource, string];
   if (access === 'read' && viewedResources.includes(resource)) return '--viewer';
   if (permission === 'cron_job:write') return `--cron-job ${shellWord(name)}`;
-  if (permission === 'cursor:write') return `--subscriber ${shellWord(name)}`;
+  if (permission === 'cursor:write') return subscriberOption(name);
   if (permission === 'service:write') return `--service-identity ${shellWord(name)}`;
   if (permission === 'oncall:write') return '--on-call';
   if (permission === 'definitions:read') return '--reviewer';
@@ -39,6 +39,11 @@ export function tokenOptionsFor(message: string): string {
   // The commands of an operator also read, for example to check the name of a node.
   if (permission === 'operator:write') return `--viewer ${allowOption(permission)}`;
   return allowOption(permission as Permission, unnamedResources.has(resource) ? undefined : name);
+}
+
+/** Returns the option for the token of a program that reads events with this cursor, quoted for a shell. */
+export function subscriberOption(cursor: string): string {
+  return `--subscriber ${shellWord(cursor)}`;
 }
 
 /**

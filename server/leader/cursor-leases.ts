@@ -31,6 +31,7 @@ const retryMs = 500;
  */
 const returnAfterElectionMs = 800;
 const returnMs = 400;
+const recentMs = 30_000;
 /** Minimum time between two Raft writes of the same cursor. */
 const writeEveryMs = 1_000;
 
@@ -251,6 +252,15 @@ export class CursorLeases {
   /** Whether a subscriber reads with the cursor now. */
   isTaken(name: string): boolean {
     return this.#leases.has(name);
+  }
+
+  /**
+   * Whether a subscriber reads with the cursor, or has just left it with unacknowledged events. A subscriber
+   * that is stuck does so after five minutes, which is also when the leader warns by default.
+   */
+  wasTakenRecently(name: string): boolean {
+    const leftMs = this.#reservedUntilMs.get(name) ?? Number.NEGATIVE_INFINITY;
+    return this.isTaken(name) || this.#ports.clock.nowMs() - leftMs < recentMs;
   }
 
   /**

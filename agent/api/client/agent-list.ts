@@ -1,8 +1,8 @@
 /** Sends requests to one of several agents, and switches to the next agent when the current one fails. */
 import { ConnectionError, RequestError, reasonOf, requestErrorOf } from './errors.ts';
-import { type LineResponse, requestLines } from './line-response.ts';
 import { requireKnownOptions } from './options.ts';
 import type { Query } from './query.ts';
+import { type OpenResponse, openRequest } from './request.ts';
 
 export interface ConnectOptions {
   /** The secret of a token, which a cluster with access control requires. */
@@ -14,8 +14,9 @@ export interface ConnectOptions {
   /** Longest time between two attempts while no agent responds, in milliseconds. Default 5,000. */
   readonly retryMsMax?: number;
   /**
-   * Called with the reason when an agent fails or does not respond. The client then tries the next agent. By
-   * default, each reason is written once with `console.warn`, and so is the next successful connection.
+   * Called with each problem after which the client goes on: an agent fails or does not respond, the servers
+   * have no leader, or the handler of `handleAlerts` fails. By default, problems are written with
+   * `console.warn`: that of a connection only once, followed by the next successful connection.
    */
   readonly onError?: (message: string) => void;
   /** Called with the URL of the agent when a stream is connected or reconnected. */
@@ -60,13 +61,19 @@ export class AgentList {
     return this.#urls.toSorted().join();
   }
 
-  /** Reports an error after which the client goes on. */
-  report(message: string, next = '; retrying'): void {
+  /** Reports a problem that the next successful connection does not end. */
+  warn(message: string): void {
+    if (this.#options.onError) this.#options.onError(message);
+    else console.warn(`rollcall: ${message}`);
+  }
+
+  /** Reports a failed request, which the client repeats. */
+  report(message: string): void {
     if (this.#options.onError) this.#options.onError(message);
     else if (!this.#reported.has(message)) {
       if (this.#reported.size >= reportedMax) this.#reported.clear();
       this.#reported.add(message);
-      console.warn(`rollcall: ${message}${next}`);
+      console.warn(`rollcall: ${message}; retrying`);
     }
   }
 
@@ -81,14 +88,14 @@ export class AgentList {
    * fail, `RequestError` at once for an invalid request, and `LogChangedError` if no agent has the event log
    * of `query`.
    */
-  async open(path: string, query: Query, signal: AbortSignal | undefined): Promise<LineResponse> {
+  async open(path: string, query: Query, signal: AbortSignal | undefined): Promise<OpenResponse> {
     let lastError: unknown;
     let logChanged: LogChangedError | undefined;
     for (let attempt = 0; attempt < this.#urls.length && !signal?.aborted; attempt++) {
       try {
         const url = `${this.#urls[this.#current]}${path}?${new URLSearchParams(query as Array<[string, string]>)}`;
         const { fetch: request = fetch } = this.#options;
-        return await requestLines(url, { fetch: request, headers: this.#headers, signal });
+        return await openRequest(url, { fetch: request, headers: this.#headers, signal });
       } catch (error) {
         lastError = error;
         if (signal?.aborted) break;
@@ -99,6 +106,25 @@ export class AgentList {
       }
     }
     throw logChanged ?? lastError ?? new ConnectionError('aborted');
+  }
+
+  /** Like `open`, but returns the result of `readBody`, and tries the next agent if a response is incomplete. */
+  async read<Result>(
+    path: string,
+    query: Query,
+    signal: AbortSignal | undefined,
+    readBody: (response: OpenResponse) => Promise<Result>,
+  ): Promise<Result> {
+    for (let attempt = 1; ; attempt++) {
+      const response = await this.open(path, query, signal);
+      try {
+        return await readBody(response);
+      } catch (error) {
+        // After a stop, the last acknowledgement must still go to the agent that works.
+        if (!signal?.aborted) this.useNext(error);
+        if (attempt >= this.count) throw new ConnectionError(reasonOf(error), { cause: error });
+      }
+    }
   }
 
   /** Reports that a stream of the current agent is connected. */
@@ -113,7 +139,7 @@ export class AgentList {
    * Sends a request to the current agent, and returns the JSON of the response. Rejects with `RequestError`
    * for an error status, and with `ConnectionError` if the agent does not respond.
    */
-  async send(method: 'GET' | 'PUT', path: string, body?: object): Promise<unknown> {
+  async send(method: 'GET' | 'PUT', path: string, body?: object, signal?: AbortSignal): Promise<unknown> {
     const { fetch: request = fetch } = this.#options;
     const connection = new AbortController();
     const timer = setTimeout(() => connection.abort(), putTimeoutMs);
@@ -122,7 +148,7 @@ export class AgentList {
         method,
         headers: this.#headers,
         body: JSON.stringify(body),
-        signal: connection.signal,
+        signal: signal ? AbortSignal.any([signal, connection.signal]) : connection.signal,
       };
       const response = await request(`${this.#urls[this.#current]}${path}`, options);
       const text = await response.text();

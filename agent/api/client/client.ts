@@ -1,8 +1,8 @@
 /** Reads the event log: `alerts` and `events` wait for new events, `read` ends with the newest one. */
 import { AgentList, type ConnectOptions, LogChangedError } from './agent-list.ts';
+import { type AlertHandler, callHandler, type HandlerOptions, parseHandlerOptions } from './alert-handler.ts';
 import { Cursor } from './cursor.ts';
-import type { CursorCommits } from './cursor-commits.ts';
-import { ConnectionError, reasonOf } from './errors.ts';
+import { ConnectionError } from './errors.ts';
 import type { Alert, HealthEvent, LocalEvent, ProblemEvent } from './event-types.ts';
 import { follow } from './follow.ts';
 import { type OpenIds, withMissedEvents } from './follow-open.ts';
@@ -10,20 +10,20 @@ import { requireKnownOptions } from './options.ts';
 import { ReadPosition, type StartPosition } from './position.ts';
 import { type EventSelection, type Query, selectionOptions, selectionQuery } from './query.ts';
 import { type KeepReceived, ReceivedProblems } from './received-problems.ts';
-import {
-  type GapRecord,
-  isProblemEvent,
-  isRewind,
-  type LogRecord,
-  type PositionRecord,
-  parseRecord,
-} from './records.ts';
+import { type GapRecord, isProblemEvent, type LogRecord, type PositionRecord } from './records.ts';
+import { readObject, readRecords } from './response-body.ts';
+import { Retries } from './retries.ts';
+import type { Snapshot, SnapshotResponse } from './snapshot-types.ts';
+import { type SubscriptionOptions, subscribe } from './subscription.ts';
 
 /**
  * Options for following the event log. Without `after` and `cursor`, reading starts with the next new event.
  */
 export interface ListenOptions extends StartPosition {
-  /** An AbortSignal that stops reading. The `for await` loop then ends without an error. */
+  /**
+   * An AbortSignal that stops reading. The `for await` loop then ends without an error. A running turn of the
+   * loop keeps the cursor, and its event is acknowledged if it ends normally.
+   */
   readonly signal?: AbortSignal;
 }
 
@@ -36,6 +36,8 @@ export interface AlertOptions extends Omit<ListenOptions, 'after' | 'log'> {
    */
   readonly open?: OpenIds;
 }
+
+export interface HandleAlertsOptions extends AlertOptions, HandlerOptions {}
 
 export interface ReadOptions extends Omit<ListenOptions, 'cursor' | 'warnAfter'> {
   /** Number of newest events to read. Use it instead of `after`. */
@@ -58,6 +60,7 @@ type LocalRecord = LocalEvent | GapRecord | PositionRecord;
 
 const filterOptions = [...selectionOptions, 'signal'];
 const listenOptions = [...filterOptions, 'after', 'log', 'cursor', 'warnAfter'];
+const alertOptions = [...filterOptions, 'cursor', 'warnAfter', 'open'];
 
 const connectionLost: GapRecord = {
   Gap: { From: 0, To: 0, Reason: 'the connection was lost, events in between are missing' },
@@ -89,99 +92,109 @@ export class Client {
    * or if the token is refused or may read nothing, and `TypeError` for an unknown option.
    */
   async *alerts(options: AlertOptions = {}): AsyncGenerator<Alert, void, undefined> {
-    requireKnownOptions('alerts', options, [...filterOptions, 'cursor', 'warnAfter', 'open']);
-    const kinds = options.kinds?.length ? [options.kinds].flat() : ['alert.*'];
-    const other = kinds.find((kind) => !kind.startsWith('alert.'));
-    if (other !== undefined)
-      throw new TypeError(`alerts() has no events of the kind ${other}. Use events().`);
-    for await (const record of this.recordsFromOpen({ ...options, kinds }))
-      if (isProblemEvent(record)) yield { ...record, Title: record.Title ?? record.Output } as Alert;
+    requireKnownOptions('alerts', options, alertOptions);
+    for await (const record of this.recordsFromOpen(withAlertKinds(options), this.cursorOf(options)))
+      if (isProblemEvent(record)) yield alertOf(record);
   }
 
-  /** @internal The records behind `alerts` and `rollcall events --open --follow`. */
-  async *recordsFromOpen(
-    options: AlertOptions,
-    keepReceived = this.#keepReceived,
-  ): AsyncGenerator<LogRecord, void, undefined> {
-    const { cursor: name, warnAfter: _warnAfter, open, ...selection } = options;
-    const cursor = this.#cursorOf(options);
-    const received = new ReceivedProblems();
-    const records = this.#records(options, cursor?.commits, cursor !== undefined);
-    const subscriber = {
-      name: `${options.kinds ?? ''} ${name}`,
-      agents: this.#agents.name,
-      log: () => this.#log,
-      report: (message: string) => this.#agents.report(message, ''),
-    };
-    const keep = cursor && !open && keepReceived ? () => keepReceived(received, subscriber) : undefined;
-    yield* withMissedEvents(records, { client: this, selection, received, cursor, open, keep });
+  /**
+   * Calls `handler` for each alert of `alerts`, one after the other. A call that throws or exceeds `timeout`
+   * is repeated with growing pauses, while later alerts wait.
+   *
+   * When the AbortSignal in the options aborts, a running call may finish. Its alert is acknowledged if it
+   * succeeds, and then the promise resolves. Rejects with the errors that `alerts` throws.
+   */
+  async handleAlerts(handler: AlertHandler, options: HandleAlertsOptions = {}): Promise<void> {
+    if (typeof handler !== 'function')
+      throw new TypeError('handleAlerts() needs a function, and then options.');
+    requireKnownOptions('handleAlerts', options, [...alertOptions, 'timeout', 'attempts']);
+    const { timeout: _timeout, attempts: _attempts, ...others } = options;
+    const { timeoutMs, attempts } = parseHandlerOptions(options);
+    const cursor = this.cursorOf(options);
+    const retries = new Retries({
+      subject: 'the handler',
+      attempts,
+      signal: options.signal,
+      cursor,
+      report: (_level, text) => this.#agents.warn(text),
+    });
+    for await (const record of this.recordsFromOpen(withAlertKinds(others), cursor)) {
+      if (!isProblemEvent(record)) continue;
+      const attempt = () => callHandler(handler, alertOf(record), timeoutMs);
+      if (!(await retries.run(`event ${record.Offset}`, attempt))) break;
+    }
   }
 
   /**
    * Yields events in order, and a `Gap` record where events are missing. Reconnects until the AbortSignal in
    * the options aborts. Throws `RequestError` if the request is invalid.
    */
-  async *events(options: ListenOptions = {}): AsyncGenerator<HealthEvent | GapRecord, void, undefined> {
-    requireKnownOptions('events', options, listenOptions);
-    for await (const record of this.records(options)) if (!('Position' in record)) yield record;
+  events(options: ListenOptions = {}): AsyncGenerator<HealthEvent | GapRecord, void, undefined> {
+    const records = subscribe(() => {
+      requireKnownOptions('events', options, listenOptions);
+      return { ...this.#subscriptionOf(options, this.cursorOf(options)), positions: false };
+    });
+    return records as AsyncGenerator<HealthEvent | GapRecord, void, undefined>;
   }
 
   /**
    * Yields the same as `events`, plus `Position` records, which say up to which offset a filtered stream has
    * read.
    */
-  async *records(options: ListenOptions = {}): AsyncGenerator<LogRecord, void, undefined> {
-    requireKnownOptions('records', options, listenOptions);
-    yield* this.#records(options, this.#cursorOf(options)?.commits, false);
+  records(options: ListenOptions = {}): AsyncGenerator<LogRecord, void, undefined> {
+    return this.recordsWith(options, this.cursorOf(options));
   }
 
-  async *#records(
+  /** @internal The cursor of one subscription, which `Retries` needs too. */
+  cursorOf({ cursor, warnAfter }: StartPosition): Cursor | undefined {
+    return cursor === undefined ? undefined : new Cursor(this.#agents, cursor, warnAfter);
+  }
+
+  /** @internal `records`, with the result of `cursorOf`. */
+  recordsWith(
     options: ListenOptions,
-    commits: CursorCommits | undefined,
-    opens: boolean,
+    cursor: Cursor | undefined,
   ): AsyncGenerator<LogRecord, void, undefined> {
-    const { signal } = options;
+    return subscribe(() => {
+      requireKnownOptions('records', options, listenOptions);
+      return this.#subscriptionOf(options, cursor);
+    });
+  }
+
+  /** @internal The records behind `alerts` and `rollcall events --open --follow`. */
+  recordsFromOpen(
+    options: AlertOptions,
+    cursor: Cursor | undefined,
+    keepReceived = this.#keepReceived,
+  ): AsyncGenerator<LogRecord, void, undefined> {
+    const { cursor: name, warnAfter: _warnAfter, open, ...selection } = options;
+    const received = new ReceivedProblems();
+    const records = subscribe(() => ({
+      ...this.#subscriptionOf(options, cursor),
+      opens: cursor !== undefined,
+    }));
+    const subscriber = {
+      name: `${options.kinds ?? ''} ${name}`,
+      agents: this.#agents.name,
+      log: () => this.#log,
+      report: (message: string) => this.#agents.warn(message),
+    };
+    const keep = cursor && !open && keepReceived ? () => keepReceived(received, subscriber) : undefined;
+    return withMissedEvents(records, { client: this, selection, received, cursor, open, keep });
+  }
+
+  #subscriptionOf(options: ListenOptions, cursor: Cursor | undefined): SubscriptionOptions {
     const position = new ReadPosition(options, this.#log);
-    // A subscriber that waits for the cursor has no position. With one, the leader would take it for the
-    // subscriber that had the cursor before an election.
-    let isWaiting = opens;
-    const begin = (start: number | undefined) => {
-      position.offset ??= start;
-      commits?.begin(position.offset ?? 0, options.after === undefined);
+    return {
+      agents: this.#agents,
+      position,
+      cursor,
+      opens: false,
+      positions: true,
+      signal: options.signal,
+      retryMsMax: this.#options.retryMsMax,
+      onOpen: (headers) => this.#noteLog(position, headers),
     };
-    const onOpen = (headers: Headers) => {
-      this.#noteLog(position, headers);
-      const start = headers.get('x-rollcall-offset');
-      if (!isWaiting) begin(start === null ? undefined : Number(start));
-    };
-    async function* afterWait(stream: AsyncIterable<LogRecord>) {
-      for await (const record of stream) {
-        if (isWaiting && 'Position' in record && !record.Takeover) continue;
-        if (isWaiting) begin('Position' in record ? record.Position : undefined);
-        isWaiting = false;
-        yield record;
-      }
-    }
-    const { retryMsMax } = this.#options;
-    try {
-      while (!signal?.aborted) {
-        const query = (): Query => (opens ? [...position.query(), ['open', '']] : position.query());
-        const stream = follow<LogRecord>(this.#agents, '/v1/events/stream', query, {
-          signal,
-          retryMsMax,
-          onOpen,
-        });
-        try {
-          yield* deliver(afterWait(stream), position, commits);
-        } catch (error) {
-          if (!(error instanceof LogChangedError)) throw error;
-          commits?.reset();
-          yield position.startNewLog();
-        }
-      }
-    } finally {
-      await commits?.end();
-    }
   }
 
   /**
@@ -238,6 +251,20 @@ export class Client {
   }
 
   /**
+   * Returns the nodes, services and checks that match the selection, and the position from which to follow
+   * them. Throws like `openProblems`.
+   */
+  async snapshot(options: EventSelection & { readonly signal?: AbortSignal } = {}): Promise<Snapshot> {
+    requireKnownOptions('snapshot', options, filterOptions);
+    const query = selectionQuery(options);
+    const state = await this.#agents.read('/v1/events/snapshot', query, options.signal, ({ body }) =>
+      readObject<SnapshotResponse>(body),
+    );
+    this.#log = state.Log;
+    return { ...state, after: state.Offset, log: state.Log };
+  }
+
+  /**
    * Yields new events that the agent receives by gossip; needs no servers. Yields a gap after a lost
    * connection.
    */
@@ -255,15 +282,14 @@ export class Client {
       },
     });
     let reported = 1;
-    for await (const record of stream) {
+    for await (const records of stream) {
       if (opened > reported) yield connectionLost;
       reported = opened;
-      yield record;
+      for (const record of records) {
+        if (options.signal?.aborted) return;
+        yield record;
+      }
     }
-  }
-
-  #cursorOf({ cursor, warnAfter }: StartPosition): Cursor | undefined {
-    return cursor === undefined ? undefined : new Cursor(this.#agents, cursor, warnAfter);
   }
 
   #noteLog(position: ReadPosition, headers: Headers): void {
@@ -271,51 +297,29 @@ export class Client {
     this.#log = position.log;
   }
 
-  /**
-   * Fetches one page of `/v1/events`. Its last record is a `Position` record with the offset to continue
-   * from. Tries the next agent if a response is incomplete.
-   */
-  async #page(
+  /** Fetches one page of `/v1/events`. Its last record is a `Position` record with the offset to continue from. */
+  #page(
     query: Query,
     position: ReadPosition,
     signal: AbortSignal | undefined,
     path = '/v1/events',
   ): Promise<LogRecord[]> {
-    for (let attempt = 1; ; attempt++) {
-      const { headers, lines } = await this.#agents.open(path, query, signal);
+    return this.#agents.read(path, query, signal, async ({ headers, body }) => {
       this.#noteLog(position, headers);
-      const records: LogRecord[] = [];
-      try {
-        for await (const line of lines) records.push(parseRecord<LogRecord>(line));
-        return records;
-      } catch (error) {
-        this.#agents.useNext(error);
-        if (attempt >= this.#agents.count) throw new ConnectionError(reasonOf(error), { cause: error });
-      }
-    }
+      const parts: LogRecord[][] = [];
+      for await (const records of readRecords<LogRecord>(body)) parts.push(records);
+      return parts.flat();
+    });
   }
 }
 
-/**
- * Yields records to the consumer, and acknowledges each record when the consumer asks for the next. It ends
- * early if the process was paused so long that another subscriber may have taken over the cursor. The caller
- * must then request the remaining records again.
- */
-async function* deliver(
-  records: AsyncIterable<LogRecord>,
-  position: ReadPosition,
-  commits: CursorCommits | undefined,
-): AsyncGenerator<LogRecord, void, undefined> {
-  for await (const record of records) {
-    if (commits?.wasPaused) return;
-    if (!position.advance(record)) continue;
-    const offset = position.offset ?? 0;
-    if (isRewind(record)) {
-      commits?.reset();
-      commits?.begin(offset);
-    }
-    commits?.deliver(offset);
-    yield record;
-    commits?.markHandled(offset);
-  }
+function withAlertKinds(options: AlertOptions): AlertOptions {
+  const kinds = options.kinds?.length ? [options.kinds].flat() : ['alert.*'];
+  const other = kinds.find((kind) => !kind.startsWith('alert.'));
+  if (other !== undefined) throw new TypeError(`Alerts have no events of the kind ${other}. Use events().`);
+  return { ...options, kinds };
+}
+
+function alertOf(event: ProblemEvent): Alert {
+  return { ...event, Title: event.Title ?? event.Output } as Alert;
 }

@@ -3,7 +3,7 @@
  * The servers hand the cursor to another subscriber after 10 s without a request, so this class keeps
  * resending the last offset while the consumer works on an event.
  */
-import { withTimeout } from './lines.ts';
+import { withTimeout } from './timers.ts';
 
 /**
  * Minimum time between two acknowledgements. A new request may start before the previous one is answered,
@@ -17,7 +17,7 @@ const sendIntervalMs = 100;
 const repeatMs = 2_000;
 /** If this process was paused for this long, the servers may have handed its cursor to another subscriber. */
 const pausedMs = 8_000;
-/** Number of attempts to send the final offset when reading ends, followed by the timeout of each attempt. */
+/** Number of attempts to send the final offset before the stream is closed, followed by the timeout of each attempt. */
 const attemptsAtEnd = 2;
 const endTimeoutMs = 5_000;
 
@@ -104,12 +104,22 @@ export class CursorCommits {
   }
 
   /** Sends the last offset and waits for the response. */
-  async end(): Promise<void> {
-    clearTimeout(this.#sending);
-    clearTimeout(this.#repeating);
+  async flush(): Promise<void> {
+    this.#cancelSending();
     for (let attempt = 0; attempt < attemptsAtEnd && this.#acknowledged < this.#handled; attempt++) {
       await withTimeout(this.#sendNow(), endTimeoutMs).catch(() => {});
     }
+  }
+
+  /** Stops resending the last offset, until the next `begin`. */
+  stop(): void {
+    this.#cancelSending();
+    clearTimeout(this.#repeating);
+  }
+
+  #cancelSending(): void {
+    clearTimeout(this.#sending);
+    this.#sending = undefined;
   }
 
   #repeat(): void {
@@ -123,8 +133,9 @@ export class CursorCommits {
   }
 
   #sendSoon(): void {
+    if (this.#sending !== undefined) return;
     const waitMs = Math.max(0, this.#sentAtMs + sendIntervalMs - Date.now());
-    this.#sending ??= setTimeout(() => {
+    this.#sending = setTimeout(() => {
       this.#sending = undefined;
       void this.#sendNow();
     }, waitMs);

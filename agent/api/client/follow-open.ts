@@ -16,8 +16,8 @@ export type OpenIds = () => Iterable<string> | Promise<Iterable<string>>;
 
 interface Subscription {
   readonly client: {
-    openProblems(selection: EventSelection): Promise<{ readonly events: readonly ProblemEvent[] }>;
-    read(options: EventSelection & { readonly after: number }): AsyncIterable<LogRecord>;
+    openProblems(selection: Subscription['selection']): Promise<{ readonly events: readonly ProblemEvent[] }>;
+    read(options: Subscription['selection'] & { readonly after: number }): AsyncIterable<LogRecord>;
   };
   readonly selection: EventSelection & { readonly signal?: AbortSignal };
   readonly received: ReceivedProblems;
@@ -32,11 +32,15 @@ interface Comparison {
   readonly at: number;
   /** Earlier runs or other subscribers of the cursor have handled the events after this offset, up to `at`. */
   readonly othersAfter: number;
-  /** Whether to pass on every open problem, also those in `received`, which a deleted cursor may have left. */
+  /** Whether to pass on open problems that are in `received` too, which a deleted cursor may have left. */
   readonly isFirst: boolean;
+  /** The number of problems from the start of a new cursor that earlier runs have left; otherwise 0. */
+  readonly pending: number;
   /** The result of `Subscription.open`. */
   readonly held: ReadonlySet<string> | undefined;
 }
+
+const problemKinds = ['problem.*', 'alert.*'];
 
 /** Yields `records` and what the subscriber has missed, and adds all of it to `received`. */
 export async function* withMissedEvents(
@@ -51,10 +55,11 @@ export async function* withMissedEvents(
   try {
     for await (const record of records) {
       // Only now is the event log known. A subscriber that has waited for the cursor also finds the newest file.
-      save ??= await keep?.();
+      if (keep) save ??= await keep();
       // Restored servers do not know which ends the subscriber has got already.
       if (isProblemEvent(record) && received.isAfterEnd(record)) continue;
       yield record;
+      if (cursor?.turn.isUnfinished) continue;
       if (isProblemEvent(record)) received.add(record);
       const at = offsetOf(record);
       const isStart = 'Position' in record && (cursor ? record.Takeover === true : seen === undefined);
@@ -63,17 +68,12 @@ export async function* withMissedEvents(
         // The ids are read first, so that none of them is newer than the list of the servers.
         const held = open && new Set(await open());
         const othersAfter = isStart && !isNew ? (seen ?? 0) : at;
-        const comparison = { at, othersAfter, isFirst: isNew && seen === undefined, held };
+        const pending = (isNew && cursor?.pendingProblems) || 0;
+        const comparison = { at, othersAfter, isFirst: isNew && seen === undefined, pending, held };
         const missed = await retry(() => missedEvents(subscription, comparison));
         if (missed === null) return;
-        if (isNew && missed.length > 0) await retry(async () => cursor?.store(at, missed.length));
-        for (const event of missed) {
-          if (selection.signal?.aborted) return;
-          yield event;
-          received.add(event);
-          if (isNew && cursor) cursor.pendingProblems -= 1;
-        }
-        if (isNew) await retry(async () => cursor?.store(at, 0));
+        yield* deliverMissed(missed, subscription, isNew ? at : undefined);
+        if (selection.signal?.aborted) return;
       }
       seen = at;
     }
@@ -82,13 +82,63 @@ export async function* withMissedEvents(
   }
 }
 
+/**
+ * Yields these events until the subscription stops or may have lost its cursor. The comparison at the next
+ * takeover then finds the rest. `newAt` is the offset of a new cursor, for which the servers count the rest.
+ */
+async function* deliverMissed(
+  missed: readonly ProblemEvent[],
+  { selection: { signal }, received, cursor }: Subscription,
+  newAt: number | undefined,
+): AsyncGenerator<ProblemEvent, void, undefined> {
+  let left = missed.length;
+  const store = async () => newAt !== undefined && (await cursor?.store(newAt, left));
+  if (left > 0) await retried(store, signal);
+  try {
+    for (const event of missed) {
+      if (signal?.aborted || cursor?.mayBeLost) return;
+      cursor?.turn.begin();
+      yield event;
+      if (cursor?.turn.isUnfinished) return;
+      received.add(event);
+      left -= 1;
+      if (cursor && newAt !== undefined) cursor.pendingProblems = left;
+    }
+  } finally {
+    // Make one attempt even after a stop, or the next subscriber would repeat what was handled.
+    if (left === 0 || left < missed.length)
+      await store().catch(() => (left === 0 ? retried(store, signal) : null));
+  }
+}
+
+/**
+ * Returns those of the problems that were open at the start of a new cursor which its subscribers have handled.
+ * They go through them oldest first, so all are handled except the `pending` newest ones.
+ */
+async function handledAtStart(
+  { client, selection: { signal } }: Subscription,
+  current: readonly ProblemEvent[],
+  { at, pending }: Comparison,
+): Promise<Set<ProblemEvent>> {
+  if (pending === 0 || pending >= current.length) return new Set();
+  // A problem that has changed since may not have matched the selection then, and so was not counted.
+  const changed = new Set<string>();
+  for await (const record of client.read({ kinds: problemKinds, after: at, signal }))
+    if ('Gap' in record) return new Set();
+    else if (isProblemEvent(record)) changed.add(record.Evidence.ID);
+  return new Set(current.filter(({ Evidence }) => !changed.has(Evidence.ID)).slice(0, -pending));
+}
+
 /** Returns the ends, and then the changes and beginnings, that the subscriber lacks at the offset `at`. */
 async function missedEvents(subscription: Subscription, comparison: Comparison): Promise<ProblemEvent[]> {
   const { client, selection, received } = subscription;
   const { at, othersAfter, isFirst, held } = comparison;
   const selected = (await client.openProblems(selection)).events;
   // A problem that no longer matches the selection, for example because of its severity, has not ended.
-  const listed = [...selected, ...(await client.openProblems({ kinds: ['problem.*', 'alert.*'] })).events];
+  const listed = [
+    ...selected,
+    ...(await client.openProblems({ kinds: problemKinds, signal: selection.signal })).events,
+  ];
   /** The events about earlier problems that the stream will still deliver. */
   const coming: ProblemEvent[] = [];
   const after = received.open.size > 0 ? Math.min(at, Math.max(othersAfter, received.offset)) : at;
@@ -100,8 +150,9 @@ async function missedEvents(subscription: Subscription, comparison: Comparison):
     else if ((record.Ref || record.Offset) <= at || held?.has(record.Evidence.ID)) coming.push(record);
   }
   const current = selected.filter(({ Offset }) => Offset <= at);
+  const handled = held ? undefined : await handledAtStart(subscription, current, comparison);
   for (const event of current) {
-    const isHandled = held ? held.has(event.Evidence.ID) : event.Offset > othersAfter;
+    const isHandled = held ? held.has(event.Evidence.ID) : event.Offset > othersAfter || handled?.has(event);
     if (isHandled && !received.knows(event)) received.add(event);
   }
 
@@ -133,7 +184,12 @@ async function missedEvents(subscription: Subscription, comparison: Comparison):
   const others = current.flatMap((event) => {
     const before = received.open.get(identityOf(event));
     // A program that goes by ids takes the end of an earlier alert with this id for the end of this alert.
-    if (before === undefined || (isFirst && !held) || endedIds.has(event.Evidence.ID)) return event;
+    if (
+      before === undefined ||
+      (isFirst && handled && !handled.has(event)) ||
+      endedIds.has(event.Evidence.ID)
+    )
+      return event;
     const isSame = before.To === event.To && before.Suppressed === event.Suppressed;
     return isSame || followedUp.has(identityOf(event)) ? [] : followUp(before, 'changed', event);
   });

@@ -4,7 +4,8 @@
 import { type AgentList, LogChangedError } from './agent-list.ts';
 import { ConnectionError, RequestError } from './errors.ts';
 import type { Query } from './query.ts';
-import { parseRecord } from './records.ts';
+import { readRecords } from './response-body.ts';
+import { pause } from './timers.ts';
 
 /** Time before the first retry. The time doubles with each further retry, up to the maximum. */
 const retryMsMin = 100;
@@ -13,40 +14,42 @@ const retryMsMaxDefault = 5_000;
 export interface FollowOptions {
   readonly signal: AbortSignal | undefined;
   readonly retryMsMax: number | undefined;
-  /** Called with the response headers when the stream is connected. */
-  readonly onOpen: (headers: Headers) => void;
+  /** Called with the response headers when the stream is connected. `closed` aborts when that connection ends. */
+  readonly onOpen: (headers: Headers, closed: AbortSignal) => void;
 }
 
 /**
- * Yields the records of a stream, reconnecting until `signal` aborts. `query` is called for each connection
- * attempt. Throws `LogChangedError` if the event log was replaced, and `RequestError` if the request is
- * invalid.
+ * Yields the records of a stream as they arrive, reconnecting until `signal` aborts. `query` is called for
+ * each connection attempt. Throws `LogChangedError` if the event log was replaced, and `RequestError` if the
+ * request is invalid.
  */
 export async function* follow<Item extends object>(
   agents: AgentList,
   path: string,
   query: () => Query,
   { signal, retryMsMax = retryMsMaxDefault, onOpen }: FollowOptions,
-): AsyncGenerator<Item, void, undefined> {
+): AsyncGenerator<Item[], void, undefined> {
   let retryMs = retryMsMin;
   while (!signal?.aborted) {
     let retryAtOnce = false;
     try {
-      const { headers, lines } = await agents.open(path, query(), signal);
+      const { headers, body } = await agents.open(path, query(), signal);
+      const closed = new AbortController();
       try {
         agents.onOpen();
-        onOpen(headers);
-        for await (const line of lines) {
-          const record = parseRecord<Item>(line);
+        onOpen(headers, signal ? AbortSignal.any([signal, closed.signal]) : closed.signal);
+        for await (const records of readRecords<Item>(body)) {
           retryMs = retryMsMin;
           retryAtOnce = agents.count > 1;
-          yield record;
+          yield records;
           if (signal?.aborted) return;
         }
         throw new Error('the agent ended the stream');
       } catch (error) {
         if (signal?.aborted) return;
         agents.useNext(error);
+      } finally {
+        closed.abort();
       }
     } catch (error) {
       if (signal?.aborted) return;
@@ -77,17 +80,4 @@ export async function retried<Result>(
     }
   }
   return null;
-}
-
-function pause(delayMs: number, signal: AbortSignal | undefined): Promise<void> {
-  return new Promise((resolve) => {
-    const done = () => {
-      clearTimeout(timer);
-      signal?.removeEventListener('abort', done);
-      resolve();
-    };
-    const timer = setTimeout(done, delayMs);
-    signal?.addEventListener('abort', done, { once: true });
-    if (signal?.aborted) done();
-  });
 }

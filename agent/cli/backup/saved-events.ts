@@ -5,7 +5,7 @@ import { messageOf } from '../../../proto/errors.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
 import type { EventCount } from '../../../server/state/fsm/core-state.ts';
 import { countEvents, gapAt } from '../../../server/state/fsm/offset-gaps.ts';
-import { readLines } from '../../api/client/lines.ts';
+import { readLines } from '../../api/client/response-body.ts';
 import type { Api } from '../http-api.ts';
 
 /** A backup is held in memory. The default of a million events needs a fifth of this. */
@@ -57,5 +57,5 @@ export async function* eventsIn(bytes: Uint8Array = new Uint8Array()): AsyncGene
   if (bytes.length === 0) return;
   // The readline of Node.js would also split at U+2028, which JSON leaves as it is.
   const text = ReadableStream.from<Uint8Array>(Readable.from([bytes]).compose(createGunzip()));
-  for await (const line of readLines(text, 600_000)) yield JSON.parse(line);
+  for await (const lines of readLines(text, 600_000)) for (const line of lines) yield JSON.parse(line);
 }

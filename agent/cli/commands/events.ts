@@ -1,6 +1,7 @@
 /** `rollcall events`: lists events, or follows the event log with `--follow`. */
 
 import { Command, Option } from 'commander';
+import { subscriberOption, tokenOptionsFor } from '../../../proto/acl/refusal-advice.ts';
 import { messageOf } from '../../../proto/errors.ts';
 import { kindsWithoutProblems, serfHealth } from '../../../proto/schema/constants.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
@@ -9,8 +10,10 @@ import type { LocalRecord } from '../../../proto/schema/local-event.ts';
 import { parseWarnAfter } from '../../../proto/schema/warn-after.ts';
 import { quoted } from '../../../proto/text/shell-word.ts';
 import { storedCheckId } from '../../../proto/wording/plain-words.ts';
+import type { Cursor } from '../../api/client/cursor.ts';
 import type { Client, GapRecord, PositionRecord } from '../../api/client/index.ts';
 import { keepInFile } from '../../api/client/received-file.ts';
+import { attemptTimeoutMs } from '../../api/client/retries.ts';
 import {
   apiOf,
   collect,
@@ -34,7 +37,7 @@ import {
 import { EventCommand } from '../events/exec-retry.ts';
 import { isInPeriod, offsetBefore, periodWarning, pointInTime } from '../events/period.ts';
 import { readTimeline } from '../events/timeline.ts';
-import type { Api } from '../http-api.ts';
+import { type Api, HttpError } from '../http-api.ts';
 import {
   anyEquals,
   type CheckNames,
@@ -47,6 +50,7 @@ import {
   unknownName,
   warnIfHidden,
 } from '../names.ts';
+import { adviceFor } from '../output/advice.ts';
 import { formatRecord } from '../output/format-event.ts';
 import { itemsFilter, selectionOfPath } from '../selection.ts';
 import { Exit, exitFailed, exitUsage, type Io, stripControlChars } from '../terminal.ts';
@@ -68,7 +72,6 @@ interface Options extends SharedOptions, SelectionOptions, Period {
 type Shown = HealthEvent | GapRecord | PositionRecord | LocalRecord;
 
 const lastDefault = 20;
-const execTimeoutMs = 60_000;
 
 export function command(io: Io): Command {
   return withConnection(withFormat(new Command(), 'markdown'))
@@ -143,7 +146,7 @@ export function command(io: Io): Command {
     .addOption(
       new Option('--exec-timeout <time>', 'with --exec: kill the command after this time')
         .argParser(durationMs)
-        .default(execTimeoutMs, '1m'),
+        .default(attemptTimeoutMs, '1m'),
     )
     .option(
       '--exec-attempts <n>',
@@ -154,7 +157,18 @@ export function command(io: Io): Command {
       'after',
       "\nTo hear once of every alert and once of its end: rollcall events --follow --kind 'alert.*'\n'problem.*' also has warnings, silenced problems and whole services.\nThese events repeat others, so the text output has them only with --kind, --status, --filter or --exec.\nThe command of --exec gets ROLLCALL_KIND, ROLLCALL_OFFSET and ROLLCALL_LOG (the id for --log).\nA failed command is retried after 1 s, 2 s, … up to 1 m; later events wait.\nWith --format json each record is one line.",
     )
-    .action((name: string | undefined, options: Options) => showEvents(name, options, io));
+    .action((name: string | undefined, options: Options) =>
+      showEvents(name, options, io).catch((error: unknown) => explainRefusal(error, options, io)),
+    );
+}
+
+/** The usual advice names a token for the first missing permission, which would not be enough for a cursor. */
+async function explainRefusal(error: unknown, { cursor }: Options, io: Io): Promise<never> {
+  if (cursor === undefined || !(error instanceof HttpError) || tokenOptionsFor(error.message) === '')
+    throw error;
+  const refusal = error.lines[0]!;
+  await io.printError(`rollcall: ${refusal}\n${adviceFor(refusal, subscriberOption(cursor))}\n`);
+  throw new Exit(exitFailed);
 }
 
 async function showEvents(name: string | undefined, given: Options, io: Io): Promise<void> {
@@ -166,19 +180,20 @@ async function showEvents(name: string | undefined, given: Options, io: Io): Pro
   );
   const { follow = false } = options;
   const signal = io.stopSignal();
-  const command = commandOf(options, signal, io);
   if (follow) await warnOfUnknownNames(api, options, io);
   const warning = await periodWarning(api, options);
   if (warning !== '') await io.printError(`rollcall: ${warning}\n`);
   await warnOfItems(api, options, io);
   if (isTimeline(options)) return printTimeline(api, options, signal, io);
   const client = follow ? makeFollowingClient(api, io) : makeClient(api);
+  const cursor = follow ? client.cursorOf(cursorOptionsOf(options)) : undefined;
+  const command = commandOf(options, signal, cursor, io);
   // Open problems and the results of a search arrive before `client` knows the event log.
   const logAtStart = command === null || options.local ? '' : await readLogId(api);
   let isEmpty = true;
   const records = options.local
     ? fromGossip(api, client, options, signal)
-    : fromLog(api, client, options, signal, io);
+    : fromLog(api, client, cursor, options, signal, io);
   for await (const record of withExitErrors(api, records)) {
     // A subscriber must get every new event, however late it is.
     if (
@@ -352,16 +367,22 @@ async function warnOfUnknownNames(api: Api, options: Options, io: Io): Promise<v
   await warnOfUnknownServices(api, options, io);
 }
 
-function commandOf(options: Options, signal: AbortSignal, io: Io): EventCommand | null {
+function commandOf(
+  options: Options,
+  signal: AbortSignal,
+  cursor: Cursor | undefined,
+  io: Io,
+): EventCommand | null {
   const { exec: command, execTimeout: timeoutMs, follow } = options;
   if (command === undefined) return null;
   const attempts = options.execAttempts ?? (follow ? 0 : 1);
-  return new EventCommand({ command, timeoutMs, attempts, signal }, io);
+  return new EventCommand({ command, timeoutMs, attempts, signal, cursor }, io);
 }
 
 async function* fromLog(
   api: Api,
   client: Client,
+  cursor: Cursor | undefined,
   options: Options,
   signal: AbortSignal,
   io: Io,
@@ -380,8 +401,8 @@ async function* fromLog(
     await api.get('/v1/events', { limit: '1' });
     const all = { ...start, ...cursorOptionsOf(options) };
     yield* options.open || (after === undefined && followsAlerts(options))
-      ? client.recordsFromOpen(all, (...given) => keepInFile(...given, io.env))
-      : client.records(all);
+      ? client.recordsFromOpen(all, cursor, (...given) => keepInFile(...given, io.env))
+      : client.recordsWith(all, cursor);
   } else if (options.open) yield* (await client.openProblems(start)).events;
   else if (after !== undefined) yield* client.read(start);
   else if (Object.keys(selection).length === 0) yield* client.read({ ...start, last });

@@ -10,14 +10,8 @@ import type { Socket } from 'node:net';
 import { outliveSignals } from '../../../checks/host/process/script-shell.ts';
 import { messageOf } from '../../../proto/errors.ts';
 import { escapeControlChars } from '../../../proto/text/control-chars.ts';
+import type { AttemptResult } from '../../api/client/retries.ts';
 import { requireProgram } from '../parent-shell.ts';
-
-export type ExecResult =
-  | { readonly kind: 'ok' }
-  /** The command failed. `message` completes the sentence "the command …". */
-  | { readonly kind: 'failed'; readonly message: string }
-  /** The host had no free file descriptor, process or memory. Does not count as a failed attempt. */
-  | { readonly kind: 'not started'; readonly message: string };
 
 /** Reads four lines for each event from descriptor 3, and answers with the exit status. */
 const script = `${requireProgram}; ${outliveSignals}; exec 9>&2 2>/dev/null
@@ -42,7 +36,7 @@ export class EventProgram {
    * The shell has its own process group, so that the program's children are killed too when it times out or when
    * this process exits. After SIGKILL for this process, the program keeps running. `log` is the id of the event log.
    */
-  async run(event: { readonly Kind: string }, log = ''): Promise<ExecResult> {
+  async run(event: { readonly Kind: string }, log = ''): Promise<AttemptResult> {
     clearTimeout(this.#idle);
     const shell = this.#shell ?? (await this.#start().catch(messageOf));
     if (typeof shell === 'string') return { kind: 'not started', message: `could not be started: ${shell}` };

@@ -68,7 +68,7 @@ export function findSubscriberWarnings(
   };
   const warnings = overdue
     .slice(0, warningsMax)
-    .map(([name, row]) => warningOf(name, textOf(name, row, leases.isTaken(name))));
+    .map(([name, row]) => warningOf(name, textOf(name, row, leases.wasTakenRecently(name))));
   if (overdue.length <= warningsMax) return warnings;
   const text = `More than ${warningsMax} subscribers are stuck or gone. GET /v1/events/cursors lists all cursors.`;
   return [...warnings, warningOf('', text)];

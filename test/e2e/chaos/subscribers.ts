@@ -2,7 +2,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { WebSocket } from 'ws';
 import { connect } from '../../../agent/api/client/index.ts';
-import { readLines } from '../../../agent/api/client/lines.ts';
+import { readLines } from '../../../agent/api/client/response-body.ts';
 import type { HealthEvent, StreamRecord } from '../../../proto/schema/event.ts';
 
 const retryMs = 100;
@@ -95,7 +95,7 @@ export class SseSubscriber extends Subscriber {
     });
     if (!answer.ok) return this.handleErrorResponse(answer);
     let id = '';
-    for await (const line of readLines(answer.body!, idleTimeoutMs)) {
+    for await (const line of linesOf(answer)) {
       if (line.startsWith('id: ')) id = line.slice(4);
       if (!line.startsWith('data: ')) continue;
       const record = JSON.parse(line.slice(6)) as StreamRecord;
@@ -111,7 +111,7 @@ export class FilteredSubscriber extends Subscriber {
     const query = `after=${this.position}&filter=${encodeURIComponent('Kind == "check.changed"')}`;
     const answer = await this.fetch(`/v1/events/stream?${query}`, { accept: 'application/x-ndjson' });
     if (!answer.ok) return this.handleErrorResponse(answer);
-    for await (const line of readLines(answer.body!, idleTimeoutMs)) this.receive(JSON.parse(line));
+    for await (const line of linesOf(answer)) this.receive(JSON.parse(line));
   }
 }
 
@@ -146,7 +146,7 @@ export class CursorSubscriber extends Subscriber {
   protected async readOnce(): Promise<void> {
     const answer = await this.fetch('/v1/events/stream?cursor=chaos', { accept: 'application/x-ndjson' });
     if (!answer.ok) return this.handleErrorResponse(answer);
-    for await (const line of readLines(answer.body!, idleTimeoutMs)) {
+    for await (const line of linesOf(answer)) {
       this.receive(JSON.parse(line));
       const Offset = this.position;
       this.#acknowledging = this.#acknowledging.then(() => this.#acknowledge(Offset)).catch(() => {});
@@ -162,4 +162,8 @@ export class CursorSubscriber extends Subscriber {
       { method: 'PUT', body: JSON.stringify({ Offset }), signal },
     );
   }
+}
+
+async function* linesOf({ body }: Response): AsyncGenerator<string> {
+  for await (const lines of readLines(body!, idleTimeoutMs)) yield* lines;
 }

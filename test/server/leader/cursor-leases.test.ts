@@ -196,3 +196,13 @@ test('gaps do not count as lag', async () => {
   expect(harness.fsm.state.events.last).toBe(1_000_001);
   expect(leases.list()).toMatchObject([{ offset: 4, lag: 6 }]);
 });
+
+test('a subscriber that has just left unacknowledged events counts as connected for the warning', async () => {
+  const lease = await leases.claim(pager, never);
+  lease!.deliver(3);
+  leases.release(pager, lease!);
+  await clock.settleFor(10_000);
+  expect([leases.isTaken(pager), leases.wasTakenRecently(pager)]).toEqual([false, true]);
+  await clock.settleFor(60_000);
+  expect(leases.wasTakenRecently(pager)).toBe(false);
+});

@@ -1,6 +1,7 @@
 /** `/v1/events…`: the event log, and a snapshot of the catalog to start from. */
 
-import { ExpectedError } from '../../../../proto/errors.ts';
+import { createTokenCommand, subscriberOption } from '../../../../proto/acl/refusal-advice.ts';
+import { ExpectedError, isExpected } from '../../../../proto/errors.ts';
 import { StoredEvent } from '../../../../proto/rpc/event-page.ts';
 import { filterSliced, mapSliced } from '../../../../proto/runtime/slices/lists.ts';
 import { runSliced, type Work } from '../../../../proto/runtime/slices/scheduler.ts';
@@ -54,7 +55,8 @@ export const eventRoutes = defineRoutes(() => import('./event-routes-schemas.ts'
       ...eventFilter,
     },
     streamOf: 'streamRecord',
-    handler: streamEvents,
+    handler: (request, context) =>
+      streamEvents(request, context).catch((error: unknown) => adviseSubscriber(error, request)),
   },
   'GET /v1/events/search': {
     summary: 'Searches the whole event log, and returns the newest events that match.',
@@ -89,6 +91,14 @@ export const eventRoutes = defineRoutes(() => import('./event-routes-schemas.ts'
     handler: openProblems,
   },
 });
+
+/** A program only passes on the text of a refusal, so that text must have the remedy. */
+function adviseSubscriber(error: unknown, request: ApiRequest): never {
+  if (!isExpected(error, 'PERMISSION_DENIED')) throw error;
+  const command = `${createTokenCommand} ${subscriberOption(request.get('cursor') || 'NAME')}`;
+  const advice = `A subscriber needs a token. Create one on a server, and give its secret to the program:\n  ${command}`;
+  throw new ExpectedError('PERMISSION_DENIED', `${error.message}\n${advice}`);
+}
 
 const searchLimitDefault = 100;
 

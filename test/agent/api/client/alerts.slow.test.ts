@@ -1,9 +1,15 @@
 /** `alerts()` with a real server. `test/agent/cli/events/open-problems.test.ts` has more kinds of gaps. */
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { fileURLToPath } from 'node:url';
+import { execa } from 'execa';
 import { expect, onTestFinished, test } from 'vitest';
 import { type AlertOptions, connect } from '../../../../agent/api/client/node.ts';
+import { rollcall } from '../../cli/harness.ts';
 import { AlertingServer, polling } from './alerting-server.ts';
 
-/** Runs the loop of the README. `told` gets lines such as `opened check-a`. */
+/** Runs a loop that keeps tickets. `told` gets lines such as `opened check-a`. */
 function subscribe(
   server: AlertingServer,
   options: AlertOptions,
@@ -72,6 +78,19 @@ test('a new cursor gets the open alerts again until a program has handled them',
     .toEqual([['opened check-a'], ['resolved check-a']]);
 });
 
+test('a new cursor continues with the open alerts that are left, also if the list has changed', async () => {
+  const server = await AlertingServer.start();
+  await server.set({ a: 'fail', b: 'fail', c: 'fail', w: 'fail' });
+  const seen: string[] = [];
+  for await (const { Check } of connect(server.url, { token: server.token }).alerts({ cursor: 'tickets' }))
+    if (seen.push(Check) === 3) break;
+  expect(seen).toEqual(['check-a', 'check-b', 'check-c']);
+  await server.set({ a: 'pass' });
+  const second = subscribe(server, { cursor: 'tickets' });
+  await server.untilAcknowledged('tickets');
+  expect(second.told).toEqual(['opened check-c', 'opened check-w', 'resolved check-a']);
+});
+
 test('after a restored backup, the open tickets are the open alerts, with and without a cursor or a filter', async () => {
   const server = await AlertingServer.start();
   await server.set({ a: 'fail' });
@@ -109,4 +128,38 @@ test('a token that is refused, or may read nothing, throws', async () => {
         status: 403,
       });
   }
+});
+
+test('the refusal names the command that creates a token for the cursor', async () => {
+  const server = await AlertingServer.start();
+  const command = 'sudo rollcall acl token create --subscriber tickets';
+  await expect(connect(server.url).handleAlerts(() => {}, { cursor: 'tickets' })).rejects.toThrow(command);
+  const { code, error } = await rollcall(['events', '-f', '--cursor', 'tickets', '--http-addr', server.url]);
+  expect([code, error.match(/sudo rollcall acl .*/g)]).toEqual([1, [`${command} --secret-file FILE`]]);
+});
+
+test('after SIGTERM, --exec keeps the cursor until its command has ended, and the standby continues', async () => {
+  const server = await AlertingServer.start();
+  const [log, go] = [join(server.harness.folder, 'runs'), join(server.harness.folder, 'go')];
+  const program = fileURLToPath(new URL('../../../../dist/agent/cli/main.js', import.meta.url));
+  const command = `echo begins >> ${log}; until [ -e ${go} ]; do sleep 0.05; done`;
+  const options = ['--kind', 'alert.*', '--cursor', 'tickets', '--http-addr', server.url, '--exec', command];
+  const env = { ROLLCALL_HTTP_TOKEN: server.token };
+  const active = execa(process.execPath, [program, 'events', '--follow', ...options], { env, reject: false });
+  onTestFinished(() => void active.kill());
+  await expect
+    .poll(async () => (await server.request('GET', '/v1/events/cursors')).text, polling)
+    .toContain('tickets');
+  const standby = subscribe(server, { cursor: 'tickets' });
+  await server.set({ a: 'fail' });
+  await expect.poll(() => existsSync(log), polling).toBe(true);
+  active.kill('SIGTERM');
+  await server.set({ b: 'fail' });
+  // A free cursor would reach the standby within a second.
+  await sleep(1_500);
+  expect(standby.told).toEqual([]);
+  writeFileSync(go, '');
+  expect(await active).toMatchObject({ exitCode: 0, stderr: '' });
+  await server.untilAcknowledged('tickets');
+  expect([readFileSync(log, 'utf8'), standby.told]).toEqual(['begins\n', ['opened check-b']]);
 });

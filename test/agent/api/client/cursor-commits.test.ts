@@ -59,9 +59,9 @@ test('an offset that was not stored is sent again, and the error is reported onc
   await vi.advanceTimersByTimeAsync(6_500);
   expect([sent, errors]).toEqual([[6, 6, 6, 6], ['cannot acknowledge event 6 yet: No cluster leader']]);
   failure = null;
-  await commits.end();
+  await commits.flush();
   expect(sent).toHaveLength(5);
-  await commits.end();
+  await commits.flush();
   expect(sent).toHaveLength(5);
 });
 
@@ -73,7 +73,7 @@ test('an offset that was not stored when the connection was lost is sent after r
   commits.begin(6);
   await vi.advanceTimersByTimeAsync(100);
   expect(sent).toEqual([6, 6]);
-  await commits.end();
+  await commits.flush();
   expect(sent).toEqual([6, 6]);
 });
 

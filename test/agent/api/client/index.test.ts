@@ -194,6 +194,25 @@ test('an invalid request throws and is not retried', async () => {
   expect(() => connect([])).toThrow('address of an agent');
 });
 
+test('a snapshot has the position from which events continue, and sends the filters of events', async () => {
+  const on = await startApi();
+  on.server.flap('ext', 'critical');
+  const urls: string[] = [];
+  const client = connect(['127.0.0.1:1', on.url('')], {
+    onError: () => {},
+    fetch: (url, request) => {
+      urls.push(String(url));
+      return fetch(url, request);
+    },
+  });
+  const selection = { nodes: ['ext'], kinds: ['check.*'] };
+  const { Checks, after, log } = await client.snapshot(selection);
+  expect(urls.at(-1)).toBe(on.url('/v1/events/snapshot?kind=check.*&node=ext'));
+  expect({ Checks, after, log }).toMatchObject({ Checks: [{ Status: 'critical' }], after: 2, log: 'log-1' });
+  on.server.flap('ext', 'passing');
+  expect(await take(client.events({ ...selection, after, log }), 1)).toEqual([3]);
+});
+
 test('filters are sent to the agent', async () => {
   const on = await startApi();
   on.server.flap('ext', 'critical', 3);
@@ -226,7 +245,15 @@ test('the client runs in a browser: its bundle has no imports and uses only brow
   expect(code).not.toMatch(/^\s*import\b|\brequire\(|\bprocess\.|\bBuffer\b|['"]node:/m);
   const on = await startApi();
   on.server.flap('ext', 'critical', 3);
-  const browser = { fetch, URLSearchParams, TextDecoder, AbortController, setTimeout, clearTimeout };
+  const browser = {
+    fetch,
+    URLSearchParams,
+    TextDecoder,
+    AbortController,
+    AbortSignal,
+    setTimeout,
+    clearTimeout,
+  };
   const { connect: connectInBrowser } = runInNewContext(`${code}; rollcall`, browser);
   expect(await take(connectInBrowser([on.url('')]).events({ after: 0 }), 4)).toEqual([1, 2, 3, 4]);
 });

@@ -6,8 +6,6 @@ import { EventCommand, type EventCommandOptions } from '../../../../agent/cli/ev
 import { draftEvent } from '../../../../proto/schema/event-draft.ts';
 import { Terminal } from '../harness.ts';
 
-const polling = { timeout: 60_000 };
-
 const event = {
   ...draftEvent({ Kind: 'node.failed', Node: 'web-1' }),
   Schema: 1 as const,
@@ -22,21 +20,22 @@ function commandOf(options: Partial<EventCommandOptions>) {
   const terminal = new Terminal();
   const { signal } = terminal.stop;
   const command = `echo run >> ${file}; ${options.command}`;
-  const rest = { timeoutMs: 60_000, attempts: 0, signal, retryMs: 1, ...options };
+  const rest = { timeoutMs: 60_000, attempts: 0, signal, cursor: undefined, ...options };
   const runs = () => readFileSync(file, 'utf8').split('\n').length - 1;
   return { terminal, runs, file, each: new EventCommand({ ...rest, command }, terminal) };
 }
 
 test('a failed command is retried until it succeeds', async () => {
   const { terminal, runs, file, each } = commandOf({});
-  const command = `echo run >> ${file}; test $(wc -l < ${file}) -ge 4`;
+  const command = `echo run >> ${file}; test $(wc -l < ${file}) -ge 2`;
   const { signal } = terminal.stop;
-  const again = new EventCommand({ command, timeoutMs: 60_000, attempts: 0, signal, retryMs: 1 }, terminal);
-  expect([await again.run(event), runs(), again.skipped]).toEqual([true, 4, 0]);
+  const again = new EventCommand(
+    { command, timeoutMs: 60_000, attempts: 0, signal, cursor: undefined },
+    terminal,
+  );
+  expect([await again.run(event), runs(), again.skipped]).toEqual([true, 2, 0]);
   expect(terminal.error.split('\n')).toEqual([
-    'rollcall: warning: event 7: the command exited with code 1; retrying in 0.001 s, later events wait',
-    'rollcall: warning: event 7: the command exited with code 1, 2 times in a row; retrying in 0.002 s, later events wait',
-    'rollcall: warning: event 7: the command exited with code 1, 3 times in a row; retrying in 0.004 s, later events wait',
+    'rollcall: warning: event 7: the command exited with code 1; retrying in 1 s, later events wait',
     '',
   ]);
   expect(each.skipped).toBe(0);
@@ -51,14 +50,14 @@ test('an event is skipped after the maximum number of attempts', async () => {
 });
 
 test('stopping waits for the running command and does not retry it', async () => {
-  const { terminal, runs, each } = commandOf({ command: 'sleep 0.2', retryMs: 60_000 });
+  const { terminal, runs, each } = commandOf({ command: 'sleep 0.2' });
   const running = each.run(event);
   terminal.stop.abort();
   expect([await running, runs()]).toEqual([true, 1]);
   expect(await each.run(event)).toBe(false);
-  const failing = commandOf({ command: 'exit 1', retryMs: 60_000 });
+  const failing = commandOf({ command: 'exit 1' });
   const ended = failing.each.run(event);
-  await expect.poll(() => failing.terminal.error, polling).toContain('retrying in 60 s');
   failing.terminal.stop.abort();
   expect([await ended, failing.runs()]).toEqual([false, 1]);
+  expect(failing.terminal.error).toContain('exited with code 1; stopped');
 });

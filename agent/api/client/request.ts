@@ -1,11 +1,9 @@
-/** A response that is read line by line while it arrives. */
+/** A GET request whose response is read while it arrives. */
 import { ConnectionError, RequestError, reasonOf, requestErrorOf } from './errors.ts';
-import { readLines } from './lines.ts';
+import type { Body } from './response-body.ts';
 
 /** How long to wait for the response headers. An agent may need about 7 s while there is no leader. */
 const headersTimeoutMs = 30_000;
-/** How long a stream may be silent before it counts as lost. An idle stream sends its position every 15 s. */
-const idleTimeoutMs = 45_000;
 const bufferingHint = 'the agent may hang, or a proxy in front of it may be buffering the response';
 
 export interface RequestOptions {
@@ -14,20 +12,19 @@ export interface RequestOptions {
   readonly signal: AbortSignal | undefined;
 }
 
-export interface LineResponse {
+export interface OpenResponse {
   readonly headers: Headers;
-  /** The lines of the response body. Read them to the end, or call `return()` to close the connection. */
-  readonly lines: AsyncGenerator<string, void, undefined>;
+  readonly body: Body;
 }
 
 /**
- * Sends a GET request and returns the response as lines. Rejects with `RequestError` for an error status, and
+ * Sends a GET request and resolves when the response begins. Rejects with `RequestError` for an error status, and
  * with `ConnectionError` if there is no response.
  */
-export async function requestLines(
+export async function openRequest(
   url: string,
   { fetch, headers, signal }: RequestOptions,
-): Promise<LineResponse> {
+): Promise<OpenResponse> {
   const timeout = new AbortController();
   const timer = setTimeout(() => timeout.abort(), headersTimeoutMs);
   try {
@@ -37,7 +34,7 @@ export async function requestLines(
     });
     if (!response.ok || response.body === null) throw requestErrorOf(response, await response.text());
     clearTimeout(timer);
-    return { headers: response.headers, lines: readLines(response.body, idleTimeoutMs) };
+    return { headers: response.headers, body: response.body };
   } catch (error) {
     clearTimeout(timer);
     if (error instanceof RequestError) throw error;
