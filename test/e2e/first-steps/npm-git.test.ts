@@ -1,4 +1,7 @@
-/** Installs rollcall from a git URL as the README says, and follows the README. It needs the npm registry. */
+/**
+ * Installs rollcall from a git URL as the README says, and follows the README. It needs the npm registry. Each
+ * installation builds rollcall, so `packages/npm.release.test.ts` tries each command with the other npm.
+ */
 import { once } from 'node:events';
 import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { createServer } from 'node:http';
@@ -16,6 +19,7 @@ import {
   type Installation,
   npmInstallation,
   shell,
+  withLatestNpm,
 } from '../packages/installation.ts';
 
 let folder = '';
@@ -68,9 +72,12 @@ async function followReadme(installation: Installation): Promise<void> {
   );
 }
 
-test('a global installation leads to a ticket and a notification, and runs a server', async () => {
+test('a global installation with the latest npm leads to a ticket and a notification, and runs a server', async () => {
   const prefix = join(folder, 'prefix');
-  await shell(folder, readmeCommand(/^npm install --global .*/m), { npm_config_prefix: prefix });
+  await shell(folder, readmeCommand(/^npm install --global .*/m), {
+    ...(await withLatestNpm(folder)),
+    npm_config_prefix: prefix,
+  });
   await Promise.all([
     followReadme(npmInstallation(prefix)),
     expectWorkingServer(npmInstallation(prefix), folder),
@@ -81,7 +88,7 @@ test('an installation into a project leads to a ticket and a notification', asyn
   const project = join(folder, 'project');
   await mkdir(project);
   await writeFile(join(project, 'package.json'), '{}');
-  await shell(project, readmeCommand(/npm install git[^`]*/));
+  await shell(project, readmeCommand(/npm install --allow-git[^`]*/));
   await followReadme({
     command: join(project, 'node_modules/.bin/rollcall'),
     root: join(project, 'node_modules/rollcall'),

@@ -44,6 +44,15 @@ export async function commitWorkingTree(target: string): Promise<string> {
   return `git+${pathToFileURL(target)}`;
 }
 
+/**
+ * Installs the latest release of npm in `folder`, and returns the variable with which `shell` uses it. It has
+ * stricter defaults than the npm that comes with Node.js.
+ */
+export async function withLatestNpm(folder: string): Promise<{ PATH: string }> {
+  await shell(folder, 'npm install --no-audit --prefix latest-npm npm@latest');
+  return { PATH: `${join(folder, 'latest-npm/node_modules/.bin')}:${process.env.PATH}` };
+}
+
 /** Files that earlier builds could have left in a clone. */
 const staleFiles = [
   'dist/agent/stale.js',

@@ -13,6 +13,7 @@ import {
   npmInstallation,
   repository,
   shell,
+  withLatestNpm,
 } from './installation.ts';
 
 test("the guide's tarball installs a working program, and no file of an earlier build", async () => {
@@ -39,7 +40,25 @@ test('a global installation from a git URL fails without --install-links, and na
   onTestFinished(() => rm(folder, { recursive: true, force: true }));
   const url = await commitWorkingTree(join(folder, 'repository'));
   const env = { npm_config_prefix: join(folder, 'prefix') };
-  await expect(shell(folder, `npm install --global ${url}`, env)).rejects.toThrow(
+  await expect(shell(folder, `npm install --global --allow-git=root ${url}`, env)).rejects.toThrow(
     'add the option --install-links',
+  );
+});
+
+test("the guide's git commands work: globally with the npm of Node.js, and in a project with the latest npm", async () => {
+  const folder = await mkdtemp(join(tmpdir(), 'rollcall-npm-git-'));
+  onTestFinished(() => rm(folder, { recursive: true, force: true }));
+  const url = await commitWorkingTree(join(folder, 'repository'));
+  const commands = read('docs/how-to/install.md').match(/^npm install .*git\+URL/gm) ?? [];
+  const [globally, inProject] = commands.map((command) => command.replace('git+URL', url));
+  await shell(folder, `${globally} && prefix/bin/rollcall --version`, {
+    npm_config_prefix: join(folder, 'prefix'),
+  });
+  const project = `mkdir project && cd project && echo {} >package.json && ${inProject}`;
+  const again = 'echo allow-git=root >.npmrc && npm ci';
+  await shell(
+    folder,
+    `${project} && ${again} && node_modules/.bin/rollcall --version`,
+    await withLatestNpm(folder),
   );
 });
