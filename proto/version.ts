@@ -1,7 +1,7 @@
 /** Version of the program and of its Raft commands. */
 
 /** The version of rollcall. It must equal the version in package.json, which a test checks. */
-export const programVersion = '2.0.0';
+export const programVersion = '2.1.0-dev';
 
 /**
  * The Consul version that rollcall reports, and whose API and gossip it implements. Tools check this version:
@@ -18,8 +18,8 @@ export const consulRevision = `rollcall-${programVersion}`;
  * its servers can go back to that release. See docs/internals/formats.md.
  */
 export const commandLevels: { readonly previous: number; readonly supported: number } = {
-  previous: 7,
-  supported: 8,
+  previous: 8,
+  supported: 9,
 };
 
 /**

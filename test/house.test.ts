@@ -37,11 +37,6 @@ const mayImport: ReadonlyArray<readonly [from: RegExp, to: RegExp]> = [
     /^agent\/(ui|api\/text)\//,
     /^(agent\/(ui|api\/text|api\/client)|proto)\/|^agent\/api\/http\/.*-schemas\.ts$/,
   ],
-  // A client agent may call a server of the previous release.
-  [
-    /^agent\/link\/servers\/server-link\.ts$/,
-    /^(agent\/link\/|proto\/|server\/state\/upgrade\/commands\.ts$)/,
-  ],
   [/^agent\//, /^(agent\/(?!run\/daemon\/)|checks\/|proto\/)/],
 ];
 

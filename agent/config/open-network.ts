@@ -38,7 +38,7 @@ function dangerOf(config: AgentConfig): string | null {
 
 /**
  * Throws BAD_REQUEST if the agent must not run with this configuration. `meta` is undefined before the first
- * start. An agent that was already open under the previous release may run, because an upgrade must not split a
+ * start. An agent that was already open under an earlier release may run, because an upgrade must not split a
  * cluster.
  */
 export function refuseOpenNetwork(config: AgentConfig, meta: Meta | undefined): void {
@@ -55,5 +55,5 @@ export function refuseOpenNetwork(config: AgentConfig, meta: Meta | undefined): 
 export function openNetworkProblem(config: AgentConfig): string | null {
   const danger = dangerOf(config);
   if (danger === null) return null;
-  return `This agent is open to strangers: ${danger}. Either secure all hosts and restart them, as docs/how-to/upgrade.md says under "Secure an open cluster"; \`rollcall init\` does that for a new cluster. Or, if you trust every machine that can reach this one, add \`trust_network: true\` to its configuration and run \`sudo rollcall reload\`. The previous release refuses that key, so add it only on upgraded hosts.`;
+  return `This agent is open to strangers: ${danger}. Either secure all hosts and restart them, as docs/how-to/upgrade.md says under "Secure an open cluster"; \`rollcall init\` does that for a new cluster. Or, if you trust every machine that can reach this one, add \`trust_network: true\` to its configuration and run \`sudo rollcall reload\`.`;
 }

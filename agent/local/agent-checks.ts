@@ -63,8 +63,7 @@ export class AgentChecks {
   }
 
   /**
-   * Reports a problem of one part of the configuration, or with null its end. All parts share one check,
-   * because servers of the previous release would drop a new one.
+   * Reports a problem of one part of the configuration, or with null its end. All parts share one check.
    */
   reportConfig(part: 'files' | 'watches' | 'network', problem: string | null): void {
     if (problem === null) this.#configProblems.delete(part);

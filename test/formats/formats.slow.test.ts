@@ -14,17 +14,7 @@ import { ownRelease, pathIn, releasesWith } from './releases.ts';
  * Changes since the previous release that break a rule and are still safe. Each pattern matches lines that the
  * failing test prints. Give the reason in a comment. Empty this list after a release.
  */
-const acceptedChanges: readonly RegExp[] = [
-  // `server/state/upgrade/commands.ts` adds the version and chooses the twins for servers of 1.6.
-  /^(Raft command \S+|RPC method (acl|catalog)\.write): - \S*\.v: 1 /,
-  /^Raft command (customerNotice\.edit|enrollment\.enrollRemote|fleet\.(apply|publish|put|receivers)|joinToken\.create(Limited|Remote)|targets\.status): - /,
-  /^Raft command (definitions\.store|customerNotice\.put|enrollment\.enroll|joinToken\.create): \+ /,
-  // Only agents before 1.6 call these methods, and leave out this field.
-  /^RPC method joinToken\.create(Remote)?: - /,
-  /^RPC method targets\.report: . \.params\.uptimeMs/,
-  // The same values, of which the description of 1.6 says only `any`.
-  /^RPC method (events\.read|events\.search|problems\.opened): - \S*\.Evidence\??: any /,
-];
+const acceptedChanges: readonly RegExp[] = [];
 
 const releases = releasesWith('formats.txt');
 const descriptionOf = (release: string) =>

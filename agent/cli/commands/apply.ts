@@ -10,7 +10,6 @@ import type { ApiApplyResult } from '../../api/http/applied/apply-schemas.ts';
 import { readAppliedFiles } from '../../config/definitions/applied-files.ts';
 import { formatProblem } from '../../config/problems.ts';
 import { apiOf, authorName, printJson, type SharedOptions, withAgent } from '../common-options.ts';
-import { changeHider, withHiddenSecrets } from '../definition-secrets.ts';
 import { parseJson } from '../http-api.ts';
 import { differences } from '../output/differences.ts';
 import { Exit, exitFailed, exitUsage, type Io, stripControlChars } from '../terminal.ts';
@@ -87,7 +86,7 @@ export function command(io: Io): Command {
         const hasChecks = answer.Changes.some(({ Kind }) => Kind === 'fleet_checks' || Kind === 'targets');
         const run = () => requestTests(api, own, JSON.stringify(definitions));
         const Tests = hasChecks ? await io.progress('Testing on the hosts', run) : [];
-        if (options.format === 'json') await printJson(io, { ...withHiddenSecrets(answer), Tests });
+        if (options.format === 'json') await printJson(io, { ...answer, Tests });
         else await printWarnings().then(() => io.print(`${testLines(Tests, answer, io).join('\n')}\n`));
         if (!Tests.every(hasPassed)) throw new Exit(exitFailed);
         return;
@@ -97,7 +96,7 @@ export function command(io: Io): Command {
         ...reroutedLines(answer, options),
         summary(answer, options),
       ];
-      if (options.format === 'json') await printJson(io, withHiddenSecrets(answer));
+      if (options.format === 'json') await printJson(io, answer);
       else await io.print(`${lines.map(stripControlChars).join('\n')}\n`).then(printWarnings);
       if (options.exitCode && answer.Changes.length + answer.Warnings.length + problems.length > 0)
         throw new Exit(exitDifferent);
@@ -110,15 +109,7 @@ function linesOf(change: Change): string[] {
   const { Action, Kind, Name, Before, After, Hosts } = change;
   const title = `${signs[Action]} ${definitionKindNames[Kind]} ${Name}${Hosts === null ? '' : `, ${affectedText(Action, Hosts)}`}${ownerText(change)}`;
   if (Action !== 'change') return [`${title}${zoneText(After)}`];
-  return [
-    title,
-    ...differences(
-      Before,
-      After,
-      Kind === 'notify' || Kind === 'status_page' ? Name : '',
-      changeHider(change),
-    ),
-  ];
+  return [title, ...differences(Before, After, Kind === 'notify' || Kind === 'status_page' ? Name : '')];
 }
 
 /** Names the zones of what is added, because the servers give their own to a time that has none. */

@@ -12,12 +12,7 @@ import { messageOf } from '../../../proto/errors.ts';
 import { keyToBase64 } from '../../../proto/gossip/encryption.ts';
 import { RealDisk } from '../../../proto/runtime/disk/disk.ts';
 import { writeFileAtomically } from '../../../proto/runtime/store/atomic-file.ts';
-import {
-  type Backup,
-  eventsLevel,
-  packBackup,
-  unpackBackup,
-} from '../../../proto/runtime/store/backup-file.ts';
+import { type Backup, packBackup, unpackBackup } from '../../../proto/runtime/store/backup-file.ts';
 import { programVersion } from '../../../proto/version.ts';
 import { enrollmentFileName } from '../../config/enrollment-paths.ts';
 import { keyringPathIn, loadKeyring } from '../../gossip/runtime/keyring-file.ts';
@@ -100,10 +95,7 @@ async function run(file: string, options: Options, io: Io): Promise<void> {
     }),
   );
   const saved = await loadArchive('the snapshot of the servers', snapshot);
-  const events =
-    saved.state.level < eventsLevel
-      ? undefined
-      : await io.progress('Saving the events', () => downloadEvents(api, saved.state.events));
+  const events = await io.progress('Saving the events', () => downloadEvents(api, saved.state.events));
   const keys = await readKeys(host);
   if (fingerprintOf(keys.ca) !== saved.state.caFingerprint)
     throw new Exit(exitFailed, `${host.paths.ca} is not the CA of the running cluster: use another server`);
@@ -118,7 +110,7 @@ async function run(file: string, options: Options, io: Io): Promise<void> {
     ...keys,
     members: members.map(({ Name, Addr, Port }) => ({ name: Name, host: Addr, port: Port })),
     snapshot,
-    events: events?.bytes,
+    events: events.bytes,
     ...collected,
   });
   // An older backup is replaced only with an archive that can be read again. After encryption, this host
@@ -133,17 +125,17 @@ async function run(file: string, options: Options, io: Io): Promise<void> {
       File: file,
       Encrypted: encrypt !== undefined,
       ...facts,
-      Events: events?.count ?? 0,
+      Events: events.count,
       Files,
       LeftOut: leftOut,
       CursorsWithoutSubscriber: cursors,
     });
   else {
     await io[file === '-' ? 'printError' : 'print'](
-      `Wrote ${file === '-' ? 'to standard output' : file}: the snapshot (nodes: ${facts.Nodes}, checks: ${facts.Checks}, keys: ${facts.Keys}), ${events ? `${events.count} events` : 'no events until the upgrade is finalized'}, the CA, the gossip key, and these files:\n\n${Files.map((path) => `  ${path}\n`).join('')}\n${cursorsText(cursors)}`,
+      `Wrote ${file === '-' ? 'to standard output' : file}: the snapshot (nodes: ${facts.Nodes}, checks: ${facts.Checks}, keys: ${facts.Keys}), ${events.count} events, the CA, the gossip key, and these files:\n\n${Files.map((path) => `  ${path}\n`).join('')}\n${cursorsText(cursors)}`,
     );
   }
-  await io.printError((events?.warning ?? '') + (encrypt ? encryptedNote : plainWarning));
+  await io.printError(events.warning + (encrypt ? encryptedNote : plainWarning));
   // Fail, so that a nightly job reports this now, and not the operator who needs the backup.
   const faults = [...configuration.errors, ...leftOut.map((text) => `left out ${text}`)];
   if (faults.length > 0)

@@ -4,7 +4,6 @@ import { Argument, Command } from 'commander';
 import { definitionKindNames } from '../../../proto/schema/constants.ts';
 import type { ApiApplyResult } from '../../api/http/applied/apply-schemas.ts';
 import { apiOf, authorName, printJson, type SharedOptions, withAgent } from '../common-options.ts';
-import { withHiddenSecrets } from '../definition-secrets.ts';
 import { parseJson } from '../http-api.ts';
 import { Exit, exitFailed, type Io, stripControlChars } from '../terminal.ts';
 
@@ -49,7 +48,7 @@ export function command(io: Io): Command {
       if (planned.Changes.length < new Set(names).size)
         throw new Exit(exitFailed, stripControlChars(`nothing was removed: ${planned.Warnings.join('; ')}`));
       const answer = options.dryRun ? planned : await remove(false);
-      if (options.format === 'json') return printJson(io, withHiddenSecrets(answer));
+      if (options.format === 'json') return printJson(io, answer);
       const verb = options.dryRun ? 'Would remove' : 'Removed';
       for (const { Name } of planned.Changes)
         await io.print(`${verb} ${definitionKindNames[query.kind]} ${stripControlChars(Name)}.\n`);

@@ -1,28 +1,24 @@
 /** The differences between two versions of a definition, as text. */
 import { isRecord } from '../../../proto/encoding/type-guards.ts';
 
-type Hide = (value: unknown) => unknown;
-
 /** One line for each value that differs: `    checks[0].interval: 30s → 1m`. */
-export function differences(before: unknown, after: unknown, path: string, hide: Hide): string[] {
+export function differences(before: unknown, after: unknown, path: string): string[] {
   if (Array.isArray(before) && Array.isArray(after)) {
     const length = Math.max(before.length, after.length);
-    return Array.from({ length }, (_, at) =>
-      differences(before[at], after[at], `${path}[${at}]`, hide),
-    ).flat();
+    return Array.from({ length }, (_, at) => differences(before[at], after[at], `${path}[${at}]`)).flat();
   }
   if (isRecord(before) && isRecord(after)) {
     const keys = new Set([...Object.keys(before), ...Object.keys(after)]);
     return [...keys].flatMap((key) =>
-      differences(before[key], after[key], path === '' ? key : `${path}.${key}`, hide),
+      differences(before[key], after[key], path === '' ? key : `${path}.${key}`),
     );
   }
   return JSON.stringify(before) === JSON.stringify(after)
     ? []
-    : [`    ${path}: ${shown(before, hide)} → ${shown(after, hide)}`];
+    : [`    ${path}: ${shown(before)} → ${shown(after)}`];
 }
 
-function shown(value: unknown, hide: Hide): string {
+function shown(value: unknown): string {
   if (value === undefined) return '(none)';
-  return typeof value === 'string' ? String(hide(value)) : JSON.stringify(hide(value));
+  return typeof value === 'string' ? value : JSON.stringify(value);
 }

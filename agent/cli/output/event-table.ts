@@ -28,9 +28,7 @@ function changedValues({ Kind, Evidence }: HealthEvent): string {
   const changes: Array<{ Name: string; Before: unknown; After: unknown }> =
     (Kind === 'definitions.applied' && Object(Evidence).Changes) || [];
   return changes
-    .flatMap(({ Name, Before, After }) =>
-      Before && After ? differences(Before, After, Name, (value) => value) : [],
-    )
+    .flatMap(({ Name, Before, After }) => (Before && After ? differences(Before, After, Name) : []))
     .concat(
       Object(Evidence).ChangesOmitted ? `${Object(Evidence).ChangesOmitted} changes without values` : [],
     )

@@ -25,7 +25,6 @@ import type {
 } from '../../../proto/rpc/rpc.ts';
 import type { Clock, Random } from '../../../proto/runtime/host.ts';
 import { Notifier } from '../../../proto/runtime/tasks/notifier.ts';
-import { paramsForAnyServer } from '../../../server/state/upgrade/commands.ts';
 import { isRepeatable, needsConnection, noServersError, paramsAfter, transfers } from './retries.ts';
 import { inRandomOrder, Search } from './search.ts';
 import type {
@@ -179,7 +178,7 @@ export class ServerLink<Connection extends ServerConnection = ServerConnection> 
     const waitMs = Math.round((options?.timeoutMs ?? callTimeoutMsDefault) + this.#source.extraTimeoutMs);
     const timeoutMs = transfers.methods.includes(method) ? transfers.timeoutMs : waitMs;
     const sendOn = ({ connection, monitor }: Current<Connection>) => {
-      const sent = paramsForAnyServer(method, paramsAfter(method, params, clock.nowMs() - calledMs));
+      const sent = paramsAfter(method, params, clock.nowMs() - calledMs);
       const answer = connection.call(method, sent, { ...options, timeoutMs });
       return monitor.observe?.(answer) ?? answer;
     };

@@ -22,9 +22,8 @@ import { earlyFormatAdvice } from '../../version.ts';
 
 /** Version of the backup file. Increase it when an older rollcall would misread a newer file. */
 export const backupFormat = 5;
-/** The format of a backup without events. A cluster below `eventsLevel` gets it, so that the previous release can restore it. */
+/** The format of old backups, which have no events. They are still read. */
 export const formatWithoutEvents = 4;
-export const eventsLevel = 8;
 /** Limit for a decompressed backup, which is held in memory: a snapshot of 1 GiB, the events and the files. */
 const backupBytesMax = 1.25 * 1024 ** 3;
 
@@ -100,17 +99,22 @@ export interface Backup extends Omit<z.infer<typeof backupManifest>, 'format'> {
 }
 
 /** Returns the bytes of a backup file. */
-export async function packBackup({ snapshot, events, files, ...manifest }: Backup): Promise<Buffer> {
+export async function packBackup({
+  snapshot,
+  events,
+  files,
+  ...manifest
+}: Backup & { readonly events: Uint8Array }): Promise<Buffer> {
   const mtime = new Date(manifest.createdWallMs);
   const secret = (name: string, body: Uint8Array) => ({
     header: { name, size: body.length, mode: 0o600, mtime },
     body,
   });
-  const text = `${JSON.stringify({ format: events ? backupFormat : formatWithoutEvents, ...manifest }, null, 2)}\n`;
+  const text = `${JSON.stringify({ format: backupFormat, ...manifest }, null, 2)}\n`;
   const tar = await packTar([
     secret(manifestName, Buffer.from(text)),
     secret(snapshotName, snapshot),
-    ...(events ? [secret(eventsName, events)] : []),
+    secret(eventsName, events),
     ...files.map(({ path, content, mode, user: uname, group: gname }) => {
       const header = { name: filesFolder + path, size: content?.length ?? 0, mode, uname, gname, mtime };
       if (content !== null) return { header, body: content };

@@ -46,8 +46,8 @@ export interface Meta {
    */
   readonly isRefusedCopy?: boolean;
   /**
-   * Whether the agent refuses to run open to the network without `trust_network`. Missing in a directory of the
-   * previous release, until its agent has started with a secure configuration.
+   * Whether the agent refuses to run open to the network without `trust_network`. Missing in a directory of an
+   * earlier release, until its agent has started with a secure configuration.
    */
   readonly refusesOpenNetwork?: boolean;
   /**

@@ -11,16 +11,12 @@ import { definedTypeNames, factsOf } from '../check-type-table.ts';
  * The keys and values that the previous release lacks, with the level that has introduced each. `check`
  * stands for a fleet check or a check of a target. For example:
  *
- *     'check.dns_class': 8            a new key
- *     'check.dns_type=HTTPS': 8       a new value of a key
- *     'check.exclude=number': 8       a new type of a value
- *     'targets.from.zone': 8          a new key inside another one
+ *     'check.dns_class': 9            a new key
+ *     'check.dns_type=HTTPS': 9       a new value of a key
+ *     'check.exclude=number': 9       a new type of a value
+ *     'targets.from.zone': 9          a new key inside another one
  */
-export const keyLevels: Record<string, number> = {
-  'check.allow_incomplete_body': 8,
-  'check.assert.json.*.warning': 8,
-  'check.assert.json=wildcard': 8,
-};
+export const keyLevels: Record<string, number> = {};
 
 // The key that selects a new check type has the name of the type.
 for (const type of definedTypeNames) {
@@ -34,22 +30,14 @@ export function levelOfKeys(subject: 'check' | 'targets' | 'cron_jobs' | 'notify
   for (const [entry, level] of Object.entries(keyLevels)) {
     const [path = '', value] = entry.split('=');
     const found = path.split('.').reduce(valuesOfKey, [{ [subject]: decoded }] as unknown[]);
-    if (found.some((each) => value === undefined || each === value || typeOf(each) === value))
+    if (found.some((each) => value === undefined || each === value || typeof each === value))
       needed = Math.max(needed, level);
   }
   return needed;
 }
 
-/** A map of paths is of the type `wildcard` if one of them has a `*` outside quotes. */
-function typeOf(value: unknown): string {
-  return isRecord(value) && Object.keys(value).some((key) => key.replace(/"[^"]*"/g, '').includes('*'))
-    ? 'wildcard'
-    : typeof value;
-}
-
-/** Returns the values that these objects have under the key. A list counts as its items, and `*` is any key. */
+/** Returns the values that these objects have under the key. A list counts as its items. */
 function valuesOfKey(objects: unknown[], key: string): unknown[] {
-  if (key === '*') return objects.filter(isRecord).flatMap(Object.values);
   const values = objects.filter(isRecord).map((object) => object[key]);
   // An older release does not know the key of an empty list either.
   return values.flatMap((value) => (Array.isArray(value) && value.length === 0 ? [value] : (value ?? [])));

@@ -99,7 +99,7 @@ export interface FoundEvents {
     /** In a timeline: the services that the event of a host has affected. */
     readonly services?: readonly string[];
   }>;
-  /** Missing if the server does not know `timeline`, and has ignored it. */
+  /** Set for a `timeline`. Agents of the previous release refuse the answer without it. */
   readonly isTimeline?: boolean;
   /** The value to pass as `before` in order to continue with older events, or 0 if there are none. */
   readonly before: number;

@@ -10,7 +10,6 @@ import type { CallMethod, RpcHandlers, RpcMethod, RpcPeer, StreamMethod } from '
 import { startRead } from '../../../proto/runtime/slices/scheduler.ts';
 import { sleep } from '../../../proto/runtime/tasks/notifier.ts';
 import { parseUntrusted } from '../../../proto/schema/parse-untrusted.ts';
-import { paramsForAnyServer } from '../../state/upgrade/commands.ts';
 import { denied } from '../acl/denied.ts';
 import { type Caller, callerOf, knownAccess } from './caller.ts';
 import { type Method, MethodRequest, type PerRequest } from './method.ts';
@@ -88,14 +87,12 @@ async function runCall(
               .then(() => handle(paramsNow()))
           : Promise.resolve(handle(paramsNow())),
       remote: (leader, timeoutMs) =>
-        context
-          .rpc(leader)
-          .call(method.name as CallMethod, paramsForAnyServer(method.name, paramsNow()) as never, {
-            timeoutMs,
-            relay,
-            ...caller.credentials,
-            ...(relay && peer.hostKey !== undefined && { relayHost: peer.hostKey }),
-          }),
+        context.rpc(leader).call(method.name as CallMethod, paramsNow() as never, {
+          timeoutMs,
+          relay,
+          ...caller.credentials,
+          ...(relay && peer.hostKey !== undefined && { relayHost: peer.hostKey }),
+        }),
     });
   return await (method.admit?.(params, request, run) ?? run());
 }

@@ -215,7 +215,7 @@ export function pingCommand(
   const defined = 'cron' in schedule ? schedule.timezone : '';
   // A punctual report without a zone undoes the move by a test from another host.
   const shown = reported || defined;
-  const isMoved = state.level >= 8 && runsIn(shown, job, run, start?.atWallMs ?? atWallMs, clusterZone);
+  const isMoved = runsIn(shown, job, run, start?.atWallMs ?? atWallMs, clusterZone);
   const zone = isMoved ? { timezone: { name: shown, insteadOf: defined } } : {};
   return {
     ...report,

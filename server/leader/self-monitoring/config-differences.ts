@@ -43,7 +43,7 @@ export function digestsOf(config: NotifyConfig | null): NotifyDigests {
  * program's `args` keep their order.
  */
 function sorted(key: string, value: unknown): unknown {
-  // The previous release lacks this mark, and equal files must not count as different during an upgrade.
+  // The previous release leaves this mark out of its hashes, and equal files must not count as different during an upgrade.
   if (key === 'isInClusterZone') return undefined;
   if (typeof value !== 'object' || value === null || key === 'args') return value;
   if (Array.isArray(value)) return typeof value[0] === 'string' ? value.toSorted() : value;

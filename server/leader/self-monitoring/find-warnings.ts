@@ -130,7 +130,7 @@ function deliveryWarning(
     ...draft,
     output,
     receivers: isRejected ? [...receivers, name] : receivers,
-    ...(leader.state().level >= 8 && { lastedMs }),
+    lastedMs,
   };
 }
 

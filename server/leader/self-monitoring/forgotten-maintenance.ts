@@ -42,7 +42,7 @@ export function forgottenProblems({ state, clock, clusterMs, notify }: LeaderCon
 }
 
 export function findMaintenanceWarning(leader: LeaderContext): WarningDraft[] {
-  if (leader.state().level < 8 || forgottenProblems(leader).length === 0) return [];
+  if (forgottenProblems(leader).length === 0) return [];
   const { isOpen: _, ...draft } = draftOf(leader, 'maintenance', '', leader.id);
   const output =
     'Something has been failing for more than a day in maintenance without an end. Repair or remove it, or give the maintenance an end with `rollcall maint --enable --for`.';

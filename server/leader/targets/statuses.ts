@@ -240,7 +240,7 @@ export class TargetStatuses {
   /** Says whether the `status` that the agents have found counts ("down" if it does), given the leader's connection. */
   #byUplink(row: AppliedRow, definition: CheckDefinition, current: string, status: string) {
     const isNewFailure = status === 'critical' && current !== 'critical';
-    if (!(isNewFailure || this.#uplink.isDoubted) || this.#leader.state().level < 8) return 'down';
+    if (!(isNewFailure || this.#uplink.isDoubted)) return 'down';
     const host = reachedHostOf(definition.spec);
     if (host === undefined) return 'down';
     const { failureMs, recoveryMs } = detectionTimeOf(definition);
@@ -346,9 +346,7 @@ export class TargetStatuses {
   /** Whether all agents that find the check critical only predict a failure. */
   #predicts(row: AppliedRow, check: string): boolean {
     const critical = this.#results(row, check).filter((result) => result?.status === 'critical');
-    return (
-      this.#leader.state().level >= 8 && critical.length > 0 && critical.every((each) => each?.isPrediction)
-    );
+    return critical.length > 0 && critical.every((each) => each?.isPrediction);
   }
 
   /** The answer can change without the output, as with `discard_check_output`. It counts as a new reason. */

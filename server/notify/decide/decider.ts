@@ -130,8 +130,7 @@ export class Decider {
 
   /** Lets a receiver hear the end of alerts that a warning about the servers has named to it. */
   adopt(receiver: string, alerts: readonly ToldAlert[]): void {
-    // A leader of the previous release would take such an incident for a notification.
-    if (!this.deliveries.outboxes.has(receiver) || this.#options.state().level < 8) return;
+    if (!this.deliveries.outboxes.has(receiver)) return;
     this.#adopted.push(...alerts.map((told) => namedIncident(this.#options.logId, receiver, told)));
     this.#dueClusterMs = 0;
   }

@@ -16,10 +16,10 @@ const afterMs = confirmMs.other + 10_000;
 
 /** Returns when the message is due, or `never`. `toldOffset` is that of the last loss that was told. */
 export function lossMessageClusterMs(
-  { lostHistory: { offset, clusterMs }, level }: Readonly<State>,
+  { lostHistory: { offset, clusterMs } }: Readonly<State>,
   toldOffset: number | undefined,
 ): number {
-  return offset > (toldOffset ?? 0) && level >= 8 ? clusterMs + afterMs : never;
+  return offset > (toldOffset ?? 0) ? clusterMs + afterMs : never;
 }
 
 /** An alert whose end still waits, as in a group or while it flaps, is open: its next failure is not told. */

@@ -71,7 +71,7 @@ export class Deliveries {
     );
     for (const { name, destination = '' } of options.receivers) {
       const saved = records.get(`receiver/${name}`) as ReceiverRecord | undefined;
-      const note = noteOfDefaults(options.state().level, saved, options.defaults?.includes(name) ?? false);
+      const note = noteOfDefaults(saved, options.defaults?.includes(name) ?? false);
       const record = { delivered: 0, failed: 0, ...saved, destination, ...note };
       this.#receivers.set(name, record);
       if (!isSameData(saved, record)) changes.put(`receiver/${name}`, record);

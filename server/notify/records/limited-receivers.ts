@@ -1,7 +1,7 @@
 /**
  * A receiver that has got only what names it may be a customer's. It stays limited until it has `default: true`,
  * so that neither the removal of its route nor an upgrade tells it of others. The leader notes in the record of
- * each receiver whether it gets the default routes. The previous release notes nothing.
+ * each receiver whether it gets the default routes. A record from before that was noted has no such note.
  */
 import { type NotifyConfig, restReceivers } from '../../../proto/schema/notify/settings.ts';
 import { recordsOf } from '../../state/fsm/notify/table.ts';
@@ -10,7 +10,7 @@ import type { ReceiverRecord } from './records.ts';
 import { destinationOf } from './renamed-receivers.ts';
 
 /** Returns the receivers to which `config` gives the rest, and that must not get it. */
-export function stillLimited({ notify, level }: Readonly<State>, config: NotifyConfig): string[] {
+export function stillLimited({ notify }: Readonly<State>, config: NotifyConfig): string[] {
   const recordOf = (name: string) => {
     const named = notify.get(`receiver/${name}`) as ReceiverRecord | undefined;
     if (named && !named.isRemoved) return named;
@@ -19,13 +19,13 @@ export function stillLimited({ notify, level }: Readonly<State>, config: NotifyC
   };
   return restReceivers(config.routes).filter((name) => {
     const record = recordOf(name);
-    if (record?.getsDefaults === undefined) return record !== undefined || level < 8;
+    if (record?.getsDefaults === undefined) return record !== undefined;
     // Rules with one receiver mean it to get the rest.
     return !record.getsDefaults && config.receivers.length > 1;
   });
 }
 
-/** Returns the note for the record of a receiver. One that the previous release has limited gets none. */
-export function noteOfDefaults(level: number, saved: ReceiverRecord | undefined, getsDefaults: boolean) {
-  return level >= 8 && (getsDefaults || !saved || 'getsDefaults' in saved) ? { getsDefaults } : {};
+/** Returns the note for the record of a receiver. A limited one without a note gets none. */
+export function noteOfDefaults(saved: ReceiverRecord | undefined, getsDefaults: boolean) {
+  return getsDefaults || !saved || 'getsDefaults' in saved ? { getsDefaults } : {};
 }

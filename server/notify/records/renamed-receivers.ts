@@ -31,7 +31,7 @@ export function destinationOf(config: ReceiverConfig): string {
  * new name. Also adds these moves to `changes`, so that they are written to Raft.
  */
 export function withCurrentNames(
-  { notify: saved, level }: { readonly notify: SavedRecords; readonly level: number },
+  { notify: saved }: { readonly notify: SavedRecords },
   receivers: readonly ReceiverTraits[],
   changes: RecordChanges,
 ): SavedRecords {
@@ -57,8 +57,7 @@ export function withCurrentNames(
     const receiver = receivers.find(
       ({ name, destination }) => destination === record.destination && !records.has(`receiver/${name}`),
     )?.name;
-    if (receiver === undefined && !isRemoved && level >= 8)
-      put(`receiver/${old}`, { ...record, isRemoved: true });
+    if (receiver === undefined && !isRemoved) put(`receiver/${old}`, { ...record, isRemoved: true });
     if (receiver === undefined) continue;
     for (const incident of recordsOf<Incident>(saved, `incident/${old}`)) {
       move(incidentKey(incident), incidentKey({ ...incident, receiver }), { ...incident, receiver });

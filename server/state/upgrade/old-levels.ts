@@ -1,7 +1,7 @@
 /**
  * Which data this version can open, and what it tells those who have older data or an older cluster.
  *
- * A data directory at level 5 or 6 is applied with its own rules, and the first leader raises the level to 7
+ * A data directory at level 5, 6 or 7 is applied with its own rules, and the first leader raises the level to 8
  * before it starts any task. A server exits with code 78 if it meets a running server of such a release, or
  * if its newest snapshot, or without one its log, begins below level 5. A new server that is sent such
  * entries exits before it applies one. A snapshot or backup below level 5 is refused, but the Raft entries
@@ -30,5 +30,5 @@ export function oldDataText(subject: string): string {
 
 /** Returns why this server cannot run beside `server`, in a cluster below the previous command level. */
 export function oldClusterText(server: string, version: string): string {
-  return `rollcall ${programVersion} cannot run beside ${server}, which runs ${version}, because the cluster has not finalized an upgrade to 1.6. No data is lost. Install ${version} on this server again. Then upgrade the cluster one release at a time up to 1.6, and run \`rollcall operator finalize-upgrade\` after each. Or stop all servers, install ${programVersion} on each, and start them: they then migrate their data.`;
+  return `rollcall ${programVersion} cannot run beside ${server}, which runs ${version}, because the cluster has not finalized an upgrade to 2.0. No data is lost. Install ${version} on this server again. Then upgrade the cluster one release at a time up to 2.0, and run \`rollcall operator finalize-upgrade\` after each. Or stop all servers, install ${programVersion} on each, and start them: they then migrate their data.`;
 }

@@ -3,9 +3,10 @@ import type { State } from '../fsm/state.ts';
 import { level6 } from './level-6.ts';
 import { level7 } from './level-7.ts';
 import { level8 } from './level-8.ts';
+import { level9 } from './level-9.ts';
 import type { Step } from './step.ts';
 
-const steps: readonly Step[] = [level6, level7, level8];
+const steps: readonly Step[] = [level6, level7, level8, level9];
 
 /** Migrates a state to `level`, unless it has reached that level, and gives it the rules that hold there. */
 export function upgradeState(state: State, level = state.level): State {

@@ -2,7 +2,6 @@ import { expect, test } from 'vitest';
 import type { Metric } from '../../../checks/perfdata.ts';
 import { assertResponse } from '../../../checks/types/http-assertion.ts';
 import type { HttpResponse } from '../../../proto/runtime/check-host.ts';
-import { levelOfKeys } from '../../../proto/schema/definitions/key-levels.ts';
 import type { HttpAssertion, SpecOf } from '../../../proto/schema/definitions.ts';
 import { define } from '../fakes.ts';
 
@@ -246,8 +245,4 @@ test('an asserted number is measured and can warn, and * stands for every key', 
     { name: '$.parts.db.depth', value: 150, warning: '~:100', critical: '~:1000' },
     { name: '$.parts.mail.depth', value: 3 },
   ]);
-  const levelOf = (json: object) => levelOfKeys('check', { assert: { json } });
-  expect(
-    [{ 'a[*]': 1 }, { a: { warning: { max: 1 } } }, { '$["*"]': 1 }].map((json) => levelOf(json) > 0),
-  ).toEqual([true, true, false]);
 });

@@ -1,6 +1,6 @@
 /**
  * An operator follows the upgrade guide while the cluster is under load: from the previous release to this
- * version, back, up again, and the finalization, which `allow_incomplete_body` needs. The operator then follows
+ * version, back, up again, and the finalization. The operator then follows
  * the guide to hosts behind NAT. A client agent and a remote agent stay on the previous release. At the end
  * all servers are lost, and the remote agents return to a restored server.
  */
@@ -49,7 +49,6 @@ const upgradeGuide = 'docs/how-to/upgrade.md';
 const natGuide = 'docs/how-to/add-hosts-behind-nat.md';
 const remotePort = 8443;
 const asAdmin = { user: 'admin' } as const;
-const finalizeFirst = { exitCode: 1, output: expect.stringContaining('rollcall operator finalize-upgrade') };
 let remoteToken: string;
 let load: Load | undefined;
 afterAll(() => load?.stop());
@@ -71,7 +70,6 @@ step('while a new server leads old ones, the upgrade cannot be finalized', async
   await follow(server1, upgradeGuide, 'Prepare');
   await installOnServer(server1, current, 'Upgrade the servers');
   await lead(server2);
-  expect(await applyNewKey()).toMatchObject(finalizeFirst);
   expect(await server1.run('rollcall status')).toMatch(/^Hosts /m);
   await lead(server1);
 
@@ -106,10 +104,8 @@ step('a client agent and a server go back, and that server leads', async () => {
 
 step('the server is upgraded again, and the upgrade is finalized', async () => {
   await installOnServer(server1, current, 'Upgrade the servers');
-  expect(await applyNewKey()).toMatchObject(finalizeFirst);
   expect(await finalize()).toMatchObject({ exitCode: 0, output: expect.stringContaining('is finalized') });
   await waitUntilHealthy(servers, [web]);
-  expect(await applyNewKey()).toMatchObject({ exitCode: 0 });
 });
 
 step('one server after another is restarted, and each has a leader when systemctl returns', async () => {
@@ -198,7 +194,7 @@ step(
         .toMatchObject({ serfHealth: 'passing', new: 'passing' });
     }
     expect(await Promise.all([till1, till2].map(agentPid))).toEqual(pids);
-    expect(await newServer.run('rollcall export')).toContain('allow_incomplete_body: true');
+    expect(await newServer.run('rollcall export')).toContain('name: ops');
     expect(await get(newServer, '/v1/catalog/nodes?node-meta=site:lisbon')).toMatchObject([
       { Node: 'lisbon' },
       { Node: 'till-1' },
@@ -245,14 +241,6 @@ async function installOnServer(server: Host, release: Release, heading: string):
 
 function finalize(): Promise<Outcome> {
   return byGuide(server2, 'Finalize', /^sudo rollcall operator/);
-}
-
-/** Uses a feature that needs the command level of this version. */
-async function applyNewKey(): Promise<Outcome> {
-  const check =
-    '{id: home, select: {node: none}, http: "http://example.com/", interval: 1m, allow_incomplete_body: true}';
-  await server1.write('/root/default.yaml', `fleet_checks: [${check}]\n`);
-  return server1.attempt('rollcall apply /root/default.yaml');
 }
 
 async function lead(server: Host): Promise<void> {

@@ -126,11 +126,6 @@ async function search(
     limit: Math.min(pageEventsMax, request.count('limit', 1) ?? searchLimitDefault),
   };
   const found = await rpc.call('events.search', params, { timeoutMs: indexTimeoutMs });
-  if (timeline && !found.isTimeline)
-    throw new ExpectedError(
-      'VERSION_TOO_OLD',
-      'a server of the previous release cannot select events by the time of observation: upgrade the servers',
-    );
   return json({
     Events: found.events.map(({ event, checkName, titles, services }) => ({
       Event: event,

@@ -11,11 +11,9 @@ import { serfHealth } from '../../../../proto/schema/constants.ts';
 import { hasOnlyChecks } from '../../../../proto/schema/node-kind.ts';
 import { acknowledgementRpc } from '../../../../proto/schema/rpc/acknowledgements.ts';
 import type { Problem } from '../../../../proto/schema/rpc/problems.ts';
-import { notFinalizedText } from '../../../../proto/version.ts';
 import { joinNames } from '../../../../proto/wording/join-names.ts';
 import { storedCheckId } from '../../../../proto/wording/plain-words.ts';
 import { notificationsOf } from '../../../notify/decide/withheld.ts';
-import { levelOf } from '../../../state/fsm/command.ts';
 import { type AckTarget, incidentAlerts } from '../../../state/fsm/problems/acknowledgements.ts';
 import { findOpenProblems } from '../../../state/fsm/problems/list.ts';
 import type { State } from '../../../state/fsm/state.ts';
@@ -40,8 +38,6 @@ export const acknowledgementMethods = defineMethods(acknowledgementRpc, {
       const { by, token } = signature === null ? authorOf(request, params.by) : { ...params, token: '' };
       const body = { ...params, by, ...(token !== '' && { token }) };
       const { raftNode, fsm } = consensus;
-      if (body.comment !== undefined && fsm.state.level < levelOf('note.add'))
-        throw new ExpectedError('BAD_REQUEST', notFinalizedText('A comment'));
       if (storedCheckId(body.check) === serfHealth) body.check = '';
       if (signature !== null) requireSignature(fsm.state, body.incident, signature);
       const failing = findOpenProblems(fsm.state, raftNode, ({ id, subject }) =>

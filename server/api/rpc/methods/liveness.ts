@@ -12,7 +12,6 @@ import type { AgentConnection } from '../../../host.ts';
 import { needsOwnAgent } from '../../../leader/liveness/facts.ts';
 import { aged, observationOf } from '../../../leader/liveness/observation.ts';
 import { pingNode } from '../../../leader/liveness/ping-node.ts';
-import { levelOf } from '../../../state/fsm/command.ts';
 import { type Caller, requireAgent, requireOwnNode, verifyAgentsOf } from '../caller.ts';
 import { defineMethods, idempotentWrite, localRead } from '../method.ts';
 import { leaderTasksOf, type MethodContext } from './context.ts';
@@ -78,8 +77,8 @@ export const livenessMethods = defineMethods(livenessRpc, {
     access: (params, { context, caller }) => requireOwnNode(context, caller, params),
     ...idempotentWrite,
     handle: async ({ node, nodeId }, request) => {
-      const { catalog, level } = request.consensus.fsm.state;
-      if (catalog.node(node)?.id === nodeId && level >= levelOf('restart.begin'))
+      const { catalog } = request.consensus.fsm.state;
+      if (catalog.node(node)?.id === nodeId)
         await proposeForNode(request, node, { kind: 'restart.begin', node }, 0);
       return {};
     },

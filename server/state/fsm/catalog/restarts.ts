@@ -41,8 +41,8 @@ export const restartsTable = defineTable({
   },
   restore: null,
   commands: {
-    'restart.begin': { level: 8, schema: body, apply: applyBegin },
-    'restart.expire': { level: 8, schema: z.object({}), apply: applyExpire },
+    'restart.begin': { schema: body, apply: applyBegin },
+    'restart.expire': { schema: z.object({}), apply: applyExpire },
   },
 });
 

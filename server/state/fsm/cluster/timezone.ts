@@ -27,7 +27,7 @@ export const timezoneTable = defineTable({
   restore({ state }, saved) {
     state.firstTimezone = saved.firstTimezone || state.firstTimezone;
   },
-  commands: { 'cluster.timezone': { level: 8, schema: body, apply } },
+  commands: { 'cluster.timezone': { schema: body, apply } },
 });
 
 function apply({ state }: Change<TimezoneState>, { timezone }: z.infer<typeof body>): ApplyResult {

@@ -23,7 +23,7 @@ export const eventsTable = defineTable({
   commands: {
     'events.trim': { schema: trimBody, apply: applyTrim },
     'events.skip': { schema: skipBody, apply: applySkip },
-    'note.add': { level: 8, schema: noteBody, apply: applyNote },
+    'note.add': { schema: noteBody, apply: applyNote },
   },
 });
 

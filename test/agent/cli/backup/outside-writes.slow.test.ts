@@ -83,7 +83,7 @@ function folderWithFile(access: Partial<SavedFile>): Partial<Backup> {
 async function restore(changes: Partial<Backup>, ...options: string[]) {
   const configFiles = original.files.filter(({ path }) => path.startsWith(oldConfig));
   const files = [...configFiles.map((each) => ({ ...each, ...owner })), ...(changes.files ?? [])];
-  writeFileSync(`${home}/backup`, await packBackup({ ...original, ...changes, files }));
+  writeFileSync(`${home}/backup`, await packBackup({ ...original, ...changes, files, events: gzipSync('') }));
   const folders = ['--config', at('etc'), ...(changes.dataDir ? [] : ['--data-dir', at('data')])];
   const flags = [
     ...folders,

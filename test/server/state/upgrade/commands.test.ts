@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { bodyAtLevel, paramsForAnyServer, todaysBody } from '../../../../server/state/upgrade/commands.ts';
+import { bodyAtLevel, todaysBody } from '../../../../server/state/upgrade/commands.ts';
 
 test.each([
   ['kv.write', { kind: 'kv.write', operations: [] }],
@@ -11,25 +11,17 @@ test.each([
   ['enrollment.enroll', { kind: 'enrollment.enroll', host: { role: 'client' } }],
   ['enrollment.enrollRemote', { kind: 'enrollment.enroll', host: { role: 'remote' } }],
   ['joinToken.createLimited', { kind: 'joinToken.create', token: {} }],
-])('level 7 has %s for %j', (kind, body) => {
-  const stored = bodyAtLevel(7, body);
-  expect(stored).toEqual({ ...body, kind, v: 1 });
-  // The compact form of an entry depends on the order of the keys.
-  expect(Object.keys(stored).slice(0, 2)).toEqual(['kind', 'v']);
-  expect(todaysBody(stored)).toEqual(body);
-  expect(todaysBody(bodyAtLevel(8, body))).toBe(body);
+])('%s of an old log is read as %j', (kind, body) => {
+  expect(todaysBody({ ...body, kind, v: 1 })).toEqual(body);
+  expect(todaysBody(body)).toBe(body);
 });
 
-test('a registration begins with its version only at level 7', () => {
+test('a registration of an old log begins with its version', () => {
   const packed = [['node'], null];
-  expect([7, 8].map((level) => bodyAtLevel(level, packed))).toEqual([[1, ...packed], packed]);
   expect([[1, ...packed], packed].map(todaysBody)).toEqual([packed, packed]);
 });
 
-test('a command in an RPC call has the version that servers of 1.6 demand', () => {
-  expect(paramsForAnyServer('acl.write', { command: { kind: 'a' } })).toEqual({
-    command: { kind: 'a', v: 1 },
-  });
-  expect(paramsForAnyServer('catalog.write', { body: {}, key: 2 })).toEqual({ body: { v: 1 }, key: 2 });
-  expect(paramsForAnyServer('kv.write', { body: {} })).toEqual({ body: {} });
+test('what a server writes before it migrates old data has the version that the old release demands', () => {
+  const body = { kind: 'indexes.skip' };
+  expect([7, 8].map((level) => bodyAtLevel(level, body))).toEqual([{ ...body, v: 1 }, body]);
 });

@@ -139,12 +139,12 @@ test('a server that loses power at any moment of a finalization ends with the st
   }
 });
 
-test('servers that were all stopped migrate old data to level 7, even if one stays down', async () => {
+test('servers that were all stopped migrate old data to level 8, even if one stays down', async () => {
   const cluster = await stoppedAt(5, 'all stopped');
-  await install(cluster, 8, cluster.servers.slice(0, 2));
+  await install(cluster, 9, cluster.servers.slice(0, 2));
   await cluster.settle(15_000);
   const { state } = (await cluster.leader()).consensus.fsm;
-  expect(state.level).toBe(7);
+  expect(state.level).toBe(8);
   expect(state.electedTerm).toBeGreaterThan(0);
 });
 
@@ -158,7 +158,7 @@ test('a leader with old data stops if a server still runs an earlier version, an
   cluster.updateGossip();
   await cluster.settle(30_000);
   expect(upgraded.halted?.message).toMatch(
-    /one release at a time up to 1\.6, .*finalize-upgrade.* Or stop all/,
+    /one release at a time up to 2\.0, .*finalize-upgrade.* Or stop all/,
   );
   expect(old.consensus.fsm.state.level).toBe(6);
 });

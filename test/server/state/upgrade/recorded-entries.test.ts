@@ -1,32 +1,29 @@
 /**
- * A server must compute from an old log what the servers of its release have computed. Each line of `entries.jsonl.br`
- * is one entry that the tests of 1.6.0 have applied, with the snapshot before it at level 5, 6 or 7, and with the events
- * and the hash of the snapshot that 1.6.0 has made of them. If this test fails, a changed rule needs its former version.
+ * A server must compute from an old log what the servers of its release have computed. If this test fails, a
+ * changed rule needs its former version.
  */
-import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { brotliDecompressSync } from 'node:zlib';
 import { expect, test } from 'vitest';
-import { Fsm } from '../../../../server/state/fsm/fsm.ts';
-import { captureState, encodeState, StateBuilder } from '../../../../server/state/fsm/snapshot.ts';
-import { pathIn } from '../../../formats/releases.ts';
-import { membershipOf } from '../../fsm-harness.ts';
+import { commandLevels } from '../../../../proto/version.ts';
+import { entriesFile, type RecordedEntry, replay } from '../../../formats/recorded-entries.ts';
+import { pathIn, releasesWith } from '../../../formats/releases.ts';
 
-const lines = brotliDecompressSync(readFileSync(pathIn('1.6.0', 'entries.jsonl.br')))
-  .toString()
-  .split('\n');
-const recorded = lines.map((line) => JSON.parse(line));
+const recorded = releasesWith(entriesFile).flatMap((release) =>
+  brotliDecompressSync(readFileSync(pathIn(release, entriesFile)))
+    .toString()
+    .split('\n')
+    .map((line): RecordedEntry => JSON.parse(line)),
+);
+const oldestLevel = 5;
+const levels = Array.from({ length: commandLevels.previous - oldestLevel + 1 }, (_, at) => oldestLevel + at);
 
-test.each([5, 6, 7])('entries at level %i give the events and the state that 1.6.0 has computed', (level) => {
-  const ofLevel = recorded.filter((each) => each.level === level);
-  expect(ofLevel.length).toBeGreaterThan(100);
-  for (const { kind, before, entry, events, hash } of ofLevel) {
-    const builder = new StateBuilder();
-    for (const piece of before) builder.addPiece(Buffer.from(piece, 'base64'));
-    const fsm = new Fsm({ logId: '', membership: membershipOf([]) });
-    fsm.replace(builder.finish());
-    expect(fsm.apply({ ...entry, data: Buffer.from(entry.data, 'base64') }).events, kind).toEqual(events);
-    const after = Buffer.concat([...encodeState(captureState(fsm.state))]);
-    expect(createHash('sha256').update(after).digest('hex').slice(0, 16), kind).toBe(hash);
-  }
-});
+test.each(levels)(
+  'entries at level %i give the events and the state that their release has computed',
+  (level) => {
+    const ofLevel = recorded.filter((each) => each.level === level);
+    expect(ofLevel.length).toBeGreaterThan(100);
+    for (const each of ofLevel)
+      expect(replay(each), each.kind).toEqual({ events: each.events, hash: each.hash });
+  },
+);
