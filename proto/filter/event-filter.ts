@@ -7,7 +7,7 @@ import { ExpectedError, isExpected } from '../errors.ts';
 import type { EventFilter } from '../rpc/rpc.ts';
 import { hasNoNames } from '../schema/affected.ts';
 import { eventKinds, isAboutProblem } from '../schema/constants.ts';
-import type { Affected, HealthEvent, ProblemEvidence } from '../schema/event.ts';
+import type { Affected, HealthEvent, ProblemEvidence, Scope } from '../schema/event.ts';
 import { healthEventFields, type TypeName } from '../schema/event-fields.ts';
 import { ownersOfItem } from '../wording/plain-words.ts';
 import type { Fields } from './filter.ts';
@@ -40,9 +40,18 @@ export const everyEvent: EventFilter = {
   expression: '',
 };
 
-/** Whether the filter selects by tags, labels or sites, which must be looked up in the catalog. */
+/** Whether the filter selects by tags, labels or sites, which old stored events have only in the catalog. */
 export function needsCatalog({ tags, labels, sites = [] }: EventFilter): boolean {
   return tags.length > 0 || labels.length > 0 || sites.length > 0;
+}
+
+/** Whether the filter selects every event. */
+export function selectsAll(filter: EventFilter): boolean {
+  const { kinds, nodes, services, checks, statuses, expression } = filter;
+  return (
+    [kinds, nodes, services, checks, statuses, expression].every(({ length }) => length === 0) &&
+    !needsCatalog(filter)
+  );
 }
 
 /** Current tags of a service in the catalog. */
@@ -56,10 +65,10 @@ export type SiteLookup = (node: string) => string;
 
 /**
  * Returns a function that tests whether an event matches the filter. `kinds` may end with `.*` (`node.*`),
- * and `services` may be ids or names. Tags are compared with the service's current tags, ignoring case, and
- * labels with the check's current labels. Throws BAD_REQUEST for an unknown kind, a label that is not
- * `NAME=VALUE`, or an invalid expression. By default each event has its own limit of work. With `shared`,
- * events count together until the caller resets it. An alert also matches if something that it stands for does.
+ * and `services` may be ids or names. Tags are compared ignoring case. The lookups serve only old stored events,
+ * which have no `Scope`. Throws BAD_REQUEST for an unknown kind, a label that is not `NAME=VALUE`, or an
+ * invalid expression. By default each event has its own limit of work. With `shared`, events count together
+ * until the caller resets it. An alert also matches if something that it stands for does.
  */
 export function compileEventFilter(
   ...args: Parameters<typeof compileFirstMatch>
@@ -131,16 +140,20 @@ function affectedEvent(
 }
 
 type EventNames = Pick<HealthEvent, 'Kind' | 'Node' | 'Service' | 'ServiceName' | 'Check' | 'To'> &
-  Partial<Pick<HealthEvent, 'Evidence'>>;
+  Partial<Pick<HealthEvent, 'Evidence'>> & { readonly Scope?: Scope | undefined };
 
-/**
- * The events of a problem carry their own tags and labels, so that a filter also matches the end of a check
- * that was removed.
- */
 function problemEvidenceOf(event: EventNames): ProblemEvidence | undefined {
   return isAboutProblem(event.Kind)
     ? ((event.Evidence ?? undefined) as ProblemEvidence | undefined)
     : undefined;
+}
+
+/**
+ * Events carry their own site, tags and labels, so that a filter gives the same answer whenever it is asked,
+ * even after the check was removed. Returns undefined for an old stored event, which does not.
+ */
+function scopeOf(event: EventNames): Scope | undefined {
+  return event.Scope ?? problemEvidenceOf(event);
 }
 
 /** Compiles only the lists of an event filter and ignores its expression. See `compileEventFilter`. */
@@ -158,7 +171,7 @@ export function compileNameFilter(
   const kinds = filter.kinds.flatMap(kindsOf);
   addNames(kinds, (event) => event.Kind);
   addNames(filter.nodes, (event) => event.Node);
-  addNames(filter.sites ?? [], (event) => problemEvidenceOf(event)?.Site ?? siteOf(event.Node));
+  addNames(filter.sites ?? [], (event) => (scopeOf(event) ?? { Site: siteOf(event.Node) }).Site ?? '');
   const checks = new Set(filter.checks);
   if (checks.size > 0)
     tests.push(({ Check }) => [Check, ...ownersOfItem(Check)].some((id) => checks.has(id)));
@@ -170,14 +183,14 @@ export function compileNameFilter(
   if (filter.tags.length > 0) {
     const wanted = [...new Set(filter.tags.map((tag) => tag.toLowerCase()))];
     tests.push((event) => {
-      const given = problemEvidenceOf(event)?.Tags ?? serviceOf(event.Node, event.Service)?.tags ?? [];
-      const tags = given.map((tag) => tag.toLowerCase());
+      const { Tags = [] } = scopeOf(event) ?? { Tags: serviceOf(event.Node, event.Service)?.tags };
+      const tags = Tags.map((tag) => tag.toLowerCase());
       return wanted.every((tag) => tags.includes(tag));
     });
   }
   for (const [name, value] of filter.labels.map(parseLabel)) {
     tests.push(
-      (event) => (problemEvidenceOf(event)?.Labels ?? labelsOf(event.Node, event.Check))[name] === value,
+      (event) => (scopeOf(event) ?? { Labels: labelsOf(event.Node, event.Check) }).Labels?.[name] === value,
     );
   }
   return (event) => tests.every((test) => test(event));

@@ -2,12 +2,14 @@
  * Gives each subscriber one beginning of an alert. When an open alert comes to stand for something more, the
  * log gets an `alert.changed` with an unchanged severity. For a subscriber that selects only the added entries,
  * that event is the `alert.opened`. Each event has all that is needed to tell, so a reconnect changes nothing.
+ * Also marks the event with which a node, service or check leaves the subscriber's selection.
  */
 import { withoutDefinitions } from '../acl/event-access.ts';
 import type { EventFilter } from '../rpc/rpc.ts';
 import { hasNoNames } from '../schema/affected.ts';
 import type { HealthEvent, ProblemEvidence } from '../schema/event.ts';
 import { compileFirstMatch } from './event-filter.ts';
+import { compileLeaving } from './listed-rows.ts';
 
 /** Returns the event as a subscriber receives it, or null if the subscriber does not receive it. */
 export type EventView = (event: HealthEvent) => HealthEvent | null;
@@ -15,10 +17,12 @@ export type EventView = (event: HealthEvent) => HealthEvent | null;
 /** `matches` is the compiled `filter`. */
 export function eventView(filter: EventFilter, matches: (event: HealthEvent) => boolean): EventView {
   let firstMatch: ReturnType<typeof compileFirstMatch> | undefined;
+  const isLeaving = compileLeaving(filter);
   return (event) => {
     // The agents and servers that pass the whole log on name no kinds, and need every event.
     const isAddition = event.Kind === 'alert.changed' && event.From === event.To;
     const selected = !(isAddition && filter.kinds.length > 0) && matches(event) ? event : null;
+    if (selected !== null && isLeaving?.(selected)) return { ...selected, Unlisted: true };
     if (selected?.Kind === 'definitions.applied' && filter.hidesDefinitions)
       return withoutDefinitions(selected);
     const entries = event.Kind.startsWith('alert.') && (event.Evidence as ProblemEvidence | null)?.Affects;

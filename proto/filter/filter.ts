@@ -27,6 +27,13 @@ export type Expression = { readonly matches: Filter } & (
   | { readonly kind: 'condition'; readonly condition: Condition }
 );
 
+/** Returns all conditions of an expression, each with the name of its field. */
+export function conditionsIn(expression: Expression): Array<{ field: string; part: Expression }> {
+  return expression.kind === 'condition'
+    ? [{ field: expression.condition.field.path.join('.'), part: expression }]
+    : expression.parts.flatMap(conditionsIn);
+}
+
 /** Maximum nesting of groups and `not`. */
 const depthMax = 100;
 const expressionLengthMax = 4_096;

@@ -14,16 +14,25 @@ import {
   type ServiceLookup,
   type SiteLookup,
 } from './event-filter.ts';
-import { canMatch, type Expression, parseFilter } from './filter.ts';
+import { canMatch, conditionsIn, parseFilter } from './filter.ts';
+import { compileLeaving } from './listed-rows.ts';
 import { possibleEvents, refuse } from './possible-events.ts';
 import { RegexEffort } from './regex.ts';
 
 /**
- * Compiles the filter of a subscription as `compileEventFilter` does, but also selects the end of a problem
- * if an earlier event of that problem has matched. The end carries what is needed to tell, so the result is
- * the same after a reconnect.
+ * Compiles the filter of a subscription as `compileEventFilter` does, but also selects the end of what has
+ * matched earlier: of a problem, and of a node, service or check that no longer matches. The end carries what
+ * is needed to tell, so the result is the same after a reconnect.
  */
 export function compileSubscription(
+  ...args: Parameters<typeof compileWithProblemEnds>
+): (event: HealthEvent) => boolean {
+  const matches = compileWithProblemEnds(...args);
+  const isLeaving = compileLeaving(args[0]);
+  return isLeaving === null ? matches : (event) => matches(event) || isLeaving(event);
+}
+
+function compileWithProblemEnds(
   filter: EventFilter,
   serviceOf: ServiceLookup,
   labelsOf?: LabelLookup,
@@ -78,7 +87,7 @@ const changingFields = ['Offset', 'Time', 'ObservedAt', 'Output', 'Title', 'Ref'
 export function requireProblemEnds(filter: EventFilter): void {
   const kinds: readonly string[] = filter.kinds.length === 0 ? eventKinds : filter.kinds.flatMap(kindsOf);
   const expression = parseFilter(filter.expression, eventFields);
-  const changing = fieldsOf(expression).find((field) => changingFields.includes(field));
+  const changing = conditionsIn(expression).find(({ field }) => changingFields.includes(field))?.field;
   for (const event of possibleEvents) {
     const [kind, status] = [event.Kind![0]!, event.To![0]!];
     if (!kind.endsWith('.opened') || !kinds.includes(kind) || !canMatch(expression, event)) continue;
@@ -93,10 +102,4 @@ export function requireProblemEnds(filter: EventFilter): void {
         `Invalid filter: ${changing} differs between ${kind} and ${end}, so the subscriber could miss that a problem is over. Filter by names, To or Suppressed, or select other kinds, such as 'check.*'`,
       );
   }
-}
-
-function fieldsOf(expression: Expression): string[] {
-  return expression.kind === 'condition'
-    ? [expression.condition.field.path.join('.')]
-    : expression.parts.flatMap(fieldsOf);
 }

@@ -23,13 +23,16 @@ export const eventKinds = [
   'node.retired',
   'node.reaped',
   'node.evidence',
+  'node.updated',
   'check.added',
   'check.removed',
   'check.changed',
+  'check.updated',
   'repair.started',
   'repair.ended',
   'service.registered',
   'service.deregistered',
+  'service.updated',
   'service.changed',
   'service.retired',
   'maintenance.planned',
@@ -98,6 +101,8 @@ export const eventCauses = [
    * `ObservedAt` is the time when it happened.
    */
   'late',
+  /** The event follows from what has happened to the node or service to which its subject belongs. */
+  'cascade',
 ] as const;
 
 /** Check id of the row with the gossip status of a node, as in Consul. */

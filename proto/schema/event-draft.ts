@@ -26,5 +26,8 @@ export function draftEvent(fields: Partial<EventDraft> & Pick<EventDraft, 'Kind'
   };
   if (fields.Suppressed !== undefined) draft.Suppressed = fields.Suppressed;
   if (fields.Title !== undefined) draft.Title = fields.Title;
+  if (fields.Scope !== undefined) draft.Scope = fields.Scope;
+  if (fields.ScopeBefore !== undefined) draft.ScopeBefore = fields.ScopeBefore;
+  if (fields.Unlisted !== undefined) draft.Unlisted = fields.Unlisted;
   return draft;
 }

@@ -18,13 +18,19 @@ interface NamedTypes {
   version: 1;
   bool: boolean;
   strings: string[];
+  /** A list that the event shares with a row of the catalog. */
+  sharedStrings: readonly string[];
   texts: Record<string, string>;
   evidence: Json;
 }
 export type TypeName = keyof NamedTypes;
 
 export interface Field {
-  readonly type: TypeName | { readonly oneOf: readonly string[] } | { readonly listOf: FieldTable };
+  readonly type:
+    | TypeName
+    | { readonly oneOf: readonly string[] }
+    | { readonly listOf: FieldTable }
+    | { readonly mapOf: FieldTable };
   readonly isOptional?: true;
   readonly description: string;
 }
@@ -36,7 +42,9 @@ export type ValueOf<Type> = Type extends TypeName
     ? Value
     : Type extends { listOf: infer Table extends FieldTable }
       ? ObjectOf<Table>[]
-      : never;
+      : Type extends { mapOf: infer Table extends FieldTable }
+        ? ObjectOf<Table>
+        : never;
 
 type Merged<Type> = { [Key in keyof Type]: Type[Key] };
 
@@ -52,6 +60,14 @@ export type ObjectOf<Table extends FieldTable> = Merged<
     >;
   }
 >;
+
+const scopeFields = {
+  Site: { type: 'string', isOptional: true, description: 'The site of the node, if it has one.' },
+  Tags: { type: 'sharedStrings', isOptional: true, description: 'The tags of the service, if it has any.' },
+  Labels: { type: 'texts', isOptional: true, description: 'The labels of the check, if it has any.' },
+} as const satisfies FieldTable;
+/** What filters select a node, service or check by, besides its names and its status. */
+export type Scope = ObjectOf<typeof scopeFields>;
 
 /** A field that is not optional is `""`, `0` or `null` where it does not apply. */
 export const healthEventFields = {
@@ -134,6 +150,23 @@ export const healthEventFields = {
     isOptional: true,
     description:
       'Only in the `alert.*` events: one line for a person, such as "Shop is down: 502 Bad Gateway". It is the title that a receiver gets for the same step, without `notify.templates`. Old stored events may lack it.',
+  },
+  Scope: {
+    type: { mapOf: scopeFields },
+    isOptional: true,
+    description:
+      'What the filters `site`, `tag` and `label` select the event by, as it was at the time of the event. Every event of a node has it, except `problem.*` and `alert.*`, which have these keys in `Evidence`. Old stored events lack it, and are selected by the current catalog.',
+  },
+  ScopeBefore: {
+    type: { mapOf: scopeFields },
+    isOptional: true,
+    description: 'Only in an event that reports a change of `Scope`: its previous value.',
+  },
+  Unlisted: {
+    type: 'bool',
+    isOptional: true,
+    description:
+      'Present and true if a snapshot with your filter does not list the node, service or check after this event. For example, it is a check that has recovered, and you have selected the status `critical`.',
   },
 } as const satisfies FieldTable;
 export type HealthEvent = ObjectOf<typeof healthEventFields>;

@@ -19,6 +19,7 @@ export type {
   EventKind,
   HealthEvent,
   ProblemEvidence,
+  Scope,
 } from './event-fields.ts';
 
 const count = z.number().int().nonnegative();
@@ -32,6 +33,7 @@ const namedSchemas: { readonly [Name in TypeName]: () => z.ZodType<ValueOf<Name>
   version: () => z.literal(1),
   bool: () => z.boolean(),
   strings: () => z.array(z.string()),
+  sharedStrings: () => z.array(z.string()),
   texts: () => z.record(z.string(), z.string()),
   // Any JSON. The union names the shapes that subscribers use most, so that the published schemas describe them.
   evidence: () =>
@@ -64,7 +66,8 @@ function objectOf<Table extends FieldTable>(table: Table): z.ZodObject<ShapeOf<T
 
 function schemaOf(type: Field['type']): z.ZodType {
   if (typeof type === 'string') return namedSchemas[type]();
-  return 'oneOf' in type ? z.enum(type.oneOf) : z.array(objectOf(type.listOf));
+  if ('oneOf' in type) return z.enum(type.oneOf);
+  return 'listOf' in type ? z.array(objectOf(type.listOf)) : objectOf(type.mapOf);
 }
 
 export const absenceEvidence = objectOf(absenceEvidenceFields);

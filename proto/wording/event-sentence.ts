@@ -69,6 +69,7 @@ export function eventSentence<Part>(
       const [ofJob, ofTarget] = [jobChange(event, CheckName), targetChange(event)];
       if (ofJob !== '') return [node, ` ${ofJob}.`];
       if (ofTarget !== '') return [node, ' (', check, `) ${ofTarget}.`];
+      if (From === '') return [node, ': ', check, ' was ', to, '.'];
       return [node, ': ', check, ` went from ${From} to `, to, '.'];
     }
     case 'check.added':
@@ -78,6 +79,8 @@ export function eventSentence<Part>(
     case 'check.removed':
       if (isTie) return ['The agents no longer disagreed about ', node, '.'];
       return [node, `: ${Check} was removed.`];
+    case 'check.updated':
+      return [node, ': the labels, tags or site of ', check, ' changed.'];
     case 'repair.started':
     case 'repair.ended':
       return [
@@ -90,6 +93,8 @@ export function eventSentence<Part>(
       return [node, ' was added to ', service, '.'];
     case 'service.deregistered':
       return [node, ' was removed from ', service, '.'];
+    case 'service.updated':
+      return ['The tags or site of ', service, ' on ', node, ' changed.'];
     case 'service.changed':
       return ['The service ', service, ' became ', to, '.'];
     case 'service.retired':
@@ -126,6 +131,8 @@ export function eventSentence<Part>(
       return Cause === 'operator'
         ? ['An operator removed ', node, '.']
         : ['The agent on ', node, ' was shut down.'];
+    case 'node.updated':
+      return ['The site of ', node, ' changed.'];
     case 'node.missing':
       return [node, ' did not return in time.'];
     case 'node.retired':

@@ -128,6 +128,7 @@ function readPage(events: EventLog, after: number): readonly StoredEvent[] {
   }
 }
 
-function isFailure({ Kind, To }: HealthEvent): boolean {
-  return Kind === 'node.failed' || (Kind.startsWith('check.') && To === 'critical');
+function isFailure({ Kind, From, To, Cause }: HealthEvent): boolean {
+  if (Kind === 'node.failed') return true;
+  return Kind.startsWith('check.') && To === 'critical' && From !== To && Cause !== 'cascade';
 }

@@ -106,6 +106,8 @@ export class ClusterData {
       (
         await api.json('/v1/events/search', {
           kind: kindsWithoutProblems,
+          // The checks that go with a host would push everything else out of the list.
+          filter: 'Cause != "cascade"',
           q: this.#filter,
           limit: `${rowsMax}`,
         })

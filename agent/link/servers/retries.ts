@@ -50,6 +50,7 @@ export function isRepeatable<M extends CallMethod>(method: M, params: RpcCalls[M
   return [
     'agent.output',
     'agent.values',
+    'catalog.listed',
     'catalog.query',
     'catalog.versions',
     'kv.query',

@@ -25,8 +25,10 @@ const pauseMsMax = 5 * 60_000;
  * Whether every start has such events. A first result that is a failure is not among them, so it gets its own
  * line.
  */
-function isRoutine({ Event: { Kind, From, To } }: FoundEvent): boolean {
-  if (Kind === 'check.changed') return To === 'pending' || (From === 'pending' && To === 'passing');
+function isRoutine({ Event: { Kind, From, To, Cause } }: FoundEvent): boolean {
+  if (Cause === 'cascade' && From === '') return true;
+  if (Kind === 'check.changed')
+    return To === 'pending' || (['', 'pending'].includes(From) && To === 'passing');
   if (Kind === 'check.added') return !isFailing(To);
   return Kind === 'service.registered';
 }
@@ -63,6 +65,8 @@ export function timeOf({ Event }: FoundEvent): number {
 /** Whether `older` is the next event of this start of the same node. */
 function continues(start: readonly FoundEvent[], older: FoundEvent): boolean {
   const newer = start.at(-1)!;
+  // The services and checks of a node go just before the node does.
+  if (older.Event.Cause === 'cascade' && older.Event.To === '') return older.Event.Time === newer.Event.Time;
   if (Math.abs(timeOf(newer) - timeOf(older)) > pauseMsMax) return false;
   if (isPlanChange(older))
     return (
@@ -79,7 +83,11 @@ function continues(start: readonly FoundEvent[], older: FoundEvent): boolean {
 /** Whether `edit` has stored definitions, and has caused `found` in the same step. */
 function hasCaused(edit: FoundEvent, { Event: found }: FoundEvent): boolean {
   if (!isEdit(edit) || found.Time !== edit.Event.Time || found.Cause !== 'operator') return false;
-  return ['node.joined', 'node.reaped', 'check.added', 'check.removed'].includes(found.Kind);
+  return ['node.joined', 'node.reaped', 'check.added', 'check.updated', 'check.removed'].includes(found.Kind);
+}
+
+function withoutCascade(group: readonly FoundEvent[]): FoundEvent[] {
+  return group.filter(({ Event }, at) => at === 0 || Event.Cause !== 'cascade');
 }
 
 /** Adds the titles of the removed targets and cron jobs, which only the event of the removal still has. */
@@ -107,15 +115,16 @@ export function linesOf(
     const { Node, Kind } = found.Event;
     const start = startsByNode.get(Node);
     if (start !== undefined && continues(start, found)) start.push(found);
-    else if (groups.some((group) => hasCaused(found, group.at(-1)!))) {
-      const caused = groups.filter((group) => hasCaused(found, group.at(-1)!));
+    else if (groups.some((group) => hasCaused(found, withoutCascade(group).at(-1)!))) {
+      const caused = groups.filter((group) => hasCaused(found, withoutCascade(group).at(-1)!));
       const all = [...caused.flat().sort((a, b) => b.Event.Offset - a.Event.Offset), found];
       groups = [...groups.filter((group) => !caused.includes(group)), all];
       for (const { Event } of all) startsByNode.delete(Event.Node);
     } else if (groups.length === linesMax) break;
     else {
       groups.push([found]);
-      if (isRoutine(found) || /^(node|maintenance)\./.test(Kind)) startsByNode.set(Node, groups.at(-1)!);
+      if (isRoutine(found) || /^(node\.|maintenance\.|service\.deregistered)/.test(Kind))
+        startsByNode.set(Node, groups.at(-1)!);
     }
     used += 1;
   }

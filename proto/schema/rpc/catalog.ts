@@ -5,7 +5,8 @@
 import * as z from 'zod';
 import type { CheckRow, NodeRow, ServiceRow } from '../catalog.ts';
 import { catalogCommand } from '../command.ts';
-import { type ReadAnswer, readWire } from './read.ts';
+import { eventFilter } from './events.ts';
+import { type ReadAnswer, readOptions, readWire } from './read.ts';
 import { call } from './wire.ts';
 
 const catalogSelection = z.object({
@@ -71,6 +72,12 @@ export interface CatalogRows {
   readonly serviceNames?: readonly ServiceName[];
 }
 
+/** The rows that an event filter selects. `nodes` also has the nodes of the selected services and checks. */
+export interface ListedRows extends CatalogRows {
+  /** The nodes that the filter selects themselves, each with its site or ''. */
+  readonly listedNodes: ReadonlyArray<readonly [node: string, site: string]>;
+}
+
 export type CatalogAnswer = ReadAnswer<CatalogRows>;
 
 const idempotencyKey = z.object({ client: z.string().max(256), key: z.string().min(1).max(256) });
@@ -92,6 +99,8 @@ export interface RemoteCounts {
 export const catalogRpc = {
   'catalog.query': read.query,
   'catalog.indexes': read.indexes,
+  /** Returns what a subscriber with this filter follows, so that the events after `offset` continue from there. */
+  'catalog.listed': call(readOptions.extend({ query: eventFilter })).returns<ReadAnswer<ListedRows>>(),
   /**
    * Returns the data for `/metrics`: the node names by state, and the number of checks with each status. The
    * called server answers from its own copy of the catalog.

@@ -59,6 +59,7 @@ const methodsByRule: Readonly<Record<RemoteRule, readonly RpcMethod[]>> = {
     // Reads that are filtered by node.
     'status',
     'status.full',
+    'catalog.listed',
     'catalog.query',
     'catalog.indexes',
     'catalog.versions',

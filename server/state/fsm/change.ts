@@ -4,7 +4,7 @@
  */
 
 import { assert } from '../../../proto/assert.ts';
-import type { EventDraft, HealthEvent } from '../../../proto/schema/event.ts';
+import type { EventDraft, HealthEvent, Scope } from '../../../proto/schema/event.ts';
 import { draftEvent } from '../../../proto/schema/event-draft.ts';
 import type { CoreState, StateRecord } from './core-state.ts';
 import { ruleOf } from './former-rules.ts';
@@ -26,6 +26,8 @@ export interface ClockStep {
 /** The name of a person, and the id of the ACL token. Each is '' if it is unknown. */
 export type CommandAuthor = { readonly By: string; readonly AccessorID: string };
 
+export type EventFields = Partial<EventDraft> & Pick<EventDraft, 'Kind'>;
+
 /** Returns the `Suppressed` text for a new event, or null if no silence or maintenance applies. */
 type MarkOf = (event: HealthEvent) => string | null;
 
@@ -42,7 +44,10 @@ export class Change<Used = unknown> {
   index: number;
   /** Wall clock of the leader in Unix milliseconds. */
   readonly wallMs: number;
+  /** The events to which the tables react. */
   readonly events: HealthEvent[] = [];
+  /** The events for the event log: `events`, and those of `emitForSubscribers`. */
+  readonly logged: HealthEvent[] = [];
   /** Set by a command that trims the event log: events before this offset can be deleted. */
   trimmedTo: number | null = null;
   /** The event offsets that this command has skipped, for example in a restore; null if it skipped none. */
@@ -59,6 +64,8 @@ export class Change<Used = unknown> {
    * function only if those tables must see a state that the rest of the command will overwrite.
    */
   informTables: () => void = () => {};
+  /** Returns the `Scope` of a new event, or undefined if it gets none. */
+  scopeOf: (event: HealthEvent) => Scope | undefined = () => undefined;
   /** How many of `events` the tables have received. */
   passedEvents = 0;
   author: CommandAuthor | undefined;
@@ -88,7 +95,7 @@ export class Change<Used = unknown> {
    */
   skip(to: number, reason: string): void {
     const { events } = this.state;
-    assert(this.gap === null && this.events.length === 0, 'a command skips offsets once, before its events');
+    assert(this.gap === null && this.logged.length === 0, 'a command skips offsets once, before its events');
     this.gap = { from: events.last + 1, to: Math.max(to, events.last + 1), reason, time: this.time };
     events.gaps = [...events.gaps, this.gap];
     events.last = this.gap.to;
@@ -96,18 +103,36 @@ export class Change<Used = unknown> {
 
   /**
    * Emits an event with the next offset and the command's time. Returns its offset. If the cause is `operator`
-   * or `maintenance`, the author of the command is added to `Evidence`.
+   * or `maintenance`, the author of the command is added to `Evidence`. `inLog` replaces fields for subscribers,
+   * but not for the tables.
    */
-  emit(fields: Partial<EventDraft> & Pick<EventDraft, 'Kind'>): number {
+  emit(fields: EventFields, inLog?: Partial<EventDraft>): number {
+    const event = this.#next(fields);
+    this.events.push(event);
+    this.logged.push(inLog === undefined ? event : { ...event, ...inLog });
+    return event.Offset;
+  }
+
+  /**
+   * Emits an event that only keeps the subscribers' copies of the catalog up to date. The tables do not get it,
+   * so that a check that goes with its host, for example, ends neither its problem nor a session.
+   */
+  emitForSubscribers(fields: EventFields): void {
+    ruleOf(this.state, logOnly)(this.logged, () => this.#next(fields));
+  }
+
+  #next(fields: EventFields): HealthEvent {
     const { events } = this.state;
     events.last += 1;
     if (this.author !== undefined && (fields.Cause === 'operator' || fields.Cause === 'maintenance'))
       fields = { ...fields, Evidence: { ...(fields.Evidence as object | null), ...this.author } };
     const draft = ruleOf(this.state, draftEvent)(fields);
-    const event = { Schema: 1, Offset: events.last, Time: this.time, ...draft } as const;
+    const event: HealthEvent = { Schema: 1, Offset: events.last, Time: this.time, ...draft };
+    const scope = this.scopeOf(event);
+    if (scope !== undefined) event.Scope = scope;
+    else if (event.Scope !== undefined) delete event.Scope;
     const mark = this.#markOf(event);
-    this.events.push(mark === null ? event : { ...event, Suppressed: mark });
-    return events.last;
+    return mark === null ? event : { ...event, Suppressed: mark };
   }
 
   /**
@@ -117,6 +142,11 @@ export class Change<Used = unknown> {
   markChanged(table: string): void {
     this.catalog.indexes.change(tableTopic(table), this.index);
   }
+}
+
+/** The rule of `emitForSubscribers`. */
+export function logOnly(logged: HealthEvent[], next: () => HealthEvent): void {
+  logged.push(next());
 }
 
 /** The topic of each table. A map finds a string faster if it has seen that same string before. */

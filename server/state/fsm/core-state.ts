@@ -4,6 +4,8 @@
  */
 
 import type { ServerId } from '../../../proto/raft/raft.ts';
+import type { CheckRow } from '../../../proto/schema/catalog.ts';
+import type { ByNode } from '../catalog/by-node.ts';
 import type { Catalog } from '../catalog/catalog.ts';
 import type { RuledState } from './former-rules.ts';
 import type { Gap } from './offset-gaps.ts';
@@ -65,7 +67,15 @@ export interface CatalogState {
   readonly servers: Map<ServerId, KnownServer>;
 }
 
-export type CoreState = StateHead & CatalogState & RuledState;
+/** What subscribers were told of nodes, as far as the catalog does not have it; see `catalog/listed-nodes.ts`. */
+export interface ListedNodesState {
+  /** The site of each node that has one. */
+  readonly listedSites: Map<string, string>;
+  /** The maintenance checks of hosts that have left, by check id. Their maintenance goes on. */
+  readonly keptMaintenance: ByNode<CheckRow>;
+}
+
+export type CoreState = StateHead & CatalogState & ListedNodesState & RuledState;
 
 /** One record of a snapshot. Every kind of record except `head` belongs to one table. */
 export type StateRecord = readonly [kind: string, row: unknown];

@@ -10,6 +10,7 @@ import type { Entry, Membership } from '../../../proto/raft/raft.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
 import { isTooOld, oldDataText } from '../upgrade/old-levels.ts';
 import { upgradeState } from '../upgrade/steps.ts';
+import { scopeOfEvent } from './catalog/listed-nodes.ts';
 import { applyMembership } from './catalog/servers.ts';
 import type { ClockStep } from './change.ts';
 import { Change } from './change.ts';
@@ -17,6 +18,7 @@ import { noteStop } from './cluster/clock.ts';
 import { applyBody, decodeCommand } from './command.ts';
 import { hourMs } from './core-state.ts';
 import { EntryFailure } from './entry-failure.ts';
+import { ruleOf } from './former-rules.ts';
 import { type Gap, repairGapOffsets } from './offset-gaps.ts';
 import { type CommandResult, reject } from './outcome.ts';
 import { restoreSnapshot } from './restore-snapshot.ts';
@@ -127,7 +129,7 @@ export class Fsm {
     const text = `an operator skipped Raft log entry ${index}, which stopped the servers`;
     change.skip(events.last + repairGapOffsets, `${text}: read the catalog again`);
     change.emit({ Kind: 'raft.entry_skipped', Cause: 'operator', Output: text, Evidence: { Index: index } });
-    return { ...nothing, events: change.events, gap: change.gap };
+    return { ...nothing, events: change.logged, gap: change.gap };
   }
 
   #applyKind(entry: Entry): Applied {
@@ -137,12 +139,13 @@ export class Fsm {
       case 'membership': {
         const { indexOffset, events } = this.#state;
         const change = new Change(this.#state, entry.index + indexOffset, events.wallMs);
+        change.scopeOf = scopesIn(this.#state);
         const votersBefore = votersOf(this.#state);
         applyMembership(change, decode(entry.data) as Membership);
         if (votersOf(this.#state) !== votersBefore) this.#state.votersIndex = entry.index;
         change.markChanged('catalog');
         informTables(change);
-        return { ...nothing, events: change.events };
+        return { ...nothing, events: change.logged };
       }
       case 'command':
         return this.#applyCommand(entry);
@@ -187,6 +190,7 @@ export class Fsm {
       markOf(state, event, wallMs, recurringSilences),
     );
     change.informTables = () => informTables(change);
+    change.scopeOf = scopesIn(state);
     change.author = command.author;
     const fields = applyBody(change, body);
     const { restored, clockStep, raisedLevel } = change;
@@ -209,10 +213,14 @@ export class Fsm {
       state.idempotencyKeys.add({ idempotencyKey, clusterMs, result });
       change.markChanged('idempotencyKeys');
     }
-    markHour(state, change.events[0]);
-    const { events, trimmedTo, gap } = change;
+    markHour(state, change.logged[0]);
+    const { logged: events, trimmedTo, gap } = change;
     return { result, events, trimmedTo, gap };
   }
+}
+
+function scopesIn(state: State): Change['scopeOf'] {
+  return (event) => ruleOf(state, scopeOfEvent)(state, event);
 }
 
 function stepTables(change: Change<State>, step: ClockStep): void {

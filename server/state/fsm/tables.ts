@@ -7,6 +7,7 @@ import { aclTable } from './acl/table.ts';
 import { appliedTable } from './applied/table.ts';
 import { responseTimesTable } from './availability/response-times.ts';
 import { availabilityTable } from './availability/table.ts';
+import { listedNodesTable } from './catalog/listed-nodes.ts';
 import { maintenanceLimitsTable } from './catalog/maintenance-limits.ts';
 import { nodeExitsTable } from './catalog/node-exits.ts';
 import { restartsTable } from './catalog/restarts.ts';
@@ -76,4 +77,6 @@ export const tableList = [
   availabilityTable,
   responseTimesTable,
   restoreTable,
+  // This table comes last, because it tells subscribers what the other tables have decided about a node.
+  listedNodesTable,
 ] as const;

@@ -20,7 +20,7 @@ const listsByNode = new Set<CatalogQuery['of']>([
   'serviceChecks',
 ]);
 
-export type CatalogRead = Read<CatalogQuery, CatalogRows>;
+export type CatalogRead = Read<CatalogQuery, CatalogRows> & { readonly remote: RemoteLabels };
 
 /** Reads the catalog without the tags and metadata of remote hosts. */
 export const catalogRead = catalogReadWith();
@@ -30,6 +30,7 @@ export function catalogReadWith(allowed: AllowedLabels = { tags: [], meta: [] })
   const remote = new RemoteLabels(allowed);
   return {
     table: 'catalog',
+    remote,
     settingsDigest: remote.digest,
     // Alias checks use these queries, and must not fail because other readers keep the server busy.
     isCheap: (query) => (query.of === 'node' || query.of === 'nodeChecks') && query.select === undefined,

@@ -1,8 +1,27 @@
-/** From level 8 (release 2.0) to level 9 (release 2.1). */
+/**
+ * From level 8 (release 2.0) to level 9 (release 2.1). Events get a `Scope`, and each service and check that
+ * comes or goes gets an event of its own.
+ */
 
-import type { Step } from './step.ts';
+import { listAllSites, listedSiteOf, scopeOfEvent, tellNewSites } from '../fsm/catalog/listed-nodes.ts';
+import { isListed, keepMaintenance } from '../fsm/catalog/listed-rows.ts';
+import { logOnly } from '../fsm/change.ts';
+import { siteOrMetaOf } from '../fsm/site-members.ts';
+import { type Step, was } from './step.ts';
 
 export const level9: Step = {
   level: 9,
-  formerRules: [],
+  formerRules: [
+    was(scopeOfEvent, () => undefined),
+    // Rows went with their node or service, and got other labels, tags and sites, without an event.
+    was(logOnly, () => {}),
+    was(keepMaintenance, () => {}),
+    // A check could be added before its service.
+    was(isListed, () => true),
+    // Sites were looked up whenever they were needed.
+    was(listedSiteOf, siteOrMetaOf),
+    was(listAllSites, () => {}),
+    was(tellNewSites, () => {}),
+  ],
+  migrate: listAllSites,
 };

@@ -27,7 +27,8 @@ const kinds: Readonly<Record<EventKind, string>> = {
     'A node was declared failed. `Output` says why in a sentence, and `Evidence` has [the details](#evidence-of-a-failure).',
   'node.recovered':
     'A failed node is alive again. `Output` and `Evidence` may say [why it was gone](#evidence-of-a-return).',
-  'node.left': 'An agent has left the cluster, or `rollcall force-leave` was used for it.',
+  'node.left':
+    'An agent has left the cluster, or `rollcall force-leave` was used for it. Unless it is a server, its checks and services were removed just before, with the cause `cascade`.',
   'node.missing':
     'A node was shut down and has not rejoined within its `missing_after`. Its state stays `left`.',
   'node.retired':
@@ -38,9 +39,13 @@ const kinds: Readonly<Record<EventKind, string>> = {
   'check.added': 'A check was registered. `To` is its first status.',
   'check.removed': 'A check was removed.',
   'check.changed': 'The status of a check has changed. A new output alone is not an event.',
+  'check.updated':
+    'A check has other labels, or its service other tags, or its node another site. `From` and `To` are both its status.',
+  'service.updated': 'A service has other tags, or its node another site.',
+  'node.updated': 'A node belongs to another site. `From` and `To` are both its state.',
   'service.registered': 'A service was registered.',
   'service.deregistered':
-    'A service was removed. Checks that it still had are removed with it, and get no `check.removed`.',
+    'A service was removed. The checks that it still had were removed just before, with the cause `cascade`.',
   'service.retired':
     'The servers have stopped counting the [deregistered instances of a service as failed](problems.md#failed-instances-that-are-deregistered), for example after `rollcall retire`, whose author is in `Evidence`.',
   'service.changed':
@@ -106,8 +111,47 @@ const causes: Readonly<Record<EventCause, string>> = {
   limit: 'The node has reached one of [its limits](limits.md#limits-for-each-node).',
   security: 'The agent has rejected gossip messages.',
   raft: 'An election, or a change of the Raft configuration.',
+  cascade:
+    'The check, service or maintenance has come, gone or changed together with its node or service, which has an event of its own.',
   late: 'A node went or returned while the servers had no leader. Other late events keep their cause. `ObservedAt` says when it happened.',
 };
+
+const copySection = [
+  '## Keep a copy of the catalog',
+  'A snapshot and the later events give the next snapshot. Read `/v1/events/snapshot`, and follow the events after its `Offset` with the same filter and token:',
+  [
+    '```sh',
+    "curl 'http://127.0.0.1:8500/v1/events/snapshot?label=team=shop'",
+    "curl 'http://127.0.0.1:8500/v1/events/stream?label=team=shop&after=1041'",
+    '```',
+  ].join('\n'),
+  'Each node, service and check has its own events. **Delete it if the event is a removal or has `Unlisted`. Otherwise store it.** Ignore all other kinds.',
+  [
+    '| in the snapshot | identified by | stored by | removed by | `To` is |',
+    '| --- | --- | --- | --- | --- |',
+    '| `Nodes` | `Node` | `node.joined`, `node.failed`, `node.recovered`, `node.left`, `node.updated` | `node.reaped` | its `State` |',
+    '| `Services` | `Node`, `Service` | `service.registered`, `service.updated` | `service.deregistered` | empty |',
+    '| `Checks` | `Node`, `Check` | `check.added`, `check.changed`, `check.updated` | `check.removed` | its `RollcallStatus` |',
+    '| `Checks`, for maintenance | `Node`, `Check`; ignore an event without `Check` | `maintenance.started` | `maintenance.ended` | `maintenance` |',
+  ].join('\n'),
+  list([
+    'Events keep these values up to date: the names, the status, and the site, tags and labels in `Scope`. Other values, such as an address or an output, can change without an event.',
+    'A service comes before its checks, and goes after them. A service with a new name, and a check that moves to another service, are removed and added again.',
+    'A result that arrives before the registration of its service, or after its host has left, is a `check.changed` with `Unlisted`. So you may be told to delete what you do not have.',
+    'Maintenance stays listed while its host is shut down and expected back.',
+    'A snapshot without a filter also has the check `serfHealth` of each node. Leave it out of your copy: it repeats `State`, and has no events.',
+    'After a `Gap`, and after a change of the rights of your token, read a new snapshot.',
+  ]),
+  '### Filters of a snapshot',
+  'A snapshot lists a node, service or check if the filter matches an event with its names, status and `Scope`. So `label=team=shop` lists only checks, and `service=shop` lists services with their checks, but no nodes.',
+  'A subscriber also gets the event after which something no longer matches, marked with `Unlisted`. With `status=critical`, that is the recovery or removal of a critical check.',
+  'Two sorts of filters select occurrences instead of a state. They get only the events that match, and a snapshot refuses them:',
+  list([
+    'A filter with only some kinds of a row of the table, such as `kind=check.changed`. Select `check.*` instead.',
+    'An expression that tests a field such as `Output`, `From` or `Cause`. A snapshot takes `Node`, `Service`, `ServiceName`, `Check` and `To`, and `Kind` if all kinds of a row give the same result.',
+  ]),
+  'All this needs agents of version 2.1, and holds for the events that were written after the upgrade to it was [finalized](../how-to/upgrade.md#finalize).',
+];
 
 export function eventsPage(): string {
   const {
@@ -126,6 +170,7 @@ export function eventsPage(): string {
     list(eventKinds.map((kind) => `${code(kind)}: ${kinds[kind]}`)),
     '## Fields',
     keyList(keysOf(event)),
+    ...copySection,
     '## Evidence of a problem',
     'A [problem](problems.md) is something that is wrong, such as a critical check. In the events `problem.*` and `alert.*`, the field `Evidence` identifies the problem with these keys:',
     keyList(keysOf(ProblemEvidence)),

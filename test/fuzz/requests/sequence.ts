@@ -7,8 +7,10 @@ import { rootCertificates } from 'node:tls';
 import { inspect } from 'node:util';
 import { decode, encode } from '../../../proto/encoding/codec.ts';
 import { ExpectedError, isExpected } from '../../../proto/errors.ts';
+import { everyEvent } from '../../../proto/filter/event-filter.ts';
 import { forwardedRoutes } from '../../../proto/rpc/forwarded-routes.ts';
 import type { Rpc } from '../../../proto/rpc/rpc.ts';
+import type { HealthEvent } from '../../../proto/schema/event.ts';
 import { localRpc } from '../../../server/api/rpc/in-process.ts';
 import { decodeCommand } from '../../../server/state/fsm/command.ts';
 import { Fsm } from '../../../server/state/fsm/fsm.ts';
@@ -21,6 +23,7 @@ import { hostOf, joinTokenOf } from '../../server/api/enrollment/fixtures.ts';
 import { forwarded } from '../../server/api/rpc/forwarded.ts';
 import { TestCluster, type TestServer } from '../../server/cluster.ts';
 import { TestReceivers, webhook } from '../../server/notify/receivers.ts';
+import { StateSubscriber } from '../../server/state/state-subscriber.ts';
 import { SeededRandom } from '../../sim/machine/random.ts';
 import { agents, generators, managementSecret, type Request, siteSetup } from './generators.ts';
 import { mutate } from './mutate.ts';
@@ -105,10 +108,12 @@ class Sequence {
   readonly #random: SeededRandom;
   readonly #cluster: TestCluster;
   readonly #accepted = new Set<string>();
+  readonly #events: HealthEvent[] = [];
   #server!: TestServer;
   /** Loaded from the last snapshot. It gets all later entries too, like a server that has restarted. */
   #copy: Fsm | null = null;
   #pieces: Uint8Array[] = [];
+  #subscribers: StateSubscriber[] = [];
   #sent = 0;
   #last: Request | null = null;
   #fault: string | null = null;
@@ -218,10 +223,14 @@ class Sequence {
   #watchCommands(): void {
     const { fsm, raftNode } = this.#server.consensus;
     const apply = fsm.apply.bind(fsm);
+    this.#subscribers = [everyEvent, { ...everyEvent, statuses: ['critical', 'alive'] }].map(
+      (filter) => new StateSubscriber(fsm, { filter, hasServices: filter === everyEvent }),
+    );
     fsm.apply = (entry) => {
       try {
         const applied = apply(entry);
         if (applied.result?.error === null) this.#accepted.add(applied.result.kind);
+        this.#events.push(...applied.events);
         const ofCopy = this.#copy?.apply(entry) ?? applied;
         if (JSON.stringify(ofCopy.events) !== JSON.stringify(applied.events))
           throw new Error('the restored copy has other events');
@@ -283,6 +292,10 @@ class Sequence {
   async #examine(): Promise<void> {
     if (this.#fault !== null) return;
     const { state } = this.#server.consensus.fsm;
+    for (const subscriber of this.#subscribers) {
+      const difference = subscriber.catchUp(this.#events);
+      if (difference !== '') throw new Error(`${subscriber}: ${difference}`);
+    }
     const view = captureState(state);
     const saved = textOf(state);
     if (this.#copy !== null && textOf(this.#copy.state) !== saved)

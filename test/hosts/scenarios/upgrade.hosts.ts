@@ -70,6 +70,7 @@ step('while a new server leads old ones, the upgrade cannot be finalized', async
   await follow(server1, upgradeGuide, 'Prepare');
   await installOnServer(server1, current, 'Upgrade the servers');
   await lead(server2);
+  expect(await get(server1, '/v1/events/snapshot')).toHaveProperty('Nodes.length', 4);
   expect(await server1.run('rollcall status')).toMatch(/^Hosts /m);
   await lead(server1);
 
@@ -106,6 +107,7 @@ step('the server is upgraded again, and the upgrade is finalized', async () => {
   await installOnServer(server1, current, 'Upgrade the servers');
   expect(await finalize()).toMatchObject({ exitCode: 0, output: expect.stringContaining('is finalized') });
   await waitUntilHealthy(servers, [web]);
+  expect(await get(server1, '/v1/events/snapshot?node=web-1')).toMatchObject({ Nodes: [{ Node: 'web-1' }] });
 });
 
 step('one server after another is restarted, and each has a leader when systemctl returns', async () => {

@@ -47,49 +47,13 @@ test('the From status of an event differs from the To status of the event before
 });
 
 test.each([
-  [false, '', []],
-  [false, 'passing', ['unbroken chain']],
-  [true, 'passing', []],
-  [true, '', ['unbroken chain']],
-])(
-  'only a server keeps its checks when it leaves (server: %s, next From: "%s")',
-  (isServer, From, broken) => {
-    const left = event(2, 'alive', 'left', { Kind: 'node.left', Check: '' });
-    const log = new ReferenceLog(violations, () => isServer);
-    log.applied('a', [event(1, '', 'passing'), left, event(3, From, 'critical')]);
-    expect(rules()).toEqual(broken);
-  },
-);
-
-test.each([
-  ['', []],
-  ['passing', ['unbroken chain']],
-])(
-  'a host with another node id that takes the name over replaces the checks (next From: "%s")',
-  (From, broken) => {
-    const Evidence = { Reason: 'replaced' };
-    const failed = event(2, 'alive', 'failed', { Kind: 'node.failed', Check: '', Evidence });
-    const recovered = event(3, 'failed', 'alive', { Kind: 'node.recovered', Check: '' });
-    referenceLog.applied('a', [event(1, '', 'passing'), failed, recovered, event(4, From, 'critical')]);
-    expect(rules()).toEqual(broken);
-  },
-);
-
-test.each([
-  ['web-1', 'cache', '', []],
-  ['web-1', 'cache', 'passing', ['unbroken chain']],
-  ['web-1', 'shop', 'passing', []],
-  ['web-1', 'shop', 'warning', ['unbroken chain']],
-  ['web-2', 'cache', '', ['unbroken chain']],
-])(
-  'a check goes with its service (%s deregisters %s, next From of a check of cache: "%s")',
-  (Node, Service, From, broken) => {
-    const ofCache = { Service: 'cache' };
-    const removal = event(2, '', '', { Kind: 'service.deregistered', Node, Service, Check: '' });
-    referenceLog.applied('a', [event(1, '', 'passing', ofCache), removal, event(3, From, 'stale', ofCache)]);
-    expect(rules()).toEqual(broken);
-  },
-);
+  [{}, ['unbroken chain']],
+  [{ Unlisted: true }, []],
+])('a check begins anew only if it was not listed, even after its node has left (%j)', (fields, broken) => {
+  const left = event(2, 'alive', 'left', { Kind: 'node.left', Check: '' });
+  referenceLog.applied('a', [event(1, '', 'passing', fields), left, event(3, '', 'critical')]);
+  expect(rules()).toEqual(broken);
+});
 
 test('a subscriber receives all events and gaps in order', () => {
   referenceLog.applied(

@@ -9,12 +9,10 @@ import type { Violations } from './violations.ts';
 export class ReferenceLog {
   readonly #violations: Violations;
   readonly #events: HealthEvent[] = [];
-  readonly #chains: CheckStatusChains;
+  readonly #chains = new CheckStatusChains();
 
-  /** `isServer` says whether the node with this name runs a server. Default: no node does. */
-  constructor(violations: Violations, isServer: (node: string) => boolean = () => false) {
+  constructor(violations: Violations) {
     this.#violations = violations;
-    this.#chains = new CheckStatusChains(isServer);
   }
 
   get last(): number {
@@ -50,74 +48,19 @@ export class ReferenceLog {
   }
 }
 
-/** What the last event of a check has said. */
-interface LastEvent {
-  readonly status: string;
-  readonly service: string;
-  /** The ids of the services that its node has deregistered since. */
-  readonly deregistered: Set<string>;
-}
-
-/**
- * Returns the statuses from which the next event of a check may start. `service.deregistered` also removes
- * the checks of the service. A check can move to another service without an event, so its removal is certain
- * only if both events name the deregistered service.
- */
-function statusesBefore(last: LastEvent | undefined, service: string): string[] {
-  if (last === undefined || (last.service === service && last.deregistered.has(service))) return [''];
-  return last.deregistered.size > 0 ? [last.status, ''] : [last.status];
-}
-
-/**
- * Follows the status of each check from event to event, and knows when the catalog drops checks without an
- * event.
- */
+/** Follows the status of each check from event to event. */
 class CheckStatusChains {
-  readonly #isServer: (node: string) => boolean;
-  /** By node, then by check. */
-  readonly #statuses = new Map<string, Map<string, LastEvent>>();
-  readonly #left = new Set<string>();
-  /** The nodes whose name a host with another node id is about to take over. */
-  readonly #replaced = new Set<string>();
-  /** The servers that were removed from Raft. */
-  readonly #removedServers = new Set<string>();
-
-  constructor(isServer: (node: string) => boolean) {
-    this.#isServer = isServer;
-  }
+  readonly #lastEvents = new Map<string, HealthEvent>();
 
   /** Describes the error if the event does not continue the ones before; else null. */
   follow(event: HealthEvent): string | null {
-    const { Kind, Node, Service, Check, From, To, Offset } = event;
-    if (!Kind.startsWith('check.')) {
-      this.#followNode(event);
-      return null;
-    }
-    const checks = this.#statuses.get(Node) ?? new Map<string, LastEvent>();
-    this.#statuses.set(Node, checks);
-    const before = statusesBefore(checks.get(Check), Service);
-    if (Kind === 'check.removed') checks.delete(Check);
-    // The late results of a node that has left are logged, but add no check to the catalog.
-    else if (checks.has(Check) || !this.#left.has(Node))
-      checks.set(Check, { status: To, service: Service, deregistered: new Set() });
-    if (before.includes(From)) return null;
-    return `event ${Offset}: ${Node}/${Check} changes from "${From}" to "${To}", but was "${before[0]}"`;
-  }
-
-  #followNode({ Kind, Node, Service, Evidence }: HealthEvent): void {
-    if (Kind === 'service.deregistered')
-      for (const { deregistered } of this.#statuses.get(Node)?.values() ?? []) deregistered.add(Service);
-    const hasReturned = Kind === 'node.joined' || Kind === 'node.recovered';
-    if (Kind === 'server.added') this.#removedServers.delete(Node);
-    if (Kind === 'server.removed') this.#removedServers.add(Node);
-    if (Kind === 'node.left') this.#left.add(Node);
-    if (hasReturned || Kind === 'node.reaped') this.#left.delete(Node);
-    if (Kind === 'node.failed' && (Evidence as { Reason?: string } | null)?.Reason === 'replaced')
-      this.#replaced.add(Node);
-    const isTakenOver = hasReturned && this.#replaced.delete(Node);
-    // A server that has left keeps its checks, because the server remains a voter.
-    const losesChecks = this.#left.has(Node) && (!this.#isServer(Node) || this.#removedServers.has(Node));
-    if (Kind === 'node.reaped' || isTakenOver || losesChecks) this.#statuses.delete(Node);
+    const { Kind, Node, Check, From, To, Offset } = event;
+    if (!Kind.startsWith('check.')) return null;
+    const { To: before = '', Unlisted } = this.#lastEvents.get(`${Node}/${Check}`) ?? {};
+    this.#lastEvents.set(`${Node}/${Check}`, event);
+    // A check that was not listed can begin anew.
+    if (From === before || (Unlisted && From === '')) return null;
+    return `event ${Offset}: ${Node}/${Check} changes from "${From}" to "${To}", but was "${before}"`;
   }
 }
 

@@ -55,9 +55,7 @@ export class WholeSystem {
   readonly network: VirtualNetwork;
   readonly trace = new Trace();
   readonly violations = new Violations();
-  readonly referenceLog: ReferenceLog = new ReferenceLog(this.violations, (node) =>
-    this.servers.some(({ histories }) => histories.some(({ name }) => name === node)),
-  );
+  readonly referenceLog: ReferenceLog = new ReferenceLog(this.violations);
   readonly hosts: SystemHost[] = [];
   readonly subscribers: readonly SubscriberChecker[];
   /** What happened, in order, as text. */

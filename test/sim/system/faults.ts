@@ -44,6 +44,11 @@ const journaledMs = 1_000;
 /** Maximum number of hosts, including clones. */
 const hostsMax = 60;
 const programPortMin = 80;
+/** Each reload gives the checks of its host other labels. */
+const nextTeam = new Map([
+  [undefined, 'red'],
+  ['red', 'blue'],
+]);
 
 export class SystemFaults {
   readonly #system: WholeSystem;
@@ -290,6 +295,7 @@ export class SystemFaults {
     const removed = host.programs[0];
     const adds = removed === undefined || this.#random.chance(0.5);
     host.programs = adds ? [...host.programs, added] : host.programs.slice(1);
+    for (const program of host.programs) program.team = nextTeam.get(program.team);
     if (!adds) host.history.removed(removed.name, this.#system.clock.nowMs());
     void host.reload();
     return adds ? `${added.name} is added to ${host.name}` : `${removed.name} is removed from ${host.name}`;

@@ -33,6 +33,8 @@ export interface Program {
   readonly name: string;
   readonly port: number;
   isUp: boolean;
+  /** The value of the check's label `team`. */
+  team?: string | undefined;
 }
 
 export interface SystemHostPorts {
@@ -63,7 +65,7 @@ export class SystemHost {
   readonly histories: NodeHistory[];
   /** After a change, `reload` updates the agent. */
   programs: readonly Program[] = [
-    { name: 'shop', port: 80, isUp: true },
+    { name: 'shop', port: 80, isUp: true, team: 'red' },
     { name: 'queue', port: 81, isUp: true },
   ];
   /** Changes the configuration at the next start or reload. */
@@ -377,12 +379,13 @@ export class SystemHost {
   #config(): AgentConfig {
     const { config, host } = this.#ports;
     const address = { host: host.site, port: config.bind.port };
-    const checks = this.programs.map(({ name, port }) => {
+    const checks = this.programs.map(({ name, port, team }) => {
       const parsed = parseCheckDefinition({
         name,
         tcp: `${host.site}:${port}`,
         interval: checkInterval,
         start_period: '0s',
+        ...(team !== undefined && { labels: { team } }),
       });
       if (!parsed.ok) throw new Error(JSON.stringify(parsed.errors));
       return parsed.definition;

@@ -7,6 +7,7 @@ import { SeededRandom } from '../machine/random.ts';
 import { WholeSystem } from './cluster.ts';
 import { notConverged, stateDifference } from './convergence.ts';
 import { type SystemFaultKind, SystemFaults } from './faults.ts';
+import { FilteredCopies } from './filtered-copies.ts';
 
 export interface SystemRunOptions {
   readonly seed: number | string;
@@ -84,6 +85,7 @@ export function repeatSystemRun({ seed, minutes, nodes, agents, faults }: System
 class SystemRun {
   readonly #system: WholeSystem;
   readonly #faults: SystemFaults;
+  readonly #copies: FilteredCopies;
   readonly #random: SeededRandom;
   readonly #durationMs: number;
   #rounds = 0;
@@ -93,6 +95,7 @@ class SystemRun {
   constructor(system: WholeSystem, { minutes, faults }: SystemRunOptions) {
     this.#system = system;
     this.#faults = new SystemFaults(system, faults);
+    this.#copies = new FilteredCopies(system);
     this.#random = system.random.fork('rounds');
     this.#durationMs = minutes * 60_000;
   }
@@ -182,5 +185,7 @@ class SystemRun {
       'convergence',
       () => `converged, but ${stableMs / 1_000} s later: ${later}`,
     );
+    const inCopies = await this.#copies.difference();
+    violations.check(inCopies === '', 'copy of the catalog', () => inCopies);
   }
 }

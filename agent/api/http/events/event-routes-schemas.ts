@@ -16,7 +16,7 @@ export const streamRecord = z.union([event, ...streamMessages]).meta({ id: 'Stre
 export const snapshot = z.object({
   Offset: count,
   Log: text,
-  Nodes: z.array(node.extend({ State: text, Life: count })),
+  Nodes: z.array(node.extend({ State: text, Life: count, Site: text.optional() })),
   Services: z.array(catalogService),
   Checks: z.array(check),
 });

@@ -3,19 +3,16 @@
 import { createTokenCommand, subscriberOption } from '../../../../proto/acl/refusal-advice.ts';
 import { ExpectedError, isExpected } from '../../../../proto/errors.ts';
 import { StoredEvent } from '../../../../proto/rpc/event-page.ts';
-import { filterSliced, mapSliced } from '../../../../proto/runtime/slices/lists.ts';
-import { runSliced, type Work } from '../../../../proto/runtime/slices/scheduler.ts';
-import { shapeCatalogService, shapeCheck, shapeNode } from '../../../../proto/schema/consul-shapes.ts';
 import type { HealthEvent } from '../../../../proto/schema/event.ts';
 import { Calendar } from '../../../../proto/time/period.ts';
-import { readHeaders, readOptions } from '../consul/blocking-query.ts';
 import { eventFilter } from '../openapi/parameters.ts';
 import type { ApiRequest } from '../request.ts';
 import { type ApiResponse, json } from '../response.ts';
 import { defineRoutes, type RouteContext } from '../route.ts';
 import { pageEventsMax, pageResponse, pollEvents } from './event-long-poll.ts';
 import { parseEventFilter, parseOffset } from './event-request.ts';
-import type { ApiFoundEvents, ApiSnapshot } from './event-routes-schemas.ts';
+import type { ApiFoundEvents } from './event-routes-schemas.ts';
+import { snapshot } from './event-snapshot.ts';
 import { streamEvents } from './event-stream.ts';
 import { indexTimeoutMs } from './history.ts';
 import { clusterTimezone, invalid, timeOf } from './periods.ts';
@@ -77,8 +74,9 @@ export const eventRoutes = defineRoutes(() => import('./event-routes-schemas.ts'
   },
   'GET /v1/events/snapshot': {
     summary:
-      'Returns the current catalog, together with the offset (the sequence number) of the last event that this catalog reflects. A program can load the catalog, and then follow the events after that offset.',
+      'Returns the nodes, services and checks that the filter selects, with the offset of the last event that they reflect. The events after that offset, with the same filter, keep them up to date.',
     access: { filtered: ['node:read', 'service:read'] },
+    query: eventFilter,
     answer: 'snapshot',
     handler: snapshot,
   },
@@ -144,33 +142,6 @@ async function search(
     Offset: found.offset,
     Log: found.logId,
   });
-}
-
-/**
- * Returns the whole catalog as of one event offset. A client that has missed events reads this snapshot, and
- * then follows the events after that offset.
- */
-async function snapshot(
-  request: ApiRequest,
-  { rpc, config, catalog, clock }: RouteContext,
-): Promise<ApiResponse<ApiSnapshot>> {
-  const { mode, maxStaleMs } = readOptions(request);
-  const query = { of: 'all' } as const;
-  const { rows, ...metadata } = await rpc.call('catalog.query', { query, mode, maxStaleMs });
-  function* shape(): Work<ApiSnapshot> {
-    const nodes = new Map(rows.nodes.map((row) => [row.name, row]));
-    const services = yield* filterSliced(rows.services, ({ node }) => nodes.has(node));
-    const { pendingStatus } = config();
-    return {
-      Offset: metadata.offset,
-      Log: metadata.logId,
-      Nodes: yield* mapSliced(rows.nodes, (row) => ({ ...shapeNode(row), State: row.state, Life: row.life })),
-      Services: yield* mapSliced(services, (row) => shapeCatalogService(row, nodes.get(row.node)!)),
-      Checks: yield* mapSliced(rows.checks, (row) => shapeCheck(row, pendingStatus)),
-    };
-  }
-  const body = await catalog.encode(request, rows, () => runSliced(clock, shape()));
-  return json<ApiSnapshot>(body, readHeaders(metadata, mode, request));
 }
 
 /**

@@ -4,6 +4,7 @@ import { costOf, type Writer } from '../../../leader/rate-limits.ts';
 import { remoteCounts } from '../../../state/catalog/remote-counts.ts';
 import { refuseReservedWrite } from '../../../state/catalog/reserved-writes.ts';
 import { catalogRead } from '../../../state/reads/catalog.ts';
+import { eventSnapshotRead } from '../../../state/reads/event-snapshot.ts';
 import { defineMethods, localRead } from '../method.ts';
 import { indexesMethod, queryMethod, versionsMethod } from '../read-methods.ts';
 import { limitedToRights, requireWrite } from './catalog-access.ts';
@@ -16,6 +17,9 @@ const writeBytesMax = 512 * 1024;
 export const catalogMethods = defineMethods(catalogRpc, {
   'catalog.query': queryMethod(catalogRead, (context) => context.catalogRead),
   'catalog.indexes': indexesMethod(catalogRead, (context) => context.catalogRead),
+  'catalog.listed': queryMethod(eventSnapshotRead(catalogRead), (context) =>
+    eventSnapshotRead(context.catalogRead),
+  ),
   'catalog.metrics': {
     access: 'servers',
     ...localRead,

@@ -16,6 +16,7 @@ import type { Change } from '../change.ts';
 import { type ApplyResult, unchanged } from '../outcome.ts';
 import { eventEvidence } from '../table.ts';
 import { putCheck } from './checks.ts';
+import { cascadeOf, tellRowsGo } from './listed-rows.ts';
 import { failureFields, returnFields } from './node-event-fields.ts';
 import { isReturnRecorded, type NodeExitsState, recordExit } from './node-exits.ts';
 import { putService } from './services.ts';
@@ -43,9 +44,12 @@ export function applyNodeAbsence(
   if (isReturnRecorded(change.state, row.name, body.returnedWallMs)) return unchanged;
   const { life, name: Node } = row;
   const { state } = body;
+  const ObservedAt = new Date(body.goneWallMs).toISOString();
+  const losesRows = state === 'left' && !change.state.servers.has(row.id);
+  if (losesRows) tellRowsGo(change, Node, true, cascadeOf({ ObservedAt }));
   const offset = change.emit({
     Kind: `node.${state}`,
-    ObservedAt: new Date(body.goneWallMs).toISOString(),
+    ObservedAt,
     Node,
     From: 'alive',
     To: state,
@@ -57,7 +61,6 @@ export function applyNodeAbsence(
   recordExit(change, row, offset, { state, goneWallMs: body.goneWallMs });
   const services = change.catalog.servicesOf(Node);
   const checks = change.catalog.checksOf(Node);
-  const losesRows = state === 'left' && !change.state.servers.has(row.id);
   if (losesRows) change.catalog.clearNode(Node, change.index);
   change.catalog.putNode({ ...row, life: life + 1, modifyIndex: change.index });
   const returned = { ObservedAt: new Date(body.returnedWallMs).toISOString(), Cause: 'late' } as const;
@@ -71,7 +74,7 @@ export function applyNodeAbsence(
     ...returned,
   });
   if (!losesRows) return {};
-  // Emit the services and checks again, because subscribers drop them when a node leaves. The agent has
+  // Emit the services and checks again, because they went when the node left. The agent has
   // registered them again since it returned.
   for (const service of services) putService(change, Node, service, returned);
   for (const check of checks) putCheck(change, check, returned, 'newest');

@@ -9,7 +9,9 @@ import type { CheckRow } from '../../../../proto/schema/catalog.ts';
 import { serfHealth } from '../../../../proto/schema/constants.ts';
 import type { EventDraft } from '../../../../proto/schema/event.ts';
 import type { Change } from '../change.ts';
+import { ruleOf } from '../former-rules.ts';
 import { isSameData } from '../plain-data.ts';
+import { isListed, type ListedCheck, scopeOfCheck, tellRewrittenCheck } from './listed-rows.ts';
 
 /** A check without the time and the indexes, which the state machine adds. */
 export type CheckInput = Omit<CheckRow, 'lastChange' | 'createIndex' | 'modifyIndex'>;
@@ -77,7 +79,19 @@ export function putCheck(change: Change, input: CheckInput, meta: EventMeta, out
   const before = change.catalog.check(input.node, input.id);
   // A change may have waited in the journal. Other nodes than remote hosts get the time of the delivery.
   const observedAt = change.catalog.node(input.node)?.remote && meta.ObservedAt;
+  const isRedefined = before !== undefined && !hasSameScope(before, input);
+  const wasListed = isRedefined && isListed(change, before);
   const isDifferent = writeCheck(change, input, output, observedAt || '');
+  if (isRedefined && isDifferent) {
+    // A new status follows in an event of its own, with its output.
+    const after = before.status === input.status ? input : { ...input, status: before.status, output: '' };
+    tellRewrittenCheck(
+      change,
+      wasListed ? before : undefined,
+      isListed(change, after) ? after : undefined,
+      meta,
+    );
+  }
   if (before === undefined || before.status !== input.status) {
     emitCheckEvent(
       change,
@@ -89,6 +103,17 @@ export function putCheck(change: Change, input: CheckInput, meta: EventMeta, out
     );
   }
   return isDifferent;
+}
+
+/** A quick test that may answer false for equal values. A new result of an agent keeps the very same objects. */
+function hasSameScope(before: CheckRow, input: CheckInput): boolean {
+  return (
+    before.serviceId === input.serviceId &&
+    before.serviceName === input.serviceName &&
+    (before.serviceTags === input.serviceTags ||
+      before.serviceTags.length + input.serviceTags.length === 0) &&
+    before.definition.Labels === input.definition.Labels
+  );
 }
 
 /** Removes a check. Returns true when it existed. */
@@ -106,7 +131,7 @@ export function removeCheck(change: Change, node: string, id: string, meta: Even
  */
 export function emitCheckEvent(
   change: Change,
-  check: Pick<CheckRow, 'node' | 'id' | 'output' | 'notes' | 'serviceId' | 'serviceName'>,
+  check: Omit<ListedCheck, 'status'>,
   move: 'added' | 'changed' | 'removed',
   from: string,
   to: string,
@@ -119,10 +144,16 @@ export function emitCheckEvent(
     ServiceName: check.serviceName,
     Check: check.id,
     Life: change.catalog.node(check.node)?.life ?? 0,
+    Scope: scopeOfCheck(check),
     ...meta,
   };
   if (!isMaintenanceId(check.id)) {
-    change.emit({ Kind: `check.${move}`, From: from, To: to, Output: check.output, ...common });
+    // Subscribers miss no result, but a check that they cannot list is not added for them.
+    const isUnlisted = move !== 'removed' && !ruleOf(change.state, isListed)(change, check);
+    change.emit(
+      { Kind: `check.${move}`, From: from, To: to, Output: check.output, ...common },
+      isUnlisted ? { Kind: 'check.changed', Unlisted: true } : undefined,
+    );
     return;
   }
   const cause = { ...common, Cause: 'maintenance' as const };

@@ -14,6 +14,7 @@ import { type ApplyResult, unchanged } from '../outcome.ts';
 import { expectBack, unconfirmedLeaveText } from '../problems/nodes.ts';
 import type { ProblemsState } from '../problems/state.ts';
 import { count, eventEvidence } from '../table.ts';
+import { cascadeOf, clearNode } from './listed-rows.ts';
 import { failureFields } from './node-event-fields.ts';
 import { type NodeExitsState, recordExit } from './node-exits.ts';
 import type { RevokedNames } from './nodes.ts';
@@ -118,12 +119,13 @@ export function applyNodeLeft(
   if (row === undefined || row.state === 'left') return unchanged;
   if (body.cause === 'leave') expectBack(change, row, body.isUnconfirmed);
   change.catalog.putNode({ ...row, state: 'left', modifyIndex: change.index });
-  if (change.state.servers.has(row.id)) updateSerfHealth(change, row.name, 'critical', leftOutput);
-  else change.catalog.clearNode(row.name, change.index);
   const { observedWallMs } = body;
+  const ObservedAt = observedWallMs === undefined ? '' : new Date(observedWallMs).toISOString();
+  if (change.state.servers.has(row.id)) updateSerfHealth(change, row.name, 'critical', leftOutput);
+  else clearNode(change, row.name, true, cascadeOf({ ObservedAt }));
   const offset = change.emit({
     Kind: 'node.left',
-    ...(observedWallMs !== undefined && { ObservedAt: new Date(observedWallMs).toISOString() }),
+    ObservedAt,
     Node: row.name,
     From: row.state,
     To: 'left',

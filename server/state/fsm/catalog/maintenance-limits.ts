@@ -200,7 +200,8 @@ function applyExpire(change: TableChange, _body: object): ApplyResult {
     const { [id]: _, ...maintenance } = absent.maintenance;
     state.absentNodes.set(node, { ...absent, maintenance });
     change.markChanged('problems');
-    const check = { ...maintenanceOfAbsent(absent, id), node, output: '' };
+    const { serviceTags = [] } = state.keptMaintenance.get(node)?.get(id) ?? {};
+    const check = { ...maintenanceOfAbsent(absent, id), node, output: '', serviceTags, definition: {} };
     if (!wasInCatalog) emitCheckEvent(change, check, 'removed', 'critical', '', meta);
   }
   return {};

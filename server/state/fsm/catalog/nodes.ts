@@ -5,6 +5,7 @@ import type { NodeRow } from '../../../../proto/schema/catalog.ts';
 import { serfHealth } from '../../../../proto/schema/constants.ts';
 import type { EventCause, HealthEvent } from '../../../../proto/schema/event.ts';
 import type { AgentIdentity } from '../../../../proto/schema/journal.ts';
+import { deleteIn } from '../../catalog/by-node.ts';
 import { removedMax } from '../availability/state.ts';
 import type { Change } from '../change.ts';
 import { ruleOf } from '../former-rules.ts';
@@ -13,6 +14,7 @@ import { reject } from '../outcome.ts';
 import type { ProblemsState } from '../problems/state.ts';
 import { writeCheck } from './checks.ts';
 import { type EnrolledRoles, type HostFields, hasHostFields, hostFieldsOf } from './host-fields.ts';
+import { cascadeOf, clearNode, tellRewrittenCheck, tellRowsGo } from './listed-rows.ts';
 import { maintenanceOfAbsent } from './maintenance-limits.ts';
 import { returnFields } from './node-event-fields.ts';
 import { putConsulService } from './servers.ts';
@@ -83,7 +85,7 @@ export function upsertAgentNode(
   const journal = former ?? { journalId: '', revision: 0 };
   if (former !== undefined && former.name !== identity.node) deleteNode(change, former, 'join');
   if (row !== undefined && !isForeign) return refreshNode(change, row, host);
-  if (row !== undefined) catalog.clearNode(row.name, change.index);
+  if (row !== undefined) clearNode(change, row.name, false);
   return comeAlive(
     change,
     row,
@@ -137,8 +139,9 @@ export function rejoinNode(
   );
 }
 
-/** Removes a node with its services and checks. Emits one event. */
+/** Removes a node with its services and checks. */
 export function deleteNode(change: Change, row: NodeRow, cause: EventCause): void {
+  tellRowsGo(change, row.name, false);
   change.catalog.removeNode(row.name, change.index);
   ruleOf(change.state, keepTitle)(change, row);
   const titled = row.title !== undefined && { Evidence: { Title: row.title } };
@@ -217,7 +220,16 @@ function resumeMaintenance(change: Change<ProblemsState>, node: string): void {
     if (change.catalog.check(node, id) !== undefined) continue;
     const check = maintenanceOfAbsent(absent, id);
     const builtIn = check.serviceId === '' ? builtInChecks.nodeMaintenance : builtInChecks.serviceMaintenance;
-    writeCheck(change, { ...builtInRow(builtIn, 'critical', ''), ...check, node, serviceTags: [] });
+    const kept = change.state.keptMaintenance.get(node)?.get(id);
+    const row = {
+      ...builtInRow(builtIn, 'critical', ''),
+      ...check,
+      node,
+      serviceTags: kept?.serviceTags ?? [],
+    };
+    writeCheck(change, row);
+    deleteIn(change.state.keptMaintenance, node, id);
+    tellRewrittenCheck(change, kept, row, cascadeOf());
   }
 }
 

@@ -4,9 +4,13 @@
  * expect.
  */
 import type { Membership, ServerId } from '../../../../proto/raft/raft.ts';
+import type { OwnService } from '../../../../proto/schema/catalog.ts';
 import { consulServiceName } from '../../../../proto/schema/constants.ts';
 import type { Change } from '../change.ts';
-import { deleteService, writeService } from './services.ts';
+import { clearNode } from './listed-rows.ts';
+import { putService, removeService } from './services.ts';
+
+const byRaft = { Cause: 'raft' } as const;
 
 /** Applies a committed Raft configuration. */
 export function applyMembership(change: Change, membership: Membership): void {
@@ -32,7 +36,7 @@ export function putConsulService(change: Change, id: ServerId): void {
   const server = change.state.servers.get(id);
   const node = id === '' ? undefined : change.catalog.nodeById(id);
   if (server === undefined || node === undefined) return;
-  writeService(change, node.name, {
+  const service: OwnService = {
     id: consulServiceName,
     name: consulServiceName,
     tags: [],
@@ -43,7 +47,8 @@ export function putConsulService(change: Change, id: ServerId): void {
     weights: { passing: 1, warning: 1 },
     enableTagOverride: false,
     kind: '',
-  });
+  };
+  putService(change, node.name, service, byRaft);
 }
 
 /**
@@ -55,8 +60,8 @@ function removeConsulService(change: Change, id: ServerId): void {
   if (node === undefined) return;
   if (node.state === 'left') {
     change.catalog.putNode({ ...node, modifyIndex: change.index });
-    change.catalog.clearNode(node.name, change.index);
-  } else deleteService(change, node.name, consulServiceName);
+    clearNode(change, node.name, true);
+  } else removeService(change, node.name, consulServiceName, byRaft);
 }
 
 function tell(change: Change, kind: 'server.added' | 'server.removed', id: ServerId): void {

@@ -1,11 +1,19 @@
-/**
- * Writes rows of services and emits their events. Removing a service also removes its checks, with one event.
- */
+/** Writes rows of services and emits their events. Removing a service also removes its checks. */
 
+import { isMaintenanceId } from '../../../../proto/schema/built-in-checks.ts';
 import { type OwnService, ownService } from '../../../../proto/schema/catalog.ts';
-import type { Change } from '../change.ts';
+import type { Change, EventFields } from '../change.ts';
 import { isSameData } from '../plain-data.ts';
 import type { EventMeta } from './checks.ts';
+import {
+  cascadeOf,
+  scopeWith,
+  serviceEvent,
+  tell,
+  tellChecksGo,
+  tellNewScope,
+  tellRewrittenCheck,
+} from './listed-rows.ts';
 
 const ownKeys = ownService.keyof().options;
 
@@ -17,55 +25,49 @@ export function hasService({ catalog }: Pick<Change, 'catalog'>, node: string, s
   return true;
 }
 
-/** Writes a service to the catalog without emitting an event. Returns true if the row changed. */
-export function writeService(change: Change, node: string, service: OwnService): boolean {
-  if (hasService(change, node, service)) return false;
-  const before = change.catalog.service(node, service.id);
-  change.catalog.putService({
-    ...service,
-    node,
-    createIndex: before?.createIndex ?? change.index,
-    modifyIndex: change.index,
-  });
-  for (const check of change.catalog.checksOfService(node, service.id)) {
-    const copy = { ...check, serviceName: service.name, serviceTags: service.tags };
-    if (!isSameData(check, copy)) change.catalog.putCheck({ ...copy, modifyIndex: change.index });
-  }
-  return true;
-}
-
 /** Writes a service, and emits an event if the service is new. Returns true if the row changed. */
 export function putService(change: Change, node: string, service: OwnService, meta: EventMeta): boolean {
-  const isNew = change.catalog.service(node, service.id) === undefined;
-  const isDifferent = writeService(change, node, service);
-  if (isNew) tell(change, 'service.registered', node, service, meta);
-  return isDifferent;
+  if (hasService(change, node, service)) return false;
+  const { catalog, index } = change;
+  const before = catalog.service(node, service.id);
+  const cascade = cascadeOf(meta);
+  // With another name, it is another service to filters and tokens, so it goes and comes.
+  const isRenamed = before !== undefined && before.name !== service.name;
+  if (isRenamed) {
+    tellChecksGo(change, node, service.id, cascade);
+    tell(change, serviceEvent('deregistered', before), meta);
+  }
+  const row = { ...service, node, createIndex: before?.createIndex ?? index, modifyIndex: index };
+  catalog.putService(row);
+  const checks = catalog
+    .checksOfService(node, service.id)
+    .map((check) => [check, { ...check, serviceName: service.name, serviceTags: service.tags }] as const);
+  for (const [check, copy] of checks)
+    if (!isSameData(check, copy)) catalog.putCheck({ ...copy, modifyIndex: index });
+  if (before === undefined) emit(change, serviceEvent('registered', row), meta);
+  else if (isRenamed) tell(change, serviceEvent('registered', row), meta);
+  else tellNewScope(change, serviceEvent('updated', row), scopeWith(before.tags), meta);
+  for (const [check, copy] of checks) {
+    const wasListed = !isRenamed && (before?.name === check.serviceName || isMaintenanceId(check.id));
+    tellRewrittenCheck(change, wasListed ? check : undefined, copy, cascade);
+  }
+  return true;
 }
 
 /** Removes a service with its checks. Returns true when it existed. */
 export function removeService(change: Change, node: string, id: string, meta: EventMeta): boolean {
-  const service = change.catalog.service(node, id);
+  const { catalog, index } = change;
+  const service = catalog.service(node, id);
   if (service === undefined) return false;
-  deleteService(change, node, id);
-  tell(change, 'service.deregistered', node, service, meta);
+  tellChecksGo(change, node, id, cascadeOf(meta));
+  for (const check of catalog.checksOfService(node, id)) catalog.removeCheck(node, check.id, index);
+  catalog.removeService(node, id, index);
+  emit(change, serviceEvent('deregistered', service), meta);
   return true;
 }
 
-/** Removes a service and its checks without emitting an event. */
-export function deleteService(change: Change, node: string, id: string): void {
-  for (const check of change.catalog.checksOfService(node, id)) {
-    change.catalog.removeCheck(node, check.id, change.index);
-  }
-  change.catalog.removeService(node, id, change.index);
-}
-
-function tell(
-  change: Change,
-  kind: 'service.registered' | 'service.deregistered',
-  node: string,
-  { id, name }: OwnService,
-  meta: EventMeta,
-): void {
-  const life = change.catalog.node(node)?.life ?? 0;
-  change.emit({ Kind: kind, Node: node, Service: id, ServiceName: name, Life: life, ...meta });
+function emit(change: Change, event: EventFields, meta: EventMeta): void {
+  // The service `consul` only stands for a server, of which the tables learn by `server.*`.
+  if (meta.Cause === 'raft') tell(change, event, meta);
+  else change.emit({ ...event, Life: change.catalog.node(event.Node!)?.life ?? 0, ...meta });
 }

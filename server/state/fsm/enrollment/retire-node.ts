@@ -4,6 +4,7 @@ import * as z from 'zod';
 import { boundedName } from '../../../../proto/schema/bounded.ts';
 import { deleteIn } from '../../catalog/by-node.ts';
 import { applyNodeLeft } from '../catalog/gossip-status.ts';
+import { clearNode } from '../catalog/listed-rows.ts';
 import type { MaintenanceLimitsState } from '../catalog/maintenance-limits.ts';
 import type { NodeExitsState } from '../catalog/node-exits.ts';
 import { deleteNode } from '../catalog/nodes.ts';
@@ -63,7 +64,7 @@ export function applyRetire(
   if (evenIfAlive && state.revokedNames.has(node)) {
     revokeName(change, node, removedAt + change.wallMs);
     hadInstances = forgetInstances(change, node, () => true);
-    if (row?.state === 'left' && !state.servers.has(row.id)) catalog.clearNode(node, change.index);
+    if (row?.state === 'left' && !state.servers.has(row.id)) clearNode(change, node, false);
     change.markChanged('catalog');
   }
   // The agent of a revoked node can no longer report its checks, so its services must not stay in service

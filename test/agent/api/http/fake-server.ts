@@ -28,6 +28,7 @@ import type { CommandBody } from '../../../../server/state/fsm/command.ts';
 import { Fsm } from '../../../../server/state/fsm/fsm.ts';
 import { gapAt } from '../../../../server/state/fsm/offset-gaps.ts';
 import { catalogRead } from '../../../../server/state/reads/catalog.ts';
+import { eventSnapshotRead } from '../../../../server/state/reads/event-snapshot.ts';
 import { IndexNotifier } from '../../../../server/state/reads/index-notifier.ts';
 import { epochOf, resultOf, versionOf } from '../../../../server/state/reads/read.ts';
 import { realClock } from './real-clock.ts';
@@ -178,6 +179,16 @@ export class FakeServer implements Rpc {
         const result = resultOf(catalogRead, this.#fsm.state, calls.query, this.access, calls.have);
         const rows = runAtOnce(applySelection(calls.query, result.rows));
         return { ...this.#standing(result.index), ...result, rows };
+      }
+      case 'catalog.listed': {
+        const { query } = params as RpcCalls['catalog.listed']['params'];
+        const read = eventSnapshotRead(catalogRead);
+        const result = resultOf(read, this.#fsm.state, query, this.access);
+        return {
+          ...this.#standing(result.index),
+          ...result,
+          rows: runAtOnce(read.select!(query, result.rows)),
+        };
       }
       case 'catalog.metrics': {
         const { catalog } = this.#fsm.state;

@@ -157,6 +157,7 @@ const table: { [M in RpcMethod]: [allowed: Who[], params: ParamsOf<M>] } = {
   'bootstrap.status': [servers, {}],
   'bootstrap.take': [servers, clusterIdentity],
   'catalog.indexes': [validTokens, { query: { of: 'nodes' }, after: 0 }],
+  'catalog.listed': [validTokens, { query: filter, mode: 'default', maxStaleMs: null }],
   'catalog.metrics': [servers, {}],
   'catalog.query': [validTokens, { query: { of: 'nodes' }, mode: 'default', maxStaleMs: null }],
   'catalog.versions': [validTokens, { queries: [{ of: 'nodes' }], mode: 'default', maxStaleMs: null }],

@@ -72,7 +72,12 @@ test('a downtime that no leader saw becomes two events with their own times, onc
 test('a node that left and joined again without a leader loses its checks and gets them back', () => {
   harness.journal('web', [put(1, checkOf('http'))]);
   const events = report(downtimeOf(60_000, 20_000, { state: 'left', reason: 'host_rebooted' }));
-  expect(events.map(({ Kind }) => Kind)).toEqual(['node.left', 'node.joined', 'check.added']);
+  expect(events.map(({ Kind }) => Kind)).toEqual([
+    'check.removed',
+    'node.left',
+    'node.joined',
+    'check.added',
+  ]);
   expect(harness.fsm.state.catalog.check('web', 'http')?.status).toBe('passing');
 });
 

@@ -73,8 +73,8 @@ test('a recovered server keeps its log and is the only voter of a new cluster; t
     lastTerm: before.hardState.term + 1,
     nodes: 8,
   });
-  // After the gap come the events that remove the other servers.
-  expect(after.lastOffset).toBe(10 * nowWallMs + 2);
+  // After the gap come the events that remove the other servers and their service `consul`.
+  expect(after.lastOffset).toBe(10 * nowWallMs + 4);
   expect((await disk.list(oldLogFolder(folder))).some((name) => name.endsWith('.log'))).toBe(true);
 });
 

@@ -69,6 +69,10 @@ function filled(): FsmHarness {
   ]);
   harness.commit({ kind: 'node.retire', node: 'db-1', isLeaving: true });
   harness.alive('db-2');
+  harness.journal('db-4', [
+    put(1, checkOf('_node_maintenance', { type: 'maintenance', status: 'critical' })),
+  ]);
+  harness.commit({ kind: 'node.left', node: 'db-4', life: 1, cause: 'leave' });
   for (const id of ['held', 'ended']) {
     harness.commit({ kind: 'session.create', id, session: sessionOf('db-1', { behavior: 'delete' }) });
     harness.commit({
@@ -140,7 +144,11 @@ function filled(): FsmHarness {
     remove: [],
     announcements,
   });
-  harness.define({ targets: [{ name: 'blog', checks: [{ id: 'port', tcp: 'blog:80', interval: '5s' }] }] });
+  harness.define({
+    targets: [
+      { name: 'blog', meta: { site: 'porto' }, checks: [{ id: 'port', tcp: 'blog:80', interval: '5s' }] },
+    ],
+  });
   harness.define({ cron_jobs: [{ name: 'backup', every: '24h' }] });
   harness.commit({
     kind: 'definitions.store',
@@ -314,6 +322,7 @@ test('a restore brings back the rows of every table that is restored, and raises
     'restoring',
     'staged',
     'stagedKey',
+    'keptMaintenance',
   ]);
   expect(changedTables(harness)).toHaveLength(tables.length);
 });
@@ -385,7 +394,7 @@ test('a command raises the indexes of the tables that it changes', () => {
   expect(changedTables(harness)).toEqual(['catalog', 'problems']);
   harness.commit({ kind: 'node.retire', node: 'web-2', isLeaving: false });
   expect(changedTables(harness)).toEqual(expect.arrayContaining(['nodeExits', 'problems']));
-  expect([...harness.fsm.state.nodeExits.keys()]).toEqual(['web-1', 'db-2']);
+  expect([...harness.fsm.state.nodeExits.keys()]).toEqual(['web-1', 'db-4', 'db-2']);
 });
 
 test('an event that a table emits in reaction reaches earlier tables, within the same command', () => {

@@ -386,3 +386,28 @@ test('an event snapshot has the catalog and its offset', async () => {
   });
   expect(response.header('x-rollcall-offset')).toBe('3');
 });
+
+test('an event snapshot takes the filters of the stream, but none whose events could not update it', async () => {
+  const api = await startApi();
+  api.server.join('web-1', '10.0.0.9');
+  api.server.flap('ext', 'critical');
+  const read = async (query: string) => (await api.request(`/v1/events/snapshot?${query}`)).json();
+  expect(await read('status=critical')).toMatchObject({
+    Offset: 3,
+    Nodes: [],
+    Checks: [{ CheckID: 'flap' }],
+  });
+  expect(await read('node=web-1')).toMatchObject({ Nodes: [{ Node: 'web-1' }], Checks: [] });
+  expect(await read('kind=node.*')).toMatchObject({
+    Nodes: [{ Node: 'ext' }, { Node: 'web-1' }],
+    Checks: [],
+  });
+  expect(await read('kind=alert.*')).toMatchObject({ Offset: 3, Nodes: [], Services: [], Checks: [] });
+  for (const [query, reason] of [
+    ['kind=check.changed', "it selects check.changed without check.added. Select 'check.*'"],
+    ['filter=Output contains disk', 'Output differs between the events'],
+  ]) {
+    const { status, text } = await api.request(`/v1/events/snapshot?${query}`);
+    expect([status, text]).toEqual([400, expect.stringContaining(reason!)]);
+  }
+});

@@ -69,6 +69,7 @@ test('a known node id with a new name renames the node', () => {
   harness.commit(register('db-new', {}, 'uuid-1'));
   expect(harness.fsm.state.catalog.names()).toEqual(['db-new']);
   expect(harness.events.slice(2)).toMatchObject([
+    { Kind: 'service.deregistered', Node: 'db', Cause: 'cascade' },
     { Kind: 'node.reaped', Node: 'db' },
     { Kind: 'node.joined', Node: 'db-new' },
   ]);
@@ -86,6 +87,7 @@ test('deregister removes a check, a service or a node; unknown ids are ignored',
   deregister('', '');
   deregister('', '');
   expect(harness.newEvents()).toEqual([
+    'check.removed passing>',
     'check.removed passing>',
     'service.deregistered >',
     'node.reaped alive>',

@@ -23,6 +23,9 @@ test('corrections of anti-entropy have the cause sync', () => {
   expect(harness.newEvents()).toEqual([
     'check.removed passing>',
     'service.registered >',
+    // The check `http` moves to the service.
+    'check.removed passing>',
+    'check.added >passing',
     'check.changed passing>critical',
     'check.added >passing',
   ]);

@@ -26,7 +26,11 @@ test('a node that leaves loses its checks and keeps its journal revision', () =>
   harness.journal('web-1', [put(1, checkOf('http')), put(2, checkOf('disk'))]);
   harness.newEvents();
   harness.commit({ kind: 'node.left', node: 'web-1', life: 1, cause: 'leave' });
-  expect(harness.newEvents()).toEqual(['node.left alive>left']);
+  expect(harness.newEvents()).toEqual([
+    'check.removed passing>',
+    'check.removed passing>',
+    'node.left alive>left',
+  ]);
   expect(harness.fsm.state.catalog.checksOf('web-1')).toEqual([]);
   harness.alive('web-1');
   expect(harness.newEvents()).toEqual(['node.joined left>alive']);
@@ -82,7 +86,7 @@ test('the name of a failed node can be used by another node id', () => {
   harness.failed('web-1');
   harness.newEvents();
   expect(harness.alive('web-1', 'another').error).toBeNull();
-  expect(harness.newEvents()).toEqual(['node.recovered failed>alive']);
+  expect(harness.newEvents()).toEqual(['check.removed passing>', 'node.recovered failed>alive']);
   const { catalog } = harness.fsm.state;
   expect(catalog.node('web-1')).toMatchObject({ id: 'another', life: 2, journalId: '', revision: 0 });
   expect(catalog.check('web-1', 'http')).toBeUndefined();
@@ -96,7 +100,11 @@ test('a renamed node keeps its journal, and the old name is removed', () => {
   harness.failed('web-1');
   harness.newEvents();
   harness.alive('shop', 'id-web-1');
-  expect(harness.newEvents()).toEqual(['node.reaped failed>', 'node.joined >alive']);
+  expect(harness.newEvents()).toEqual([
+    'check.removed passing>',
+    'node.reaped failed>',
+    'node.joined >alive',
+  ]);
   expect(harness.fsm.state.catalog.node('shop')).toMatchObject({ journalId: 'journal-web-1', revision: 1 });
 });
 
@@ -122,7 +130,9 @@ test('membership changes emit events with node names', () => {
   expect(harness.fsm.state.catalog.service('s2', 'consul')).toMatchObject({ port: 8300, meta: {} });
   harness.commitMembership(membershipOf(['id-s1']));
   expect(harness.events.slice(1).map((event) => [event.Kind, event.Node])).toEqual([
+    ['service.registered', 's2'],
     ['server.added', 's2'],
+    ['service.deregistered', 's2'],
     ['server.removed', 's2'],
   ]);
   expect(harness.fsm.state.catalog.service('s2', 'consul')).toBeUndefined();

@@ -95,7 +95,12 @@ test('a check has the current name and tags of its service', () => {
     { kind: 'service.remove', revision: 4, observedAtWallMs: startMs, service: 'shop' },
   ]);
   expect(harness.fsm.state.catalog.check('web-1', 'shop-http')).toBeUndefined();
-  expect(harness.newEvents()).toEqual(['service.deregistered >']);
+  expect(harness.newEvents()).toEqual([
+    'service.updated >',
+    'check.updated passing>passing',
+    'check.removed passing>',
+    'service.deregistered >',
+  ]);
 });
 
 test('maintenance events have the reason', () => {
@@ -161,7 +166,11 @@ test('a status change of a removed check is still an event', () => {
 
   harness.commit({ kind: 'node.left', node: 'web-1', life: 1, cause: 'leave' });
   harness.journal('web-1', [turned(3, 'http', 'passing'), put(4, checkOf('late'))]);
-  expect(harness.newEvents()).toEqual(['node.left alive>left', 'check.changed >passing']);
+  expect(harness.newEvents()).toEqual([
+    'check.removed critical>',
+    'node.left alive>left',
+    'check.changed >passing',
+  ]);
   expect(harness.fsm.state.catalog.checksOf('web-1')).toEqual([]);
 });
 
