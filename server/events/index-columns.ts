@@ -2,11 +2,13 @@
  * Stores the indexed fields of each event compactly in typed arrays. An event takes 28 bytes, and each
  * distinct name is stored only once.
  */
-import type { HealthEvent, ProblemEvidence } from '../../proto/schema/event.ts';
+import type { HealthEvent, ProblemEvidence, Scope } from '../../proto/schema/event.ts';
 import { observedAt } from '../../proto/schema/event-time.ts';
 import { ServiceHosts } from './service-hosts.ts';
 
-type Subject = Pick<HealthEvent, 'Service' | 'ServiceName' | 'Check'>;
+type Subject = Pick<HealthEvent, 'Service' | 'ServiceName' | 'Check'> & {
+  readonly Scope?: Scope | undefined;
+};
 type Change = Pick<HealthEvent, 'Kind' | 'From' | 'To'> & {
   /** Whether the event is an alert that also stands for other nodes, services or checks. */
   readonly isLarger: boolean;
@@ -117,7 +119,7 @@ export class IndexColumns {
 
   /** Adds an event. Events must be added in the order of their offsets. */
   add(event: HealthEvent): void {
-    const { Offset, Node, Service, ServiceName, Check, Kind, From, To, Time } = event;
+    const { Offset, Node, Service, ServiceName, Check, Kind, From, To, Time, Scope } = event;
     const evidence = Kind.startsWith('alert.') ? (event.Evidence as ProblemEvidence | null) : null;
     const isLarger = (evidence?.Affects ?? evidence?.Services) !== undefined;
     if (isLarger) this.lastLargerOffset = Offset;
@@ -127,8 +129,8 @@ export class IndexColumns {
     const at = Offset % blockEvents;
     block.previous[at] = this.#nodes.lastOffset(Node);
     block.nodes[at] = this.#nodes.use(Node, Node, Offset);
-    const subjectKey = JSON.stringify([Service, ServiceName, Check]);
-    block.subjects[at] = this.#subjects.use(subjectKey, { Service, ServiceName, Check }, Offset);
+    const subjectKey = JSON.stringify([Service, ServiceName, Check, Scope]);
+    block.subjects[at] = this.#subjects.use(subjectKey, { Service, ServiceName, Check, Scope }, Offset);
     block.changes[at] = this.#changes.use(
       JSON.stringify([Kind, From, To, isLarger]),
       { Kind, From, To, isLarger },
@@ -231,9 +233,9 @@ export class IndexColumns {
   #event(block: Block, Offset: number): IndexedEvent {
     const at = Offset % blockEvents;
     const Node = this.#nodes.value(block.nodes[at]!);
-    const { Service, ServiceName, Check } = this.#subjects.value(block.subjects[at]!);
+    const { Service, ServiceName, Check, Scope } = this.#subjects.value(block.subjects[at]!);
     const { Kind, From, To, isLarger } = this.#changes.value(block.changes[at]!);
     const atWallMs = block.timesWallMs[at]!;
-    return { Offset, Node, Service, ServiceName, Check, Kind, From, To, isLarger, atWallMs };
+    return { Offset, Node, Service, ServiceName, Check, Scope, Kind, From, To, isLarger, atWallMs };
   }
 }

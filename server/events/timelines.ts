@@ -12,7 +12,7 @@ export class Timeline {
   /** The status after each change; '' if the node or check was removed. */
   readonly statuses: string[] = [];
   /**
-   * When the check was removed together with its node or service, which emits no check event. Null if that
+   * When the check was removed together with its node or service, which in old events has no check event. Null if that
    * has not happened since the check's last change.
    */
   removedWallMs: number | null = null;
@@ -55,7 +55,8 @@ export function* timelinesOf(
 }
 
 function isStatusChange({ Kind, Check, From, To }: IndexedEvent): boolean {
-  return Check === '' ? Kind.startsWith('node.') && From !== To : Kind.startsWith('check.');
+  if (Check === '') return Kind.startsWith('node.') && From !== To;
+  return Kind.startsWith('check.') && Kind !== 'check.updated';
 }
 
 function addChange(timelines: Map<string, Timeline>, event: IndexedEvent): void {
@@ -65,7 +66,9 @@ function addChange(timelines: Map<string, Timeline>, event: IndexedEvent): void 
   // event, the check was removed together with its node or service.
   if (event.From === '' && timeline.last !== '' && timeline.removedWallMs !== null)
     timeline.add(event.Offset, timeline.removedWallMs, '');
-  timeline.add(event.Offset, event.atWallMs, event.To);
+  // A check that has reported before its service was registered is added with the status that it has already.
+  if (event.Kind !== 'check.added' || event.To !== timeline.last)
+    timeline.add(event.Offset, event.atWallMs, event.To);
   timeline.service = event.Service;
 }
 
@@ -73,6 +76,7 @@ function noteRemoval(timelines: Map<string, Timeline>, { Kind, Service, atWallMs
   const byNode = Kind === 'node.left' || Kind === 'node.reaped';
   if (!byNode && Kind !== 'service.deregistered') return;
   for (const [check, timeline] of timelines) {
-    if (check !== '' && (byNode || timeline.service === Service)) timeline.removedWallMs = atWallMs;
+    if (check !== '' && timeline.last !== '' && (byNode || timeline.service === Service))
+      timeline.removedWallMs = atWallMs;
   }
 }
