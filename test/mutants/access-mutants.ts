@@ -64,7 +64,7 @@ const callers: readonly Mutant[] = [
     bug: 'the leader runs a forwarded call with the rights of a server',
     test: 'test/server/api/rpc/dispatch.slow.test.ts',
     file: 'server/api/rpc/dispatch.ts',
-    from: 'relay,\n            ...caller.credentials,',
+    from: 'relay,\n          ...caller.credentials,',
     to: 'relay,',
   },
   {

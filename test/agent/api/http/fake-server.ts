@@ -181,7 +181,8 @@ export class FakeServer implements Rpc {
         return { ...this.#standing(result.index), ...result, rows };
       }
       case 'catalog.listed': {
-        const { query } = params as RpcCalls['catalog.listed']['params'];
+        const { query, ...options } = params as RpcCalls['catalog.listed']['params'];
+        this.queries.push({ query: { of: 'all' }, ...options });
         const read = eventSnapshotRead(catalogRead);
         const result = resultOf(read, this.#fsm.state, query, this.access);
         return {

@@ -631,7 +631,7 @@ test('with access control, a member that answers pings for a failed node, or tak
   await clock.settleFor(10_000);
   harness.commit({ kind: 'node.reap', node: 'web-1', life: 1 });
   await clock.settleFor(70_000);
-  expect(harness.newEvents()).toEqual([expect.stringContaining('node.reaped')]);
+  expect(harness.newEvents()).toEqual(['check.removed passing>', 'node.reaped failed>']);
 });
 
 test('with access control, the leave that an agent has reported counts also when the servers verify it much later', async () => {

@@ -29,6 +29,20 @@ const putOldPolicy: CommandBody = {
     datacenters: [],
   },
 };
+const registerInSite: CommandBody = {
+  kind: 'catalog.register',
+  node: {
+    name: 'nas',
+    id: '',
+    address: '10.0.0.9',
+    datacenter: 'dc1',
+    taggedAddresses: {},
+    meta: { site: 'porto' },
+    skipUpdate: false,
+  },
+  service: null,
+  checks: [],
+};
 const nodeAccess = ({ acl }: State) => acl.policies.get(id)!.parsedRules[0]!.access;
 
 async function install(cluster: TestCluster, commandLevel: number, servers = cluster.servers) {
@@ -115,13 +129,13 @@ test('an orderly stop takes a snapshot of everything, and a crash none', async (
 test('a server that loses power at any moment of a finalization ends with the state of the others', async () => {
   for (let afterMs = 0; afterMs <= 48; afterMs += 6) {
     const cluster = new TestCluster(`finalize ${afterMs}`);
-    await cluster.grow(3, { commandLevel: 7 });
-    await until(cluster, (await cluster.leader()).consensus.raftNode.propose(putOldPolicy));
-    await install(cluster, 8);
+    await cluster.grow(3, { commandLevel: 8 });
+    await until(cluster, (await cluster.leader()).consensus.raftNode.propose(registerInSite));
+    await install(cluster, 9);
     const leader = await cluster.leader();
-    expect(nodeAccess(leader.consensus.fsm.state)).toBe('write');
+    expect(leader.consensus.fsm.state.listedSites.size).toBe(0);
     const victim = cluster.servers.find((server) => server !== leader)!;
-    const raised = leader.consensus.raftNode.propose({ kind: 'level.raise', level: 8 });
+    const raised = leader.consensus.raftNode.propose({ kind: 'level.raise', level: 9 });
     await cluster.settle(afterMs);
     victim.crash();
     const { index } = await until(
@@ -132,7 +146,7 @@ test('a server that loses power at any moment of a finalization ends with the st
     cluster.updateGossip();
     await cluster.settle(5_000);
     for (const { consensus } of cluster.servers) {
-      expect(nodeAccess(consensus.fsm.state)).toBe('read');
+      expect([...consensus.fsm.state.listedSites]).toEqual([['nas', 'porto']]);
       expect(viewState(consensus.fsm.state).records).toEqual(viewState(leader.consensus.fsm.state).records);
       expect(consensus.snapshots.newest!.header.meta.index).toBeGreaterThanOrEqual(index);
     }
