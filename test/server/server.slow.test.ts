@@ -30,7 +30,11 @@ test('a single server becomes leader at once, and its stop and restart are event
   const server = await cluster.grow(1);
   expect(cluster.clock.nowMs()).toBeLessThan(1_000);
   await cluster.settle(1_000);
-  expect(server.events.map((event) => event.Kind).sort()).toEqual(['leader.elected', 'node.joined']);
+  expect(server.events.map((event) => event.Kind).sort()).toEqual([
+    'leader.elected',
+    'node.joined',
+    'service.registered',
+  ]);
   expect((await names(cluster, server, 'consistent')).names).toEqual(['s1']);
   expect(server.consensus.fsm.state.catalog.service('s1', 'consul')?.port).toBe(8300);
 });

@@ -35,6 +35,17 @@ test('a restart is one line, and failures during it keep their own lines', () =>
   expect(offsetsOf(eventsOf(restart))).toEqual([[6], [4], [7, 5, 3, 2, 1]]);
 });
 
+test('the checks and services that go with a host are part of its line', () => {
+  const texts = ['web check.removed passing', 'web service.deregistered', 'web node.left', 'web node.joined'];
+  const events = eventsOf(texts, 0).map((found) =>
+    found.Event.Kind.startsWith('node.')
+      ? found
+      : { ...found, Event: { ...found.Event, Cause: 'cascade' as const } },
+  );
+  expect(offsetsOf(events)).toEqual([[4, 3, 2, 1]]);
+  expect(linesOf(events.slice(1)).lines.map(({ main }) => main.Event.Kind)).toEqual(['node.left']);
+});
+
 test.each(['critical', 'warning'])('a check that is added as %s has its own line', (status) => {
   const texts = ['prod node.joined', `prod check.added  ${status}`, 'prod check.added  passing'];
   expect(offsetsOf(eventsOf(texts))).toEqual([[2], [3, 1]]);

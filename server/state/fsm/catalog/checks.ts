@@ -8,7 +8,7 @@ import { isMaintenanceId } from '../../../../proto/schema/built-in-checks.ts';
 import type { CheckRow } from '../../../../proto/schema/catalog.ts';
 import { serfHealth } from '../../../../proto/schema/constants.ts';
 import type { EventDraft } from '../../../../proto/schema/event.ts';
-import type { Change } from '../change.ts';
+import type { Change, EventFields } from '../change.ts';
 import { ruleOf } from '../former-rules.ts';
 import { isSameData } from '../plain-data.ts';
 import { isListed, type ListedCheck, scopeOfCheck, tellRewrittenCheck } from './listed-rows.ts';
@@ -138,29 +138,34 @@ export function emitCheckEvent(
   meta: EventMeta,
 ): void {
   if (check.id === serfHealth) return;
-  const common = {
+  // One object without a spread, because every change of a status comes through here.
+  const fields: EventFields = {
+    Kind: `check.${move}`,
+    ObservedAt: meta.ObservedAt ?? '',
     Node: check.node,
     Service: check.serviceId,
     ServiceName: check.serviceName,
     Check: check.id,
+    From: from,
+    To: to,
+    Output: check.output,
+    Cause: meta.Cause,
+    Evidence: meta.Evidence ?? null,
     Life: change.catalog.node(check.node)?.life ?? 0,
+    Revision: meta.Revision ?? 0,
     Scope: scopeOfCheck(check),
-    ...meta,
   };
   if (!isMaintenanceId(check.id)) {
     // Subscribers miss no result, but a check that they cannot list is not added for them.
     const isUnlisted = move !== 'removed' && !ruleOf(change.state, isListed)(change, check);
-    change.emit(
-      { Kind: `check.${move}`, From: from, To: to, Output: check.output, ...common },
-      isUnlisted ? { Kind: 'check.changed', Unlisted: true } : undefined,
-    );
+    change.emit(fields, isUnlisted ? { Kind: 'check.changed', Unlisted: true } : undefined);
     return;
   }
-  const cause = { ...common, Cause: 'maintenance' as const };
+  const ofMaintenance = { ...fields, From: '', To: '', Output: '', Cause: 'maintenance' as const };
   if (move === 'added') {
-    change.emit({ Kind: 'maintenance.started', To: 'maintenance', Output: check.notes, ...cause });
+    change.emit({ ...ofMaintenance, Kind: 'maintenance.started', To: 'maintenance', Output: check.notes });
   } else if (move === 'removed') {
-    change.emit({ Kind: 'maintenance.ended', From: 'maintenance', ...cause });
+    change.emit({ ...ofMaintenance, Kind: 'maintenance.ended', From: 'maintenance' });
   }
 }
 

@@ -44,6 +44,8 @@ export class FakeServer implements Rpc {
   #wake: Array<() => void> = [];
   /** If set, every call and every stream fails with it. */
   failure: ExpectedError | null = null;
+  /** The methods that this server lacks, like one of the previous release. */
+  readonly unknownMethods = new Set<string>();
   /** The rights by which catalog queries are filtered. */
   access = fullAccess;
   knownLeader = true;
@@ -141,6 +143,7 @@ export class FakeServer implements Rpc {
 
   call: Rpc['call'] = async (method, params) => {
     if (this.failure !== null) throw this.failure;
+    if (this.unknownMethods.has(method)) throw new ExpectedError('PROTOCOL');
     return this.#answer(method, params) as never;
   };
 

@@ -387,6 +387,17 @@ test('an event snapshot has the catalog and its offset', async () => {
   expect(response.header('x-rollcall-offset')).toBe('3');
 });
 
+test('a server of the previous release gives a whole snapshot, but never one that ignores a filter', async () => {
+  const api = await startApi();
+  api.server.flap('ext', 'critical');
+  api.server.unknownMethods.add('catalog.listed');
+  expect((await api.request('/v1/events/snapshot')).json()).toMatchObject({
+    Offset: 2,
+    Nodes: [{ Node: 'ext' }],
+  });
+  expect((await api.request('/v1/events/snapshot?node=web-1')).text).toContain('upgrade the servers');
+});
+
 test('an event snapshot takes the filters of the stream, but none whose events could not update it', async () => {
   const api = await startApi();
   api.server.join('web-1', '10.0.0.9');
