@@ -6,7 +6,6 @@
 
 import * as z from 'zod';
 import { checkRow, type NodeRow } from '../../../../proto/schema/catalog.ts';
-import { labelsOf } from '../../../../proto/schema/check-labels.ts';
 import { isAboutProblem } from '../../../../proto/schema/constants.ts';
 import type { HealthEvent, Scope } from '../../../../proto/schema/event.ts';
 import { deleteIn } from '../../catalog/by-node.ts';
@@ -84,7 +83,7 @@ export function scopeOfEvent(state: SiteState, event: HealthEvent): Scope | unde
   if (Kind === 'node.joined' && From === '') listSite(state, Node);
   const site = listedSites.get(Node) ?? (catalog.node(Node) === undefined ? siteOrMetaOf(state, Node) : '');
   const check = catalog.check(Node, Check);
-  return withSite(scopeWith(catalog.service(Node, Service)?.tags ?? [], labelsOf(check)), site);
+  return withSite(scopeWith(catalog.service(Node, Service)?.tags ?? [], check?.definition.Labels), site);
 }
 
 function listSite(state: SiteState, node: string): void {

@@ -6,7 +6,6 @@
 
 import { isMaintenanceId } from '../../../../proto/schema/built-in-checks.ts';
 import type { CheckRow, ServiceRow } from '../../../../proto/schema/catalog.ts';
-import { labelsOf } from '../../../../proto/schema/check-labels.ts';
 import { serfHealth } from '../../../../proto/schema/constants.ts';
 import type { EventDraft, Scope } from '../../../../proto/schema/event.ts';
 import { setIn } from '../../catalog/by-node.ts';
@@ -53,13 +52,13 @@ export function listedChecksOf(state: Readonly<CoreState>, node: string): CheckR
 const noScope: Scope = {};
 
 /** Leaves out what is empty, to keep events small. */
-export function scopeWith(tags: readonly string[], labels: Readonly<Record<string, string>> = {}): Scope {
-  for (const _ in labels) return tags.length === 0 ? { Labels: labels } : { Tags: tags, Labels: labels };
-  return tags.length === 0 ? noScope : { Tags: tags };
+export function scopeWith(tags: readonly string[], labels?: Readonly<Record<string, string>>): Scope {
+  if (labels === undefined) return tags.length === 0 ? noScope : { Tags: tags };
+  return tags.length === 0 ? { Labels: labels } : { Tags: tags, Labels: labels };
 }
 
 export function scopeOfCheck(check: Pick<CheckRow, 'serviceTags' | 'definition'>): Scope {
-  return scopeWith(check.serviceTags, labelsOf(check));
+  return scopeWith(check.serviceTags, check.definition.Labels);
 }
 
 export function withSite(scope: Scope, Site: string): Scope {
