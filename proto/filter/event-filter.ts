@@ -152,7 +152,7 @@ function problemEvidenceOf(event: EventNames): ProblemEvidence | undefined {
  * Events carry their own site, tags and labels, so that a filter gives the same answer whenever it is asked,
  * even after the check was removed. Returns undefined for an old stored event, which does not.
  */
-function scopeOf(event: EventNames): Scope | undefined {
+export function scopeOf(event: EventNames): Scope | undefined {
   return event.Scope ?? problemEvidenceOf(event);
 }
 

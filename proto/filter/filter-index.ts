@@ -6,14 +6,17 @@
 import type { EventFilter } from '../rpc/rpc.ts';
 import { hasNoNames } from '../schema/affected.ts';
 import { isAboutProblem } from '../schema/constants.ts';
-import type { Affected, HealthEvent, ProblemEvidence } from '../schema/event.ts';
+import type { Affected, HealthEvent, ProblemEvidence, Scope } from '../schema/event.ts';
 import { ownersOfItem } from '../wording/plain-words.ts';
-import { eventFields, kindsOf } from './event-filter.ts';
+import { eventFields, kindsOf, scopeOf } from './event-filter.ts';
 import { type Expression, parseFilter } from './filter.ts';
+
+const scopeFields = ['label', 'tag', 'site'] as const;
+type ScopeField = (typeof scopeFields)[number];
 
 /** A filter selects only events that have one of these names in this field. */
 export interface FilterKeys {
-  readonly field: 'node' | 'service' | 'check' | 'kind' | 'any';
+  readonly field: 'node' | 'service' | 'check' | ScopeField | 'kind' | 'any';
   readonly names: readonly string[];
 }
 
@@ -34,6 +37,10 @@ export function keysOf(filter: EventFilter): FilterKeys {
     { field: 'node', names: requiredValues(expression, ['Node']) },
     { field: 'service', names: filter.services },
     { field: 'service', names: requiredValues(expression, ['Service', 'ServiceName']) },
+    // A filter requires all its labels and tags, so one of them is enough.
+    { field: 'label', names: filter.labels.slice(0, 1) },
+    { field: 'tag', names: filter.tags.slice(0, 1).map((tag) => tag.toLowerCase()) },
+    { field: 'site', names: filter.sites ?? [] },
     { field: 'check', names: filter.checks },
     { field: 'check', names: requiredValues(expression, ['Check']) },
     { field: 'kind', names: kindsToExamine(filter) },
@@ -58,6 +65,9 @@ export class FilterIndex<Subscriber> {
     node: new Map(),
     service: new Map(),
     check: new Map(),
+    label: new Map(),
+    tag: new Map(),
+    site: new Map(),
     kind: new Map(),
     any: new Map(),
   };
@@ -103,6 +113,18 @@ export class FilterIndex<Subscriber> {
       find('check', names.Check);
       if (this.#byField.check.size > 0) for (const owner of ownersOfItem(names.Check)) find('check', owner);
     };
+    const findByScope = ({ Labels = {}, Tags = [], Site = '' }: Scope): void => {
+      for (const [name, value] of Object.entries(Labels)) find('label', `${name}=${value}`);
+      for (const tag of Tags) find('tag', tag.toLowerCase());
+      find('site', Site);
+    };
+    if (scopeFields.some((field) => this.#byField[field].size > 0)) {
+      const scope = scopeOf(event);
+      // Without a scope, the filters look into the catalog.
+      if (scope === undefined) return new Set(this.all());
+      findByScope(scope);
+      findByScope(event.ScopeBefore ?? {});
+    }
     find('any', '');
     find('kind', event.Kind);
     findByNames(event);
@@ -110,7 +132,10 @@ export class FilterIndex<Subscriber> {
     // An alert also matches if something that it stands for does.
     const { Affects = [], Services = [] } = (event.Evidence ?? {}) as Partial<ProblemEvidence>;
     if (Affects.some(hasNoNames)) return new Set(this.all());
-    for (const entry of Affects) findByNames(entry);
+    for (const entry of Affects) {
+      findByNames(entry);
+      findByScope(entry);
+    }
     for (const name of Services) find('service', name);
     return found;
   }

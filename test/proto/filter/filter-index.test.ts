@@ -23,7 +23,7 @@ test('the index finds every subscriber whose filter selects an event, and leaves
     selections += selecting.length;
     candidates += found.size;
   }
-  expect(selections).toBeGreaterThan(5_000);
+  expect(selections).toBeGreaterThan(3_000);
   expect(candidates).toBeLessThan(0.7 * 300 * 300);
 });
 
@@ -34,6 +34,7 @@ test.each([
   [{ expression: 'Node == a or Check == b' }, 'any', ['']],
   [{ expression: 'not Node == a' }, 'any', ['']],
   [{ expression: 'Node != a' }, 'any', ['']],
+  [{ checks: ['http'], labels: ['team=shop', 'tier=1'] }, 'label', ['team=shop']],
   [{ nodes: ['a', ''] }, 'any', ['']],
   [{ kinds: ['alert.opened'] }, 'kind', ['alert.opened', 'alert.changed']],
 ])('the filter %j is listed by %s', (filter, field, names) => {

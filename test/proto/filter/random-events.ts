@@ -11,6 +11,9 @@ import type { SeededRandom } from '../../sim/machine/random.ts';
 const nodes = ['web-1', 'web-2', 'db-1', 'db-2', ''];
 const services = ['shop', 'shop-1', 'mail', 'till', ''];
 const checks = ['http', 'disks', 'disks:/var', 'service:shop', ''];
+const sites = ['berlin', 'paris', ''];
+const tags = ['prod', 'Prod', 'test'];
+const teams = ['shop', 'a=b', 'ops'];
 const statuses = ['passing', 'warning', 'critical'];
 const kinds = [
   ...['check.changed', 'check.added', 'check.removed', 'node.failed', 'service.registered'],
@@ -24,17 +27,36 @@ export function randomEvent(random: SeededRandom, Offset: number): HealthEvent {
     ServiceName: random.pick(services),
     Check: random.pick(checks),
   });
+  const scope = () => ({
+    Site: random.pick(sites),
+    Tags: [random.pick(tags)],
+    Labels: { team: random.pick(teams) },
+  });
   const Kind = random.pick(kinds);
+  const isAboutProblem = /^(alert|problem)/.test(Kind);
+  const scopes = random.pick([
+    {},
+    { Scope: {} },
+    { Scope: scope() },
+    { Scope: scope(), ScopeBefore: scope() },
+  ]);
   const entry = () => ({
     ...everything,
-    ...(random.chance(0.9) && names()),
+    ...(random.chance(0.9) && { ...names(), ...scope() }),
     ...(random.chance(0.5) && { Added: Offset }),
   });
   const more = random.pick([{}, { Affects: [entry(), entry()] }, { Services: [random.pick(services)] }]);
-  const Evidence = /^(alert|problem)/.test(Kind) ? { ID: 'id', Tags: [], Labels: {}, ...more } : null;
+  const Evidence = isAboutProblem ? { ID: 'id', ...scope(), ...more } : null;
   const [From, To] = [random.pick(statuses), random.pick(statuses)];
   const draft = draftEvent({ Kind, ...names(), From, To, Output: random.pick(['slow', 'ünreachable\n']) });
-  return { Schema: 1, Offset, Time: '2026-11-22T03:12:00.000Z', ...draft, Evidence } as HealthEvent;
+  return {
+    Schema: 1,
+    Offset,
+    Time: '2026-11-22T03:12:00.000Z',
+    ...draft,
+    Evidence,
+    ...(!isAboutProblem && scopes),
+  } as HealthEvent;
 }
 
 export function randomFilter(random: SeededRandom): EventFilter {
@@ -58,6 +80,14 @@ export function randomFilter(random: SeededRandom): EventFilter {
     services: some(services),
     checks: some(checks),
     statuses: some(statuses),
+    ...random.pick([
+      {},
+      {},
+      {},
+      { sites: [random.pick(sites)] },
+      { tags: [random.pick(tags)] },
+      { labels: [`team=${random.pick(teams)}`] },
+    ]),
     expression: random.pick([
       '',
       '',
@@ -70,6 +100,11 @@ export function randomFilter(random: SeededRandom): EventFilter {
 export function viewOf(filter: EventFilter) {
   return eventView(
     filter,
-    compileSubscription(filter, () => undefined),
+    compileSubscription(
+      filter,
+      () => ({ tags: ['prod'] }),
+      () => ({ team: 'shop' }),
+      () => 'berlin',
+    ),
   );
 }
