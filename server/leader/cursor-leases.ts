@@ -272,9 +272,12 @@ export class CursorLeases {
     return progress?.doneOffset(acknowledged) ?? acknowledged;
   }
 
-  list(): CursorStatus[] {
+  /** Returns all cursors, or the one with the name `only`. */
+  list(only?: string): CursorStatus[] {
     const { cursors, events } = this.#ports.state();
-    return [...cursors].map(([name, { offset, warnAfterMs, pendingProblems }]) => ({
+    const rows =
+      only === undefined ? [...cursors] : cursors.has(only) ? [[only, cursors.get(only)!] as const] : [];
+    return rows.map(([name, { offset, warnAfterMs, pendingProblems }]) => ({
       name,
       offset,
       lag: countEvents(events.gaps, offset + 1, events.last),

@@ -4,7 +4,7 @@
  */
 import * as z from 'zod';
 import { cursorName } from '../command.ts';
-import { call, type Nothing, noParams } from './wire.ts';
+import { call, type Nothing } from './wire.ts';
 
 /** The state of a cursor: how far the subscriber with this name has acknowledged the event log. */
 export interface CursorStatus {
@@ -40,5 +40,8 @@ export const cursorRpc = {
     z.object({ name: cursorName, warnAfterMs: z.number().positive().nullable() }),
   ).returns<{ offset: number }>(),
   'cursor.remove': call(z.object({ name: cursorName })).returns<Nothing>(),
-  'cursor.list': call(noParams).returns<{ cursors: readonly CursorStatus[] }>(),
+  /** Returns all cursors, or only the one with this `name`. Version 2.0 ignores the name. */
+  'cursor.list': call(z.object({ name: cursorName.optional() })).returns<{
+    cursors: readonly CursorStatus[];
+  }>(),
 };

@@ -22,7 +22,8 @@ export const cursorRoutes = defineRoutes(schemas, {
     summary: 'Lists all cursors. A cursor stores how far a program has read the event log.',
     access: { filtered: ['cursor:read'] },
     answer: 'cursor[]',
-    handler: async (_request, context) => json((await cursorsOf(context)).map(cursorJson)),
+    handler: async (_request, context) =>
+      json((await context.rpc.call('cursor.list', {})).cursors.map(cursorJson)),
   },
   'GET /v1/events/cursors/{cursor}': {
     summary: 'Returns one cursor, which stores how far a program has read the event log.',
@@ -45,13 +46,10 @@ export const cursorRoutes = defineRoutes(schemas, {
   },
 });
 
-async function cursorsOf({ rpc }: RouteContext): Promise<readonly CursorStatus[]> {
-  return (await rpc.call('cursor.list', {})).cursors;
-}
-
 async function show(request: ApiRequest, context: RouteContext): Promise<ApiResponse<Cursor>> {
   const name = parseCursorName(request.param);
-  const cursor = (await cursorsOf(context)).find((one) => one.name === name);
+  const { cursors } = await context.rpc.call('cursor.list', { name });
+  const cursor = cursors.find((one) => one.name === name);
   if (cursor === undefined) throw new ExpectedError('NOT_FOUND', `No cursor ${JSON.stringify(name)}`);
   return json(cursorJson(cursor));
 }

@@ -60,7 +60,7 @@ export async function startSubscription(
   const { after, cursor } = resolved;
   let position = after ?? lastOffset;
   if (after === null && cursor !== undefined) {
-    const { cursors } = await rpc.call('cursor.list', {});
+    const { cursors } = await rpc.call('cursor.list', { name: cursor });
     position = cursors.find(({ name }) => name === cursor)?.offset ?? lastOffset;
   }
   const start = { request: resolved, position, lastOffset, logId };

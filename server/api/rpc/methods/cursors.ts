@@ -39,9 +39,9 @@ export const cursorMethods = defineMethods(cursorRpc, {
   'cursor.list': {
     access: 'filtered',
     ...leaderRead,
-    handle: (_, { context, caller }) => {
+    handle: (params, { context, caller }) => {
       const access = caller.access();
-      const cursors = leaderTasksOf(context).cursors.list();
+      const cursors = leaderTasksOf(context).cursors.list(params.name);
       return { cursors: cursors.filter(({ name }) => access.allows('cursor:read', name)) };
     },
   },
