@@ -17,6 +17,8 @@ import { followEvents } from '../../../link/servers/event-feed.ts';
 import { withToken } from '../../../link/servers/with-token.ts';
 import { FilterGroups } from './filter-groups.ts';
 
+/** After writing to its subscribers, the agent collects events for this many times as long as the writes took. */
+const restFactor = 3;
 /** Waiting pages are sent once there are this many, even if the last writes took long. */
 const pendingMax = 100;
 /**
@@ -166,9 +168,8 @@ export class EventFanOut {
   }
 
   /**
-   * Sends a page at once, unless the agent is busy with its subscribers: after each round of writes, it rests
-   * for as long as that round took. So the writes leave half of the time to Raft and the checks, and under load
-   * one write carries several events.
+   * Sends a page at once, unless the agent still rests from its last writes. So the writes leave most of the time
+   * to Raft and the checks, and under load one write carries several events.
    */
   #add(page: EventPage): void {
     this.#pending.push(page);
@@ -188,7 +189,7 @@ export class EventFanOut {
     for (const { page, subscribers } of this.#attached.select(events))
       for (const target of subscribers) this.#send(target, page);
     const endMs = this.#clock.nowMs();
-    this.#restUntilMs = endMs + (endMs - startMs);
+    this.#restUntilMs = endMs + restFactor * (endMs - startMs);
   }
 
   /** A `Position` means that the servers have skipped events that the token may not read. Only a gap is passed on. */
