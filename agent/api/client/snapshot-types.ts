@@ -12,6 +12,8 @@ export interface SnapshotNode {
   /** As in the field `To` of `node.*` events, such as `alive` or `failed`. */
   readonly State: string;
   readonly Life: number;
+  /** Left out if the node belongs to no site. */
+  readonly Site?: string;
 }
 
 export interface SnapshotService {
