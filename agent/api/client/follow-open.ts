@@ -74,6 +74,7 @@ export async function* withMissedEvents(
         if (missed === null) return;
         yield* deliverMissed(missed, subscription, isNew ? at : undefined);
         if (selection.signal?.aborted) return;
+        if ('Gap' in record && cursor?.turn.isUnfinished) continue;
       }
       seen = at;
     }
@@ -83,8 +84,9 @@ export async function* withMissedEvents(
 }
 
 /**
- * Yields these events until the subscription stops or may have lost its cursor. The comparison at the next
- * takeover then finds the rest. `newAt` is the offset of a new cursor, for which the servers count the rest.
+ * Yields these events until the subscription stops or may have lost its cursor. The turn is then unfinished, so
+ * a gap is not acknowledged, and the next subscriber finds the rest when it reads that gap. `newAt` is the
+ * offset of a new cursor, for which the servers count the rest.
  */
 async function* deliverMissed(
   missed: readonly ProblemEvent[],
@@ -96,7 +98,8 @@ async function* deliverMissed(
   if (left > 0) await retried(store, signal);
   try {
     for (const event of missed) {
-      if (signal?.aborted || cursor?.mayBeLost) return;
+      if (cursor?.mayBeLost) cursor.turn.isUnfinished = true;
+      if (signal?.aborted || cursor?.turn.isUnfinished) return;
       cursor?.turn.begin();
       yield event;
       if (cursor?.turn.isUnfinished) return;

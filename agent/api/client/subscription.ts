@@ -55,7 +55,8 @@ export async function* subscribe(
           }
           cursor?.beginTurn(offset);
           if (positions || !('Position' in record)) yield record;
-          if (cursor?.turn.isUnfinished && 'Offset' in record) position.offset = before;
+          if (cursor?.turn.isUnfinished && !('Position' in record) && !isRewind(record))
+            position.offset = before;
           cursor?.endTurn(position.offset ?? 0);
           if (cursor?.turn.isUnfinished) break reading;
         }

@@ -15,6 +15,7 @@ export class MemoryAgent {
   readonly withoutLeader = new Set<string>();
   readonly #harness = new FsmHarness();
   readonly #alerts: Alert[] = [];
+  readonly #lostOffsets = new Set<number>();
   readonly #leases = new CursorLeases({
     clock: realClock,
     state: () => this.#harness.fsm.state,
@@ -36,6 +37,11 @@ export class MemoryAgent {
     this.#alerts.push(sampleAlert({ Offset: this.#last, Evidence: { ID } }));
     this.#wake();
     return this.#last;
+  }
+
+  /** Opens an alert in place of whose event the stream has a gap. */
+  openInGap(ID: string): void {
+    this.#lostOffsets.add(this.open(ID));
   }
 
   readonly fetch: typeof fetch = async (url, { method, body, signal } = {}) => {
@@ -86,7 +92,7 @@ export class MemoryAgent {
           for (const alert of this.#alerts.filter(({ Offset }) => Offset > at)) {
             at = alert.Offset;
             lease.deliver(at);
-            send(alert);
+            send(this.#lostOffsets.has(at) ? { Gap: { From: at, To: at, Reason: 'restored' } } : alert);
             lease.accepted();
           }
         }

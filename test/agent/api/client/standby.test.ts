@@ -261,6 +261,24 @@ describe('handleAlerts', () => {
     expect(told.slice(told.indexOf('b begins x'))).toEqual(handled('b', 'x'));
   });
 
+  test('does not acknowledge a gap before it has handled the alerts that opened in it', async () => {
+    const a = await start('a', 'handleAlerts', fail);
+    agent.openInGap('x');
+    await pass(8 * minute);
+    a.stop();
+    await start('b', 'handleAlerts');
+    await pass(minute);
+    expect(told.filter((line) => line.startsWith('b'))).toEqual(handled('b', 'x'));
+  });
+
+  test('comes back to an alert that opened in a gap if there is no standby', async () => {
+    const worksFromMs = Date.now() + 8 * minute;
+    await start('a', 'handleAlerts', () => Date.now() < worksFromMs && fail());
+    agent.openInGap('x');
+    await pass(20 * minute);
+    expect(told.filter((line) => line.includes('ends'))).toEqual(['a ends x']);
+  });
+
   test.each(['before', 'after'])(
     'without a standby, counts the attempts of an alert from %s the start for longer than five minutes',
     async (when) => {
