@@ -19,8 +19,10 @@ import { FilterGroups } from './filter-groups.ts';
 
 /** After writing to its subscribers, the agent collects events for this many times as long as the writes took. */
 const restFactor = 3;
-/** Waiting pages are sent once there are this many, even if the last writes took long. */
-const pendingMax = 100;
+/** The writes may only have seemed slow, because the process was paused. */
+const restMsMax = 50;
+/** Collected events are sent once they have this size, because each subscriber's socket must take them at once. */
+const pendingBytesMax = 128 * 1024;
 /**
  * How long the feed stays open after the last subscriber has detached, because subscribers often reconnect.
  */
@@ -82,6 +84,7 @@ export class EventFanOut {
    */
   #position = 0;
   #pending: EventPage[] = [];
+  #pendingBytes = 0;
   /** The time before which new pages are collected instead of being sent. */
   #restUntilMs = Number.NEGATIVE_INFINITY;
   #timer: Timer | undefined;
@@ -139,6 +142,7 @@ export class EventFanOut {
     this.#feed?.abort();
     this.#feed = undefined;
     this.#pending = [];
+    this.#pendingBytes = 0;
   }
 
   async #follow(feed: AbortController): Promise<void> {
@@ -173,8 +177,9 @@ export class EventFanOut {
    */
   #add(page: EventPage): void {
     this.#pending.push(page);
+    this.#pendingBytes += page.Lines.length;
     const restMs = this.#restUntilMs - this.#clock.nowMs();
-    if (this.#pending.length === pendingMax) this.#flush();
+    if (this.#pendingBytes >= pendingBytesMax) this.#flush();
     if (this.#pending.length !== 1) return;
     // A timer cannot be shorter than a millisecond. The next tick follows the pages that have arrived together.
     if (restMs < 1) process.nextTick(() => this.#flush());
@@ -185,11 +190,12 @@ export class EventFanOut {
     if (this.#pending.length === 0) return;
     const startMs = this.#clock.nowMs();
     const events = this.#pending.splice(0).flatMap(eventsOf);
+    this.#pendingBytes = 0;
     this.#position = events.at(-1)!.offset;
     for (const { page, subscribers } of this.#attached.select(events))
       for (const target of subscribers) this.#send(target, page);
     const endMs = this.#clock.nowMs();
-    this.#restUntilMs = endMs + restFactor * (endMs - startMs);
+    this.#restUntilMs = endMs + Math.min(restMsMax, restFactor * (endMs - startMs));
   }
 
   /** A `Position` means that the servers have skipped events that the token may not read. Only a gap is passed on. */

@@ -28,7 +28,7 @@ export class EventSubscriber implements FanOutTarget {
   readonly #signal: AbortSignal;
   /**
    * Whether the subscriber can use the event feed that many subscribers share. It cannot if it reads with a
-   * cursor, or if it filters by tags or labels, which only the servers know.
+   * cursor, or if it filters by site, tag or label: for old events, only the servers' catalog has these.
    */
   readonly #canAttach: boolean;
   /**
