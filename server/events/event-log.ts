@@ -8,7 +8,8 @@
  * written twice.
  *
  * So the events are written behind the Raft log, in batches. After a crash, the disk may lack the newest
- * events that subscribers have seen. `RaftLogStore.publishedOffset` tells how far these went.
+ * events that subscribers have seen. The repair commands therefore also ask the Raft log, which
+ * has the commit index and `RaftLogStore.publishedOffset`.
  */
 import { assert } from '../../proto/assert.ts';
 import { ExpectedError, isExpected } from '../../proto/errors.ts';

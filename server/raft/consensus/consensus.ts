@@ -197,7 +197,10 @@ export class Consensus {
     return this.storage.damage !== null;
   }
 
-  /** The offset of the last event that subscribers may have seen from this server, also before a crash. */
+  /**
+   * The offset of the last event that this server is known to have published. After a crash, that can leave out
+   * the events that followed its last write to the Raft log.
+   */
   get publishedOffset(): number {
     return Math.max(this.events.last, this.storage.publishedOffset);
   }

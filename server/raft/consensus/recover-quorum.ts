@@ -137,10 +137,7 @@ async function prepare(
   const { identity, storage, snapshots } = await open(folder, disk);
   const { nodeId } = folder.meta;
   try {
-    const seenOffset = Math.max(
-      storage.publishedOffset,
-      await lastOffsetOf(folder, disk, identity, snapshots),
-    );
+    const seenOffset = await lastOffsetOf(folder, disk, identity, snapshots);
     const { fsm, entries, committed, level, offset, wallMs } = await replay(
       folder,
       identity,
@@ -249,7 +246,7 @@ interface Replayed {
 
 /**
  * Applies the whole Raft log to a fresh state machine, and finds the last entry known to be committed.
- * `seenOffset` is the last event that this disk knows of. Only committed entries produce events, so the entries
+ * `seenOffset` is the last event on this disk. Only committed entries produce stored events, so the entries
  * up to that event are committed.
  */
 async function replay(

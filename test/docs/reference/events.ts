@@ -139,6 +139,7 @@ const copySection = [
     'A service comes before its checks, and goes after them. A service with a new name, and a check that moves to another service, are removed and added again.',
     'A result that arrives before the registration of its service, or after its host has left, is a `check.changed` with `Unlisted`. So you may be told to delete what you do not have.',
     'Maintenance stays listed while its host is shut down and expected back.',
+    'A snapshot [leaves out the tags of remote hosts](remote-agents.md#tags-and-metadata), although filters and events use them.',
     'A snapshot without a filter also has the check `serfHealth` of each node. Leave it out of your copy: it repeats `State`, and has no events.',
     'After a `Gap`, and after a change of the rights of your token, read a new snapshot.',
   ]),
