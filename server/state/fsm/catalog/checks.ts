@@ -18,7 +18,7 @@ export type CheckInput = Omit<CheckRow, 'lastChange' | 'createIndex' | 'modifyIn
 
 /** The event fields that the caller supplies, because they cannot be derived from the changed row. */
 export type EventMeta = Pick<EventDraft, 'Cause'> &
-  Partial<Pick<EventDraft, 'ObservedAt' | 'Revision' | 'Evidence'>>;
+  Partial<Pick<EventDraft, 'ObservedAt' | 'Revision' | 'Evidence' | 'Output'>>;
 
 /**
  * Which output to store when a check's status does not change. `ofStatus` keeps the output of the last status
@@ -138,34 +138,33 @@ export function emitCheckEvent(
   meta: EventMeta,
 ): void {
   if (check.id === serfHealth) return;
-  // One object without a spread, because every change of a status comes through here.
-  const fields: EventFields = {
-    Kind: `check.${move}`,
-    ObservedAt: meta.ObservedAt ?? '',
+  const common = {
     Node: check.node,
     Service: check.serviceId,
     ServiceName: check.serviceName,
     Check: check.id,
-    From: from,
-    To: to,
-    Output: check.output,
-    Cause: meta.Cause,
-    Evidence: meta.Evidence ?? null,
     Life: change.catalog.node(check.node)?.life ?? 0,
-    Revision: meta.Revision ?? 0,
     Scope: scopeOfCheck(check),
+    ...meta,
   };
   if (!isMaintenanceId(check.id)) {
     // Subscribers miss no result, but a check that they cannot list is not added for them.
     const isUnlisted = move !== 'removed' && !ruleOf(change.state, isListed)(change, check);
+    const fields: EventFields = {
+      Kind: `check.${move}`,
+      From: from,
+      To: to,
+      Output: check.output,
+      ...common,
+    };
     change.emit(fields, isUnlisted ? { Kind: 'check.changed', Unlisted: true } : undefined);
     return;
   }
-  const ofMaintenance = { ...fields, From: '', To: '', Output: '', Cause: 'maintenance' as const };
+  const cause = { ...common, Cause: 'maintenance' as const };
   if (move === 'added') {
-    change.emit({ ...ofMaintenance, Kind: 'maintenance.started', To: 'maintenance', Output: check.notes });
+    change.emit({ Kind: 'maintenance.started', To: 'maintenance', Output: check.notes, ...cause });
   } else if (move === 'removed') {
-    change.emit({ ...ofMaintenance, Kind: 'maintenance.ended', From: 'maintenance' });
+    change.emit({ Kind: 'maintenance.ended', From: 'maintenance', ...cause });
   }
 }
 
