@@ -15,7 +15,7 @@ export const pastMutants: readonly Mutant[] = [
     bug: 'a subscriber that changes to another server is not told about trimmed events',
     test: 'test/server/events/backfill.test.ts',
     file: 'server/events/backfill.ts',
-    from: "        if ('Gap' in record) break;\n",
+    from: "        if ('Gap' in item) break;\n",
     to: '',
   },
   {

@@ -6,8 +6,8 @@ export const shellMutants: readonly Mutant[] = [
     name: 'vote-not-stored',
     bug: 'the vote is not written to disk',
     file: 'server/raft/storage/raft-log-store.ts',
-    from: 'if (hardState) records.push(hardStateRecord(hardState));',
-    to: 'if (hardState) records.push(hardStateRecord({ ...hardState, vote: null }));',
+    from: 'if (hardState) records.push(hardStateRecord(hardState, publishedOffset));',
+    to: 'if (hardState) records.push(hardStateRecord({ ...hardState, vote: null }, publishedOffset));',
   },
   {
     name: 'no-flush',

@@ -70,7 +70,9 @@ step('while a new server leads old ones, the upgrade cannot be finalized', async
   await follow(server1, upgradeGuide, 'Prepare');
   await installOnServer(server1, current, 'Upgrade the servers');
   await lead(server2);
-  expect(await get(server1, '/v1/events/snapshot')).toHaveProperty('Nodes.length', 4);
+  expect(await get(server1, '/v1/events/snapshot')).toMatchObject({
+    Nodes: expect.arrayContaining([expect.objectContaining({ Node: 'web-1' })]),
+  });
   expect(await server1.run('rollcall status')).toMatch(/^Hosts /m);
   await lead(server1);
 

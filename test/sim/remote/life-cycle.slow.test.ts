@@ -88,7 +88,11 @@ test('a client agent that becomes a remote agent keeps its node and its history'
   host.start();
   await run(2 * minuteMs);
   expect(host.api!.facts.nodeId).toBe(nodeId);
-  expect(observer.logged(/^node\.(?!enrolled)\w+ a1/)).toEqual(['node.left a1', 'node.joined a1']);
+  expect(observer.logged(/^node\.(?!enrolled)\w+ a1/)).toEqual([
+    'node.left a1',
+    'node.joined a1',
+    'node.updated a1',
+  ]);
   expect(await cluster.catalog()).toMatchObject({ a1: 'alive', 'a1/shop': 'passing', lisbon: 'alive' });
   const query = { kind: 'node', name: 'a1', sinceWallMs: 0, dayStartsWallMs: [] } as const;
   const { spans } = await callLeader(system, 'availability.read', query);

@@ -72,6 +72,7 @@ test('a client agent can become a remote agent without an orderly stop, and a cl
   expect(observer.logged(/^node\.(?!enrolled)\w+ a1/)).toEqual([
     'node.left a1',
     'node.joined a1',
+    'node.updated a1',
     'node.failed a1',
   ]);
 });

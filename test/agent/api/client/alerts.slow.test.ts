@@ -145,8 +145,12 @@ test('after SIGTERM, --exec keeps the cursor until its command has ended, and th
   const command = `echo begins >> ${log}; until [ -e ${go} ]; do sleep 0.05; done`;
   const options = ['--kind', 'alert.*', '--cursor', 'tickets', '--http-addr', server.url, '--exec', command];
   const env = { ROLLCALL_HTTP_TOKEN: server.token };
-  const active = execa(process.execPath, [program, 'events', '--follow', ...options], { env, reject: false });
-  onTestFinished(() => void active.kill());
+  const active = execa(process.execPath, [program, 'events', '--follow', ...options], {
+    env,
+    reject: false,
+    forceKillAfterDelay: false,
+  });
+  onTestFinished(() => void active.kill('SIGKILL'));
   await expect
     .poll(async () => (await server.request('GET', '/v1/events/cursors')).text, polling)
     .toContain('tickets');
