@@ -47,10 +47,11 @@ export async function startRollcall(
     const find = changeFinder(onChange);
     if (way === 'client and cursor') {
       const abort = new AbortController();
+      const cursor = `bench-${cursors++}`;
       const opened = Promise.withResolvers<void>();
       const events = connect([`http://${address}`], { onOpen: () => opened.resolve() }).events({
         kinds: ['check.changed'],
-        cursor: `bench-${cursors++}`,
+        cursor,
         signal: abort.signal,
         ...(service !== undefined && { services: [`service-${service}`] }),
         ...(after !== undefined && { after }),
@@ -62,7 +63,7 @@ export async function startRollcall(
       return async () => {
         abort.abort();
         await reading;
-        await fetch(`http://${address}/v1/events/cursors/bench-${--cursors}`, { method: 'DELETE' });
+        await fetch(`http://${address}/v1/events/cursors/${cursor}`, { method: 'DELETE' });
       };
     }
     const query = new URLSearchParams({
