@@ -9,7 +9,7 @@ import type { Clock, Random } from '../../proto/runtime/host.ts';
 import type { Logger } from '../../proto/runtime/logger.ts';
 import { Notifier, sleep } from '../../proto/runtime/tasks/notifier.ts';
 import { alignedMs } from '../../proto/runtime/tasks/tasks.ts';
-import type { NotifyConfig } from '../../proto/schema/notify/settings.ts';
+import type { NotifyConfig } from '../../proto/schema/notify/config.ts';
 import type { EventLog } from '../events/event-log.ts';
 import { stepsAfter } from '../state/fsm/cluster/clock.ts';
 import type { CommandBody } from '../state/fsm/command.ts';

@@ -5,7 +5,8 @@
 
 import { isExpected, messageOf } from '../../proto/errors.ts';
 import { onAbort } from '../../proto/runtime/tasks/tasks.ts';
-import { type NotifyConfig, notifyConfigOf } from '../../proto/schema/notify/settings.ts';
+import type { NotifyConfig } from '../../proto/schema/notify/config.ts';
+import { notifyConfigOf } from '../../proto/schema/notify/config-of.ts';
 import type { Decider } from './decide/decider.ts';
 import { Dispatcher, type DispatcherPorts } from './dispatcher.ts';
 import type { NotifyPorts } from './notification.ts';

@@ -3,8 +3,8 @@
  * folder decides what to send, and the files in `deliver/receivers/` send it.
  */
 
+import type { NotifyConfig } from '../../proto/schema/notify/config.ts';
 import type { ReceiverConfig } from '../../proto/schema/notify/receivers.ts';
-import type { NotifyConfig } from '../../proto/schema/notify/settings.ts';
 import type { DeliveryResult } from '../../proto/schema/rpc/notify.ts';
 import type { NodeFacts } from '../../proto/wording/problem-title.ts';
 

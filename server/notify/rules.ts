@@ -15,12 +15,10 @@ import {
   type NotifyDestination,
 } from '../../proto/schema/notify/applied.ts';
 import { withoutRest } from '../../proto/schema/notify/audience.ts';
-import {
-  type NotifyConfig,
-  type NotifySettings,
-  notifyConfigOf,
-  type ReceiverConfig,
-} from '../../proto/schema/notify/settings.ts';
+import type { NotifyConfig } from '../../proto/schema/notify/config.ts';
+import { notifyConfigOf } from '../../proto/schema/notify/config-of.ts';
+import type { ReceiverConfig } from '../../proto/schema/notify/receivers.ts';
+import type { NotifySettings } from '../../proto/schema/notify/settings.ts';
 import type { NotifyFindings } from '../../proto/schema/rpc/notify.ts';
 import { redactor } from '../../proto/secrets/redact.ts';
 import { joinNames } from '../../proto/wording/join-names.ts';

@@ -2,8 +2,8 @@
 import { randomUUID } from 'node:crypto';
 import { hostname } from 'node:os';
 import type { SampleResult } from '../../../proto/schema/api/notify.ts';
+import { pageUrlOf } from '../../../proto/schema/notify/config-of.ts';
 import type { ReceiverConfig } from '../../../proto/schema/notify/receivers.ts';
-import { pageUrlOf } from '../../../proto/schema/notify/settings.ts';
 import { makeReceiver } from '../../../server/notify/deliver/receivers/index.ts';
 import { receiverHint, sendSample } from '../../../server/notify/deliver/sample.ts';
 import type { Notification } from '../../../server/notify/notification.ts';

@@ -3,13 +3,10 @@
  * configuration that the server uses. The schema is in `proto/schema/notify/settings.ts`.
  */
 
+import type { NotifyConfig } from '../../../proto/schema/notify/config.ts';
+import { notifyConfigOf } from '../../../proto/schema/notify/config-of.ts';
 import { reportNotifyMistakes } from '../../../proto/schema/notify/mistakes.ts';
-import {
-  type NotifyConfig,
-  type NotifySettings,
-  notifyConfigOf,
-  notifySchema,
-} from '../../../proto/schema/notify/settings.ts';
+import { type NotifySettings, notifySchema } from '../../../proto/schema/notify/settings.ts';
 import { secretsOf } from '../../../proto/secrets/secrets.ts';
 import type { Problems } from '../problems.ts';
 import { combined, setting } from '../setting.ts';

@@ -7,7 +7,8 @@ import { isRecord } from '../../encoding/type-guards.ts';
 import type { Path } from '../../wording/key-path.ts';
 import { type AppliedRight, referencesIn } from '../applied-rights.ts';
 import { isJson } from '../evidence.ts';
-import { type NotifySettings, notifySchema, type ReceiverConfig } from './settings.ts';
+import type { ReceiverConfig } from './receivers.ts';
+import { type NotifySettings, notifySchema } from './settings.ts';
 
 /** The value of `notify` that removes the applied rules, so that each server uses its files again. */
 export const useFiles = 'files';

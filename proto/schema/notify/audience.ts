@@ -2,17 +2,9 @@
  * Says who may read of everything, and where rules leave open who is to get what. rollcall does not guess
  * there, because one answer would be a leak, and the other would be silence.
  */
-import {
-  defaultReceivers,
-  type NotifyConfig,
-  nobody,
-  type RouteConfig,
-  receiversIn,
-  restOf,
-  type Severity,
-  takesAll,
-  writtenRoutes,
-} from './settings.ts';
+
+import { type NotifyConfig, nobody, type RouteConfig, type Severity } from './config.ts';
+import { defaultReceivers, receiversIn, restOf, takesAll, writtenRoutes } from './routes.ts';
 
 type Rules = Pick<NotifyConfig, 'receivers' | 'routes' | 'warningsAfterMs'>;
 

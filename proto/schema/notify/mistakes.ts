@@ -6,16 +6,11 @@
 import type { Path } from '../../wording/key-path.ts';
 import { suggest } from '../../wording/suggest.ts';
 import { openByRoutes, openText, unroutedSeverity, unroutedText } from './audience.ts';
+import { type NotifyConfig, nobody } from './config.ts';
+import { notifyConfigOf } from './config-of.ts';
 import { findNeverMatching, findOverriddenByDefault, findUnusedKeys } from './route-mistakes.ts';
-import {
-  type NotifyConfig,
-  type NotifySettings,
-  nobody,
-  notifyConfigOf,
-  receiversIn,
-  takesAll,
-  writtenRoutes,
-} from './settings.ts';
+import { receiversIn, takesAll, writtenRoutes } from './routes.ts';
+import type { NotifySettings } from './settings.ts';
 
 /** Calls `report` for each mistake. `complete` is false if other files may define more receivers. */
 export function reportNotifyMistakes(

@@ -7,7 +7,8 @@ import { matchesGlob, matchesPatterns, splitPatterns } from '../../parse/glob.ts
 import type { Path } from '../../wording/key-path.ts';
 import { aliveCheck, checkPattern, shownCheckId } from '../../wording/plain-words.ts';
 import { builtInChecks } from '../built-in-checks.ts';
-import type { NotifySettings, RouteConfig, RouteMatch } from './settings.ts';
+import type { RouteConfig, RouteMatch } from './config.ts';
+import type { NotifySettings } from './settings.ts';
 
 /** An error in a route. Its path is relative to the route. */
 type RouteError = readonly [path: Path, message: string];

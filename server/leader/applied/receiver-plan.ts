@@ -6,12 +6,10 @@ import { isRecord } from '../../../proto/encoding/type-guards.ts';
 import { ExpectedError } from '../../../proto/errors.ts';
 import { definitionKinds } from '../../../proto/schema/constants.ts';
 import { destinationRights, findAppliedError } from '../../../proto/schema/notify/applied.ts';
-import {
-  type NotifySettings,
-  notifyConfigOf,
-  type ReceiverConfig,
-  receiversIn,
-} from '../../../proto/schema/notify/settings.ts';
+import { notifyConfigOf } from '../../../proto/schema/notify/config-of.ts';
+import type { ReceiverConfig } from '../../../proto/schema/notify/receivers.ts';
+import { receiversIn } from '../../../proto/schema/notify/routes.ts';
+import type { NotifySettings } from '../../../proto/schema/notify/settings.ts';
 import type { AppliedChange } from '../../../proto/schema/rpc/applied.ts';
 import type { NotifyFindings } from '../../../proto/schema/rpc/notify.ts';
 import { joinNames } from '../../../proto/wording/join-names.ts';

@@ -8,14 +8,13 @@ import type { Dependency } from '../../../proto/schema/check-labels.ts';
 import { definitionKindNames, definitionKinds } from '../../../proto/schema/constants.ts';
 import type { AppliedDefinitions, DefinitionKind } from '../../../proto/schema/definitions/applied.ts';
 import { openIfNamed, openText } from '../../../proto/schema/notify/audience.ts';
+import type { NotifyConfig, RouteConfig } from '../../../proto/schema/notify/config.ts';
 import {
   defaultReceivers,
-  type NotifyConfig,
-  type RouteConfig,
   receiversIn,
   restReceivers,
   writtenRoutes,
-} from '../../../proto/schema/notify/settings.ts';
+} from '../../../proto/schema/notify/routes.ts';
 import type { Subject } from '../../notify/decide/routing/route-match.ts';
 import { recipientsOf, routesToNobody } from '../../notify/decide/routing/routing.ts';
 import { receiverHint } from '../../notify/deliver/sample.ts';

@@ -4,7 +4,8 @@
  */
 import { createHash } from 'node:crypto';
 import type { ServerId } from '../../../proto/raft/raft.ts';
-import { comparedRoutesOf, type NotifyConfig } from '../../../proto/schema/notify/settings.ts';
+import type { NotifyConfig } from '../../../proto/schema/notify/config.ts';
+import { comparedRoutesOf } from '../../../proto/schema/notify/default-routes.ts';
 import type { NotifyDigests } from '../../../proto/schema/rpc/self-monitoring.ts';
 import { joinNames } from '../../../proto/wording/join-names.ts';
 

@@ -7,7 +7,7 @@ import type { ServerId } from '../../../proto/raft/raft.ts';
 import { freeBytesMin } from '../../../proto/runtime/store/free-space.ts';
 import { shortenedText } from '../../../proto/schema/bounded.ts';
 import { generalReceivers, unroutedAdvice, unroutedSeverity } from '../../../proto/schema/notify/audience.ts';
-import type { ReceiverConfig } from '../../../proto/schema/notify/settings.ts';
+import type { ReceiverConfig } from '../../../proto/schema/notify/receivers.ts';
 import { memberWithId } from '../../gossip-view.ts';
 import type { Delivery } from '../../notify/deliver/delivery.ts';
 import type { NotifyTask } from '../../notify/leader-task.ts';

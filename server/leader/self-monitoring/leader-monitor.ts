@@ -9,7 +9,7 @@ import { runSliced } from '../../../proto/runtime/slices/scheduler.ts';
 import { every } from '../../../proto/runtime/tasks/tasks.ts';
 import { destinationName } from '../../../proto/schema/notify/applied.ts';
 import { generalReceivers } from '../../../proto/schema/notify/audience.ts';
-import { notifyConfigOf } from '../../../proto/schema/notify/settings.ts';
+import { notifyConfigOf } from '../../../proto/schema/notify/config-of.ts';
 import { Delivery } from '../../notify/deliver/delivery.ts';
 import type { NotifyTask } from '../../notify/leader-task.ts';
 import {

@@ -15,7 +15,7 @@ import { sleep } from '../../../proto/runtime/tasks/notifier.ts';
 import { RunningClock } from '../../../proto/runtime/tasks/running-time.ts';
 import { every } from '../../../proto/runtime/tasks/tasks.ts';
 import { isReachable } from '../../../proto/schema/member-report.ts';
-import { reminderIntervalMs } from '../../../proto/schema/notify/settings.ts';
+import { reminderIntervalMs } from '../../../proto/schema/notify/routes.ts';
 import type { ProgressAnswer } from '../../../proto/schema/rpc/self-monitoring.ts';
 import { type GossipView, memberWithId } from '../../gossip-view.ts';
 import { PartialDeliveries } from '../../notify/deliver/partial-deliveries.ts';

@@ -5,7 +5,7 @@
 
 import { everything } from '../../../proto/schema/affected.ts';
 import type { ProblemEvidence } from '../../../proto/schema/event.ts';
-import type { NotifyConfig } from '../../../proto/schema/notify/settings.ts';
+import type { NotifyConfig } from '../../../proto/schema/notify/config.ts';
 import {
   endWithoutProblem,
   subscriberUpdateOf,

@@ -6,12 +6,10 @@
 import { isExpected, messageOf } from '../../../proto/errors.ts';
 import { sleep } from '../../../proto/runtime/tasks/notifier.ts';
 import { generalReceivers } from '../../../proto/schema/notify/audience.ts';
+import type { NotifyConfig } from '../../../proto/schema/notify/config.ts';
+import type { ReceiverConfig } from '../../../proto/schema/notify/receivers.ts';
 import { isForPeople } from '../../../proto/schema/notify/receivers.ts';
-import {
-  type NotifyConfig,
-  type ReceiverConfig,
-  reminderIntervalMs,
-} from '../../../proto/schema/notify/settings.ts';
+import { reminderIntervalMs } from '../../../proto/schema/notify/routes.ts';
 import { namedAlertsMax } from '../../notify/alert-list.ts';
 import { alertOf } from '../../notify/decide/alerts/new-alert.ts';
 import type { Delivery } from '../../notify/deliver/delivery.ts';

@@ -11,7 +11,8 @@
 
 import type { ReceiverStatus } from '../../../proto/rpc/rpc.ts';
 import { generalReceivers } from '../../../proto/schema/notify/audience.ts';
-import { defaultReceivers, type NotifyConfig } from '../../../proto/schema/notify/settings.ts';
+import type { NotifyConfig } from '../../../proto/schema/notify/config.ts';
+import { defaultReceivers } from '../../../proto/schema/notify/routes.ts';
 import {
   type Incident,
   incidentKey,

@@ -6,7 +6,7 @@ import { isReservedServiceId } from '../../../proto/schema/built-in-checks.ts';
 import { affectsDiscovery, startPeriodOf } from '../../../proto/schema/check-labels.ts';
 import { serfHealth } from '../../../proto/schema/constants.ts';
 import { hasOnlyChecks } from '../../../proto/schema/node-kind.ts';
-import type { NotifyConfig, Severity } from '../../../proto/schema/notify/settings.ts';
+import type { NotifyConfig, Severity } from '../../../proto/schema/notify/config.ts';
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
 import { joinNames } from '../../../proto/wording/join-names.ts';
 import { storedCheckId } from '../../../proto/wording/plain-words.ts';

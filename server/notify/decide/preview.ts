@@ -1,7 +1,7 @@
 /**
  * Applies the leader's rules without notifying anybody, so that people can be told what the leader will do.
  */
-import type { NotifyConfig } from '../../../proto/schema/notify/settings.ts';
+import type { NotifyConfig } from '../../../proto/schema/notify/config.ts';
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
 import type { State } from '../../state/fsm/state.ts';
 import { traitsOf } from '../deliver/receiver-traits.ts';

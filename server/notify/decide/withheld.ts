@@ -4,7 +4,7 @@
 
 import { forEachSliced } from '../../../proto/runtime/slices/lists.ts';
 import type { Work } from '../../../proto/runtime/slices/scheduler.ts';
-import type { NotifyConfig } from '../../../proto/schema/notify/settings.ts';
+import type { NotifyConfig } from '../../../proto/schema/notify/config.ts';
 import type { Problem, ProblemNotifications } from '../../../proto/schema/rpc/problems.ts';
 import { durationText } from '../../../proto/time/duration.ts';
 import { isCausedBy } from '../../state/fsm/causes/held-back.ts';

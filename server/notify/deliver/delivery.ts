@@ -11,7 +11,7 @@ import type { ServerId } from '../../../proto/raft/raft.ts';
 import type { Rpc } from '../../../proto/rpc/rpc.ts';
 import type { Clock } from '../../../proto/runtime/host.ts';
 import { sleep } from '../../../proto/runtime/tasks/notifier.ts';
-import type { ReceiverConfig } from '../../../proto/schema/notify/settings.ts';
+import type { ReceiverConfig } from '../../../proto/schema/notify/receivers.ts';
 import type { State } from '../../state/fsm/state.ts';
 import type { DeliveryResult, Notification, NotifyPorts, Receiver } from '../notification.ts';
 import { PartialDeliveries } from './partial-deliveries.ts';

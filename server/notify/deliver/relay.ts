@@ -6,7 +6,7 @@
 import type { ServerId } from '../../../proto/raft/raft.ts';
 import type { ParamsOf } from '../../../proto/rpc/rpc.ts';
 import type { Clock } from '../../../proto/runtime/host.ts';
-import type { ReceiverConfig } from '../../../proto/schema/notify/settings.ts';
+import type { ReceiverConfig } from '../../../proto/schema/notify/receivers.ts';
 import type { Fsm } from '../../state/fsm/fsm.ts';
 import type { DeliveryResult, Notification, NotifyPorts } from '../notification.ts';
 import { timeoutMsOf } from './receivers/common/settings.ts';

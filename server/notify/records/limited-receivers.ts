@@ -3,7 +3,8 @@
  * so that neither the removal of its route nor an upgrade tells it of others. The leader notes in the record of
  * each receiver whether it gets the default routes. A record from before that was noted has no such note.
  */
-import { type NotifyConfig, restReceivers } from '../../../proto/schema/notify/settings.ts';
+import type { NotifyConfig } from '../../../proto/schema/notify/config.ts';
+import { restReceivers } from '../../../proto/schema/notify/routes.ts';
 import { recordsOf } from '../../state/fsm/notify/table.ts';
 import type { State } from '../../state/fsm/state.ts';
 import type { ReceiverRecord } from './records.ts';

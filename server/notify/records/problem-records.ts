@@ -1,4 +1,4 @@
-import type { Severity } from '../../../proto/schema/notify/settings.ts';
+import type { Severity } from '../../../proto/schema/notify/config.ts';
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
 import type { SubscriberUpdate } from '../../state/fsm/notify/subscriber-updates.ts';
 import { entriesOf, type SavedRecords } from '../../state/fsm/notify/table.ts';

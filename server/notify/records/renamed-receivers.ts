@@ -5,7 +5,7 @@
  */
 
 import { createHash } from 'node:crypto';
-import type { ReceiverConfig } from '../../../proto/schema/notify/settings.ts';
+import type { ReceiverConfig } from '../../../proto/schema/notify/receivers.ts';
 import {
   entriesOf,
   type Incident,

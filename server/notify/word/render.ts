@@ -4,7 +4,7 @@
  * have changed in between.
  */
 
-import type { NotifyConfig } from '../../../proto/schema/notify/settings.ts';
+import type { NotifyConfig } from '../../../proto/schema/notify/config.ts';
 import { titleBreak } from '../../../proto/wording/node-title.ts';
 import type { Catalog } from '../../state/catalog/catalog.ts';
 import { type Alert, alertsMax, type Notification, phaseOf } from '../notification.ts';

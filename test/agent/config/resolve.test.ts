@@ -3,7 +3,7 @@ import { defaultLayer } from '../../../agent/config/defaults.ts';
 import { resolveConfig } from '../../../agent/config/resolve.ts';
 import { mergeLayers } from '../../../agent/config/sources/merge.ts';
 import { fromPlain, type SourceObject } from '../../../agent/config/sources/source-tree.ts';
-import { notifyConfigOf } from '../../../proto/schema/notify/settings.ts';
+import { notifyConfigOf } from '../../../proto/schema/notify/config-of.ts';
 import { digestsOf } from '../../../server/leader/self-monitoring/config-differences.ts';
 import { NotifyRules } from '../../../server/notify/rules.ts';
 

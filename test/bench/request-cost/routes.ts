@@ -2,7 +2,8 @@
  * Measures, in this process, the leader's first comparison of a large service with many routes. One failure
  * can cause it.
  */
-import { notifyConfigOf, notifySchema } from '../../../proto/schema/notify/settings.ts';
+import { notifyConfigOf } from '../../../proto/schema/notify/config-of.ts';
+import { notifySchema } from '../../../proto/schema/notify/settings.ts';
 import { registeredSubjects } from '../../../server/notify/decide/routing/instance-subjects.ts';
 import { serviceRecipientsOf } from '../../../server/notify/decide/routing/routing.ts';
 import { serviceSubject } from '../../../server/state/fsm/problems/subject.ts';

@@ -1,13 +1,10 @@
 /** Who gets what no route takes, which rules are refused, and what a customer's chat may read. */
 import { describe, expect, test } from 'vitest';
 import { generalReceivers } from '../../../proto/schema/notify/audience.ts';
+import { notifyConfigOf } from '../../../proto/schema/notify/config-of.ts';
 import { reportNotifyMistakes } from '../../../proto/schema/notify/mistakes.ts';
-import {
-  type NotifySettings,
-  notifyConfigOf,
-  notifySchema,
-  type ReceiverConfig,
-} from '../../../proto/schema/notify/settings.ts';
+import type { ReceiverConfig } from '../../../proto/schema/notify/receivers.ts';
+import { type NotifySettings, notifySchema } from '../../../proto/schema/notify/settings.ts';
 import { ownersOfItem } from '../../../proto/wording/plain-words.ts';
 import { stillLimited } from '../../../server/notify/records/limited-receivers.ts';
 import { callLeader } from '../../sim/system/applying.ts';

@@ -1,10 +1,8 @@
 /** Receivers for tests: they keep what they are sent, and fail when the test wants it. */
 
-import {
-  type NotifyConfig,
-  type NotifySettings,
-  notifyConfigOf,
-} from '../../../proto/schema/notify/settings.ts';
+import type { NotifyConfig } from '../../../proto/schema/notify/config.ts';
+import { notifyConfigOf } from '../../../proto/schema/notify/config-of.ts';
+import type { NotifySettings } from '../../../proto/schema/notify/settings.ts';
 import type {
   DeliveryResult,
   Notification,

@@ -4,7 +4,8 @@
  * be up to date.
  */
 import { isExpected } from '../../../proto/errors.ts';
-import { type NotifySettings, notifyConfigOf } from '../../../proto/schema/notify/settings.ts';
+import { notifyConfigOf } from '../../../proto/schema/notify/config-of.ts';
+import type { NotifySettings } from '../../../proto/schema/notify/settings.ts';
 import { forwarded } from '../../server/api/rpc/forwarded.ts';
 import { TestCluster, type TestServer, until } from '../../server/cluster.ts';
 import { webhook } from '../../server/notify/receivers.ts';

@@ -5,7 +5,7 @@ import { loadConfig } from '../../../agent/config/load.ts';
 import { fromPlain, type SourceObject } from '../../../agent/config/sources/source-tree.ts';
 import type { AgentLogger } from '../../../agent/logger.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
-import { notifyConfigOf } from '../../../proto/schema/notify/settings.ts';
+import { notifyConfigOf } from '../../../proto/schema/notify/config-of.ts';
 import { falseFailure } from '../checkers/liveness.ts';
 import { NotificationsChecker } from '../checkers/notifications.ts';
 import { ReferenceLog } from '../checkers/reference-log.ts';

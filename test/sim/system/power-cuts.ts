@@ -1,5 +1,5 @@
 import { expect } from 'vitest';
-import { notifyConfigOf } from '../../../proto/schema/notify/settings.ts';
+import { notifyConfigOf } from '../../../proto/schema/notify/config-of.ts';
 import type { Notification } from '../../../server/notify/notification.ts';
 import { WholeSystem } from './cluster.ts';
 import type { SystemHost } from './host.ts';

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { parseCheckDefinition } from '../../../proto/schema/definitions.ts';
-import { notifyConfigOf } from '../../../proto/schema/notify/settings.ts';
+import { notifyConfigOf } from '../../../proto/schema/notify/config-of.ts';
 import { operationOf, sessionOf } from '../../server/state/fsm/kv/fixtures.ts';
 import { wallStartMs } from '../machine/clock.ts';
 import { apply, callLeader } from './applying.ts';

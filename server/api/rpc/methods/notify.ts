@@ -8,7 +8,7 @@ import type { ParamsOf } from '../../../../proto/rpc/rpc.ts';
 import { runSliced } from '../../../../proto/runtime/slices/scheduler.ts';
 import type { ApiNotification, ApiReceiver } from '../../../../proto/schema/api/notify.ts';
 import type { ReceiverType } from '../../../../proto/schema/notify/receivers.ts';
-import { defaultReceivers } from '../../../../proto/schema/notify/settings.ts';
+import { defaultReceivers } from '../../../../proto/schema/notify/routes.ts';
 import {
   type NotificationResult,
   notifyRpc,

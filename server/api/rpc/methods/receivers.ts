@@ -6,14 +6,11 @@ import { tryParseJson } from '../../../../proto/parse/try-parse-json.ts';
 import { runSliced } from '../../../../proto/runtime/slices/scheduler.ts';
 import type { ApiDefinitionSummary } from '../../../../proto/schema/api/definitions.ts';
 import { openByRoutes, openText, unroutedSeverity } from '../../../../proto/schema/notify/audience.ts';
+import type { NotifyConfig } from '../../../../proto/schema/notify/config.ts';
+import { notifyConfigOf, pageUrlOf } from '../../../../proto/schema/notify/config-of.ts';
 import { isTimezone } from '../../../../proto/schema/notify/hours.ts';
-import {
-  type NotifyConfig,
-  notifyConfigOf,
-  pageUrlOf,
-  type ReceiverConfig,
-  restReceivers,
-} from '../../../../proto/schema/notify/settings.ts';
+import type { ReceiverConfig } from '../../../../proto/schema/notify/receivers.ts';
+import { restReceivers } from '../../../../proto/schema/notify/routes.ts';
 import { receiversRpc, type ShownDefinition } from '../../../../proto/schema/rpc/definitions.ts';
 import type { Destination } from '../../../../proto/secrets/secrets.ts';
 import { isoTime } from '../../../../proto/time/iso-time.ts';

@@ -1,6 +1,6 @@
 /** Computes the status, the output and the times that notifications show of an alert. */
 
-import type { Severity } from '../../../../proto/schema/notify/settings.ts';
+import type { Severity } from '../../../../proto/schema/notify/config.ts';
 import type { Problem } from '../../../../proto/schema/rpc/problems.ts';
 import type { IncidentHead, ToldAlert } from '../../../state/fsm/notify/table.ts';
 import { shortOutput } from '../../alert-list.ts';

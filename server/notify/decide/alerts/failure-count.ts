@@ -7,7 +7,7 @@
  * If the third failure has already lasted a minute, or has outlasted a start period, when it counts, it is
  * told as an ordinary failure, and flapping begins only with the fourth.
  */
-import type { Severity } from '../../../../proto/schema/notify/settings.ts';
+import type { Severity } from '../../../../proto/schema/notify/config.ts';
 import { severitySinceWallMs } from '../../../../proto/schema/problem-json.ts';
 import type { Problem } from '../../../../proto/schema/rpc/problems.ts';
 import { lastRemovalClusterMs } from '../../../state/fsm/availability/state.ts';

@@ -3,7 +3,7 @@
  * no reason of `reasons/list.ts` is left. It then waits only for others to share its notification.
  */
 
-import type { Severity } from '../../../../proto/schema/notify/settings.ts';
+import type { Severity } from '../../../../proto/schema/notify/config.ts';
 import type { Problem } from '../../../../proto/schema/rpc/problems.ts';
 import type { ToldAlert } from '../../../state/fsm/notify/table.ts';
 import { never } from '../../now.ts';

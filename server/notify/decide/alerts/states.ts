@@ -17,7 +17,7 @@
  * waits 15 minutes. See `incidents/follow-up-times.ts`.
  */
 
-import type { Severity } from '../../../../proto/schema/notify/settings.ts';
+import type { Severity } from '../../../../proto/schema/notify/config.ts';
 import type { Problem } from '../../../../proto/schema/rpc/problems.ts';
 import type { Incident, ToldAlert } from '../../../state/fsm/notify/table.ts';
 import type { Pass } from '../reconcile/pass.ts';

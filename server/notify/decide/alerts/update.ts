@@ -3,7 +3,7 @@
  * `nextAlert`.
  */
 
-import type { Severity } from '../../../../proto/schema/notify/settings.ts';
+import type { Severity } from '../../../../proto/schema/notify/config.ts';
 import type { Problem } from '../../../../proto/schema/rpc/problems.ts';
 import type { IncidentHead, ToldAlert } from '../../../state/fsm/notify/table.ts';
 import type { IndexedAlert } from '../reconcile/incident-index.ts';

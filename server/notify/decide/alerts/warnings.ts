@@ -12,7 +12,7 @@
 
 import { hash } from 'node:crypto';
 import { isReservedCheckId } from '../../../../proto/schema/built-in-checks.ts';
-import type { RouteConfig } from '../../../../proto/schema/notify/settings.ts';
+import type { RouteConfig } from '../../../../proto/schema/notify/config.ts';
 import type { Problem } from '../../../../proto/schema/rpc/problems.ts';
 import { findingsOf } from '../../../../proto/wording/findings.ts';
 import type { ToldAlert } from '../../../state/fsm/notify/table.ts';

@@ -1,6 +1,6 @@
 /** Computes for how many more milliseconds a problem must last before it is told. */
 
-import type { Severity } from '../../../../proto/schema/notify/settings.ts';
+import type { Severity } from '../../../../proto/schema/notify/config.ts';
 import { lastedMs } from '../../../../proto/schema/problem-json.ts';
 import type { Problem } from '../../../../proto/schema/rpc/problems.ts';
 import { waitOf } from '../../../state/fsm/causes/graph.ts';

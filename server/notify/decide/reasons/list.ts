@@ -4,7 +4,7 @@
  * and order.
  */
 
-import type { Severity } from '../../../../proto/schema/notify/settings.ts';
+import type { Severity } from '../../../../proto/schema/notify/config.ts';
 import type { Problem } from '../../../../proto/schema/rpc/problems.ts';
 import { never } from '../../now.ts';
 import type { Pass } from '../reconcile/pass.ts';

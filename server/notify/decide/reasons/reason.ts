@@ -1,6 +1,6 @@
 /** What the reasons of `list.ts` are asked, and what they answer. */
 
-import type { Severity } from '../../../../proto/schema/notify/settings.ts';
+import type { Severity } from '../../../../proto/schema/notify/config.ts';
 import type { Problem } from '../../../../proto/schema/rpc/problems.ts';
 import type { HoldingRoot } from '../../../state/fsm/causes/held-back.ts';
 import type { SuppressionKind } from '../../records/problem-records.ts';

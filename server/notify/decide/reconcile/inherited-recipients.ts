@@ -1,6 +1,6 @@
 /** Finds the receivers that are told about a problem because their routes select what it holds back. */
 
-import type { RouteConfig } from '../../../../proto/schema/notify/settings.ts';
+import type { RouteConfig } from '../../../../proto/schema/notify/config.ts';
 import type { Problem, ProblemSubject } from '../../../../proto/schema/rpc/problems.ts';
 import { servicesOn } from '../../../state/fsm/causes/declared.ts';
 import { behind, cutOffWith } from '../../../state/fsm/causes/graph.ts';

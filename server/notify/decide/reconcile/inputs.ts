@@ -4,7 +4,7 @@
  * inputs has changed.
  */
 import { isSite } from '../../../../proto/schema/catalog.ts';
-import type { RouteConfig } from '../../../../proto/schema/notify/settings.ts';
+import type { RouteConfig } from '../../../../proto/schema/notify/config.ts';
 import type { Silence } from '../../../../proto/schema/rpc/silences.ts';
 import { type Acknowledgement, releaseKey } from '../../../state/fsm/problems/acknowledgements.ts';
 import type { Inputs } from '../../../state/fsm/problems/change-feed.ts';

@@ -3,7 +3,7 @@
  * themselves are left out. `server/leader/self-monitoring` sends those separately, because they must arrive
  * even if this notification code hangs.
  */
-import type { RouteConfig, Severity } from '../../../../proto/schema/notify/settings.ts';
+import type { RouteConfig, Severity } from '../../../../proto/schema/notify/config.ts';
 import type { Problem } from '../../../../proto/schema/rpc/problems.ts';
 import { listedProblem } from '../../../state/fsm/problems/list.ts';
 import { isStarting } from '../../../state/fsm/problems/start-period.ts';

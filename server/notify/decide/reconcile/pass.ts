@@ -1,4 +1,4 @@
-import type { Severity } from '../../../../proto/schema/notify/settings.ts';
+import type { Severity } from '../../../../proto/schema/notify/config.ts';
 import type { Problem } from '../../../../proto/schema/rpc/problems.ts';
 import type { ToldAlert } from '../../../state/fsm/notify/table.ts';
 import type { Acknowledgement } from '../../../state/fsm/problems/acknowledgements.ts';

@@ -2,7 +2,7 @@
  * Brings the stored record of a problem up to date. It holds what later passes cannot read from the problem.
  */
 
-import type { Severity } from '../../../../proto/schema/notify/settings.ts';
+import type { Severity } from '../../../../proto/schema/notify/config.ts';
 import type { Problem } from '../../../../proto/schema/rpc/problems.ts';
 import { withoutEnd } from '../../../../proto/text/shorten.ts';
 import { waitOf } from '../../../state/fsm/causes/graph.ts';

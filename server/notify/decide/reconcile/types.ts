@@ -1,6 +1,6 @@
 /** Input and output of a pass (see `reconcile.ts`). Times are cluster time in milliseconds. */
 
-import type { NotifyConfig } from '../../../../proto/schema/notify/settings.ts';
+import type { NotifyConfig } from '../../../../proto/schema/notify/config.ts';
 import type { Problem } from '../../../../proto/schema/rpc/problems.ts';
 import type { SubscriberUpdate } from '../../../state/fsm/notify/subscriber-updates.ts';
 import { entriesOf, type Incident, type SavedRecords } from '../../../state/fsm/notify/table.ts';

@@ -8,7 +8,7 @@
 import { patternsMatcher } from '../../../../proto/parse/glob.ts';
 import { indexRules, type Selector } from '../../../../proto/parse/pattern-index.ts';
 import { builtInChecks } from '../../../../proto/schema/built-in-checks.ts';
-import type { RouteConfig, RouteMatch, Severity } from '../../../../proto/schema/notify/settings.ts';
+import type { RouteConfig, RouteMatch, Severity } from '../../../../proto/schema/notify/config.ts';
 import type { ProblemSubject } from '../../../../proto/schema/rpc/problems.ts';
 import { checkPattern, namesForPatterns } from '../../../../proto/wording/plain-words.ts';
 

@@ -3,7 +3,7 @@
  * delay.
  */
 
-import type { RouteConfig, Severity } from '../../../../proto/schema/notify/settings.ts';
+import type { RouteConfig, Severity } from '../../../../proto/schema/notify/config.ts';
 import { eventLogReceiver } from '../../notification.ts';
 import { never } from '../../now.ts';
 import { isActive } from './route-hours.ts';

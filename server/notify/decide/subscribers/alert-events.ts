@@ -5,7 +5,7 @@
  */
 
 import type { ProblemEvidence } from '../../../../proto/schema/event.ts';
-import { alertRoutesTo } from '../../../../proto/schema/notify/settings.ts';
+import { alertRoutesTo } from '../../../../proto/schema/notify/default-routes.ts';
 import type { Problem } from '../../../../proto/schema/rpc/problems.ts';
 import { canGrow, type SubscriberUpdate } from '../../../state/fsm/notify/subscriber-updates.ts';
 import type { Incident } from '../../../state/fsm/notify/table.ts';

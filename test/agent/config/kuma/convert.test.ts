@@ -2,8 +2,10 @@ import { describe, expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { convertKuma } from '../../../../agent/config/kuma/convert.ts';
 import { type Kuma, kumaSchema } from '../../../../agent/config/kuma/schema.ts';
+import type { Severity } from '../../../../proto/schema/notify/config.ts';
+import { notifyConfigOf } from '../../../../proto/schema/notify/config-of.ts';
 import { reportNotifyMistakes } from '../../../../proto/schema/notify/mistakes.ts';
-import { notifyConfigOf, notifySchema, type Severity } from '../../../../proto/schema/notify/settings.ts';
+import { notifySchema } from '../../../../proto/schema/notify/settings.ts';
 import { leavesNoGap } from '../../../../proto/time/cron.ts';
 import { recipientsOf } from '../../../../server/notify/decide/routing/routing.ts';
 

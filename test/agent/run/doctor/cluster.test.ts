@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import type { AgentConfig } from '../../../../agent/config/agent-config.ts';
 import { examineHeartbeat, examineReceivers } from '../../../../agent/run/doctor/cluster.ts';
 import type { Rpc } from '../../../../proto/rpc/rpc.ts';
-import { notifyConfigOf } from '../../../../proto/schema/notify/settings.ts';
+import { notifyConfigOf } from '../../../../proto/schema/notify/config-of.ts';
 
 test('doctor warns on a server without a heartbeat, and nowhere else', async () => {
   let leaderName = 'server-1';

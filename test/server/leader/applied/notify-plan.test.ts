@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { notifyConfigOf } from '../../../../proto/schema/notify/settings.ts';
+import { notifyConfigOf } from '../../../../proto/schema/notify/config-of.ts';
 import { serverWarningsOf } from '../../../../server/leader/applied/notify-effects.ts';
 import { planNotify } from '../../../../server/leader/applied/notify-plan.ts';
 import { exportedNotify } from '../../../../server/leader/applied/notify-secrets.ts';

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { encode } from '../../../../proto/encoding/codec.ts';
-import { notifyConfigOf } from '../../../../proto/schema/notify/settings.ts';
+import { notifyConfigOf } from '../../../../proto/schema/notify/config-of.ts';
 import type { NotifyFindings } from '../../../../proto/schema/rpc/notify.ts';
 import { commandLevels } from '../../../../proto/version.ts';
 import { editCommand, planEdit } from '../../../../server/leader/applied/edit-plan.ts';

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { fullAccess } from '../../../../proto/acl/access.ts';
 import { encode } from '../../../../proto/encoding/codec.ts';
 import { parseAppliedDefinition } from '../../../../proto/schema/definitions/applied.ts';
-import { notifyConfigOf } from '../../../../proto/schema/notify/settings.ts';
+import { notifyConfigOf } from '../../../../proto/schema/notify/config-of.ts';
 import { commandLevels } from '../../../../proto/version.ts';
 import { inertTitle } from '../../../../proto/wording/node-title.ts';
 import { hostsOf } from '../../../../server/api/lists/hosts.ts';

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { runAtOnce } from '../../../../proto/runtime/slices/scheduler.ts';
-import { notifyConfigOf, notifySchema } from '../../../../proto/schema/notify/settings.ts';
+import { notifyConfigOf } from '../../../../proto/schema/notify/config-of.ts';
+import { notifySchema } from '../../../../proto/schema/notify/settings.ts';
 import { type JoinTokenDraft, nodePatterns } from '../../../../proto/schema/rpc/enrollment.ts';
 import { workOf } from '../../../../server/leader/applied/agent-work.ts';
 import { recipientsOf } from '../../../../server/notify/decide/routing/routing.ts';

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
-import { type NotifySettings, notifyConfigOf } from '../../../../proto/schema/notify/settings.ts';
+import { notifyConfigOf } from '../../../../proto/schema/notify/config-of.ts';
+import type { NotifySettings } from '../../../../proto/schema/notify/settings.ts';
 import { digestsOf, findDifferences } from '../../../../server/leader/self-monitoring/config-differences.ts';
 import { forwarded } from '../../api/rpc/forwarded.ts';
 import { TestCluster, until } from '../../cluster.ts';

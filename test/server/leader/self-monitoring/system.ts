@@ -1,5 +1,7 @@
 /** A simulated cluster with default deny, whose only route matches critical problems. */
-import { type NotifySettings, notifyConfigOf } from '../../../../proto/schema/notify/settings.ts';
+
+import { notifyConfigOf } from '../../../../proto/schema/notify/config-of.ts';
+import type { NotifySettings } from '../../../../proto/schema/notify/settings.ts';
 import { WholeSystem } from '../../../sim/system/cluster.ts';
 import { notifySettings, receiverNames } from '../../../sim/system/receivers.ts';
 

@@ -1,6 +1,7 @@
 /** Reminders and hand-overs of the warnings about the servers. */
 import { expect, test } from 'vitest';
-import { type NotifySettings, notifyConfigOf } from '../../../../proto/schema/notify/settings.ts';
+import { notifyConfigOf } from '../../../../proto/schema/notify/config-of.ts';
+import type { NotifySettings } from '../../../../proto/schema/notify/settings.ts';
 import { startSystem } from './system.ts';
 
 const hook = (name: string, keys = {}) =>

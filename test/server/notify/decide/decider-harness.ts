@@ -5,8 +5,8 @@
 
 import { encode } from '../../../../proto/encoding/codec.ts';
 import { runAtOnce } from '../../../../proto/runtime/slices/scheduler.ts';
+import { notifyConfigOf } from '../../../../proto/schema/notify/config-of.ts';
 import type { NotifySettings } from '../../../../proto/schema/notify/settings.ts';
-import { notifyConfigOf } from '../../../../proto/schema/notify/settings.ts';
 import type { ProblemNotifications } from '../../../../proto/schema/rpc/problems.ts';
 import { Decider } from '../../../../server/notify/decide/decider.ts';
 import type { ReconcileInput } from '../../../../server/notify/decide/reconcile/types.ts';

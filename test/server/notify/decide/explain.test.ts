@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { runAtOnce } from '../../../../proto/runtime/slices/scheduler.ts';
-import { type NotifySettings, notifyConfigOf } from '../../../../proto/schema/notify/settings.ts';
+import { notifyConfigOf } from '../../../../proto/schema/notify/config-of.ts';
+import type { NotifySettings } from '../../../../proto/schema/notify/settings.ts';
 import { explain } from '../../../../server/notify/decide/explain.ts';
 import { notificationsOf } from '../../../../server/notify/decide/withheld.ts';
 import { traitsOf } from '../../../../server/notify/deliver/receiver-traits.ts';

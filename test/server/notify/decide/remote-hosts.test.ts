@@ -1,6 +1,6 @@
 /** The rules for remote hosts, including those that run Kubernetes nodes. */
 import { expect, test } from 'vitest';
-import { notifyConfigOf } from '../../../../proto/schema/notify/settings.ts';
+import { notifyConfigOf } from '../../../../proto/schema/notify/config-of.ts';
 import { explain } from '../../../../server/notify/decide/explain.ts';
 import { Scenario, settingsOf } from '../scenario.ts';
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { notifyConfigOf } from '../../../../proto/schema/notify/settings.ts';
+import { notifyConfigOf } from '../../../../proto/schema/notify/config-of.ts';
 import { notifySettings } from '../../../sim/system/receivers.ts';
 import { startSystem } from '../../leader/self-monitoring/system.ts';
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { builtInChecks } from '../../../../proto/schema/built-in-checks.ts';
-import { notifyConfigOf } from '../../../../proto/schema/notify/settings.ts';
+import { notifyConfigOf } from '../../../../proto/schema/notify/config-of.ts';
 import { problemSentence } from '../../../../proto/wording/problem-sentence.ts';
 import { shortOutput } from '../../../../server/notify/alert-list.ts';
 import { isSigned } from '../../../../server/notify/word/ack-links.ts';

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { outputBelowTitle } from '../../../../agent/api/text/problems.ts';
 import type { ApiProblem } from '../../../../proto/schema/api/problem.ts';
-import { notifyConfigOf } from '../../../../proto/schema/notify/settings.ts';
+import { notifyConfigOf } from '../../../../proto/schema/notify/config-of.ts';
 import { causeLine, causeOf } from '../../../../proto/wording/check-output.ts';
 import { shortOutput } from '../../../../server/notify/alert-list.ts';
 import type { Alert } from '../../../../server/notify/notification.ts';

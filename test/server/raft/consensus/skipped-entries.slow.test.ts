@@ -3,7 +3,7 @@
  * names the node `poison`.
  */
 import { afterEach, expect, test, vi } from 'vitest';
-import { notifyConfigOf } from '../../../../proto/schema/notify/settings.ts';
+import { notifyConfigOf } from '../../../../proto/schema/notify/config-of.ts';
 import type { Notification } from '../../../../server/notify/notification.ts';
 import { inspectDisk } from '../../../../server/raft/consensus/recover-quorum.ts';
 import { SkippedEntries } from '../../../../server/raft/consensus/skipped-entries.ts';

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { runAtOnce } from '../../../../../proto/runtime/slices/scheduler.ts';
-import { notifyConfigOf } from '../../../../../proto/schema/notify/settings.ts';
+import { notifyConfigOf } from '../../../../../proto/schema/notify/config-of.ts';
 import type { Problem } from '../../../../../proto/schema/rpc/problems.ts';
 import { withFlapping } from '../../../../../server/api/rpc/methods/flapping.ts';
 import { notificationsOf } from '../../../../../server/notify/decide/withheld.ts';

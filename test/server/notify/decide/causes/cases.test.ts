@@ -1,6 +1,6 @@
 /** What holds a problem back, in stories with fixed steps. */
 import { describe, expect, test } from 'vitest';
-import { notifyConfigOf } from '../../../../../proto/schema/notify/settings.ts';
+import { notifyConfigOf } from '../../../../../proto/schema/notify/config-of.ts';
 import { explain } from '../../../../../server/notify/decide/explain.ts';
 import { readAvailability } from '../../../../../server/state/fsm/availability/read.ts';
 import { FsmHarness } from '../../../fsm-harness.ts';

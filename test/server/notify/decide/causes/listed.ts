@@ -2,7 +2,7 @@
 import { fullAccess } from '../../../../../proto/acl/access.ts';
 import { runAtOnce } from '../../../../../proto/runtime/slices/scheduler.ts';
 import { nodeKindOf } from '../../../../../proto/schema/node-kind.ts';
-import { notifyConfigOf } from '../../../../../proto/schema/notify/settings.ts';
+import { notifyConfigOf } from '../../../../../proto/schema/notify/config-of.ts';
 import type { ProblemList } from '../../../../../proto/schema/rpc/problems.ts';
 import { problemPage } from '../../../../../server/api/lists/problem-list.ts';
 import type { MethodRequest } from '../../../../../server/api/rpc/method.ts';

@@ -3,7 +3,7 @@
  * `ROLLCALL_CAUSES_SEEDS=17-17` only one.
  */
 import { expect, test } from 'vitest';
-import { notifyConfigOf } from '../../../../../proto/schema/notify/settings.ts';
+import { notifyConfigOf } from '../../../../../proto/schema/notify/config-of.ts';
 import { explain } from '../../../../../server/notify/decide/explain.ts';
 import { behind, rootOf } from '../../../../../server/state/fsm/causes/graph.ts';
 import { listOpenProblems } from '../../../../../server/state/fsm/problems/list.ts';

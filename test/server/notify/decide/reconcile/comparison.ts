@@ -7,7 +7,7 @@
 import assert from 'node:assert/strict';
 import { runAtOnce } from '../../../../../proto/runtime/slices/scheduler.ts';
 import { nodeMaintenance } from '../../../../../proto/schema/constants.ts';
-import { notifyConfigOf } from '../../../../../proto/schema/notify/settings.ts';
+import { notifyConfigOf } from '../../../../../proto/schema/notify/config-of.ts';
 import { commandLevels } from '../../../../../proto/version.ts';
 import { Reconciler } from '../../../../../server/notify/decide/reconcile/reconcile.ts';
 import {

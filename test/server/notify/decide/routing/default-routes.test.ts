@@ -1,11 +1,8 @@
 import { expect, test } from 'vitest';
 import { parse } from 'yaml';
-import {
-  type NotifySettings,
-  notifyConfigOf,
-  notifySchema,
-  writtenRoutes,
-} from '../../../../../proto/schema/notify/settings.ts';
+import { notifyConfigOf } from '../../../../../proto/schema/notify/config-of.ts';
+import { writtenRoutes } from '../../../../../proto/schema/notify/routes.ts';
+import { type NotifySettings, notifySchema } from '../../../../../proto/schema/notify/settings.ts';
 import { explain } from '../../../../../server/notify/decide/explain.ts';
 import { blocksOf, read, sectionOf } from '../../../../docs/documents.ts';
 import { webhook } from '../../receivers.ts';

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
-import { notifyConfigOf, notifySchema } from '../../../../../proto/schema/notify/settings.ts';
+import { notifyConfigOf } from '../../../../../proto/schema/notify/config-of.ts';
+import { notifySchema } from '../../../../../proto/schema/notify/settings.ts';
 import { isActive } from '../../../../../server/notify/decide/routing/route-hours.ts';
 
 function hoursOf(keys: object) {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { RouteMatch } from '../../../../../proto/schema/notify/settings.ts';
+import type { RouteMatch } from '../../../../../proto/schema/notify/config.ts';
 import { matches, type Subject } from '../../../../../server/notify/decide/routing/route-match.ts';
 
 const node: Subject = {

@@ -2,7 +2,7 @@
  * A cluster without receivers. A new leader judges the problems after every command and every second, from
  * what is saved in Raft.
  */
-import { notifyConfigOf } from '../../../../../proto/schema/notify/settings.ts';
+import { notifyConfigOf } from '../../../../../proto/schema/notify/config-of.ts';
 import { warningUpdates } from '../../../../../server/leader/self-monitoring/warning-events.ts';
 import { Decider } from '../../../../../server/notify/decide/decider.ts';
 import type { CommandBody } from '../../../../../server/state/fsm/command.ts';

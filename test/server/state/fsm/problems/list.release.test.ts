@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { expect, test } from 'vitest';
 import { runAtOnce } from '../../../../../proto/runtime/slices/scheduler.ts';
-import { notifyConfigOf } from '../../../../../proto/schema/notify/settings.ts';
+import { notifyConfigOf } from '../../../../../proto/schema/notify/config-of.ts';
 import { notificationsOf } from '../../../../../server/notify/decide/withheld.ts';
 import { listOpenProblems, listProblems } from '../../../../../server/state/fsm/problems/list.ts';
 import {
