@@ -48,7 +48,7 @@ const orders = {
     'host.ts gossip-view.ts state authority.ts events notify raft readiness.ts leader api options.ts replica.ts server.ts',
   'server/state': 'catalog fsm upgrade reads',
   'server/notify':
-    'now.ts notification.ts alert-list.ts records word deliver decide rules.ts dispatcher.ts leader-task.ts',
+    'now.ts notification.ts alert-list.ts records word deliver decide applied rules.ts dispatcher.ts leader-task.ts',
 };
 
 /** Packages that only one folder may import. */

@@ -1,96 +1,45 @@
-import * as z from 'zod';
-import { messageOf } from '../../proto/errors.ts';
+/** Chooses the notification rules in use: those from `rollcall apply`, or else those in this server's files. */
 import { tryParseJson } from '../../proto/parse/try-parse-json.ts';
-import type { Clock, Disk } from '../../proto/runtime/host.ts';
-import type { Logger } from '../../proto/runtime/logger.ts';
-import { readJson, writeJsonAtomically } from '../../proto/runtime/store/atomic-file.ts';
 import { Notifier } from '../../proto/runtime/tasks/notifier.ts';
-import { sharePending } from '../../proto/runtime/tasks/share-pending.ts';
 import { alignedMs } from '../../proto/runtime/tasks/tasks.ts';
-import {
-  destinationName,
-  destinationRights,
-  destinationsOf,
-  findAppliedError,
-  type NotifyDestination,
-} from '../../proto/schema/notify/applied.ts';
+import { destinationName, destinationsOf, findAppliedError } from '../../proto/schema/notify/applied.ts';
 import { withoutRest } from '../../proto/schema/notify/audience.ts';
 import type { NotifyConfig } from '../../proto/schema/notify/config.ts';
 import { notifyConfigOf } from '../../proto/schema/notify/config-of.ts';
 import type { ReceiverConfig } from '../../proto/schema/notify/receivers.ts';
 import type { NotifySettings } from '../../proto/schema/notify/settings.ts';
 import type { NotifyFindings } from '../../proto/schema/rpc/notify.ts';
-import { redactor } from '../../proto/secrets/redact.ts';
-import { joinNames } from '../../proto/wording/join-names.ts';
 import type { MessageSettings } from '../state/fsm/notify/message-settings.ts';
 import type { State } from '../state/fsm/state.ts';
+import { Destinations, type DestinationsPorts } from './applied/destinations.ts';
+import { allRules } from './applied/findings.ts';
+import { type RulesCopy, SavedCopy, type SavedCopyPorts } from './applied/saved-copy.ts';
 import type { NotifyPorts, Peer, Receiver } from './notification.ts';
 import { stillLimited } from './records/limited-receivers.ts';
 
-/** A receiver or the heartbeat with its references resolved, or the reason why this server cannot use it. */
-export type Admitted<Destination> =
-  { readonly resolved: Destination; readonly secrets: readonly string[] } | { readonly reason: string };
-
-/**
- * What the agent provides for applied rules. `makeReceiver` and `ping` connect only to the addresses that the
- * server allows.
- */
-export interface AppliedNotifyPorts extends Pick<NotifyPorts, 'ping'> {
-  /** The receiver hides `secrets` in its results, in addition to the secrets that the agent knows. */
-  makeReceiver(config: ReceiverConfig, secrets?: readonly string[]): Promise<Receiver>;
-  /** Returns the paths of the configuration files that have notification rules. */
-  files(): readonly string[];
-  admit<Destination extends NotifyDestination>(given: Destination): Promise<Admitted<Destination>>;
-}
-
-interface RulesPorts {
-  readonly name: string;
+interface RulesPorts extends DestinationsPorts, SavedCopyPorts {
   /** The time zone of this host. It holds until the cluster has stored one. */
   readonly timezone?: string | undefined;
-  readonly clock: Clock;
-  readonly disk: Disk;
-  readonly dataDir: string;
-  readonly logger: Logger;
   readonly own: NotifyPorts;
-  readonly applied: AppliedNotifyPorts;
   /** Called when the rules in use have changed, possibly while Raft applies an entry. */
   onChange(): void;
 }
 
-const savedCopy = z.object({
-  clusterId: z.string(),
-  term: z.number(),
-  index: z.number(),
-  source: z.string(),
-});
 /** Interval at which a server checks that it can still use the applied receivers. */
 const examineMs = 5_000;
-const admitMsMax = 2_000;
-const admitStepMs = 20;
-/** A receiver that needs none of these rights names no file. */
-const fileRights = ['programs', 'key_files', 'file'];
-/** The name in `NotifyFindings.refused` if a server cannot read the block, and therefore uses its files. */
-export const allRules = 'the applied rules';
 
 export class NotifyRules implements NotifyPorts {
   readonly #ports: RulesPorts;
-  readonly #path: string;
+  readonly destinations: Destinations;
+  readonly #saved: SavedCopy;
   readonly #changed: Notifier;
   /**
    * The receivers that come from `rollcall apply`. A caller may still hold one after the rules have changed.
    */
   readonly #appliedReceivers = new WeakSet<ReceiverConfig>();
-  readonly #secretsByName = new Map<string, readonly string[]>();
-  /**
-   * Takes JSON. Repeated calls share one read, because each read that hangs occupies a thread that Raft needs
-   * too.
-   */
-  readonly #admitOnce = sharePending((json: string) => this.#ports.applied.admit(JSON.parse(json)));
-  #secrets: readonly string[] = [];
   #state: (() => Readonly<State>) | null = null;
-  /** The applied rules in use, with the position in the Raft log at which this server got them. */
-  #current = { clusterId: '', term: 0, index: 0, source: '' };
-  #savedSource = '';
+  /** The applied rules in use. */
+  #current: RulesCopy = { clusterId: '', term: 0, index: 0, source: '' };
   #block: NotifySettings | null = null;
   #config: NotifyConfig | null = null;
   #findings: NotifyFindings | null = null;
@@ -100,7 +49,8 @@ export class NotifyRules implements NotifyPorts {
 
   constructor(ports: RulesPorts) {
     this.#ports = ports;
-    this.#path = `${ports.dataDir}/applied-notify.json`;
+    this.destinations = new Destinations(ports);
+    this.#saved = new SavedCopy(ports);
     this.#changed = new Notifier(ports.clock);
   }
 
@@ -111,11 +61,6 @@ export class NotifyRules implements NotifyPorts {
   /** The JSON of the applied rules, or ''. */
   get source(): string {
     return this.#current.source;
-  }
-
-  /** The secrets of the applied rules, which the agent hides in its output. */
-  get secrets(): readonly string[] {
-    return this.#secrets;
   }
 
   /**
@@ -177,11 +122,8 @@ export class NotifyRules implements NotifyPorts {
     return this.#ports.own.config();
   }
 
-  /** Loads the saved copy. A damaged copy is ignored, because the Raft log has the rules too. */
   async open(clusterId: string, state: () => Readonly<State>): Promise<void> {
-    const { data } = savedCopy.safeParse(await readJson(this.#ports.disk, this.#path).catch(() => null));
-    this.#current = data?.clusterId === clusterId ? data : { clusterId, term: 0, index: 0, source: '' };
-    this.#savedSource = this.#current.source;
+    this.#current = await this.#saved.load(clusterId);
     this.#state = state;
     this.reload();
     this.update();
@@ -219,8 +161,7 @@ export class NotifyRules implements NotifyPorts {
     this.#config = this.#block && notifyConfigOf(this.#block);
     this.#findings = null;
     for (const receiver of this.#block?.receivers ?? []) this.#appliedReceivers.add(receiver);
-    const names = new Set(destinationsOf(this.#block ?? {}).map(destinationName));
-    for (const name of this.#secretsByName.keys()) if (!names.has(name)) this.#secretsByName.delete(name);
+    this.destinations.keepOnly(destinationsOf(this.#block ?? {}));
     this.#changed.notify();
   }
 
@@ -230,22 +171,11 @@ export class NotifyRules implements NotifyPorts {
       // A snapshot from the leader changes the state without a Raft entry.
       this.update();
       const [current, block] = [this.#current, this.#block];
-      await this.#save();
+      await this.#saved.save(current);
       const findings = current.source === '' ? null : await this.examine(block);
       if (current !== this.#current || block !== this.#block) continue;
       this.#findings = findings;
       await this.#changed.wait(alignedMs(this.#ports.clock, examineMs), signal);
-    }
-  }
-
-  async #save(): Promise<void> {
-    const current = this.#current;
-    if (current.source === this.#savedSource) return;
-    try {
-      await writeJsonAtomically(this.#ports.disk, this.#path, current);
-      this.#savedSource = current.source;
-    } catch (error) {
-      this.#ports.logger.warn(`cannot save a copy of the applied notification rules: ${messageOf(error)}`);
     }
   }
 
@@ -263,44 +193,16 @@ export class NotifyRules implements NotifyPorts {
     }
     const refused: Array<[string, string]> = [];
     for (const each of destinationsOf(block)) {
-      const admitted = await (block === this.#block ? this.#admit(each) : this.#admitInTime(each));
+      const admitted = await (block === this.#block
+        ? this.destinations.admit(each)
+        : this.destinations.admitInTime(each));
       if ('reason' in admitted) refused.push([destinationName(each), admitted.reason]);
     }
     return { files: applied.files(), hasOwnReceivers, refused };
   }
 
-  /**
-   * If this server cannot use an applied receiver, each attempt fails with the reason. The notification then
-   * stays queued, and the other servers try to send it, as for a receiver that is unreachable.
-   */
   async makeReceiver(config: ReceiverConfig): Promise<Receiver> {
-    const { name, own, applied } = this.#ports;
-    if (!this.#appliedReceivers.has(config)) return own.makeReceiver(config);
-    const make = async () => {
-      const admitted = await this.#admit(config);
-      return 'reason' in admitted ? admitted : applied.makeReceiver(admitted.resolved);
-    };
-    let made = await make();
-    if (!('reason' in made)) return made;
-    return {
-      // Only the properties of the receiver's type are used, such as `refreshMs`.
-      ...(await applied.makeReceiver(config)),
-      async send(notification, signal) {
-        if ('reason' in made) made = await make();
-        return 'reason' in made
-          ? { kind: 'retry', reason: `server ${name} cannot use this receiver, because ${made.reason}` }
-          : made.send(notification, signal);
-      },
-    };
-  }
-
-  /**
-   * Makes a receiver that is not stored, with the limits of an applied one, or says why that is impossible.
-   */
-  async makeUnsaved(config: ReceiverConfig): Promise<Receiver | { readonly reason: string }> {
-    const admitted = await this.#admitInTime(config);
-    if ('reason' in admitted) return admitted;
-    return this.#ports.applied.makeReceiver(admitted.resolved, admitted.secrets);
+    return (this.#appliedReceivers.has(config) ? this.destinations : this.#ports.own).makeReceiver(config);
   }
 
   /** Returns the servers of the receivers and of the heartbeat that this server can use. */
@@ -311,56 +213,15 @@ export class NotifyRules implements NotifyPorts {
       : [];
     const made = await Promise.all(
       [...receivers, ...ofHeartbeat].map((each) =>
-        this.isApplied ? this.makeUnsaved(each) : this.#ports.own.makeReceiver(each),
+        this.isApplied ? this.destinations.makeUnsaved(each) : this.#ports.own.makeReceiver(each),
       ),
     );
     return made.flatMap((each) => ('reason' in each ? [] : (each.peer?.() ?? [])));
   }
 
-  /** As `makeUnsaved`, for one request to a heartbeat URL. Returns why it has failed, or null. */
-  async pingUnsaved(url: string): Promise<string | null> {
-    const admitted = await this.#admitInTime({ url });
-    if ('reason' in admitted) return admitted.reason;
-    const hide = redactor(admitted.secrets);
-    return this.#ports.applied.ping(admitted.resolved.url).then(
-      () => null,
-      (error) => hide(messageOf(error)),
-    );
-  }
-
   async ping(url: string): Promise<void> {
-    const { own, applied } = this.#ports;
-    if (!this.isApplied && url === own.config()?.heartbeat?.url) return own.ping(url);
-    const admitted = await this.#admit({ url });
-    if ('reason' in admitted) throw new Error(admitted.reason);
-    await applied.ping(admitted.resolved.url);
-  }
-
-  /** A file that hangs must not hold up the other receivers. */
-  #admitInTime<Destination extends NotifyDestination>(given: Destination): Promise<Admitted<Destination>> {
-    const admitted = this.#admitOnce(JSON.stringify(given));
-    if (!destinationRights(given).some((right) => fileRights.includes(right))) return admitted;
-    return new Promise((resolve, reject) => {
-      const { clock } = this.#ports;
-      const reason = `reading its files takes more than ${admitMsMax / 1_000} s`;
-      // A machine that lacks CPU time takes longer for these steps, as it does for the files.
-      const step = (leftMs: number): void => {
-        if (leftMs <= 0) resolve({ reason });
-        else timer = clock.after(admitStepMs, () => step(leftMs - admitStepMs));
-      };
-      let timer = clock.after(0, () => step(admitMsMax));
-      void admitted.then(resolve, reject).finally(() => timer.cancel());
-    });
-  }
-
-  async #admit<Destination extends NotifyDestination>(given: Destination): Promise<Admitted<Destination>> {
-    const admitted = await this.#admitInTime(given);
-    const name = destinationName(given);
-    if ('secrets' in admitted && admitted.secrets.join() !== this.#secretsByName.get(name)?.join()) {
-      this.#secretsByName.set(name, admitted.secrets);
-      this.#secrets = [...this.#secretsByName.values()].flat();
-    }
-    return admitted;
+    const { own } = this.#ports;
+    return (!this.isApplied && url === own.config()?.heartbeat?.url ? own : this.destinations).ping(url);
   }
 }
 
@@ -371,14 +232,4 @@ export class NotifyRules implements NotifyPorts {
 export function parseApplied(source: string): NotifySettings | null {
   const block = tryParseJson(source);
   return findAppliedError(block) === null ? (block as NotifySettings) : null;
-}
-
-/** Returns one text for each finding, worded to follow "On SERVER, ". */
-export function findingTexts({ refused, files }: NotifyFindings): string[] {
-  const texts = refused.map(([name, reason]) => `${name} cannot be used, because ${reason}`);
-  if (files.length === 0) return texts;
-  return [
-    ...texts,
-    `\`notify\` in ${joinNames(files)} is ignored, because the applied rules win: remove it there and run \`rollcall reload\``,
-  ];
 }

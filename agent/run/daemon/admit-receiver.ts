@@ -22,7 +22,7 @@ import { notifySchema } from '../../../proto/schema/notify/settings.ts';
 import { redactor } from '../../../proto/secrets/redact.ts';
 import { secretsOf, type Destination as WithUrls } from '../../../proto/secrets/secrets.ts';
 import { missingAppriseText } from '../../../proto/wording/missing-apprise.ts';
-import type { Admitted } from '../../../server/notify/rules.ts';
+import type { Admitted } from '../../../server/notify/applied/destinations.ts';
 import { rightsFor } from '../../local/applied/address-rules.ts';
 import type { HostPolicy } from '../../local/applied/host-policy.ts';
 import { resolveOnThisHost } from '../../local/applied/resolve-check.ts';

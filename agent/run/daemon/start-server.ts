@@ -268,7 +268,7 @@ function embeddedServer(server: Server, address: Endpoint): EmbeddedServer {
     reportExit: () => server.reportExit(),
     appliedNotify: () => (server.notifyRules.isApplied ? server.notifyRules.config() : null),
     appliedNotifySource: () => server.notifyRules.source,
-    secrets: () => server.notifyRules.secrets,
+    secrets: () => server.notifyRules.destinations.secrets,
     reload: () => void server.reload(),
   };
 }

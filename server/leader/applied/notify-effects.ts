@@ -16,10 +16,10 @@ import type { Problem } from '../../../proto/schema/rpc/problems.ts';
 import { joinNames } from '../../../proto/wording/join-names.ts';
 import { shownCheckName } from '../../../proto/wording/plain-words.ts';
 import { nodeAdvice, spellingAdvice } from '../../../proto/wording/suggest.ts';
+import { allRules, findingTexts } from '../../notify/applied/findings.ts';
 import { instanceSubjects } from '../../notify/decide/routing/instance-subjects.ts';
 import { forRoutes, namedReceivers } from '../../notify/decide/routing/named-receivers.ts';
 import { recipientsOf, serviceRecipientsOf } from '../../notify/decide/routing/routing.ts';
-import { allRules, findingTexts } from '../../notify/rules.ts';
 import type { State } from '../../state/fsm/state.ts';
 import type { Plan } from './plan.ts';
 import {

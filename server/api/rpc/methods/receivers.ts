@@ -122,7 +122,7 @@ export const receiverMethods = defineMethods(receiversRpc, {
       const { context, consensus } = request;
       const { url } = parseHeartbeat(consensus.fsm.state, given);
       context.logger.info(`${callerText(request, by)} tests a heartbeat: ${URL.parse(url)?.host ?? ''}`);
-      const failure = await context.notify.pingUnsaved(url);
+      const failure = await context.notify.destinations.pingUnsaved(url);
       if (failure !== null) throw invalidAt(['url'], `the test has failed: ${failure}`);
       return {};
     },
@@ -154,7 +154,7 @@ export const receiverMethods = defineMethods(receiversRpc, {
     handle: async ({ source, by }, request) => {
       const { context, consensus } = request;
       const config = parseReceiver(consensus.fsm.state, tryParseJson(source));
-      const receiver = await context.notify.makeUnsaved(config);
+      const receiver = await context.notify.destinations.makeUnsaved(config);
       if ('reason' in receiver) throw unusable(config, context.name, receiver.reason);
       // The rest of a URL may be a secret, and so may the host of an Apprise URL.
       const { url, urls = [url], server } = config as Destination & { server?: string };

@@ -3,7 +3,7 @@ import { notifyConfigOf } from '../../../../proto/schema/notify/config-of.ts';
 import { serverWarningsOf } from '../../../../server/leader/applied/notify-effects.ts';
 import { planNotify } from '../../../../server/leader/applied/notify-plan.ts';
 import { exportedNotify } from '../../../../server/leader/applied/notify-secrets.ts';
-import { allRules } from '../../../../server/notify/rules.ts';
+import { allRules } from '../../../../server/notify/applied/findings.ts';
 
 const url = 'https://example.com/SECRET';
 const chat = { name: 'chat', type: 'slack', url } as const;
