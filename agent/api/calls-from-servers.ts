@@ -14,6 +14,7 @@ import type { AppliedWork } from '../local/applied/applied-work.ts';
 import type { LocalServices } from '../local/local-services.ts';
 import { runCheck, setMaintenance } from '../local/operator-actions.ts';
 import { figuresOf } from '../local/result-figures.ts';
+import type { RunningChecks } from '../local/running-checks.ts';
 
 /**
  * The size limit for all outputs and their ids in one response. For the checks that are left out, the server
@@ -25,8 +26,8 @@ interface CallbackPorts {
   token(): string | undefined;
   /** Returns the state of a check that this agent runs for a target. */
   targetCheck(id: string): CheckView | undefined;
-  /** Like `LocalServices.recheck`, for the checks that this agent runs for a target or for its site. */
-  recheckForOthers: LocalServices['recheck'];
+  /** Like `RunningChecks.recheck`, for the checks that this agent runs for a target or for its site. */
+  recheckForOthers: RunningChecks['recheck'];
   testChecks: AppliedWork['test'];
   /** Null until gossip has started. */
   runHistory(): Pick<RunHistory, 'report'> | null;
@@ -40,15 +41,7 @@ export function makeAgentRpcHandlers(
   node: string,
   local: Pick<
     LocalServices,
-    | 'checks'
-    | 'runner'
-    | 'values'
-    | 'runCheck'
-    | 'recheck'
-    | 'setMaintenance'
-    | 'services'
-    | 'saved'
-    | 'siteChecks'
+    'checks' | 'runner' | 'running' | 'setMaintenance' | 'services' | 'saved' | 'siteChecks'
   >,
   nodeId: Pick<NodeIdCheck, 'answer'>,
   { token, targetCheck, recheckForOthers, testChecks, runHistory, gossip, notePauses }: CallbackPorts,
@@ -70,7 +63,7 @@ export function makeAgentRpcHandlers(
       },
       'agent.values': async (params, peer) => {
         checkRequest(node, params.node, peer);
-        return { values: local.values.of(params.check).slice(-valueSeriesMax) };
+        return { values: local.running.values.of(params.check).slice(-valueSeriesMax) };
       },
       'agent.runHistory': async (params, peer) => {
         checkRequest(node, params.node, peer);
@@ -86,7 +79,7 @@ export function makeAgentRpcHandlers(
       'agent.recheck': async (params, peer) => {
         checkRequest(node, params.node, peer);
         const results = params.checks.map(
-          ({ id, request }) => local.recheck(id, request) ?? recheckForOthers(id, request),
+          ({ id, request }) => local.running.recheck(id, request) ?? recheckForOthers(id, request),
         );
         return { results };
       },

@@ -127,7 +127,7 @@ export class LocalRuntime {
     this.#rows = rows;
     this.#logger = logger;
     this.valueSaver = new ValueSaver(clock, async (failed) => {
-      const series = this.services.values.save(failed);
+      const series = this.services.running.values.save(failed);
       if (series.length > 0) await writeValues(ports, series);
       return series.length;
     });
@@ -237,7 +237,7 @@ export class LocalRuntime {
       );
     }
     const runtime = new LocalRuntime(ports, { store, rows, journal, found: replay.rows(journal.id) });
-    runtime.services.values.restore(await readValues(ports));
+    runtime.services.running.values.restore(await readValues(ports));
     return runtime;
   }
 
@@ -318,7 +318,7 @@ export class LocalRuntime {
     await Promise.all([this.journal.close(), this.valueSaver.stop()]);
     await Promise.all([
       this.store.close(),
-      writeValues(this.#ports, this.#keepsResults ? this.services.values.save() : []),
+      writeValues(this.#ports, this.#keepsResults ? this.services.running.values.save() : []),
     ]);
   }
 

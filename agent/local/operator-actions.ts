@@ -11,10 +11,10 @@ import type { LocalServices } from './local-services.ts';
  * be run, such as a TTL check.
  */
 export async function runCheck(
-  local: Pick<LocalServices, 'runCheck'>,
+  local: Pick<LocalServices, 'running'>,
   id: string,
 ): Promise<RpcCalls['agent.run']['answer']> {
-  const run = await local.runCheck(id);
+  const run = await local.running.runCheck(id);
   if (run === 'unknown')
     throw new ExpectedError('NOT_FOUND', `there is no check ${JSON.stringify(id)} on this node`);
   if (run === 'not run') {

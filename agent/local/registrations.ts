@@ -56,6 +56,16 @@ export class Registrations {
   }
 
   /**
+   * Returns the secret of the ACL token with which an alias check reads other checks: the token that the
+   * check was registered with, or else the token of the check's service. Undefined means that the check uses
+   * the agent's permissions.
+   */
+  tokenOf(id: string): string | undefined {
+    const check = this.check(id);
+    return check?.token || this.service(check?.serviceId ?? '')?.token || undefined;
+  }
+
+  /**
    * Whether the administrator of the host has defined this check: in a file, or through the API with
    * `node:write`.
    */

@@ -33,7 +33,7 @@ interface Ports {
   readonly clock: Clock;
   readonly state: LocalState;
   readonly saved: StoredValue<readonly SavedRepair[]>;
-  readonly services: Pick<LocalServices, 'runCheck' | 'runner'>;
+  readonly services: Pick<LocalServices, 'running' | 'runner'>;
   /** Asks the servers until when the plans for this host or its site run: 0 without one. Null without an answer. */
   askPlannedUntil(): Promise<number | null>;
   /** The last answer of `askPlannedUntil`, which holds while no server answers, also after a reboot. */
@@ -121,7 +121,7 @@ export class Repairs {
     if (count >= limits.attemptsMax && state.check(rowId(id))?.status === 'critical') return paused;
     if (await this.#isInPlan()) return rest(inMaintenance);
     // The status may be minutes old, and somebody may have repaired the service since.
-    const run = await services.runCheck(id);
+    const run = await services.running.runCheck(id);
     // Another caller has begun the first attempt meanwhile.
     if ((this.#all.get(id) ?? repair) !== repair) return { isGranted: false, detail: '' };
     const result = typeof run === 'object' ? run.result : undefined;
@@ -171,7 +171,7 @@ export class Repairs {
     const row = state.check(id);
     const endMs = clock.nowMs() + Math.max(settleMsMin, row ? startPeriodOf(row) : 0);
     for (const { signal } = this.#stopping; !signal.aborted; await sleep(clock, retryMs, signal)) {
-      const run = await services.runCheck(id);
+      const run = await services.running.runCheck(id);
       const result = typeof run === 'object' ? run.result : state.check(id);
       if (result === undefined) break;
       if (works(result)) return true;

@@ -119,7 +119,7 @@ export class LeasedCheck {
   }
 
   recheck(id: string, request: number): RecheckResult | null {
-    return this.#services.recheck(id, request);
+    return this.#services.running.recheck(id, request);
   }
 
   stop(): Promise<void> {

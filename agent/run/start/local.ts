@@ -53,7 +53,7 @@ export async function openLocal(context: AgentContext, servers: () => Servers): 
   await sandbox.killOrphans();
   const rpc = () => servers().rpc;
   const apiPorts = new Set<number>();
-  const checkHost = completeCheckHost(host, rpc, (id) => local.services.tokenOf(id));
+  const checkHost = completeCheckHost(host, rpc, (id) => local.services.registrations.tokenOf(id));
   const guarded = guardedCheckTypes(checkHost, config.appliedChecks, apiPorts);
   const checkTypes = redactCheckOutput(guarded, context.secrets.current);
   const local: LocalRuntime = await LocalRuntime.open({
@@ -108,7 +108,7 @@ export async function openLocal(context: AgentContext, servers: () => Servers): 
     outputLimits,
     stored: local.store.value('applied'),
     onRun: (report) => {
-      local.services.values.record(report, 'targets');
+      local.services.running.values.record(report, 'targets');
       local.valueSaver.note(report.definition.id, report.result.status);
     },
     setFleetChecks: (checks) => local.services.setFleetChecks(checks),

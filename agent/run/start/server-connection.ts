@@ -36,7 +36,7 @@ export function useServers(
       // The status has changed a moment before its record was written.
       if (config.remote !== null) local.services.runner.afterOutage(clock.nowMs() - ageMs - 1_000);
     },
-    onCatalogStatus: (check) => local.services.takeCatalogStatus(check),
+    onCatalogStatus: (check) => local.services.running.takeCatalogStatus(check),
     compareIntervalMs,
     onConnected: (listener) => link?.onConnected(listener) ?? (() => {}),
   });

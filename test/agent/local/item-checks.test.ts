@@ -23,7 +23,7 @@ function hostWith(keys: object = {}) {
   const run = async (statuses?: Record<string, ResultStatus>) => {
     if (statuses === undefined) host.kinds.items = undefined;
     else setItems(statuses);
-    await Promise.all([host.local.runCheck('units'), host.clock.settleFor(50)]);
+    await Promise.all([host.local.running.runCheck('units'), host.clock.settleFor(50)]);
   };
   const rows = () => Object.fromEntries(host.state.ownChecks().map(({ id, status }) => [id, status]));
   return { ...host, setItems, run, rows };
@@ -162,7 +162,7 @@ test('running the check of an item runs the check with the pattern', async () =>
   const { run, setItems, local, clock } = hostWith();
   await run({ a: 'critical' });
   setItems({ a: 'passing' });
-  const [result] = await Promise.all([local.runCheck('units:a'), clock.settleFor(50)]);
+  const [result] = await Promise.all([local.running.runCheck('units:a'), clock.settleFor(50)]);
   expect(result).toMatchObject({ from: 'critical', to: 'passing', result: { output: 'a is passing' } });
 });
 

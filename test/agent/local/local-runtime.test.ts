@@ -83,12 +83,12 @@ class Host {
 test('a change that is newer than the saved state survives a crash', async () => {
   const host = new Host();
   await host.start();
-  host.runtime.services.updateTtl('job', 'passing', 'done');
+  host.runtime.services.running.updateTtl('job', 'passing', 'done');
   await host.clock.settleFor(20_000);
   expect(host.row('door')!.status).toBe('passing');
   host.kinds.status = 'critical';
   host.kinds.output = 'no answer';
-  host.runtime.services.updateTtl('job', 'warning', 'late');
+  host.runtime.services.running.updateTtl('job', 'warning', 'late');
   host.runtime.services.setMaintenance(null, true, 'kernel');
   while (host.row('door')!.status !== 'critical') await host.clock.settleFor(500);
   await host.acknowledge();
@@ -185,7 +185,7 @@ test('a check that was deleted from the configuration while the agent was down i
 test('`dropResults` deletes the results of checks, also those in the journal, and keeps registrations', async () => {
   const host = new Host();
   await host.start();
-  host.runtime.services.updateTtl('job', 'warning', 'late');
+  host.runtime.services.running.updateTtl('job', 'warning', 'late');
   host.runtime.services.setMaintenance(null, true, 'kernel');
   await host.clock.settleFor(20_000);
   host.disk.crash('all');
@@ -256,7 +256,7 @@ test('unchanged services and checks are not written again', async () => {
   host.disk.onOperation = ({ name, path }) => void (name === 'rename' && written.add(path));
   await host.clock.settleFor(60_000);
   expect(written).not.toContain('local/rows.state.json');
-  host.runtime.services.updateTtl('job', 'passing', 'done');
+  host.runtime.services.running.updateTtl('job', 'passing', 'done');
   await host.clock.settleFor(20_000);
   expect(written).toContain('local/rows.state.json');
 });
@@ -265,9 +265,9 @@ test('the deadline from a rare TTL report survives a crash just after the report
   const host = new Host();
   const files = [define({ id: 'job', ttl: '150s' })];
   await host.start(files);
-  host.runtime.services.updateTtl('job', 'passing', '');
+  host.runtime.services.running.updateTtl('job', 'passing', '');
   await host.clock.settleFor(121_000);
-  host.runtime.services.updateTtl('job', 'passing', '');
+  host.runtime.services.running.updateTtl('job', 'passing', '');
   await host.clock.settleFor(5_000);
   host.disk.crash('all');
   await host.start(files);
@@ -285,7 +285,7 @@ async function ttlStatusAfter(ttl: string, steps: string): Promise<string> {
   const host = new Host();
   for (const step of `start, ${steps}`.split(', ')) {
     if (step === 'start') await host.start([define({ id: 'job', ttl })]);
-    else if (step === 'report') host.runtime.services.updateTtl('job', 'passing', '');
+    else if (step === 'report') host.runtime.services.running.updateTtl('job', 'passing', '');
     else if (step === 'crash') host.crash();
     else await host.clock.settleFor(Number(step) * 1_000);
   }
@@ -313,7 +313,7 @@ test('an overflow of the journal causes a warning for an hour after the servers 
   const host = new Host();
   await host.start([define({ id: 'job', ttl: '24h' })]);
   for (let round = 0; round < 1_100; round++)
-    host.runtime.services.updateTtl('job', round % 2 ? 'passing' : 'critical', '');
+    host.runtime.services.running.updateTtl('job', round % 2 ? 'passing' : 'critical', '');
   await host.clock.settleFor(2 * 3_600_000);
   await host.acknowledge();
   expect(host.row('_agent_data')).toMatchObject({
@@ -335,7 +335,7 @@ test('the values before a failure survive a crash, and a healthy host does not w
     host.crash();
     host.kinds.tookMs = 5_000;
     await host.start();
-    return host.runtime.services.values.of('door')[0]?.periods[0]?.points.length ?? 0;
+    return host.runtime.services.running.values.of('door')[0]?.periods[0]?.points.length ?? 0;
   };
   await host.start();
   expect(await valuesAfterCrash('passing')).toBe(0);
@@ -403,7 +403,7 @@ test('a repair leaves alone what works again, and its warning ends a day after t
   await host.start([every10s({ id: 'door', interval: '1h' })]);
   const fail = async () => {
     host.kinds.status = 'critical';
-    void host.runtime.services.runCheck('door');
+    void host.runtime.services.running.runCheck('door');
     await host.clock.settleFor(120_000);
   };
   const heal = () => void Object.assign(host.kinds, { status: 'passing' });

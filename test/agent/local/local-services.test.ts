@@ -86,22 +86,22 @@ test('a reload reports checks that it restores, and those of API clients that it
 test('API clients can only update TTL checks', () => {
   const { local, status } = localHost();
   local.start(files({ services: [], checks: [define({ id: 'job', ttl: '1m' }), every10s({ id: 'door' })] }));
-  expect(local.updateTtl('job', 'passing', 'done')).toBe('updated');
+  expect(local.running.updateTtl('job', 'passing', 'done')).toBe('updated');
   expect(status('job')).toBe('passing');
-  expect(local.updateTtl('door', 'passing', '')).toBe('not a TTL check');
-  expect(local.updateTtl('nope', 'passing', '')).toBe('unknown');
+  expect(local.running.updateTtl('door', 'passing', '')).toBe('not a TTL check');
+  expect(local.running.updateTtl('nope', 'passing', '')).toBe('unknown');
 });
 
 test('an alias has the worst status of its service and its node', () => {
   const { local, status } = localHost();
   const alias = define({ id: 'all', alias_service: 'shop' });
   local.start(files({ services: [service({ check: { ttl: '1m' } })], checks: [alias] }));
-  local.updateTtl('service:shop', 'passing', '');
+  local.running.updateTtl('service:shop', 'passing', '');
   expect(status('all')).toBe('passing');
-  local.updateTtl('service:shop', 'warning', 'slow');
+  local.running.updateTtl('service:shop', 'warning', 'slow');
   expect(status('all')).toBe('warning');
   local.setMaintenance(null, true, '');
-  local.updateTtl('service:shop', 'passing', '');
+  local.running.updateTtl('service:shop', 'passing', '');
   expect(status('all')).toBe('critical');
 });
 
@@ -111,8 +111,8 @@ test('aliases of two services follow their own service, when it fails and when i
   const checks = ['shop', 'till'].map((name) => define({ id: name, alias_service: name }));
   local.start(files({ services: [service({ check: { ttl: '1m' } }), till], checks }));
   for (const expected of ['passing', 'critical', 'passing'] as const) {
-    local.updateTtl('service:shop', expected, '');
-    local.updateTtl('service:till', 'passing', '');
+    local.running.updateTtl('service:shop', expected, '');
+    local.running.updateTtl('service:till', 'passing', '');
     expect([status('shop'), status('till')]).toEqual([expected, 'passing']);
   }
 });
@@ -150,10 +150,10 @@ test('deregister_critical_service_after removes a service, but not when its chec
   const { clock, local } = localHost();
   const check = { ttl: '10m', deregister_critical_service_after: '1m' };
   local.start(files({ services: [service({ check }), service({ name: 'till', check })], checks: [] }));
-  local.updateTtl('service:shop', 'critical', '');
-  local.updateTtl('service:till', 'critical', '');
+  local.running.updateTtl('service:shop', 'critical', '');
+  local.running.updateTtl('service:till', 'critical', '');
   await clock.settleFor(30_000);
-  local.updateTtl('service:till', 'passing', '');
+  local.running.updateTtl('service:till', 'passing', '');
   await clock.settleFor(40_000);
   expect(local.services().map(({ id }) => id)).toEqual(['till']);
 });
@@ -163,10 +163,10 @@ test('no service is removed automatically while an outage lasts', async () => {
   const check = { ttl: '10m', deregister_critical_service_after: '1m' };
   local.start(files({ services: [service({ check }), service({ name: 'till', check })], checks: [] }));
   outage.lasts = true;
-  for (const id of ['service:shop', 'service:till']) local.updateTtl(id, 'critical', '');
+  for (const id of ['service:shop', 'service:till']) local.running.updateTtl(id, 'critical', '');
   await clock.settleFor(300_000);
   expect(removed).toEqual([]);
-  local.updateTtl('service:till', 'passing', '');
+  local.running.updateTtl('service:till', 'passing', '');
   outage.lasts = false;
   await clock.settleFor(61_000);
   expect(removed).toEqual(['shop: service:shop: 60000']);
@@ -179,7 +179,7 @@ test('a new deregister_critical_service_after counts from the time when the chec
   local.start(noFiles);
   for (const name of ['shop', 'till']) {
     local.registerService(service({ name, check: removedAfter('1h') }), { replaceChecks: false });
-    local.updateTtl(`service:${name}`, 'critical', '');
+    local.running.updateTtl(`service:${name}`, 'critical', '');
   }
   await clock.settleFor(30_000);
   local.registerService(service({ name: 'shop', check: removedAfter('1m') }), { replaceChecks: false });
@@ -196,7 +196,7 @@ test('the time for deregister_critical_service_after continues after a restart',
   const first = localHost();
   first.local.start(noFiles);
   first.local.registerService(service({ check: removedAfter('1m') }), { replaceChecks: false });
-  first.local.updateTtl('service:shop', 'critical', '');
+  first.local.running.updateTtl('service:shop', 'critical', '');
   await first.clock.settleFor(40_000);
   const restart = () => {
     const second = localHost({ kept: { ...first.kept, states: first.local.runner.save() } });
@@ -212,7 +212,7 @@ test('the time for deregister_critical_service_after continues after a restart',
   await first.clock.settleFor(19_000);
   const recovered = restart();
   await recovered.clock.settleFor(5_000);
-  recovered.local.updateTtl('service:shop', 'passing', '');
+  recovered.local.running.updateTtl('service:shop', 'passing', '');
   await recovered.clock.settleFor(3_600_000);
   expect(recovered.removed).toEqual([]);
 });
@@ -221,11 +221,11 @@ test('a service that recovered while the agent was suspended is not removed', as
   const { clock, process, local, removed } = localHost();
   local.start(noFiles);
   local.registerService(service({ check: removedAfter('1m') }), { replaceChecks: false });
-  local.updateTtl('service:shop', 'critical', '');
+  local.running.updateTtl('service:shop', 'critical', '');
   await clock.settleFor(30_000);
   process.pause();
   await clock.settleFor(3_600_000);
-  process.deliver(() => local.updateTtl('service:shop', 'passing', ''));
+  process.deliver(() => local.running.updateTtl('service:shop', 'passing', ''));
   process.resume();
   await clock.settleFor(300_000);
   expect(removed).toEqual([]);
@@ -306,11 +306,11 @@ test('without enable_script_checks, a container check of an API client is remove
 test('`measured` has the metrics of the newest run of each check', async () => {
   const { local, kinds, clock } = localHost();
   local.start(files({ checks: [every10s({ id: 'door' }), define({ id: 'job', ttl: '1m' })] }));
-  expect(local.measured()).toEqual([]);
+  expect(local.running.measured()).toEqual([]);
   const draught = { name: 'draught', value: 3, unit: 'm/s', warning: '', critical: '', min: 0, max: null };
   kinds.metrics = [draught];
   await clock.settleFor(5_000);
-  expect(local.measured()).toEqual([{ check: 'door', service: '', metrics: [draught] }]);
+  expect(local.running.measured()).toEqual([{ check: 'door', service: '', metrics: [draught] }]);
 });
 
 test('`runCheck` runs a check, but no TTL check', async () => {
@@ -319,7 +319,7 @@ test('`runCheck` runs a check, but no TTL check', async () => {
   local.start(files({ checks }));
   await clock.settleFor(5_000);
   kinds.status = 'critical';
-  const running = local.runCheck('door');
+  const running = local.running.runCheck('door');
   await clock.settleFor(100);
   expect(await running).toMatchObject({
     result: { status: 'critical', output: 'fine' },
@@ -327,6 +327,6 @@ test('`runCheck` runs a check, but no TTL check', async () => {
     from: 'passing',
     to: 'passing',
   });
-  expect(await local.runCheck('job')).toBe('not run');
-  expect(await local.runCheck('nope')).toBe('unknown');
+  expect(await local.running.runCheck('job')).toBe('not run');
+  expect(await local.running.runCheck('nope')).toBe('unknown');
 });

@@ -25,7 +25,7 @@ async function host({
     routes: [{ match: { labels: { team: 'shop' } }, receiver: 'shop' }, { receiver: 'ops' }],
   });
   servers.isRechecked = ({ check, status }, request) => {
-    const answer = local.recheck(check, request);
+    const answer = local.running.recheck(check, request);
     return answer?.isRunning === false && answer.status === status;
   };
   servers.restart();

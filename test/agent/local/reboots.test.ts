@@ -128,7 +128,7 @@ test('a reboot changes no critical check, no TTL or cron check, and none that on
     { id: 'cron', tcp: port.tcp, cron: '* * * * *' },
     { ...port, id: 'notifies', affects_discovery: false },
   ]);
-  host.runtime.services.updateTtl('ttl', 'passing', '');
+  host.runtime.services.running.updateTtl('ttl', 'passing', '');
   await host.seconds(60);
   await host.reboot();
   await host.seconds(30);
@@ -194,11 +194,11 @@ test('a failure in a shutdown is pending for ten minutes, also if systemd no lon
 test('a cancelled shutdown reports the failures that are neither over nor removed', async () => {
   const host = await failingInShutdown([port, ...['over', 'gone'].map((id) => ({ id, ttl: '1h' }))]);
   const { services } = host.runtime;
-  for (const id of ['over', 'gone']) services.updateTtl(id, 'passing', '');
+  for (const id of ['over', 'gone']) services.running.updateTtl(id, 'passing', '');
   host.changes = [];
-  for (const id of ['over', 'gone']) services.updateTtl(id, 'critical', '');
+  for (const id of ['over', 'gone']) services.running.updateTtl(id, 'critical', '');
   await host.seconds(1);
-  services.updateTtl('over', 'passing', '');
+  services.running.updateTtl('over', 'passing', '');
   services.deregisterCheck('gone');
   host.isShuttingDown = false;
   await host.seconds(11);
@@ -223,7 +223,8 @@ test('a shutdown does not change an earlier failure', async () => {
 
 test('a failure that ends before systemd has answered is not lost', async () => {
   const host = await started([{ id: 'ttl', ttl: '1h' }]);
-  for (const status of ['critical', 'passing'] as const) host.runtime.services.updateTtl('ttl', status, '');
+  for (const status of ['critical', 'passing'] as const)
+    host.runtime.services.running.updateTtl('ttl', status, '');
   await host.seconds(1);
   expect(host.statuses()).toEqual(['ttl critical', 'ttl passing']);
 });

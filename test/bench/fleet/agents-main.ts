@@ -108,7 +108,7 @@ async function receive(message: ToProcess): Promise<void> {
       return;
     case 'update-ttl': {
       const { node, check, status } = message.change;
-      apis.get(node)?.local.updateTtl(check, status, `${status} at ${Date.now()} `.padEnd(100, '.'));
+      apis.get(node)?.local.running.updateTtl(check, status, `${status} at ${Date.now()} `.padEnd(100, '.'));
     }
   }
 }

@@ -43,7 +43,7 @@ export async function sampleMetrics(): Promise<{ agent: Metric[]; cluster: Metri
   };
   const context = {
     facts: { startedAtWallMs: 0 },
-    local: { checks: () => [check], measured: () => [{ metrics: [{}] }] },
+    local: { checks: () => [check], running: { measured: () => [{ metrics: [{}] }] } },
     gossip: { membership: { members: () => [], stats: async () => ({}) } },
     refusedConnections: () => ({}),
     dnsAnswers: [],

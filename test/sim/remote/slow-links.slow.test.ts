@@ -16,13 +16,13 @@ async function withChecks(count: number, outputBytes: number, servers = 1) {
     const parsed = parseCheckDefinition({ name, ttl: '1h' });
     if (!parsed.ok) throw new Error(JSON.stringify(parsed.errors));
     local.registerCheck(parsed.definition);
-    local.updateTtl(name, 'passing', '');
+    local.running.updateTtl(name, 'passing', '');
   }
   await scenario.run(10_000);
   scenario.observer.mark();
   const link = Object.assign(scenario.cluster.link('r1'), { bytes: 0, dials: 0 });
   const warn = () => {
-    for (const name of names) local.updateTtl(name, 'warning', 'x'.repeat(outputBytes));
+    for (const name of names) local.running.updateTtl(name, 'warning', 'x'.repeat(outputBytes));
   };
   return { ...scenario, host, link, warn };
 }

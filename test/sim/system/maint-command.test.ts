@@ -148,7 +148,7 @@ test('a ttl check must report after the command, unless no report is due within 
     phase: 'checking',
     detail: 'app has not passed since the command',
   });
-  host.api!.local.updateTtl('app', 'passing', '');
+  host.api!.local.running.updateTtl('app', 'passing', '');
   await seconds(2);
   expect(work.report('finished')).toMatchObject({
     phase: 'ended',

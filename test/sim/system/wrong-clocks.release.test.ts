@@ -243,7 +243,7 @@ test.each(stepCases)(
     const ttlCheck = parseCheckDefinition({ name: 'worker', ttl: '50s', start_period: '0s' });
     if (!ttlCheck.ok) throw new Error(JSON.stringify(ttlCheck.errors));
     api!.local.registerCheck(ttlCheck.definition);
-    api!.local.updateTtl('worker', 'passing', '');
+    api!.local.running.updateTtl('worker', 'passing', '');
     const { id } = await callLeader(
       system,
       'session.create',

@@ -158,7 +158,7 @@ async function run(request: ApiRequest, context: RouteContext): Promise<ApiRespo
   const id = request.required('CheckID missing', 500);
   if (!request.access.allows('operator:write') && !request.access.allows('node:write', context.facts.node))
     requireCheckUpdate(request, context, id);
-  const result = await context.local.runCheck(id);
+  const result = await context.local.running.runCheck(id);
   if (result === 'unknown') throw unknownCheck(id);
   if (result === 'not run') {
     const message = `Check ${JSON.stringify(id)} cannot be run: it is a TTL or alias check, or was removed`;
@@ -222,7 +222,7 @@ function isStatus(status: string): status is Status | '' {
 function updateTtl(request: ApiRequest, context: RouteContext, status: Status, output: string): ApiResponse {
   const id = request.required('CheckID missing', 500);
   requireCheckUpdate(request, context, id);
-  const result = context.local.updateTtl(id, status, hideOwnSecrets(output));
+  const result = context.local.running.updateTtl(id, status, hideOwnSecrets(output));
   if (result === 'unknown') throw unknownCheck(id);
   if (result === 'updated') return empty();
   throw error500(`CheckID ${JSON.stringify(id)} does not have associated TTL`);

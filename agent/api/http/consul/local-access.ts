@@ -45,7 +45,7 @@ export function requireReplacedChecks(
   added: readonly Pick<CheckDefinition, 'id' | 'serviceId'>[],
 ): void {
   if (access.isUnrestricted) return;
-  if (added.some(({ id, serviceId }) => context.local.hasFleetCheck(id, serviceId)))
+  if (added.some(({ id, serviceId }) => context.local.shared.hasFleetCheck(id, serviceId)))
     access.require('node:write', context.facts.node);
   const ids = new Set(added.map(({ id }) => id));
   const replaced = context.local.checks().filter(({ id }) => ids.has(id));

@@ -100,7 +100,7 @@ function checkMetrics({ local, facts: { node } }: Context): Metric[] {
   const timed = checks.flatMap((check) =>
     check.durationMs === null ? [] : [{ labels: labelsOf(check), value: check.durationMs / 1_000 }],
   );
-  const values = local
+  const values = local.running
     .measured()
     .flatMap(({ check, service, metrics }) =>
       metrics.map(({ name, value, unit }) => ({ labels: { node, check, service, name, unit }, value })),

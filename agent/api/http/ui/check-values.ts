@@ -42,7 +42,9 @@ async function values(
     requireCheckRead(request.access, node, own);
   }
   const found =
-    node === facts.node ? local.values.of(check) : (await rpc.call('agent.values', { node, check })).values;
+    node === facts.node
+      ? local.running.values.of(check)
+      : (await rpc.call('agent.values', { node, check })).values;
   return json({ Node: node, Check: check, Values: found.map(valueJson) });
 }
 
