@@ -3,8 +3,10 @@
  * The agent enforces these rights. The servers use them only to choose the agents for a check and to print
  * warnings. This file does not import the schema library, because every agent loads it.
  */
+
 import { factsOf } from './check-type-table.ts';
 import type { CheckSpec } from './definitions.ts';
+import type { FieldList } from './field-list.ts';
 
 /** The possible values of `applied_checks.allow`, each with a description of the action that it permits. */
 const uses = {
@@ -75,14 +77,18 @@ export function referencesIn(text: string): AppliedRight[] {
   return (['env', 'file'] as const).filter((kind) => text.includes(`\${${kind}:`));
 }
 
-/**
- * Returns the files that a check's settings name to read. Any non-empty field whose name ends in `File` counts,
- * so that the files of future check types are covered too.
- */
+const fileFields: Readonly<Record<string, unknown>> = {
+  caFile: true,
+  certFile: true,
+  keyFile: true,
+  kubeconfigFile: true,
+} satisfies FieldList<CheckSpec, `${string}File`>;
+
+/** Returns the files that a check's settings name to read. */
 export function filesNamedIn(value: unknown): string[] {
   if (typeof value !== 'object' || value === null) return [];
   return Object.entries(value).flatMap(([key, inner]) =>
-    key.endsWith('File') && inner !== '' ? String(inner) : filesNamedIn(inner),
+    fileFields[key] === true && inner !== '' ? String(inner) : filesNamedIn(inner),
   );
 }
 

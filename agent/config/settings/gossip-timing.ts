@@ -12,11 +12,14 @@ import { duration, integer, toMs } from './value-types.ts';
 
 const block = 'gossip_lan';
 
-const names = {
-  gossip_nodes: 'gossipNodes',
+const durations = {
   gossip_interval: 'gossipIntervalMs',
   probe_interval: 'probeIntervalMs',
   probe_timeout: 'probeTimeoutMs',
+} as const;
+const names = {
+  ...durations,
+  gossip_nodes: 'gossipNodes',
   suspicion_mult: 'suspicionMultiplier',
   retransmit_mult: 'retransmitMultiplier',
 } as const satisfies Readonly<Record<string, keyof GossipConfig>>;
@@ -67,7 +70,7 @@ export function timingOfProfile(profile: GossipProfileName, key: string): string
   if (!Object.hasOwn(names, key)) return undefined;
   const name = names[key as keyof typeof names];
   const value = gossipProfiles[profile][name];
-  return name.endsWith('Ms') ? formatDuration(value) : value;
+  return Object.hasOwn(durations, key) ? formatDuration(value) : value;
 }
 
 /**

@@ -13,6 +13,7 @@ import { messageOf } from '../../../proto/errors.ts';
 import { refusalOf } from '../../../proto/schema/applied-rights.ts';
 import {
   destinationRights,
+  filesOf,
   filesOfApprise,
   isApprise,
   type NotifyDestination,
@@ -84,7 +85,7 @@ async function forbiddenFile(given: readonly string[], { read }: HostPolicy): Pr
 /** Returns why this server cannot run the program of a receiver or read one of its files, or null. */
 async function unusableFile(destination: NotifyDestination): Promise<string | null> {
   const { args: [program, script = ''] = [], env }: WithUrls = destination;
-  const files = Object.entries(destination).filter(([key, path]) => key.endsWith('_file') && path !== '');
+  const files = filesOf(destination);
   if (program !== undefined) {
     const fault = await programFault(program, env?.PATH);
     if (fault !== null) return `its program ${program} ${fault}`;

@@ -7,6 +7,7 @@ import { isRecord } from '../../encoding/type-guards.ts';
 import type { Path } from '../../wording/key-path.ts';
 import { type AppliedRight, referencesIn } from '../applied-rights.ts';
 import { isJson } from '../evidence.ts';
+import type { FieldList } from '../field-list.ts';
 import type { ReceiverConfig } from './receivers.ts';
 import { type NotifySettings, notifySchema } from './settings.ts';
 
@@ -85,18 +86,28 @@ export function destinationName(destination: NotifyDestination | { readonly name
   return 'name' in destination ? `the receiver ${destination.name}` : 'the heartbeat';
 }
 
+const fileKeys: Readonly<Record<string, unknown>> = {
+  tls_ca_file: true,
+  tls_cert_file: true,
+  tls_key_file: true,
+} satisfies FieldList<NotifyDestination, `${string}_file`>;
+
+/** Returns the keys that name a file to read, each with its path. */
+export function filesOf(destination: NotifyDestination): Array<[key: string, path: unknown]> {
+  return Object.entries(destination).filter(([key, path]) => fileKeys[key] === true && path !== '');
+}
+
 /**
  * Returns what a server must have in `applied_checks.allow`, except the rights that depend on the IP address.
  */
 export function destinationRights(destination: NotifyDestination): AppliedRight[] {
-  const namesFile = Object.entries(destination).some(([key, value]) => key.endsWith('_file') && value !== '');
   return [
     ...('args' in destination ? (['programs'] as const) : []),
     ...(isApprise(destination) ? (['apprise'] as const) : []),
     ...(isApprise(destination) && filesOfApprise((destination as { url: string }).url).length > 0
       ? (['file'] as const)
       : []),
-    ...(namesFile ? (['key_files'] as const) : []),
+    ...(filesOf(destination).length > 0 ? (['key_files'] as const) : []),
     ...referencesIn(JSON.stringify(destination)),
   ];
 }

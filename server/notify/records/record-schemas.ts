@@ -6,8 +6,17 @@
 import * as z from 'zod';
 import type { ShapeOf } from '../../../proto/schema/bounded.ts';
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
+import type { Times } from '../../state/fsm/move-times.ts';
 import type { SubscriberUpdate } from '../../state/fsm/notify/subscriber-updates.ts';
-import { alertFields, findings, number, text, texts, writtenIncident } from '../../state/fsm/notify/table.ts';
+import {
+  alertFields,
+  findings,
+  number,
+  type recordTimes,
+  text,
+  texts,
+  writtenIncident,
+} from '../../state/fsm/notify/table.ts';
 import { type Alert, notificationKinds } from '../notification.ts';
 import type { Flap, PendingRecord, ProblemRecord } from './problem-records.ts';
 import type {
@@ -189,6 +198,14 @@ const values = {
   recent,
   receiver,
 };
+
+type MovedRecord = z.infer<(typeof values)[Exclude<keyof typeof values, 'notice' | 'failed'>]>;
+/** Fails to compile if `recordTimes` lacks a time of these records, or has a field that they lack. */
+true satisfies typeof recordTimes extends Times<MovedRecord>
+  ? keyof typeof recordTimes extends keyof Times<MovedRecord>
+    ? true
+    : false
+  : false;
 
 /**
  * Schema of one entry of the saved notification state: a `[key, value]` pair in which the key's prefix

@@ -10,7 +10,7 @@ import * as z from 'zod';
 import { boundedName, shortenedText } from '../../../../proto/schema/bounded.ts';
 import { type EventMeta, putCheck } from '../catalog/checks.ts';
 import type { Change, StepOf } from '../change.ts';
-import { withMovedTimes } from '../move-times.ts';
+import { type Times, withMovedTimes } from '../move-times.ts';
 import { type ApplyResult, reject, unchanged } from '../outcome.ts';
 import { type CommandTime, commandList, count } from '../table.ts';
 import {
@@ -78,6 +78,14 @@ function withClockShift({ clockShiftMs: _, ...run }: CronRun, clockShiftMs: numb
   return clockShiftMs === 0 ? run : { ...run, clockShiftMs };
 }
 
+const runTimes: Times<CronRun> = {
+  createdWallMs: true,
+  changedWallMs: true,
+  atWallMs: true,
+  catchingUpWallMs: true,
+  expectedWallMs: false,
+};
+
 /**
  * Returns the state of a cron job after a step of the servers' clock. Its deadlines are as far away as
  * before.
@@ -86,7 +94,7 @@ export function afterClockStep(run: CronRun, stepOf: StepOf): CronRun {
   // The next run moves as far as the time from which it was computed.
   const stepMs = stepOf(Math.max(run.changedWallMs, run.lastEnd?.atWallMs ?? 0));
   const expectedWallMs = run.expectedWallMs === null ? null : run.expectedWallMs + stepMs;
-  const stepped = { ...withMovedTimes(run, stepOf), expectedWallMs };
+  const stepped = { ...withMovedTimes(run, stepOf, runTimes), expectedWallMs };
   return withClockShift(stepped, (run.clockShiftMs ?? 0) + stepMs);
 }
 

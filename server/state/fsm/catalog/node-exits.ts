@@ -70,7 +70,13 @@ export const nodeExitsTable = defineTable({
       state.nodeExits.set(node, { ...exit, offset, clusterMs: exit.clusterMs + shiftMs });
     }
   },
-  onClockStep: ({ nodeExits }, { stepOf }) => moveTimes(nodeExits, stepOf),
+  onClockStep: ({ nodeExits }, { stepOf }) =>
+    moveTimes(nodeExits, stepOf, {
+      goneWallMs: true,
+      contactWallMs: true,
+      refusedWallMs: true,
+      returnedWallMs: true,
+    }),
   commands: {
     'node.evidence': { schema: nodeEvidenceBody, apply: applyNodeEvidence },
   },

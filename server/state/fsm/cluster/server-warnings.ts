@@ -79,7 +79,8 @@ export const serverWarningsTable = defineTable({
     },
   },
   restore: null,
-  onClockStep: ({ serverWarnings }, { stepOf }) => moveTimes(serverWarnings, stepOf),
+  onClockStep: ({ serverWarnings }, { stepOf }) =>
+    moveTimes(serverWarnings, stepOf, { sinceWallMs: true, endedWallMs: true }),
   commands: {
     'warning.begin': { schema: beginBody, apply: applyBegin },
     'warning.end': { schema: endBody, apply: applyEnd },

@@ -136,7 +136,7 @@ export const enrollmentTable = defineTable({
     for (const [id, row] of joinTokens)
       joinTokens.set(
         id,
-        withMovedTimes(row, () => stepOf(row.createdWallMs)),
+        withMovedTimes(row, () => stepOf(row.createdWallMs), { createdWallMs: true, expiresWallMs: true }),
       );
   },
   commands: {

@@ -51,7 +51,8 @@ export const outagesTable = defineTable({
     },
   },
   restore: null,
-  onClockStep: ({ outages }, { stepOf }) => moveTimes(outages, stepOf),
+  onClockStep: ({ outages }, { stepOf }) =>
+    moveTimes(outages, stepOf, { startWallMs: true, sinceWallMs: true }),
   commands: {
     'outage.begin': { schema: outageBeginBody, apply: applyOutageBegin },
     'outage.end': { schema: outageEndBody, apply: applyOutageEnd },

@@ -227,13 +227,23 @@ function withStoredAlerts(written: WrittenIncident, stored: unknown): Incident {
   return { ...written, members: members.filter((each) => each !== undefined) };
 }
 
+/** The times in the records. `record-schemas.ts`, which knows their types, verifies that none is missing. */
+export const recordTimes = {
+  sinceWallMs: true,
+  resolvedWallMs: true,
+  criticalSinceWallMs: true,
+  reopenedWallMs: true,
+  startPeriodUntilWallMs: true,
+  atWallMs: true,
+};
+
 /**
  * Moves the times in these records by a step of the clock. A notification stays as it is, so that each
  * attempt sends the same text.
  */
 export function withMovedRecords(records: RecordBatch['put'], stepOf: StepOf): RecordBatch['put'] {
   return records.map((record) =>
-    /^(notice|failed)\//.test(record[0]) ? record : withMovedTimes(record, stepOf),
+    /^(notice|failed)\//.test(record[0]) ? record : withMovedTimes(record, stepOf, recordTimes),
   );
 }
 

@@ -84,7 +84,7 @@ export const acknowledgementsTable = defineTable({
   restore({ state }, saved, { isSameLog }) {
     if (isSameLog) state.acknowledgements = new Map([...saved.acknowledgements, ...state.acknowledgements]);
   },
-  onClockStep: ({ acknowledgements }, { stepOf }) => moveTimes(acknowledgements, stepOf),
+  onClockStep: ({ acknowledgements }, { stepOf }) => moveTimes(acknowledgements, stepOf, { atWallMs: true }),
   commands: {
     'notify.acknowledge': { schema: acknowledgeBody, apply: applyAcknowledge },
     'notify.release': { schema: releaseBody, apply: applyRelease },

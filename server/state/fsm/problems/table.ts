@@ -30,6 +30,7 @@ import {
   failedStarts,
   feeds,
   newestRows,
+  type ProblemRow,
   type ProblemsState,
   problemRow,
   removedInstances,
@@ -115,9 +116,16 @@ export const problemsTable = defineTable({
   },
   restore: restoreProblems,
   onClockStep(state, { stepOf }) {
-    for (const row of newestRows(state)) storeRow(state, withMovedTimes(row, stepOf));
-    for (const row of state.earlierProblems.values()) storeEarlierRow(state, withMovedTimes(row, stepOf));
-    moveTimes(state.awaitedServices, stepOf);
+    const moved = (row: ProblemRow) =>
+      withMovedTimes(row, stepOf, {
+        sinceWallMs: true,
+        criticalSinceWallMs: true,
+        reopenedWallMs: true,
+        atWallMs: true,
+      });
+    for (const row of newestRows(state)) storeRow(state, moved(row));
+    for (const row of state.earlierProblems.values()) storeEarlierRow(state, moved(row));
+    moveTimes(state.awaitedServices, stepOf, { goneWallMs: true });
   },
   commands: {
     'problems.expire': { schema: z.object({}), apply: applyExpire },
