@@ -1,6 +1,6 @@
 /** The form that posts or updates a notice for customers. */
 import type { ApiCustomerNotice, ApiCustomerNotices } from '../../../proto/schema/api/customer-notices.ts';
-import { stateOf } from '../../../proto/status-page/incident-state.ts';
+import { stateOf } from '../../../proto/status-page/notice-state.ts';
 import { useForm } from '../action/form.tsx';
 import { author, change, request, withParams } from '../data/api.ts';
 import { agentNowWallMs } from '../data/status.ts';

@@ -1,7 +1,7 @@
 /** The pages on which an editor posts, updates, ends and deletes the notices for customers. */
 
 import type { ApiCustomerNotice, ApiCustomerNotices } from '../../../proto/schema/api/customer-notices.ts';
-import { inPageOrder, labelOf, stateOf } from '../../../proto/status-page/incident-state.ts';
+import { inPageOrder, labelOf, stateOf } from '../../../proto/status-page/notice-state.ts';
 import { ActionButton } from '../action/action.tsx';
 import { useFirst, usePolled } from '../data/polled.ts';
 import { mayOperate } from '../data/rights.ts';
@@ -12,7 +12,7 @@ import { Restricted } from '../parts/token-form.tsx';
 import { Preview, PublicPort } from '../publishing/preview.tsx';
 import { StatusSettings } from '../publishing/settings.tsx';
 import { href } from '../route.ts';
-import { IncidentCard } from '../status-page/incident.tsx';
+import { IncidentCard } from '../status-page/notice.tsx';
 
 const titles = new Map([
   [undefined, 'Status page'],

@@ -1,13 +1,13 @@
 /** What customers see on the status page. The preview shows it too. */
 import type { ComponentChildren } from 'preact';
 import type { Incident, StatusPage } from '../../../proto/schema/status-page.ts';
-import { stateOf } from '../../../proto/status-page/incident-state.ts';
+import { stateOf } from '../../../proto/status-page/notice-state.ts';
 import { Uptime } from '../history/uptime.tsx';
 import { Status } from '../parts/status.tsx';
 import { formatFull } from '../text/time.ts';
 import { headlineOf, shownStatus } from './headline.ts';
-import { IncidentCard } from './incident.tsx';
 import { Linked } from './linked.tsx';
+import { IncidentCard } from './notice.tsx';
 
 const labels: Readonly<Record<string, string>> = {
   passing: 'Operational',

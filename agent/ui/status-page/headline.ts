@@ -1,6 +1,6 @@
 /** The state of all published services in one sentence. */
 import type { StatusPage } from '../../../proto/schema/status-page.ts';
-import { stateOf } from '../../../proto/status-page/incident-state.ts';
+import { stateOf } from '../../../proto/status-page/notice-state.ts';
 
 /** A pause is stored as maintenance, but for a visitor it only means that nobody reports on this entry. */
 export function shownStatus({

@@ -4,7 +4,7 @@
  */
 import { createHash } from 'node:crypto';
 import type { Incident } from '../../../../proto/schema/status-page.ts';
-import { labelOf, stateOf } from '../../../../proto/status-page/incident-state.ts';
+import { labelOf, stateOf } from '../../../../proto/status-page/notice-state.ts';
 import { isSameStart } from '../../../../proto/status-page/plan-groups.ts';
 
 /** The newest entry about one notice, or about one time of a planned maintenance. */

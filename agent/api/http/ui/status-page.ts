@@ -22,7 +22,7 @@ import { defineRoutes, type RouteContext, type Routes } from '../route.ts';
 import { announcedIncidents } from './announcements.ts';
 import { AppliedPageReader, type AppliedSource, nothingApplied } from './applied-page-reader.ts';
 import { feedEntries, type SavedFeeds } from './feed-entries.ts';
-import { IncidentList } from './incidents.ts';
+import { IncidentList } from './notice-list.ts';
 
 const daysShown = 90;
 const timeoutMs = 3_000;

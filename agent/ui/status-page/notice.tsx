@@ -1,6 +1,6 @@
 import type { ComponentChildren } from 'preact';
 import type { Incident } from '../../../proto/schema/status-page.ts';
-import { labelOf } from '../../../proto/status-page/incident-state.ts';
+import { labelOf } from '../../../proto/status-page/notice-state.ts';
 import { formatDateTime } from '../text/time.ts';
 import { Linked } from './linked.tsx';
 

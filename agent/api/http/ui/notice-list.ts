@@ -1,8 +1,8 @@
 /** Builds the list `Incidents` of the status page, from which its feed is made too. */
 
 import type { Incident } from '../../../../proto/schema/status-page.ts';
-import { inPageOrder } from '../../../../proto/status-page/incident-state.ts';
 import { fileNoticeId } from '../../../../proto/status-page/notice-id.ts';
+import { inPageOrder } from '../../../../proto/status-page/notice-state.ts';
 import { isoTime } from '../../../../proto/time/iso-time.ts';
 import { Calendar, hasZone } from '../../../../proto/time/period.ts';
 import type { StatusPageConfig } from '../../../config/status-page-config.ts';

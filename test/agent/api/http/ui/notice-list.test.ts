@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { atomFeed } from '../../../../../agent/api/http/ui/atom-feed.ts';
 import { feedEntries } from '../../../../../agent/api/http/ui/feed-entries.ts';
-import { IncidentList } from '../../../../../agent/api/http/ui/incidents.ts';
+import { IncidentList } from '../../../../../agent/api/http/ui/notice-list.ts';
 import { statusPageOf } from '../../../../../agent/config/status-page-config.ts';
 
 type Entries = NonNullable<Parameters<typeof statusPageOf>[0]['incidents']>;
