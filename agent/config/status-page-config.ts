@@ -27,7 +27,7 @@ export interface StatusPageConfig {
     }>;
   }>;
   /** Notices for visitors. A time without a zone is in `timezone`. `end` is '' if it is not known. */
-  readonly incidents: ReadonlyArray<
+  readonly notices: ReadonlyArray<
     Readonly<Record<'title' | 'text' | 'start' | 'end', string> & { kind?: NoticeKind | undefined }>
   >;
 }
@@ -36,7 +36,7 @@ export function statusPageOf({
   title = 'Status',
   timezone = localTimezone(),
   groups = [],
-  incidents = [],
+  incidents: notices = [],
   cron_reports: takesCronReports = false,
   ...header
 }: StatusPageSettings): StatusPageConfig {
@@ -53,7 +53,7 @@ export function statusPageOf({
         return { kind, subject, name: name ?? subject, ...(!name && !service && { showsTitle: true }) };
       }),
     })),
-    incidents: incidents.map(({ text = '', end = '', ...rest }) => ({ ...rest, text, end })),
+    notices: notices.map(({ text = '', end = '', ...rest }) => ({ ...rest, text, end })),
   };
 }
 
@@ -64,8 +64,8 @@ export function statusPageOf({
 export function withAppliedPage(inFiles: StatusPageConfig | null, block: AppliedPage): StatusPageConfig {
   const applied = statusPageOf(block);
   if (inFiles === null) return applied;
-  const ownNotes = inFiles.incidents.filter(
-    (own) => !applied.incidents.some(({ title, start }) => title === own.title && start === own.start),
+  const ownNotes = inFiles.notices.filter(
+    (own) => !applied.notices.some(({ title, start }) => title === own.title && start === own.start),
   );
   return {
     ...inFiles,
@@ -75,7 +75,7 @@ export function withAppliedPage(inFiles: StatusPageConfig | null, block: Applied
     logo: block.logo ?? inFiles.logo,
     timezone: block.timezone ?? inFiles.timezone,
     groups: block.groups === undefined ? inFiles.groups : applied.groups,
-    incidents: [...applied.incidents, ...ownNotes],
+    notices: [...applied.notices, ...ownNotes],
   };
 }
 

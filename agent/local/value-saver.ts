@@ -8,7 +8,7 @@ import type { Clock, Timer } from '../../proto/runtime/host.ts';
 const delayMs = 1_000;
 const repeatMs = 5 * 60_000;
 /** A failure that nobody repairs must not wear out a flash disk. */
-const incidentMs = 3_600_000;
+const freshFailureMs = 3_600_000;
 /** A large file is written less often: each series, which has 4.2 KB, adds this pause. */
 const pausePerSeriesMs = 200;
 
@@ -51,8 +51,8 @@ export class ValueSaver {
       this.#writing = this.#writing.then(async () => {
         this.#earliestMs = dueMs + (await this.#save(this.#failed)) * pausePerSeriesMs;
         for (const [check, { status, sinceMs }] of this.#failed)
-          if (dueMs - sinceMs > 24 * incidentMs && status === 'passing') this.#failed.delete(check);
-          else if (dueMs - sinceMs < incidentMs && status !== 'passing') this.#saveIn(repeatMs);
+          if (dueMs - sinceMs > 24 * freshFailureMs && status === 'passing') this.#failed.delete(check);
+          else if (dueMs - sinceMs < freshFailureMs && status !== 'passing') this.#saveIn(repeatMs);
       });
     });
   }

@@ -58,7 +58,7 @@ const group = z.strictObject({
     .describe('Services and nodes of the group, in the order of the page.'),
 });
 
-const incident = z
+const notice = z
   .strictObject({
     kind: z
       .enum(noticeKinds)
@@ -109,7 +109,7 @@ export const statusPageSchema = z
       .array(group)
       .max(pageSizeMax.groups, `a page has at most ${pageSizeMax.groups} groups`)
       .describe('Groups of published services.'),
-    incidents: z.array(incident).max(100).describe('Notices for visitors about problems and planned work.'),
+    incidents: z.array(notice).max(100).describe('Notices for visitors about problems and planned work.'),
     cron_reports: z
       .boolean()
       .describe(

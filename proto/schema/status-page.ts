@@ -43,7 +43,7 @@ export const availability = z.object({
 });
 export type Availability = z.infer<typeof availability>;
 
-const incident = z.object({
+const notice = z.object({
   ID: z.string().describe('Stays the same. For a notice in a file, it follows from `title` and `start`.'),
   Kind: z.enum(noticeKinds).optional(),
   Title: z.string(),
@@ -52,7 +52,7 @@ const incident = z.object({
   End: end,
   Updated: z.string().describe('RFC 3339. When the entry was last changed, began or ended.'),
 });
-export type Incident = z.infer<typeof incident>;
+export type Notice = z.infer<typeof notice>;
 
 export const statusPage = z.object({
   Title: z.string(),
@@ -66,7 +66,7 @@ export const statusPage = z.object({
     z.object({ Name: z.string(), Services: z.array(availability.extend({ Name: z.string() })) }),
   ),
   Incidents: z
-    .array(incident)
+    .array(notice)
     .describe('The ongoing ones, then the planned ones (soonest first), then past ones.'),
 });
 export type StatusPage = z.infer<typeof statusPage>;

@@ -1,4 +1,4 @@
-/** `rollcall report`: uptime, incidents and time to recovery of services and nodes in a period. */
+/** `rollcall report`: uptime, interruptions and time to recovery of services and nodes in a period. */
 import { Command, Option } from 'commander';
 import { reportKinds } from '../../../proto/schema/node-kind.ts';
 import type { Figures, Report } from '../../../proto/schema/report.ts';
@@ -108,7 +108,7 @@ function tables({ Rows, Timezone }: Report, isDaily: boolean, { display }: Io): 
   });
   const calendar = new Calendar(Timezone);
   const timeText = (time: string) => (time === '' ? '' : calendar.text(Date.parse(time)));
-  const incidents = Rows.flatMap(({ Name, IncidentList = [] }) =>
+  const interruptions = Rows.flatMap(({ Name, IncidentList = [] }) =>
     IncidentList.map((each) => [
       Name,
       timeText(each.Start),
@@ -117,7 +117,7 @@ function tables({ Rows, Timezone }: Report, isDaily: boolean, { display }: Io): 
       each.Outcome,
     ]),
   );
-  if (incidents.length > 0)
-    parts.push(formatTable(['Down time of', 'Start', 'End', 'Down', 'Outcome'], incidents, { display }));
+  if (interruptions.length > 0)
+    parts.push(formatTable(['Down time of', 'Start', 'End', 'Down', 'Outcome'], interruptions, { display }));
   return `\n${parts.join('\n')}`;
 }

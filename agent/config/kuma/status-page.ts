@@ -36,7 +36,7 @@ export function statusPageOf(
     note(
       `"${name}" is left out, because a page has at most ${pageSizeMax.groups} groups. Combine some groups.`,
     );
-  const incidents = kuma.incident
+  const notices = kuma.incident
     .filter(({ status_page_id, pin, active }) => status_page_id === page.id && pin && active)
     .map(({ title, content, style, created_date }) => ({
       ...(['info', 'primary', 'light', 'dark'].includes(style) && { kind: 'information' as const }),
@@ -44,7 +44,7 @@ export function statusPageOf(
       text: freeText(withoutMarkdown(content), customerNoticeLimits.textLength),
       start: `${created_date.replace(' ', 'T')}Z`,
     }));
-  for (const { title } of incidents)
+  for (const { title } of notices)
     note(
       `The notice "${title}" stays until you end it on the web page, under Status page. Without --for-page, give it an end in the file.`,
     );
@@ -53,7 +53,7 @@ export function statusPageOf(
     title: line(page.title) || 'Status',
     ...(description && { description }),
     groups,
-    ...(incidents.length > 0 && { incidents }),
+    ...(notices.length > 0 && { incidents: notices }),
   };
 }
 

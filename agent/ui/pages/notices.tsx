@@ -12,7 +12,7 @@ import { Restricted } from '../parts/token-form.tsx';
 import { Preview, PublicPort } from '../publishing/preview.tsx';
 import { StatusSettings } from '../publishing/settings.tsx';
 import { href } from '../route.ts';
-import { IncidentCard } from '../status-page/notice.tsx';
+import { NoticeCard } from '../status-page/notice.tsx';
 
 const titles = new Map([
   [undefined, 'Status page'],
@@ -80,7 +80,7 @@ function List({ notices }: { notices: readonly ApiCustomerNotice[] }) {
       </ActionButton>
     );
     return (
-      <IncidentCard key={ID} incident={notice} nowWallMs={nowWallMs} heading="h2">
+      <NoticeCard key={ID} notice={notice} nowWallMs={nowWallMs} heading="h2">
         <div class="actions">
           <a class="button" href={href('notices', ID)}>
             Update
@@ -91,7 +91,7 @@ function List({ notices }: { notices: readonly ApiCustomerNotice[] }) {
             Saved{ChangedBy && ` by ${ChangedBy}`} at <At ms={Date.parse(Updated)} />
           </span>
         </div>
-      </IncidentCard>
+      </NoticeCard>
     );
   };
   return (
@@ -126,7 +126,7 @@ export function NoticeLinks({ hasProblems }: { hasProblems: boolean }) {
   const ongoing = found.Notices.filter((notice) => labelOf(notice, agentNowWallMs.value) === 'Ongoing');
   if (ongoing.length > 0) {
     return (
-      <p class="banner incident">
+      <p class="banner notice">
         The status page says {ongoing.map(({ Title }) => `“${Title}”`).join(' and ')}.{' '}
         <a href={href('notices')}>Update or end</a>
       </p>

@@ -1,4 +1,4 @@
-/** Uptime, incidents and time to recovery of all services and nodes, as in `rollcall report`. */
+/** Uptime, interruptions and time to recovery of all services and nodes, as in `rollcall report`. */
 
 import { reportKinds } from '../../../proto/schema/node-kind.ts';
 import type { Report as ApiReport } from '../../../proto/schema/report.ts';

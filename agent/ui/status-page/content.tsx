@@ -1,13 +1,13 @@
 /** What customers see on the status page. The preview shows it too. */
 import type { ComponentChildren } from 'preact';
-import type { Incident, StatusPage } from '../../../proto/schema/status-page.ts';
+import type { Notice, StatusPage } from '../../../proto/schema/status-page.ts';
 import { stateOf } from '../../../proto/status-page/notice-state.ts';
 import { Uptime } from '../history/uptime.tsx';
 import { Status } from '../parts/status.tsx';
 import { formatFull } from '../text/time.ts';
 import { headlineOf, shownStatus } from './headline.ts';
 import { Linked } from './linked.tsx';
-import { IncidentCard } from './notice.tsx';
+import { NoticeCard } from './notice.tsx';
 
 const labels: Readonly<Record<string, string>> = {
   passing: 'Operational',
@@ -18,7 +18,7 @@ const labels: Readonly<Record<string, string>> = {
   '': 'Unknown',
 };
 
-const isInformation = ({ Kind }: Incident) => Kind === 'information';
+const isInformation = ({ Kind }: Notice) => Kind === 'information';
 
 interface Props {
   readonly page: StatusPage;
@@ -31,7 +31,7 @@ export function Content({ page, heading: Heading, children }: Props) {
   const { Title, Description, Link, Logo, Time, Stale, Groups, Incidents } = page;
   const { tone, text } = headlineOf(page);
   const nowWallMs = Date.parse(Time);
-  const past = Incidents.filter((incident) => stateOf(incident, nowWallMs) === 'Resolved');
+  const past = Incidents.filter((notice) => stateOf(notice, nowWallMs) === 'Resolved');
   return (
     <>
       <div class="masthead">
@@ -53,7 +53,7 @@ export function Content({ page, heading: Heading, children }: Props) {
       </p>
       <Notes
         title="Notices"
-        incidents={Incidents.filter((incident) => !past.includes(incident)).sort(
+        notices={Incidents.filter((notice) => !past.includes(notice)).sort(
           (a, b) => Number(isInformation(a)) - Number(isInformation(b)),
         )}
         nowWallMs={nowWallMs}
@@ -63,7 +63,7 @@ export function Content({ page, heading: Heading, children }: Props) {
       ))}
       <Notes
         title="Past incidents"
-        incidents={past.filter((incident) => !isInformation(incident))}
+        notices={past.filter((notice) => !isInformation(notice))}
         nowWallMs={nowWallMs}
       />
       <p class="freshness">
@@ -97,20 +97,20 @@ function Group({ group, isStale }: { group: StatusPage['Groups'][number]; isStal
 
 function Notes({
   title,
-  incidents,
+  notices,
   nowWallMs,
 }: {
   title: string;
-  incidents: readonly Incident[];
+  notices: readonly Notice[];
   nowWallMs: number;
 }) {
-  if (incidents.length === 0) return null;
+  if (notices.length === 0) return null;
   return (
     <section>
       <h2>{title}</h2>
       <ol class="problems">
-        {incidents.map((incident) => (
-          <IncidentCard key={incident.ID} incident={incident} nowWallMs={nowWallMs} heading="h3" />
+        {notices.map((notice) => (
+          <NoticeCard key={notice.ID} notice={notice} nowWallMs={nowWallMs} heading="h3" />
         ))}
       </ol>
     </section>

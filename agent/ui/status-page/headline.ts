@@ -16,7 +16,7 @@ export function headlineOf({ Stale, Time, Groups, Incidents }: StatusPage): { to
   if (statuses.has('critical'))
     return { tone: 'bad', text: `${statuses.size === 1 ? 'All' : 'Some'} services are down` };
   if (statuses.has('degraded')) return { tone: 'warn', text: 'Some services are degraded' };
-  const ongoing = Incidents.filter((incident) => stateOf(incident, Date.parse(Time)) === 'Ongoing');
+  const ongoing = Incidents.filter((notice) => stateOf(notice, Date.parse(Time)) === 'Ongoing');
   const kinds = new Set(ongoing.map(({ Kind = 'incident' }) => Kind));
   if (kinds.has('incident')) return { tone: 'warn', text: 'An incident is ongoing' };
   if (statuses.has('maintenance') || kinds.has('maintenance'))

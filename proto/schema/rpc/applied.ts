@@ -9,7 +9,7 @@ import { type appliedKinds, checkStatuses, definitionKinds, reportedLengthMax } 
 import type { DefinitionKind, FleetCheckDefinition } from '../definitions/applied.ts';
 import type { DefinitionProblem } from '../definitions/problem.ts';
 import { reportedTimes } from '../limits.ts';
-import type { Incident } from '../status-page.ts';
+import type { Notice } from '../status-page.ts';
 import type { TestResult } from './agents.ts';
 import { rpcOfRoutes } from './forwarded.ts';
 import { call, type Nothing, noParams, stream } from './wire.ts';
@@ -213,7 +213,7 @@ export const appliedRpc = {
     source: string;
     logoId?: string;
     logo?: string;
-    notices?: readonly Incident[];
+    notices?: readonly Notice[];
   }>(),
   /**
    * Removes definitions by name, and answers like `fleet.put`. A name that is not stored only causes a

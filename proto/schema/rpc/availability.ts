@@ -59,16 +59,16 @@ export interface AvailabilityFigures {
   readonly downMs: number;
   readonly maintenanceMs: number;
   readonly unknownMs: number;
-  /** Number of incidents (stretches of down time) that fall at least partly within the period. */
+  /** Number of interruptions that fall at least partly within the period. */
   readonly incidents: number;
   /**
-   * Number of incidents that ended with a recovery within the period. `recoveryMs` is the total down time of
-   * these incidents, and `longestMs` is the down time of the longest.
+   * Number of interruptions that ended with a recovery within the period. `recoveryMs` is the total down time of
+   * these interruptions, and `longestMs` is the down time of the longest.
    */
   readonly recovered: number;
   readonly recoveryMs: number;
   readonly longestMs: number;
-  /** True if an incident was still open at the end of the period. */
+  /** True if an interruption was still open at the end of the period. */
   readonly isOngoing: boolean;
   /**
    * True if the figures are not exact. This happens if the period starts or ends at a time for which only
@@ -77,9 +77,10 @@ export interface AvailabilityFigures {
   readonly isEstimated: boolean;
 }
 
-export interface Incident {
+/** A stretch of down time. The API and the transmitted fields call it an incident. */
+export interface Interruption {
   readonly fromWallMs: number;
-  /** When the incident ended. While it is ongoing, this is null and `end` is ''. */
+  /** When the interruption ended. While it is ongoing, this is null and `end` is ''. */
   readonly untilWallMs: number | null;
   readonly downMs: number;
   readonly end: 'recovered' | 'removed' | '';
@@ -109,7 +110,7 @@ export interface ReportRow extends Pick<AvailabilityAnswer, 'figures' | 'days'> 
   readonly name: string;
   readonly title?: string;
   readonly isRemoved: boolean;
-  readonly incidents: readonly Incident[];
+  readonly incidents: readonly Interruption[];
 }
 
 export interface ReportAnswer {

@@ -18,11 +18,11 @@ export interface NoticeMove {
 /** A notice that the web page already has is left alone, so that `--for-page` does not undo its end. */
 export function planNoticeMoves(
   { customerNotices }: Pick<State, 'customerNotices'>,
-  { incidents = [], timezone = localTimezone() }: AppliedPage,
+  { incidents: notices = [], timezone = localTimezone() }: AppliedPage,
   isForPage: boolean,
 ): NoticeMove[] {
   const wallMsOf = (time: string) => new Calendar(timezone).parse(time, 0)!;
-  const byId = new Map(incidents.map((notice) => [fileNoticeId(notice), notice]));
+  const byId = new Map(notices.map((notice) => [fileNoticeId(notice), notice]));
   return [...byId].flatMap(([id, notice]): NoticeMove[] => {
     const { kind, title, text = '', start, end } = notice;
     const revision = customerNotices.get(id)?.revision ?? 0;

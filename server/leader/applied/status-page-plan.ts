@@ -100,8 +100,8 @@ export function planStatusPage(
   };
 }
 
-function hasTimeWithoutZone({ incidents = [] }: AppliedPage): boolean {
-  const times = incidents.flatMap(({ start, end }) => (end ? [start, end] : start));
+function hasTimeWithoutZone({ incidents: notices = [] }: AppliedPage): boolean {
+  const times = notices.flatMap(({ start, end }) => (end ? [start, end] : start));
   return times.some((time) => !/:\d\d(?:\.\d+)? ?(?:Z|[+-]\d\d(?::?\d\d)?)$/i.test(time));
 }
 

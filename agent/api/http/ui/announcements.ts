@@ -21,10 +21,10 @@ export async function entriesAffectedBy(
 }
 
 /**
- * Returns the running or next time of each announced maintenance, as `incidents` of the page, or undefined if no
+ * Returns the running or next time of each announced maintenance, as notices of the page, or undefined if no
  * server has answered. With `withPast`, the last time that has ended within a week is among them.
  */
-export async function announcedIncidents(page: StatusPageConfig, { rpc }: RouteContext, withPast: boolean) {
+export async function announcedNotices(page: StatusPageConfig, { rpc }: RouteContext, withPast: boolean) {
   const entries = entriesOf(page);
   const answer = await rpc
     .call('maintenance.announced', { entries, withPast }, { timeoutMs })
@@ -33,7 +33,7 @@ export async function announcedIncidents(page: StatusPageConfig, { rpc }: RouteC
       // A remote agent may not call this method.
       return error.code === 'PERMISSION_DENIED' ? { announcements: [], unlisted: [] } : undefined;
     });
-  const incidents = answer?.announcements.map((each) => ({
+  const notices = answer?.announcements.map((each) => ({
     ID: announcementIdPrefix + each.id,
     Kind: 'maintenance' as const,
     Title: `Maintenance of ${joinNames(each.names)}`,
@@ -42,5 +42,5 @@ export async function announcedIncidents(page: StatusPageConfig, { rpc }: RouteC
     End: isoTime(each.untilWallMs),
     Updated: isoTime(each.updatedWallMs),
   }));
-  return incidents && { incidents, unlisted: answer?.unlisted };
+  return notices && { notices, unlisted: answer?.unlisted };
 }

@@ -1,6 +1,6 @@
 /** Reads the applied `status_page` and the posted notices from the servers, for the visitors of the page. */
 import { isExpected } from '../../../../proto/errors.ts';
-import type { Incident } from '../../../../proto/schema/status-page.ts';
+import type { Notice } from '../../../../proto/schema/status-page.ts';
 import type { RouteContext } from '../route.ts';
 
 /** How long all visitors share one answer, so that more visitors do not add load on the servers. */
@@ -13,7 +13,7 @@ export interface AppliedSource {
   /** The logo of the block, which is not in `source`. */
   readonly logo?: string | undefined;
   readonly logoId?: string;
-  readonly notices: readonly Incident[];
+  readonly notices: readonly Notice[];
   /** Changes when `source` or `notices` does. */
   readonly version: string;
   /** True if no server with a current state has answered. The other fields are then those of the last answer. */

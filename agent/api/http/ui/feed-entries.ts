@@ -3,7 +3,7 @@
  * each step of a notice or of planned work is a new entry, which replaces the one before.
  */
 import { createHash } from 'node:crypto';
-import type { Incident } from '../../../../proto/schema/status-page.ts';
+import type { Notice } from '../../../../proto/schema/status-page.ts';
 import { labelOf, stateOf } from '../../../../proto/status-page/notice-state.ts';
 import { isSameStart } from '../../../../proto/status-page/plan-groups.ts';
 
@@ -14,7 +14,7 @@ export interface FeedEntry {
   readonly label: string;
   /** In whole seconds, and later than that of each earlier entry. */
   readonly wallMs: number;
-  readonly notice: Incident;
+  readonly notice: Notice;
   /** A hash of what the entry has told, or '' if it has told of a removal. */
   readonly step: string;
   /** Whether no further entry is expected. */
@@ -38,7 +38,7 @@ const hashOf = (value: unknown) =>
  */
 export function feedEntries(
   before: readonly FeedEntry[],
-  notices: readonly Incident[],
+  notices: readonly Notice[],
   isComplete: boolean,
   nowWallMs: number,
   unlisted: readonly string[] = [],
@@ -75,28 +75,28 @@ export function feedEntries(
     .slice(0, entriesMax);
 }
 
-function isAnnouncement({ ID }: Incident): boolean {
+function isAnnouncement({ ID }: Notice): boolean {
   return ID.startsWith(announcementIdPrefix);
 }
 
-function isSamePlan({ notice, isLast }: FeedEntry, other: Incident): boolean {
+function isSamePlan({ notice, isLast }: FeedEntry, other: Notice): boolean {
   const isSame = notice.Text === other.Text && isSameStart(Date.parse(notice.Start), Date.parse(other.Start));
   return isSame && !isLast && isAnnouncement(notice) && isAnnouncement(other);
 }
 
-function isMoved({ notice, isLast }: FeedEntry, other: Incident, nowWallMs: number): boolean {
-  const planOf = ({ ID }: Incident) => ID.replace(/-\d{13}$/, '');
+function isMoved({ notice, isLast }: FeedEntry, other: Notice, nowWallMs: number): boolean {
+  const planOf = ({ ID }: Notice) => ID.replace(/-\d{13}$/, '');
   const isAhead = stateOf(notice, nowWallMs) === 'Planned' && stateOf(other, nowWallMs) !== 'Resolved';
   return isAhead && !isLast && isAnnouncement(notice) && planOf(notice) === planOf(other);
 }
 
-function currentEntry(notice: Incident, last: FeedEntry | undefined, nowWallMs: number): FeedEntry {
+function currentEntry(notice: Notice, last: FeedEntry | undefined, nowWallMs: number): FeedEntry {
   const { ID, Title, Text, Start, End, Updated } = notice;
   const label = labelOf(notice, nowWallMs);
   const step = hashOf([label, Title, Text, Start, End]);
   if (step === last?.step) return { ...last, notice };
   return {
-    // An incident that is opened again, or returns after its removal, must get a new id.
+    // A notice that is opened again, or returns after its removal, must get a new id.
     id: hashOf([ID, step, Updated, last?.step === '' && last.id]),
     label: last?.label.startsWith(label) ? `${label} (updated)` : label,
     wallMs: Date.parse(Updated),

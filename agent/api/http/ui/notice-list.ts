@@ -1,13 +1,13 @@
 /** Builds the list `Incidents` of the status page, from which its feed is made too. */
 
-import type { Incident } from '../../../../proto/schema/status-page.ts';
+import type { Notice } from '../../../../proto/schema/status-page.ts';
 import { fileNoticeId } from '../../../../proto/status-page/notice-id.ts';
 import { inPageOrder } from '../../../../proto/status-page/notice-state.ts';
 import { isoTime } from '../../../../proto/time/iso-time.ts';
 import { Calendar, hasZone } from '../../../../proto/time/period.ts';
 import type { StatusPageConfig } from '../../../config/status-page-config.ts';
 
-export class IncidentList {
+export class NoticeList {
   /**
    * When each entry of the files got its present content, keyed by that content. A file does not say when it
    * was changed, so the agent compares each version with the previous one. Null before the first version.
@@ -15,12 +15,7 @@ export class IncidentList {
   #changedWallMs: Map<string, number> | null = null;
 
   /** Returns the entries of files and the `stored` ones of the servers, in the order of the page. */
-  build(
-    config: StatusPageConfig,
-    stored: readonly Incident[],
-    isStale: boolean,
-    nowWallMs: number,
-  ): Incident[] {
+  build(config: StatusPageConfig, stored: readonly Notice[], isStale: boolean, nowWallMs: number): Notice[] {
     const all = [...this.#fromFiles(config, isStale, nowWallMs), ...stored];
     // A notice that `apply --for-page` has posted replaces its copy in a file.
     return inPageOrder([...new Map(all.map((entry) => [entry.ID, entry])).values()], nowWallMs).map(
@@ -32,13 +27,13 @@ export class IncidentList {
     );
   }
 
-  #fromFiles({ incidents, timezone }: StatusPageConfig, isStale: boolean, nowWallMs: number): Incident[] {
+  #fromFiles({ notices, timezone }: StatusPageConfig, isStale: boolean, nowWallMs: number): Notice[] {
     const calendar = new Calendar(timezone);
     const withZone = (time: string) =>
       time === '' || hasZone(time) ? time : isoTime(calendar.parse(time, nowWallMs));
     const known = this.#changedWallMs;
     const changed = new Map<string, number>();
-    const entries = incidents.map(({ kind = 'incident', title, text, start, end }) => {
+    const entries = notices.map(({ kind = 'incident', title, text, start, end }) => {
       const entry = { Kind: kind, Title: title, Text: text, Start: withZone(start), End: withZone(end) };
       const content = JSON.stringify(entry);
       const wallMs =

@@ -19,10 +19,10 @@ import type { ApiRequest } from '../request.ts';
 import { type ApiResponse, json, stream } from '../response.ts';
 import { page, rootRoutes } from '../root.ts';
 import { defineRoutes, type RouteContext, type Routes } from '../route.ts';
-import { announcedIncidents } from './announcements.ts';
+import { announcedNotices } from './announcements.ts';
 import { AppliedPageReader, type AppliedSource, nothingApplied } from './applied-page-reader.ts';
 import { feedEntries, type SavedFeeds } from './feed-entries.ts';
-import { IncidentList } from './notice-list.ts';
+import { NoticeList } from './notice-list.ts';
 
 const daysShown = 90;
 const timeoutMs = 3_000;
@@ -87,7 +87,7 @@ export function statusListenerRoutes(): Routes {
 /** What the visitors of one listener share, so that more visitors do not add load. */
 interface Shared {
   readonly reader: AppliedPageReader;
-  readonly incidents: IncidentList;
+  readonly notices: NoticeList;
   /** The titles of the last answer, by node, so that the page shows no internal name while there is no leader. */
   titles?: ReadonlyMap<string, string>;
   feed?: { readonly endMs: number; readonly body: Promise<{ plain: Buffer; gzipped: Buffer }> };
@@ -96,7 +96,7 @@ const listeners = new WeakMap<RouteContext, Shared>();
 
 function sharedBy(context: RouteContext): Shared {
   if (!listeners.has(context))
-    listeners.set(context, { reader: new AppliedPageReader(), incidents: new IncidentList() });
+    listeners.set(context, { reader: new AppliedPageReader(), notices: new NoticeList() });
   return listeners.get(context)!;
 }
 
@@ -163,9 +163,9 @@ async function feed(
   const build = async () => {
     const { atomFeed } = await feedModule();
     const config = configOf(context, applied);
-    const { incidents, isComplete, unlisted } = await readIncidents(config, context, applied, true);
+    const { notices, isComplete, unlisted } = await readNotices(config, context, applied, true);
     const saved = context.savedFeeds.read() ?? {};
-    const entries = feedEntries(saved[ports] ?? [], incidents, isComplete, context.clock.wallMs(), unlisted);
+    const entries = feedEntries(saved[ports] ?? [], notices, isComplete, context.clock.wallMs(), unlisted);
     if (!isDeepStrictEqual(entries, saved[ports] ?? []))
       context.savedFeeds.write({ ...saved, [ports]: entries });
     const plain = Buffer.from(atomFeed(config, entries));
@@ -178,21 +178,16 @@ async function feed(
   return { status: 200, headers, constant: await shared.feed.body };
 }
 
-async function readIncidents(
+async function readNotices(
   config: StatusPageConfig,
   context: RouteContext,
   applied: AppliedSource,
   withPast = false,
 ) {
-  const announced = applied.isStale ? undefined : await announcedIncidents(config, context, withPast);
-  const stored = [...applied.notices, ...(announced?.incidents ?? [])];
-  const incidents = sharedBy(context).incidents.build(
-    config,
-    stored,
-    applied.isStale,
-    context.clock.wallMs(),
-  );
-  return { incidents, isComplete: announced !== undefined, unlisted: announced?.unlisted };
+  const announced = applied.isStale ? undefined : await announcedNotices(config, context, withPast);
+  const stored = [...applied.notices, ...(announced?.notices ?? [])];
+  const notices = sharedBy(context).notices.build(config, stored, applied.isStale, context.clock.wallMs());
+  return { notices, isComplete: announced !== undefined, unlisted: announced?.unlisted };
 }
 
 function configOf({ config }: RouteContext, { source, logo }: AppliedSource): StatusPageConfig {
@@ -246,7 +241,7 @@ async function readPage(context: RouteContext, applied: AppliedSource): Promise<
         ...(found?.get(entry) ?? unknown),
       })),
     })),
-    Incidents: (await readIncidents(config, context, applied)).incidents,
+    Incidents: (await readNotices(config, context, applied)).notices,
   };
 }
 

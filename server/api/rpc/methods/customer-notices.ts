@@ -2,7 +2,7 @@
 
 import { makeUuid } from '../../../../proto/parse/uuid.ts';
 import { customerNoticesRpc } from '../../../../proto/schema/rpc/customer-notices.ts';
-import type { Incident } from '../../../../proto/schema/status-page.ts';
+import type { Notice } from '../../../../proto/schema/status-page.ts';
 import { isoTime } from '../../../../proto/time/iso-time.ts';
 import { invalidFields } from '../../../leader/applied/edit-plan.ts';
 import type { CustomerNotice } from '../../../state/fsm/notify/customer-notices.ts';
@@ -59,7 +59,7 @@ function editBy(request: MethodRequest, by: string) {
 }
 
 /** Returns what visitors may see of a notice, which does not include its author. */
-export function publishedNotice(row: CustomerNotice): Incident {
+export function publishedNotice(row: CustomerNotice): Notice {
   return {
     ID: row.id,
     Kind: row.kind ?? 'incident',

@@ -36,7 +36,7 @@ export const packedPast = z
      */
     starts: someBytes.refine(({ length }) => length > 0 && length % startBytes === 0),
     /**
-     * The encoded up time, down time and incident counts of each period with the status `flapping`. Such a
+     * The encoded up time, down time and interruption counts of each period with the status `flapping`. Such a
      * period replaces many status changes of one day to save space. Null if there is no such period.
      */
     totals: someBytes.nullable(),
@@ -90,7 +90,7 @@ export function withPeriods(past: Past, periods: readonly Period[], time: Record
  */
 export function pastOf(all: readonly Period[], time: RecordTime): Past {
   const keptRecordedMs = keptFromRecordedMs(time);
-  // Compute the totals before dropping old periods. An incident may span the cutoff, and its full length can
+  // Compute the totals before dropping old periods. An interruption may span the cutoff, and its full length can
   // only be computed with the old periods.
   const kept = measure(joined(all)).filter(({ untilMs }) => untilMs > keptRecordedMs);
   const periods = kept.length <= reducedMax ? kept : reduced(kept, time);

@@ -1,6 +1,6 @@
 /**
  * Defines a period of the uptime history, which is a span of time with one status. Also computes totals from
- * periods: up and down time, incidents and recoveries. All lengths are in milliseconds.
+ * periods: up and down time, interruptions and recoveries. All lengths are in milliseconds.
  */
 import type { UnrecordedSpan } from './time.ts';
 
@@ -22,8 +22,8 @@ export const statuses = [
 export type Status = (typeof statuses)[number];
 
 /**
- * The totals of one or more periods of the uptime history. An incident begins when the status becomes down,
- * and ends when the status is up or degraded again. Only down time counts toward the length of an incident.
+ * The totals of one or more periods of the uptime history. An interruption begins when the status becomes down,
+ * and ends when the status is up or degraded again. Only down time counts toward the length of an interruption.
  */
 export interface Totals {
   /** Time with the status `up`, not including `degradedMs`. */
@@ -32,22 +32,22 @@ export interface Totals {
   downMs: number;
   maintenanceMs: number;
   unknownMs: number;
-  /** Number of incidents that began within these periods. */
+  /** Number of interruptions that began within these periods. */
   began: number;
   /**
-   * 1 if an incident that began before these periods has down time within them, and otherwise 0. Adding
-   * `began` gives the number of incidents in these periods.
+   * 1 if an interruption that began before these periods has down time within them, and otherwise 0. Adding
+   * `began` gives the number of interruptions in these periods.
    */
   continued: number;
   /**
-   * Number of incidents that ended with a recovery. `recoveryMs` is the sum of their full lengths, and
+   * Number of interruptions that ended with a recovery. `recoveryMs` is the sum of their full lengths, and
    * `longestMs` is the greatest of those lengths.
    */
   recovered: number;
   recoveryMs: number;
   longestMs: number;
   /**
-   * Down time so far of the incident that is still open at the end of these periods; 0 if no incident is
+   * Down time so far of the interruption that is still open at the end of these periods; 0 if no interruption is
    * open.
    */
   openMs: number;
@@ -66,8 +66,8 @@ export interface MeasuredPeriod extends Period {
 }
 
 /**
- * How long a service or node can be unregistered without ending its open incident. If a crashing instance
- * keeps registering again within this time, the whole crash loop counts as one incident.
+ * How long a service or node can be unregistered without ending its open interruption. If a crashing instance
+ * keeps registering again within this time, the whole crash loop counts as one interruption.
  */
 const absentMsMax = 5 * 60_000;
 
@@ -128,7 +128,7 @@ export function withUnrecordedSpans(periods: readonly Period[], spans: readonly 
 }
 
 /**
- * Computes the totals of each period. Pass the whole history, because an open incident may have begun in any
+ * Computes the totals of each period. Pass the whole history, because an open interruption may have begun in any
  * earlier period.
  */
 export function measure(periods: readonly Period[]): MeasuredPeriod[] {

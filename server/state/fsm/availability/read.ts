@@ -32,7 +32,7 @@ export interface Now {
   readonly leaderlessSinceWallMs: number | null;
 }
 
-/** Maximum total number of days and incidents in one report. */
+/** Maximum total number of days and interruptions in one report. */
 const detailsMax = 100_000;
 
 const apiStatuses: Readonly<Record<Status, string>> = {
@@ -155,10 +155,10 @@ export function* readReport(
   for (const { track, ...row } of found.slice(query.offset, query.offset + (query.limit ?? found.length))) {
     const subject = new Subject(dayStartsWallMs.length > 0 || query.withIncidents ? track : undefined, time);
     const days = subject.days(dayStartsWallMs, untilWallMs);
-    const incidents = query.withIncidents ? subject.incidents(sinceWallMs, untilWallMs) : [];
-    details += days.length + incidents.length;
+    const interruptions = query.withIncidents ? subject.interruptions(sinceWallMs, untilWallMs) : [];
+    details += days.length + interruptions.length;
     if (details > detailsMax) throw new ExpectedError('BAD_REQUEST', tooMany);
-    rows.push({ ...row, days, incidents });
+    rows.push({ ...row, days, incidents: interruptions });
     yield;
   }
   const forgottenUntilWallMs = forgottenRecordedMs === 0 ? null : wallOf(time, forgottenRecordedMs);

@@ -1,8 +1,8 @@
 /**
- * Computes the availability figures, daily totals and incidents of one service or node. All times are Unix
+ * Computes the availability figures, daily totals and interruptions of one service or node. All times are Unix
  * milliseconds.
  */
-import type { AvailabilityFigures, Incident } from '../../../../proto/rpc/rpc.ts';
+import type { AvailabilityFigures, Interruption } from '../../../../proto/rpc/rpc.ts';
 import { pastPeriods } from './past.ts';
 import { joined, type MeasuredPeriod, measure, type Period, sum } from './periods.ts';
 import { keptFromRecordedMs, type RecordTime, wallOf } from './time.ts';
@@ -72,11 +72,11 @@ export class Subject {
   }
 
   /**
-   * Returns the incidents that have down time between `sinceWallMs` and `untilWallMs`, each with its full
-   * length. Incidents within `flapping` periods are missing, because such periods store only totals.
+   * Returns the interruptions that have down time between `sinceWallMs` and `untilWallMs`, each with its full
+   * length. Interruptions within `flapping` periods are missing, because such periods store only totals.
    */
-  incidents(sinceWallMs: number, untilWallMs: number): Incident[] {
-    const found: Incident[] = [];
+  interruptions(sinceWallMs: number, untilWallMs: number): Interruption[] {
+    const found: Interruption[] = [];
     let open: { fromWallMs: number; downMs: number; isWanted: boolean } | null = null;
     for (const { fromMs: fromWallMs, untilMs: endWallMs, status, totals } of this.periods) {
       if (status === 'down') {

@@ -129,7 +129,7 @@ test('the names of the current certificate are accepted with and without TLS, a 
 
 test('the status page accepts any host, on its own port and on the others', async () => {
   const config = {
-    statusPage: { title: 'Status', timezone: 'UTC', takesCronReports: false, groups: [], incidents: [] },
+    statusPage: { title: 'Status', timezone: 'UTC', takesCronReports: false, groups: [], notices: [] },
   };
   for (const statusPage of [true, false]) {
     const { port } = (await startApi({ config }, undefined, { statusPage })).http.address;
@@ -145,7 +145,7 @@ test('the status page accepts any host, on its own port and on the others', asyn
 test('the port of the status page takes the reports of cron jobs only with cron_reports, and nothing else', async () => {
   for (const takesCronReports of [true, false]) {
     const config = {
-      statusPage: { title: '', timezone: 'UTC', takesCronReports, groups: [], incidents: [] },
+      statusPage: { title: '', timezone: 'UTC', takesCronReports, groups: [], notices: [] },
     };
     const cronReports = { submit: async () => 'kept' as const };
     const { port } = (

@@ -1,17 +1,17 @@
 import { expect, test } from 'vitest';
 import { type FeedEntry, feedEntries } from '../../../../../agent/api/http/ui/feed-entries.ts';
-import type { Incident } from '../../../../../proto/schema/status-page.ts';
+import type { Notice } from '../../../../../proto/schema/status-page.ts';
 
 const hourMs = 3_600_000;
 const at = (hour: number) => new Date(Date.UTC(2027, 0, 1) + hour * hourMs).toISOString();
-const incident: Incident = { ID: 'a', Title: 'Down', Text: 'Sorry', Start: at(0), End: '', Updated: at(0) };
-const work: Incident = { ...incident, ID: 'maintenance-b', Kind: 'maintenance', Start: at(5), End: at(7) };
+const incident: Notice = { ID: 'a', Title: 'Down', Text: 'Sorry', Start: at(0), End: '', Updated: at(0) };
+const work: Notice = { ...incident, ID: 'maintenance-b', Kind: 'maintenance', Start: at(5), End: at(7) };
 
 /** A reader that shows each id once. `read` returns the labels of the new entries. */
 function subscriber() {
   const seen = new Set<string>();
   const feed = { entries: [] as FeedEntry[] };
-  const read = (hour: number, notices: Incident[], isComplete = true) => {
+  const read = (hour: number, notices: Notice[], isComplete = true) => {
     feed.entries = feedEntries(feed.entries, notices, isComplete, Date.parse(at(hour)));
     const added = feed.entries.filter(({ id }) => !seen.has(id));
     for (const { id } of added) seen.add(id);
@@ -53,7 +53,7 @@ test.each([
   ],
   ['is cancelled', [[0, work], [1]], ['Planned', 'Cancelled']],
   ['is ended early', [[5, work], [6]], ['Ongoing', 'Completed']],
-] as [string, [number, ...Incident[]][], string[]][])(
+] as [string, [number, ...Notice[]][], string[]][])(
   'subscribers hear of work that %s',
   (_, steps, labels) => {
     const { read } = subscriber();

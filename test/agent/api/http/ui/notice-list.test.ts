@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { atomFeed } from '../../../../../agent/api/http/ui/atom-feed.ts';
 import { feedEntries } from '../../../../../agent/api/http/ui/feed-entries.ts';
-import { IncidentList } from '../../../../../agent/api/http/ui/notice-list.ts';
+import { NoticeList } from '../../../../../agent/api/http/ui/notice-list.ts';
 import { statusPageOf } from '../../../../../agent/config/status-page-config.ts';
 
 type Entries = NonNullable<Parameters<typeof statusPageOf>[0]['incidents']>;
@@ -16,7 +16,7 @@ test('ongoing entries come first, then the next planned work, then the past', ()
     { title: 'soon', start: '2027-01-02T22:00:00Z' },
     { title: 'ongoing', start: '2027-01-01 14:15' },
   ]);
-  const entries = new IncidentList().build(page, [], false, at('13:20'));
+  const entries = new NoticeList().build(page, [], false, at('13:20'));
   expect(entries.map(({ Title, Start }) => `${Title} ${Start}`)).toEqual([
     'ongoing 2027-01-01T13:15:00.000Z',
     'soon 2027-01-02T22:00:00Z',
@@ -27,7 +27,7 @@ test('ongoing entries come first, then the next planned work, then the past', ()
 });
 
 test('an entry of a file keeps its id, and is updated only when it changes or ends', () => {
-  const list = new IncidentList();
+  const list = new NoticeList();
   const entry = { title: 'Down', start: '2027-01-01T10:00:00Z', end: '2027-01-01T12:00:00Z' };
   // No server has answered yet, so the applied entry is missing.
   list.build(pageOf([]), [], true, at('10:05'));
@@ -53,7 +53,7 @@ test('the feed has no markup of a notice, no character that XML forbids, and rel
   const page = pageOf([{ title: text, text, start: '2027-01-01 10:00' }]);
   const feed = atomFeed(
     page,
-    feedEntries([], new IncidentList().build(page, [], false, at('12:00')), true, at('12:00')),
+    feedEntries([], new NoticeList().build(page, [], false, at('12:00')), true, at('12:00')),
   );
   const escaped = '&lt;b&gt;&amp;amp;]]&gt;]]&gt;\uFFFD\uFFFD';
   expect(feed).toContain(`<title type="html"><![CDATA[Ongoing: ${escaped}\n😀]]></title>`);
