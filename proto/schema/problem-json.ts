@@ -54,3 +54,8 @@ export function lastedMs(
 ): number {
   return severity === 'critical' ? problem.criticalMs : problem.failingMs;
 }
+
+/** Whether a silence or maintenance applied when the newest failure of this problem was recorded. */
+export function failedInSilenceOrMaintenance(problem: Pick<Problem, 'isMarked'>): boolean {
+  return problem.isMarked;
+}

@@ -119,7 +119,7 @@ export interface Problem extends ProblemSubject {
    * Null if the problem did not begin in a start period.
    */
   readonly startPeriodUntilWallMs: number | null;
-  /** True if the event of the most recent failure was marked as suppressed by a silence or by maintenance. */
+  /** Read it with `failedInSilenceOrMaintenance`. The name is part of snapshots and of RPC. */
   readonly isMarked: boolean;
   /**
    * The keys of the problems that keep a service's instances out of service discovery. Only problems of the

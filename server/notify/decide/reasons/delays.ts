@@ -1,7 +1,7 @@
 /** Computes for how many more milliseconds a problem must last before it is told. */
 
 import type { Severity } from '../../../../proto/schema/notify/config.ts';
-import { lastedMs } from '../../../../proto/schema/problem-json.ts';
+import { failedInSilenceOrMaintenance, lastedMs } from '../../../../proto/schema/problem-json.ts';
 import type { Problem } from '../../../../proto/schema/rpc/problems.ts';
 import { waitOf } from '../../../state/fsm/causes/graph.ts';
 import { beforeParentMs } from '../../../state/fsm/causes/parent-kind.ts';
@@ -68,6 +68,12 @@ const shortFailuresMin = 3;
 function keepsFailing(pass: Pass, { key, offset }: Problem, waitMs: number): boolean {
   const short = pass
     .problemsWithKey(key)
-    .filter((each) => each.offset <= offset && each.failingMs < waitMs && !each.isMarked && !each.isStarting);
+    .filter(
+      (each) =>
+        each.offset <= offset &&
+        each.failingMs < waitMs &&
+        !failedInSilenceOrMaintenance(each) &&
+        !each.isStarting,
+    );
   return short.length >= shortFailuresMin && short.reduce((sum, each) => sum + each.failingMs, 0) >= waitMs;
 }

@@ -4,7 +4,7 @@
  * After a restore, a problem waits at most 90 s for its agent to confirm it.
  */
 
-import { lastedMs } from '../../../../proto/schema/problem-json.ts';
+import { failedInSilenceOrMaintenance, lastedMs } from '../../../../proto/schema/problem-json.ts';
 import type { Problem } from '../../../../proto/schema/rpc/problems.ts';
 import {
   holdingRootOf,
@@ -106,9 +106,9 @@ export function recheck(pass: Pass, problem: Problem): Suppression | null {
 }
 
 /** Returns what suppressed a problem that has no record, because it began after the last pass. */
-function firstKindOf({ isMarked, sinceWallMs, startPeriodUntilWallMs }: Problem) {
-  if (isMarked) return 'silence';
-  return sinceWallMs < (startPeriodUntilWallMs ?? -never) ? 'start_period' : null;
+function firstKindOf(problem: Problem) {
+  if (failedInSilenceOrMaintenance(problem)) return 'silence';
+  return problem.sinceWallMs < (problem.startPeriodUntilWallMs ?? -never) ? 'start_period' : null;
 }
 
 /**

@@ -3,6 +3,7 @@
  */
 
 import type { Severity } from '../../../../proto/schema/notify/config.ts';
+import { failedInSilenceOrMaintenance } from '../../../../proto/schema/problem-json.ts';
 import type { Problem } from '../../../../proto/schema/rpc/problems.ts';
 import { withoutEnd } from '../../../../proto/text/shorten.ts';
 import { waitOf } from '../../../state/fsm/causes/graph.ts';
@@ -22,7 +23,9 @@ export function recordOf(pass: Pass, problem: Problem): ProblemRecord | null {
   if (!isOpen && before === undefined && !isUnseen(pass, problem)) return null;
   const suppression = pass.suppression(problem);
   // If the problem began after the last pass, its event says whether it was suppressed then.
-  const earlier = before?.suppressedBy ?? (problem.isMarked && isUnseen(pass, problem) ? 'silence' : null);
+  const earlier =
+    before?.suppressedBy ??
+    (failedInSilenceOrMaintenance(problem) && isUnseen(pass, problem) ? 'silence' : null);
   const isGone =
     !isOpen || problem.paused === 'deregistered' || (problem.kind !== 'check' && problem.paused !== '');
   // This is the reason `suppressed_until_gone`. A start period is not kept in this way, because a crash

@@ -16,6 +16,7 @@
  */
 
 import { runAtOnce } from '../../../../proto/runtime/slices/scheduler.ts';
+import { failedInSilenceOrMaintenance } from '../../../../proto/schema/problem-json.ts';
 import type { Problem } from '../../../../proto/schema/rpc/problems.ts';
 import { behind } from '../../../state/fsm/causes/graph.ts';
 import type { Incident, ToldAlert } from '../../../state/fsm/notify/table.ts';
@@ -632,7 +633,7 @@ const noInputs: ReadonlySet<string> = new Set();
  */
 function isPlainStart(stored: StoredProblem, record: ProblemRecord, seenOffset: number): boolean {
   const { severity, suppressedBy, due, announced } = record;
-  const isNew = stored.severityOffset > seenOffset && !stored.isMarked;
+  const isNew = stored.severityOffset > seenOffset && !failedInSilenceOrMaintenance(stored);
   return isNew && severity === 'critical' && suppressedBy === null && due.length === 0 && announced !== null;
 }
 

@@ -67,8 +67,7 @@ export interface Moment {
   readonly clusterMs: number;
   /** The offset of the event in the event log. */
   readonly offset: number;
-  /** Whether a silence or maintenance applied to the event. */
-  readonly isMarked: boolean;
+  readonly isInSilenceOrMaintenance: boolean;
 }
 
 /**
@@ -82,7 +81,7 @@ export function momentOf({ state, wallMs }: Change, event?: HealthEvent): Moment
     wallMs: observedWallMs,
     clusterMs: state.clusterMs - (wallMs - observedWallMs),
     offset: event?.Offset ?? state.events.last,
-    isMarked: event?.Suppressed !== undefined,
+    isInSilenceOrMaintenance: event?.Suppressed !== undefined,
   };
 }
 
@@ -124,7 +123,7 @@ export function fail(change: ProblemChange, failure: Failure, at: Moment): Probl
     criticalSinceWallMs: row.criticalSinceWallMs ?? (isCritical ? at.wallMs : null),
     ...afterChangeOfSeverity(row, failure, at),
     countedClusterMs: Math.max(row.countedClusterMs, at.clusterMs),
-    isMarked: at.isMarked,
+    isMarked: at.isInSilenceOrMaintenance,
     paused: '',
     ended: null,
     expiresClusterMs: null,

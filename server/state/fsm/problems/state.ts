@@ -97,6 +97,7 @@ export const problemRow = z.object({
    * checks of a host that is shut down.
    */
   fleetCheck: z.string().optional(),
+  /** See `failedInSilenceOrMaintenance`. */
   isMarked: z.boolean(),
   causes: names,
   ended: z.object({ atWallMs: z.number(), status: z.string(), output: z.string() }).nullable(),
