@@ -10,6 +10,7 @@ import {
   shortenedText,
 } from './bounded.ts';
 import { catalogDefinition } from './check-definition.ts';
+import { resultCause, votes } from './result-cause.ts';
 import { checkStatus, nodeState } from './status.ts';
 
 const index = z.number().int().nonnegative();
@@ -168,6 +169,9 @@ export const checkRow = z.object({
   hasAnswered: z.boolean().optional(),
   /** Set for a critical check of a target that still works, and has only passed a threshold. */
   isPrediction: z.boolean().optional(),
+  /** For a check of a target that is not passing: the votes that its output lists. */
+  votes: votes.optional(),
+  resultCause: resultCause.optional(),
   createIndex: index,
   modifyIndex: index,
 });
@@ -179,6 +183,8 @@ export type OwnService = z.infer<typeof ownService>;
 export const ownCheck = checkRow.omit({
   hasAnswered: true,
   isPrediction: true,
+  votes: true,
+  resultCause: true,
   node: true,
   lastChange: true,
   serviceName: true,

@@ -87,6 +87,8 @@ export const catalogCommand = z.discriminatedUnion('kind', [
         checkRow.omit({
           hasAnswered: true,
           isPrediction: true,
+          votes: true,
+          resultCause: true,
           lastChange: true,
           createIndex: true,
           modifyIndex: true,

@@ -1,18 +1,18 @@
 import { isRecord } from '../encoding/type-guards.ts';
 import type { HealthEvent } from '../schema/event.ts';
 import { readOutput } from './check-output.ts';
-import { jobFailure } from './problem-title.ts';
+import { jobCauseIn } from './event-output.ts';
 
 const pastTense: Readonly<Record<string, string>> = {
-  'has not run': 'did not run',
-  'has not finished': 'did not finish',
-  'has failed': 'failed',
+  'job-not-run': 'did not run',
+  'job-not-finished': 'did not finish',
+  'job-failed': 'failed',
 };
 
 /** Words a change of a cron job's check in the past tense, such as `did not run`. Otherwise returns ''. */
 export function jobChange({ Check, To, Output }: HealthEvent, checkName: string): string {
   if (Check !== 'run' || checkName !== 'Cron job') return '';
-  if (To === 'critical') return pastTense[jobFailure(Output).phrase] ?? 'had a problem';
+  if (To === 'critical') return pastTense[jobCauseIn(Output)?.kind ?? ''] ?? 'had a problem';
   return To === 'passing' ? 'succeeded' : '';
 }
 

@@ -31,7 +31,7 @@ const agentsLine = /\n(\d+ of \d+ agents?: .*)$/;
 /** Sentences of rollcall after which the output of a check follows. */
 const introduction = /^(?:Before: |Aliased check ".*?" failing: |The agents disagree .*\n)+/;
 /** The first line of the warning about a tie, which ends with the status that each agent reports. */
-const tieLine = /^The agents disagree about the check .*?, so it keeps its status: (.*)\.$/m;
+const tieLine = /^The agents disagree about the check .*?, so it keeps its status: .*\.$/m;
 const tieAdvice =
   'If only some hosts are meant to check it, name them in "Check from these hosts" on the web page, or in from.select.';
 /** The failed assertions and the results that say that the answer itself was right. */
@@ -88,19 +88,6 @@ export function readOutput(output: string): ReadableOutput {
   // The vote of a single agent only repeats the status.
   const votes = agents?.slice(1).filter((line) => !line.startsWith('1 of 1 ')) ?? [];
   return { ...read, cause, details: [...more, ...read.details, ...votes] };
-}
-
-/**
- * Reads from the warning about a tie which agents report the worst status, which report a better one, and
- * which have no result.
- */
-export function readTie(output: string): Record<'worse' | 'better' | 'silent', string[]> {
-  const votes = (tieLine.exec(output)?.[1]?.split(', ') ?? []).map((vote) => vote.split(' '));
-  const agentsWith = (status: string) => votes.filter((vote) => vote[1] === status).map(([agent]) => agent!);
-  const [critical, warning, passing] = [agentsWith('critical'), agentsWith('warning'), agentsWith('passing')];
-  const [worse, better] = critical.length > 0 ? [critical, [...warning, ...passing]] : [warning, passing];
-  const silent = votes.map(([agent]) => agent!).filter((agent) => ![...worse, ...better].includes(agent));
-  return { worse, better, silent };
 }
 
 /** Returns the failed assertions and a status that is no success, or null if the output has no response. */

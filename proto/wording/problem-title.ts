@@ -3,11 +3,11 @@
  * web page and `rollcall problems` share these titles.
  */
 import { coveredBy } from '../schema/check-labels.ts';
-import { deliveryCheckId, isAboutProblem } from '../schema/constants.ts';
-import type { HealthEvent } from '../schema/event.ts';
+import { deliveryCheckId } from '../schema/constants.ts';
 import type { NodeKind } from '../schema/node-kind.ts';
+import type { ResultCause } from '../schema/result-cause.ts';
 import { withoutEnd } from '../text/shorten.ts';
-import { causeLength, causeOf, outputText, readOutput, readTie } from './check-output.ts';
+import { causeLength, readOutput } from './check-output.ts';
 import { joinNames } from './join-names.ts';
 import { ownerOf, type ProblemNames, partOf, statusPhrase } from './problem-sentence.ts';
 
@@ -55,12 +55,16 @@ const notDown = /^(?:TLS |(?:fork\/)?exec\b)/;
 const beforeUnit = /^.*: (?=\S+\.(?:service|socket|timer|mount|automount|swap|path|target|scope)$)/;
 
 /** `status` is the status of an open problem, or the status with which a problem has ended. */
-export function titleOf(names: ProblemNames & NodeFacts, status: string, output: string): Title {
+export function titleOf(
+  names: ProblemNames & NodeFacts & { readonly resultCause?: ResultCause | undefined },
+  status: string,
+  output: string,
+): Title {
   const owner = names.nodeTitle ?? ownerOf(names);
   const whole = { owner, part: '', subject: owner, phrase: statusPhrase(status), cause: '' };
   const isCritical = status === 'critical';
   if (names.node === '' && names.checkName === '') {
-    return isCritical ? { ...whole, phrase: serviceFailure(output) } : whole;
+    return isCritical ? { ...whole, phrase: serviceFailure(names.resultCause) } : whole;
   }
   if (names.check === deliveryCheckId) {
     const receiver = names.checkName.replace('Delivery to ', '');
@@ -74,7 +78,7 @@ export function titleOf(names: ProblemNames & NodeFacts, status: string, output:
     return { ...whole, owner: receiver, subject: `Receiver ${receiver}` };
   }
   if (names.isNodeRemoved && names.serviceName === '') return whole;
-  if (names.isTie) return { ...whole, ...tieTitle(status, output) };
+  if (names.isTie) return { ...whole, ...tieTitle(status, output, names.resultCause) };
   const { cause, meansDown } = readOutput(output);
   // Advice, which follows in parentheses or after `no response`, is left to the text.
   const unit = readUnit(cause);
@@ -91,7 +95,7 @@ export function titleOf(names: ProblemNames & NodeFacts, status: string, output:
     case 'site':
       return { ...whole, subject: `Site ${owner}`, ...(status === 'failed' && { phrase: 'is unreachable' }) };
     case 'job':
-      return isCritical ? { ...whole, ...jobFailure(output) } : whole;
+      return isCritical ? { ...whole, ...jobFailure(names.resultCause) } : whole;
     case 'target': {
       const part = names.isMainCheck ? '' : names.checkName;
       return { ...withCause, ...(part !== '' && { part, subject: `${owner} (${part})` }) };
@@ -127,10 +131,14 @@ export function titleText({ subject, phrase, cause, around }: Title): string {
 }
 
 /** Words a tie, such as `web-1 cannot reach database, but office-1 can`. */
-function tieTitle(status: string, output: string): Partial<Title> {
+function tieTitle(status: string, output: string, cause: ResultCause | undefined): Partial<Title> {
   // A tie also ends when all agents see the failure, so its end must not sound like a recovery.
   if (status !== 'warning') return { around: ['The agents no longer disagree about ', ''] };
-  const { worse, better, silent } = readTie(output);
+  const votes = (cause?.kind === 'tie' && cause.ties[0]?.votes) || [];
+  const agentsWith = (wanted: string) => votes.flatMap((vote) => (vote.status === wanted ? vote.node : []));
+  const [critical, warning, passing] = [agentsWith('critical'), agentsWith('warning'), agentsWith('passing')];
+  const [worse, better] = critical.length > 0 ? [critical, [...warning, ...passing]] : [warning, passing];
+  const silent = votes.map(({ node }) => node).filter((node) => ![...worse, ...better].includes(node));
   const phrase = 'is failing for some agents';
   if (worse.length === 0 || better.length + silent.length === 0) return { phrase };
   const { meansDown } = readOutput(output);
@@ -150,32 +158,13 @@ function readUnit(line: string): { cause: string; hasFailed: boolean } | null {
   return { cause: reason ?? exit ?? result ?? states, hasFailed: states.startsWith('failed ') };
 }
 
-function serviceFailure(output: string): string {
-  return /^.*: [1-9]\d* of \d/.test(output) ? 'has too few healthy instances' : 'is down';
+export function serviceFailure(cause: ResultCause | undefined): string {
+  return cause?.kind === 'too-few-instances' ? 'has too few healthy instances' : 'is down';
 }
 
-/** Words the failure of a cron job from the first sentence of its output, which the leader has written. */
-export function jobFailure(output: string): Pick<Title, 'phrase' | 'cause'> {
-  if (output.startsWith('The job was due ')) return { phrase: 'has not run', cause: '' };
-  if (/^The (?:job|run .*) started at /.test(output)) return { phrase: 'has not finished', cause: '' };
-  const failed = /^The job failed(?: with (exit code \d+))?/.exec(output);
-  return { phrase: failed === null ? 'has a problem' : 'has failed', cause: failed?.[1] ?? '' };
-}
-
-/** Returns the `Output` of an event as people read it. */
-export function eventOutputText({
-  Kind,
-  Node,
-  To,
-  Output,
-}: Pick<HealthEvent, 'Kind' | 'Node' | 'To' | 'Output'>): string {
-  if (/^(?:check|service)\./.test(Kind)) return outputText(Output, To === 'critical' || To === 'warning');
-  const end = isAboutProblem(Kind) ? Output.indexOf('. ') : -1;
-  if (end === -1) return Output;
-  const output = Output.slice(end + 2);
-  const sentence = Output.slice(0, end)
-    .replace(/: Cron job is critical$/, ` ${jobFailure(output).phrase}`)
-    .replace(/: service is critical$/, (same) => (Node === '' ? ` ${serviceFailure(output)}` : same))
-    .replace(/: Cron job /, ' ');
-  return `${sentence}. ${causeOf(output)}`;
+export function jobFailure(cause: ResultCause | undefined): Pick<Title, 'phrase' | 'cause'> {
+  if (cause?.kind === 'job-not-run') return { phrase: 'has not run', cause: '' };
+  if (cause?.kind === 'job-not-finished') return { phrase: 'has not finished', cause: '' };
+  if (cause?.kind !== 'job-failed') return { phrase: 'has a problem', cause: '' };
+  return { phrase: 'has failed', cause: cause.exitCode === undefined ? '' : `exit code ${cause.exitCode}` };
 }

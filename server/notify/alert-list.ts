@@ -77,3 +77,10 @@ export function shortOutput(output: string, kind: Incident['kind']): string {
   const neededLength = 2 * Math.min(causeLength(output), causeLengthMax) + 20;
   return withoutMiddle(output, Math.max(outputLengthMax[kind], neededLength));
 }
+
+type Result = Pick<Alert, 'output' | 'resultCause'>;
+
+/** Returns the result of a problem or check as an alert holds it. */
+export function shortResult({ output, resultCause }: Result, kind: Incident['kind']): Result {
+  return { output: shortOutput(output, kind), ...(resultCause && { resultCause }) };
+}

@@ -5,6 +5,7 @@
 
 import type { NotifyConfig } from '../../proto/schema/notify/config.ts';
 import type { ReceiverConfig } from '../../proto/schema/notify/receivers.ts';
+import type { ResultCause } from '../../proto/schema/result-cause.ts';
 import type { DeliveryResult } from '../../proto/schema/rpc/notify.ts';
 import type { NodeFacts } from '../../proto/wording/problem-title.ts';
 
@@ -29,6 +30,7 @@ export interface Alert {
    * was gone.
    */
   readonly output: string;
+  readonly resultCause?: ResultCause | undefined;
   /** Start of the problem, Unix milliseconds. */
   readonly sinceWallMs: number;
   /** End of the problem, Unix milliseconds; null while it lasts. */

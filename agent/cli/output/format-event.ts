@@ -6,7 +6,7 @@ import { lateMs, observedAt } from '../../../proto/schema/event-time.ts';
 import type { LocalEvent, LocalRecord } from '../../../proto/schema/local-event.ts';
 import { isRewind } from '../../../proto/schema/stream-position.ts';
 import { durationText } from '../../../proto/time/duration.ts';
-import { eventOutputText } from '../../../proto/wording/problem-title.ts';
+import { eventOutputText } from '../../../proto/wording/event-output.ts';
 import { type Display, isTerminal, plainDisplay, stripControlChars } from '../terminal.ts';
 import { clockTime, timeOrAge } from './age.ts';
 import { paintStatus } from './colors.ts';

@@ -1,9 +1,9 @@
 /** The lists of `rollcall top`. */
 
 import { causeOf } from '../../../proto/wording/check-output.ts';
+import { eventOutputText } from '../../../proto/wording/event-output.ts';
 import { shownCheckId } from '../../../proto/wording/plain-words.ts';
 import { notifiedText } from '../../../proto/wording/problem-summary.ts';
-import { eventOutputText } from '../../../proto/wording/problem-title.ts';
 import { outputOf } from '../../api/text/problems.ts';
 import { isOutdated } from '../listed-nodes.ts';
 import { addressOf, remoteCells, remoteHeader, stateOf, typeOf } from '../member-list.ts';

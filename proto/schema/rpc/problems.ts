@@ -2,8 +2,10 @@
  * Types and RPC methods for the list of problems, that is, of failed checks, nodes and services. The web
  * page, the command line, metrics and notifications all use this list.
  */
+
 import * as z from 'zod';
 import type { HealthEvent } from '../event.ts';
+import type { ResultCause } from '../result-cause.ts';
 import { eventFilter } from './events.ts';
 import { call, type Nothing } from './wire.ts';
 
@@ -61,6 +63,7 @@ export interface Problem extends ProblemSubject {
   readonly status: string;
   /** Output of the most recent change to a failing status. */
   readonly output: string;
+  readonly resultCause?: ResultCause | undefined;
   /** Offset of the event that started the problem. */
   readonly offset: number;
   /**

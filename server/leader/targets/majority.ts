@@ -2,6 +2,7 @@
  * Combines the results of several agents into the status of one check of a target (a host or URL that has no
  * agent of its own).
  */
+import type { Votes } from '../../../proto/schema/result-cause.ts';
 import type { AgentView, TargetResult } from '../../../proto/schema/rpc/applied.ts';
 
 /** The statuses that agents can vote for, from best to worst. */
@@ -121,28 +122,23 @@ export class Voters {
  * agent saw.
  */
 export function outputOf(status: string, views: readonly AgentView[]): string {
-  const agreeing = views.filter((view) => view.status === status);
-  const { output = '' } = agreeing[0] ?? {};
-  if (status === 'passing') return output;
-  const agents = views.length === 1 ? 'agent' : 'agents';
-  return `${output.trimEnd()}\n${agreeing.length} of ${views.length} ${agents}: ${summaryOf(views)}`.trim();
+  const { output = '' } = views.find((view) => view.status === status) ?? {};
+  return status === 'passing' ? output : withVotes(output, status, views);
 }
 
-/**
- * Returns the reason from the output of a target's failing check. The reason is the text that `outputOf` has
- * copied from an agent's result, that is, everything before the last line.
- */
-export function reasonIn(output: string): string {
-  return output.slice(0, Math.max(0, output.lastIndexOf('\n')));
+export function withVotes(output: string, status: string, votes: Votes): string {
+  const agreeing = votes.filter((vote) => vote.status === status);
+  const agents = votes.length === 1 ? 'agent' : 'agents';
+  return `${output.trimEnd()}\n${agreeing.length} of ${votes.length} ${agents}: ${summaryOf(votes)}`.trim();
 }
 
-const statusTexts: Partial<Record<AgentView['status'], string>> = {
+const statusTexts: Readonly<Record<string, string>> = {
   pending: 'no result yet',
   failed: 'has failed',
   left: 'has left',
 };
 
 /** Lists each agent's status, such as `web-1 critical, web-2 has failed, web-3 no result yet`. */
-export function summaryOf(views: readonly AgentView[]): string {
-  return views.map(({ node, status }) => `${node} ${statusTexts[status] ?? status}`).join(', ');
+export function summaryOf(votes: Votes): string {
+  return votes.map(({ node, status }) => `${node} ${statusTexts[status] ?? status}`).join(', ');
 }

@@ -13,16 +13,19 @@ import { targetCheckId } from '../../../proto/schema/constants.ts';
 import { reachedHostOf, type Target } from '../../../proto/schema/definitions/applied.ts';
 import type { CheckDefinition } from '../../../proto/schema/definitions.ts';
 import { isReachable } from '../../../proto/schema/member-report.ts';
+import type { Votes } from '../../../proto/schema/result-cause.ts';
 import type { AgentView } from '../../../proto/schema/rpc/applied.ts';
 import type { TargetUpdate } from '../../state/fsm/applied/commands.ts';
 import { agentNodes, unreadableText } from '../../state/fsm/applied/definitions.ts';
 import type { AppliedRow } from '../../state/fsm/applied/state.ts';
 import { withheldText } from '../../state/fsm/applied/withheld.ts';
+import { causeFields } from '../../state/fsm/cause-fields.ts';
 import { parsedOrNull } from '../../state/fsm/parsed-rows.ts';
+import { resultCauseOf, votesOf } from '../../state/upgrade/result-causes.ts';
 import type { LeaderContext } from '../context.ts';
 import { AwaitedAgents, restartMs } from './awaited.ts';
 import { detectionTimeOf } from './detection-time.ts';
-import { isUsable, type Majority, majorityOf, outputOf, reasonIn, summaryOf, Voters } from './majority.ts';
+import { isUsable, type Majority, majorityOf, outputOf, summaryOf, Voters, withVotes } from './majority.ts';
 import { isOutOfReach, type Reports, reportTimeoutMs } from './reports.ts';
 import type { Uplink } from './uplink.ts';
 
@@ -50,7 +53,8 @@ const reasonMsEach = 50;
 const noConnectionText = 'Unknown, because the server has no connection to the outside.';
 
 type Leader = Pick<LeaderContext, 'enrollment' | 'clock' | 'state' | 'gossip'>;
-type Check = Pick<TargetUpdate, 'check' | 'status' | 'output'>;
+type Result = Pick<TargetUpdate, 'output' | 'votes' | 'resultCause'>;
+type Check = Pick<TargetUpdate, 'check' | 'status'> & Result;
 
 export class TargetStatuses {
   readonly #leader: Leader;
@@ -179,9 +183,10 @@ export class TargetStatuses {
     const target = parsedOrNull('targets', row);
     const { disagreement } = builtInChecks;
     const warning = catalog.check(name, disagreement.id);
-    // Whether the target already has a warning that its agents disagree about this check. The answer is read
-    // from the output of that warning, so that it survives a change of leader.
-    const isWarnedOf = (id: string) => warning?.output.includes(tieHeadline(id)) === true;
+    const warned = warning && resultCauseOf(warning, { isTie: true });
+    const warnedVotes = (id: string) =>
+      warned?.kind === 'tie' ? warned.ties.find(({ check }) => check === id)?.votes : undefined;
+    const isWarnedOf = (id: string) => warnedVotes(id) !== undefined;
     const ties: string[] = [];
     let isOutdated = false;
     for (const check of this.#ownChecks(row)) {
@@ -200,19 +205,20 @@ export class TargetStatuses {
       if (isLongTie || (isWarnedOf(id) && (isTie || isWaiting))) ties.push(id);
       else isOutdated ||= isWarnedOf(id);
       // The title of the warning says which agent sees what.
-      if (isLongTie && !isWaiting) isOutdated ||= !warning?.output.includes(summaryOf(this.#views(row, id)));
+      if (isLongTie && !isWaiting) isOutdated ||= !isSameVotes(warnedVotes(id) ?? [], this.#views(row, id));
       const verdict = definition && isChecked ? this.#byUplink(row, definition, current, status) : 'down';
       if (verdict !== 'down') {
         if (verdict === 'unknown' && current !== 'pending')
-          update({ check: id, status: 'pending', output: noConnectionText }, this.#views(row, id));
+          update({ check: id, status: 'pending', output: noConnectionText, votes: [] }, this.#views(row, id));
       } else if (status !== current) {
         const views = this.#views(row, id);
-        update({ check: id, status, output: outputOf(status, views) }, views);
+        update({ check: id, status, ...resultOf(status, views) }, views);
       } else {
-        let output = isChecked && !isWaiting ? this.#newerOutput(row, check) : check.output;
-        if (output === check.output) output = this.#withCurrentReason(row, check, nowMs);
-        if (output !== check.output || this.#hasOtherAnswer(row, check, nowMs))
-          update({ check: id, status, output }, null);
+        let result = isChecked && !isWaiting ? this.#newerResult(row, check) : undefined;
+        if (result === undefined || result.output === check.output)
+          result = this.#withCurrentReason(row, check, nowMs);
+        if (result !== undefined || this.#hasOtherAnswer(row, check, nowMs))
+          update({ check: id, status, ...(result ?? { output: check.output, ...causeFields(check) }) }, null);
       }
       if (isChecked || isTie || current === 'stale') continue;
       const uncheckedMs = Math.min(uncheckedMsMax, Math.max(uncheckedMsMin, limitMs));
@@ -228,11 +234,13 @@ export class TargetStatuses {
       const hosts = views.length === 0 && target?.select.node.join(', ');
       const reason = leftOut || (hosts ? `It may be checked only from ${hosts} (from.select.node).` : '');
       const output = target === null ? unreadableText(row) : `${uncheckedText(views)}\n${reason}`.trim();
-      update({ check: id, status: 'stale', output }, views);
+      update({ check: id, status: 'stale', output, votes: votesIn(views) }, views);
     }
     if (ties.length > 0 && (isOutdated || !ties.every(isWarnedOf))) {
       const output = ties.map((id) => tieText(id, this.#views(row, id))).join('\n');
-      update({ check: disagreement.id, status: 'warning', output }, this.#views(row, ties[0]!));
+      const tied = ties.map((check) => ({ check, votes: votesIn(this.#views(row, check)) }));
+      const resultCause = { kind: 'tie', ties: tied } as const;
+      update({ check: disagreement.id, status: 'warning', output, resultCause }, this.#views(row, ties[0]!));
     } else if (warning !== undefined && ties.length === 0)
       update({ check: disagreement.id, status: '', output: '' }, null);
   }
@@ -297,39 +305,44 @@ export class TargetStatuses {
   }
 
   /**
-   * Returns the output to store for a check whose status has not changed. Normally that is the output of the
-   * last status change, because otherwise every new response time would cause a Raft write. The output is
+   * Returns a new result for a check whose status has not changed. Normally the output of the last status
+   * change stays, because otherwise every new response time would cause a Raft write. The output is
    * replaced only if it has become wrong: the check's definition has changed, or the output of a failing
    * check lists statuses that the agents no longer report.
    */
-  #newerOutput(row: AppliedRow, { id, status, output, modifyIndex }: CheckRow): string {
+  #newerResult(row: AppliedRow, check: CheckRow): Result | undefined {
+    const { id, status, modifyIndex } = check;
     const isOfOldDefinition = modifyIndex <= row.revision;
-    if (status === 'passing' && !isOfOldDefinition) return output;
+    if (status === 'passing' && !isOfOldDefinition) return undefined;
     const views = this.#views(row, id);
+    const isSame = isSameVotes(votesOf(check), views);
     if (status === 'pending' || status === 'stale')
-      return output.includes(summaryOf(views)) ? output : tieText(id, views);
-    return output.endsWith(summaryOf(views)) && !isOfOldDefinition ? output : outputOf(status, views);
+      return isSame ? undefined : { output: tieText(id, views), votes: votesIn(views) };
+    return isSame && !isOfOldDefinition ? undefined : resultOf(status, views);
   }
 
   /**
-   * Returns the output for a failing check of a target, updated to the reason that its agents report now. For
-   * example, a refused connection may have turned into a timeout. Returns the stored output if an agent still
-   * reports the stored reason, or if the reason was updated too recently.
+   * Returns the result for a failing check of a target, updated to the reason that its agents report now. For
+   * example, a refused connection may have turned into a timeout. Returns undefined if an agent still reports
+   * the stored reason, or if the reason was updated too recently.
    */
-  #withCurrentReason(row: AppliedRow, { id, status, output }: CheckRow, nowMs: number): string {
-    if (status === 'passing' || status === 'pending') return output;
+  #withCurrentReason(row: AppliedRow, check: CheckRow, nowMs: number): Result | undefined {
+    const { id, status, output } = check;
+    if (status === 'passing' || status === 'pending') return undefined;
     const key = targetCheckId(row.name, id);
-    if (this.#reasonWrittenMs.has(key)) return output;
+    if (this.#reasonWrittenMs.has(key)) return undefined;
     const views = this.#views(row, id);
-    let current = output;
+    let current: Result | undefined;
     if (status === 'stale') {
       if (views.length > 0 && views.every((view) => ['refused', 'failed', 'left'].includes(view.status)))
-        current = uncheckedText(views);
+        current = { output: uncheckedText(views), votes: votesIn(views) };
     } else {
-      const reasons = views.filter((view) => view.status === status).map((view) => view.output.trim());
-      if (reasons.length > 0 && !reasons.includes(reasonIn(output))) current = outputOf(status, views);
+      const agreeing = views.filter((view) => view.status === status);
+      const isStored = (view: AgentView) => withVotes(view.output, status, votesOf(check)) === output;
+      if (agreeing.length > 0 && !agreeing.some(isStored)) current = resultOf(status, views);
     }
-    if (current !== output) this.#reasonWrittenMs.set(key, nowMs);
+    if (current === undefined || current.output === output) return undefined;
+    this.#reasonWrittenMs.set(key, nowMs);
     return current;
   }
 
@@ -469,11 +482,22 @@ function tieText(check: string, views: readonly AgentView[]): string {
     views.find(({ status }) => status === 'critical') ??
     views.find(({ status }) => status === 'warning') ??
     {};
-  return `${tieHeadline(check)}: ${summaryOf(views)}.\n${output}`.trim();
+  return `The agents disagree about the check ${check}, so it keeps its status: ${summaryOf(views)}.\n${output}`.trim();
 }
 
-function tieHeadline(check: string): string {
-  return `The agents disagree about the check ${check}, so it keeps its status`;
+function resultOf(status: string, views: readonly AgentView[]): Result {
+  return { output: outputOf(status, views), ...(status !== 'passing' && { votes: votesIn(views) }) };
+}
+
+function votesIn(views: readonly AgentView[]): Votes {
+  return views.map(({ node, status }) => ({ node, status }));
+}
+
+function isSameVotes(a: Votes, b: Votes): boolean {
+  return (
+    a.length === b.length &&
+    a.every(({ node, status }, at) => node === b[at]!.node && status === b[at]!.status)
+  );
 }
 
 function viewJson({ node, status, output }: AgentView) {

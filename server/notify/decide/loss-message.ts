@@ -25,7 +25,8 @@ export function lossMessageClusterMs(
 /** An alert whose end still waits, as in a group or while it flaps, is open: its next failure is not told. */
 function asOpen(told: ToldAlert): ToldAlert | [] {
   if (isOpen(told)) return told;
-  const alert = { ...told.alert, status: told.severity, output: '', resolvedWallMs: null };
+  const { resultCause: _, ...kept } = told.alert;
+  const alert = { ...kept, status: told.severity, output: '', resolvedWallMs: null };
   return stateOf(told) === 'replaced' ? [] : { ...told, alert };
 }
 

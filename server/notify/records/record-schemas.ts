@@ -79,6 +79,7 @@ const problem = z.object({
   severity,
   status: text,
   output: text,
+  resultCause: alertFields.resultCause,
   offset: number,
   severityOffset: number,
   sinceWallMs: number,

@@ -4,13 +4,13 @@
  */
 
 import { outputAgeMsMax } from '../../../proto/schema/constants.ts';
+import type { ResultCause } from '../../../proto/schema/result-cause.ts';
 import type { Problem, ProblemSubject } from '../../../proto/schema/rpc/problems.ts';
 import { withoutMiddle } from '../../../proto/text/shorten.ts';
 import { durationText } from '../../../proto/time/duration.ts';
 import { causeLength, causeOf } from '../../../proto/wording/check-output.ts';
 import { joinNames } from '../../../proto/wording/join-names.ts';
 import { inertTitle } from '../../../proto/wording/node-title.ts';
-import { jobFailure } from '../../../proto/wording/problem-title.ts';
 import { shutdownText } from '../../../proto/wording/shutdown-text.ts';
 import type { Catalog } from '../../state/catalog/catalog.ts';
 import { nodeDependenciesKey } from '../../state/catalog/dependents.ts';
@@ -22,6 +22,7 @@ import { type Acknowledgement, releaseKey } from '../../state/fsm/problems/ackno
 import { siteOf } from '../../state/fsm/site-members.ts';
 import type { State } from '../../state/fsm/state.ts';
 import { mayStateDurations } from '../../state/fsm/unconfirmed-stop.ts';
+import { resultCauseOf } from '../../state/upgrade/result-causes.ts';
 import type { Alert } from '../notification.ts';
 import { alertNameOf, isAboutNode, messageTitleOf } from './message-text.ts';
 import { nodeFactsOf, notesOf } from './node-facts.ts';
@@ -43,6 +44,7 @@ interface Causes {
 
 /** A reminder mentions the age of the check output if the output is at least this old. */
 const oldOutputMs = 30_000;
+const lateJob: ReadonlyArray<ResultCause['kind'] | undefined> = ['job-not-run', 'job-not-finished'];
 /**
  * A notification names the metadata that the failing nodes have in common only if at least this many nodes
  * are failing. Fewer nodes often have something in common by chance.
@@ -216,7 +218,7 @@ export function problemLines(
     isReminder &&
     problem.kind === 'check' &&
     (nodeKind !== 'target' || isTie) &&
-    !(nodeKind === 'job' && jobFailure(problem.output).phrase.startsWith('has not ')) &&
+    !(nodeKind === 'job' && lateJob.includes(resultCauseOf(problem, { nodeKind })?.kind)) &&
     problem.output !== '' &&
     ageMs >= oldOutputMs &&
     (ageMs < outputAgeMsMax || !hasAgent) &&

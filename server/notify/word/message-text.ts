@@ -5,6 +5,7 @@ import { durationText } from '../../../proto/time/duration.ts';
 import { inertTitle } from '../../../proto/wording/node-title.ts';
 import { type Title, titleOf, titleText } from '../../../proto/wording/problem-title.ts';
 import { cronCheckId } from '../../state/fsm/applied/state.ts';
+import { resultCauseOf } from '../../state/upgrade/result-causes.ts';
 import { namedAlertsMax } from '../alert-list.ts';
 import type { Alert, Notification, NotificationKind, ShownAlert } from '../notification.ts';
 import { outputLines } from './alert-output.ts';
@@ -126,7 +127,12 @@ function listOf(names: readonly string[], total: number): string {
 function alertTitle(alert: ShownAlert): Title {
   const { service, serviceName, check, name, status, output } = alert;
   return messageTitleOf(
-    { ...alert, serviceName: serviceName || service, checkName: name || check },
+    {
+      ...alert,
+      serviceName: serviceName || service,
+      checkName: name || check,
+      resultCause: resultCauseOf(alert, alert),
+    },
     status,
     output,
   );

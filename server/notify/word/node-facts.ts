@@ -9,6 +9,7 @@ import type { Problem, ProblemNotifications } from '../../../proto/schema/rpc/pr
 import { withoutEnd } from '../../../proto/text/shorten.ts';
 import { type NodeFacts, titleOf, titleText } from '../../../proto/wording/problem-title.ts';
 import type { Catalog } from '../../state/catalog/catalog.ts';
+import { resultCauseOf } from '../../state/upgrade/result-causes.ts';
 
 /** These checks may measure anything, such as the toner of a printer, so only their name says what fails. */
 const measuringTypes = ['snmp', 'script'];
@@ -71,7 +72,8 @@ export function listedTitle(
     ...(notes && { notes }),
   };
   if (problem.kind === 'server' && problem.check !== deliveryCheckId) return ofNode;
-  const title = titleOf({ ...problem, ...facts }, problem.status, problem.output);
+  const resultCause = resultCauseOf(problem, facts);
+  const title = titleOf({ ...problem, ...facts, resultCause }, problem.status, problem.output);
   if (!problem.isFlapping) return { ...ofNode, title: titleText(title) };
   // A flapping problem is also listed while its check passes, so "is down" would be untrue.
   return {

@@ -1,10 +1,11 @@
 /**
  * From level 8 (release 2.0) to level 9 (release 2.1). Events get a `Scope`, and each service and check that
- * comes or goes gets an event of its own.
+ * comes or goes gets an event of its own. The results that the servers decide get their cause.
  */
 
 import { listAllSites, listedSiteOf, scopeOfEvent, tellNewSites } from '../fsm/catalog/listed-nodes.ts';
 import { isListed, keepMaintenance } from '../fsm/catalog/listed-rows.ts';
+import { causeFields } from '../fsm/cause-fields.ts';
 import { logOnly } from '../fsm/change.ts';
 import { siteOrMetaOf } from '../fsm/site-members.ts';
 import { type Step, was } from './step.ts';
@@ -22,6 +23,8 @@ export const level9: Step = {
     was(listedSiteOf, siteOrMetaOf),
     was(listAllSites, () => {}),
     was(tellNewSites, () => {}),
+    // A result had only its output. See `result-causes.ts`.
+    was(causeFields, () => ({})),
   ],
   migrate: listAllSites,
 };

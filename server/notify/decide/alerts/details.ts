@@ -3,7 +3,7 @@
 import type { Severity } from '../../../../proto/schema/notify/config.ts';
 import type { Problem } from '../../../../proto/schema/rpc/problems.ts';
 import type { IncidentHead, ToldAlert } from '../../../state/fsm/notify/table.ts';
-import { shortOutput } from '../../alert-list.ts';
+import { shortResult } from '../../alert-list.ts';
 import { never } from '../../now.ts';
 import type { Pass } from '../reconcile/pass.ts';
 import type { AlertDetails } from './states.ts';
@@ -37,7 +37,8 @@ export function currentDetails(
     alert: {
       ...alert,
       status,
-      output: isHidden ? alert.output : shortOutput(currentOutput(problem), kind),
+      ...(!isHidden &&
+        shortResult({ output: currentOutput(problem), resultCause: problem.resultCause }, kind)),
       sinceWallMs: Math.min(alert.sinceWallMs - unnoticedMs, reportedWallMs),
       resolvedWallMs: current === null ? Math.max(endWallMs, alert.sinceWallMs) : null,
       healthyMs: healthyMs + unnoticedMs,

@@ -5,7 +5,7 @@
 import { severitySinceWallMs } from '../../../../proto/schema/problem-json.ts';
 import type { Problem } from '../../../../proto/schema/rpc/problems.ts';
 import type { Incident, ToldAlert } from '../../../state/fsm/notify/table.ts';
-import { hostOfProblem, sharedLabels, shortOutput } from '../../alert-list.ts';
+import { hostOfProblem, sharedLabels, shortResult } from '../../alert-list.ts';
 import type { Alert } from '../../notification.ts';
 import type { Pass } from '../reconcile/pass.ts';
 import type { ReceiverInput } from '../reconcile/types.ts';
@@ -72,7 +72,6 @@ export function alertOf(problem: Problem, kind: Incident['kind']): Alert {
     datacenter,
   } = problem;
   const labels = { ...(kind === 'single' ? problem.labels : sharedLabels(problem.labels)), datacenter };
-  const output = shortOutput(problem.output, kind);
   return {
     node,
     service,
@@ -80,7 +79,7 @@ export function alertOf(problem: Problem, kind: Incident['kind']): Alert {
     check,
     name,
     status,
-    output,
+    ...shortResult(problem, kind),
     sinceWallMs,
     resolvedWallMs: null,
     healthyMs: problem.healthyMs ?? 0,

@@ -1,13 +1,12 @@
 import type { Incident, IncidentHead, ToldAlert } from '../../../state/fsm/notify/table.ts';
 import { rowsOf } from '../../../state/fsm/problems/state.ts';
 import { endedChecksText } from '../../../state/fsm/sites/texts.ts';
-import { shortOutput } from '../../alert-list.ts';
+import { shortOutput, shortResult } from '../../alert-list.ts';
 import { earliest } from '../../now.ts';
 import { combinedLane, summaryLane } from '../../records/records.ts';
 import { commentLines, stillFailingText } from '../../word/context-text.ts';
 import { downMsOf } from '../../word/message-text.ts';
 import { changedWallMsOf } from '../alerts/details.ts';
-import { alertOf } from '../alerts/new-alert.ts';
 import { isOpen, nextAlert, problemOf, stateOf } from '../alerts/states.ts';
 import { needsAttention } from '../alerts/update.ts';
 import { confirmedAlerts } from '../lost-history.ts';
@@ -220,7 +219,7 @@ function repeat(pass: Pass, receiver: ReceiverInput, indexed: IndexedIncident): 
     if (!needsAttention(pass, told)) return receiver.isForPeople ? [] : told;
     return {
       ...told,
-      alert: { ...told.alert, output: alertOf(problemOf(pass, told), incident.kind).output },
+      alert: { ...told.alert, ...shortResult(problemOf(pass, told), incident.kind) },
     };
   });
   return notify(

@@ -15,6 +15,7 @@ import { builtInChecks, builtInRow, isReservedCheckId } from '../../../../proto/
 import { isSite, ownCheck } from '../../../../proto/schema/catalog.ts';
 import { definitionKinds } from '../../../../proto/schema/constants.ts';
 import { appliedNotifyMax } from '../../../../proto/schema/notify/applied.ts';
+import { resultCause, votes } from '../../../../proto/schema/result-cause.ts';
 import { maintenanceDuration } from '../../../../proto/schema/rpc/agents.ts';
 import { appliedPageLengthMax } from '../../../../proto/schema/status-page-settings.ts';
 import { withoutEntries } from '../../../../proto/status-page/published-nodes.ts';
@@ -289,20 +290,10 @@ export function putNode(
       removeCheck(change, name, id, byOperator);
   }
   for (const check of checks) {
-    const {
-      status = 'pending',
-      output = '',
-      hasAnswered,
-      isPrediction,
-    } = catalog.check(name, check.id) ?? {};
-    const row = checkInput(change, name, {
-      ...check,
-      status,
-      output,
-      hasAnswered,
-      isPrediction,
-      serviceId: '',
-    });
+    const known = catalog.check(name, check.id);
+    const { status = 'pending', output = '', hasAnswered, isPrediction, votes, resultCause } = known ?? {};
+    const result = { status, output, hasAnswered, isPrediction, votes, resultCause };
+    const row = checkInput(change, name, { ...check, ...result, serviceId: '' });
     putCheck(change, row, byOperator, 'newest');
   }
 }
@@ -356,6 +347,8 @@ const targetUpdate = z.object({
   evidence: eventEvidence,
   hasAnswered: z.boolean().optional(),
   isPrediction: z.boolean().optional(),
+  votes: votes.optional(),
+  resultCause: resultCause.optional(),
 });
 export type TargetUpdate = z.infer<typeof targetUpdate>;
 
@@ -368,7 +361,8 @@ export function applyTargetResults(
   { updates }: z.infer<typeof targetResultsBody>,
 ): ApplyResult {
   const { state, catalog } = change;
-  for (const { target, revision, check, status, output, hasAnswered, isPrediction, evidence } of updates) {
+  for (const { target, revision, check, evidence, ...result } of updates) {
+    const { status, output, hasAnswered, isPrediction, votes, resultCause } = result;
     if ((state.applied.targets.get(target) ?? state.applied.cron_jobs.get(target))?.revision !== revision)
       continue;
     const meta: EventMeta = { Cause: status === 'stale' ? 'stale' : 'check', Evidence: evidence };
@@ -376,12 +370,18 @@ export function applyTargetResults(
     if (builtIn === undefined)
       putCheck(
         change,
-        { ...catalog.check(target, check)!, status, output, hasAnswered, isPrediction },
+        { ...catalog.check(target, check)!, status, output, hasAnswered, isPrediction, votes },
         meta,
         'newest',
       );
     else if (status === '') removeCheck(change, target, check, meta);
-    else putCheck(change, checkInput(change, target, builtInRow(builtIn, status, output)), meta, 'newest');
+    else
+      putCheck(
+        change,
+        checkInput(change, target, { ...builtInRow(builtIn, status, output), resultCause }),
+        meta,
+        'newest',
+      );
   }
   return {};
 }

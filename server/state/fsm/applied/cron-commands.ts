@@ -8,6 +8,8 @@
 
 import * as z from 'zod';
 import { boundedName, shortenedText } from '../../../../proto/schema/bounded.ts';
+import type { CheckRow } from '../../../../proto/schema/catalog.ts';
+import type { ResultCause } from '../../../../proto/schema/result-cause.ts';
 import { type EventMeta, putCheck } from '../catalog/checks.ts';
 import type { Change, StepOf } from '../change.ts';
 import { type Times, withMovedTimes } from '../move-times.ts';
@@ -255,6 +257,9 @@ function applyReport(change: AppliedChange, ping: CronPing, remoteHost: string |
     exitCode: ping.exitCode ?? null,
   };
   const past = [...run.past, pastRun];
+  const { status, output, exitCode } = ping;
+  const resultCause: ResultCause = { kind: 'job-failed', ...(exitCode !== undefined && { exitCode }) };
+  const result = { status, output, ...(status === 'critical' && { resultCause }) };
   if (isOvertaken) {
     past.sort((a, b) => a.atWallMs - b.atWallMs);
     // This report arrived after a newer report of the same job, so the status stays as the newer report has
@@ -263,7 +268,7 @@ function applyReport(change: AppliedChange, ping: CronPing, remoteHost: string |
     const current = catalog.check(name, cronCheckId)!;
     setCronRun(state, name, { ...run, started, past: past.slice(-pastMax) });
     if (ping.status === 'critical' && current.status !== 'critical') {
-      setCronStatus(change, name, ping, sentAt(atWallMs));
+      setCronStatus(change, name, result, sentAt(atWallMs));
       setCronStatus(change, name, current, sentAt(Math.max(atWallMs, run.lastEnd!.atWallMs)));
     }
     return {};
@@ -277,7 +282,7 @@ function applyReport(change: AppliedChange, ping: CronPing, remoteHost: string |
     expectedWallMs,
     lastEnd: { sender, sequence, atWallMs },
   });
-  setCronStatus(change, name, ping, sentAt(atWallMs));
+  setCronStatus(change, name, result, sentAt(atWallMs));
   return {};
 }
 
@@ -389,8 +394,14 @@ export function applyCronDeadlines(
     setCronRun(state, name, { ...run, started, past: [...run.past, late].slice(-pastMax) });
     // Mark the job as late only if it is not critical already. The output of a reported failure is more
     // useful than a message that the job is late.
-    if (catalog.check(name, cronCheckId)!.status !== 'critical')
-      setCronStatus(change, name, { status: 'critical', output: job.output }, { Cause: 'ttl' });
+    if (catalog.check(name, cronCheckId)!.status === 'critical') continue;
+    const kind = run.started.some(({ isLate }) => !isLate) ? 'job-not-finished' : 'job-not-run';
+    setCronStatus(
+      change,
+      name,
+      { status: 'critical', output: job.output, resultCause: { kind } },
+      { Cause: 'ttl' },
+    );
   }
   return hasChanged ? {} : unchanged;
 }
@@ -398,8 +409,13 @@ export function applyCronDeadlines(
 function setCronStatus(
   change: AppliedChange,
   name: string,
-  { status, output }: { readonly status: string; readonly output: string },
+  { status, output, resultCause }: Pick<CheckRow, 'status' | 'output' | 'resultCause'>,
   meta: EventMeta,
 ): void {
-  putCheck(change, { ...change.catalog.check(name, cronCheckId)!, status, output }, meta, 'newest');
+  putCheck(
+    change,
+    { ...change.catalog.check(name, cronCheckId)!, status, output, resultCause },
+    meta,
+    'newest',
+  );
 }

@@ -8,6 +8,7 @@ import { isMaintenanceId } from '../../../../proto/schema/built-in-checks.ts';
 import type { CheckRow } from '../../../../proto/schema/catalog.ts';
 import { serfHealth } from '../../../../proto/schema/constants.ts';
 import type { EventDraft } from '../../../../proto/schema/event.ts';
+import { causeFields } from '../cause-fields.ts';
 import type { Change, EventFields } from '../change.ts';
 import { ruleOf } from '../former-rules.ts';
 import { isSameData } from '../plain-data.ts';
@@ -60,6 +61,7 @@ export function writeCheck(
   };
   if (input.hasAnswered !== undefined) row.hasAnswered = input.hasAnswered;
   if (input.isPrediction) row.isPrediction = true;
+  if (input.votes || input.resultCause) Object.assign(row, ruleOf(change.state, causeFields)(input));
   if (before !== undefined && isSame(before, row)) return false;
   change.catalog.putCheck(row);
   return true;

@@ -36,6 +36,8 @@ function packAlert(told: ToldAlert) {
     [alert.sinceWallMs, alert.resolvedWallMs, alert.labels, alert.offset],
     [alert.serviceName, alert.healthyMs, alert.isDurationUncertain, alert.host, told.earlierHealthyMs],
   ] as const;
+  if (alert.resultCause)
+    return [...packed, warning ?? null, told.commentOffset ?? null, alert.resultCause] as const;
   if (told.commentOffset !== undefined) return [...packed, warning ?? null, told.commentOffset] as const;
   return warning === undefined ? packed : ([...packed, warning] as const);
 }
@@ -48,6 +50,7 @@ function unpackAlert([
   [serviceName, healthyMs, isDurationUncertain, host, earlierHealthyMs],
   warning,
   commentOffset,
+  resultCause,
 ]: PackedAlert): ToldAlert {
   const alert: ToldAlert['alert'] = {
     node,
@@ -65,6 +68,7 @@ function unpackAlert([
   if (healthyMs !== undefined) alert.healthyMs = healthyMs;
   if (isDurationUncertain !== undefined) alert.isDurationUncertain = isDurationUncertain;
   if (host !== undefined) alert.host = host;
+  if (resultCause !== undefined) alert.resultCause = resultCause;
   const told = {
     key,
     problem,
@@ -78,7 +82,7 @@ function unpackAlert([
     flapping,
     notifiesEnd,
     ...(warning && { warning }),
-    ...(commentOffset !== undefined && { commentOffset }),
+    ...(commentOffset != null && { commentOffset }),
   };
   return earlierHealthyMs === undefined ? told : Object.assign(told, { earlierHealthyMs });
 }

@@ -7,6 +7,7 @@
 import * as z from 'zod';
 import { boundedMap, customLimits, shortenedTo } from '../../../../proto/schema/bounded.ts';
 import { healthEvent } from '../../../../proto/schema/event.ts';
+import { resultCause } from '../../../../proto/schema/result-cause.ts';
 import type { Change, StepOf } from '../change.ts';
 import type { SkippedIndexesState } from '../events/skipped-indexes.ts';
 import { ruleOf } from '../former-rules.ts';
@@ -34,6 +35,7 @@ export const alertFields = {
   name: text,
   status: text,
   output: text,
+  resultCause: resultCause.optional(),
   sinceWallMs: number,
   resolvedWallMs: number.nullable(),
   healthyMs: number.optional(),

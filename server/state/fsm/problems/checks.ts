@@ -17,7 +17,7 @@ import { deleteIn, setIn } from '../../catalog/by-node.ts';
 import { type AppliedSelectors, fleetCheckOf, isRemovedFleetCheck } from '../applied-selection.ts';
 import { countFailedStart, forgetFailedStarts } from './failed-starts.ts';
 import { waitIfLate } from './late-failures.ts';
-import { end, fail, type Moment, momentOf, pause, put, storedOutput } from './lifecycle.ts';
+import { end, type Failure, fail, type Moment, momentOf, pause, put, storedOutput } from './lifecycle.ts';
 import { afterShutdown, isStarting, startOf } from './start-period.ts';
 import {
   counted,
@@ -76,7 +76,15 @@ function observe(
   } else if (badStatuses.has(status)) {
     const fleetCheck = fleetCheckAt(change, subject, row);
     const start = startOf(change, node, check);
-    waitIfLate(change, fail(change, { subject, status, output, start, causes: [], fleetCheck }, at), at);
+    const failure: Failure = { subject, status, output, start, causes: [], fleetCheck };
+    // The command may have replaced this result by a later one.
+    const stored = change.catalog.check(node, check);
+    const resultCause = stored?.status === status ? stored.resultCause : undefined;
+    waitIfLate(
+      change,
+      fail(change, resultCause || row?.resultCause ? { ...failure, resultCause } : failure, at),
+      at,
+    );
   } else {
     if (checkStarts.get(node)?.has(check)) forgetFailedStarts(change, subject);
     deleteIn(checkStarts, node, check);
@@ -245,6 +253,7 @@ export function refreshChecks(change: ProblemChange, node: string): void {
       ...row,
       subject: problemSubjectOf(catalog, node, check.id),
       output: storedOutput(check.output),
+      ...(check.resultCause && { resultCause: check.resultCause }),
       fleetCheck: fleetCheckOf(check),
       start:
         row.start && !row.start.isLateReport ? { ...row.start, periodMs: startPeriodOf(check) } : row.start,

@@ -91,7 +91,7 @@ export function momentOf({ state, wallMs }: Change, event?: HealthEvent): Moment
  */
 export type Failure = Pick<
   ProblemRow,
-  'subject' | 'status' | 'output' | 'start' | 'causes' | 'instances' | 'fleetCheck'
+  'subject' | 'status' | 'output' | 'resultCause' | 'start' | 'causes' | 'instances' | 'fleetCheck'
 >;
 
 /**

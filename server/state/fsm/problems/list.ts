@@ -108,6 +108,7 @@ function problemOf(row: ProblemRow, clusterMs: number, toWallMs: number): Proble
     id: row.id,
     status: row.status,
     output: row.output,
+    ...(row.resultCause && { resultCause: row.resultCause }),
     offset: row.offset,
     severityOffset: row.severityOffset,
     sinceWallMs: row.sinceWallMs,

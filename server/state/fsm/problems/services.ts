@@ -9,6 +9,7 @@ import { serfHealth } from '../../../../proto/schema/constants.ts';
 import { isInReboot } from '../../../../proto/schema/consul-status.ts';
 import { shownCheckName } from '../../../../proto/wording/plain-words.ts';
 import type { Instance, ServiceInstances } from '../../catalog/discovery.ts';
+import { causeFields } from '../cause-fields.ts';
 import { ruleOf } from '../former-rules.ts';
 import { end, momentOf, pause, put } from './lifecycle.ts';
 import type { MissingInstance } from './missing-instances.ts';
@@ -157,10 +158,12 @@ function failService(
   const initialCount =
     (known?.ended === null && known.instances) ||
     instances.up.size + instances.down.size + instances.maintenance.size;
+  const kind = instances.up.size > 0 ? 'too-few-instances' : 'no-instance';
   failWithStartPeriod(change, known, instances, {
     subject,
     status: 'critical',
     output: lines.join('\n'),
+    ...ruleOf(change.state, causeFields)({ resultCause: { kind } }),
     causes,
     instances: Math.max(
       initialCount,

@@ -3,7 +3,9 @@
  * service is failing. The catalog only has the current status; a problem adds since when, for how long and
  * why, which is what notifications need.
  */
+
 import * as z from 'zod';
+import { resultCause } from '../../../../proto/schema/result-cause.ts';
 import { type ByNode, deleteIn, setIn } from '../../catalog/by-node.ts';
 import type { CatalogChanges } from '../../catalog/catalog.ts';
 import type { Change } from '../change.ts';
@@ -57,6 +59,7 @@ export const problemRow = z.object({
   id: z.string(),
   status: z.string(),
   output: z.string(),
+  resultCause: resultCause.optional(),
   offset: count,
   severityOffset: count,
   sinceWallMs: z.number(),

@@ -15,9 +15,12 @@ type Act = TargetResult['status'] | 'unconfirmed' | 'no row' | 'asks for work' |
 type Behavior = Act | ((second: number) => Act);
 
 /** A target whose agents all see it passing. */
-async function started(agents: number, check: object = { interval: '1s' }, ...others: object[]) {
+function started(agents: number, check: object = { interval: '1s' }, ...others: object[]) {
+  return startedWith(new FsmHarness(), agents, check, others);
+}
+
+async function startedWith(harness: FsmHarness, agents: number, check: object, others: object[]) {
   const clock = new VirtualClock();
-  const harness = new FsmHarness();
   const { state } = harness.fsm;
   const names = Array.from({ length: agents }, (_, at) => `probe-${at}`);
   for (const name of names) {
@@ -228,4 +231,33 @@ test('a target whose agent has failed with its link says so, and not that the ag
   catalog.putNode({ ...catalog.node('probe-0')!, state: 'failed', failedWith: 'servers' });
   expect(await run(90, 'away')).toBe('stale');
   expect(catalog.check('printer', 'port')!.output).toContain('probe-0 has failed');
+});
+
+test('stored votes lead to the same results as the outputs from which level 8 reads them', async () => {
+  const acts: Act[] = ['passing', 'warning', 'critical', 'pending', 'refused', 'away'];
+  const history = async (level: number) => {
+    const { run, harness, reason } = await startedWith(new FsmHarness(level), 2, { interval: '1s' }, []);
+    const seen = [];
+    for (const [first, second] of acts.flatMap((one) => acts.map((other) => [one, other] as const))) {
+      reason.text = (at) => (at < 5 ? 'refused' : `timeout of ${first}`);
+      await run(20, first, second);
+      seen.push(...harness.fsm.state.catalog.checksOf('printer'));
+    }
+    return seen;
+  };
+  const [before, today] = [await history(8), await history(9)];
+  expect(before).toStrictEqual(today.map(({ votes: _, resultCause: __, ...row }) => row));
+  expect(new Set(today.flatMap(({ status, votes }) => (votes ? status : [])))).toEqual(
+    new Set(['warning', 'critical', 'stale']),
+  );
+  expect(today.some(({ resultCause }) => resultCause?.kind === 'tie')).toBe(true);
+});
+
+test('a new wording of the stored outputs causes no write', async () => {
+  const { run, harness } = await started(2);
+  expect(await run(10, 'critical', 'passing')).toBe('passing with a warning');
+  const { catalog } = harness.fsm.state;
+  catalog.putCheck({ ...catalog.check('printer', '_agent_disagreement')!, output: 'Reworded' });
+  await run(10, 'critical', 'passing');
+  expect(catalog.check('printer', '_agent_disagreement')!.output).toBe('Reworded');
 });

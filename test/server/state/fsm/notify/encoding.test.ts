@@ -35,6 +35,7 @@ const fullAlert: Required<ToldAlert['alert']> = {
   healthyMs: 0,
   isDurationUncertain: false,
   host: 'web-2',
+  resultCause: { kind: 'job-failed', exitCode: 3 },
 };
 const fullTold: Required<ToldAlert> = {
   ...told,
@@ -76,7 +77,10 @@ test('notify.save is read from the Raft log as it was written, with and without 
       kind: 'notify.save',
       put: [
         ['position', { offset: 3, sequence: 1 }],
-        ['incident/chat/7', { id: '7', members: [told, 0, fullTold] }],
+        [
+          'incident/chat/7',
+          { id: '7', members: [told, 0, fullTold, { ...told, alert: fullAlert }, { ...fullTold, alert }] },
+        ],
       ],
       remove: ['notice/1'],
       announcements: [
