@@ -213,7 +213,7 @@ test('only program-files.ts derives paths from the location of a module', () => 
 
 test.each([
   ['no I/O', /^import (?!\{ isIP\w*(, isIP\w*)* \}).* from 'node:(?!crypto')/m],
-  ['no clock', /\b(Date\.now|performance\.now|new Date\(\))/],
+  ['no clock', /\b(Date\.now|Temporal\.Now|performance\.now|new Date\(\))/],
   ['no timer', /\b(setTimeout|setInterval|setImmediate|queueMicrotask)\(/],
   ['no randomness', /\b(Math\.random|randomBytes|randomUUID|getRandomValues)\b/],
   ['no promise', /\b(async |await |Promise[.<])/],

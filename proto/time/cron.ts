@@ -156,7 +156,7 @@ function nextRun(
     const earlierOffsetMs = zone.offsetMs(fromWallMs - clockChangeMsMax);
     let fromLocalMs = fromWallMs + offsetMs;
     if (earlierOffsetMs !== offsetMs) {
-      const changeWallMs = zone.changeBetween(fromWallMs - clockChangeMsMax, fromWallMs);
+      const changeWallMs = zone.nextChange(fromWallMs - clockChangeMsMax);
       const reachedLocalMs = changeWallMs + earlierOffsetMs;
       // If the clocks have gone back, skip the repeated hour by continuing at the local time that had already
       // been reached.
@@ -172,7 +172,7 @@ function nextRun(
     // after the start of the search and the last day before the run, because the expression matches no time
     // in between.
     const untilWallMs = Math.min(runWallMs, fromWallMs + dayMs);
-    if (zone.offsetMs(untilWallMs) !== offsetMs) fromWallMs = zone.changeBetween(fromWallMs, untilWallMs);
+    if (zone.offsetMs(untilWallMs) !== offsetMs) fromWallMs = zone.nextChange(fromWallMs);
     else if (untilWallMs === runWallMs) return runWallMs;
     else fromWallMs = Math.max(untilWallMs, runWallMs - dayMs);
   }

@@ -3,6 +3,7 @@
  * are in Unix milliseconds.
  */
 import { parseDuration } from './duration.ts';
+import { TimeZone } from './time-zone.ts';
 
 const dayMs = 86_400_000;
 
@@ -19,20 +20,16 @@ export function hasZone(time: string): boolean {
 }
 
 export class Calendar {
-  /** Null for UTC, which needs no conversion. The first use of `Intl` takes tens of milliseconds. */
-  readonly #format: Intl.DateTimeFormat | null;
+  readonly #zone: TimeZone;
 
   /** Throws a RangeError for an unknown time zone. */
   constructor(timeZone: string) {
-    const numeric = { year: 'numeric', month: 'numeric', day: 'numeric' } as const;
-    const clock = { hour: 'numeric', minute: 'numeric', second: 'numeric', hourCycle: 'h23' } as const;
-    this.#format =
-      timeZone === 'UTC' ? null : new Intl.DateTimeFormat('en-US', { timeZone, ...numeric, ...clock });
+    this.#zone = new TimeZone(timeZone);
   }
 
   /** Formats a time in this time zone, as in `2026-11-22 03:12:00`. */
   text(wallMs: number): string {
-    return new Date(this.#local(wallMs)).toISOString().slice(0, 19).replace('T', ' ');
+    return new Date(this.#zone.localMs(wallMs)).toISOString().slice(0, 19).replace('T', ' ');
   }
 
   /** Formats the date of a time in this time zone, as in `2026-11-22`. */
@@ -40,27 +37,16 @@ export class Calendar {
     return this.text(wallMs).slice(0, 10);
   }
 
-  /** Returns by how many milliseconds the local time is ahead of UTC at `wallMs`. */
-  offsetMs(wallMs: number): number {
-    const secondWallMs = Math.floor(wallMs / 1_000) * 1_000;
-    return this.#local(secondWallMs) - secondWallMs;
-  }
-
   /** Returns the start of the day that contains `wallMs`, or of the day `days` days later. */
   dayStart(wallMs: number, days = 0): number {
-    return this.#instant((Math.floor(this.#local(wallMs) / dayMs) + days) * dayMs);
+    return this.#zone.wallMs((Math.floor(this.#zone.localMs(wallMs) / dayMs) + days) * dayMs);
   }
 
   /** Returns `sinceWallMs`, followed by the start of each later day before `untilWallMs`. */
   dayStarts(sinceWallMs: number, untilWallMs: number): number[] {
     const starts: number[] = [];
-    for (let atWallMs = sinceWallMs; atWallMs < untilWallMs;) {
+    for (let atWallMs = sinceWallMs; atWallMs < untilWallMs; atWallMs = this.dayStart(atWallMs, 1))
       starts.push(atWallMs);
-      // Most days have 24 hours. Confirming that is five times faster than computing the start of the next
-      // day.
-      const isUsual = atWallMs !== sinceWallMs && this.#local(atWallMs + dayMs) % dayMs === 0;
-      atWallMs = isUsual ? atWallMs + dayMs : this.dayStart(atWallMs, 1);
-    }
     return starts;
   }
 
@@ -73,7 +59,7 @@ export class Calendar {
     const [, year, month] =
       /^(\d{4})-(0[1-9]|1[0-2])$/.exec(isLast ? this.date(nowWallMs).slice(0, 7) : text) ?? [];
     if (year === undefined || Number(year) < 1970) return null;
-    const startOf = (after: number) => this.#instant(Date.UTC(Number(year), Number(month) - 1 + after));
+    const startOf = (after: number) => this.#zone.wallMs(Date.UTC(Number(year), Number(month) - 1 + after));
     return isLast ? [startOf(-1), startOf(0)] : [startOf(0), startOf(1)];
   }
 
@@ -92,26 +78,6 @@ export class Calendar {
     const wallMs = Date.parse(`${date}T${time}${offset ?? 'Z'}`);
     // Reject days that do not exist. `Date.parse` would read November 31 as December 1.
     if (!(wallMs >= 0) || new Date(`${date}T00:00Z`).getUTCDate() !== Number(date.slice(8))) return null;
-    return offset === undefined ? this.#instant(wallMs) : wallMs;
-  }
-
-  /** Converts a time to this zone's local time, encoded as if that local time were UTC. */
-  #local(wallMs: number): number {
-    if (this.#format === null) return wallMs;
-    const parts = this.#format.formatToParts(wallMs);
-    const of = (type: string) => Number(parts.find((part) => part.type === type)!.value);
-    const wholeMs = Date.UTC(of('year'), of('month') - 1, of('day'), of('hour'), of('minute'), of('second'));
-    return wholeMs + (wallMs - Math.floor(wallMs / 1_000) * 1_000);
-  }
-
-  /**
-   * Converts a local time back to Unix milliseconds. If daylight saving time repeats that local time, this
-   * returns the first occurrence. If it skips that time, the offset from before the change is used.
-   */
-  #instant(localMs: number): number {
-    const candidates = [localMs - dayMs, localMs + dayMs].map(
-      (nearMs) => localMs - this.#local(nearMs) + nearMs,
-    );
-    return Math.min(...candidates.filter((wallMs) => this.#local(wallMs) >= localMs));
+    return offset === undefined ? this.#zone.wallMs(wallMs) : wallMs;
   }
 }

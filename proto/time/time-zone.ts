@@ -1,30 +1,32 @@
 /** The offset of a time zone from UTC, and the moments at which its clocks change. */
-import { Calendar } from './period.ts';
 
-const dayMs = 86_400_000;
-/** Maximum number of entries in each cache of this file. A full cache is emptied. */
-const cachedMax = 1_000;
+/** Maximum number of cached zones. A full cache is emptied. */
+const zonesMax = 1_000;
 const zones = new Map<string, TimeZone>();
 
 export class TimeZone {
-  /**
-   * The calendar that looks up the offsets of this time zone. Null for UTC, which needs no time zone data.
-   */
-  readonly #calendar: Calendar | null;
-  /**
-   * Caches the offset from UTC at the start of each UTC day, by the number of days since 1970. Asking `Intl`
-   * each time would be slow.
-   */
-  readonly #dayOffsets = new Map<number, number>();
+  /** The name by which `Temporal` knows this zone. */
+  readonly #id: string;
+  /** The time between two clock changes that was asked for last. Asking `Temporal` for each event would be slow. */
+  #span = { fromWallMs: 0, untilWallMs: 0, offsetMs: 0 };
 
-  private constructor(name: string) {
-    this.#calendar = name === 'UTC' ? null : new Calendar(name);
+  /** Throws a RangeError for an unknown time zone. */
+  constructor(name: string) {
+    try {
+      // An agent that only needs UTC loads no time zone data.
+      this.#id = name === 'UTC' ? name : new Temporal.ZonedDateTime(0n, name).timeZoneId;
+    } catch {
+      // Only `Intl` knows names such as `PST`.
+      const { timeZone } = new Intl.DateTimeFormat('en-US', { timeZone: name }).resolvedOptions();
+      this.#id = new Temporal.ZonedDateTime(0n, timeZone).timeZoneId;
+    }
   }
 
   /** Returns the zone with this IANA name, such as `Europe/Berlin`, or null if there is none. */
   static named(name: string): TimeZone | null {
+    if (zones.size >= zonesMax) zones.clear();
     try {
-      return cached(zones, name, () => new TimeZone(name));
+      return zones.getOrInsertComputed(name, () => new TimeZone(name));
     } catch (error) {
       if (error instanceof RangeError) return null;
       throw error;
@@ -36,34 +38,41 @@ export class TimeZone {
    * Berlin's winter.
    */
   offsetMs(wallMs: number): number {
-    const calendar = this.#calendar;
-    if (calendar === null) return 0;
-    const atStartOf = (day: number) => cached(this.#dayOffsets, day, () => calendar.offsetMs(day * dayMs));
-    const day = Math.floor(wallMs / dayMs);
-    return atStartOf(day) === atStartOf(day + 1) ? atStartOf(day) : calendar.offsetMs(wallMs);
+    return this.#id === 'UTC' ? 0 : this.#spanAt(wallMs).offsetMs;
+  }
+
+  /** Returns when the clocks next change after `wallMs`, or Infinity. */
+  nextChange(wallMs: number): number {
+    return this.#spanAt(wallMs).untilWallMs;
+  }
+
+  /** Converts a time to this zone's local time, encoded as if that local time were UTC. */
+  localMs(wallMs: number): number {
+    return wallMs + this.offsetMs(wallMs);
   }
 
   /**
-   * Returns the first second with the new offset, in Unix milliseconds. Both times must be whole seconds, and
-   * the clocks must change exactly once between them.
+   * Converts a local time back to Unix milliseconds. If daylight saving time repeats that local time, this
+   * returns the first occurrence. If it skips that time, the offset from before the change is used.
    */
-  changeBetween(beforeWallMs: number, afterWallMs: number): number {
-    const oldOffsetMs = this.offsetMs(beforeWallMs);
-    let [low, high] = [beforeWallMs / 1_000, afterWallMs / 1_000];
-    while (high - low > 1) {
-      const middle = Math.floor((low + high) / 2);
-      if (this.offsetMs(middle * 1_000) === oldOffsetMs) low = middle;
-      else high = middle;
-    }
-    return high * 1_000;
+  wallMs(localMs: number): number {
+    if (this.#id === 'UTC') return localMs;
+    return zoned(localMs, 'UTC').toPlainDateTime().toZonedDateTime(this.#id).epochMilliseconds;
+  }
+
+  #spanAt(wallMs: number) {
+    if (this.#span.fromWallMs <= wallMs && wallMs < this.#span.untilWallMs) return this.#span;
+    const time = zoned(wallMs, this.#id);
+    this.#span = {
+      fromWallMs:
+        time.add({ nanoseconds: 1 }).getTimeZoneTransition('previous')?.epochMilliseconds ?? -Infinity,
+      untilWallMs: time.getTimeZoneTransition('next')?.epochMilliseconds ?? Infinity,
+      offsetMs: time.offsetNanoseconds / 1_000_000,
+    };
+    return this.#span;
   }
 }
 
-function cached<Key, Value>(cache: Map<Key, Value>, key: Key, compute: () => Value): Value {
-  const known = cache.get(key);
-  if (known !== undefined) return known;
-  if (cache.size >= cachedMax) cache.clear();
-  const value = compute();
-  cache.set(key, value);
-  return value;
+function zoned(wallMs: number, zone: string): Temporal.ZonedDateTime {
+  return Temporal.Instant.fromEpochMilliseconds(Math.floor(wallMs)).toZonedDateTimeISO(zone);
 }

@@ -1,4 +1,5 @@
 /** Parses the keys `hours`, `weekdays` and `timezone`, which limit when a notification route applies. */
+import { TimeZone } from '../../time/time-zone.ts';
 
 /**
  * When a notification route applies: the local day must be one of `weekdays`, and the local time must be
@@ -18,7 +19,7 @@ export interface RouteHours {
   readonly timezone: string;
 }
 
-export const weekdayNames = ['sunday', 'monday', 'tuesday', 'wednesday', 'thursday', 'friday', 'saturday'];
+const weekdayNames = ['sunday', 'monday', 'tuesday', 'wednesday', 'thursday', 'friday', 'saturday'];
 
 /** Parses `09:00-17:00`. Null if it is invalid or empty. */
 export function parseTimeRange(text: string): RouteHours['ranges'][number] | null {
@@ -41,10 +42,5 @@ export function parseWeekdays(text: string): number[] | null {
 }
 
 export function isTimezone(name: string): boolean {
-  try {
-    new Intl.DateTimeFormat('en-US', { timeZone: name });
-    return true;
-  } catch {
-    return false;
-  }
+  return TimeZone.named(name) !== null;
 }

@@ -14,7 +14,7 @@ export function localTime(
   hasSeconds = false,
 ): string {
   const zone = TimeZone.named(timezone);
-  const partsOf = (ms: number) => new Date(ms + (zone?.offsetMs(ms) ?? 0)).toISOString().split('T');
+  const partsOf = (ms: number) => new Date(zone?.localMs(ms) ?? ms).toISOString().split('T');
   const [date, time = ''] = partsOf(wallMs);
   const name = zone === null || timezone === 'UTC' ? 'UTC' : zoneName(timezone, wallMs);
   return `${date === partsOf(atWallMs)[0] ? '' : `${date} `}${time.slice(0, hasSeconds ? 8 : 5)} ${name}`;

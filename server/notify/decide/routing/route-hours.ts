@@ -2,7 +2,9 @@
  * Decides whether a notification route with `hours` or `weekdays` is active at a given time. Times are Unix
  * milliseconds. A route whose hours are null is always active.
  */
-import { type RouteHours, weekdayNames } from '../../../../proto/schema/notify/hours.ts';
+
+import type { RouteHours } from '../../../../proto/schema/notify/hours.ts';
+import { TimeZone } from '../../../../proto/time/time-zone.ts';
 
 const minuteMs = 60_000;
 /**
@@ -20,7 +22,7 @@ interface Period {
 }
 
 /**
- * Caches, for each route's `hours`, whether the route is active and until when. Converting to a time zone is
+ * Caches, for each route's `hours`, whether the route is active and until when. Finding that out is
  * slow, and `isActive` is called for every problem.
  */
 const lastPeriods = new WeakMap<RouteHours, Period>();
@@ -38,11 +40,11 @@ function periodAt(hours: RouteHours, wallMs: number): Period {
 }
 
 function findPeriod(hours: RouteHours, fromWallMs: number): Period {
-  const localTime = localTimeIn(hours.timezone);
+  const zone = new TimeZone(hours.timezone);
   const limits = hours.ranges.flatMap(({ from, to }) => [from, to]);
-  const active = includes(hours, localTime(fromWallMs));
+  const active = includes(hours, localTimeIn(zone, fromWallMs));
   for (let atWallMs = fromWallMs; atWallMs < fromWallMs + searchMs;) {
-    const time = localTime(atWallMs);
+    const time = localTimeIn(zone, atWallMs);
     if (includes(hours, time) !== active) return { active, fromWallMs, untilWallMs: atWallMs };
     // Advance to the next start or end of the route's hours, or to the next quarter of an hour if that comes
     // first. No change is missed, because a new day or a daylight saving time switch always falls on a full
@@ -67,20 +69,7 @@ function includes({ ranges, weekdays }: RouteHours, { weekday, minute }: LocalTi
   );
 }
 
-function localTimeIn(timeZone: string): (wallMs: number) => LocalTime {
-  const format = new Intl.DateTimeFormat('en-US', {
-    timeZone,
-    weekday: 'long',
-    hour: 'numeric',
-    minute: 'numeric',
-    hourCycle: 'h23',
-  });
-  return (wallMs) => {
-    const parts = format.formatToParts(wallMs);
-    const part = (name: string) => parts.find(({ type }) => type === name)!.value;
-    return {
-      weekday: weekdayNames.indexOf(part('weekday').toLowerCase()),
-      minute: Number(part('hour')) * 60 + Number(part('minute')),
-    };
-  };
+function localTimeIn(zone: TimeZone, wallMs: number): LocalTime {
+  const local = new Date(zone.localMs(wallMs));
+  return { weekday: local.getUTCDay(), minute: local.getUTCHours() * 60 + local.getUTCMinutes() };
 }

@@ -1,0 +1,25 @@
+import { expect, test } from 'vitest';
+import { TimeZone } from '../../../proto/time/time-zone.ts';
+
+const hourMs = 3_600_000;
+
+test('the offset changes at the very millisecond, in whichever order it is asked for', () => {
+  const zone = new TimeZone('Europe/Berlin');
+  const change = zone.nextChange(Date.parse('2027-01-01T00:00Z'));
+  expect(change).toBe(Date.parse('2027-03-28T01:00Z'));
+  const offsets = [change, change - 1, change, change - 0.5].map((wallMs) => zone.offsetMs(wallMs) / hourMs);
+  expect(offsets).toEqual([2, 1, 2, 1]);
+});
+
+test.each([
+  ['PST', -8],
+  ['IST', 5.5],
+  ['europe/berlin', 1],
+  ['+03:00', 3],
+])('%s is a time zone', (name, hours) => {
+  expect(TimeZone.named(name)?.offsetMs(Date.parse('2027-01-01T00:00Z'))).toBe(hours * hourMs);
+});
+
+test.each(['', 'Mars/Olympus', '2027-01-01T00:00Z'])('"%s" is no time zone', (name) => {
+  expect(TimeZone.named(name)).toBeNull();
+});
