@@ -38,8 +38,7 @@ export class FailureOutputs {
       return;
     }
     const atMs = this.#clock.nowMs();
-    const last = this.#lastUpdates.get(definition) ?? { atMs, pauseMs: 0 };
-    this.#lastUpdates.set(definition, last);
+    const last = this.#lastUpdates.getOrInsert(definition, { atMs, pauseMs: 0 });
     const view = this.#runner.view(row.id);
     if (view?.result !== row.status || view.output === row.output) return;
     const reasonIn = (output: string) => {

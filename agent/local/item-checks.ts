@@ -194,7 +194,7 @@ export class ItemChecks {
   }
 
   #add(parentId: string, id: string): void {
-    this.#idsOf.set(parentId, (this.#idsOf.get(parentId) ?? new Set<string>()).add(id));
+    this.#idsOf.getOrInsertComputed(parentId, () => new Set()).add(id);
   }
 
   #remove(parentId: string, id: string): void {

@@ -67,13 +67,10 @@ class Redactors {
   }
 
   of(spec: CheckSpec): Redact {
-    let redact = this.#bySpec.get(spec);
-    if (redact === undefined) {
+    return this.#bySpec.getOrInsertComputed(spec, () => {
       const own = credentialsOf(spec);
-      redact = own.length === 0 ? this.#shared : redactor([...this.secrets, ...own]);
-      this.#bySpec.set(spec, redact);
-    }
-    return redact;
+      return own.length === 0 ? this.#shared : redactor([...this.secrets, ...own]);
+    });
   }
 }
 

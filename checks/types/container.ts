@@ -50,8 +50,7 @@ export function containerCheck(
   const trackedEngines = new WeakMap<SpecOf<'container'>, TrackedEngine>();
   return {
     async run(spec, context) {
-      const tracked = trackedEngines.get(spec) ?? new TrackedEngine(spec, clock);
-      trackedEngines.set(spec, tracked);
+      const tracked = trackedEngines.getOrInsertComputed(spec, () => new TrackedEngine(spec, clock));
       const memory: CheckMemory = context.memory ?? new Map();
       const records = new ItemRecords('container', context);
       const firstRunWallMs = Math.min(clock.wallMs(), Number(memory.get(firstRunKey) ?? clock.wallMs()));

@@ -26,8 +26,7 @@ export function osServicePatternCheck(
     async run(pattern, context) {
       const list = await listUnits(sandbox, context);
       if (typeof list === 'string') return listingFailure(list, facts, context);
-      const tracked = trackedOf.get(pattern) ?? new TrackedUnits(pattern, context);
-      trackedOf.set(pattern, tracked);
+      const tracked = trackedOf.getOrInsertComputed(pattern, () => new TrackedUnits(pattern, context));
       tracked.setList(list.table);
       // The units that a shutdown stops look as if a person had stopped them.
       if (tracked.isShuttingDown) return passing('The host is shutting down', { isInconclusive: true });

@@ -33,11 +33,8 @@ export function processCheck(
       }
       // Resolve each path only once, because many processes share the same path.
       const paths = new Map([[program, Promise.resolve(file)]]);
-      const realPath: RealPath = (path) => {
-        const real = paths.get(path) ?? resolve(path, otherPathTimeoutMs).catch(() => path);
-        paths.set(path, real);
-        return real;
-      };
+      const realPath: RealPath = (path) =>
+        paths.getOrInsertComputed(path, () => resolve(path, otherPathTimeoutMs).catch(() => path));
       const matches = await Promise.all(processes.map((each) => runsProgram(each, program, realPath)));
       const count = matches.filter(Boolean).length;
       const expected = max === null ? `at least ${min}` : `${min} to ${max}`;

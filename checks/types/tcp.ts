@@ -22,8 +22,7 @@ export function tcpCheck(dialer: Dialer, clock: Pick<Clock, 'nowMs'>): CheckType
   return {
     async run(spec, { timeoutMs, signal }) {
       const { target, tls } = spec;
-      const history = histories.get(spec) ?? { connections: 0, isMysql: target.port === mysqlPort };
-      histories.set(spec, history);
+      const history = histories.getOrInsert(spec, { connections: 0, isMysql: target.port === mysqlPort });
       const startedAtMs = clock.nowMs();
       let latencyMs: number | undefined;
       const onConnect = () => {

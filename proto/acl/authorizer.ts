@@ -48,8 +48,7 @@ export class Authorizer {
       else this.#exact.set(key, access);
     }
     for (const { resource, name, access } of prefixes.values()) {
-      const others = this.#prefixes.get(resource) ?? [];
-      this.#prefixes.set(resource, [...others, [name, access]]);
+      this.#prefixes.getOrInsert(resource, []).push([name, access]);
     }
     for (const list of this.#prefixes.values()) list.sort(([a], [b]) => b.length - a.length);
   }

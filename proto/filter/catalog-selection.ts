@@ -162,9 +162,8 @@ function hasMeta({ meta }: NodeRow, { nodeMeta = [] }: CatalogSelection): boolea
 function* namesOf(services: readonly ServiceRow[]): Work<ServiceName[]> {
   const tagsByName = new Map<string, Set<string>>();
   for (const { name, tags } of services) {
-    const known = tagsByName.get(name) ?? new Set();
+    const known = tagsByName.getOrInsertComputed(name, () => new Set());
     for (const tag of tags) known.add(tag);
-    tagsByName.set(name, known);
     yield;
   }
   return [...tagsByName.keys()].sort().map((name) => ({ name, tags: [...tagsByName.get(name)!] }));

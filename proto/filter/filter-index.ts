@@ -84,7 +84,7 @@ export class FilterIndex<Subscriber> {
   add(subscriber: Subscriber, keys: FilterKeys): void {
     this.#keys.set(subscriber, keys);
     const byName = this.#byField[keys.field];
-    for (const name of keys.names) byName.set(name, (byName.get(name) ?? new Set()).add(subscriber));
+    for (const name of keys.names) byName.getOrInsertComputed(name, () => new Set()).add(subscriber);
   }
 
   /** Returns whether the subscriber was in the index. */

@@ -12,6 +12,6 @@ export function compileSearch(search: string): (texts: readonly string[]) => boo
   if (words.length > wordsMax)
     throw new ExpectedError('BAD_REQUEST', `Invalid search: it has more than ${wordsMax} words`);
   // Case-insensitive regular expressions avoid making a lower-case copy of every check output.
-  const patterns = words.map((word) => new RegExp(word.replaceAll(/[\\^$.*+?()[\]{}|]/g, '\\$&'), 'i'));
+  const patterns = words.map((word) => new RegExp(RegExp.escape(word), 'i'));
   return (texts) => patterns.every((pattern) => texts.some((text) => pattern.test(text)));
 }

@@ -69,12 +69,9 @@ export class AccessControl {
     if (known !== undefined && !isServer && known.endMs > clock.nowMs() && known.expiresMs > clock.nowMs()) {
       return known.access;
     }
-    let asked = this.#asked.get(key);
-    if (asked === undefined) {
-      asked = this.#ask(secret, key, known).finally(() => this.#asked.delete(key));
-      this.#asked.set(key, asked);
-    }
-    return asked;
+    return this.#asked.getOrInsertComputed(key, () =>
+      this.#ask(secret, key, known).finally(() => this.#asked.delete(key)),
+    );
   }
 
   /**

@@ -114,8 +114,7 @@ export class Router {
       const [method = '', path = ''] = key.split(' ');
       const prefix = path.replace(/\{\w+\}$/, '');
       const paths = prefix === path ? this.#fixed : this.#withParam;
-      const methods = paths.get(prefix) ?? new Map<string, Route>();
-      paths.set(prefix, methods.set(method, route));
+      paths.getOrInsertComputed(prefix, () => new Map()).set(method, route);
     }
     this.#prefixLengthMax = Math.max(0, ...[...this.#withParam.keys()].map(({ length }) => length));
   }

@@ -61,8 +61,7 @@ export async function findServers(socketUnits: string): Promise<Server[]> {
     const isOfUnit = ([address = '']: string[]) =>
       !Array.isArray(socket) && address.endsWith(`:${socket.port}`);
     const name = (found.pid === 1 && rowsOf(socketUnits).find(isOfUnit)?.[1]) || found.name;
-    const server = servers.get(`${found.pid} ${name}`) ?? { ...found, name };
-    servers.set(`${found.pid} ${name}`, server);
+    const server = servers.getOrInsert(`${found.pid} ${name}`, { ...found, name });
     if (Array.isArray(socket)) server.unixSockets.push(...(await ownPath(socket, server)));
     // A socket at `::` usually takes IPv4 too, and the host may have no address `::1`.
     else if (socket.host === '::' && !ipv4Ports.has(socket.port))

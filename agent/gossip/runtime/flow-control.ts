@@ -41,15 +41,11 @@ export class Outbox {
       this.#send(message);
       return;
     }
-    let queue = this.#queues.get(name);
-    if (queue === undefined) {
-      queue = {
-        waiting: name === 'members' ? new MemberBacklog() : new DroppingQueue(),
-        inFlight: 0,
-        hasDropped: false,
-      };
-      this.#queues.set(name, queue);
-    }
+    const queue = this.#queues.getOrInsertComputed(name, () => ({
+      waiting: name === 'members' ? new MemberBacklog() : new DroppingQueue(),
+      inFlight: 0,
+      hasDropped: false,
+    }));
     if (!queue.waiting.push(message)) queue.hasDropped = true;
     this.#flush(name);
   }

@@ -83,9 +83,7 @@ function namesByVersion(members: readonly HostVersion[]): Array<[version: string
   for (const { name, state, version } of members) {
     // A host can announce any text as its version, and only a valid one can be compared.
     if (version === null || !validate(version) || state === 'left') continue;
-    const names = byVersion.get(version) ?? [];
-    byVersion.set(version, names);
-    names.push(name);
+    byVersion.getOrInsert(version, []).push(name);
   }
   return [...byVersion].sort(([a], [b]) => compareVersions(a, b));
 }

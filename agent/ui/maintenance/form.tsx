@@ -89,7 +89,7 @@ function useAffected(names: readonly string[]): string[] {
 export function MaintenanceForm({ node, plan: opened, startEndless, onDone }: Props) {
   /** The ids of the silences that this form adds, by the names of their subjects. */
   const ids = useRef(new Map<string, string>()).current;
-  const idOf = (name: string) => ids.set(name, ids.get(name) ?? randomId().slice(0, 8)).get(name)!;
+  const idOf = (name: string) => ids.getOrInsertComputed(name, () => randomId().slice(0, 8));
   const form = useForm<Plan>({
     stored: opened,
     textsOf,

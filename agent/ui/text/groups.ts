@@ -12,7 +12,7 @@ export function groupsIn<Row>(
   const groups = new Map<string, Row[]>();
   for (const row of rows) {
     const name = groupOf(row) ?? '';
-    groups.set(name, [...(groups.get(name) ?? []), row]);
+    groups.getOrInsert(name, []).push(row);
   }
   const isCalm = ([, members]: [string, Row[]]) =>
     members

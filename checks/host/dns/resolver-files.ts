@@ -24,7 +24,7 @@ export function parseHosts(text: string): Map<string, Address[]> {
     if (address === null) continue;
     for (const alias of words.slice(1)) {
       const name = alias.toLowerCase();
-      names.set(name, [...(names.get(name) ?? []), address]);
+      names.getOrInsert(name, []).push(address);
     }
   }
   return names;

@@ -33,8 +33,7 @@ export function hostProcesses(proc: Proc = { root: '/proc', files: new ProcFiles
   return {
     list: () => list(''),
     find: (prefix, members) => {
-      const scan = scans.get(prefix) ?? new ScriptProcessScan(proc, prefix);
-      scans.set(prefix, scan);
+      const scan = scans.getOrInsertComputed(prefix, () => new ScriptProcessScan(proc, prefix));
       // A scan that runs out of file descriptors finds nothing. The next scan tries again.
       const found = last.then(() => scan.find(members)).catch(() => []);
       last = found;

@@ -6,9 +6,5 @@ export function sharePending<Result>(
   call: (key: string) => Promise<Result>,
 ): (key: string) => Promise<Result> {
   const pending = new Map<string, Promise<Result>>();
-  return (key) => {
-    const result = pending.get(key) ?? call(key).finally(() => pending.delete(key));
-    pending.set(key, result);
-    return result;
-  };
+  return (key) => pending.getOrInsertComputed(key, () => call(key).finally(() => pending.delete(key)));
 }

@@ -50,8 +50,7 @@ export class JwtVerifier {
   async verify(method: AclAuthMethod, jwt: string): Promise<JWTPayload> {
     const { decodeProtectedHeader } = await loadJose();
     const { kid } = await Promise.resolve(jwt).then(decodeProtectedHeader).catch(refuse);
-    const known = this.#keys.get(method) ?? new SigningKeys(method, this.#ports);
-    this.#keys.set(method, known);
+    const known = this.#keys.getOrInsertComputed(method, () => new SigningKeys(method, this.#ports));
     const keys = await known.find(kid);
     if (this.#queued >= queuedMax) throw new ExpectedError('BUSY', 'too many logins are waiting');
     // Verify one JWT at a time. Signatures are verified in the same thread pool that writes the Raft log, so

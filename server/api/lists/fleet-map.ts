@@ -39,7 +39,7 @@ export function* fleetMap(
   wantedKey: string,
 ): Work<FleetMap> {
   const problemsByNode = new Map<string, ListedProblem[]>();
-  yield* forEachSliced(problems, (problem) => append(problemsByNode, problem.node, problem));
+  yield* forEachSliced(problems, (problem) => problemsByNode.getOrInsert(problem.node, []).push(problem));
   const kinds = { host: 0, target: 0, job: 0, site: 0 };
   const all: Tile[] = [];
   yield* forEachSliced(nodes, (host) => {
@@ -90,7 +90,7 @@ function* keysOf(tiles: readonly Tile[], wantedKey: string): Work<string[]> {
   yield* forEachSliced(tiles, ({ meta }) => {
     // Consul reserves the prefix `consul-` for metadata that the agent adds itself.
     for (const [key, value] of Object.entries(meta))
-      if (value !== '' && !key.startsWith('consul-')) append(valuesByKey, key, value);
+      if (value !== '' && !key.startsWith('consul-')) valuesByKey.getOrInsert(key, []).push(value);
   });
   const rated = yield* mapSliced(valuesByKey, ([key, values]) => {
     const groups = new Set(values).size;
@@ -109,9 +109,8 @@ function* groupsOf(tiles: readonly Tile[], key: string): Work<FleetMapGroup[]> {
   const groups = new Map<string, Group>();
   yield* forEachSliced(tiles, ({ name, status, meta }) => {
     const value = Object.hasOwn(meta, key) ? meta[key]! : '';
-    const group = groups.get(value) ?? { value, problems: 0, hosts: new Map() };
-    groups.set(value, group);
-    append(group.hosts, status, name);
+    const group = groups.getOrInsertComputed(value, () => ({ value, problems: 0, hosts: new Map() }));
+    group.hosts.getOrInsert(status, []).push(name);
     if (failingStatuses.includes(status)) group.problems += 1;
   });
   const notPassing = ({ hosts }: Group) => Number(!hosts.has('passing') || hosts.size > 1);
@@ -129,10 +128,4 @@ function* groupsOf(tiles: readonly Tile[], key: string): Work<FleetMapGroup[]> {
     Value: value,
     Statuses: [...hosts].map(([Status, Hosts]) => ({ Status, Hosts })),
   }));
-}
-
-function append<Value>(lists: Map<string, Value[]>, key: string, value: Value): void {
-  const list = lists.get(key);
-  if (list === undefined) lists.set(key, [value]);
-  else list.push(value);
 }

@@ -73,11 +73,7 @@ export function* pageOf<Item, Row>(
   let matching = 0;
   yield* forEachSliced(items, (item) => {
     const status = list.statusOf(item);
-    let same = byStatus.get(status);
-    if (same === undefined) {
-      same = { count: 0, first: [] };
-      byStatus.set(status, same);
-    }
+    const same = byStatus.getOrInsertComputed(status, () => ({ count: 0, first: [] }));
     same.count += 1;
     if (withChoices) for (const tag of list.tagsOf(item)) tags.add(tag);
     if (withChoices) for (const label of list.labelsOf(item)) labels.add(label);
@@ -136,8 +132,7 @@ function groupsOf<Item>(list: List<Item, unknown>, item: Item, by: string): stri
 }
 
 function addTo(groups: Map<string, Group>, name: string, status: string): void {
-  const group = groups.get(name) ?? { Name: name, Status: status, Passing: 0, Count: 0 };
-  groups.set(name, group);
+  const group = groups.getOrInsert(name, { Name: name, Status: status, Passing: 0, Count: 0 });
   if (byWorst(status, group.Status) < 0) group.Status = status;
   if (status === 'passing') group.Passing += 1;
   group.Count += 1;

@@ -153,8 +153,7 @@ function* group(problems: readonly Counted[], nodeOf: NodeLookup): Work<Entry[]>
       kind === 'check' || kind === 'node'
         ? JSON.stringify([status, serviceName, checkName, nodeOf(node).kind])
         : id;
-    const outages = equal.get(key) ?? [];
-    equal.set(key, outages);
+    const outages = equal.getOrInsert(key, []);
     const newer = outages.at(-1)?.at(-1)?.problem;
     // Start a new group if this node failed long before the others. A host that failed yesterday is not part
     // of tonight's outage, and must not make that outage look a day old.

@@ -162,11 +162,7 @@ const compiled = new Map<string, z.ZodType>();
  * few errors in one line.
  */
 function validate({ name, params }: Named, value: unknown): unknown {
-  let schema = compiled.get(name);
-  if (schema === undefined) {
-    schema = z.compile(params);
-    compiled.set(name, schema);
-  }
+  const schema = compiled.getOrInsertComputed(name, () => z.compile(params));
   const parsed = parseUntrusted(schema, value, { abortEarly: true });
   if (parsed.success) return parsed.data;
   const errors = parsed.error.issues

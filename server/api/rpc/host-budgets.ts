@@ -39,8 +39,7 @@ export class HostBudgets {
    * before a restart of the host.
    */
   add(host: string, connection: RpcConnection): void {
-    const open = this.#connections.get(host) ?? new Set();
-    this.#connections.set(host, open.add(connection));
+    const open = this.#connections.getOrInsertComputed(host, () => new Set()).add(connection);
     void connection.closed.then(() => {
       if (open.delete(connection) && open.size === 0) this.#connections.delete(host);
     });

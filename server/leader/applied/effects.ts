@@ -102,8 +102,7 @@ export function* effectsOf(
     }
     if (kind === 'targets') {
       const key = `${definition.agents} ${requirementsKey(definition)} ${JSON.stringify(needsOf(definition.checks))}`;
-      const group = targets.get(key) ?? [definition, []];
-      targets.set(key, group);
+      const group = targets.getOrInsertComputed(key, () => [definition, []]);
       group[1].push(definition.name);
       warnings.push(...ownAddressWarnings(definition, addedHost));
     }
@@ -198,8 +197,7 @@ function definitionWarnings(state: Readonly<State>, check: FleetCheck, hosts: re
         ? withheld
         : obstacleOn(row);
     if (obstacle !== null) {
-      const group = hindered.get(obstacle.reason) ?? { ...obstacle, names: [] };
-      hindered.set(obstacle.reason, group);
+      const group = hindered.getOrInsertComputed(obstacle.reason, () => ({ ...obstacle, names: [] }));
       group.names.push(row.name);
     } else if (state.catalog.check(row.name, replacedId(check))?.definition.HasDefault)
       withDefault.push(row.name);
@@ -274,9 +272,7 @@ function* overlapWarnings(
   for (const host of hosts) {
     const reason = overlapOn(host);
     if (reason !== null) {
-      const names = namesByReason.get(reason) ?? [];
-      namesByReason.set(reason, names);
-      names.push(host.name);
+      namesByReason.getOrInsert(reason, []).push(host.name);
     }
     yield;
   }

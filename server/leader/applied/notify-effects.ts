@@ -189,8 +189,7 @@ export function serverWarningsOf(
   for (const [name, findings] of servers) {
     if (findings?.refused[0]?.[0] === allRules)
       throw new ExpectedError('BAD_REQUEST', `notify: on ${name}, ${findingTexts(findings)[0]}`);
-    for (const text of textsOf(block, findings))
-      serversByText.set(text, [...(serversByText.get(text) ?? []), name]);
+    for (const text of textsOf(block, findings)) serversByText.getOrInsert(text, []).push(name);
   }
   const warnings = [...serversByText].map(([text, names]) => `on ${joinNames(names.sort())}, ${text}`);
   const answers = servers.flatMap(([, findings]) => findings ?? []);

@@ -471,8 +471,7 @@ export class Liveness {
   }
 
   #tracker(node: string): NodeTracker {
-    const tracker = this.#trackers.get(node) ?? new NodeTracker(this.#context.clock);
-    this.#trackers.set(node, tracker);
+    const tracker = this.#trackers.getOrInsertComputed(node, () => new NodeTracker(this.#context.clock));
     this.#newTracker.notify();
     return tracker;
   }

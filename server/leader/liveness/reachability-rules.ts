@@ -19,8 +19,8 @@ export function hostsToWarn(
 ): Map<string, string[]> {
   const peers = new Map<string, Set<string>>();
   for (const [one, other] of pairs) {
-    peers.set(one, (peers.get(one) ?? new Set<string>()).add(other));
-    peers.set(other, (peers.get(other) ?? new Set<string>()).add(one));
+    peers.getOrInsertComputed(one, () => new Set()).add(other);
+    peers.getOrInsertComputed(other, () => new Set()).add(one);
   }
   const inOrder = [...peers].sort(
     ([a, ofA], [b, ofB]) => ofB.size - ofA.size || rank(b) - rank(a) || (a < b ? -1 : 1),
@@ -49,7 +49,7 @@ function sideText(hosts: readonly Host[], otherSide: readonly Host[]): string {
   for (const { name, meta } of hosts) {
     const zone = meta?.zone;
     if (!zone || otherSide.some((other) => other.meta?.zone === zone)) single.push(name);
-    else zones.set(zone, [...(zones.get(zone) ?? []), name]);
+    else zones.getOrInsert(zone, []).push(name);
   }
   return joinNames([...[...zones].map(([zone, names]) => `zone ${zone} (${joinNames(names)})`), ...single]);
 }

@@ -201,12 +201,10 @@ export class SiteLeases {
 
   /** `holder` counts only if the lease is new. */
   #leaseOf(site: string, check: string, holder: string): Lease {
-    const ofSite = this.#leases.get(site) ?? new Map<string, Lease>();
+    const ofSite = this.#leases.getOrInsertComputed(site, () => new Map());
     const nowMs = this.#leader.clock.nowMs();
     const times = { grantedMs: nowMs, renewedMs: nowMs, outputsStoredMs: nowMs, unreportedMs: 0 };
-    const lease = ofSite.get(check) ?? { site, check, holder, ...times, memory: '', failedOn: new Set() };
-    this.#leases.set(site, ofSite.set(check, lease));
-    return lease;
+    return ofSite.getOrInsert(check, { site, check, holder, ...times, memory: '', failedOn: new Set() });
   }
 
   #forget({ site, check }: Lease): void {

@@ -56,8 +56,7 @@ export class AwaitedAgents {
       this.#overdue.delete(node);
       return;
     }
-    const wait = this.#waits.get(node) ?? { sinceMs: nowMs };
-    this.#waits.set(node, wait);
+    const wait = this.#waits.getOrInsert(node, { sinceMs: nowMs });
     if (current === 'pending' && result?.status === 'critical') wait.failedMs ??= nowMs;
     // Compute the actual time limit only after the minimum wait has passed. Right after an election no check
     // has results yet, and the new leader would otherwise evaluate thousands of cron expressions.

@@ -298,9 +298,8 @@ export class TargetStatuses {
       this.#awaited.get(row)?.delete(id);
       return;
     }
-    const ofTarget = this.#awaited.get(row) ?? new Map<string, AwaitedAgents>();
-    const awaited = ofTarget.get(id) ?? new AwaitedAgents(this.#leader.clock, definition);
-    this.#awaited.set(row, ofTarget.set(id, awaited));
+    const ofTarget = this.#awaited.getOrInsertComputed(row, () => new Map());
+    const awaited = ofTarget.getOrInsertComputed(id, () => new AwaitedAgents(this.#leader.clock, definition));
     for (const [at, node] of agents.entries()) awaited.note(node, results[at], status, nowMs);
   }
 

@@ -281,8 +281,7 @@ export class Outbox {
   }
 
   #add(queued: QueuedNotification, isRefresh: boolean): Waiting {
-    const lane = this.#lanes.get(queued.lane) ?? [];
-    this.#lanes.set(queued.lane, lane);
+    const lane = this.#lanes.getOrInsert(queued.lane, []);
     lane.push({
       queued,
       shown: queued,

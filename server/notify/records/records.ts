@@ -124,7 +124,7 @@ export class RecordChanges {
     // Drop an earlier change of the same key that was added without a `unit`. Changes are written unit by
     // unit, so the earlier change could otherwise be written last and overwrite this change.
     this.#units.get(key)?.delete(key);
-    this.#units.set(unit, (this.#units.get(unit) ?? new Map()).set(key, value));
+    this.#units.getOrInsertComputed(unit, () => new Map()).set(key, value);
   }
 
   /**
@@ -132,7 +132,7 @@ export class RecordChanges {
    * made.
    */
   addUpdate(update: SubscriberUpdate, unit: string): void {
-    this.#units.set(unit, (this.#units.get(unit) ?? new Map()).set(update, null));
+    this.#units.getOrInsertComputed(unit, () => new Map()).set(update, null);
   }
 
   remove(key: string, unit = key): void {

@@ -83,7 +83,7 @@ function explainingParents(
   const nodeCount = new Set(failures.map(({ node }) => node)).size;
   const nodesByParent = new Map<string, Set<string>>();
   for (const { node, parent } of failures.filter((each) => each.parent !== '' && counts(each)))
-    nodesByParent.set(parent, (nodesByParent.get(parent) ?? new Set<string>()).add(node));
+    nodesByParent.getOrInsertComputed(parent, () => new Set()).add(node);
   const shared = [...nodesByParent].filter(([, nodes]) => nodes.size >= Math.min(2, nodeCount));
   const explained = new Set(shared.flatMap(([, nodes]) => [...nodes]));
   return explained.size >= commonShare * nodeCount ? shared.map(([parent]) => parent) : [];

@@ -13,8 +13,7 @@ export function remoteCounts(
   for (const row of rows) {
     if (nodeKindOf(row) === 'site') sites.push([row.name, row.state]);
     if (row.remote === undefined || revokedNames.has(row.name)) continue;
-    const counts = hosts.get(row.remote.site) ?? { alive: 0, failed: 0, left: 0 };
-    hosts.set(row.remote.site, counts);
+    const counts = hosts.getOrInsert(row.remote.site, { alive: 0, failed: 0, left: 0 });
     counts[row.state] += 1;
   }
   return { hosts: [...hosts], sites };

@@ -171,12 +171,5 @@ function nameAndTags({ name, tags }: ServiceRow): ServiceRow {
 /** Caches an access decision per name, because thousands of rows share only a few names. */
 function remember(decide: (name: string) => boolean): (name: string) => boolean {
   const decided = new Map<string, boolean>();
-  return (name) => {
-    let answer = decided.get(name);
-    if (answer === undefined) {
-      answer = decide(name);
-      decided.set(name, answer);
-    }
-    return answer;
-  };
+  return (name) => decided.getOrInsertComputed(name, decide);
 }

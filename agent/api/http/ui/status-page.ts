@@ -121,8 +121,7 @@ async function data(context: RouteContext, applied: AppliedSource): Promise<ApiR
   requirePage(context, applied);
   const { source, version, isStale } = applied;
   const inFiles = context.config().statusPage;
-  const cache = caches.get(inFiles ?? context) ?? new ResponseCache(context.clock);
-  caches.set(inFiles ?? context, cache);
+  const cache = caches.getOrInsertComputed(inFiles ?? context, () => new ResponseCache(context.clock));
   const key = `${source === '' ? 'files' : 'applied'}${isStale ? ' stale' : ''}`;
   const read = () => readPage(context, applied);
   return json<StatusPage>(await cache.get(key, version, read), { 'Cache-Control': 'no-cache' });

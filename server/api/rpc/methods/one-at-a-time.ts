@@ -9,8 +9,7 @@ export async function oneAtATime<T>(
   key: string,
   write: () => Promise<T>,
 ): Promise<T> {
-  const writes = lastWrites.get(consensus) ?? new Map<string, Promise<unknown>>();
-  lastWrites.set(consensus, writes);
+  const writes = lastWrites.getOrInsertComputed(consensus, () => new Map());
   const own = writes.get(key)?.then(write, write) ?? write();
   writes.set(key, own);
   try {

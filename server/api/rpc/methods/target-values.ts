@@ -66,7 +66,7 @@ export async function targetValues(
 /** Merges the series of several agents by name. The newest series supplies `last` and the thresholds. */
 function combined(all: readonly ValueSeries[]): Map<string, ValueSeries> {
   const byName = new Map<string, ValueSeries[]>();
-  for (const series of all) byName.set(series.name, [...(byName.get(series.name) ?? []), series]);
+  for (const series of all) byName.getOrInsert(series.name, []).push(series);
   const newestOf = ({ periods }: ValueSeries) => periods[0]?.points.at(-1)?.[0] ?? 0;
   return new Map(
     [...byName].slice(0, valueSeriesMax).map(([name, list]) => {

@@ -175,7 +175,7 @@ export class RemoteLiveness implements Presence {
           tracker.isInDoubt && tracker.silentMs(contactMs) >= tracker.row.remote.failedAfterMs / 2;
         tracker.noteReply(server, contact, nowMs, clock.nowMs());
         if (isLate && !tracker.isInDoubt) this.#lateReturns.note(node, nowMs);
-        replies.set(node, [...(replies.get(node) ?? []), contact]);
+        replies.getOrInsert(node, []).push(contact);
         witnesses.add(server);
       },
       onLeaving: (node) => this.#trackers.askSoon(node),

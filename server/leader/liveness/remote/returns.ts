@@ -35,10 +35,9 @@ export class RemoteReturns {
    */
   write(identity: AgentIdentity, leftAgoMs: number): Promise<void> {
     const { node } = identity;
-    const pending =
-      this.#pending.get(node) ?? this.#write(identity, leftAgoMs).finally(() => this.#pending.delete(node));
-    this.#pending.set(node, pending);
-    return pending;
+    return this.#pending.getOrInsertComputed(node, () =>
+      this.#write(identity, leftAgoMs).finally(() => this.#pending.delete(node)),
+    );
   }
 
   async #write(identity: AgentIdentity, leftAgoMs: number): Promise<void> {

@@ -46,7 +46,7 @@ export class RemoteTrackers {
     if (tracker.row.remote.failedAfterMs !== row.remote.failedAfterMs) tracker.askMs = this.#nowMs();
     tracker.row = row;
     this.#byNode.set(node, tracker);
-    this.#bySite.set(row.remote.site, (this.#bySite.get(row.remote.site) ?? new Set<string>()).add(node));
+    this.#bySite.getOrInsertComputed(row.remote.site, () => new Set()).add(node);
     this.#onNew();
     return tracker;
   }

@@ -79,7 +79,7 @@ export function* surveyOutages(
     for (const scope of failingScopes(input, node, nowWallMs - settings.withinMs)) {
       if (!outages.has(scope)) recentlyFailed.add(name);
       else if (onlyNodes !== null) continue;
-      failingByScope.set(scope, (failingByScope.get(scope) ?? new Set<string>()).add(name));
+      failingByScope.getOrInsertComputed(scope, () => new Set()).add(name);
     }
   });
   const found = new Map<OutageScope, ScopeNodes>();

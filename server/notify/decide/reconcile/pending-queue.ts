@@ -36,12 +36,11 @@ export class PendingQueue {
   add({ pending, times }: FoundAlerts): void {
     for (const time of times) this.#timesByKind.add(kindOf(time), time);
     if (pending === undefined) return;
-    const lane = this.lanes.get(pending.lane) ?? {
+    const lane = this.lanes.getOrInsertComputed(pending.lane, () => ({
       pending: new Set(),
       readyClusterMs: never,
       added: new Set(),
-    };
-    this.lanes.set(pending.lane, lane);
+    }));
     lane.pending.add(pending);
     lane.added.add(pending);
   }

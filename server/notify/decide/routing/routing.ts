@@ -110,8 +110,7 @@ const matchedRoutes = new WeakMap<readonly RouteConfig[], WeakMap<Subject, strin
 
 /** Leaves out each instance of one service that has the same routes and `receivers` as an earlier one. */
 export function differentlyRouted(routes: readonly RouteConfig[], instances: Iterable<Subject>): Subject[] {
-  const known = matchedRoutes.get(routes) ?? new WeakMap<Subject, string>();
-  matchedRoutes.set(routes, known);
+  const known = matchedRoutes.getOrInsertComputed(routes, () => new WeakMap());
   const first = new Map<string, Subject>();
   for (const instance of instances) {
     const matched =

@@ -191,8 +191,7 @@ export function setAgents(state: AppliedState, target: string, agents: readonly 
   }
   if (agents.length === 0) targetAgents.delete(target);
   else targetAgents.set(target, agents);
-  for (const node of agents)
-    agentTargets.set(node, (agentTargets.get(node) ?? new Set<string>()).add(target));
+  for (const node of agents) agentTargets.getOrInsertComputed(node, () => new Set()).add(target);
 }
 
 /** Stores the state of a cron job, or removes it if `run` is null. */

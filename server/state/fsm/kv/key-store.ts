@@ -249,7 +249,6 @@ export class KeyStore {
       keys.delete(before.key);
       if (keys.size === 0) this.#held.delete(before.session);
     }
-    if (after?.session)
-      this.#held.set(after.session, (this.#held.get(after.session) ?? new Set()).add(after.key));
+    if (after?.session) this.#held.getOrInsertComputed(after.session, () => new Set()).add(after.key);
   }
 }

@@ -87,7 +87,7 @@ export function applyCreate(change: SessionChange, body: z.infer<typeof createBo
 
 export function addSession({ sessions, sessionsOfNode }: SessionsState, row: SessionRow): void {
   sessions.set(row.id, row);
-  sessionsOfNode.set(row.node, (sessionsOfNode.get(row.node) ?? new Set()).add(row.id));
+  sessionsOfNode.getOrInsertComputed(row.node, () => new Set()).add(row.id);
 }
 
 export const destroyBody = z.object({ id: boundedName });

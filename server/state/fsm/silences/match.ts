@@ -195,11 +195,8 @@ const never: NextTime = () => null;
 const schedules = new WeakMap<Silence, NextTime>();
 
 function nextOf(silence: Silence): NextTime {
-  let next = schedules.get(silence);
-  if (next === undefined) {
+  return schedules.getOrInsertComputed(silence, () => {
     const parsed = parseStoredCron(silence.recurring?.cron ?? '', silence.recurring?.timezone ?? '');
-    next = parsed.ok ? parsed.next : never;
-    schedules.set(silence, next);
-  }
-  return next;
+    return parsed.ok ? parsed.next : never;
+  });
 }
