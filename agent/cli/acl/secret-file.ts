@@ -14,7 +14,7 @@ import { Exit, exitFailed } from '../terminal.ts';
  * be created.
  */
 export async function createWithSecretFile(path: string, create: () => Promise<Token>): Promise<Token> {
-  const file = await openNew(path).catch((error: NodeJS.ErrnoException) => {
+  await using file = await openNew(path).catch((error: NodeJS.ErrnoException) => {
     const reason =
       error.code === 'EEXIST'
         ? `${path} exists: delete it first if it is no longer needed`
@@ -29,8 +29,6 @@ export async function createWithSecretFile(path: string, create: () => Promise<T
   } catch (error) {
     await rm(path, { force: true });
     throw error;
-  } finally {
-    await file.close();
   }
 }
 

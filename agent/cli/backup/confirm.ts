@@ -9,13 +9,9 @@ export function canAsk(format: string, io: Io): boolean {
 
 /** Asks on the terminal. Every answer but "y" and "yes" means no. */
 export async function isConfirmed(question: string): Promise<boolean> {
-  const terminal = createInterface({ input: process.stdin, output: process.stdout });
+  using terminal = createInterface({ input: process.stdin, output: process.stdout });
   // Ctrl-C and Ctrl-D close the interface without an answer.
   const closed = new Promise<string>((resolve) => terminal.once('close', () => resolve('')));
-  try {
-    const answer = terminal.question(`${question} [y/N] `).catch(() => '');
-    return /^y(es)?$/i.test((await Promise.race([answer, closed])).trim());
-  } finally {
-    terminal.close();
-  }
+  const answer = terminal.question(`${question} [y/N] `).catch(() => '');
+  return /^y(es)?$/i.test((await Promise.race([answer, closed])).trim());
 }

@@ -2,6 +2,7 @@
  * `rollcall snapshot …`. Each file is verified completely before it is used. `inspect` and `restore` also
  * accept the snapshots in a server's data directory.
  */
+
 import { createHash } from 'node:crypto';
 import { createReadStream, createWriteStream } from 'node:fs';
 import { open, rename, rm } from 'node:fs/promises';
@@ -9,6 +10,7 @@ import type { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { Command } from 'commander';
 import { messageOf } from '../../../proto/errors.ts';
+import { closing } from '../../../proto/runtime/closing.ts';
 import { RealDisk } from '../../../proto/runtime/disk/disk.ts';
 import { type ArchiveHandler, writeArchive } from '../../../proto/runtime/store/snapshot-archive.ts';
 import { SnapshotReader } from '../../../proto/runtime/store/snapshot-file.ts';
@@ -106,12 +108,9 @@ async function load(file: string, io: Io): Promise<LoadedSnapshot> {
 
 async function readSnapshot(file: string, handler: ArchiveHandler): Promise<void> {
   const { reader, header } = await SnapshotReader.open(new RealDisk(), file);
-  try {
-    await handler.header(header, await reader.size());
-    for (let piece = await reader.next(); piece; piece = await reader.next()) await handler.piece(piece);
-  } finally {
-    await reader.close();
-  }
+  await using _ = closing(reader);
+  await handler.header(header, await reader.size());
+  for (let piece = await reader.next(); piece; piece = await reader.next()) await handler.piece(piece);
 }
 
 /** Wraps a snapshot of a server's data directory in the archive format of the API. */
@@ -134,27 +133,19 @@ async function archiveOf(file: string): Promise<Readable> {
  */
 async function isArchive(file: string): Promise<boolean> {
   try {
-    const handle = await open(file);
-    try {
-      const { buffer } = await handle.read(Buffer.alloc(encryptionMarkBytes), 0, encryptionMarkBytes, 0);
-      if (isEncrypted(buffer))
-        throw new Error(
-          'the file is encrypted: use `rollcall restore --identity KEY_FILE`, with --dry-run to change nothing',
-        );
-      return buffer[0] === 0x1f && buffer[1] === 0x8b;
-    } finally {
-      await handle.close();
-    }
+    await using handle = await open(file);
+    const { buffer } = await handle.read(Buffer.alloc(encryptionMarkBytes), 0, encryptionMarkBytes, 0);
+    if (isEncrypted(buffer))
+      throw new Error(
+        'the file is encrypted: use `rollcall restore --identity KEY_FILE`, with --dry-run to change nothing',
+      );
+    return buffer[0] === 0x1f && buffer[1] === 0x8b;
   } catch (error) {
     throw new Exit(exitFailed, `${file}: ${messageOf(error)}`);
   }
 }
 
 async function syncFile(file: string): Promise<void> {
-  const handle = await open(file, 'r+');
-  try {
-    await handle.sync();
-  } finally {
-    await handle.close();
-  }
+  await using handle = await open(file, 'r+');
+  await handle.sync();
 }

@@ -2,6 +2,7 @@
  * Tests whether other hosts can reach this host, for `rollcall doctor` and `rollcall enroll`. Outgoing
  * connections work even behind NAT or a firewall, so the test asks servers to connect to this host.
  */
+
 import { randomUUID } from 'node:crypto';
 import { isIP } from 'node:net';
 import { messageOf } from '../../../proto/errors.ts';
@@ -9,6 +10,7 @@ import { labelOf } from '../../../proto/gossip/label.ts';
 import { parseAddress } from '../../../proto/parse/address.ts';
 import { connectRpc, makeRpcHost } from '../../../proto/rpc/client.ts';
 import { tlsNetwork } from '../../../proto/rpc/tls.ts';
+import { closing } from '../../../proto/runtime/closing.ts';
 import { hostClock } from '../../../proto/runtime/host-clock.ts';
 import { hostRandom } from '../../../proto/runtime/host-random.ts';
 import { codeOf, critical, passing, type Result, skipped } from '../../../proto/schema/doctor-finding.ts';
@@ -82,13 +84,9 @@ async function askServers({ config, keys, token, servers, read }: ReachabilityTe
   const rpcPort = config.server && ports.server > 0 ? ports.server : null;
   const target = { name, host: advertise.host, gossipPort: advertise.port || bind.port, rpcPort };
   const ask = async (address: string): Promise<Answer> => {
-    const connection = await connectRpc(parseAddress(address, 8300), rpcHost);
-    try {
-      const open = await connection.call('node.testPorts', { node, target }, { timeoutMs });
-      return { server: connection.peer.node, address, open };
-    } finally {
-      await connection.close();
-    }
+    await using connection = closing(await connectRpc(parseAddress(address, 8300), rpcHost));
+    const open = await connection.call('node.testPorts', { node, target }, { timeoutMs });
+    return { server: connection.peer.node, address, open };
   };
   const results = await Promise.allSettled(servers.slice(0, serversMax).map(ask));
   const answers = results.flatMap((result) => (result.status === 'fulfilled' ? [result.value] : []));

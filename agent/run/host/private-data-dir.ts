@@ -64,10 +64,6 @@ function isGivenToGroup({ uid, gid, mode }: Stats): boolean {
  */
 async function setMode(path: string, stats: Stats, mode: number): Promise<void> {
   if ((stats.mode & 0o777) === mode) return;
-  const file = await open(path, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK);
-  try {
-    await file.chmod(mode);
-  } finally {
-    await file.close();
-  }
+  await using file = await open(path, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK);
+  await file.chmod(mode);
 }

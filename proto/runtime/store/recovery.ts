@@ -2,7 +2,9 @@
  * Reads the files of a log when it is opened. An incomplete write at the end is removed, because it was never
  * acknowledged. Damage is only reported; `SegmentLog.setAside` removes it.
  */
+
 import { ExpectedError } from '../../errors.ts';
+import { closing } from '../closing.ts';
 import type { DiskFile } from '../host.ts';
 import { type LogCorruption, writeError } from './disk-errors.ts';
 import { findDurableBehind, markerType } from './record.ts';
@@ -236,13 +238,9 @@ async function changeFile(
   change: (file: DiskFile) => Promise<void>,
 ): Promise<void> {
   try {
-    const file = await disk.open(segment.path);
-    try {
-      await change(file);
-      await file.sync();
-    } finally {
-      await file.close();
-    }
+    await using file = closing(await disk.open(segment.path));
+    await change(file);
+    await file.sync();
   } catch (error) {
     throw writeError(segment.path, error);
   }

@@ -1,4 +1,5 @@
 /** Names of log files, and how they are created and read. */
+import { closing } from '../closing.ts';
 import type { Disk, DiskFile } from '../host.ts';
 import { markerType, recordHeaderBytes, writeRecord } from './record.ts';
 import { encodeMarker, type Marker } from './scan.ts';
@@ -52,12 +53,8 @@ export async function listSegments(place: LogLocation): Promise<number[]> {
 }
 
 export async function readWhole(disk: Disk, path: string): Promise<Buffer> {
-  const file = await disk.open(path);
-  try {
-    return asBuffer(await file.read(0, await file.size()));
-  } finally {
-    await file.close();
-  }
+  await using file = closing(await disk.open(path));
+  return asBuffer(await file.read(0, await file.size()));
 }
 
 /**
@@ -67,16 +64,12 @@ export async function readWhole(disk: Disk, path: string): Promise<Buffer> {
 const markerReadBytes = 4096;
 
 export async function readHead(disk: Disk, path: string): Promise<{ bytes: Buffer; size: number }> {
-  const file = await disk.open(path);
-  try {
-    const size = await file.size();
-    const bytes = asBuffer(await file.read(0, markerReadBytes));
-    const wanted = bytes.length < recordHeaderBytes ? 0 : recordHeaderBytes + bytes.readUInt32LE(8);
-    const fits = wanted <= bytes.length || wanted > size;
-    return { bytes: fits ? bytes : asBuffer(await file.read(0, wanted)), size };
-  } finally {
-    await file.close();
-  }
+  await using file = closing(await disk.open(path));
+  const size = await file.size();
+  const bytes = asBuffer(await file.read(0, markerReadBytes));
+  const wanted = bytes.length < recordHeaderBytes ? 0 : recordHeaderBytes + bytes.readUInt32LE(8);
+  const fits = wanted <= bytes.length || wanted > size;
+  return { bytes: fits ? bytes : asBuffer(await file.read(0, wanted)), size };
 }
 
 /**

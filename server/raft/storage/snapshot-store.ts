@@ -2,9 +2,11 @@
  * Snapshot files of a server. The two newest are kept. A snapshot is written under a temporary name and
  * renamed when it is complete. Followers fetch the bytes of the file in chunks and verify the whole file.
  */
+
 import { assert } from '../../../proto/assert.ts';
 import { ExpectedError, messageOf } from '../../../proto/errors.ts';
 import type { SnapshotMeta } from '../../../proto/raft/raft.ts';
+import { closing } from '../../../proto/runtime/closing.ts';
 import type { Disk, DiskFile } from '../../../proto/runtime/host.ts';
 import { readError, writeError } from '../../../proto/runtime/store/disk-errors.ts';
 import {
@@ -108,11 +110,8 @@ export class SnapshotStore {
   async *content(snapshot: StoredSnapshot): AsyncGenerator<Uint8Array> {
     try {
       const { reader } = await SnapshotReader.open(this.#disk, snapshot.path);
-      try {
-        for (let piece = await reader.next(); piece; piece = await reader.next()) yield piece;
-      } finally {
-        await reader.close();
-      }
+      await using _ = closing(reader);
+      for (let piece = await reader.next(); piece; piece = await reader.next()) yield piece;
     } catch (error) {
       throw damagedSnapshot(snapshot.path, error);
     }
@@ -289,14 +288,11 @@ export async function checkSnapshot(
   whole: boolean,
 ): Promise<{ header: SnapshotHeader; size: number }> {
   const { reader, header } = await SnapshotReader.open(disk, path);
-  try {
-    while (whole && (await reader.next())) {
-      // Nothing to do here: `next` verifies each frame as it reads it.
-    }
-    return { header, size: await reader.size() };
-  } finally {
-    await reader.close();
+  await using _ = closing(reader);
+  while (whole && (await reader.next())) {
+    // Nothing to do here: `next` verifies each frame as it reads it.
   }
+  return { header, size: await reader.size() };
 }
 
 function newestFirst(a: StoredSnapshot, b: StoredSnapshot): number {
