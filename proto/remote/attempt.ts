@@ -38,21 +38,18 @@ export class Attempt implements DialAttempt {
   readonly connected: Promise<Attempt>;
   stream: ByteStream | undefined;
   isHeldByProxy = false;
-  readonly cancelled: Promise<never>;
+  readonly #cancelled = Promise.withResolvers<never>();
+  readonly cancelled = this.#cancelled.promise;
   readonly #url: string;
   readonly #route: Route;
   readonly #socket = new net.Socket().on('error', () => {});
   #step: DialStep = 'dns';
   #stepStartedMs = 0;
-  #reject: (error: Error) => void = () => {};
 
   /** Starts the attempt. */
   constructor(options: AttemptOptions) {
     this.#url = options.url;
     this.#route = { url: new URL(options.url), proxy: options.proxy };
-    this.cancelled = new Promise((_, reject) => {
-      this.#reject = reject;
-    });
     this.connected = this.#run(options);
   }
 
@@ -92,7 +89,7 @@ export class Attempt implements DialAttempt {
 
   cancel(): void {
     this.isHeldByProxy = false;
-    this.#reject(Object.assign(new Error('cancelled'), { code: 'ABORT_ERR' }));
+    this.#cancelled.reject(Object.assign(new Error('cancelled'), { code: 'ABORT_ERR' }));
     this.#socket.destroy();
   }
 

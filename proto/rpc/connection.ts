@@ -87,8 +87,9 @@ export class RpcConnection implements Rpc {
   readonly dialed: boolean;
   /** Negotiated protocol version. */
   readonly protocol: number;
+  readonly #closed = Promise.withResolvers<HandshakeError | ExpectedError | undefined>();
   /** Resolves when the connection is closed, with the reason; undefined after a normal close. */
-  readonly closed: Promise<HandshakeError | ExpectedError | undefined>;
+  readonly closed = this.#closed.promise;
 
   readonly #host: ConnectionHost;
   readonly #stream: ByteStream;
@@ -104,7 +105,6 @@ export class RpcConnection implements Rpc {
    */
   readonly #largeAnswers = new Set<number>();
   #peer: RpcPeer;
-  #resolveClosed: (reason: HandshakeError | ExpectedError | undefined) => void = () => {};
   #open = true;
   #closing: 'no' | 'peer' | 'local' = 'no';
   #onUnusable: () => void = () => {};
@@ -125,9 +125,6 @@ export class RpcConnection implements Rpc {
     this.#reader.bytesMax = this.#peer.kind === 'server' || this.dialed ? frameBytesMax : agentFrameBytesMax;
     this.#reader.freesChunks = stream.hasOwnChunks === true && !this.dialed && this.#peer.kind !== 'server';
     this.#calls = new PendingCalls(host.clock);
-    this.closed = new Promise((resolve) => {
-      this.#resolveClosed = resolve;
-    });
     this.#writeBuffer = new WriteBuffer(stream, host.defer, () => {
       this.#fail(new HandshakeError('slow_reader', 'CONNECTION_LOST', 'the other side reads too slowly'));
     });
@@ -518,7 +515,7 @@ export class RpcConnection implements Rpc {
     this.#dispatcher.stop();
     this.#calls.rejectAll(lost);
     for (const id of [...this.#streams.keys()]) this.#endStream(id, lost);
-    this.#resolveClosed(reason);
+    this.#closed.resolve(reason);
     if (first) this.#onUnusable();
   }
 

@@ -186,10 +186,7 @@ async function runOnce({
   let normalExitCode = 0;
   let current = config;
   let newAddress: AddressChoice | null = null;
-  let end: (failure: Error | null) => void = () => {};
-  const ended = new Promise<Error | null>((resolve) => {
-    end = resolve;
-  });
+  const { promise: ended, resolve: end } = Promise.withResolvers<Error | null>();
   let mayRestart = false;
   const drainEnd = new AbortController();
   timeBudget.isEnabled = config.server;

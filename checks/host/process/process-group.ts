@@ -98,10 +98,7 @@ interface TimeLimit {
 export function limitTime(request: SpawnRequest, group: ProcessGroup): TimeLimit {
   let reason: 'timeout' | 'abort' | null = null;
   let timer: Timer | undefined;
-  let onKillFailed: (exit: Exit) => void = () => {};
-  const killFailed = new Promise<Exit>((resolve) => {
-    onKillFailed = resolve;
-  });
+  const { promise: killFailed, resolve: onKillFailed } = Promise.withResolvers<Exit>();
   const kill = () => {
     group.signalWithChildren('SIGKILL');
     timer = afterRunning(clock, killTimeoutMs, () => onKillFailed({ exitCode: null, signal: 'SIGKILL' }));

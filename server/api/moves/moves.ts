@@ -60,10 +60,8 @@ export async function moveAgents(
       if (await agent.move(target?.to)) moved += 1;
     }
   };
-  let wake = () => {};
-  const aborted = new Promise<void>((resolve) => {
-    wake = resolve;
-  });
+  const { promise: aborted, resolve } = Promise.withResolvers<void>();
+  const wake = () => resolve();
   onAbort(signal, wake);
   await Promise.race([aborted, Promise.all(Array.from({ length: atOnce }, moveInTurn))]);
   signal.removeEventListener('abort', wake);

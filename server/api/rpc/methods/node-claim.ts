@@ -2,7 +2,7 @@
 
 import { isExpected } from '../../../../proto/errors.ts';
 import type { NodeIdHolder, RpcCalls } from '../../../../proto/rpc/rpc.ts';
-import type { Clock, Timer } from '../../../../proto/runtime/host.ts';
+import type { Clock } from '../../../../proto/runtime/host.ts';
 import { nodeClaimRpc } from '../../../../proto/schema/rpc/node-claim.ts';
 import type { AgentConnection } from '../../../host.ts';
 import { isEnrolledHost } from '../../../state/catalog/verified-address.ts';
@@ -106,17 +106,15 @@ async function holderOf(
   clock: Clock,
   timeoutMs: number,
 ): Promise<NodeIdHolder | null> {
-  let timer: Timer | undefined;
-  const tooLate = new Promise<null>((resolve) => {
-    timer = clock.after(timeoutMs, () => resolve(null));
-  });
+  const tooLate = Promise.withResolvers<null>();
+  const timer = clock.after(timeoutMs, () => tooLate.resolve(null));
   try {
-    const answer = await Promise.race([asked, tooLate]);
+    const answer = await Promise.race([asked, tooLate.promise]);
     return answer?.holder ?? null;
   } catch (error) {
     if (!isExpected(error)) throw error;
     return null;
   } finally {
-    timer?.cancel();
+    timer.cancel();
   }
 }
