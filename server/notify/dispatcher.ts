@@ -222,7 +222,7 @@ export class Dispatcher {
         this.#written.note(batch.put, this.#ports.state().notify);
         return;
       } catch (error) {
-        // Retry after BUSY, which occurs during an upgrade while some servers do not know this command yet.
+        // Retry after BUSY, which means that too many writes are waiting at the leader.
         if (!isExpected(error, 'BUSY')) throw error;
         await sleep(this.#ports.clock, retryMs, signal);
       }

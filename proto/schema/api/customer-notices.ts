@@ -31,7 +31,6 @@ export const noticeInput = z.strictObject({
     .default('')
     .describe("RFC 3339, `now`, or '' if the end is not known."),
 });
-export type ApiNoticeInput = z.output<typeof noticeInput>;
 
 export const customerNotice = z.object({
   ID: text,
