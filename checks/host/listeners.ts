@@ -2,8 +2,10 @@
  * Reads from /proc/net how many connections wait at each listening socket. A connection waits from the end of
  * its handshake until the program accepts it. The formats are those of proc_net(5).
  */
+
 import { closeSync, createReadStream, openSync, readSync } from 'node:fs';
 import type { Listener } from '../../proto/runtime/check-host.ts';
+import { atEnd } from '../../proto/runtime/closing.ts';
 
 /** The groups are the port, the length of the queue, the user and the inode. */
 const tcpListener = /:(\w{4}) \w+:\w{4} 0A \w+:(\w+) \S+ \w+ +(\d+) +\d+ (\d+)/g;
@@ -97,17 +99,14 @@ const rowBytesMax = 256;
  */
 function readTable(path: string, last?: RegExp): string {
   const fd = openSync(path, 'r');
-  try {
-    let text = '';
-    for (;;) {
-      const bytes = readSync(fd, page);
-      const part = page.toString('utf8', 0, bytes);
-      text += part;
-      // One more read at the end of the table would make the kernel walk through it again.
-      if (bytes < page.length - rowBytesMax || last?.test(part)) return text;
-    }
-  } finally {
-    closeSync(fd);
+  using _ = atEnd(() => closeSync(fd));
+  let text = '';
+  for (;;) {
+    const bytes = readSync(fd, page);
+    const part = page.toString('utf8', 0, bytes);
+    text += part;
+    // One more read at the end of the table would make the kernel walk through it again.
+    if (bytes < page.length - rowBytesMax || last?.test(part)) return text;
   }
 }
 

@@ -9,3 +9,8 @@ export function closing<Resource extends { close(): Promise<unknown> }>(
 }
 
 function ignore(): void {}
+
+/** With `using`, calls `close` at the end of the block. `close` must not throw. */
+export function atEnd(close: () => unknown): Disposable {
+  return { [Symbol.dispose]: close };
+}

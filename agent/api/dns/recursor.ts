@@ -1,8 +1,10 @@
 /** Passes queries for other domains to the configured name servers (`recursors`), one after the other. */
+
 import { randomInt } from 'node:crypto';
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { decode, encode, type Question } from 'dns-packet';
+import { atEnd } from '../../../proto/runtime/closing.ts';
 import type { Endpoint } from '../../../proto/runtime/host.ts';
 import type { AgentConfig } from '../../config/agent-config.ts';
 import { udpSocketFor } from '../../gossip/runtime/udp-socket.ts';
@@ -73,40 +75,34 @@ export class Recursor {
 /** Sends a query over UDP. The socket is connected, so that it only receives packets from this server. */
 async function askByUdp({ host, port }: Endpoint, query: Buffer, signal: AbortSignal): Promise<Buffer> {
   const socket = udpSocketFor(host);
-  try {
-    const response = new Promise<Buffer>((resolve, reject) => {
-      socket.on('message', (message) => {
-        if (answers(message, query)) resolve(message);
-      });
-      socket.on('error', reject);
-      signal.addEventListener('abort', () => reject(signal.reason), { once: true });
+  using _ = atEnd(() => socket.close());
+  const response = new Promise<Buffer>((resolve, reject) => {
+    socket.on('message', (message) => {
+      if (answers(message, query)) resolve(message);
     });
-    // Rejections before the `await` below must not count as unhandled.
-    response.catch(() => {});
-    // Subscribe first, because `connect` may emit the event synchronously.
-    const connected = once(socket, 'connect', { signal });
-    socket.connect(port, host);
-    await connected;
-    socket.send(query);
-    return await response;
-  } finally {
-    socket.close();
-  }
+    socket.on('error', reject);
+    signal.addEventListener('abort', () => reject(signal.reason), { once: true });
+  });
+  // Rejections before the `await` below must not count as unhandled.
+  response.catch(() => {});
+  // Subscribe first, because `connect` may emit the event synchronously.
+  const connected = once(socket, 'connect', { signal });
+  socket.connect(port, host);
+  await connected;
+  socket.send(query);
+  return await response;
 }
 
 async function askByTcp({ host, port }: Endpoint, query: Buffer, signal: AbortSignal): Promise<Buffer> {
   const socket = connect({ host, port, signal });
-  try {
-    socket.write(withLength(query));
-    const reader = new MessageReader();
-    for await (const chunk of socket) {
-      const response = reader.add(chunk as Buffer).find((message) => answers(message, query));
-      if (response !== undefined) return response;
-    }
-    throw new Error('the connection was closed');
-  } finally {
-    socket.destroy();
+  using _ = atEnd(() => socket.destroy());
+  socket.write(withLength(query));
+  const reader = new MessageReader();
+  for await (const chunk of socket) {
+    const response = reader.add(chunk as Buffer).find((message) => answers(message, query));
+    if (response !== undefined) return response;
   }
+  throw new Error('the connection was closed');
 }
 
 function answers(response: Buffer, query: Buffer): boolean {

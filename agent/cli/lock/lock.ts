@@ -2,7 +2,9 @@
  * A lock that uses the same key and flags as Consul's Go client, so that `rollcall lock` and `consul lock`
  * exclude each other.
  */
+
 import { messageOf } from '../../../proto/errors.ts';
+import { atEnd } from '../../../proto/runtime/closing.ts';
 import type { Clock } from '../../../proto/runtime/host.ts';
 import { sleep } from '../../../proto/runtime/tasks/notifier.ts';
 import { every } from '../../../proto/runtime/tasks/tasks.ts';
@@ -115,18 +117,15 @@ export class Lock {
    */
   async release(): Promise<void> {
     const [Key, Session] = [this.#settings.key, this.#session];
-    try {
-      if (Session === '') return;
-      await this.#request(async (api) => {
-        await transact(api, [
-          { Verb: 'check-session', Key, Session },
-          { Verb: 'delete', Key },
-        ]);
-        await api.put(`/v1/session/destroy/${Session}`);
-      });
-    } finally {
-      this.#closed.abort();
-    }
+    using _ = atEnd(() => this.#closed.abort());
+    if (Session === '') return;
+    await this.#request(async (api) => {
+      await transact(api, [
+        { Verb: 'check-session', Key, Session },
+        { Verb: 'delete', Key },
+      ]);
+      await api.put(`/v1/session/destroy/${Session}`);
+    });
   }
 
   /**

@@ -7,7 +7,9 @@
  *
  *     "rollcall-invitation-1 ADDRESS SIGNATURE"
  */
+
 import { sign, verify } from 'node:crypto';
+import { atEnd } from '../../../proto/runtime/closing.ts';
 import type { Clock, Disk, Endpoint } from '../../../proto/runtime/host.ts';
 import type { Logger } from '../../../proto/runtime/logger.ts';
 import { sendTo } from '../../../proto/runtime/network/sockets.ts';
@@ -79,18 +81,15 @@ export async function inviteClients(ports: InvitationPorts, signal: AbortSignal)
   // reported as failed.
   const socket = udpSocketFor(bindHost).on('error', () => {});
   socket.bind(0, bindHost);
-  try {
-    const backoff = new Backoff({ firstMs: firstIntervalMs, maxMs: intervalMsMax });
-    while (!signal.aborted && clock.wallMs() < list.untilWallMs) {
-      // A client accepts an older gossip key only from a server that has a leader.
-      const hasLeader = ports.hasLeader();
-      for (const { name, host, port } of hasLeader ? list.clients : []) {
-        const target = reachableFrom(bindHost, host);
-        if (target !== undefined && !ports.isAlive(name)) sendTo(socket, { host: target, port }, invitation);
-      }
-      await sleep(clock, hasLeader ? backoff.nextMs() : firstIntervalMs, signal);
+  using _ = atEnd(() => socket.close());
+  const backoff = new Backoff({ firstMs: firstIntervalMs, maxMs: intervalMsMax });
+  while (!signal.aborted && clock.wallMs() < list.untilWallMs) {
+    // A client accepts an older gossip key only from a server that has a leader.
+    const hasLeader = ports.hasLeader();
+    for (const { name, host, port } of hasLeader ? list.clients : []) {
+      const target = reachableFrom(bindHost, host);
+      if (target !== undefined && !ports.isAlive(name)) sendTo(socket, { host: target, port }, invitation);
     }
-  } finally {
-    socket.close();
+    await sleep(clock, hasLeader ? backoff.nextMs() : firstIntervalMs, signal);
   }
 }

@@ -10,9 +10,11 @@
  * both are such servers, because one was paused while the other started, the id stays with the server that
  * the other servers are connected to.
  */
+
 import { ExpectedError, isExpected } from '../../../proto/errors.ts';
 import { connectRpc, type RpcHost } from '../../../proto/rpc/client.ts';
 import type { NodeIdClaim, NodeIdHolder, Rpc } from '../../../proto/rpc/rpc.ts';
+import { atEnd } from '../../../proto/runtime/closing.ts';
 import type { Clock, Endpoint, Random, Timer } from '../../../proto/runtime/host.ts';
 import { sleep } from '../../../proto/runtime/tasks/notifier.ts';
 
@@ -264,13 +266,10 @@ export class NodeIdCheck {
   async #askAt(address: Endpoint, skipOwnId: boolean, signal: AbortSignal): Promise<boolean> {
     try {
       const connection = await connectRpc(address, this.#ports.rpcHost, { signal });
-      try {
-        const hasOwnId = connection.peer.nodeId === this.#ports.nodeId;
-        if (hasOwnId && skipOwnId) return false;
-        return (await this.ask(connection)) && !hasOwnId;
-      } finally {
-        void connection.close();
-      }
+      using _ = atEnd(() => connection.close());
+      const hasOwnId = connection.peer.nodeId === this.#ports.nodeId;
+      if (hasOwnId && skipOwnId) return false;
+      return (await this.ask(connection)) && !hasOwnId;
     } catch (error) {
       if (!isExpected(error) || error.code === 'NODE_ID_IN_USE') throw error;
       if (error.code === 'NODE_REMOVED') this.#ports.onRemoved?.(error);

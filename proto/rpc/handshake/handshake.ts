@@ -18,10 +18,12 @@
  * Before it sends its proof, each side can reject a server whose ID is used by another connected process
  * (`admit`).
  */
+
 import { createHmac, timingSafeEqual } from 'node:crypto';
 import { encode } from '../../encoding/codec.ts';
 import { isIntegerIn } from '../../encoding/type-guards.ts';
 import type { ServerSummary } from '../../raft/raft.ts';
+import { atEnd } from '../../runtime/closing.ts';
 import type { Clock, Random } from '../../runtime/host.ts';
 import type { ByteStream, PeerCertificate } from '../byte-stream.ts';
 import { encodeFrame, type Frame, type FrameReader } from '../frames.ts';
@@ -129,12 +131,9 @@ export async function handshake(
   const timer = host.clock.after(timeoutMs, () => {
     reader.fail(new HandshakeError('timeout', 'TIMEOUT', `no handshake within ${timeoutMs / 1000} s`));
   });
-  try {
-    const result = await (side === 'caller' ? call(stream, reader, host) : answer(stream, reader, host));
-    return { ...result, reader: reader.frames };
-  } finally {
-    timer.cancel();
-  }
+  using _ = atEnd(() => timer.cancel());
+  const result = await (side === 'caller' ? call(stream, reader, host) : answer(stream, reader, host));
+  return { ...result, reader: reader.frames };
 }
 
 async function call(stream: ByteStream, reader: HandshakeReader, host: HandshakeHost) {

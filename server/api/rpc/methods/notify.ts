@@ -5,6 +5,7 @@ import { canReadService } from '../../../../proto/acl/event-access.ts';
 import { ExpectedError } from '../../../../proto/errors.ts';
 import { makeUuid } from '../../../../proto/parse/uuid.ts';
 import type { ParamsOf } from '../../../../proto/rpc/rpc.ts';
+import { atEnd } from '../../../../proto/runtime/closing.ts';
 import { runSliced } from '../../../../proto/runtime/slices/scheduler.ts';
 import type { ApiNotification, ApiReceiver } from '../../../../proto/schema/api/notify.ts';
 import type { ReceiverType } from '../../../../proto/schema/notify/receivers.ts';
@@ -229,11 +230,8 @@ export async function testReceiver(
   const timer = clock.after(sampleMsMax, () => ended.abort());
   const id = makeUuid(random);
   const sample = { ...options, by: by || 'The operator', node, id, templates, pageUrl, timezone };
-  try {
-    return { results: await sendSample(receiver, type, sample, clock, ended.signal) };
-  } finally {
-    timer.cancel();
-  }
+  using _ = atEnd(() => timer.cancel());
+  return { results: await sendSample(receiver, type, sample, clock, ended.signal) };
 }
 
 function receiverJson(receiver: ReceiverStatus): ApiReceiver {
