@@ -60,8 +60,7 @@ function isStatusChange({ Kind, Check, From, To }: IndexedEvent): boolean {
 }
 
 function addChange(timelines: Map<string, Timeline>, event: IndexedEvent): void {
-  const timeline = timelines.get(event.Check) ?? new Timeline(event.From);
-  timelines.set(event.Check, timeline);
+  const timeline = timelines.getOrInsertComputed(event.Check, () => new Timeline(event.From));
   // Add a missing removal to the timeline. If a check is registered again without an earlier `check.removed`
   // event, the check was removed together with its node or service.
   if (event.From === '' && timeline.last !== '' && timeline.removedWallMs !== null)

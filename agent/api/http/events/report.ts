@@ -1,4 +1,4 @@
-/** `/v1/report`: uptime, incidents and time to recovery of all services and nodes in a period. */
+/** `/v1/report`: uptime, interruptions and time to recovery of all services and nodes in a period. */
 import { ExpectedError } from '../../../../proto/errors.ts';
 import type { AvailabilityFigures, ReportRow } from '../../../../proto/rpc/rpc.ts';
 import { runSliced, type Work } from '../../../../proto/runtime/slices/scheduler.ts';
