@@ -102,7 +102,7 @@ const bugs: readonly Mutant[] = [
   {
     name: 'no-daily-reminder',
     bug: 'the default routes tell of a lasting failure only once',
-    file: 'proto/schema/notify/settings.ts',
+    file: 'proto/schema/notify/routes.ts',
     from: "isForPeople(each) ? '24h' : 'never'",
     to: "'never'",
   },
