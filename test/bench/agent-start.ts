@@ -3,7 +3,7 @@
  * default checks of the packages: the time until the HTTP API answers, and the CPU time until 2 s later, with
  * child processes. The programs take turns.
  *
- *     npm run build && node dist/test/bench/agent-start.js [--rounds 9] [PROGRAM…]
+ *     npm run build && node test/bench/agent-start.ts [--rounds 9] [PROGRAM…]
  *
  * A PROGRAM is `previous`, `rollcall`, or the path of a built checkout; default: the first two. Ratios are to the first.
  */

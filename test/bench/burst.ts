@@ -2,7 +2,7 @@
  * Measures how fast three quiet servers take a burst of registrations over 64 connections, with the Node.js and
  * the launcher of the packages. Each run has a new cluster. Then a check fails on 2,000 of these hosts at once.
  *
- *     npm run build && node dist/test/bench/burst.js [options] [PROGRAM…]
+ *     npm run build && node test/bench/burst.ts [options] [PROGRAM…]
  *
  *     --rounds 3
  *     --registrations 3000

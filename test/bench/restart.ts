@@ -5,7 +5,7 @@
  * again under half of the measured maximum load. This measures how long it needs to catch up, and how much
  * the write rate of clients drops. All limits have their defaults.
  *
- *     npm run build && node dist/test/bench/restart.js [writes = 200000] [checks = 100000] [entries missed = writes / 2]
+ *     npm run build && node test/bench/restart.ts [writes = 200000] [checks = 100000] [entries missed = writes / 2]
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import { machineLine, median } from './support/figures.ts';

@@ -3,7 +3,7 @@
  * docs/reference/sizing.md. Each node has ten checks with 200 bytes of output. The nodes are registered
  * through the API, so the connections and the gossip of their agents are missing.
  *
- *     npm run build && node dist/test/bench/server-size.js
+ *     npm run build && node test/bench/server-size.ts
  */
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';

@@ -1,13 +1,10 @@
 /** The command line of the systemd service. */
-import { existsSync, readFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 const unit = 'examples/systemd/rollcall.service';
-/** This file runs from `test/bench` and, compiled, from `dist/test/bench`. */
-export const ownCheckout = ['../..', '../../..']
-  .map((path) => fileURLToPath(new URL(path, import.meta.url)))
-  .find((path) => existsSync(join(path, unit)))!;
+export const ownCheckout = fileURLToPath(new URL('../..', import.meta.url));
 
 function execStartOf(checkout: string) {
   const text = readFileSync(join(checkout, unit), 'utf8').replaceAll('\\\n', ' ');

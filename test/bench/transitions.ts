@@ -2,7 +2,7 @@
  * Sends a thousand status changes per second from the journals of 50 agents to 100 subscribers, while the
  * leader is killed twice. Ends with exit code 1 when an event was lost, duplicated or out of order.
  *
- *     npm run build && node dist/test/bench/transitions.js [seconds = 60] [a second = 1000] [agents = 50] [listeners = 100] [kills = 2] [net = 50]
+ *     npm run build && node test/bench/transitions.ts [seconds = 60] [a second = 1000] [agents = 50] [listeners = 100] [kills = 2] [net = 50]
  */
 import { type ChildProcess, fork } from 'node:child_process';
 import { once } from 'node:events';
@@ -54,8 +54,8 @@ async function killLeaders(fleet: ServerFleet): Promise<void> {
 }
 
 const fleet = await ServerFleet.start(net, 3);
-const load = start('./support/transition-load.js');
-const subscribers = start('./support/transition-listeners.js');
+const load = start('./support/transition-load.ts');
+const subscribers = start('./support/transition-listeners.ts');
 try {
   const urls = fleet.servers.map(({ url }) => url);
   const servers = fleet.servers.map(({ address }) => ({ host: address, port: serverPort }));

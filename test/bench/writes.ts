@@ -4,7 +4,7 @@
  * leader, and each commit is flushed to disk. The runs alternate. First, 64 clients warm up both for some
  * seconds. It prints medians and ratios; on a shared machine, only ratios are meaningful.
  *
- *     npm run build && node dist/test/bench/writes.js [rounds = 5] [seconds = 5] [clients = 1,64,256]
+ *     npm run build && node test/bench/writes.ts [rounds = 5] [seconds = 5] [clients = 1,64,256]
  */
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';

@@ -4,7 +4,7 @@ import { fileURLToPath } from 'node:url';
 import { expect, onTestFinished, test } from 'vitest';
 import { ManagedProcess } from '../../examples/demo/process.ts';
 
-const benchmark = fileURLToPath(new URL('../../dist/test/bench/transitions.js', import.meta.url));
+const benchmark = fileURLToPath(new URL('../../test/bench/transitions.ts', import.meta.url));
 /** Ports of the servers; each server has its own address. */
 const ports = [8300, 8301, 8500];
 

@@ -18,9 +18,7 @@ import { freePort } from '../ports.ts';
 import { type SerfOptions, type SerfProcess, startSerf, until } from './serf-process.ts';
 
 const keys = ['AAECAwQFBgcICQoLDA0ODw==', 'EBESExQVFhcYGRobHB0eHyAhIiMkJSYnKCkqKywtLi8='] as const;
-const memberProgram = fileURLToPath(
-  new URL('../../dist/test/bench/support/gossip-member.js', import.meta.url),
-);
+const memberProgram = fileURLToPath(new URL('../../test/bench/support/gossip-member.ts', import.meta.url));
 /** Minimum time between SIGSTOP and SIGCONT. */
 const stoppedMs = 20_000;
 const running: { stop(): Promise<void> }[] = [];

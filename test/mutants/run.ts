@@ -1,5 +1,5 @@
 /**
- * `npm run build && node dist/test/mutants/run.js [NAME …]`: simulates seeds with each mutant until a rule is
+ * `node test/mutants/run.ts [NAME …]`: simulates seeds with each mutant until a rule is
  * violated, or runs its test. Prints a line of the table in README.md for each mutant. Exits with 1 when one
  * is not found.
  */

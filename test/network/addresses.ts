@@ -14,7 +14,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { prepareNamespaces } from './namespaces.ts';
 
-const main = fileURLToPath(new URL('../../agent/cli/main.js', import.meta.url));
+const main = fileURLToPath(new URL('../../dist/agent/cli/main.js', import.meta.url));
 const waitMs = 90_000;
 
 class Host {

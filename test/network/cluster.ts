@@ -12,7 +12,8 @@ import { launcherFlagsOf } from '../bench/service-flags.ts';
 import { until } from '../bench/support/program.ts';
 import { Network } from './network.ts';
 
-const rollcall = process.env.ROLLCALL ?? fileURLToPath(new URL('../../agent/cli/main.js', import.meta.url));
+const rollcall =
+  process.env.ROLLCALL ?? fileURLToPath(new URL('../../dist/agent/cli/main.js', import.meta.url));
 export const consul = process.env.CONSUL ?? 'consul';
 
 export const servers = ['s1', 's2', 's3'];

@@ -62,7 +62,7 @@ async function run(name: string, onStarted: () => void): Promise<void> {
   mkdirSync(folder, { recursive: true });
   writeFileSync(file, '');
   const script = fileURLToPath(
-    new URL(`${ownScripts.includes(name) ? name : 'run-scenario'}.js`, import.meta.url),
+    new URL(`${ownScripts.includes(name) ? name : 'run-scenario'}.ts`, import.meta.url),
   );
   const startTime = Date.now();
   const child = spawnInNamespaces([script, name, product, folder]);

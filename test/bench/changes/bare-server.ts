@@ -4,7 +4,7 @@
  * flush and answer. When a majority has the entry, the leader answers the request and writes one line to each
  * subscriber. There is no state, no validation, no timer and no gossip.
  *
- *     node bare-server.js LOG_FILE PORT [FOLLOWER_PORT FOLLOWER_PORT]
+ *     node bare-server.ts LOG_FILE PORT [FOLLOWER_PORT FOLLOWER_PORT]
  */
 import { constants, openSync, write } from 'node:fs';
 import { createServer as createHttpServer, type ServerResponse } from 'node:http';

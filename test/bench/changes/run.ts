@@ -4,7 +4,7 @@
  * Consul (`CONSUL`, or the program in PATH) has neither a webhook nor a subscriber. Each row and product gets
  * a new cluster.
  *
- *     npm run build && node dist/test/bench/changes/run.js [options]
+ *     npm run build && node test/bench/changes/run.ts [options]
  *
  *     --rows A,B       default: steady
  *         steady       CPU time per change, time to the subscriber, longest block and memory
@@ -17,10 +17,10 @@
  *     --subscriber leader   or `follower`: the server to which the subscriber connects
  *     --profile FOLDER      writes a CPU profile of each server there, which makes the figures worse
  */
+
 import { mkdirSync, mkdtempSync, readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
-import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { CountingWebhook } from '../../e2e/counting-webhook.ts';
 import { type Agent, Cluster, host } from '../consul/cluster.ts';
@@ -30,6 +30,7 @@ import type { Block } from '../support/block-meter.ts';
 import { cpuMs, machineLine, median, quantile, rssMiB } from '../support/figures.ts';
 import { send } from '../support/http-request.ts';
 import { Program, temporaryFolder, until } from '../support/program.ts';
+import { withoutTypes } from '../support/without-types.ts';
 import { healAfterMs, type Result, Workload } from './workload.ts';
 
 const { values } = parseArgs({
@@ -48,8 +49,6 @@ const { values } = parseArgs({
 });
 const perSecond = Number(values.changes);
 const durationMs = Number(values.seconds) * 1_000;
-/** `.js`, or `.ts` if Node.js runs the sources. */
-const extension = import.meta.url.slice(-3);
 const folder = temporaryFolder();
 process.env.BENCH_FOLDER = folder;
 if (values.profile !== undefined) {
@@ -193,7 +192,10 @@ async function measure(product: string, row: Row, report: Run['report']): Promis
     {
       clients: 0,
       tree: product.includes('/') ? product : undefined,
-      nodeFlags: preloads.flatMap((name) => ['--import', new URL(name + extension, import.meta.url).href]),
+      nodeFlags: preloads.flatMap((name) => [
+        '--import',
+        withoutTypes(new URL(`${name}.ts`, import.meta.url)),
+      ]),
       serverSettings: isConsul ? {} : { notify: { receivers, ...row.notify } },
     },
   );
@@ -223,7 +225,7 @@ async function measure(product: string, row: Row, report: Run['report']): Promis
 /** The floor: only CPU time, and no webhook. */
 async function measureBare(report: Run['report']): Promise<void> {
   const [logs, port] = [mkdtempSync(`${folder}/`), Number(values.port)];
-  const file = fileURLToPath(new URL(`./bare-server${extension}`, import.meta.url));
+  const file = withoutTypes(new URL('bare-server.ts', import.meta.url));
   const start = (...ports: number[]) =>
     new Program(process.execPath, [
       ...launcherFlagsOf(false),

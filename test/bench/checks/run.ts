@@ -10,7 +10,7 @@
  * configuration of the system that prefers a slow curve, and Go does not. The group of the key exchange is
  * printed for each product.
  *
- *     npm run build && node dist/test/bench/checks/run.js [options]
+ *     npm run build && node test/bench/checks/run.ts [options]
  *
  *     --products A,B   `rollcall`, `consul`, `bare`, `bare-execa`, or the path of another built checkout; default: the first three
  *     --http 2000      every 10 s
@@ -25,16 +25,17 @@
  *     --port 17000     the first of 20 ports for each product
  *     --profile FOLDER rollcall's agents write CPU profiles there
  */
+
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
-import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { Cluster, put } from '../consul/cluster.ts';
 import { launcherFlagsOf } from '../service-flags.ts';
 import { childrenCpuMs, cpuMs, machineLine, median, privateMiB, rssMiB } from '../support/figures.ts';
 import { Program, temporaryFolder } from '../support/program.ts';
+import { withoutTypes } from '../support/without-types.ts';
 import { startGroupRecorder } from './key-exchange.ts';
 import { sumOverTree } from './process-tree.ts';
 import { startService, tlsFile } from './service.ts';
@@ -98,7 +99,7 @@ async function start(product: string, at: number): Promise<Started> {
   if (product === 'bare' || product === 'bare-execa') {
     const file = join(folder, `${product}.json`);
     writeFileSync(file, JSON.stringify(checks));
-    const bare = fileURLToPath(new URL('bare.js', import.meta.url));
+    const bare = withoutTypes(new URL('bare.ts', import.meta.url));
     const program = new Program(process.execPath, [...launcherFlagsOf(false), bare, file, product]);
     return { program, failing: async () => 0 };
   }

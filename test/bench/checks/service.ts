@@ -7,7 +7,7 @@ import type { AddressInfo } from 'node:net';
 import { fileURLToPath } from 'node:url';
 
 export function tlsFile(name: string): string {
-  return fileURLToPath(new URL(`../../../../test/fixtures/tls/${name}`, import.meta.url));
+  return fileURLToPath(new URL(`../../fixtures/tls/${name}`, import.meta.url));
 }
 
 /** Paths begin with the number of the product. No two bodies are equal. */

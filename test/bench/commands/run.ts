@@ -3,7 +3,7 @@
  * turns, so that a busy machine slows all of them alike. All ask the same server, which `rollcall init` has
  * set up on 127.21.0.1.
  *
- *     npm run build && node dist/test/bench/commands/run.js [options] [OTHER ...]
+ *     npm run build && node test/bench/commands/run.ts [options] [OTHER ...]
  *
  *     OTHER        a built checkout, or the folder of an installed package, to compare with
  *     --own PATH   measure this checkout or installed package instead of the checkout of the benchmark
@@ -14,18 +14,15 @@
  *
  * Use the Node.js of the packages (agent/package/node.json).
  */
+
 import { execFileSync, spawnSync } from 'node:child_process';
 import { chmodSync, cpSync, existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
+import { ownCheckout } from '../service-flags.ts';
 import { childrenCpuMs, machineLine, median } from '../support/figures.ts';
 import { Program, temporaryFolder, until } from '../support/program.ts';
 
-/** This file runs from `test/bench` and, compiled, from `dist/test/bench`. */
-const ownCheckout = ['../../..', '../../../..']
-  .map((path) => fileURLToPath(new URL(path, import.meta.url)))
-  .find((path) => existsSync(join(path, 'agent/package')))!;
 const text = (value: string) => ({ type: 'string', default: value }) as const;
 const { values, positionals } = parseArgs({
   options: { own: text(ownCheckout), runs: text('11'), rows: text(''), npm: text(''), uid: text('') },

@@ -9,16 +9,11 @@ import { writeFileSync } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
-import { launcherFlagsOf, mallocEnvOfService } from '../service-flags.ts';
+import { launcherFlagsOf, mallocEnvOfService, ownCheckout } from '../service-flags.ts';
 import { machineLine, median } from '../support/figures.ts';
 import { Program, until } from '../support/program.ts';
 import type { LoadResult } from '../support/raw-client.ts';
 
-/** This file runs from `test/bench` and, compiled, from `dist/test/bench`. */
-const ownTree = fileURLToPath(
-  new URL(import.meta.url.endsWith('.ts') ? '../../..' : '../../../..', import.meta.url),
-);
 const consul = process.env.CONSUL ?? 'consul';
 const checkout = process.env.CHECKOUT;
 const peerName = checkout ?? 'consul';
@@ -127,12 +122,12 @@ export class Cluster {
       ...settings,
     };
     writeFileSync(file, JSON.stringify(config));
-    const { tree = ownTree, nodeFlags = [] } = this.#options;
+    const { tree = ownCheckout, nodeFlags = [] } = this.#options;
     const rollcall = join(tree, 'dist/agent/cli/main.js');
     const program = isConsul
       ? new Program(consul, ['agent', `-config-file=${file}`])
       : new Program(
-          (tree !== ownTree && process.env.CHECKOUT_NODE) || process.execPath,
+          (tree !== ownCheckout && process.env.CHECKOUT_NODE) || process.execPath,
           [...launcherFlagsOf(server, tree), ...nodeFlags, rollcall, 'agent', '-c', file],
           { ...process.env, ...mallocEnvOfService(tree) },
         );

@@ -2,7 +2,7 @@
  * Compares with Consul what a client agent without checks costs: CPU time from its start until it is in the
  * catalog, including its child processes, and then memory (VmRSS) and CPU time while it is idle.
  *
- *     npm run build && node dist/test/bench/consul/idle.js [additional client agents = 3] [seconds = 60]
+ *     npm run build && node test/bench/consul/idle.ts [additional client agents = 3] [seconds = 60]
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import { childrenCpuMs, cpuMs, rssMiB } from '../support/figures.ts';

@@ -2,7 +2,7 @@
  * Compares `PUT /v1/catalog/register` at the leader with Consul. Each request changes the output of the check
  * of one of 1,000 nodes.
  *
- *     npm run build && node dist/test/bench/consul/writes.js [rounds = 5] [seconds = 3]
+ *     npm run build && node test/bench/consul/writes.ts [rounds = 5] [seconds = 3]
  */
 import { runLoad } from '../support/raw-client.ts';
 import { alternate, type Cluster, host, printLoad, withClusters } from './cluster.ts';

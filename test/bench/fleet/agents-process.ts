@@ -36,7 +36,7 @@ export class AgentsProcess {
 
   /** Also after SIGKILL. */
   async start(): Promise<void> {
-    const child = fork(new URL('agents-main.js', import.meta.url), [this.#configFile], {
+    const child = fork(new URL('agents-main.ts', import.meta.url), [this.#configFile], {
       execArgv: this.#nodeFlags,
     });
     this.#child = child;

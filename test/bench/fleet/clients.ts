@@ -3,7 +3,7 @@
  * hosts, while a subscriber and a webhook count. Gossip is a stand-in, and the client agents open no ports
  * and keep all files except the journal in memory. The exit code is 1 if a count is wrong.
  *
- *     npm run build && node dist/test/bench/fleet/clients.js [options]
+ *     npm run build && node test/bench/fleet/clients.ts [options]
  *
  *     --agents 5000  --minutes 2 (of changes)  --idle 60 (seconds)  --sample 60 (seconds between lines)
  *     --changes N          a second; default: one for every 100 agents

@@ -10,7 +10,7 @@ import { launcherFlagsOf } from '../service-flags.ts';
 import { Program, temporaryFolder, until } from '../support/program.ts';
 import { type Host, type Hosts, ports } from './flood.ts';
 
-const program = fileURLToPath(new URL('../../../agent/cli/main.js', import.meta.url));
+const program = fileURLToPath(new URL('../../../dist/agent/cli/main.js', import.meta.url));
 const folder = temporaryFolder();
 const [current, saved] = [join(folder, 'current'), join(folder, 'saved')];
 /** Several benchmarks can run at the same time, each with its own addresses. */

@@ -85,7 +85,7 @@ async function measure(name: string): Promise<boolean> {
   const sampler = setInterval(() => {
     peakMiB = Math.max(peakMiB, rssMiB(pidOf(target)));
   }, 20);
-  const main = fileURLToPath(new URL('flood-main.js', import.meta.url));
+  const main = fileURLToPath(new URL('flood-main.ts', import.meta.url));
   const flood = spawn(process.execPath, [main, name, JSON.stringify(hosts)], { stdio: 'inherit' });
   endWithBenchmark(flood);
   const misses: string[] = [];

@@ -92,7 +92,7 @@ export class RollcallMembers extends RealMembers {
   }
 
   #fork(): ChildProcess {
-    const child = fork(new URL('./member-process.js', import.meta.url));
+    const child = fork(new URL('./member-process.ts', import.meta.url));
     child.on('message', (report: Report) => {
       if (report === 'ready') return;
       if ('started' in report) this.#onStarted.get(report.started)?.();

@@ -3,8 +3,9 @@
  * a real API server without controllers, and writes the status of each object itself.
  *
  *     test/kubernetes/install && npm run build
- *     PATH=$PWD/.rollcall/kubernetes/bin:$PATH node dist/test/bench/kubernetes/run.js [PODS]
+ *     PATH=$PWD/.rollcall/kubernetes/bin:$PATH node test/bench/kubernetes/run.ts [PODS]
  */
+
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { generateKeyPairSync, randomUUID } from 'node:crypto';
 import { once } from 'node:events';
@@ -12,9 +13,9 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { fileURLToPath } from 'node:url';
 import { Pool } from 'undici';
 import { childrenCpuMs, cpuMs, machineLine, median, spread } from '../support/figures.ts';
+import { withoutTypes } from '../support/without-types.ts';
 import { objectsFor } from './objects.ts';
 
 type Figures = Record<'wallMs' | 'cpuMs' | 'peakMiB', number>;
@@ -107,7 +108,7 @@ async function runKubectl(format: string): Promise<Figures> {
 }
 
 async function runCheck(): Promise<Figures[]> {
-  const program = fileURLToPath(new URL('check.js', import.meta.url));
+  const program = withoutTypes(new URL('check.ts', import.meta.url));
   const flagsOfAgent = ['--max-semi-space-size=4', '--heap-growing-percent=100', '--v8-pool-size=1'];
   return JSON.parse(
     execFileSync(process.execPath, [...flagsOfAgent, program, kubeconfig], { encoding: 'utf8' }),

@@ -13,7 +13,7 @@ import { median } from '../support/figures.ts';
 import { Catalog } from './catalog.ts';
 import { duringChanges, longestBlock, type Run } from './rows.ts';
 
-const program = fileURLToPath(new URL('../../../agent/cli/main.js', import.meta.url));
+const program = fileURLToPath(new URL('../../../dist/agent/cli/main.js', import.meta.url));
 const rounds = 5;
 const commands = ['checks --node node-7', 'history node-7', 'why node-7'];
 /** Each with a selector for the last part of the view that is loaded. */

@@ -2,7 +2,7 @@
  * Reads of a large catalog that keeps changing: three servers and a client agent, first of rollcall, then of
  * Consul (`CONSUL`, or the program in PATH). The nodes are registered through the API and have no agents.
  *
- *     npm run build && node dist/test/bench/large-catalog/run.js [options]
+ *     npm run build && node test/bench/large-catalog/run.ts [options]
  *
  *     --rows A,B       names in rows.ts and operator-rows.ts; default: all
  *     --products A,B   `rollcall`, `consul`, or the path of another built checkout; default: rollcall,consul
@@ -12,6 +12,7 @@
  *     --port 19000     the first of four ports for each agent
  *     --hold SECONDS   prints the ports and keeps the changes going, for other drivers and profilers
  */
+
 import { mkdtempSync } from 'node:fs';
 import { setTimeout as pause } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
@@ -19,6 +20,7 @@ import { messageOf } from '../../../proto/errors.ts';
 import { Cluster } from '../consul/cluster.ts';
 import { machineLine } from '../support/figures.ts';
 import { temporaryFolder } from '../support/program.ts';
+import { withoutTypes } from '../support/without-types.ts';
 import { Catalog } from './catalog.ts';
 import { operatorRows } from './operator-rows.ts';
 import { duringChanges, type Run, rows as readRows } from './rows.ts';
@@ -70,7 +72,7 @@ for (const product of values.products.split(',')) {
     {
       clients: 1,
       tree: product.includes('/') ? product : undefined,
-      nodeFlags: ['--import', new URL('preload.js', import.meta.url).href],
+      nodeFlags: ['--import', withoutTypes(new URL('preload.ts', import.meta.url))],
     },
   );
   const catalog = new Catalog(

@@ -7,6 +7,7 @@ import { hosts, pidOf } from '../floods/cluster.ts';
 import { ports } from '../floods/flood.ts';
 import type { Block } from '../support/block-meter.ts';
 import { temporaryFolder, until } from '../support/program.ts';
+import { withoutTypes } from '../support/without-types.ts';
 
 /** Sends a request. It may resolve with an HTTP status. */
 export type Send = () => Promise<unknown>;
@@ -25,7 +26,7 @@ export function mapOf(size: number, value: unknown, prefix = 'key'): Record<stri
 
 /** Makes the agents that start from now on measure their main thread. */
 export function prepareMeter(): void {
-  const preload = new URL('../large-catalog/preload.js', import.meta.url);
+  const preload = withoutTypes(new URL('../large-catalog/preload.ts', import.meta.url));
   process.env.BENCH_FOLDER = folder;
   process.env.NODE_OPTIONS = `${process.env.NODE_OPTIONS ?? ''} --import ${preload}`;
 }

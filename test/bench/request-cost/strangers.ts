@@ -51,7 +51,7 @@ export async function measureStrangers(rpc: Rpc): Promise<void> {
         : bodies.map((other) => http(method, path, other));
     await printCpu(key, [http(method, path, body), ...others]);
   }
-  for (const file of readdirSync(new URL('../../../agent/ui/assets', import.meta.url)))
+  for (const file of readdirSync(new URL('../../../dist/agent/ui/assets', import.meta.url)))
     await printCpu(`GET /ui/assets/${file}`, [http('GET', `/ui/assets/${file}`)]);
   for (const [name, pattern] of Object.entries(patterns)) {
     const path = `/v1/health/state/any?filter=${encodeURIComponent(`Node matches \`${pattern}\``)}`;

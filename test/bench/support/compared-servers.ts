@@ -7,7 +7,7 @@ import { fileURLToPath } from 'node:url';
 import { launcherFlagsOf } from '../service-flags.ts';
 import { Program, until } from './program.ts';
 
-const rollcall = fileURLToPath(new URL('../../../agent/cli/main.js', import.meta.url));
+const rollcall = fileURLToPath(new URL('../../../dist/agent/cli/main.js', import.meta.url));
 const numbers = [1, 2, 3];
 
 export interface ComparedServers {

@@ -22,7 +22,7 @@ export interface GossipEvent {
 export const gossipPort = 8301;
 const serfRpcPort = 7373;
 const startTimeoutMs = 120_000;
-const memberProgram = fileURLToPath(new URL('./gossip-member.js', import.meta.url));
+const memberProgram = fileURLToPath(new URL('./gossip-member.ts', import.meta.url));
 
 const parsers: Record<Make, (line: string) => Omit<GossipEvent, 'atMs'> | undefined> = {
   rollcall: (line) => {

@@ -1,6 +1,6 @@
 /**
  * One member of a benchmark's cluster. It runs gossip in a thread like an agent, and nothing else.
- * `gossip-member.js NAME ADDRESS [JOIN [KEY]]` prints a line for each event, reads `event NAME` from stdin,
+ * `gossip-member.ts NAME ADDRESS [JOIN [KEY]]` prints a line for each event, reads `event NAME` from stdin,
  * and ends when stdin closes.
  */
 import { randomUUID } from 'node:crypto';

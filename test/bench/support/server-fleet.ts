@@ -9,7 +9,7 @@ import { fileURLToPath } from 'node:url';
 import { launcherFlagsOf } from '../service-flags.ts';
 import { Program, until } from './program.ts';
 
-const rollcall = fileURLToPath(new URL('../../../agent/cli/main.js', import.meta.url));
+const rollcall = fileURLToPath(new URL('../../../dist/agent/cli/main.js', import.meta.url));
 const httpPort = 8500;
 const startTimeoutMs = 60_000;
 

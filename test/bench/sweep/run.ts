@@ -14,6 +14,7 @@
  *     --keep FOLDER    keeps the filled servers there for the next run
  *     --profile FOLDER writes a CPU profile of the server for each operation, which makes the figures worse
  */
+
 import { once } from 'node:events';
 import { cpSync, existsSync, mkdirSync, rmSync } from 'node:fs';
 import { createServer } from 'node:http';
@@ -24,6 +25,7 @@ import { messageOf } from '../../../proto/errors.ts';
 import { machineLine, median } from '../support/figures.ts';
 import { extractPreviousRelease, install } from '../support/packages.ts';
 import { temporaryFolder } from '../support/program.ts';
+import { withoutTypes } from '../support/without-types.ts';
 import { commandOperations } from './commands.ts';
 import { fill, webPort, writeFiles } from './installation.ts';
 import type { Operation } from './operation.ts';
@@ -54,7 +56,7 @@ const operations = [...routeOperations, ...commandOperations, ...scenarioOperati
   .sort((a, b) => isLate(a) - isLate(b));
 
 const previous = extractPreviousRelease();
-const probe = new URL(`probe${import.meta.url.slice(-3)}`, import.meta.url);
+const probe = withoutTypes(new URL('probe.ts', import.meta.url));
 const withProbe = (script: string) => script.replace(/^(exec \S+)/m, `$1 --import ${probe}`);
 
 async function startServer(product: string, scale: number, port: number): Promise<Server> {

@@ -18,11 +18,11 @@
  *     --http2          nginx offers HTTP/2, which `bare` does not use
  *     --profile FOLDER each rollcall writes a CPU profile of the measured time there, which costs CPU time
  */
+
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
-import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { sumOverTree } from '../checks/process-tree.ts';
 import { launcherFlagsOf } from '../service-flags.ts';
@@ -31,6 +31,7 @@ import { machineLine, median, privateMiB } from '../support/figures.ts';
 import { extractPreviousRelease, install, startSingleServer } from '../support/packages.ts';
 import { Program, temporaryFolder, until } from '../support/program.ts';
 import { provideSystemctl } from '../support/systemctl.ts';
+import { withoutTypes } from '../support/without-types.ts';
 import { startInternet, urlOf } from './internet.ts';
 import { spreadOver } from './spread.ts';
 
@@ -59,7 +60,7 @@ const env = { PATH: process.env.PATH, HOME: folder, OPENSSL_CONF: '/dev/null' };
 process.env = { ...env, BENCH_PROFILES: resolve(values.profile ?? '') };
 provideSystemctl();
 const intervalMs = Number(values.interval) * 1_000;
-const fileOf = (path: string) => fileURLToPath(new URL(path, import.meta.url));
+const fileOf = (path: string) => withoutTypes(new URL(path, import.meta.url));
 
 const node = join(previous, 'bin/node');
 
@@ -70,7 +71,7 @@ interface Checker {
 }
 
 async function startRollcall(name: string, urls: readonly string[], port: number): Promise<Checker> {
-  const profiler = `--import ${fileOf('../changes/profiler.js')}`;
+  const profiler = `--import ${fileOf('../changes/profiler.ts')}`;
   const { launcher, defaultChecks } = install(name, previous, (script) =>
     values.profile === undefined ? script : script.replace(/\$common_flags/, `$& ${profiler}`),
   );
@@ -103,7 +104,7 @@ async function startBlackbox(urls: readonly string[], port: number): Promise<Che
 }
 
 function startBare(urls: readonly string[]): Checker {
-  const program = new Program(node, [...launcherFlagsOf(true), fileOf('bare.js'), `${intervalMs}`, ...urls], {
+  const program = new Program(node, [...launcherFlagsOf(true), fileOf('bare.ts'), `${intervalMs}`, ...urls], {
     ...env,
     MALLOC_MMAP_THRESHOLD_: '131072',
   });

@@ -1,11 +1,14 @@
 /** Runs the `bench:fleet` of another checkout, from version 1.1.0 on, and reads the figures from its output. */
 import { spawn } from 'node:child_process';
+import { readFileSync } from 'node:fs';
 import { createInterface } from 'node:readline';
 import { endWithBenchmark } from '../../support/program.ts';
 import { type Figures, figureKinds } from './figures.ts';
 
 export async function figuresOf(checkout: string, args: readonly string[]): Promise<Figures> {
-  const program = `${checkout}/dist/test/bench/fleet/run.js`;
+  // Some releases run the source of the benchmark, and others a compiled file.
+  const { scripts } = JSON.parse(readFileSync(`${checkout}/package.json`, 'utf8'));
+  const program = `${checkout}/${scripts['bench:fleet'].split(' ').at(-1)}`;
   const child = spawn(process.execPath, [program, ...args], { stdio: ['ignore', 'pipe', 'inherit'] });
   endWithBenchmark(child);
   const figures: Figures = {};
