@@ -6,7 +6,7 @@ import { runLocksSeed } from '../sim/locks/run-locks.ts';
 import { runLongSeed } from '../sim/long/run-long.ts';
 import { runNotifySeed } from '../sim/notify/run-notify.ts';
 import { runPairSeed } from '../sim/pairs/run-pair.ts';
-import { runServerSeed } from '../sim/servers/run-servers.ts';
+import { runServerSeed } from '../sim/raft/run-raft.ts';
 import { isSystemFaultKind } from '../sim/system/faults.ts';
 import { runSystemSeed } from '../sim/system/run-system.ts';
 

@@ -6,8 +6,8 @@ import { type LocksRunResult, repeatLocksRun, runLocksSeed } from './locks/run-l
 import { repeatLongRun, runLongSeed } from './long/run-long.ts';
 import { repeatNotifyRun, runNotifySeed } from './notify/run-notify.ts';
 import { repeatPairRun, runPairSeed } from './pairs/run-pair.ts';
+import { repeatServerRun, runServerSeed } from './raft/run-raft.ts';
 import { repeatRemoteRun, runRemoteSeed } from './remote/run-remote.ts';
-import { repeatServerRun, runServerSeed } from './servers/run-servers.ts';
 import { repeatSystemRun, runSystemSeed, type SystemRunOptions } from './system/run-system.ts';
 import { runTargetsSeed } from './system/run-targets.ts';
 

@@ -1,7 +1,7 @@
 /** The seeds of each simulation after the first one. `npm run test:release` and `npm run sim` run more. */
 import { describe, expect, test } from 'vitest';
 import { runGossipSeed } from './gossip/run-gossip.ts';
-import { runServerSeed } from './servers/run-servers.ts';
+import { runServerSeed } from './raft/run-raft.ts';
 import { simulations } from './simulations.ts';
 import { runSystemSeed } from './system/run-system.ts';
 

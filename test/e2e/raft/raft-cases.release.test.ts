@@ -1,5 +1,5 @@
 /**
- * Crashes and network partitions of five real servers. `test/sim/servers/scenarios.release.test.ts` has the same
+ * Crashes and network partitions of five real servers. `test/sim/raft/scenarios.release.test.ts` has the same
  * cases in virtual time. After each test, all servers must have the same log, events and catalog.
  *
  * Each write has an Idempotency-Key, so that the client can retry it at any server. The crash points are the

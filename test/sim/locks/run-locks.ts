@@ -1,5 +1,5 @@
 /**
- * One simulated run of keys, transactions, sessions and locks, with the servers and faults of `../servers`.
+ * One simulated run of keys, transactions, sessions and locks, with the servers and faults of `../raft`.
  * After the faults, blocking queries must return at once, the sessions that nobody renews must end, and every
  * lock must be free for a new client.
  */
@@ -7,10 +7,10 @@ import { checkHolders } from '../checkers/lock-holders.ts';
 import { type Violation, Violations } from '../checkers/violations.ts';
 import { perfectLink } from '../machine/network.ts';
 import { SeededRandom } from '../machine/random.ts';
-import { ServerCluster } from '../servers/cluster.ts';
-import { type Configuration, randomConfiguration } from '../servers/configuration.ts';
-import { notConverged } from '../servers/convergence.ts';
-import { Faults } from '../servers/faults/faults.ts';
+import { ServerCluster } from '../raft/cluster.ts';
+import { type Configuration, randomConfiguration } from '../raft/configuration.ts';
+import { notConverged } from '../raft/convergence.ts';
+import { Faults } from '../raft/faults/faults.ts';
 import { KeyClient } from './key-client.ts';
 import { LockClient } from './lock-client.ts';
 import { lockKeys } from './store-client.ts';

@@ -15,11 +15,11 @@ import type {
 } from '../../../proto/rpc/rpc.ts';
 import type { VirtualProcess } from '../machine/process.ts';
 import type { SeededRandom } from '../machine/random.ts';
-import { certainFailures } from '../servers/client.ts';
-import { type Client, knownServer, type ServerCluster } from '../servers/cluster.ts';
-import { PeerRpc } from '../servers/network/peer-rpc.ts';
-import type { RpcClient } from '../servers/network/rpc-network.ts';
-import { rpcPort } from '../servers/server.ts';
+import { certainFailures } from '../raft/client.ts';
+import { type Client, knownServer, type ServerCluster } from '../raft/cluster.ts';
+import { PeerRpc } from '../raft/network/peer-rpc.ts';
+import type { RpcClient } from '../raft/network/rpc-network.ts';
+import { rpcPort } from '../raft/server.ts';
 import type { StoreObserver } from './store-observer.ts';
 
 /** Some are prefixes of others. */

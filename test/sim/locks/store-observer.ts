@@ -11,7 +11,7 @@ import { KeysChecker } from '../checkers/keys.ts';
 import type { Holding } from '../checkers/lock-holders.ts';
 import { SessionsChecker } from '../checkers/sessions.ts';
 import type { Violations } from '../checkers/violations.ts';
-import type { ServerCluster } from '../servers/cluster.ts';
+import type { ServerCluster } from '../raft/cluster.ts';
 
 export class StoreObserver {
   readonly violations: Violations;

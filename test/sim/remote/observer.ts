@@ -6,9 +6,9 @@ import type { Clock } from '../../../proto/runtime/host.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
 import type { Notification, Receiver } from '../../../server/notify/notification.ts';
 import { timeOf } from '../checkers/node-history.ts';
-import { subscribe } from '../servers/subscriber.ts';
 import type { WholeSystem } from '../system/cluster.ts';
 import type { SystemHost } from '../system/host.ts';
+import { subscribe } from '../system/subscriber.ts';
 
 export interface Message extends Notification {
   /** When it arrived. */

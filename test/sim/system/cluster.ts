@@ -18,10 +18,10 @@ import { perfectLink, VirtualNetwork } from '../machine/network.ts';
 import { SeededRandom } from '../machine/random.ts';
 import { VirtualTcp } from '../machine/tcp.ts';
 import { Trace } from '../machine/trace.ts';
-import { subscribe } from '../servers/subscriber.ts';
 import { Devices } from './devices.ts';
 import { SystemHost } from './host.ts';
 import { notifySettings, SimReceivers } from './receivers.ts';
+import { subscribe } from './subscriber.ts';
 import { Truth } from './truth.ts';
 
 export interface WholeSystemOptions {

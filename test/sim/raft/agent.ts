@@ -18,9 +18,9 @@ import type { Violations } from '../checkers/violations.ts';
 import type { SimHost } from '../machine/host.ts';
 import type { VirtualProcess } from '../machine/process.ts';
 import type { SeededRandom } from '../machine/random.ts';
+import { subscribe } from '../system/subscriber.ts';
 import type { FakeGossip, FakeGossipView, FakeMember } from './network/fake-gossip.ts';
 import type { RpcClient, RpcNetwork } from './network/rpc-network.ts';
-import { subscribe } from './subscriber.ts';
 
 export interface SimAgentPorts {
   readonly host: SimHost;
